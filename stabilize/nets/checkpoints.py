@@ -40,6 +40,14 @@ class Page:
 
 
 @dataclass(frozen=True)
+class Trained:
+    """Nothing is published that fits: the user makes the file, by `stabilize train` and these words."""
+
+    words: str
+    member: None = None
+
+
+@dataclass(frozen=True)
 class Checkpoint:
     """Published weights of a network.
 
@@ -49,7 +57,7 @@ class Checkpoint:
 
     name: str
     network: str
-    origin: Address | Package | Page
+    origin: Address | Package | Page | Trained
     source: str
     licence: str
     commercial: bool = True
@@ -69,6 +77,11 @@ class Checkpoint:
         if self.git_blob is not None and (found := _git_blob(data)) != self.git_blob:
             return f"git names it {found} instead of {self.git_blob} (from {self.hash_from})"
         return None
+
+
+def trained(name: str, words: str, paper: str) -> Checkpoint:
+    """The entry of a network that users train themselves; `paper` is an address."""
+    return Checkpoint(name, name, Trained(words), paper, "trained by you")
 
 
 def _git_blob(data: bytes) -> str:
