@@ -18,17 +18,18 @@ from torch import Tensor
 
 from stabilize.nets.dvs import TURNS, TurnNet
 from stabilize.nets.training.cameras import camera_maker
-from stabilize.nets.training.losses import CROP, corners
-from stabilize.nets.training.quaternions import conjugate
+from stabilize.nets.training.task import Plan
+from stabilize.nets.training.trainer import train
 from stabilize.nets.training.turns import (
     FLOW_NUMBERS,
     LOSS_WEIGHTS,
     RECORDING_STEPS,
     first_net,
+    outside,
     recorded,
     start,
     toured,
-    train,
+    turn_task,
 )
 
 CAMERAS, SEED = 128, 12345  # to judge by
@@ -75,17 +76,12 @@ def judged(net: TurnNet) -> tuple[float, float, float, float]:
     more = before.argmax(dim=1, keepdim=True)
     ratios = [(after.gather(1, axis) / before.gather(1, axis)).median() for axis in (more, 1 - more)]
     whole = (after.norm(dim=1) / before.norm(dim=1)).median()
-    return float(whole), float(ratios[0]), float(ratios[1]), float(_outside(tour.away[settled]))
+    return float(whole), float(ratios[0]), float(ratios[1]), float(outside(tour.away[settled]))
 
 
 def _accelerations(turn: Tensor) -> Tensor:
     """RMS change of pitch and yaw from step to step, (cameras, 2)."""
     return turn[..., :2].diff(dim=0).square().mean(dim=0).sqrt()
-
-
-def _outside(away: Tensor) -> Tensor:
-    """Share of the time in which a corner of the crop lies outside the picture."""
-    return (corners(conjugate(away), 1 - CROP).abs() > 1).any(dim=-1).any(dim=-1).float().mean()
 
 
 def main(words: Sequence[str] | None = None) -> int:
@@ -98,7 +94,7 @@ def main(words: Sequence[str] | None = None) -> int:
     print("|---|---|---|---|---|---|", flush=True)
     for name in given.names:
         study, began_s = STUDIES[name], time.process_time()
-        state = train(camera_maker([]), study.weights, given.rounds, told_flow=study.told_flow)
+        state = train(turn_task(camera_maker([]), study.weights, told_flow=study.told_flow), Plan(given.rounds)).weights
         net = first_net(4 * TURNS + FLOW_NUMBERS * study.told_flow)
         net.load_state_dict(state)
         figures = " | ".join(f"{figure:.3f}" for figure in judged(net))

@@ -15,7 +15,7 @@ from stabilize.cli.progress import progress
 from stabilize.cli.text import say_table
 from stabilize.errors import InputError
 from stabilize.nets import weights
-from stabilize.nets.checkpoints import CHECKPOINTS, Checkpoint, Package, checkpoint
+from stabilize.nets.checkpoints import CHECKPOINTS, Checkpoint, Package, Trained, checkpoint
 
 KB = 1000
 Name = Annotated[str, typer.Argument(metavar="NAME", help="As in `stabilize weights list`.", show_default=False)]
@@ -86,7 +86,7 @@ def import_weights(
     difference = weights.store(entry, file, exact=False)
     if difference is not None:
         complain(f"warning: {file}: not the published {name}: {difference}")
-    elif entry.sha256 is None and entry.git_blob is None:
+    elif entry.sha256 is None and entry.git_blob is None and not isinstance(entry.origin, Trained):
         complain(f"warning: {file}: no hash of the published {name} is known to compare it with")
     say(weights.path_of(name))
 

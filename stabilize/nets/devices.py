@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import os
+from dataclasses import dataclass
 from importlib.util import find_spec
 from typing import Any
 
@@ -13,6 +15,12 @@ def require_torch(purpose: str) -> None:
     """Raise UsageError if PyTorch is not installed, without importing it, which takes seconds."""
     if find_spec("torch") is None:
         raise UsageError(f"{purpose} needs PyTorch: pip install 'stabilize-video[nets]'")
+
+
+def require_package(name: str, purpose: str, extra: str) -> None:
+    """The same for another package, which comes with an extra of ours."""
+    if find_spec(name) is None:
+        raise UsageError(f"{purpose} needs {name}: pip install 'stabilize-video[{extra}]'")
 
 
 def torch_for(purpose: str) -> Any:
@@ -33,3 +41,20 @@ def device_of(name: Device) -> Any:
         names = ", ".join(device for device, usable in there.items() if usable)
         raise UsageError(f"PyTorch finds no device {name!r} here; there is: {names}")
     return torch.device(name)
+
+
+@dataclass(frozen=True, slots=True)
+class Process:
+    """One of the processes that train together."""
+
+    rank: int = 0
+    """Among all; the first writes and reports."""
+    local_rank: int = 0
+    """Among those of its machine."""
+    count: int = 1
+
+
+def launched_as() -> Process:
+    """This process, as `torchrun` describes it; without that, the only one."""
+    told = [os.environ.get(name, "") for name in ("RANK", "LOCAL_RANK", "WORLD_SIZE")]
+    return Process(*map(int, told)) if all(value.isdecimal() for value in told) else Process()

@@ -16,7 +16,7 @@ from urllib.request import HTTPRedirectHandler, Request, build_opener
 from localfiles.leftovers import temporary_folder
 from localfiles.processes import start_python
 from stabilize.errors import InputError, OutputError, UsageError
-from stabilize.nets.checkpoints import Address, Checkpoint, Package, Page
+from stabilize.nets.checkpoints import Address, Checkpoint, Package, Page, Trained
 from stabilize.nets.weights import MAX_BYTES, by_hand, is_here, make_folder, store
 
 try:
@@ -41,7 +41,7 @@ def fetch(entry: Checkpoint, accept_licence: bool = False, progress: ByteProgres
     Raises UsageError if its licence must be accepted first or it cannot be fetched safely, InputError if the download
     fails or is not the published file, OutputError if it cannot be written. Then nothing is stored.
     """
-    if isinstance(entry.origin, Page):
+    if isinstance(entry.origin, Page | Trained):
         raise UsageError(f"{entry.name}: no program can download it: {by_hand(entry, entry.origin)}")
     if not entry.commercial and not accept_licence:
         licence = f"{entry.licence}, not for commercial use ({entry.source})"

@@ -57,9 +57,9 @@ class TurnNet(nn.Module):
         for i, layer in enumerate(self.rnns):
             state.append(layer(value, None if memory is None else memory[i]))
             value = state[-1][0]
-        value = self.fcs[1](functional.relu(self.fcs[0](value)))
+        value = self.fcs[1](functional.relu(self.fcs[0](value))).float()
         length = value.norm(dim=1, keepdim=True)
-        none = torch.tensor([0.0, 0.0, 0.0, 1.0])
+        none = value.new_tensor([0.0, 0.0, 0.0, 1.0])
         return torch.where(length > LENGTH_MIN, value / length.clamp(min=LENGTH_MIN), none), tuple(state)
 
 

@@ -17,10 +17,16 @@ def loaded(network: Network, state: State) -> Network:
     """The network, ready for use. What the file has beyond it is left out: layers that only training needs, and second
     names of the same tensors. Raises InputError where one is missing or of another shape.
     """
+    check_fit(network, state)
+    own = network.state_dict()
+    network.load_state_dict({name: state[name].to(own[name].dtype) for name in own}, assign=True)
+    return network.eval().requires_grad_(False)
+
+
+def check_fit(network: nn.Module, state: State) -> None:
+    """Raise InputError where a tensor of the network is missing or of another shape."""
     own = network.state_dict()
     wrong = [name for name, tensor in own.items() if name not in state or state[name].shape != tensor.shape]
     if wrong:
         kind = type(network).__name__
         raise InputError(f"the weights are not those of {kind}: {len(wrong)} tensors do not fit, {wrong[0]} first")
-    network.load_state_dict({name: state[name].to(own[name].dtype) for name in own}, assign=True)
-    return network.eval().requires_grad_(False)

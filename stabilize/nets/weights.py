@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING, Any
 from localfiles import read_bytes, read_text, write_bytes, write_text
 from stabilize.caches import cache_folder
 from stabilize.errors import InputError, OutputError, UsageError, file_errors
-from stabilize.nets.checkpoints import CHECKPOINTS, Checkpoint, Page, checkpoint, parts_of
+from stabilize.nets.checkpoints import CHECKPOINTS, Checkpoint, Page, Trained, checkpoint, parts_of
 from stabilize.nets.devices import device_of, require_torch, torch_for
 from stabilize.settings import Device
 
@@ -31,7 +31,7 @@ _HASH_LINE_BYTES = 1024
 _CHECKPOINT_STARTS = (b"PK\x03\x04", b"\x80")  # a zip archive, and before PyTorch 1.6 a pickle
 _ZIP_ERRORS = (zipfile.BadZipFile, zlib.error, EOFError, NotImplementedError, RuntimeError, ValueError, OSError)
 # What torch raises on files that are no checkpoints, and on pickles that would call a function.
-_PICKLE_ERRORS = (
+PICKLE_ERRORS = (
     *(pickle.UnpicklingError, struct.error, RuntimeError, ValueError, EOFError, LookupError, TypeError),
     *(AttributeError, AssertionError, ArithmeticError, MemoryError, OSError, ImportError),
 )
@@ -94,16 +94,18 @@ def require_network(network: str, device: Device) -> None:
 
 
 def _advice(entry: Checkpoint) -> str:
-    if isinstance(entry.origin, Page):
+    if isinstance(entry.origin, Page | Trained):
         return by_hand(entry, entry.origin)
     own = f"import the file that you have: `stabilize weights import {entry.name} FILE`"
     return f"run `stabilize weights fetch {entry.name}`, or {own}"
 
 
-def by_hand(entry: Checkpoint, page: Page) -> str:
+def by_hand(entry: Checkpoint, origin: Page | Trained) -> str:
     """How a person gets weights that no program can download."""
-    file = page.file or "the file"
-    return f"save {file} from {page.url} in a browser, then run `stabilize weights import {entry.name} FILE`"
+    then = f"then run `stabilize weights import {entry.name} FILE`"
+    if isinstance(origin, Trained):
+        return f"train them by `stabilize train {origin.words} -o FILE`, {then}"
+    return f"save {origin.file or 'the file'} from {origin.url} in a browser, {then}"
 
 
 def store(entry: Checkpoint, file: Path, *, exact: bool) -> str | None:
@@ -178,10 +180,10 @@ def load(name: str, part: str | None = None) -> dict[str, Tensor]:
     torch = torch_for("a network")
     try:
         content = _content(data, checkpoint(name).pickled, torch)
-    except _PICKLE_ERRORS as error:
+    except PICKLE_ERRORS as error:
         message = "is not a checkpoint, or holds more than tensors, and was not loaded"
         raise InputError(f"{path_of(name)}: {message}: {_advice(checkpoint(name))}") from error
-    tensors = _tensors(content if part is None else content.get(part, {}))
+    tensors = tensors_of(content if part is None else content.get(part, {}))
     if part is not None and not tensors:
         return {}
     if not tensors or not all(isinstance(value, torch.Tensor) for value in tensors.values()):
@@ -193,7 +195,7 @@ def _content(data: bytes, pickled: bool, torch: Any) -> Any:
     """What a checkpoint holds; of a pickled module its tensors."""
     try:
         return torch.load(io.BytesIO(data), map_location="cpu", weights_only=True)
-    except _PICKLE_ERRORS:
+    except PICKLE_ERRORS:
         if not pickled:
             raise
         from stabilize.nets.pickled import module_tensors
@@ -201,7 +203,7 @@ def _content(data: bytes, pickled: bool, torch: Any) -> Any:
         return module_tensors(data)
 
 
-def _tensors(content: Any) -> dict[str, Any]:
+def tensors_of(content: Any) -> dict[str, Any]:
     """Return the tensors of what a training program has saved: as they are, or beside its own notes."""
     for key in ("state_dict", "model", "params"):
         if isinstance(content, Mapping) and isinstance(content.get(key), Mapping):

@@ -32,9 +32,7 @@ CLIP = Path(__file__).parents[2] / "samples" / "clips" / "handheld.mp4"
         (FrameGeometry(1440, 1080, pixel_aspect=4 / 3), 1.0, (808, 1080)),
     ],
 )
-def test_the_window_is_the_largest_of_its_shape(
-    geometry: FrameGeometry, aspect: float, size: tuple[int, int]
-) -> None:
+def test_the_window_is_the_largest_of_its_shape(geometry: FrameGeometry, aspect: float, size: tuple[int, int]) -> None:
     x, y = window_margin(geometry, aspect)
     assert (geometry.width + 2 * x, geometry.height + 2 * y) == pytest.approx(size, abs=4)
     assert x % 2 == y % 2 == 0 and max(x, y) == 0
@@ -67,9 +65,7 @@ def test_the_width_to_spare_takes_out_sideways_shake_without_a_crop() -> None:
         (["render.size=1280x720"], 0, (1280, 720)),
     ],
 )
-def test_the_output_has_the_size_that_is_asked_for(
-    settings: list[str], rotation: int, size: tuple[int, int]
-) -> None:
+def test_the_output_has_the_size_that_is_asked_for(settings: list[str], rotation: int, size: tuple[int, int]) -> None:
     video, config = replace(probe(CLIP).video, width=640, height=360, rotation=rotation), Config()
     config = with_settings(config, settings)
     assert planned_size(video, config.path, config.render) == size

@@ -22,7 +22,7 @@ import pytest
 
 from stabilize.errors import InputError, OutputError, UsageError
 from stabilize.nets import weights
-from stabilize.nets.checkpoints import CHECKPOINTS, Address, Checkpoint, Page, checkpoint
+from stabilize.nets.checkpoints import CHECKPOINTS, Address, Checkpoint, Page, Trained, checkpoint
 from stabilize.nets.download import BrokenTransferError, fetch
 from tests.stabilize.weights_server import FileServer, serving
 
@@ -193,7 +193,7 @@ def test_the_table_names_each_once_and_what_it_is_known_by(entry: Checkpoint) ->
     known = entry.sha256 or entry.git_blob
     assert (known is None) == (entry.hash_from is None)
     assert known is None or re.fullmatch("[0-9a-f]{64}" if entry.sha256 else "[0-9a-f]{40}", known)
-    by_hand = isinstance(entry.origin, Page) or getattr(entry.origin, "url", "").startswith("http://")
+    by_hand = isinstance(entry.origin, Page | Trained) or getattr(entry.origin, "url", "").startswith("http://")
     assert known or by_hand
 
 

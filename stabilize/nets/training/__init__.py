@@ -1,1 +1,1 @@
-"""Weights of our own for the networks that turn a virtual camera."""
+"""Weights of our own: one trainer, and for each network a task that says what it learns from."""

@@ -6,7 +6,7 @@ what was bad. Unlike there, memory is carried on from one stretch of a recording
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 from dataclasses import dataclass
 
 import numpy as np
@@ -14,17 +14,17 @@ import torch
 from torch import Tensor
 
 from stabilize.nets.dvs import TURNS, Memory, TurnNet
-from stabilize.nets.training.cameras import CameraMaker, Cameras
-from stabilize.nets.training.losses import LOSSES, Tour
+from stabilize.nets.training.cameras import CameraMaker, Cameras, camera_maker
+from stabilize.nets.training.losses import CROP, LOSSES, Tour, corners
 from stabilize.nets.training.quaternions import canonical, conjugate, product
+from stabilize.nets.training.task import HELD_OUT_SEED, Batch, Task
 
 REACH_STEPS = 10  # of the real camera that the network is told, before and after
 STRETCH_STEPS = 50  # after which the weights change
 STRETCHES = 6  # of a recording
 CAMERAS = 64  # at a time
 MEMORY = 64  # numbers that each layer remembers
-RATE, LAST_RATE = 2e-3, 5e-5  # of learning
-GRADIENT_MAX = 1.0
+RATE = 2e-3  # of learning
 START_RAD = 0.06  # that a virtual camera looks away at first
 LOST_RAD = 0.3  # away from the real camera, where a virtual one sees nothing of its picture any more
 NOTHING = (0.0, 0.0, 0.0, 1.0)  # a turn
@@ -34,7 +34,7 @@ LOSS_WEIGHTS: Mapping[str, float] = dict.fromkeys(LOSSES, 0.0) | {"follow": 0.01
 """By name. These three leave half the shake of the published six with a barrier: `python -m benchmarks.losses`."""
 
 RECORDING_STEPS = STRETCH_STEPS * STRETCHES + 2 * REACH_STEPS + 1
-"""Steps of the cameras that `train` asks for."""
+"""Steps of the cameras that the task asks for."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -63,36 +63,53 @@ class Virtual:
     """Of the network."""
 
 
-def train(
-    cameras: CameraMaker,
-    weights: Mapping[str, float],
-    rounds: int,
-    seed: int = 0,
-    progress: Callable[[int], None] | None = None,
-    *,
-    told_flow: bool = False,
-) -> dict[str, Tensor]:
-    """The weights of a network after so many rounds. `weights` are those of the losses, by name."""
-    torch.manual_seed(seed)
-    rng, done = np.random.default_rng(seed), 0
-    net = first_net(4 * TURNS + FLOW_NUMBERS * told_flow)
-    optimiser = torch.optim.Adam(net.parameters(), RATE)
-    rates = torch.optim.lr_scheduler.CosineAnnealingLR(optimiser, rounds, LAST_RATE)
-    while done < rounds:
-        recording, virtual = recorded(cameras(rng, CAMERAS, RECORDING_STEPS)), start(CAMERAS)
-        for stretch in range(min(STRETCHES, rounds - done)):
-            tour, virtual = toured(net, recording.part(stretch * STRETCH_STEPS), virtual)
-            loss = sum((weight * LOSSES[name](tour) for name, weight in weights.items()), start=torch.zeros(()))
-            optimiser.zero_grad()
-            loss.backward()
-            torch.nn.utils.clip_grad_norm_(net.parameters(), GRADIENT_MAX)
-            optimiser.step()
-            rates.step()
-            virtual = recalled(virtual)
-            done += 1
-            if progress:
-                progress(done)
-    return {name: tensor.detach().clone() for name, tensor in net.state_dict().items()}
+def turn_task(cameras: CameraMaker, weights: Mapping[str, float], *, told_flow: bool = False) -> Task:
+    """`weights` are those of the losses, by name. It is judged on made-up cameras."""
+    stretches = _Stretches(cameras, [name for name, weight in weights.items() if weight])
+    unseen = recorded(camera_maker([])(np.random.default_rng(HELD_OUT_SEED), CAMERAS, RECORDING_STEPS))
+    return Task(
+        name="dvs",
+        network=lambda: first_net(4 * TURNS + FLOW_NUMBERS * told_flow),
+        batch=stretches.batch,
+        losses=stretches.losses,
+        weights=weights,
+        held_out=((unseen.ahead[: 2 * STRETCH_STEPS], unseen.shift[: 2 * STRETCH_STEPS]),),
+        figure=_outside_percent,
+        figure_name="time outside the crop, %",
+        rate=RATE,
+    )
+
+
+class _Stretches:
+    """Recordings, stretch by stretch, and the virtual cameras beside them. A resumed training begins with new ones."""
+
+    def __init__(self, cameras: CameraMaker, names: list[str]) -> None:
+        self._cameras, self._names = cameras, names
+        self._waiting: list[Recording] = []
+        self._virtual: Virtual | None = None
+
+    def batch(self, rng: np.random.Generator) -> Batch:
+        if not self._waiting:
+            whole = recorded(self._cameras(rng, CAMERAS, RECORDING_STEPS))
+            self._waiting, self._virtual = [whole.part(i * STRETCH_STEPS) for i in range(STRETCHES)], None
+        stretch = self._waiting.pop(0)
+        return stretch.ahead, stretch.shift
+
+    def losses(self, net: TurnNet, batch: Batch) -> dict[str, Tensor]:
+        tour, virtual = toured(net, Recording(*batch), self._virtual or start(CAMERAS, batch[0].device))
+        self._virtual = recalled(virtual)
+        return {name: LOSSES[name](tour) for name in self._names}
+
+
+def _outside_percent(net: TurnNet, batch: Batch) -> Tensor:
+    """An untrained camera is steady, since it hardly turns: what it has to learn is to stay in the picture."""
+    tour, _ = toured(net, Recording(*batch), start(CAMERAS, batch[0].device))
+    return 100 * outside(tour.away[STRETCH_STEPS:])
+
+
+def outside(away: Tensor) -> Tensor:
+    """Share of the time in which a corner of the crop lies outside the picture."""
+    return (corners(conjugate(away), 1 - CROP).abs() > 1).any(dim=-1).any(dim=-1).float().mean()
 
 
 def first_net(inputs: int) -> TurnNet:
@@ -114,17 +131,17 @@ def recorded(cameras: Cameras) -> Recording:
     return Recording(canonical(product(around, conjugate(real[now - 1])[:, :, None])), shift[now - 1])
 
 
-def start(count: int) -> Virtual:
+def start(count: int, device: torch.device | None = None) -> Virtual:
     """Virtual cameras that stand still, and look somewhere near the real ones."""
     half = START_RAD / 2 * torch.randn(count, 3).clamp(-1, 1)
-    away = torch.nn.functional.normalize(torch.cat([half, torch.ones(count, 1)], dim=1), dim=1)
-    return Virtual(away, torch.tensor(NOTHING).expand(count, 4), None)
+    away = torch.nn.functional.normalize(torch.cat([half, torch.ones(count, 1)], dim=1), dim=1).to(device)
+    return Virtual(away, away.new_tensor(NOTHING).expand(count, 4), None)
 
 
 def recalled(virtual: Virtual) -> Virtual:
     """The same, but cameras that look far away are put back: from there no loss shows a way, and all learn to rest."""
     lost = virtual.away[:, :3].norm(dim=1, keepdim=True) > LOST_RAD / 2
-    fresh = start(len(virtual.away))
+    fresh = start(len(virtual.away), virtual.away.device)
     return Virtual(
         torch.where(lost, fresh.away, virtual.away), torch.where(lost, fresh.turn, virtual.turn), virtual.memory
     )

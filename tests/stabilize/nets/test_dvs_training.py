@@ -16,7 +16,9 @@ from stabilize.nets.dvs import Dvs  # noqa: E402
 from stabilize.nets.training.cameras import HANDLINGS, Cameras, camera_maker, make_cameras, noise  # noqa: E402
 from stabilize.nets.training.losses import LOSSES, Tour  # noqa: E402
 from stabilize.nets.training.quaternions import canonical, conjugate, product, rotated  # noqa: E402
-from stabilize.nets.training.turns import RECORDING_STEPS, first_net, recorded, start, toured, train  # noqa: E402
+from stabilize.nets.training.task import Plan  # noqa: E402
+from stabilize.nets.training.trainer import train  # noqa: E402
+from stabilize.nets.training.turns import RECORDING_STEPS, first_net, recorded, start, toured, turn_task  # noqa: E402
 from stabilize.path.dvs_compat import turns_by_frame  # noqa: E402
 from stabilize.path.learned import STEP_S, Flow, poses_between, turns_by_time  # noqa: E402
 from tests.stabilize.nets.test_dvs import by_formula, flow_of  # noqa: E402
@@ -98,7 +100,7 @@ def test_cameras_shake_as_they_are_handled() -> None:
 @pytest.mark.slow
 def test_it_learns_to_be_steadier_than_the_real_camera() -> None:
     weights = {"follow": 1.0, "smooth": 1.0, "even": 1.0, "barrier": 0.1}
-    state = train(camera_maker([]), weights, 40, seed=1)
+    state = train(turn_task(camera_maker([]), weights), Plan(40, seed=1)).weights
     net = first_net(92)
     recording = recorded(make_cameras(np.random.default_rng(9), 32, RECORDING_STEPS, STEP_S))
 
