@@ -269,6 +269,21 @@ CHECKPOINTS = (
             ("edvr-x4", "1dd6aFj-5w2v08VJTq5mS9OFsD-wALYD6"),
         )
     ),
+    *(
+        Checkpoint(
+            name=f"nafssr-{size}-2x",
+            network="nafssr",
+            origin=Page(f"https://drive.google.com/file/d/{drive}/view"),
+            source="https://github.com/megvii-research/NAFNet",
+            licence="MIT",
+        )
+        for size, drive in (
+            ("t", "1sBivtt5KaFMjMhBwyajYy1uemIEFQBvW"),
+            ("s", "1caVrp3fFSpwiU8RPGXe-zDD1tU110yxA"),
+            ("b", "1gOfDTfyCaff_xNm86u8sN_3MtAZvnQEk"),
+            ("l", "1SZ6bQVYTVS_AXedBEr-_mBCC-qGYHLmf"),
+        )
+    ),
     Checkpoint(
         name="rife",
         network="rife",

@@ -68,7 +68,7 @@ class RenderConfig(Settings):
             "Network that sharpens the steady frames by their neighbours; on a CPU it takes minutes a frame.",
             "--restore",
             none="none",
-            choices={"edvr": "EDVR"},
+            choices={"nafssr": "NAFSSR, each eye of a 3-D video by the other", "edvr": "EDVR"},
         ),
     ] = None
     scale: Annotated[
@@ -142,10 +142,32 @@ class RenderConfig(Settings):
     deblur: Annotated[
         bool, about("Give frames that shake has blurred the detail of sharp ones before and after.", "--deblur")
     ] = False
+    variable_rate: Annotated[
+        bool,
+        about(
+            "With new pictures between frames: show each frame at its own time, and keep the rate only roughly.",
+            "--variable-rate",
+        ),
+    ] = False
+    hyperlapse: Annotated[
+        Annotated[int, Meta(ge=2, le=100)] | None,
+        about(
+            "So many times as fast, of the frames whose views lie best on a smooth path.",
+            "--hyperlapse",
+            "",
+            "TIMES",
+            "none",
+        ),
+    ] = None
 
     @property
     def has_own_times(self) -> bool:
         """Whether the output has frames at other times than the input."""
+        return self.has_new_pictures or self.hyperlapse is not None
+
+    @property
+    def has_new_pictures(self) -> bool:
+        """Whether the output shows moments between the frames."""
         return self.slow != 1 or self.speed != 1 or self.fps is not None
 
 

@@ -42,5 +42,37 @@ class DecodeConfig(Settings):
     ] = "frame"
     fps: Annotated[
         Annotated[float, Meta(ge=0.01, le=1000)] | None,
-        about("Rate of numbered pictures, such as img%04d.png.", "--fps", "per second", "RATE", "25"),
+        about(
+            "Rate of numbered pictures, such as img%04d.png; for a video the same as --output-fps.",
+            "--fps",
+            "per second",
+            "RATE",
+            "25 for pictures",
+        ),
     ] = None
+    stereo: Annotated[
+        Literal["auto", "sbs", "tab", "mkv3d", "off"],
+        about(
+            "How the eyes of a 3-D video lie in its frames; both are steadied as one.",
+            "--stereo",
+            choices={
+                "auto": "as the file says, if it does",
+                "sbs": "side by side",
+                "tab": "top and bottom",
+                "mkv3d": "as Matroska's stereo mode, or another mark, says: a file without one is refused",
+                "off": "the frame is one picture",
+            },
+        ),
+    ] = "auto"
+    eyes: Annotated[
+        Literal["auto", "full", "half"],
+        about(
+            "Whether the eyes of a 3-D video are squeezed into its frames.",
+            "--eyes",
+            choices={
+                "auto": "by their shape",
+                "full": "each is shown as it is stored",
+                "half": "each is stretched to the size of the frame",
+            },
+        ),
+    ] = "auto"

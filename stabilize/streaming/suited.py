@@ -24,7 +24,9 @@ POSSIBLE: dict[str, tuple[tuple[Any, ...], str]] = {
     "render.restore": ((None,), "the frames after one come too late"),
     "render.fill_net": ((None,), CROPPED),
     "render.no_enlarge": ((False,), "how much will be cropped is not known yet"),
-    "decode": (("frame", None), "each frame becomes one picture, when it comes"),
+    "render.hyperlapse": ((None,), "all that comes is shown"),
+    "render.variable_rate": ((False,), "live video keeps its times"),
+    "decode": (("frame", "auto", None), "each frame becomes one picture, when it comes"),
     "gyro": ((None, "off"), NO_LOG),
     "part": ((None, 0), "all that comes is shown"),
 }

@@ -31,7 +31,7 @@ FIRST = (
 )
 """Those that matter most, in the page's order."""
 # Which frames there are, and files of this machine, are chosen on the command line alone.
-FIXED_SECTIONS, FIXED = ("part", "decode"), ("gyro.lens", "encode.overwrite")
+FIXED_SECTIONS, FIXED = ("part", "decode"), ("gyro.lens", "render.hyperlapse", "encode.overwrite")
 
 
 def controls(config: Config) -> list[dict[str, Any]]:

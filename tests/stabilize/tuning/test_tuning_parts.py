@@ -51,6 +51,9 @@ def test_every_setting_has_a_control_or_is_left_to_the_command_line() -> None:
         "part.end_s",
         "decode.deinterlace",
         "decode.fps",
+        "decode.stereo",
+        "decode.eyes",
+        "render.hyperlapse",
         "gyro.lens",
         "encode.overwrite",
     } | {"path.strength"}
