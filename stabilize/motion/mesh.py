@@ -22,6 +22,7 @@ STIFFNESS = 1.5  # data points that one unit of bending outweighs
 PULL = 0.02  # draws what nothing supports to the global motion
 OUTLIER_UNITS = 0.012  # 4 px of 640: further off is something that moves by itself
 STRETCH_MIN = 0.3  # share of its area that a cell keeps at least, and its orientation
+LATER, EARLIER = np.tril_indices(4)  # all pairs of the nodes of a cell
 
 
 def mesh_shape(half_extent: tuple[float, float]) -> Shape:
@@ -41,14 +42,11 @@ def _bending(shape: Shape) -> Float:
     reaches two rows far. First differences count too, weakly.
     """
     n = shape[0] * shape[1]
-    normal = np.zeros((n, n))
-    index = np.arange(n).reshape(shape)
-    for grid in (index, index.T):
-        for line in grid:
-            for kernel in (np.array([1.0, -2.0, 1.0]), np.array([0.4, -0.4])):
-                for k in range(len(line) - len(kernel) + 1):
-                    nodes = line[k : k + len(kernel)]
-                    normal[np.ix_(nodes, nodes)] += np.outer(kernel, kernel)
+    nodes, normal = np.eye(n).reshape(*shape, n), np.zeros((n, n))
+    for axis in (0, 1):
+        for order, weight in ((2, 1.0), (1, 0.4)):
+            differences = weight * np.diff(nodes, order, axis).reshape(-1, n)
+            normal += differences.T @ differences
     normal = STIFFNESS * normal + PULL * np.eye(n)
     band = np.zeros((2 * shape[1] + 1, n))
     for k in range(len(band)):
@@ -57,15 +55,15 @@ def _bending(shape: Shape) -> Float:
 
 
 def _hat(points: Float, half_extent: tuple[float, float], shape: Shape) -> tuple[Index, Float]:
-    """Nodes (k, 4) around each point and their bilinear weights (k, 4)."""
+    """Nodes (4, k) around each point, ascending, and their bilinear weights (4, k)."""
     rows, cols = shape
     u = np.clip((points[:, 0] / half_extent[0] + 1) / 2 * (cols - 1), 0, cols - 1 - 1e-9)
     v = np.clip((points[:, 1] / half_extent[1] + 1) / 2 * (rows - 1), 0, rows - 1 - 1e-9)
     left, top = u.astype(np.intp), v.astype(np.intp)
     fu, fv = u - left, v - top
     first = top * cols + left
-    nodes = np.stack([first, first + 1, first + cols, first + cols + 1], axis=1)
-    return nodes, np.stack([(1 - fu) * (1 - fv), fu * (1 - fv), (1 - fu) * fv, fu * fv], axis=1)
+    nodes = np.array([first, first + 1, first + cols, first + cols + 1])
+    return nodes, np.array([(1 - fu) * (1 - fv), fu * (1 - fv), (1 - fu) * fv, fu * fv])
 
 
 def local_motion(
@@ -75,29 +73,20 @@ def local_motion(
     (k,): weight of each point before its distance is known.
     """
     nodes, hat = _hat(points, half_extent, shape)
-    weight = trust * robust_weight(np.linalg.norm(residual, axis=1), OUTLIER_UNITS)
-    values = np.zeros((shape[0] * shape[1], 2))
-    for _ in range(2):
-        values = _solve(nodes, hat, weight, residual, shape)
-        rest = residual - np.einsum("ki,kic->kc", hat, values[nodes])
-        weight = trust * robust_weight(np.linalg.norm(rest, axis=1), OUTLIER_UNITS / 2)
+    wanted = np.ascontiguousarray(residual.T)
+    first = _solve(nodes, hat, trust * robust_weight(np.linalg.norm(wanted, axis=0), OUTLIER_UNITS), wanted, shape)
+    rest = wanted - (first.T.take(nodes, axis=1) * hat).sum(axis=1)
+    values = _solve(nodes, hat, trust * robust_weight(np.linalg.norm(rest, axis=0), OUTLIER_UNITS / 2), wanted, shape)
     return unfold(values.reshape(*shape, 2), half_extent).astype(np.float16)
 
 
 def _solve(nodes: Index, hat: Float, weight: Float, residual: Float, shape: Shape) -> Float:
-    """Weighted least squares with bending, as a banded system: (n, 2)."""
+    """Weighted least squares of residuals (2, k) with bending, as a banded system: (n, 2)."""
     bending = _bending(shape)
     n = bending.shape[1]
-    band = bending.ravel().copy()
-    for i in range(4):
-        for j in range(i + 1):  # nodes[:, i] >= nodes[:, j]
-            at = (nodes[:, i] - nodes[:, j]) * n + nodes[:, j]
-            band += np.bincount(at, weight * hat[:, i] * hat[:, j], minlength=band.size)
-    right = np.zeros((n, 2))
-    for i in range(4):
-        for c in (0, 1):
-            right[:, c] += np.bincount(nodes[:, i], weight * hat[:, i] * residual[:, c], minlength=n)
-    normal = band.reshape(bending.shape)
+    weighted, at = weight * hat, (nodes[LATER] - nodes[EARLIER]) * n + nodes[EARLIER]
+    normal = bending + np.bincount(at.ravel(), (weighted[LATER] * hat[EARLIER]).ravel(), bending.size).reshape(-1, n)
+    right = np.array([np.bincount(nodes.ravel(), (weighted * axis).ravel(), n) for axis in residual]).T
     return np.asarray(solveh_banded(normal, right, lower=True, overwrite_ab=True, check_finite=False))
 
 

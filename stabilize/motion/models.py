@@ -1,7 +1,8 @@
 """Global motion models, fitted by weighted least squares, and the choice among them by evidence.
 
 All fits map `prev` (k, 2) to `next` (k, 2), any unit, and return 3x3 matrices. Points are expected near the origin with
-extent of about 1 (the unit frame), which conditions the equations.
+extent of about 1 (the unit frame), which conditions the equations. Inside, coordinates are rows of k numbers: along an
+axis of two, numpy is several times slower.
 """
 
 from __future__ import annotations
@@ -37,46 +38,48 @@ def translation(prev: Float, next_: Float, weight: Float) -> Float:
 
 def similarity(prev: Float, next_: Float, weight: Float) -> Float:
     """Rotation, uniform scale and shift (Umeyama 1991, in complex numbers)."""
-    p, q = prev[:, 0] + 1j * prev[:, 1], next_[:, 0] + 1j * next_[:, 1]
+    p, q = (np.ascontiguousarray(points, np.float64).view(np.complex128)[:, 0] for points in (prev, next_))
     total = weight.sum()
     p0, q0 = weight @ p / total, weight @ q / total
     p = p - p0
-    z = weight * p.conj() @ (q - q0) / max(float(weight @ (p.real**2 + p.imag**2)), 1e-12)
+    weighted = weight * p
+    z = np.vdot(weighted, q) / max(np.vdot(weighted, p).real, 1e-12)
     w = q0 - z * p0
     return np.array([[z.real, -z.imag, w.real], [z.imag, z.real, w.imag], [0, 0, 1.0]])
 
 
 def affine(prev: Float, next_: Float, weight: Float) -> Float:
     """Six parameters."""
-    design = _homogeneous(prev)
-    weighted = (design * weight[:, None]).T
-    solution = np.linalg.solve(weighted @ design + RIDGE * np.eye(3), weighted @ next_)
-    return np.vstack([solution.T, [0, 0, 1.0]])
+    design, H = _homogeneous(prev), np.eye(3)
+    weighted = design * weight
+    H[:2] = np.linalg.solve(weighted @ design.T + RIDGE * H, weighted @ next_).T
+    return H
 
 
 def homography(prev: Float, next_: Float, weight: Float) -> Float:
     """Eight parameters, minimising the transfer error by Gauss-Newton from the affine fit (Hartley & Zisserman 4.5)."""
-    H = affine(prev, next_, weight)
-    points, k = _homogeneous(prev), len(prev)
-    jacobian = np.zeros((2 * k, 8))  # of all x, then of all y
-    both = np.concatenate([weight, weight])
-    for _ in range(2):
-        image = points @ H.T
-        scaled = points / image[:, 2:]
-        mapped = image[:, :2] / image[:, 2:]
-        jacobian[:k, :3] = jacobian[k:, 3:6] = scaled
-        jacobian[:k, 6:] = -mapped[:, :1] * scaled[:, :2]
-        jacobian[k:, 6:] = -mapped[:, 1:] * scaled[:, :2]
-        weighted = (jacobian * both[:, None]).T
-        step = np.linalg.solve(weighted @ jacobian + RIDGE * np.eye(8), weighted @ (next_ - mapped).T.ravel())
-        H = H + np.append(step, 0.0).reshape(3, 3)
-    return H
+    return _refined(_refined(affine(prev, next_, weight), prev, next_, weight), prev, next_, weight)
+
+
+def _refined(H: Float, prev: Float, next_: Float, weight: Float) -> Float:
+    """A homography after one step of Gauss-Newton."""
+    points, root = _homogeneous(prev), np.sqrt(weight)
+    image = H @ points
+    scaled, mapped = points * (root / image[2]), image[:2] / image[2]
+    rows = np.zeros((9, 2, len(prev)))  # derivatives by the eight parameters, and the residual; of x and of y
+    rows[:3, 0] = rows[3:6, 1] = scaled
+    rows[6:8] = scaled[:2, None] * -mapped
+    rows[8] = (next_.T - mapped) * root
+    flat = rows.reshape(9, -1)
+    normal, step = flat[:8] @ flat.T, np.zeros(9)
+    step[:8] = np.linalg.solve(normal[:, :8] + RIDGE * np.eye(8), normal[:, 8])
+    return H + step.reshape(3, 3)
 
 
 def _homogeneous(points: Float) -> Float:
-    """(k, 2) -> (k, 3)."""
-    lifted = np.ones((len(points), 3))
-    lifted[:, :2] = points
+    """(k, 2) -> (3, k)."""
+    lifted = np.empty((3, len(points)))
+    lifted[:2], lifted[2] = points.T, 1
     return lifted
 
 
@@ -91,15 +94,23 @@ LADDER: dict[MotionModel, tuple[Fit, int]] = {
 
 def transfer(H: Float, points: Float) -> Float:
     """Points (..., 2) mapped by H (3, 3)."""
-    depth = np.asarray(points @ H[2, :2] + H[2, 2])
+    return _mapped(H, points.reshape(-1, 2)).T.reshape(points.shape)
+
+
+def _mapped(H: Float, points: Float) -> Float:
+    """(k, 2) -> (2, k)."""
+    image = H @ _homogeneous(points)
+    depth = image[2]
     depth[np.abs(depth) < 1e-9] = 1e-9
-    return np.asarray((points @ H[:2, :2].T + H[:2, 2]) / depth[..., None])
+    return np.asarray(image[:2] / depth)
 
 
 def errors(H: Float, prev: Float, next_: Float) -> Float:
     """Transfer distance (k,)."""
-    off = transfer(H, prev) - next_
-    return np.asarray(np.sqrt(np.einsum("kc,kc->k", off, off)))
+    off = _mapped(H, prev)
+    off -= next_.T
+    off *= off
+    return np.asarray(np.sqrt(off[0] + off[1]))
 
 
 def robust_weight(distance: Float, scale: float) -> Float:
@@ -129,11 +140,11 @@ def choose(
     for model, (fit, parameters) in LADDER.items():
         if 2 * len(prev) < parameters + 4 or model > highest:
             break
-        H = _fit_robustly(fit, matches, held, scale)
+        H = _fit_robustly(fit, matches, held, scale) if parameters else fit(*matches)
         if model is MotionModel.SIMILARITY:
             held = anchors, transfer(H, anchors), np.full(len(anchors), ANCHOR_SHARE * trust.sum() / ANCHOR_COUNT)
         distance = np.minimum(errors(H, prev, next_), 2 * scale)
-        variance = float(np.mean(distance**2)) / 2 + floor**2
+        variance = float(distance @ distance) / len(distance) / 2 + floor**2
         length = 2 * effective * np.log(variance) + parameters * np.log(2 * effective)
         if best is None or length < best[0]:
             best = (length, model, H)
@@ -144,7 +155,7 @@ def choose(
 def _anchors(points: Float, half_extent: tuple[float, float]) -> Float:
     """Places (m, 2) of the frame that are far from all points (k, 2)."""
     grid = node_positions(*ANCHOR_SHAPE, half_extent).reshape(-1, 2)
-    square = ((grid[:, None] - points) ** 2).sum(axis=2).min(axis=1)
+    square = ((grid[:, :1] - points[:, 0]) ** 2 + (grid[:, 1:] - points[:, 1]) ** 2).min(axis=1)
     return np.asarray(grid[square > ANCHOR_DISTANCE_UNITS**2])
 
 
@@ -154,13 +165,14 @@ def _fit_robustly(fit: Fit, matches: Weighted, held: Weighted, scale: float) -> 
     The weights of what is `held` stay as they are.
     """
     prev, next_, trust = matches
-    weight = trust
-    all_prev, all_next = np.concatenate([prev, held[0]]), np.concatenate([next_, held[1]])
-    H = fit(all_prev, all_next, np.concatenate([weight, held[2]]))
+    all_prev, all_next, weight = (np.concatenate(both) for both in zip(matches, held, strict=True))
+    H = fit(all_prev, all_next, weight)
     for shrink in (1.0, 0.5, 0.25):
         distance = errors(H, prev, next_)
-        weight = trust * robust_weight(distance, max(shrink * scale, OUTLIER_MEDIANS * _middle(distance))) + 1e-9
-        H = fit(all_prev, all_next, np.concatenate([weight, held[2]]))
+        outlier = max(shrink * scale, OUTLIER_MEDIANS * _middle(distance))
+        weight[: len(trust)] = trust * robust_weight(distance, outlier) + 1e-9
+        # The one fit that iterates goes on from where it is.
+        H = _refined(H, all_prev, all_next, weight) if fit is homography else fit(all_prev, all_next, weight)
     return H
 
 
