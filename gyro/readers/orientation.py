@@ -6,7 +6,6 @@ from dataclasses import replace
 from pathlib import Path
 
 import numpy as np
-from scipy.spatial.transform import Rotation
 
 from gyro.errors import LogError
 from gyro.log import GyroLog
@@ -30,6 +29,8 @@ def read_orientation(path: Path, name: str, form: TextForm, columns: Columns, op
 def log_from_orientation(path: Path, name: str, table: Table, columns: Columns, options: ReadOptions) -> GyroLog:
     """Return the log of a table of t, w, x, y, z, the orientation of the sensor in the world: the mean rates between
     two rows, at the time between them."""
+    from scipy.spatial.transform import Rotation  # loaded on demand: every run looks for logs, few find such
+
     count, quaternion = table.values[:, 0], table.values[:, 1:]
     usable = np.abs(np.linalg.norm(quaternion, axis=1) - 1) < LENGTH_TOLERANCE
     if usable.sum() < 3 or usable.mean() < 0.5:

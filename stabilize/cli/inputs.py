@@ -59,10 +59,10 @@ def find_sequence(sources: Sequence[Path], config: Config) -> Pictures | None:
 
 
 def _is_folder_of_videos(sources: Sequence[Path]) -> bool:
-    from stabilize.batches.jobs import VIDEO_SUFFIXES
-
     if not os.path.isdir(sources[0]):
         return False
+    from stabilize.batches.jobs import VIDEO_SUFFIXES
+
     below = (name for _, _, names in os.walk(sources[0]) for name in names)
     return len(sources) > 1 or any(Path(name).suffix.lower() in VIDEO_SUFFIXES for name in below)
 

@@ -76,6 +76,8 @@ def _shown_order(info: MediaInfo) -> str:
     votes: Counter[str] = Counter()
     for frames in glimpses(info, PLACES, PLACE_FRAMES, size, quick=True):
         votes.update({kind: _count([gray for _, gray in frames], kind) for kind in ("tff", "bff", "progressive")})
+        if not info.video.interlaced and votes["progressive"] > (1 - SURE_SHARE) * PLACES * PLACE_FRAMES:
+            break  # the other places cannot outvote the flags any more
     kind, count = votes.most_common(1)[0] if votes else ("", 0)
     return kind if count >= max(SURE_FRAMES, SURE_SHARE * votes.total()) else ""
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import threading
 from concurrent.futures import ThreadPoolExecutor
+from functools import partial
 
 import pytest
 
@@ -13,9 +14,13 @@ from stabilize.parallel import Shared
 def test_what_several_threads_need_is_computed_once() -> None:
     shared, together, computed = Shared[int, int](2), threading.Barrier(8), []
 
+    def compute(key: int) -> int:
+        computed.append(key)
+        return 10 + key
+
     def ask(number: int) -> int:
         together.wait()
-        return shared.get(number % 2, lambda: computed.append(number % 2) or 10 + number % 2)
+        return shared.get(number % 2, partial(compute, number % 2))
 
     with ThreadPoolExecutor(8) as pool:
         assert list(pool.map(ask, range(8))) == [10, 11] * 4
@@ -23,9 +28,9 @@ def test_what_several_threads_need_is_computed_once() -> None:
 
 
 def test_only_the_last_results_are_held() -> None:
-    shared, computed = Shared[int, None](2), []
+    shared, computed = Shared[int, None](2), list[int]()
     for key in (1, 2, 1, 3, 2, 1):
-        shared.get(key, lambda key=key: computed.append(key))
+        shared.get(key, partial(computed.append, key))
     assert computed == [1, 2, 3, 1]
 
 
