@@ -6,7 +6,7 @@ QUIET := PYTHONWARNINGS='ignore:Editable installation'
 
 .PHONY: run test test-slow test-by-hand lint types check samples settings site gallery clean
 
-$(STAMP): pyproject.toml constraints.txt
+$(STAMP): pyproject.toml constraints.txt setup.py $(wildcard stabilize/kernels/*.[ch])
 	test -x $(PY) || python3 -m venv .venv
 	$(PY) -m pip install --quiet --upgrade pip
 	$(QUIET) $(PY) -m pip install --quiet --editable '.[dev]' --constraint constraints.txt
@@ -45,7 +45,7 @@ gallery: $(STAMP)  ## make the moving pictures of the README and the gallery aga
 	$(PY) -m benchmarks.gallery
 
 clean:
-	rm -rf .venv out site build dist *.egg-info tests/.generated
+	rm -rf .venv out site build dist *.egg-info tests/.generated stabilize/kernels/*.so
 
 settings: $(STAMP)  ## write docs/settings.md from the descriptions in stabilize/settings/
 	$(PY) -m stabilize.config > docs/settings.md

@@ -16,7 +16,7 @@ import cv2
 import numpy as np
 import scipy
 
-from stabilize import __version__
+from stabilize import __version__, kernels
 from stabilize.artifacts import fingerprint, load_motion, save_motion
 from stabilize.caches import cache_folder
 from stabilize.config import Config
@@ -82,7 +82,7 @@ def _file(info: MediaInfo, config: Config, matches: bool) -> Path | None:
     code += [(library.__name__, library.__version__) for library in LIBRARIES]
     # The fingerprint knows only both ends of a file: another one may have the same.
     content = (source, os.path.realpath(info.path), status.st_mtime_ns, info.span, info.video.interlacing)
-    facts = (*content, config.motion, motion_look_ahead(config), matches, __version__, code)
+    facts = (*content, config.motion, motion_look_ahead(config), matches, __version__, code, kernels.USED)
     return cache_folder("motions", FOLDER_VARIABLE) / f"{hashlib.sha256(repr(facts).encode()).hexdigest()[:32]}.npz"
 
 

@@ -17,7 +17,7 @@ import stabilize
 ROOT = Path(__file__).parents[1]
 LAYERS = [
     {"errors", "checks", "matches", "timeline", "core", "parallel", "progress", "spool"}
-    | {"schema", "settings", "caches", "plugins"},
+    | {"schema", "settings", "caches", "plugins", "kernels"},
     {"fields", "video", "nets"},
     {"motion", "path", "rendering", "fuse", "gyroscope", "gyro_lens"},
     {"archive", "artifacts", "path_file", "path_page", "config", "report", "solution", "verdict"},

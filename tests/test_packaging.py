@@ -16,7 +16,10 @@ from pathlib import Path
 
 import pytest
 
+from stabilize import kernels
+
 ROOT = Path(__file__).parents[1]
+KERNELS = "stabilize/kernels/_compiled.abi3.so"
 PROJECT = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]
 
 
@@ -61,7 +64,8 @@ def test_the_source_archive_is_the_project(built: Built) -> None:
 def test_the_wheel_has_every_package_and_nothing_else(built: Built) -> None:
     packages = ("stabilize/", "gyro/", "metrics/", "localfiles/")
     wanted = {name for name in committed() if name.startswith(packages)}
-    assert wanted == {name for name in built.wheel if ".dist-info/" not in name}
+    assert wanted == {name for name in built.wheel if ".dist-info/" not in name} - {KERNELS}
+    assert KERNELS in built.wheel or not kernels.USED
 
 
 @pytest.mark.slow

@@ -8,6 +8,7 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
+from stabilize import kernels
 from stabilize.core import Float32, UInt8
 from stabilize.motion.faint import REDUCED, from_reduced, is_faint, is_nothing, reduced
 
@@ -70,11 +71,7 @@ def corners(gray: UInt8) -> Corners:
 def _strongest(gray: UInt8, grid: tuple[int, int]) -> tuple[Float32, Float32]:
     """The pixel (cells, 2) of the best corner of each cell of the grid, and its strength (cells,)."""
     height, width = gray.shape
-    strength = cv2.cornerMinEigenVal(gray, BLOCK_PX)
-    margin = min(MARGIN_PX, height // 8, width // 8)
-    if margin:
-        strength[:margin] = strength[-margin:] = 0
-        strength[:, :margin] = strength[:, -margin:] = 0
+    strength = _strength(gray, min(MARGIN_PX, height // 8, width // 8))
     ch, cw = height // grid[0], width // grid[1]
     tiles = strength[: ch * grid[0], : cw * grid[1]].reshape(grid[0], ch, grid[1], cw)
     blocks = tiles.transpose(0, 2, 1, 3).reshape(grid[0] * grid[1], ch * cw)
@@ -83,3 +80,16 @@ def _strongest(gray: UInt8, grid: tuple[int, int]) -> tuple[Float32, Float32]:
     y = cell // grid[1] * ch + best // cw
     x = cell % grid[1] * cw + best % cw
     return np.stack([x, y], axis=1).astype(np.float32), blocks[cell, best]
+
+
+def _strength(gray: UInt8, margin_px: int) -> Float32:
+    """How much of a corner each pixel is; 0 along the border."""
+    strength = np.empty(gray.shape, np.float32)
+    if kernels.takes(gray) and kernels.compiled.BLOCK == BLOCK_PX and margin_px > BLOCK_PX // 2:
+        kernels.compiled.corner_strength(gray, strength)
+    else:
+        cv2.cornerMinEigenVal(gray, BLOCK_PX, strength)
+    if margin_px:
+        strength[:margin_px] = strength[-margin_px:] = 0
+        strength[:, :margin_px] = strength[:, -margin_px:] = 0
+    return strength

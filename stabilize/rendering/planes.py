@@ -6,8 +6,9 @@ from collections.abc import Iterator
 
 import numpy as np
 
+from stabilize import kernels
 from stabilize.core import Float32, WarpField
-from stabilize.rendering.sampling import SAMPLERS, Band
+from stabilize.rendering.sampling import SAMPLERS, Band, bicubic
 from stabilize.rendering.siting import Index, between_nodes, plane_nodes, siting_of
 from stabilize.settings import RenderConfig
 from stabilize.video.frame import Frame, PixelLayout, Plane
@@ -16,7 +17,7 @@ BAND_SAMPLES = 1 << 15  # the map of so many stays in a core's cache until it ha
 
 
 class CpuWarp:
-    """OpenCV's remap, band by band. See `backends.Warp`."""
+    """The compiled kernel, or OpenCV's remap band by band. See `backends.Warp`."""
 
     def __init__(self, config: RenderConfig, siting: str) -> None:
         self._sample = SAMPLERS[config.interpolation]
@@ -24,8 +25,12 @@ class CpuWarp:
 
     def __call__(self, source: Frame, field: WarpField, out: Frame) -> None:
         for layout, plane, target in zip(source.layout.planes, source.planes, out.planes, strict=True):
-            bands = plane_map(field, out.size, (layout.width_shift, layout.height_shift), self._siting)
-            self._sample(plane, bands, target)
+            form = out.size, (layout.width_shift, layout.height_shift), self._siting
+            if self._sample is bicubic and kernels.takes(plane, target):
+                (x, y), top, below_share = _node_rows(field, *form)
+                kernels.compiled.warp_bicubic(plane, x, y, (top + below_share).astype(np.float32)[None], target)
+            else:
+                self._sample(plane, plane_map(field, *form), target)
             _within_depth(target, source.layout)
 
 
@@ -34,16 +39,10 @@ def plane_map(field: WarpField, out_size: tuple[int, int], shifts: tuple[int, in
 
     Both are subsampled by 2**`shifts` (x, y). The arrays of a band are overwritten by the next.
     """
-    rows, cols = field.source_px.shape[:2]
-    place = siting_of(siting)
-    left, right_share = between_nodes(cols, out_size[0], shifts[0], place[0])
-    top, below_share = between_nodes(rows, out_size[1], shifts[1], place[1])
-    wide = []  # the nodes' rows over all columns, x and y
-    for axis in (0, 1):
-        nodes = plane_nodes(field.source_px, shifts, place, axis)
-        wide.append(nodes[:, left] + right_share * (nodes[:, left + 1] - nodes[:, left]))
-    count = min(max(1, BAND_SAMPLES // len(left)), len(top))
-    buffer = np.empty((2, count, len(left)), np.float32)
+    wide, top, below_share = _node_rows(field, out_size, shifts, siting)
+    width = wide[0].shape[1]
+    count = min(max(1, BAND_SAMPLES // width), len(top))
+    buffer = np.empty((2, count, width), np.float32)
     for start in range(0, len(top), count):
         band = slice(start, min(start + count, len(top)))
         around = slice(top[band.start], top[band.stop - 1] + 2)
@@ -52,6 +51,19 @@ def plane_map(field: WarpField, out_size: tuple[int, int], shifts: tuple[int, in
         np.matmul(weights, wide[0][around], out=x)
         np.matmul(weights, wide[1][around], out=y)
         yield Band(band, x, y)
+
+
+def _node_rows(
+    field: WarpField, out_size: tuple[int, int], shifts: tuple[int, int], siting: str
+) -> tuple[list[Float32], Index, Float32]:
+    """x and y (rows of nodes, columns of the plane); and for each row of the plane, `between_nodes`."""
+    rows, cols = field.source_px.shape[:2]
+    place = siting_of(siting)
+    left, right_share = between_nodes(cols, out_size[0], shifts[0], place[0])
+    columns = np.bincount(left, minlength=cols - 1)  # of each cell
+    axes = (plane_nodes(field.source_px, shifts, place, axis) for axis in (0, 1))
+    wide = [nodes[:, :-1].repeat(columns, 1) + right_share * np.diff(nodes).repeat(columns, 1) for nodes in axes]
+    return wide, *between_nodes(rows, out_size[1], shifts[1], place[1])
 
 
 def _weights(above: Index, below_share: Float32) -> Float32:

@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from functools import partial
 from typing import Any
 
 import cv2
 import numpy as np
 
+from stabilize import kernels
 from stabilize.core import Float32, UInt8
 from stabilize.motion.faint import from_reduced, reduced, to_reduced
 from stabilize.motion.sources.contract import MotionSource, PicturePair, PointMatches
@@ -24,6 +26,7 @@ COMMON_SHIFT_MIN_PX = 8.0  # less, and the pyramid finds it by itself
 COMMON_SHIFT_MIN_RESPONSE = 0.1  # of phase correlation: no shift stands out below
 SAME_GAIN, SAME_LEVELS = (0.97, 1.03), 3.0  # change of contrast and of mean gray level that following does not notice
 GAIN_LIMITS = (0.4, 2.5)  # of contrast: beyond, the picture is another one
+Tracked = tuple[Float32, UInt8]  # where points (k, 2) are, and whether each was found (k,)
 
 
 def klt(pair: PicturePair) -> PointMatches:
@@ -47,18 +50,42 @@ def follow_wide(pair: PicturePair) -> PointMatches:
 def _lucas_kanade(
     prev: Picture, next_: Picture, points: Float32, window_px: tuple[int, int], levels: int = PYRAMID_LEVELS
 ) -> PointMatches:
-    target = _same_exposure(prev, next_)
-    guess = points + common_shift(prev, next_)
+    first, second = prev.gray, _same_exposure(prev, next_)
+    if kernels.takes(first, second) and window_px == (kernels.compiled.WINDOW,) * 2:
+        one, other = _pyramid(first, levels), _pyramid(second, levels)
+        forward, backward = partial(_by_kernel, one, other), partial(_by_kernel, other, one)
+    else:
+        track = partial(_by_opencv, {"winSize": window_px, "maxLevel": levels - 1, "criteria": CRITERIA})
+        forward, backward = partial(track, first, second), partial(track, second, first)
+    shift = common_shift(prev, next_)
+    there, found = forward(points, points + shift)
+    # The way back does not start at the origin, so a gross error cannot hide behind its own start.
+    back, returned = backward(there, there - shift)
+    ok = (found > 0) & (returned > 0) & (np.hypot(*(back - points).T) < ROUND_TRIP_MAX_PX)
+    return PointMatches(there, ok.astype(np.float32))
+
+
+def _by_opencv(options: dict[str, Any], prev: UInt8, next_: UInt8, points: Float32, guesses: Float32) -> Tracked:
     flags = cv2.OPTFLOW_USE_INITIAL_FLOW
-    options: dict[str, Any] = {"winSize": window_px, "maxLevel": levels - 1, "criteria": CRITERIA}
-    there, found, _ = cv2.calcOpticalFlowPyrLK(prev.gray, target, points, guess.copy(), flags=flags, **options)
-    # The way back starts at the origin, so a gross error cannot hide behind its own start.
-    back, returned, _ = cv2.calcOpticalFlowPyrLK(
-        target, prev.gray, there, (there - (guess - points)).astype(np.float32), flags=flags, **options
-    )
-    distance = np.linalg.norm(back.reshape(-1, 2) - points, axis=1)
-    ok = (found.ravel() > 0) & (returned.ravel() > 0) & (distance < ROUND_TRIP_MAX_PX)
-    return PointMatches(np.asarray(there.reshape(-1, 2), np.float32), ok.astype(np.float32))
+    there, found, _ = cv2.calcOpticalFlowPyrLK(prev, next_, points, guesses, flags=flags, **options)
+    return np.asarray(there.reshape(-1, 2), np.float32), np.asarray(found.ravel(), np.uint8)
+
+
+def _by_kernel(prev: list[UInt8], next_: list[UInt8], points: Float32, guesses: Float32) -> Tracked:
+    there, found = np.ascontiguousarray(guesses / 2 ** len(prev), np.float32), np.empty((1, len(points)), np.uint8)
+    for level in reversed(range(len(prev))):
+        there *= 2
+        at = np.ascontiguousarray(points / 2**level, np.float32)
+        kernels.compiled.refine_matches(prev[level], next_[level], at, there, found, ITERATIONS, STEP_MIN_PX)
+    return there, found[0]
+
+
+def _pyramid(gray: UInt8, levels: int) -> list[UInt8]:
+    """The picture and its halves, as long as they are larger than a window, each with the border of the kernel."""
+    pictures, side = [gray], kernels.compiled.BORDER
+    while len(pictures) < levels and min(pictures[-1].shape) > 2 * kernels.compiled.WINDOW:
+        pictures.append(np.asarray(cv2.pyrDown(pictures[-1])))
+    return [np.asarray(cv2.copyMakeBorder(one, side, side, side, side, cv2.BORDER_REFLECT_101)) for one in pictures]
 
 
 def common_shift(prev: Picture, next_: Picture) -> Float32:

@@ -1,0 +1,105 @@
+"""The compiled kernels give what OpenCV gives in their place, and touch nothing but their arrays."""
+
+from __future__ import annotations
+
+import os
+import shutil
+from pathlib import Path
+
+import cv2
+import numpy as np
+import pytest
+
+from stabilize import kernels
+from stabilize.core import WarpField
+from stabilize.motion.features import corners
+from stabilize.motion.sources import PicturePair, prepare
+from stabilize.motion.sources.klt import klt
+from stabilize.rendering.planes import CpuWarp
+from stabilize.settings import RenderConfig
+from stabilize.video.frame import Frame
+from stabilize.video.layouts import LAYOUTS
+
+built = pytest.mark.skipif(not kernels.USED, reason="the kernels are not built, or the processor has no AVX2")
+
+
+def with_and_without(work):
+    compiled = work()
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(kernels, "USED", False)
+        return compiled, work()
+
+
+def texture(height, width):
+    noise = np.random.default_rng(0).normal(size=(height, width))
+    octaves = sum(sigma * cv2.GaussianBlur(noise, (0, 0), sigma) for sigma in (1.5, 4, 10))
+    return np.clip(128 + 60 * np.asarray(octaves), 0, 255).astype(np.uint8)
+
+
+def test_they_are_built_where_they_can_be():
+    """A build that fails is silent, and would skip all tests below."""
+    cpu = Path("/proc/cpuinfo")
+    if not (os.environ.get("CI") and shutil.which("gcc") and cpu.exists() and " avx2" in cpu.read_text()):
+        pytest.skip("asked only of CI with gcc and AVX2")
+    assert kernels.USED
+
+
+@built
+@pytest.mark.parametrize("size", [(16, 1), (17, 5), (301, 47)])
+@pytest.mark.parametrize(
+    ("scale", "roll", "rough_px"), [(1, 0, 0), (0.8, 0.02, 0), (1.2, -0.5, 1), (1, 1.57, 0), (1, 3, 0), (4, 0, 60)]
+)
+def test_the_warp_is_within_a_code_value_of_opencv(size, scale, roll, rough_px):
+    rng, (width, height) = np.random.default_rng(1), size
+    source = rng.choice(np.array([0, 255, 90], np.uint8), (height, width))[::-1]  # overshoots as far as any can
+    nodes = np.linspace(-width, width, 9) / 2 + 0.5j * np.linspace(-height, height, 5)[:, None]
+    nodes = nodes * scale * np.exp(1j * roll) + complex(width - 1, height - 1) / 2
+    field = WarpField((np.dstack([nodes.real, nodes.imag]) + rng.normal(0, rough_px, (5, 9, 2))).astype(np.float32))
+
+    def warped():
+        around, gray = np.full((height + 2, width + 32), 7, np.uint8), LAYOUTS["gray"]
+        CpuWarp(RenderConfig(), "left")(Frame(0, gray, (source,)), field, Frame(0, gray, (around[1:-1, 16:-16],)))
+        return around.astype(int)
+
+    compiled, plain = with_and_without(warped)
+    assert np.abs(compiled - plain).max() <= 1 and np.mean(compiled != plain) < 0.03
+
+
+@built
+@pytest.mark.parametrize("shape", [(24, 24), (97, 131), (180, 320)])
+def test_corners_are_those_of_opencv(shape):
+    compiled, plain = with_and_without(lambda: corners(texture(*shape)))
+    np.testing.assert_array_equal(compiled.points, plain.points)
+    np.testing.assert_allclose(compiled.strength, plain.strength, rtol=1e-3)
+
+
+@built
+@pytest.mark.parametrize("shift", [(0, 0), (0.3, -0.6), (-5.25, 3.5), (21.7, 9.1)])
+def test_points_are_followed_to_where_they_went_as_by_opencv(shift):
+    scene = texture(240, 380)
+    first, moved = scene[30:-30, 30:-30], np.column_stack([np.eye(2), np.subtract(shift, 30)])
+    second = np.asarray(cv2.warpAffine(scene, moved, (320, 180)))
+    pair = PicturePair(prepare(first), prepare(second), corners(first).points)
+    compiled, plain = with_and_without(lambda: klt(pair))
+    both = compiled.weight * plain.weight > 0
+    assert both.mean() > 0.7 and np.mean(compiled.weight != plain.weight) < 0.03
+    assert np.quantile(np.abs(compiled.points - plain.points)[both], 0.95) < 0.01
+    assert np.median(np.abs(compiled.points - pair.points - shift)[both]) < 0.05
+
+
+@built
+def test_points_that_are_nowhere_are_not_found():
+    gray, found = texture(100, 100), np.ones((1, 4), np.uint8)
+    nowhere = np.array([[np.nan, 5], [5, np.inf], [-8, 5], [5, 1e30]], np.float32)
+    for points, guesses in ((nowhere, np.full_like(nowhere, 30)), (np.full_like(nowhere, 30), nowhere)):
+        kernels.compiled.refine_matches(gray, gray, points, guesses, found, 8, 0.02)
+        assert not found.any()
+
+
+@built
+@pytest.mark.parametrize(
+    "out", [np.zeros((32, 31), "f"), np.zeros((32, 32), "d"), np.zeros((32, 64), "f")[:, ::2], np.zeros(1024, "f")]
+)
+def test_arrays_that_do_not_fit_are_refused(out):
+    with pytest.raises(ValueError, match="type or shape"):
+        kernels.compiled.corner_strength(texture(32, 32), out)
