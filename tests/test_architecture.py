@@ -22,7 +22,7 @@ LAYERS = [
     {"motion", "path", "rendering", "fuse", "gyroscope", "gyro_lens"},
     {"archive", "artifacts", "path_file", "path_page", "config", "report", "solution", "verdict"},
     {"pipeline", "online", "kept_motions", "preview"},
-    {"batches", "streaming", "tuning"},
+    {"batches", "streaming", "tuning", "handover"},
     {"cli", "__main__"},
 ]
 RANK = {name: rank for rank, layer in enumerate(LAYERS) for name in layer}

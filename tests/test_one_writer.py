@@ -32,6 +32,7 @@ ALLOWED = {  # (file, what it calls): why that reaches no path of a user
     ("stabilize/pipeline.py", "VideoWriter"): "ours, which writes into a pending file",
     ("stabilize/rendering/run.py", "VideoWriter"): "the same",
     ("stabilize/rendering/side_by_side.py", "VideoWriter"): "the same",
+    ("stabilize/handover/inverse.py", "VideoWriter"): "the same",
     ("stabilize/streaming/sinks.py", "VideoWriter"): "the same",
     ("stabilize/cli/run.py", "file.open"): "standard input, in a temporary folder",
     ("stabilize/cli/train.py", "torch.save"): "memory",

@@ -56,11 +56,18 @@ def save_lens(
 ) -> None:
     """Write a profile as Gyroflow's JSON. Raises UsageError where `path` is one of the `inputs`, OutputError where it
     cannot be written, or exists and `overwrite` is false."""
+    profile = gyroflow_profile(lens, rms_px)
+    with file_errors():
+        write_text(path, json.dumps(profile, indent=2, allow_nan=False) + "\n", inputs, overwrite)
+
+
+def gyroflow_profile(lens: Lens, rms_px: float | None = None) -> dict[str, Any]:
+    """Return a lens as Gyroflow has it in its profiles and projects."""
     model = {"polynomial": "opencv_standard"}.get(lens.model, "opencv_fisheye")
     size = {"w": lens.width, "h": lens.height}
     if lens.model == "pinhole":
         model = "opencv_standard"
-    profile = {
+    return {
         "name": lens.name,
         "calibrator_version": OWN_VERSION,
         "asymmetrical": True,  # or Gyroflow takes the middle of the picture for the principal point
@@ -76,8 +83,6 @@ def save_lens(
             "distortion_coeffs": list(lens.coefficients) or [0.0] * 4,
         },
     }
-    with file_errors():
-        write_text(path, json.dumps(profile, indent=2, allow_nan=False) + "\n", inputs, overwrite)
 
 
 def _from_gyroflow(profile: dict[str, Any], stem: str) -> Lens:

@@ -3,15 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 import numpy as np
 
+from gyro.errors import SyncError
 from gyro.estimate import (
     LensShift,
+    Match,
     OrientationTrack,
     SyncResult,
-    SyncSettings,
     Tracks,
     camera_orientation,
     estimate_shift,
@@ -20,7 +21,6 @@ from gyro.estimate import (
     self_calibrated_lens,
 )
 from gyro.lens import Lens, refocus_lens
-from gyro.log import GyroLog
 from gyro.readers import Candidate
 from stabilize.core import Float, Float32, FrameGeometry, Motion
 from stabilize.gyroscope.stretches import END_S
@@ -43,25 +43,45 @@ class SyncedGyro:
     """Image shift by a stabilising lens (OIS); None if there is none."""
 
 
-def synchronise_gyro(
-    motion: Motion, candidates: Iterable[Candidate], config: GyroConfig
-) -> tuple[SyncedGyro | None, tuple[str, ...]]:
-    """Return the first log that agrees with the visual motion, and notes on why others were not used.
+@dataclass(frozen=True, slots=True)
+class Comparison:
+    """What has come of comparing logs with the visual motion."""
 
-    Raises SyncError if there is too little motion to compare.
-    """
-    match, notes = match_logs(candidates, lambda: motion_tracks(motion), config.focal_px, config.lens)
-    if match is None:
-        return None, notes
-    log, tracks, sync = match.log, match.tracks, match.sync
-    if not sync.accepted:
-        return None, (
-            *notes,
-            f"the gyroscope log {log.source} was not used; falling back to visual motion: {sync.refusal}",
-        )
-    shift = _lens_shift(tracks, log, sync, match.settings) if log.ois is not None or covers_video(tracks) else None
-    lens = _lens(match.settings.lens, sync, tracks.width, tracks.height)
-    return SyncedGyro(camera_orientation(log, sync), sync, lens, shift), notes
+    notes: tuple[str, ...] = ()
+    """Why logs were not used."""
+    match: Match | None = None
+    """The first log that agrees, or else one that does not; None where none could be compared."""
+    estimated_shift: LensShift | None = None
+    """Of a stabilising lens that the log says nothing of, if it is significant."""
+
+
+def compare_logs(motion: Motion, candidates: Iterable[Candidate], config: GyroConfig) -> Comparison:
+    """Look for the first log that agrees with the visual motion."""
+    unused = "was not used; falling back to visual motion"
+    try:
+        match, notes = match_logs(candidates, lambda: motion_tracks(motion), config.focal_px, config.lens)
+        if match is None:
+            return Comparison(notes)
+        if not match.sync.accepted:
+            return Comparison((*notes, f"the gyroscope log {match.log.source} {unused}: {match.sync.refusal}"), match)
+        return Comparison(notes, match, _estimated_shift(match))
+    except SyncError as error:
+        return Comparison((f"the gyroscope log {unused}: {error}",))
+
+
+def nudged(match: Match, nudge_ms: float) -> Match:
+    """The same log with more offset: each frame is taken to show a later moment of it."""
+    return replace(match, sync=replace(match.sync, offset_s=match.sync.offset_s + nudge_ms / 1000))
+
+
+def synced_gyro(comparison: Comparison, nudge_ms: float) -> SyncedGyro | None:
+    """The log that agrees, on the clock of the video; None where there is none."""
+    if comparison.match is None or not comparison.match.sync.accepted:
+        return None
+    match = nudged(comparison.match, nudge_ms)
+    log, sync, size = match.log, match.sync, (match.tracks.width, match.tracks.height)
+    shift = comparison.estimated_shift if log.ois is None else logged_shift(log.ois, sync, *size)
+    return SyncedGyro(camera_orientation(log, sync), sync, _lens(match.settings.lens, sync, *size), shift)
 
 
 def motion_tracks(motion: Motion) -> Tracks:
@@ -86,11 +106,10 @@ def covers_video(tracks: Tracks) -> bool:
     return bool(np.diff(edges).max(initial=0.0) < END_S)
 
 
-def _lens_shift(tracks: Tracks, log: GyroLog, sync: SyncResult, settings: SyncSettings) -> LensShift | None:
-    """The logged shift if there is one, else the shift estimated from the matches if it is significant."""
-    if log.ois is not None:
-        return logged_shift(log.ois, sync, tracks.width, tracks.height)
-    shift = estimate_shift(tracks, log, sync, settings)
+def _estimated_shift(match: Match) -> LensShift | None:
+    if match.log.ois is not None or not covers_video(match.tracks):
+        return None
+    shift = estimate_shift(match.tracks, match.log, match.sync, match.settings)
     return shift if shift.helps else None
 
 

@@ -9,7 +9,7 @@ from gyro.readers import Candidate
 from stabilize.core import Motion
 from stabilize.fields.rotation import CameraRotation
 from stabilize.gyroscope.agreement import confirmed
-from stabilize.gyroscope.match import synchronise_gyro
+from stabilize.gyroscope.match import Comparison, compare_logs, synced_gyro
 from stabilize.gyroscope.rotation import camera_rotation
 from stabilize.progress import StageProgress
 from stabilize.settings import GyroConfig
@@ -22,10 +22,18 @@ def synchronised_rotation(
     report = progress or (lambda *_: None)
     frames = len(motion.timeline)
     report("gyro", 0, frames)
+    found = rotation_by(motion, compare_logs(motion, logs, config), config.nudge_ms)
+    report("gyro", frames, frames)
+    return found
+
+
+def rotation_by(
+    motion: Motion, comparison: Comparison, nudge_ms: float
+) -> tuple[CameraRotation | None, tuple[str, ...]]:
+    """The same, of logs that were compared before."""
     try:
-        synced, notes = synchronise_gyro(motion, logs, config)
+        synced = synced_gyro(comparison, nudge_ms)
         rotation, doubts = confirmed(motion, camera_rotation(motion, synced)) if synced else (None, ())
     except SyncError as error:
         return None, (f"the gyroscope log was not used; falling back to visual motion: {error}",)
-    report("gyro", frames, frames)
-    return rotation, (*notes, *doubts)
+    return rotation, (*comparison.notes, *doubts)

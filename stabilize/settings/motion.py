@@ -134,3 +134,7 @@ class GyroConfig(Settings):
         about("Focal length at the full frame size.", "--focal", "px", "PIXELS", "estimated"),
     ] = None
     lens: Annotated[Text | None, about("Lens profile.", "--lens", "", "FILE", "estimated")] = None
+    nudge_ms: Annotated[
+        Annotated[float, Meta(ge=-100, le=100)],
+        about("Added to the offset that is found between the log and the video.", "--gyro-nudge", "ms", "MS"),
+    ] = 0.0
