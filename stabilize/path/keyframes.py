@@ -21,6 +21,8 @@ def values_at(setting: float | KeyFrames, time_s: Float) -> Float:
 
 def settings_at(config: PathConfig, time_s: float) -> PathConfig:
     """The settings as they are at one time: without key frames."""
+    if isinstance(config.horizon_deg, tuple):
+        config = replace(config, horizon_deg=float(values_at(config.horizon_deg, np.array([time_s]))[0]))
     strength = config.strength
     keyed = (config.max_crop, config.smoothness_s, strength.x, strength.y, strength.roll)
     if not any(isinstance(setting, tuple) for setting in keyed):

@@ -170,7 +170,7 @@ def _target(shot: _Shot, config: PathConfig, time_s: Float, interval_s: float, h
     virtual = real * Rotation.from_rotvec(share * (real.inv() * smooth).as_rotvec())
     if config.horizon_deg is None or not shot.camera.gravity:
         return virtual
-    return virtual * _levelling(virtual, np.radians(config.horizon_deg))
+    return virtual * _levelling(virtual, np.radians(values_at(config.horizon_deg, time_s)))
 
 
 def _smooth(matrices: Float, sigma: Float) -> Rotation:
@@ -195,7 +195,7 @@ def _strengths(strength: AxisStrength, geometry: FrameGeometry, time_s: Float) -
     return np.column_stack([values_at(share, time_s) for share in (y, x, strength.roll)])
 
 
-def _levelling(virtual: Rotation, limit: float) -> Rotation:
+def _levelling(virtual: Rotation, limit: Float) -> Rotation:
     """The rolls that bring the horizon within a limit (radians) of level, relative to the nearest quarter turn."""
     up = virtual.inv().apply([0.0, 0.0, 1.0])
     lean = -up[:, 1] + 1j * up[:, 0]

@@ -108,7 +108,7 @@ def objective_terms(data: SolverInput, frames: slice, shake: Float, zoom: Float,
     if config.tripod:
         terms.append(Term(of_path[0], np.tile(TRIPOD_WEIGHT * horizon_frames[:-1, None], (1, 4))))
     if config.horizon_deg is not None and camera.level is not None:
-        terms += _horizon_terms(camera.level[frames], np.radians(config.horizon_deg))
+        terms += _horizon_terms(camera.level[frames], np.radians(values_at(config.horizon_deg, time_s)))
     if any(data.window) or config.center:
         terms.append(_framing_term(camera, frames))
     if data.target is not None:
@@ -159,12 +159,12 @@ def scaled(step: Float, strength: AxisStrength, time_s: Float) -> Float:
     return to_real(np.stack([z, w], axis=1))
 
 
-def _horizon_terms(level: Float, limit: float) -> list[Term]:
-    """The lean r beyond a limit (radians): |r| for a limit of 0, else (|r - limit| + |r + limit|) / 2.
+def _horizon_terms(level: Float, limit: Float) -> list[Term]:
+    """The lean r beyond a limit (n,), radians: |r| for a limit of 0, else (|r - limit| + |r + limit|) / 2.
 
     The latter is constant within the limit. Frames whose level (n,) is NaN have no such term.
     """
-    offsets = (0.0,) if limit == 0 else (-limit, limit)
+    offsets = (-limit, limit) if limit.any() else (limit,)
     weight = np.full((len(level), 4), WEIGHT_MIN)
     weight[np.isfinite(level), 1] = HORIZON_WEIGHT / len(offsets)
     upright = np.nan_to_num(level)

@@ -18,6 +18,7 @@ from stabilize.settings.values import (
     KeyedCrop,
     KeyedShare,
     KeyedSmoothness,
+    KeyedTilt,
     Share,
     SolverName,
     Zoom,
@@ -174,7 +175,7 @@ class PathConfig(Settings):
         ),
     ] = 0.0
     horizon_deg: Annotated[
-        Annotated[float, Meta(ge=0, le=45)] | None,
+        KeyedTilt | None,
         about(
             "Largest tilt of the horizon, 0 locks it; needs a gyroscope log with an accelerometer.",
             "--horizon",

@@ -25,12 +25,14 @@ Second: TypeAlias = Annotated[float, Meta(ge=0, le=1e9)]
 Share: TypeAlias = Annotated[float, Meta(ge=0, le=1)]
 Smoothness: TypeAlias = Annotated[float, Meta(gt=0, le=60)]
 Crop: TypeAlias = Annotated[float, Meta(ge=0, le=0.6)]
+Tilt: TypeAlias = Annotated[float, Meta(ge=0, le=45)]
 Speed: TypeAlias = Annotated[float, Meta(ge=0.01, le=100)]
 Fill: TypeAlias = Annotated[float, Meta(ge=0.01, le=0.5)]
 # A setting that varies over time: (seconds since the first frame, value), linear in between, constant beyond the ends.
 KeyedShare: TypeAlias = Share | tuple[tuple[Second, Share], ...]
 KeyedSmoothness: TypeAlias = Smoothness | tuple[tuple[Second, Smoothness], ...]
 KeyedCrop: TypeAlias = Crop | tuple[tuple[Second, Crop], ...]
+KeyedTilt: TypeAlias = Tilt | tuple[tuple[Second, Tilt], ...]
 KeyedSpeed: TypeAlias = Speed | tuple[tuple[Second, Speed], ...]
 
 FlowName: TypeAlias = Literal[

@@ -39,6 +39,12 @@ def test_the_lean_of_the_horizon_keeps_its_limit(limit: float) -> None:
     assert stays_inside(levelled)
 
 
+def test_the_limit_follows_its_key_frames() -> None:
+    config = PathConfig(max_crop=0.3, horizon_deg=((3.5, 0.0), (4.5, 2.0)))
+    lean_deg = np.abs(_lean_deg(solve_path(_rolling_camera(6.0), config), 6.0))
+    assert lean_deg[:100].max() < 0.1 and 1.5 < lean_deg[150:].max() < 2.1
+
+
 def test_the_edge_of_the_frame_takes_precedence_over_the_horizon() -> None:
     path = solve_path(_rolling_camera(15.0), PathConfig(max_crop=0.1, horizon_deg=0.0))
     assert stays_inside(path)
