@@ -69,13 +69,13 @@ def sharpness(out: Gray, warped_in: Gray, mask: Gray) -> float | None:
     It is the output's gradient projected on the input's: jagged edges and noise, which have gradients of their own,
     count for nothing.
     """
-    inner = cv2.erode(mask, np.ones((5, 5), np.uint8)) > 0
-    if inner.mean() < MIN_MASK_SHARE:
+    inner = cv2.erode(mask, np.ones((5, 5), np.uint8))
+    if cv2.countNonZero(inner) < MIN_MASK_SHARE * inner.size:
         return None
     shared = energy = 0.0
-    for axis in (0, 1):
-        own, reference = (np.diff(gray.astype(np.float32), axis=axis) for gray in (out, warped_in))
-        inside = inner[1:] if axis == 0 else inner[:, 1:]
-        shared += float(np.vdot(own[inside], reference[inside]))
-        energy += float(np.vdot(reference[inside], reference[inside]))
+    for later, earlier in ((np.s_[1:, :], np.s_[:-1, :]), (np.s_[:, 1:], np.s_[:, :-1])):
+        own, reference = (cv2.subtract(gray[later], gray[earlier], dtype=cv2.CV_32F) for gray in (out, warped_in))
+        reference *= inner[later] > 0
+        shared += float(np.vdot(own, reference))
+        energy += float(np.vdot(reference, reference))
     return shared / energy if energy > 0 else None

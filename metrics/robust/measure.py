@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from concurrent.futures import ThreadPoolExecutor
+from collections import deque
+from concurrent.futures import Future, ThreadPoolExecutor
 from dataclasses import dataclass, field
 
 import numpy as np
@@ -17,6 +18,7 @@ from metrics.robust.path import CUT
 from metrics.robust.wobble import COLUMNS, ROWS, residuals
 from metrics.video import FramePairs, Gray, GrayFrame, Size, VideoInfo
 
+FRAMES_AHEAD = 4  # of the output, whose overlap is not measured yet
 FAILED_MARGINS = np.full(4, np.nan)
 
 
@@ -107,33 +109,42 @@ class Measured:
 def measure(pairs: FramePairs, out: VideoInfo, ref: VideoInfo | None) -> Measured:
     """Measure all frames in one streaming pass. `pairs` are at analysis size; `out` and `ref` have the native sizes."""
     result, aligner = Measured(Track(), Track(), Overlap()), Aligner()
-    with ThreadPoolExecutor(1) as worker:  # tracks the input in parallel: OpenCV releases the GIL
+    # Output, input and their overlap each go on in their order, beside the others: OpenCV releases the GIL.
+    with ThreadPoolExecutor(1) as of_input, ThreadPoolExecutor(1) as of_both:
+        waiting: deque[Future[None]] = deque()
         for frame, source in pairs:
-            following = worker.submit(result.ref.add, source) if ref and source else None
+            following = (source.gray, of_input.submit(result.ref.add, source)) if ref and source else None
             motion = result.out.add(frame)
-            if ref is None:
-                continue
-            if source is None or following is None:
-                result.overlap.unmatched += 1
-                result.overlap.add_failure()
-                continue
-            _overlap(result, aligner, (frame, source), (motion, following.result()), (ref.size, out.size))
+            if ref is not None:
+                shown = frame.gray, result.out.points, motion
+                waiting.append(
+                    of_both.submit(_overlap, result.overlap, aligner, shown, following, (ref.size, out.size))
+                )
+            if len(waiting) > FRAMES_AHEAD:
+                waiting.popleft().result()
+        for last in waiting:
+            last.result()
     return result
 
 
 def _overlap(
-    result: Measured,
+    overlap: Overlap,
     aligner: Aligner,
-    pair: tuple[GrayFrame, GrayFrame],
-    motions: tuple[PairMotion | None, PairMotion | None],
+    shown: tuple[Gray, Points, PairMotion | None],
+    source: tuple[Gray, Future[PairMotion | None]] | None,
     native: tuple[Size, Size],
 ) -> None:
-    frame, source = pair
-    alignment = aligner.step(frame.gray, source.gray, result.out.points, motions)
+    """Add a frame of the output, with its corners and motion, by its frame of the input if it has one."""
+    if source is None:
+        overlap.unmatched += 1
+        overlap.add_failure()
+        return
+    (out, points, motion), (ref, ref_motion) = shown, source
+    alignment = aligner.step(out, ref, points, (motion, ref_motion.result()))
     if alignment is None:
-        result.overlap.add_failure()
+        overlap.add_failure()
     else:
-        _compare(result.overlap, frame.gray, source.gray, alignment, native)
+        _compare(overlap, out, ref, alignment, native)
 
 
 def _compare(overlap: Overlap, out: Gray, ref: Gray, alignment: Alignment, native: tuple[Size, Size]) -> None:

@@ -16,7 +16,7 @@ Mask = NDArray[np.bool_]
 
 MAX_CORNERS = 250
 MIN_CORNER_DISTANCE_PX = 12.0
-LK_WINDOW_PX = (15, 15)
+LK_WINDOW_PX = (16, 16)  # OpenCV takes eight columns at a time: 15 would take nearly twice as long
 LK_PYRAMID_LEVELS = 3  # motion up to 60 px per frame at a long side of 640 px
 FORWARD_BACKWARD_MAX_PX = 0.5
 RANSAC_PX = 1.5
