@@ -4,15 +4,13 @@ from __future__ import annotations
 
 import argparse
 import json
-import os
-import subprocess
 import sys
 from collections.abc import Sequence
 from datetime import date
 from pathlib import Path
 
 from .arguments import split_options
-from .peers import CLIPS, FFMPEG, ROOT, WORK, Encoder, PeerError, call, fingerprint, machine, our_command, unfinished
+from .peers import CLIPS, FFMPEG, WORK, Encoder, PeerError, call, cost, fingerprint, machine, our_command, unfinished
 
 RATIO_MAX = 1.05  # peak of the longer clip over that of the shorter one
 FAST = Encoder("ultrafast", 30)
@@ -36,16 +34,6 @@ def looped(clip: str, minutes: float, height: int) -> Path:
     return target
 
 
-def peak_mb(command: Sequence[str]) -> float:
-    """Peak resident memory of a child process in MB, according to the kernel. Raises PeerError."""
-    child = subprocess.Popen(command, cwd=ROOT, stdout=subprocess.DEVNULL)
-    _, status, usage = os.wait4(child.pid, 0)
-    child.returncode = os.waitstatus_to_exitcode(status)
-    if child.returncode:
-        raise PeerError(f"{' '.join(command[:6])} ... failed ({child.returncode})")
-    return usage.ru_maxrss / 1024
-
-
 def _parser() -> argparse.ArgumentParser:
     parser = argparse.ArgumentParser(prog="python -m benchmarks.memory", description=__doc__)
     parser.add_argument("--clip", default="hippo", help="stem in ../shared/data/clips (default: %(default)s)")
@@ -64,8 +52,9 @@ def main(arguments: Sequence[str]) -> int:
     peaks = []
     for minutes in args.minutes:
         source = looped(args.clip, minutes, args.height)
-        peaks.append(peak_mb(our_command(source, target, FAST, options)))
-        print(f"{minutes:g} min at {args.height} rows: peak {peaks[-1]:.0f} MB")
+        took = cost(our_command(source, target, FAST, options))
+        peaks.append(took.peak_mb)
+        print(f"{minutes:g} min at {args.height} rows: peak {peaks[-1]:.0f} MB, {took.processor_s:.0f} s of a core")
     ratio = peaks[1] / peaks[0]
     print(f"{'pass' if ratio <= RATIO_MAX else 'FAIL'}  ratio {ratio:.3f} (at most {RATIO_MAX})")
     record = {"date": date.today().isoformat(), "machine": machine(), "height": args.height, "options": options}

@@ -53,9 +53,31 @@ def timed(work: Callable[[], object]) -> float:
     return perf_counter() - start
 
 
-def transcode(source: Path, target: Path, encoder: Encoder) -> None:
+@dataclass(frozen=True, slots=True)
+class Cost:
+    """What a program took, according to the kernel, and what it printed."""
+
+    wall_s: float
+    processor_s: float
+    peak_mb: float
+    printed: str
+
+
+def cost(command: Sequence[str], checkout: Path = ROOT) -> Cost:
+    """Run a program, with the packages of a checkout and no analysis of an earlier run. Raises PeerError."""
+    start, variables = perf_counter(), os.environ | {"STABILIZE_MOTIONS": "", "PYTHONPATH": str(checkout)}
+    with subprocess.Popen(command, cwd=checkout, env=variables, stdout=subprocess.PIPE, text=True) as child:
+        printed = child.stdout.read() if child.stdout else ""
+        _, status, usage = os.wait4(child.pid, 0)
+        child.returncode = os.waitstatus_to_exitcode(status)
+    if child.returncode:
+        raise PeerError(f"{' '.join(command[:6])} ... failed ({child.returncode})")
+    return Cost(perf_counter() - start, usage.ru_utime + usage.ru_stime, usage.ru_maxrss / 1024, printed)
+
+
+def transcode(source: Path, target: Path, encoder: Encoder) -> Cost:
     """Decode and encode, nothing between."""
-    call([*FFMPEG, "-i", str(source), "-map", "0:v:0", *encoder.ffmpeg, str(target)])
+    return cost([*FFMPEG, "-i", str(source), "-map", "0:v:0", *encoder.ffmpeg, str(target)])
 
 
 def vidstab(source: Path, target: Path, encoder: Encoder, smoothing: int = 30) -> None:

@@ -1,6 +1,6 @@
-"""Wall time at 1080p compared with the peers.
+"""Wall time and memory beside a plain transcode.
 
-    python -m benchmarks.speed [--presets medium veryfast] [-- OPTIONS OF STABILIZE]
+    python -m benchmarks.speed [--cases 1080p walk] [--vidstab] [--before CHECKOUT] [-- OPTIONS OF STABILIZE]
 
 Rounds in alternating order. A ratio is the median over the rounds of the time divided by that of the plain transcode in
 the same round.
@@ -10,165 +10,113 @@ from __future__ import annotations
 
 import argparse
 import json
+import math
 import sys
 from collections.abc import Callable, Sequence
 from dataclasses import asdict, dataclass
 from datetime import date
+from functools import partial
 from pathlib import Path
+from statistics import median
 
-import numpy as np
-from rich.console import Console
-from rich.table import Table
-
+from . import peers
 from .arguments import split_options
-from .peers import (
-    CLIPS,
-    FFMPEG,
-    WORK,
-    Encoder,
-    PeerError,
-    call,
-    ffmpeg_version,
-    fingerprint,
-    machine,
-    our_command,
-    timed,
-    transcode,
-    unfinished,
-    vidstab,
-)
+from .peers import CLIPS, FFMPEG, ROOT, WORK, Cost, Encoder
 
-CRF = 18
-RATIO_MAX = {"medium": 1.45, "veryfast": 2.0}  # to the plain transcode
+WALK, SELFIE = ROOT / "samples/clips/walk.mp4", CLIPS / "selfie.mp4"
+IMPORTS = (sys.executable, "-c", "import numpy, cv2, av")
 
 
 @dataclass(frozen=True, slots=True)
-class Round:
-    """One round."""
+class Case:
+    """A clip, and how it is steadied."""
 
-    seconds: dict[str, float]
-    """Wall time of each program, in the order of the calls."""
-    stages: dict[str, float]
-    """Seconds per stage that `stabilize` reports."""
+    source: Callable[[], Path]
+    preset: str = "medium"
+    ratio_max: float = math.inf
+    """To the plain transcode."""
+    beyond_imports_max_s: float = math.inf
+    options: tuple[str, ...] = ()
 
 
-def source_1080p(clip: str, frames: int) -> Path:
-    """The clip repeated and scaled to 1920x1080, created once."""
-    files = sorted(CLIPS.glob(f"{clip}.*"))
-    if not files:
-        raise PeerError(f"no clip {clip!r} in {CLIPS}")
-    target = WORK / f"1080p-{clip}-{fingerprint(files[0], frames)}.mp4"
+def scaled(clip: Path, height: int, frames: int) -> Path:
+    """The clip repeated and scaled to 16:9, created once."""
+    WORK.mkdir(exist_ok=True)
+    target = WORK / f"{height}p-{clip.stem}-{peers.fingerprint(clip, frames)}.mp4"
     if not target.exists():
-        scale = ("-vf", "scale=1920:1080:flags=bicubic,setsar=1", "-r", "30", "-frames:v", str(frames))
-        encode = ("-c:v", "libx264", "-preset", "veryfast", "-crf", "16", "-pix_fmt", "yuv420p", "-an")
-        with unfinished(target) as part:
-            call([*FFMPEG, "-stream_loop", "-1", "-i", str(files[0]), *scale, *encode, str(part)])
+        scale = ("-vf", f"scale={height * 16 // 9}:{height}:flags=bicubic,setsar=1", "-r", "30")
+        encode = ("-frames:v", str(frames), "-c:v", "libx264", "-preset", "veryfast", "-crf", "16", "-an")
+        with peers.unfinished(target) as part:
+            peers.call([*FFMPEG, "-stream_loop", "-1", "-i", str(clip), *scale, *encode, str(part)])
     return target
 
 
-def run_round(source: Path, encoder: Encoder, options: Sequence[str], index: int) -> Round:
-    """Run each program once; every second round in reverse order."""
-    reports: list[str] = []
-    runners: dict[str, Callable[[], object]] = {
-        "transcode": lambda: transcode(source, WORK / "speed-transcode.mp4", encoder),
-        "vid.stab": lambda: vidstab(source, WORK / "speed-vidstab.mp4", encoder),
-        "ours": lambda: reports.append(
-            call(our_command(source, WORK / "speed-ours.mp4", encoder, ["--json", *options]))
-        ),
+CASES = {
+    "1080p": Case(partial(scaled, SELFIE, 1080, 300), ratio_max=1.25),
+    "1080p-veryfast": Case(partial(scaled, SELFIE, 1080, 300), "veryfast", 1.6),
+    "4k-veryfast": Case(partial(scaled, SELFIE, 2160, 120), "veryfast", 1.8),
+    "walk": Case(lambda: WALK, ratio_max=1.6),
+    "walk-no-log": Case(lambda: WALK, options=("--set", "gyro.use=off")),
+    "second": Case(partial(scaled, WALK, 360, 30), beyond_imports_max_s=1),
+}
+
+
+def measure(case: Case, args: argparse.Namespace, options: Sequence[str]) -> dict[str, list[Cost]]:
+    """What each program takes, round by round."""
+    job = case.source(), WORK / "speed.mp4", Encoder(case.preset)
+    command = peers.our_command(*job, ["--json", *case.options, *options])
+    programs: dict[str, Callable[[], Cost]] = {
+        "imports": partial(peers.cost, IMPORTS),
+        "ours": partial(peers.cost, command),
+        "transcode": partial(peers.transcode, *job),
     }
-    order = list(runners) if index % 2 == 0 else list(runners)[::-1]
-    seconds = {}
-    for name in order:
-        try:
-            seconds[name] = timed(runners[name])
-        except PeerError as error:
-            print(f"{name}: {error}", file=sys.stderr)
-    return Round(seconds, _stages(reports[-1]) if reports else {})
+    if args.before:
+        programs["before"] = partial(peers.cost, command, args.before.resolve())
+    if args.vidstab:
+        programs["vid.stab"] = lambda: Cost(peers.timed(partial(peers.vidstab, *job)), 0, 0, "")
+    costs: dict[str, list[Cost]] = {name: [] for name in programs}
+    for index in range(args.rounds):
+        for name in reversed(programs) if index % 2 else programs:
+            costs[name].append(programs[name]())
+    return costs
 
 
-def _stages(printed: str) -> dict[str, float]:
-    """`seconds_per_stage` (or `seconds`) of the JSON printed by `stabilize run --json`; empty if there is none."""
-    try:
-        report = json.loads(printed[printed.index("{") :])
-    except ValueError:
-        return {}
-    stages = report.get("seconds_per_stage", report.get("seconds", {}))
-    return {str(k): float(v) for k, v in stages.items()} if isinstance(stages, dict) else {}
-
-
-def ratios(rounds: Sequence[Round], name: str) -> list[float]:
-    """Ratio to the transcode in each round in which both succeeded."""
-    return [r.seconds[name] / r.seconds["transcode"] for r in rounds if {name, "transcode"} <= r.seconds.keys()]
-
-
-def print_preset(console: Console, preset: str, rounds: Sequence[Round], frames: int) -> bool:
-    """Print the tables of one encoder preset; returns whether the ratio is within the limit."""
-    out = Table(title=f"1080p, libx264 {preset} crf {CRF}, {frames} frames, {len(rounds)} rounds")
-    for column in ("", "seconds (median)", "frames/s", "of the transcode (median of pairs)", "per round"):
-        out.add_column(column, justify="right")
-    for name in ("transcode", "vid.stab", "ours"):
-        seconds = [r.seconds[name] for r in rounds if name in r.seconds]
-        if not seconds:
-            out.add_row(name, "failed", "", "", "")
-            continue
-        pairs, median_s = ratios(rounds, name), float(np.median(seconds))
-        each = " ".join(f"{p:.2f}" for p in pairs)
-        out.add_row(name, f"{median_s:.2f}", f"{frames / median_s:.1f}", f"{np.median(pairs):.2f}", each)
-    console.print(out)
-    _print_stages(console, rounds)
-    ours = ratios(rounds, "ours")
-    passed = bool(ours) and float(np.median(ours)) <= RATIO_MAX.get(preset, np.inf)
-    console.print(
-        f"{'[green]pass' if passed else '[red]FAIL'}[/]  ours at {preset} <= {RATIO_MAX.get(preset)}x the transcode"
-    )
+def report(case: Case, costs: dict[str, list[Cost]]) -> bool:
+    """Print a line for each program; returns whether ours is within the limits."""
+    wall_s, ratio = {}, {}
+    for name, rounds in costs.items():
+        each = [one.wall_s / plain.wall_s for one, plain in zip(rounds, costs["transcode"], strict=True)]
+        wall_s[name], ratio[name], last = median(one.wall_s for one in rounds), median(each), rounds[-1]
+        stages = json.loads(last.printed)["seconds"] if last.printed else {}
+        print(
+            f"  {name:10}{wall_s[name]:7.2f} s {ratio[name]:5.2f}x ({min(each):.2f} to {max(each):.2f})",
+            f"{last.peak_mb:5.0f} MB, {last.processor_s / last.wall_s:.2f} cores" if last.peak_mb else "",
+            *(f"{stage} {seconds:.2f}" for stage, seconds in stages.items()),
+        )
+    passed = ratio["ours"] <= case.ratio_max and wall_s["ours"] - wall_s["imports"] <= case.beyond_imports_max_s
+    print("  pass" if passed else "  FAIL", flush=True)
     return passed
 
 
-def _print_stages(console: Console, rounds: Sequence[Round]) -> None:
-    names = [name for name in rounds[0].stages if all(name in r.stages for r in rounds)]
-    if not names:
-        console.print("stabilize reported no seconds_per_stage")
-        return
-    out = Table(title="our stages, seconds (median; stages overlap in threads)")
-    for name in names:
-        out.add_column(name, justify="right")
-    out.add_row(*[f"{np.median([r.stages[name] for r in rounds]):.2f}" for name in names])
-    console.print(out)
-
-
-def _parser() -> argparse.ArgumentParser:
-    parser = argparse.ArgumentParser(prog="python -m benchmarks.speed", description=__doc__)
-    parser.add_argument("--clip", default="selfie", help="stem in ../shared/data/clips (default: %(default)s)")
-    parser.add_argument("--frames", type=int, default=300, help="(default: %(default)s)")
-    parser.add_argument("--rounds", type=int, default=3, help="(default: %(default)s)")
-    parser.add_argument("--presets", nargs="+", default=list(RATIO_MAX), help="of libx264 (default: %(default)s)")
-    parser.add_argument("--json", type=Path, default=WORK / "speed.json", help="(default: %(default)s)")
-    return parser
-
-
 def main(arguments: Sequence[str]) -> int:
-    """Exit code 0: all ratios are within the limits; 1: they are not."""
+    """Exit code 0: all cases are within their limits; 1: they are not."""
     own_arguments, options = split_options(arguments)
-    args = _parser().parse_args(own_arguments)
-    console = Console(width=120)
+    parser = argparse.ArgumentParser(prog="python -m benchmarks.speed", description=__doc__)
+    parser.add_argument("--cases", nargs="+", choices=CASES, default=list(CASES))
+    parser.add_argument("--rounds", type=int, default=3, help="(default: %(default)s)")
+    parser.add_argument("--vidstab", action="store_true", help="vid.stab, too")
+    parser.add_argument("--before", type=Path, help="another checkout of the project, too")
+    parser.add_argument("--json", type=Path, default=WORK / "speed.json", help="(default: %(default)s)")
+    args = parser.parse_args(own_arguments)
     WORK.mkdir(exist_ok=True)
-    source = source_1080p(args.clip, args.frames)
-    rounds = {
-        preset: [run_round(source, Encoder(preset, CRF), options, index) for index in range(args.rounds)]
-        for preset in args.presets
-    }
-    passed = [print_preset(console, preset, rounds[preset], args.frames) for preset in rounds]
-    record = {
-        "date": date.today().isoformat(),
-        "machine": machine(),
-        "ffmpeg": ffmpeg_version(),
-        "source": source.name,
-        "crf": CRF,
-        "options": options,
-        "rounds": {preset: [asdict(r) for r in rounds[preset]] for preset in rounds},
-    }
-    args.json.write_text(json.dumps(record, indent=1) + "\n")
-    return 0 if all(passed) else 1
+    costs, passed = {}, True
+    for name in args.cases:
+        print(name)
+        costs[name] = measure(CASES[name], args, options)
+        passed &= report(CASES[name], costs[name])
+    record = {"date": date.today().isoformat(), "machine": peers.machine(), "ffmpeg": peers.ffmpeg_version()}
+    args.json.write_text(json.dumps(record | {"options": options, "cases": costs}, indent=1, default=asdict) + "\n")
+    return 0 if passed else 1
 
 
 if __name__ == "__main__":

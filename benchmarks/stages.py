@@ -1,0 +1,80 @@
+"""`python -m benchmarks.stages VIDEO [--encoders h264:medium vp9:4]`: processor time of each stage, ms a frame.
+
+A stage that needs decoded frames is run with the decoder, whose own time is taken off. Of each encoder, size and PSNR
+are given too.
+"""
+
+from __future__ import annotations
+
+import argparse
+import time
+from collections import deque
+from collections.abc import Callable
+from functools import partial
+from pathlib import Path
+from typing import TypeVar
+
+import cv2
+import numpy as np
+
+from stabilize import pipeline
+from stabilize.config import Config, with_settings
+from stabilize.motion.stream import picture_size
+from stabilize.parallel import use_one_opencv_thread
+from stabilize.rendering.run import steady_frames
+from stabilize.video.open_input import reopen
+from stabilize.video.probe import MediaInfo
+from stabilize.video.reader import read_frames, read_luma
+from stabilize.video.writer import VideoWriter
+
+from .peers import WORK
+
+T = TypeVar("T")
+
+
+def encode(info: MediaInfo, target: Path, encoder: str) -> None:
+    """The frames as they are, by CODEC:PRESET."""
+    codec, preset = encoder.split(":")
+    config = with_settings(Config(), [f"encode.codec={codec}", f'encode.preset="{preset}"', "encode.overwrite=true"])
+    with reopen(info) as source, VideoWriter(source, target, config.encode) as writer:
+        for frame in read_frames(source):
+            writer.write(frame)
+
+
+def psnr_db(info: MediaInfo, encoded: Path) -> float:
+    """Mean over the frames, of luma of 8 bits."""
+    pairs = zip(read_frames(info), read_frames(encoded), strict=True)
+    return float(np.mean([cv2.PSNR(one.planes[0], other.planes[0]) for one, other in pairs]))
+
+
+def main() -> None:
+    """Print a line for each stage."""
+    parser = argparse.ArgumentParser(prog="python -m benchmarks.stages", description=__doc__)
+    parser.add_argument("video", type=Path)
+    parser.add_argument("--encoders", nargs="*", default=["h264:veryfast"], help="(default: %(default)s)")
+    args, config, spent_ms = parser.parse_args(), Config(), {"": 0.0}
+    use_one_opencv_thread()
+    info = pipeline.used_video(args.video, config)
+
+    def stage(name: str, work: Callable[[], T], includes: str = "") -> T:
+        start = time.process_time()
+        result = work()
+        spent_ms[name] = 1000 * (time.process_time() - start) / info.video.frames - spent_ms[includes]
+        print(f"{name:20}{spent_ms[name]:8.1f}", flush=True)
+        return result
+
+    stage("decode, reduced", lambda: deque(read_luma(info, picture_size(info.video.geometry, config.motion)), 0))
+    motion = stage("motion", lambda: pipeline.analyse(info), "decode, reduced")
+    rotation, _ = stage("sync", lambda: pipeline.rotation_of(args.video, motion))
+    path = stage("solve", lambda: pipeline.solve(motion, gyro=rotation))
+    stage("decode", lambda: deque(read_frames(info), 0))
+    stage("warp", lambda: deque(steady_frames(info, path, config.render), 0), "decode")
+    WORK.mkdir(exist_ok=True)
+    target = WORK / "stages.mkv"
+    for encoder in args.encoders:
+        stage(encoder, partial(encode, info, target, encoder), "decode")
+        print(f"  {target.stat().st_size / 1000:.0f} kB, {psnr_db(info, target):.2f} dB")
+
+
+if __name__ == "__main__":
+    main()
