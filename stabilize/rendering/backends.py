@@ -8,7 +8,7 @@ from stabilize.core import WarpField
 from stabilize.errors import UsageError
 from stabilize.plugins import Registry
 from stabilize.rendering.planes import CpuWarp
-from stabilize.rendering.torch_planes import TorchWarp
+from stabilize.rendering.torch_planes import TorchWarp, cuda_warp
 from stabilize.settings import RenderConfig
 from stabilize.video.frame import Frame
 
@@ -16,7 +16,7 @@ from stabilize.video.frame import Frame
 Warp = Callable[[Frame, WarpField, Frame], None]
 # A backend is made for settings and a chroma siting (FFmpeg's name of the location, by default left).
 Backend = Callable[[RenderConfig, str], Warp]
-BACKENDS: Registry[Backend] = Registry("stabilize.renderers", {"cpu": CpuWarp, "torch": TorchWarp})
+BACKENDS: Registry[Backend] = Registry("stabilize.renderers", {"cpu": CpuWarp, "torch": TorchWarp, "cuda": cuda_warp})
 
 
 def open_backend(config: RenderConfig, siting: str) -> Warp:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Any
 
 import numpy as np
@@ -66,9 +67,15 @@ class TorchWarp:
         return self._torch.tensor(before, device=self._device), self._torch.tensor(share, device=self._device)
 
 
+def cuda_warp(config: RenderConfig, siting: str) -> TorchWarp:
+    """The same on CUDA: refused where there is none, instead of slowly on the CPU."""
+    return TorchWarp(replace(config, device="cuda"), siting)
+
+
 def _download(torch: Any, sampled: Any, target: Plane, layout: PixelLayout) -> None:
     """Samples (channels, rows, cols) rounded to the layout's code values, in its range."""
     unit = 1 << layout.lsb_shift
     codes = (sampled / unit).round().clamp(0, layout.max_value // unit).to(torch.int32) * unit
     samples = codes.permute(1, 2, 0) if target.ndim == 3 else codes[0]
-    np.copyto(target, samples.cpu().numpy(), casting="unsafe")
+    narrow = samples.to(torch.uint8 if target.itemsize == 1 else torch.int16)  # the same bits, in a part of the traffic
+    np.copyto(target, narrow.cpu().numpy(), casting="unsafe")

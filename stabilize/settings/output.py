@@ -38,8 +38,9 @@ class RenderConfig(Settings):
     backend: Annotated[
         BackendName,
         about(
-            "Library that computes the pixels.",
-            choices={"cpu": "OpenCV", "torch": "PyTorch, on a GPU if available"},
+            "What computes the pixels.",
+            "--backend",
+            choices={"cpu": "the processor", "torch": "PyTorch, on a GPU if available", "cuda": "PyTorch on CUDA"},
             plugins=True,
         ),
     ] = "cpu"

@@ -67,7 +67,7 @@ def test_the_frame_itself_is_shown_as_without_a_border(name: str, border: Border
         np.testing.assert_allclose(shown, true, atol=1.1 / (1 << layout.bits))
 
 
-@pytest.mark.parametrize("backend", BACKENDS)
+@pytest.mark.parametrize("backend", [name for name in BACKENDS if name != "cuda"])
 @pytest.mark.parametrize("name", LAYOUTS)
 def test_black_is_black_in_every_format(name: str, backend: str) -> None:
     if backend == "torch":

@@ -23,9 +23,7 @@ from stabilize.video.layouts import LAYOUTS
 
 W, H = 96, 64
 SHIFT = (3.3, -2.7)
-KERNELS = [
-    (backend, kernel) for backend in BACKENDS for kernel in SAMPLERS if (backend, kernel) != ("torch", "lanczos")
-]
+KERNELS = [(backend, kernel) for backend in BACKENDS for kernel in SAMPLERS if backend == "cpu" or kernel != "lanczos"]
 DEVICE = os.environ.get("STABILIZE_TEST_DEVICE", "cpu")
 
 
@@ -33,9 +31,9 @@ def _config(backend: str, kernel: str = "bicubic") -> RenderConfig:
     if backend == "cpu":
         return RenderConfig(kernel)  # type: ignore[arg-type]
     torch = pytest.importorskip("torch")
-    if DEVICE == "cuda" and not torch.cuda.is_available():
+    if "cuda" in (backend, DEVICE) and not torch.cuda.is_available():
         pytest.skip("PyTorch finds no CUDA device")
-    return RenderConfig(kernel, "torch", DEVICE)  # type: ignore[arg-type]
+    return RenderConfig(kernel, backend, DEVICE)  # type: ignore[arg-type]
 
 
 def _place(layout: PixelLayout, index: int, siting: str) -> tuple[np.ndarray, np.ndarray]:
@@ -154,7 +152,7 @@ def _turned(size: tuple[int, int]) -> WarpField:
 def test_backends_agree_to_one_code_value(name: str, size: tuple[int, int], kernel: str) -> None:
     layout = LAYOUTS[name]
     source, field = _noise(layout, size), _turned(size)
-    out = {backend: _warped(source, field, "topleft", _config(backend, kernel)) for backend in BACKENDS}
+    out = {backend: _warped(source, field, "topleft", _config(backend, kernel)) for backend in ("cpu", "torch")}
     for got, want in zip(out["torch"].planes, out["cpu"].planes, strict=True):
         off = np.abs(got.astype(int) - want) >> layout.lsb_shift
         assert off.max() <= 1
@@ -201,3 +199,9 @@ def test_the_map_over_the_pixels_is_bilinear_between_the_nodes(size: tuple[int, 
         rows = np.array([[np.interp(i, x, row[:, c]) for row in nodes] for c in (0, 1)])
         want = [np.interp(j, y, rows[c]) for c in (0, 1)]
         np.testing.assert_allclose(full[j, i], want, atol=2e-3)
+
+
+def test_cuda_is_refused_where_there_is_none(monkeypatch) -> None:
+    monkeypatch.setattr(pytest.importorskip("torch").cuda, "is_available", lambda: False)
+    with pytest.raises(UsageError, match="no device 'cuda'"):
+        open_backend(RenderConfig(backend="cuda"), "left")
