@@ -1,5 +1,6 @@
 """The command line: parse, call, print."""
 
+import gc
 import os
 import threading
 
@@ -26,4 +27,5 @@ def main(arguments: "list[str] | None" = None) -> None:
         os._exit(code)
     if any(thread.name.startswith("stabilize-") for thread in threading.enumerate()):
         os._exit(code)  # the same, of a thread that waits for a camera or reads on
+    gc.freeze()  # else the interpreter searches all modules for garbage as it ends: a tenth of a second
     raise SystemExit(code)

@@ -89,6 +89,8 @@ def rotation_fields(camera: CameraRotation, mesh_shape: tuple[int, int]) -> Rota
 
 def within_lens(lens: UnitLens, points: Float) -> Float:
     """The points (k, 2), those at or beyond the edge of the lens drawn in towards the middle as far as it takes."""
+    if np.isfinite(lens.rays(EDGE_FACTOR * points)).all():
+        return points
     nearer = DRAWN_IN * points
     inside = np.isfinite(lens.rays(EDGE_FACTOR * nearer)).all(axis=-1)
     return np.asarray(nearer[inside.argmax(axis=0), np.arange(len(points))])
