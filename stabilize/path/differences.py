@@ -54,6 +54,10 @@ class Difference:
             out[tap.frames_ahead :, tap.path][: len(factor)] += factor.conj()[:, None] * rows
         return out
 
+    def times(self, factor: Complex) -> Difference:
+        """The same difference along other axes: each of its rows turned and scaled by a factor (m,)."""
+        return replace(self, factor=self.factor * factor, offset=self.offset * factor[:, None])
+
     def on_path(self, path: int) -> Difference:
         """The same difference of another path."""
         return replace(self, taps=tuple(Tap(tap.frames_ahead, path) for tap in self.taps))

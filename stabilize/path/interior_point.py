@@ -83,9 +83,9 @@ class _Squares:
         product = dsbmv(len(self.band) - 1, 1.0, self.band, poses.ravel(), lower=1)
         return np.asarray(product + self.slope, np.float64).reshape(poses.shape)
 
-    def value(self, poses: Float) -> float:
-        """At poses (n, k, 4)."""
-        return self.constant + float(poses.ravel() @ (self.gradient(poses).ravel() + self.slope)) / 2
+    def value(self, poses: Float, gradient: Float) -> float:
+        """At poses (n, k, 4), with the gradient there."""
+        return self.constant + float(poses.ravel() @ (gradient.ravel() + self.slope)) / 2
 
 
 @dataclass(frozen=True, slots=True)
@@ -116,6 +116,18 @@ class _Direction:
     y: list[Float]
     slack: Float
     multiplier: Float
+
+
+@dataclass(frozen=True, slots=True)
+class _Linearised:
+    """What predictor and corrector of a step share."""
+
+    gradient: Float
+    """(n, k, 4) of the squares."""
+    d: list[Float]
+    """(m, 4) of each term with absolute values: see `_difference_weights`."""
+    factor: Float
+    """Cholesky's, of the band."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -244,12 +256,9 @@ def _difference_weights(system: _System, s: _State) -> list[Float]:
     ]
 
 
-def _direction(  # noqa: PLR0917
-    system: _System, s: _State, factor: Float, d: list[Float], target: float, affine: _Direction | None
-) -> _Direction:
+def _direction(system: _System, s: _State, at: _Linearised, target: float, affine: _Direction | None) -> _Direction:
     """Newton step towards complementarity `target`, with Mehrotra's second-order term where `affine` is given."""
-    problem = system.problem
-    rhs = -system.squares.gradient(s.poses)
+    problem, d, rhs = system.problem, at.d, -at.gradient
     shift: list[Float] = []
     for k, term in enumerate(system.absolutes):
         up, down = term.weight - s.y[k], term.weight + s.y[k]
@@ -262,7 +271,7 @@ def _direction(  # noqa: PLR0917
     centre = (target - second) / s.slack - s.multiplier
     barrier = s.multiplier / s.slack
     rhs[:, 0] -= (s.multiplier + centre + barrier * gap) @ problem.g
-    poses = cho_solve_banded((factor, True), rhs.ravel(), check_finite=False).reshape(s.poses.shape)
+    poses = cho_solve_banded((at.factor, True), rhs.ravel(), check_finite=False).reshape(s.poses.shape)
     toward = poses[:, 0] @ problem.g.T
     du, dv, dy = [], [], []
     for k, term in enumerate(system.absolutes):
@@ -286,10 +295,10 @@ def _step_limit(value: Float, step: Float) -> float:
     return 1 / fastest if fastest > 0 else np.inf
 
 
-def _dual_residual(system: _System, s: _State) -> float:
+def _dual_residual(system: _System, s: _State, gradient: Float) -> float:
     """Largest component of the dual residual, as a share of the largest cost, or of 1 where there is none."""
     size = float(np.abs(system.problem.cost).max()) or 1.0
-    rest = system.squares.gradient(s.poses)
+    rest = gradient.copy()
     rest[:, 0] += s.multiplier @ system.problem.g
     for k, term in enumerate(system.absolutes):
         rest += _adjoint(term, s.y[k], s.poses.shape)
@@ -318,10 +327,10 @@ def _advance(s: _State, d: _Direction, primal: float, dual: float) -> _State:
     )
 
 
-def _objective(system: _System, poses: Float) -> float:
-    """At poses (n, k, 4)."""
+def _objective(system: _System, poses: Float, gradient: Float) -> float:
+    """At poses (n, k, 4), with the gradient of the squares there."""
     absolutes = (float(np.sum(term.weight * np.abs(term.residual(poses)))) for term in system.absolutes)
-    return system.squares.value(poses) + sum(absolutes)
+    return system.squares.value(poses, gradient) + sum(absolutes)
 
 
 def solve(problem: Problem, tolerance: float = 1e-5) -> Float:
@@ -339,18 +348,18 @@ def _solve(system: _System, tolerance: float) -> Float:
     state = _initial_state(system)
     n = len(state.poses)
     for _ in range(ITERATIONS_MAX):
-        mu = _mean_complementarity(system, state)
-        scale = max(abs(_objective(system, state.poses)) / (n * 4), 1e-9)
+        mu, gradient = _mean_complementarity(system, state), system.squares.gradient(state.poses)
+        scale = max(abs(_objective(system, state.poses, gradient)) / (n * 4), 1e-9)
         if not (np.isfinite(mu + scale) and np.isfinite(state.poses).all()):
             raise SolveError(NOT_CONVERGED)
-        if mu < tolerance * scale and _dual_residual(system, state) < DUAL_RESIDUAL_MAX:
+        if mu < tolerance * scale and _dual_residual(system, state, gradient) < DUAL_RESIDUAL_MAX:
             break
         d = _difference_weights(system, state)
-        factor = _factorise(_normal_band(system, d, state.multiplier / state.slack))
-        affine = _direction(system, state, factor, d, 0.0, None)
+        at = _Linearised(gradient, d, _factorise(_normal_band(system, d, state.multiplier / state.slack)))
+        affine = _direction(system, state, at, 0.0, None)
         trial = _advance(state, affine, *_step_lengths(system, state, affine))
         target = mu * (_mean_complementarity(system, trial) / mu) ** 3
-        step = _direction(system, state, factor, d, max(target, 1e-3 * tolerance * scale), affine)
+        step = _direction(system, state, at, max(target, 1e-3 * tolerance * scale), affine)
         state = _advance(state, step, *_step_lengths(system, state, step))
     else:
         # Every iterate lies inside the crop; one that is near the optimum is accepted.

@@ -15,13 +15,12 @@ from scipy.ndimage import maximum_filter1d
 from stabilize import spool
 from stabilize.core import CameraPath, Float, Subject, Timeline
 from stabilize.fields.smoothing import in_frames
-from stabilize.fields.warp import window_margin
 from stabilize.path.balance import Balance, with_calm
 from stabilize.path.crop import IDENTITY, half_span, margins
 from stabilize.path.interior_point import Problem, Term, solve
-from stabilize.path.problem import SAFETY_UNITS, crop_problem
+from stabilize.path.problem import SAFETY_UNITS, crop_problem, within_max_crop
 from stabilize.path.shrink import shrink_into_frame
-from stabilize.path.terms import solver_input, towards
+from stabilize.path.terms import SolverInput, solver_input, towards
 from stabilize.settings import PathConfig
 
 HORIZON_S = 0.5  # that is solved for beyond the next frame, known or not; twice as much costs time and changes nothing
@@ -44,10 +43,12 @@ def next_poses(camera: CameraPath, shown: Float, count: int, config: PathConfig,
     longer = _going_on(camera, beyond)
     frames = known + beyond
     expected = np.concatenate([expected, np.tile(expected[-1:], (frames - len(expected), 1, 1))])
-    poses = solve(_problem(longer, shown, expected, known, config), TOLERANCE)[:known]
+    data = solver_input(longer, config)
+    room = _room(data, expected[:, 0])
+    poses = solve(_problem(data, room, shown, expected, known), TOLERANCE)[:known]
     soon = slice(first, first + count)
-    window = window_margin(camera.geometry, config.width_over_height)
-    poses[soon, 0] = shrink_into_frame(camera, soon, poses[soon, 0], window=window)
+    allowed = within_max_crop(data, soon, room[soon], poses[soon, 0])
+    poses[soon, 0] = shrink_into_frame(camera, soon, allowed, window=data.window)
     poses[:first, 0] = shown
     return poses
 
@@ -87,12 +88,16 @@ def _mean_step(camera: CameraPath) -> Float:
     return np.array([np.cos(b), np.sin(b), x, y])
 
 
-def _problem(camera: CameraPath, shown: Float, expected: Float, known: int, config: PathConfig) -> Problem:
-    """Like that of a window offline, with the poses that were shown held, and margins by the `expected` poses."""
-    frames, first = len(camera.timeline), len(shown)
-    data, whole, crop = solver_input(camera, config), slice(0, frames), np.ascontiguousarray(expected[:, 0])
-    needed, _ = margins(camera, crop, whole, data.window)
-    room = np.tile(half_span(camera.geometry), 2) - maximum_filter1d(needed, 5, axis=0) - SAFETY_UNITS
+def _room(data: SolverInput, crop: Float) -> Float:
+    """How far (n, 4) the crop may reach to each side, by the margins that poses (n, 4) near it need."""
+    needed, _ = margins(data.camera, crop, slice(0, len(crop)), data.window)
+    return np.asarray(np.tile(half_span(data.camera.geometry), 2) - maximum_filter1d(needed, 5, axis=0) - SAFETY_UNITS)
+
+
+def _problem(data: SolverInput, room: Float, shown: Float, expected: Float, known: int) -> Problem:
+    """Like that of a window offline, with the poses that were shown held, and a start near the `expected` ones."""
+    frames, first = len(room), len(shown)
+    whole, crop = slice(0, frames), expected[:, 0]
     balance = with_calm(Balance.even(frames), expected, data.interval_s)
     problem = crop_problem(data, whole, room, balance, further=_held_and_centred(shown, known, frames))
     limit = problem.limit.copy()

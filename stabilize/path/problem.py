@@ -52,6 +52,18 @@ def crop_problem(  # noqa: PLR0917
     return Problem((*terms, *further), cost, rows, limit, start)
 
 
+def within_max_crop(data: SolverInput, frames: slice, room: Float, pose: Float) -> Float:
+    """Solved poses (n, 4), with those enlarged that turn less than the solution before, and so came out too small.
+
+    They move towards the largest upright crop in their `room` (n, 4), which keeps them in it.
+    """
+    largest = _feasible_scale(np.ones(len(pose)), room, output_span(data.camera.geometry, data.window))
+    scale = np.hypot(pose[:, 0], pose[:, 1])
+    lacking, gain = 1 - data.max_crop(frames) - scale, largest * pose[:, 0] / scale - scale
+    share = np.divide(lacking, gain, out=np.zeros_like(gain), where=(lacking > 0) & (gain > lacking))
+    return np.asarray(pose + share[:, None] * (largest[:, None] * IDENTITY - pose))
+
+
 def _feasible_scale(scale_min: Float, room: Float, span: Float) -> Float:
     """The lower bound (n,) of each frame's scale, lowered where there is no room for it."""
     largest = (room / np.tile(span, 2)).min(axis=1) * (1 - 5e-4)

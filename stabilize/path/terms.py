@@ -8,12 +8,12 @@ zoom as a variable.
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 import numpy as np
 
 from stabilize.core import CameraPath, Float, FrameGeometry
-from stabilize.fields.similarity import to_complex, to_real
+from stabilize.fields.similarity import Complex, to_complex, to_real
 from stabilize.fields.warp import Margin, window_margin
 from stabilize.path.capture_time import capture_intervals
 from stabilize.path.crop import half_span
@@ -33,6 +33,11 @@ SMOOTH_SIGMA = 0.5  # smoothing horizons: of the Gaussian that is as smooth as t
 ACCELERATION_TIME = 0.23  # smoothing horizons within which an acceleration of the output costs what its distance does
 ZOOM_SPEED_TIME = 0.1  # the same of its speed: without, some clips zoom by 5 % a second
 ZOOM_ACCELERATION_TIME = 0.12  # the same of the crop's scale: without, it jumps in frames that need a tighter crop
+ZOOM_SPEED_MAX = 0.037  # of the crop's scale in a second
+ZOOM_LIMIT_S = 3.0  # what is zoomed faster costs as much as losing that width for so long
+DRIFT_TIME = 1.0  # smoothing horizons within which the speed of a short shot costs what its distance does
+DRIFT_HORIZON_MAX_S = 1.0  # a shot of twice as long shows its swings, however smooth the path is to be
+DRIFT_UNITS = 0.1  # from the first frame to the last, beyond which it is a pan: holding it takes 5 % of the width
 # Per frame and radian of lean: more than any crop that levels it costs, so that only the frame's edge stops it.
 HORIZON_WEIGHT = 10.0
 FRAMING_CURVATURE = 5.0  # of the distance of a window from where it is to be, in half widths and half heights
@@ -40,7 +45,7 @@ FRAMED_SHARE = 0.05  # of the picture, from which on a subject is what the windo
 TARGET_WEIGHT = 2.0  # of the distance from a target: twice what following it costs of the view: only the edge stops it
 TRIPOD_WEIGHT = 3.3  # of the first difference in tripod mode, for a time of one frame
 WEIGHT_MIN = 1e-6  # the solver needs weights above 0
-ZOOM, PATH = np.array([1.0, 0, 0, 0]), np.array([0, 1.0, 1, 1])  # what a penalty is of
+ZOOM, PATH, SHIFT = np.array([[1.0, 0, 0, 0], [0, 1, 1, 1], [0, 0, 1, 1]])  # what a penalty is of
 
 
 @dataclass(frozen=True, slots=True)
@@ -85,23 +90,23 @@ def objective_terms(data: SolverInput, frames: slice, shake: Float, zoom: Float,
     """
     camera, config, time_s = data.camera, data.config, data.time_s[frames]
     pairs = slice(frames.start, frames.stop - 1)
-    strength = stored_strength(config.strength, camera.geometry)
-    steps = to_complex(scaled(camera.step[pairs], strength, time_s[:-1]))
+    steps = _wanted_steps(data, frames)
     of_path = differences(steps, data.intervals[pairs], orders=2)
-    turning = np.column_stack([np.exp(1j * np.diff(roll)), np.zeros(len(steps))])
-    of_crop = differences(turning, data.intervals[pairs], orders=2)
+    of_crop, upright = _own_differences(data.intervals[pairs], roll), np.exp(-1j * roll)
     horizon_frames = np.minimum(values_at(config.smoothness_s, time_s) / data.interval_s, HORIZON_FRAMES_MAX)
     of_shake = shake[:, None] * PATH * SHAKE_CURVATURE
     of_zoom = zoom[:, None] * ZOOM * ZOOM_CURVATURE
-    terms = [_squares(between_paths(len(time_s)), of_shake + of_zoom)]
+    terms = [_squares(between_paths(len(time_s)).times(upright), of_shake + of_zoom)]
     slow = (ZOOM_SPEED_TIME * horizon_frames[:-1, None]) ** 2
     terms.append(_squares(of_crop[0], slow * of_zoom[:-1]))
     if len(time_s) > 2:
         inner = slice(1, -1)
         smooth = (SMOOTH_SIGMA * horizon_frames[inner, None]) ** 4 / 4
+        # Along the axes of the middle frame's crop: along any others, noise of the zoom would count as roll.
+        acceleration = of_path[1].times(steps[:-1, 0] * upright[inner])
         terms += [
-            _squares(of_path[1].on_path(1), smooth * of_shake[inner]),
-            _squares(of_path[1], (ACCELERATION_TIME * horizon_frames[inner, None]) ** 4 * of_shake[inner]),
+            _squares(acceleration.on_path(1), smooth * of_shake[inner]),
+            _squares(acceleration, (ACCELERATION_TIME * horizon_frames[inner, None]) ** 4 * of_shake[inner]),
             _squares(of_crop[1].on_path(1), smooth * of_zoom[inner]),
             _squares(of_crop[1], (ZOOM_ACCELERATION_TIME * horizon_frames[inner, None]) ** 4 * of_zoom[inner]),
         ]
@@ -114,6 +119,51 @@ def objective_terms(data: SolverInput, frames: slice, shake: Float, zoom: Float,
     if data.target is not None:
         terms.append(_target_term(data.target[frames], half_span(camera.geometry)))
     return tuple(terms)
+
+
+def _own_differences(intervals: Float, roll: Float) -> list[Difference]:
+    """First and second ones of the crop by itself, along its `roll` (n,): their first column is that of its scale."""
+    turning = np.column_stack([np.exp(1j * np.diff(roll)), np.zeros(len(intervals))])
+    return [one.times(np.exp(-1j * roll[: len(one.offset)])) for one in differences(turning, intervals, orders=2)]
+
+
+def zoom_limit_terms(data: SolverInput, frames: slice, pose: Float) -> tuple[Term, ...]:
+    """How much faster than ZOOM_SPEED_MAX the crop zooms, near the poses (n, 4) of a solution; none if that does not.
+
+    |speed - limit| + |speed + limit| is constant within the limit, so a path that keeps to it stays as it is.
+    """
+    intervals, turn = data.intervals[frames.start : frames.stop - 1], to_complex(pose)[:, 0]
+    scale = np.abs(turn)
+    limit = ZOOM_SPEED_MAX * data.interval_s * (scale[1:] + scale[:-1]) / 2
+    if (np.abs(np.diff(scale)) <= limit * intervals).all():
+        return ()
+    speed, offset = _own_differences(intervals, np.angle(turn))[0], to_complex(limit[:, None] * ZOOM)
+    weight = np.tile(np.maximum(ZOOM_LIMIT_S / data.interval_s / 2 * ZOOM, WEIGHT_MIN), (len(limit), 1))
+    return tuple(Term(replace(speed, offset=sign * offset), weight) for sign in (-1, 1))
+
+
+def drift_terms(data: SolverInput, frames: slice) -> tuple[Term, ...]:
+    """The speed of the output in a shot that ends before a swing does; none for a longer one, or a part of a shot.
+
+    There half a swing is as smooth as a pan. It is told from one by how little it moves the picture.
+    """
+    config, time_s, pairs = data.config, data.time_s[frames], slice(frames.start, frames.stop - 1)
+    horizon_s = min(float(values_at(config.smoothness_s, time_s).mean()), DRIFT_HORIZON_MAX_S)
+    shortness = min(2 - data.intervals[pairs].sum() * data.interval_s / horizon_s, 1)
+    if shortness <= 0 or frames not in data.camera.shots:
+        return ()
+    steps = _wanted_steps(data, frames)
+    halfway = np.sqrt(steps[:, 0])  # between the axes of both frames
+    drift = abs((steps[:, 1] / halfway).sum())
+    weight = shortness * (DRIFT_TIME * horizon_s / data.interval_s) ** 2 / (1 + (drift / DRIFT_UNITS) ** 6)
+    speed = differences(steps, data.intervals[pairs], orders=1)[0].times(halfway)
+    return (_squares(speed, np.tile(weight * SHIFT * SHAKE_CURVATURE, (len(steps), 1))),)
+
+
+def _wanted_steps(data: SolverInput, frames: slice) -> Complex:
+    """The share of the steps (n-1, 2) between some frames that is to be steadied."""
+    pairs, strength = slice(frames.start, frames.stop - 1), stored_strength(data.config.strength, data.camera.geometry)
+    return to_complex(scaled(data.camera.step[pairs], strength, data.time_s[pairs]))
 
 
 def _target_term(target: Float, span: Float) -> Term:

@@ -17,10 +17,10 @@ from stabilize.parallel import cores
 from stabilize.path.balance import Balance, after_solution, with_calm
 from stabilize.path.crop import half_span, margins
 from stabilize.path.full_frame import at_full_scale, solve_full_frame
-from stabilize.path.interior_point import solve
-from stabilize.path.problem import SAFETY_UNITS, crop_problem
+from stabilize.path.interior_point import Term, solve
+from stabilize.path.problem import SAFETY_UNITS, crop_problem, within_max_crop
 from stabilize.path.shrink import shrink_into_frame
-from stabilize.path.terms import SolverInput
+from stabilize.path.terms import SolverInput, drift_terms, zoom_limit_terms
 
 WINDOW_FRAMES = 3000  # solved at once: larger falls out of the cache, and costs more iterations
 OVERLAP_FRAMES = 300  # over which two windows are blended
@@ -91,18 +91,23 @@ def _solve_window(data: SolverInput, window: slice, real_scale: Float | None) ->
     margin, balance = np.zeros((frames, 4)), Balance.even(frames)
     # Levelling is worth a crop by itself; where the scale is given, or there is no crop, there is nothing to balance.
     may_balance = real_scale is None and data.config.horizon_deg is None and bool(data.max_crop(window).any())
+    drift = drift_terms(data, window)
+    zoom_limit: tuple[Term, ...] = ()
     for done in range(ROUNDS):
-        poses = solve(crop_problem(data, window, whole - (margin + SAFETY_UNITS), balance, real_scale))
-        pose = np.ascontiguousarray(poses[:, 0])
+        room = whole - (margin + SAFETY_UNITS)
+        poses = solve(crop_problem(data, window, room, balance, real_scale, (*drift, *zoom_limit)))
+        pose = within_max_crop(data, window, room, poses[:, 0])
         needed, outside = margins(data.camera, pose, window, data.window)
-        before = balance
+        before, was_limited = balance, bool(zoom_limit)
+        if real_scale is None:
+            zoom_limit = zoom_limit or zoom_limit_terms(data, window, pose)
         if may_balance and done < BALANCE_ROUNDS:
             balance = after_solution(balance, data, window, pose)
         if done == 0:
             margin, balance = needed, with_calm(balance, poses, data.interval_s)
             continue
         reaches_out = outside > -SAFETY_UNITS / 2
-        if balance is before and not reaches_out.any():
+        if balance is before and was_limited == bool(zoom_limit) and not reaches_out.any():
             return pose
         margin = np.where(reaches_out[:, None], np.maximum(margin, needed + SAFETY_UNITS), margin)
     return shrink_into_frame(data.camera, window, pose, window=data.window)

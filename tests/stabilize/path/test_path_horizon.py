@@ -68,7 +68,7 @@ def test_a_static_crop_has_one_scale_however_it_turns(hz: float, max_crop: float
     scale = np.hypot(path.crop_pose[:, 0], path.crop_pose[:, 1])
     assert np.ptp(np.arctan2(path.crop_pose[:, 1], path.crop_pose[:, 0])) > np.radians(14)
     assert np.ptp(scale) < 2e-4
-    assert scale.min() > 1 - max_crop - 1e-3
+    assert scale.min() > 1 - max_crop - 1e-9
     assert stays_inside(path)
 
 

@@ -132,18 +132,13 @@ def _error_of_reversed_path(take: Take, config: PathConfig) -> float:
     return float(np.abs(_poses(reverse, config)[::-1] - _poses(camera, config)).max())
 
 
-# In reverse, what is decided by a threshold (where to crop less, where the zoom is to be steadier) may be decided
-# otherwise where a shake is just at it; the examples are the same in every run.
 @settings(max_examples=10, deadline=None, derandomize=True)
 @given(takes(120, 0.05, wobble=0.002, cut=None, rolls=False), SMOOTH)
-def test_a_reversed_video_has_nearly_the_reversed_path(take: Take, config: PathConfig) -> None:
-    assert _error_of_reversed_path(take, config) < 5 * TOLERANCE_UNITS
+def test_a_reversed_video_has_the_reversed_path(take: Take, config: PathConfig) -> None:
+    assert _error_of_reversed_path(take, config) < TOLERANCE_UNITS
 
 
 @settings(max_examples=10, deadline=None, derandomize=True)
 @given(takes(120, 0.05, wobble=0.002, cut=None), SMOOTH)
-def test_a_reversed_video_with_roll_has_about_the_reversed_path(take: Take, config: PathConfig) -> None:
-    """The linear parts are along the axes of the earlier frame of a pair, which is the later one in reverse; and more
-    thresholds decide.
-    """
-    assert _error_of_reversed_path(take, config) < 75 * TOLERANCE_UNITS
+def test_a_reversed_video_with_roll_has_the_reversed_path(take: Take, config: PathConfig) -> None:
+    assert _error_of_reversed_path(take, config) < TOLERANCE_UNITS

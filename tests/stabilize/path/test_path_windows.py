@@ -57,7 +57,9 @@ def test_a_window_is_solved_until_it_lies_inside_and_not_again(
     outside = [margins(path.camera, pose, slice(0, 60))[1].max() > 0 for pose in solves[1:]]
     assert outside == [True] * (len(solves) - 2) + [False]
     assert 2 <= len(solves) < ROUNDS
-    np.testing.assert_array_equal(path.crop_pose, solves[-1])
+    allowed = np.hypot(*solves[-1][:, :2].T) >= 0.8  # the others are enlarged to that
+    np.testing.assert_array_equal(path.crop_pose[allowed], solves[-1][allowed])
+    np.testing.assert_allclose(path.width_share[~allowed], 0.8, atol=1e-6)
 
 
 @pytest.mark.parametrize("frames", [3, 20, 60, 61, 100])
@@ -78,6 +80,29 @@ def test_the_crop_does_not_jump_where_one_frame_needs_a_tighter_one() -> None:
     scale = np.hypot(*solve_path(camera, PathConfig()).crop_pose[:, :2].T)
     assert np.abs(np.diff(scale)).max() < 0.004
     assert np.abs(np.diff(scale, 2)).max() < 0.001
+
+
+def test_the_crop_zooms_slowly_into_a_shaky_stretch() -> None:
+    step = shaky_steps(240, 5, 0.001)
+    step[100:140] = shaky_steps(41, 6, 0.03)
+    width = solve_path(camera_of(step), PathConfig()).width_share
+    assert np.ptp(width) > 0.05
+    assert 30 * np.abs(np.diff(np.log(width))).max() < 0.04
+
+
+@pytest.mark.parametrize("seed", range(3))
+def test_a_crop_that_turns_keeps_to_the_limit(seed: int) -> None:
+    path = solve_path(camera_of(shaky_steps(90, seed, 0.04, 0.05), 0.002), PathConfig(max_crop=0.15))
+    assert 0.149 < path.crop.max() <= 0.15 + 1e-12
+    assert stays_inside(path)
+
+
+@pytest.mark.parametrize("way_units, left", [(0.05, 0.0), (0.6, 1.0)], ids=["sway", "pan"])
+def test_in_a_clip_of_a_second_sway_is_taken_out_and_a_pan_stays(way_units: float, left: float) -> None:
+    step = shaky_steps(28, 1, 0.001, 0.0) + np.array([0, 0, way_units / 27, 0])
+    path = solve_path(camera_of(step), PathConfig())
+    assert np.ptp(path.poses()[1][:, 1].real) / way_units == pytest.approx(left, abs=0.15)
+    assert path.width_share.min() > 0.95
 
 
 def test_a_static_zoom_is_one_number() -> None:
