@@ -58,3 +58,5 @@ class Report:
     """Shake in the input of what is filmed before the background; None where nothing is."""
     subject_after: Shake | None = None
     """The same in the output."""
+    crop_speed: float = 0.0
+    """Median speed of the crop's own zoom, percent a second."""

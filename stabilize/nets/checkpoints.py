@@ -25,6 +25,8 @@ class Package:
     version: str
     size: int
     member: str
+    pip_options: tuple[str, ...] = ()
+    """That choose one wheel, of a package that has none for some versions of Python or some machines."""
 
 
 @dataclass(frozen=True)
@@ -329,6 +331,22 @@ CHECKPOINTS = (
             (4, "1GARJK0Ti1gLH_O0spxAEqzbMwUKqE37S"),
             (2, "1IZe-39ZuXy3OheGJC-fT3shZocGYuNdH"),
         )
+    ),
+    Checkpoint(
+        name="people",
+        network="people",
+        origin=Package(
+            "mediapipe",
+            "0.10.14",
+            35_664_771,
+            "mediapipe/modules/selfie_segmentation/selfie_segmentation_landscape.tflite",
+            ("--python-version=3.11", "--platform=manylinux2014_x86_64"),
+        ),
+        source="https://github.com/google-ai-edge/mediapipe",
+        licence="Apache-2.0",
+        size=250_145,
+        sha256="a77d03f4659b9f6b6c1f5106947bf40e99d7655094b6527f214ea7d451106edd",
+        hash_from="the authors' wheel",
     ),
 )
 

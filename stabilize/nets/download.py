@@ -59,6 +59,7 @@ def _fetch_package(entry: Checkpoint, package: Package) -> None:
     wanted = f"{package.name}=={package.version}"
     with temporary_folder() as temporary:
         options = ["--no-deps", "--only-binary", ":all:", "--disable-pip-version-check", "--dest", str(temporary)]
+        options += package.pip_options
         program = (
             "import os, runpy; from localfiles.processes import end_with; end_with(lambda: os.read(0, 1)); "
             f"sys.argv[1:] = {['download', *options, wanted]!r}; runpy.run_module('pip', run_name='__main__')"

@@ -116,7 +116,7 @@ def store(entry: Checkpoint, file: Path, *, exact: bool) -> str | None:
     """
     with file_errors():
         data = _unpacked(entry, file, read_bytes(file, MAX_BYTES, "checkpoint"))
-        if not data.startswith(_CHECKPOINT_STARTS):
+        if not data.startswith(_CHECKPOINT_STARTS) and hashlib.sha256(data).hexdigest() != entry.sha256:
             raise InputError(f"{file}: is not a checkpoint of PyTorch; was a web page saved in its place?")
         difference = entry.difference(data)
         if exact and difference is not None:
