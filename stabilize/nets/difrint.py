@@ -13,7 +13,9 @@ import torch
 from torch import Tensor, nn
 from torch.nn import functional
 
+from stabilize.nets.blocks import CONTRAST, detail, zeroed
 from stabilize.nets.loaded import State, loaded
+from stabilize.nets.neighbours import around_own, moved, plainly_filled
 from stabilize.nets.pwc import FLOW_UNIT_PX, Pwc, warped_inside, with_own_names
 
 WIDTH = 32  # channels between the layers
@@ -49,9 +51,28 @@ class Difrint(nn.Module):
         size = [-(-side // Pwc.multiple) * Pwc.multiple for side in first.shape[2:]]
         pair = (self.pwc.features(functional.interpolate(one, size, mode="nearest")) for one in (first, second))
         quarter = self.pwc.quarter_flow(*pair)
-        return FLOW_UNIT_PX * functional.interpolate(
-            quarter, first.shape[2:], mode="bilinear", align_corners=False
+        return FLOW_UNIT_PX * functional.interpolate(quarter, first.shape[2:], mode="bilinear", align_corners=False)
+
+
+class SmallDifrint(nn.Module):
+    """Its U-Net alone, to be trained in minutes: it is given flow, and corrects the mean of the aligned frames.
+
+    A frame and two neighbours (b, 3, 8, h, w), see `neighbours` -> the whole picture (b, 3, h, w).
+    """
+
+    def __init__(self, width: int) -> None:
+        super().__init__()
+        self.correction = _Interpolation(width)
+        zeroed(self.correction.get_submodule(f"dec{STAGES + 1}.seq.3"))
+
+    def forward(self, layers: Tensor) -> Tensor:
+        mean, others = plainly_filled(layers), layers[:, 1:]
+        off = CONTRAST * (moved(others[:, :, :3], others) - mean[:, None]) * others[:, :, 3:4]
+        guess = CONTRAST * (layers[:, 0, :3] - mean)
+        told = torch.cat(
+            [off.flatten(1, 2), others[:, :, 4:6].flatten(1, 2) / FLOW_UNIT_PX, guess, detail(mean)], dim=1
         )
+        return around_own(layers, mean + self.correction(told))
 
 
 class _Gated(nn.Module):
@@ -70,14 +91,14 @@ class _Gated(nn.Module):
 class _Interpolation(nn.Module):
     """A U-Net from two warped pictures, flow and the pictures themselves (b, 16, h, w) to one picture."""
 
-    def __init__(self) -> None:
+    def __init__(self, width: int = WIDTH) -> None:
         super().__init__()
         for i in range(STAGES + 1):
-            inputs, stride = (WIDTH, 2) if i else (16, 1)
-            value, gate = (_convolutions(inputs, WIDTH, stride=stride) for _ in range(2))
+            inputs, stride = (width, 2) if i else (16, 1)
+            value, gate = (_convolutions(inputs, width, stride=stride) for _ in range(2))
             self.add_module(f"enc{i}", _Gated(value, gate))
         for i in range(STAGES + 2):
-            inputs, outputs = 2 * WIDTH if 1 <= i <= STAGES else WIDTH, WIDTH if i <= STAGES else 3
+            inputs, outputs = 2 * width if 1 <= i <= STAGES else width, width if i <= STAGES else 3
             value, gate = (_convolutions(inputs, inputs, outputs) for _ in range(2))
             self.add_module(f"dec{i}", _Gated(value, gate, functional.relu if i <= STAGES else torch.tanh))
 
@@ -116,6 +137,11 @@ def difrint(state: State) -> Difrint:
     """The network with the tensors of a published file."""
     flow = with_own_names({name[4:]: tensor for name, tensor in state.items() if name.startswith("pwc.")})
     return loaded(Difrint(), {**state, **{f"pwc.{name}": tensor for name, tensor in flow.items()}})
+
+
+def small_difrint(state: State) -> SmallDifrint:
+    """The network with the tensors that `stabilize train fill` saved."""
+    return loaded(SmallDifrint(len(state.get("correction.enc0.seq.1.bias", ())) or WIDTH), state)
 
 
 def _convolutions(*widths: int, stride: int = 1) -> nn.Module:

@@ -7,18 +7,24 @@ with the frame's own picture, is that of whoever shows it.
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from itertools import pairwise
 
 import torch
 from torch import Tensor, nn
 from torch.nn import functional
 
+from stabilize.nets.blocks import zeroed
 from stabilize.nets.loaded import State, loaded
+from stabilize.nets.neighbours import by_nearness, moved, weighed
 from stabilize.nets.sampling import pixel_grid, read, splatted, warped
 
 FEATURES = (3, 8, 8, 8, 16, 16, 16, 16, 32)
 FUSED = (16, 64, 64, 32, 32, 32, 32)  # between the inputs and outputs of the other two networks
 SCALED = {1: "down", 2: "down", 4: "up", 5: "up"}  # their layers that change the size
+WIDTH_MIN = 8  # channels: fewer are no quicker
+AT_ONCE_PX = 128 * 128
+WHOLE = 0.99  # share of a moved pixel that a frame must show
 MARGIN_PX = 256  # around the key frame, in which features of other frames are kept; as published
 MULTIPLE = 4  # px, of which both sides of a picture must be
 
@@ -26,12 +32,13 @@ MULTIPLE = 4  # px, of which both sides of a picture must be
 class Fusta(nn.Module):
     """Three networks: features of a frame, how much each frame counts at a pixel, and a picture from each."""
 
-    def __init__(self) -> None:
+    def __init__(self, width: int = FEATURES[-1]) -> None:
+        """`width`: channels of the features; all other layers are as much narrower or wider than published."""
         super().__init__()
-        width = FEATURES[-1]
-        self.spatialFeatureNetwork = _Layers(FEATURES, gated=False)
-        self.aggregationWeightingNetwork = _Layers((2 * width + 3, *FUSED, 1), gated=True)
-        self.refinementNetwork = _Layers((2 * width + 1, *FUSED, 4), gated=True)
+        features, fused = ([max(n * width // FEATURES[-1], WIDTH_MIN) for n in part] for part in (FEATURES[1:], FUSED))
+        self.spatialFeatureNetwork = _Layers((3, *features), gated=False)
+        self.aggregationWeightingNetwork = _Layers((2 * width + 3, *fused, 1), gated=True)
+        self.refinementNetwork = _Layers((2 * width + 1, *fused, 4), gated=True)
 
     def forward(
         self, frames: Tensor, to_key: Tensor, from_key: Tensor, back: Tensor, margin_px: int = MARGIN_PX
@@ -42,18 +49,55 @@ class Fusta(nn.Module):
         `back` (1, 2, h', w') leads from the output, which may be larger by the same on both sides, to it. All px, all
         sides multiples of 4. What lies further than the margin from the key frame is not seen.
         """
-        key = len(frames) // 2
+        seen = brought(self._encoded(frames), to_key, back, margin_px)
+        pictures, confidence = self._fused(seen[None], flow_error(to_key, from_key, back)[None], len(frames) // 2)
+        return (confidence.softmax(dim=1) * pictures).sum(dim=1)
+
+    def of_layers(self, layers: Tensor) -> Tensor:
+        """The same (b, 3, h, w) from frames in one view with their flow (b, n, 8, h, w), see `neighbours`."""
+        pictures, confidence = self._fused(self._aligned(layers), 1 - layers[:, :, 6:7], 0)
+        return (confidence.softmax(dim=1) * pictures).sum(dim=1)
+
+    def _encoded(self, frames: Tensor) -> Tensor:
+        """(n, c + 3, h, w) features of frames, and the detail that is lost in them."""
         features = self.spatialFeatureNetwork(frames)
         alone = torch.cat([features, features, torch.ones_like(frames[:, :1])], dim=1)
-        detail = frames - self.refinementNetwork(alone)[:, :3]
-        seen = brought(torch.cat([features, detail], dim=1), to_key, back, margin_px)
-        features, detail, mask = seen.split([FEATURES[-1], 3, 1], dim=1)
-        known = torch.cat([features, mask], dim=1)
-        told = torch.cat([known, flow_error(to_key, from_key, back), known[key].expand_as(known)], dim=1)
-        share = self.aggregationWeightingNetwork(told).softmax(dim=0)
-        pooled = (share * features).sum(dim=0).expand_as(features)
-        pictures, confidence = self.refinementNetwork(torch.cat([features, pooled, mask], dim=1)).split([3, 1], dim=1)
-        return (confidence.softmax(dim=0) * (pictures + detail * mask)).sum(dim=0, keepdim=True)
+        return torch.cat([features, frames - self.refinementNetwork(alone)[:, :3]], dim=1)
+
+    def _aligned(self, layers: Tensor) -> Tensor:
+        encoded = _of_all(self._encoded, layers[:, :, :3])
+        return moved(torch.cat([encoded, layers[:, :, 3:4]], dim=2), layers)
+
+    def _fused(self, seen: Tensor, error: Tensor, key: int) -> tuple[Tensor, Tensor]:
+        """A picture (b, n, 3, h, w) by each frame and its confidence, from aligned features, detail and mask."""
+        features, detail, mask = seen[:, :, :-4], seen[:, :, -4:-1], seen[:, :, -1:]
+        known = torch.cat([features, mask], dim=2)
+        share = _of_all(self.aggregationWeightingNetwork, known, error, known[:, key, None].expand_as(known))
+        pooled = (share.softmax(dim=1) * features).sum(dim=1, keepdim=True).expand_as(features)
+        pictures, confidence = _of_all(self.refinementNetwork, features, pooled, mask).split([3, 1], dim=2)
+        return pictures + detail * mask, confidence
+
+
+class SmallFusta(Fusta):
+    """The same layers, to be trained in minutes: flow is given, and they begin at the mean of the aligned frames."""
+
+    def __init__(self, width: int) -> None:
+        super().__init__(width)
+        for last in ("ch_a.5", "ch_b.0"):
+            zeroed(self.refinementNetwork.get_submodule(f"layer{len(FUSED)}.{last}"))
+
+    def forward(self, layers: Tensor) -> Tensor:  # type: ignore[override, unused-ignore]
+        """A frame and its neighbours (b, n, 8, h, w), see `neighbours` -> the whole picture (b, 3, h, w)."""
+        seen = self._aligned(layers)
+        pictures, confidence = self._fused(seen, 1 - layers[:, :, 6:7], 0)
+        trust = confidence - confidence[:, :1] + by_nearness(layers[:, :, 7:])
+        whole = (seen[:, 1:, -1:] > WHOLE).float()  # detail fades with the mask: such pixels are darker
+        return weighed(layers[:, 0], pictures[:, 1:], whole, trust[:, 1:])
+
+
+def _of_all(network: Callable[[Tensor], Tensor], *parts: Tensor) -> Tensor:
+    """What a network makes of each frame's channels (b, n, c, h, w)."""
+    return network(torch.cat(parts, dim=2).flatten(0, 1)).unflatten(0, parts[0].shape[:2])
 
 
 def brought(values: Tensor, to_key: Tensor, back: Tensor, margin_px: int) -> Tensor:
@@ -95,10 +139,11 @@ class _Layers(nn.Module):
             self.add_module(f"layer{i}", _Block(inputs, outputs, gated, SCALED.get(i) if gated else None))
 
     def forward(self, x: Tensor) -> Tensor:
-        """One frame after the other: all at once take gigabytes."""
-        return torch.cat([self._of_one(frame) for frame in x.split(1)])
+        """Large frames one after the other: all at once take gigabytes. Training normalises over all."""
+        count = len(x) if self.training else max(AT_ONCE_PX // x[0, 0].numel(), 1)
+        return torch.cat([self._through(part.contiguous(memory_format=torch.channels_last)) for part in x.split(count)])
 
-    def _of_one(self, x: Tensor) -> Tensor:
+    def _through(self, x: Tensor) -> Tensor:
         for layer in self.children():
             x = layer(x)
         return x
@@ -141,6 +186,11 @@ _SIZES: dict[str, nn.Module] = {
 def fusta(state: State) -> Fusta:
     """The network with the tensors of a published file."""
     return loaded(Fusta(), state)
+
+
+def small_fusta(state: State) -> SmallFusta:
+    """The network with the tensors that `stabilize train fill` saved."""
+    return loaded(SmallFusta(len(state.get("spatialFeatureNetwork.layer7.ch_a.5.bias", ())) or WIDTH_MIN), state)
 
 
 def _convolution(inputs: int, outputs: int, kernel: int) -> nn.Module:

@@ -1,0 +1,83 @@
+"""What the picture networks that are trained here are built of."""
+
+from __future__ import annotations
+
+from itertools import pairwise
+
+import torch
+from torch import Tensor, nn
+from torch.nn import functional
+
+SLOPE = 0.1
+CONTRAST = 8.0  # by which differences of pictures are multiplied, to be about 1 like the features of a new network
+YUV_RGB = ((0.2126, 0.7152, 0.0722), (-0.1146, -0.3854, 0.5), (0.5, -0.4542, -0.0458))  # BT.709
+
+
+def convolution(inputs: int, outputs: int, stride: int = 1) -> nn.Module:
+    """Of 3 x 3 pixels, with its activation; new weights keep the variance (He et al. 2015)."""
+    layer = nn.Conv2d(inputs, outputs, 3, stride, 1)
+    nn.init.kaiming_normal_(layer.weight, SLOPE)
+    return nn.Sequential(layer, nn.LeakyReLU(SLOPE))
+
+
+def zeroed(layer: nn.Module) -> nn.Module:
+    """The same last layer; it answers 0 until it is trained, so that training begins at the plain method."""
+    for parameter in layer.parameters():
+        nn.init.zeros_(parameter)
+    return layer
+
+
+def enlarging(inputs: int, outputs: int, shuffle: bool) -> nn.Module:
+    """A convolution, and twice the size: by pixel shuffle (Shi et al. 2016), or bilinear."""
+    if shuffle:
+        return nn.Sequential(nn.Conv2d(inputs, 4 * outputs, 3, padding=1), nn.PixelShuffle(2))
+    return nn.Sequential(nn.Upsample(scale_factor=2, mode="bilinear"), nn.Conv2d(inputs, outputs, 3, padding=1))
+
+
+def detail(pictures: Tensor) -> Tensor:
+    """Pictures (b, c, h, w) without their smooth part, by about 1; both sides are even."""
+    smooth = functional.interpolate(functional.avg_pool2d(pictures, 2), scale_factor=2, mode="bilinear")
+    return 2 * CONTRAST * (pictures - smooth)
+
+
+class UNet(nn.Module):
+    """(b, inputs, h, w) -> (b, outputs, h, w), by way of a half and a quarter of the size."""
+
+    def __init__(self, inputs: int, outputs: int, width: int, shuffle: bool) -> None:
+        super().__init__()
+        widths = width, 3 * width // 2, 2 * width
+        self.first = convolution(inputs, width)
+        self.down = nn.ModuleList(nn.Sequential(convolution(a, b, 2), convolution(b, b)) for a, b in pairwise(widths))
+        self.up = nn.ModuleList(enlarging(a, b, shuffle) for a, b in pairwise(widths[::-1]))
+        self.last = zeroed(nn.Conv2d(width, outputs, 3, padding=1))
+
+    def forward(self, x: Tensor) -> Tensor:
+        levels = [self.first(x)]
+        for down in self.down:
+            levels.append(down(levels[-1]))
+        x = levels.pop()
+        for up in self.up:
+            x = functional.leaky_relu(up(x) + levels.pop(), SLOPE)
+        return self.last(x)
+
+
+class InYuv(nn.Module):
+    """A network that works on luma and colour differences, between pictures in RGB.
+
+    Of frames (b, n, c, h, w), the first three channels are colours.
+    """
+
+    def __init__(self, network: nn.Module) -> None:
+        super().__init__()
+        self.yuv = network
+        self._there = torch.tensor(YUV_RGB)
+        self._back = self._there.inverse()
+
+    def forward(self, frames: Tensor) -> Tensor:
+        colours = _mixed(frames[:, :, :3], self._there)
+        return _mixed(self.yuv(torch.cat([colours, frames[:, :, 3:]], dim=2)), self._back)
+
+
+def _mixed(colours: Tensor, matrix: Tensor) -> Tensor:
+    """Colours (..., 3, h, w) in other coordinates; gray is 0.5 in all."""
+    return ((colours - 0.5).unsqueeze(-4) * matrix.to(colours.device)[..., None, None]).sum(dim=-3) + 0.5

@@ -1,0 +1,55 @@
+"""Large pictures through a network part by part. The parts overlap, and each fades into the next."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from itertools import pairwise, product
+
+import numpy as np
+
+from stabilize.core import Float32
+
+OVERLAP_PX = 64  # that a tile reaches into the next; its outer half is only looked at
+STEP_PX = 64  # tiles begin at its multiples: the coarse cells of a network lie as they do in the whole picture
+
+Tiles = list[tuple[slice, slice]]  # rows and columns
+
+
+def tiles_of(height: int, width: int, area_px: int) -> Tiles:
+    """Few and squarish tiles of at most that area; the smallest that there are where it is too little."""
+    rows = cols = 1
+    while True:
+        down, across = _parts(height, rows), _parts(width, cols)
+        tall, wide = (max(part.stop - part.start for part in parts) for parts in (down, across))
+        if tall * wide <= area_px or max(tall, wide) <= 2 * (OVERLAP_PX + STEP_PX):
+            return list(product(down, across))
+        rows, cols = (rows + 1, cols) if tall > wide else (rows, cols + 1)
+
+
+def _parts(length: int, count: int) -> list[slice]:
+    steps = -(-length // STEP_PX)
+    joints = (STEP_PX * (steps * i // count) for i in range(count + 1))
+    return [slice(max(0, start - OVERLAP_PX), min(length, stop + OVERLAP_PX)) for start, stop in pairwise(joints)]
+
+
+def in_tiles(frames: Float32, network: Callable[[Float32], Float32], area_px: int) -> Float32:
+    """The picture (h, w, k) that a network makes of frames (n, h, w, c), seeing about that area at a time."""
+    height, width = frames.shape[1:3]
+    tiles = tiles_of(height, width, area_px)
+    if len(tiles) == 1:
+        return network(frames)
+    made, total = np.empty(0, np.float32), np.zeros((height, width, 1), np.float32)
+    for rows, cols in tiles:
+        part, share = network(frames[:, rows, cols]), np.outer(_fade(rows, height), _fade(cols, width))[..., None]
+        if not made.size:
+            made = np.zeros((height, width, part.shape[2]), np.float32)
+        made[rows, cols] += share * part
+        total[rows, cols] += share
+    return made / total
+
+
+def _fade(part: slice, length: int) -> Float32:
+    """How much each pixel of a tile counts along one side; the edge of the picture is no joint."""
+    at = np.arange(part.start, part.stop) + 0.5
+    first, last = part.start or -np.inf, part.stop if part.stop < length else np.inf
+    return np.asarray((np.minimum(at - first, last - at) / OVERLAP_PX - 0.5).clip(0, 1), np.float32)
