@@ -42,12 +42,17 @@ class View:
         places = at_pixels(self.path.field(source.index, self.slot.time_s).source_px, self.picture.shape[1::-1])
         return np.asarray((places + np.float32(0.5)) * scale - np.float32(0.5), np.float32)
 
+    def shown(self, source: SourceFrame) -> Float32:
+        """(h, w, 4) what a frame shows of the output, and 1 where it shows anything."""
+        x, y = np.moveaxis(self.source_px(source), 2, 0)
+        seen = (x >= 0) & (x <= self.size[0] - 1) & (y >= 0) & (y <= self.size[1] - 1)
+        shown = cv2.remap(self.frame(source), x, y, cv2.INTER_CUBIC, borderMode=cv2.BORDER_REPLICATE)
+        return np.asarray(np.dstack([shown.clip(0, 1), seen]), np.float32)
+
     def with_frame(self, source: SourceFrame) -> Float32:
-        """(h, w, 3) what a frame shows of the output, over what there is."""
-        at = self.source_px(source)
-        seen = ((at >= 0) & (at <= np.array(self.size) - 1)).all(axis=2, keepdims=True)
-        shown = cv2.remap(self.frame(source), at, None, cv2.INTER_LINEAR)  # type: ignore[call-overload]
-        return np.asarray(np.where(seen, shown, self.picture))
+        """(h, w, 3) the same, over what there is."""
+        shown = self.shown(source)
+        return np.where(shown[..., 3:] > 0, shown[..., :3], self.picture)
 
 
 def run(network: Any, device: Device, inputs: Sequence[Sequence[Float32]], *options: int) -> Float32:

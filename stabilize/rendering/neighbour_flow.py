@@ -1,0 +1,50 @@
+"""Frames that the path has brought into one view, with the flow that is left between them: see `nets.neighbours`."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+import cv2
+import numpy as np
+
+from stabilize.core import Float32, UInt8
+from stabilize.rendering.layers import MISFIT_LEVELS
+from stabilize.rendering.spread import spread
+
+GUARD_PX = 4  # at the edge of what both frames show, where flow is guessed
+SIDE_MIN_PX = 32  # of pictures in which DIS finds flow
+
+
+def with_flow(views: Float32, steps: Sequence[int]) -> Float32:
+    """Layers (n, h, w, 8) of views (n, h, w, 4): RGB, and 1 where a frame shows something.
+
+    The first is the frame itself, the others are `steps` frames from it. What a frame does not show is not looked at.
+    """
+    layers = np.zeros((*views.shape[:3], 8), np.float32)
+    own, own_seen = spread(views[0, ..., :3], views[0, ..., 3]), views[0, ..., 3]
+    layers[..., 3], layers[0, ..., :3], layers[0, ..., 6] = views[..., 3], own, own_seen
+    own_gray = _gray(own)
+    for layer, view, step in zip(layers[1:], views[1:], steps, strict=True):
+        layer[..., :3] = picture = np.where(view[..., 3:] > 0, view[..., :3], own)
+        gray = _gray(picture)
+        layer[..., 4:6], layer[..., 6] = _flow(np.where(own_seen > 0, own_gray, gray), gray, own_seen * view[..., 3])
+        layer[..., 7] = np.log(max(abs(step), 1))
+    return layers
+
+
+def _flow(first: UInt8, second: UInt8, both: Float32) -> tuple[Float32, Float32]:
+    """Flow (h, w, 2), spread from where `both` pictures show something, and (h, w) how well it fits there, 0 to 1."""
+    if min(both.shape) < SIDE_MIN_PX:
+        return np.zeros((*both.shape, 2), np.float32), both
+    search = cv2.DISOpticalFlow.create(cv2.DISOPTICAL_FLOW_PRESET_FAST)
+    search.setFinestScale(1)
+    flow = search.calc(first, second, None)  # type: ignore[call-overload]
+    y, x = np.indices(both.shape, np.float32)
+    found = cv2.remap(second, x + flow[..., 0], y + flow[..., 1], cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)
+    misfit = cv2.absdiff(found, first).astype(np.float32) / MISFIT_LEVELS
+    known = np.asarray(cv2.erode(both, np.ones((2 * GUARD_PX + 1,) * 2, np.uint8)) / (1 + misfit**2), np.float32)
+    return spread(flow, known), known
+
+
+def _gray(picture: Float32) -> UInt8:
+    return np.asarray(cv2.convertScaleAbs(cv2.cvtColor(picture, cv2.COLOR_RGB2GRAY), alpha=255), np.uint8)
