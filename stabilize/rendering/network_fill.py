@@ -7,9 +7,10 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import replace
+from functools import partial
 from threading import Lock
-from typing import Any
 
+import cv2
 import numpy as np
 
 from stabilize.core import Float32, StablePath
@@ -18,8 +19,10 @@ from stabilize.nets.devices import device_of
 from stabilize.nets.weights import load, require_network, weights_for
 from stabilize.rendering.backends import Warp
 from stabilize.rendering.compose import Composer
-from stabilize.rendering.fill import candidates, most_useful
-from stabilize.rendering.layers import node_grid, place
+from stabilize.rendering.fill import NEW_SHARE_MIN, Candidate, candidates, most_useful
+from stabilize.rendering.layers import node_grid, on_grid, place
+from stabilize.rendering.matching import SourceFrame
+from stabilize.rendering.neighbour_flow import with_flow
 from stabilize.rendering.network_view import View, run
 from stabilize.rendering.rgb import as_frame, as_rgb, levels_of
 from stabilize.rendering.schedule import Slot
@@ -29,7 +32,9 @@ from stabilize.settings import Border, Device, FillNet, RenderConfig
 from stabilize.video.frame import Frame
 
 LONG_SIDE_PX = 640  # of the frames that a network is given, about what they were taught on
-MULTIPLE = 8  # px, of which the sides of these are
+MULTIPLE = 8  # px, of which their sides are for FuSta
+STILL_MISSING = 0.2  # of a place that a neighbour shows: once all is shown, second views are chosen
+FEATHER_PX = 8.0  # over which a network's picture fades where its frames end
 FUSED_STEPS = range(-20, 21, 4)  # frames from a frame to those that FuSta fuses, as its authors have it
 
 
@@ -49,12 +54,14 @@ def check_fill_net(config: RenderConfig, border: Border) -> None:
 def with_network(composer: Composer, name: FillNet, device: Device) -> Composer:
     """The same composer; around the frame itself, the network's picture is shown."""
     complete, alone = NETWORKS[name](device), Lock()  # one frame at a time: each takes all cores, and much memory
+    multiple = MULTIPLE if name == "fusta" else 1  # the others pad: scaling by a little only blurs
 
     def fill(window: Window, slot: Slot, path: StablePath, out: Frame, warp: Warp) -> Float32 | None:
         weights = composer.fill(window, slot, path, out, warp)
         if weights is not None:
-            levels, size = levels_of(window.centre.frame), _looked_at(window.centre.frame.size)
-            picture = as_rgb(out, levels, _with_margin(size, window.centre.frame.size, out.size))
+            frame = window.centre.frame
+            levels, size = levels_of(frame), looked_at(frame.size, multiple)
+            picture = as_rgb(out, levels, _with_margin(size, frame.size, out.size, multiple))
             with alone:
                 made = as_frame(complete(View(window, slot, path, levels, size, picture)), levels, out)
             lay(made, corners_px(made.size), 1 - weights[..., 0], out, warp)
@@ -63,17 +70,57 @@ def with_network(composer: Composer, name: FillNet, device: Device) -> Composer:
     return replace(composer, fill=fill)
 
 
-def _looked_at(size: tuple[int, int]) -> tuple[int, int]:
+def looked_at(size: tuple[int, int], multiple: int = 1) -> tuple[int, int]:
+    """The (width, height) at which a network sees frames of a size."""
     scale = min(1.0, LONG_SIDE_PX / max(size))
-    width, height = (MULTIPLE * max(2, round(side * scale / MULTIPLE)) for side in size)
+    width, height = (multiple * max(2, round(side * scale / multiple)) for side in size)
     return width, height
 
 
-def _with_margin(size: tuple[int, int], frame: tuple[int, int], out: tuple[int, int]) -> tuple[int, int]:
+def _with_margin(size: tuple[int, int], frame: tuple[int, int], out: tuple[int, int], multiple: int) -> tuple[int, int]:
     """The size of the output where frames are of a smaller `size`."""
-    steps = (round((b - a) / 2 * n / a / MULTIPLE) for n, a, b in zip(size, frame, out, strict=True))
-    width, height = (n + 2 * MULTIPLE * step for n, step in zip(size, steps, strict=True))
+    steps = (round((b - a) / 2 * n / a / multiple) for n, a, b in zip(size, frame, out, strict=True))
+    width, height = (n + 2 * multiple * step for n, step in zip(size, steps, strict=True))
     return width, height
+
+
+def _neighbours(view: View) -> tuple[list[Candidate], Float32]:
+    """Those that may fill something, and (rows, cols) 1 where the frame itself shows nothing."""
+    centre = view.window.centre
+    own = place(centre, view.path.field(centre.index, view.slot.time_s), node_grid(view.picture.shape[1::-1]))
+    return candidates(view.window, view.slot, view.path, own), 1 - own.seen
+
+
+def _best_neighbours(view: View, count: int) -> list[SourceFrame]:
+    """At most so many, which together show most of what is missing; the nearest first."""
+    neighbours, missing = _neighbours(view)
+    least = NEW_SHARE_MIN * float(missing.mean())
+    chosen: list[SourceFrame] = []
+    while neighbours and len(chosen) < count and (best := most_useful(neighbours, missing, least)):
+        neighbours.remove(best)
+        chosen.append(best.source)
+        missing = missing * (1 - (1 - STILL_MISSING) * on_grid(best.seen[..., None], missing.shape)[..., 0])
+    return sorted(chosen, key=lambda source: abs(source.index - view.window.centre.index))
+
+
+def from_layers(network: Callable[[Float32], Float32], neighbours: int, view: View) -> Float32:
+    """The output by a network that takes a frame and its neighbours with their flow; as it is where these end."""
+    chosen, centre = _best_neighbours(view, neighbours), view.window.centre
+    if not chosen:
+        return view.picture
+    chosen *= 2 if len(chosen) == 1 else 1  # DIFRINT takes two
+    views = np.stack([view.shown(source) for source in (centre, *chosen)])
+    made = network(with_flow(views, [source.index - centre.index for source in chosen]))
+    inside_px = cv2.distanceTransform(views[..., 3].max(axis=0).astype(np.uint8), cv2.DIST_L2, 3)
+    share = (inside_px.clip(0, FEATHER_PX) / FEATHER_PX)[..., None]
+    return np.asarray(view.picture + share * (made - view.picture), np.float32)
+
+
+def _small(name: FillNet, device: Device) -> Complete:
+    from stabilize.nets.pictures import picture_network
+
+    network = picture_network(name, device)
+    return partial(from_layers, network, network.kind.frames - 1)
 
 
 def _difrint(device: Device) -> Complete:
@@ -81,20 +128,18 @@ def _difrint(device: Device) -> Complete:
 
     Where they show nothing, the output without a network stands in, as do earlier results in the authors' iterations.
     """
-    from stabilize.nets.difrint import difrint
+    from stabilize.nets.pictures import picture_network
 
-    network = difrint(load(weights_for("difrint"))).to(device_of(device))
+    network = picture_network("difrint", device)
 
     def complete(view: View) -> Float32:
-        window = view.window
-        field = view.path.field(window.centre.index, view.slot.time_s)
-        own = place(window.centre, field, node_grid(view.picture.shape[1::-1]))
-        sides: tuple[list[Any], list[Any]] = [], []
-        for one in candidates(window, view.slot, view.path, own):
-            sides[one.source.index > window.centre.index].append(one)
-        best = [most_useful(side, 1 - own.seen, 0.0) if side else None for side in sides]
+        neighbours, missing = _neighbours(view)
+        sides: tuple[list[Candidate], list[Candidate]] = [], []
+        for one in neighbours:
+            sides[one.source.index > view.window.centre.index].append(one)
+        best = [most_useful(side, missing, 0.0) if side else None for side in sides]
         around = [view.picture if one is None else view.with_frame(one.source) for one in best]
-        return run(network, device, [[picture] for picture in (*around, view.picture)])
+        return network(np.stack([view.picture, *around]))
 
     return complete
 
@@ -124,4 +169,7 @@ def _fusta(device: Device) -> Complete:
     return complete
 
 
-NETWORKS: dict[FillNet, Callable[[Device], Complete]] = {"difrint": _difrint, "fusta": _fusta}
+NETWORKS: dict[FillNet, Callable[[Device], Complete]] = {
+    "difrint": _difrint,
+    "fusta": _fusta,
+}

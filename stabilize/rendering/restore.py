@@ -7,19 +7,17 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 from dataclasses import replace
+from functools import partial
 from itertools import product
 from threading import Lock
-from typing import Any
 
-import cv2
 import numpy as np
 
 from stabilize.core import Float32, StablePath
-from stabilize.nets.devices import device_of
-from stabilize.nets.weights import load, require_network, weights_for
+from stabilize.nets.weights import require_network
 from stabilize.rendering.backends import Warp
 from stabilize.rendering.compose import Composer
-from stabilize.rendering.network_view import View, run
+from stabilize.rendering.network_view import View
 from stabilize.rendering.rgb import as_frame, as_rgb, change, levels_of
 from stabilize.rendering.schedule import Slot
 from stabilize.rendering.window import Window
@@ -49,7 +47,7 @@ def restored(composer: Composer, name: RestoreNet, device: Device) -> Composer:
         around = (min(max(window.position + k, 0), last) for k in range(-REACH_FRAMES, REACH_FRAMES + 1))
         frames = [view.picture if i == window.position else view.with_frame(window.frames[i]) for i in around]
         with alone:
-            made = in_tiles(np.stack(frames), network)
+            made = network(np.stack(frames))
         change(out, as_frame(view.picture, levels, out), as_frame(made, levels, out))
         return weights
 
@@ -71,20 +69,12 @@ def _parts(length: int) -> Iterator[slice]:
     return (slice(start, min(start + TILE_PX, length)) for start in range(0, length, TILE_PX))
 
 
-def _edvr(device: Device) -> Callable[[Float32], Float32]:
-    from stabilize.nets.edvr import MULTIPLE, edvr
+def _network(name: RestoreNet, device: Device) -> Callable[[Float32], Float32]:
+    from stabilize.nets.pictures import picture_network  # imported late: it needs PyTorch
 
-    network: Any = edvr(load(weights_for("edvr"))).to(device_of(device))
-
-    def restore(frames: Float32) -> Float32:
-        """The middle one of frames (n, h, w, 3), in its own size whatever that of the answer is."""
-        height, width = frames.shape[1:3]
-        whole = np.pad(frames, ((0, 0), (0, -height % MULTIPLE), (0, -width % MULTIPLE), (0, 0)), "edge")
-        picture = run(lambda pictures: network(pictures[None]), device, [list(whole)])
-        own_size = cv2.resize(picture, whole.shape[2:0:-1], interpolation=cv2.INTER_AREA)
-        return np.asarray(own_size[:height, :width], np.float32)
-
-    return restore
+    return picture_network(name, device)
 
 
-NETWORKS: dict[RestoreNet, Callable[[Device], Callable[[Float32], Float32]]] = {"edvr": _edvr}
+NETWORKS: dict[RestoreNet, Callable[[Device], Callable[[Float32], Float32]]] = {
+    "edvr": partial(_network, "edvr"),
+}

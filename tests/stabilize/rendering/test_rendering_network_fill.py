@@ -98,3 +98,14 @@ def test_without_weights_the_command_that_gets_them_is_named(
     monkeypatch.setenv("STABILIZE_WEIGHTS", str(tmp_path))
     with pytest.raises(UsageError, match=f"weights import {name} FILE"):
         check_fill_net(RenderConfig(fill_net=name), "fill")  # type: ignore[arg-type]
+
+
+def test_the_neighbours_that_a_small_network_gets_show_what_is_missing(monkeypatch: pytest.MonkeyPatch) -> None:
+    def mean_of_all(layers: Float32) -> Float32:
+        seen = layers[..., 3:4]
+        assert seen[0].mean() < 0.95 and seen.max(axis=0).mean() > 0.99
+        return np.asarray((layers[..., :3] * seen).sum(axis=0) / seen.sum(axis=0).clip(1))
+
+    true = picture((0, 0), 0, LAYOUTS["yuv420p"]).planes[0].astype(int)
+    for frame in _outputs(lambda view: network_fill.from_layers(mean_of_all, 4, view), monkeypatch):
+        assert np.abs(frame.planes[0] - true).mean() < 1
