@@ -30,6 +30,12 @@ def write_gcsv(log: GyroLog, path: Path, inputs: Iterable[Path | str] = (), over
     UsageError where `path` is one of the `inputs`, OutputError where it cannot be written, or exists and `overwrite`
     is false.
     """
+    with file_errors():
+        write_text(path, gcsv_text(log), inputs, overwrite)
+
+
+def gcsv_text(log: GyroLog) -> str:
+    """Return what `write_gcsv` writes."""
     to_body = np.eye(3) if log.R_cam_gyro is None else R_CAM_BODY.T @ log.R_cam_gyro
     orientation = matrix_to_letters(to_body)
     turn = np.eye(3) if orientation else to_body
@@ -47,8 +53,7 @@ def write_gcsv(log: GyroLog, path: Path, inputs: Iterable[Path | str] = (), over
         header += [f"frame_readout_direction,{0 if log.readout_s >= 0 else 1}"]
     header += ["tscale,1", "gscale,1", "ascale,1", names]
     rows = _rows(np.column_stack(columns), ",".join(["%.7f"] + ["%.8g"] * (len(columns) - 1)))
-    with file_errors():
-        write_text(path, "\n".join([*header, *rows]) + "\n", inputs, overwrite)
+    return "\n".join([*header, *rows]) + "\n"
 
 
 def _rows(table: Float, row_format: str) -> Iterator[str]:

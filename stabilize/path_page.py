@@ -44,8 +44,8 @@ def path_page(paths: Mapping[str, SolvedPath]) -> str:
     coloured = [(path, colour(i)) for i, path in enumerate(paths.values())]
     plots = []
     for axis, (name, unit) in enumerate((("Across", "px"), ("Down", "px"), ("Roll", "degrees"))):
-        curves = [(first.timeline.time_s, _moved(first, 0)[:, axis], INPUT_COLOUR)]
-        curves += [(path.timeline.time_s, _moved(path, 1)[:, axis], line) for path, line in coloured]
+        curves = [(first.timeline.time_s, scene_motion(first, 0)[:, axis], INPUT_COLOUR)]
+        curves += [(path.timeline.time_s, scene_motion(path, 1)[:, axis], line) for path, line in coloured]
         plots.append(f"<h2>{name}, {unit}</h2>{plot(curves)}")
     for edge, name in enumerate(EDGES):
         curves = [(path.timeline.time_s, 100 * path.edge_crop[:, edge], line) for path, line in coloured]
@@ -91,12 +91,15 @@ def _row(name: str, line: str, figures: Sequence[float]) -> str:
     return f'<tr><th style="--line: {line}">{escape(name)}{cells}'
 
 
-def _moved(path: SolvedPath, which: int) -> Float:
-    """How far (n, 3) the scene has moved in the input (0) or the output (1): px across and down, and degrees."""
+def scene_motion(path: SolvedPath, which: int) -> Float:
+    """How far (n, 3) the scene has moved in the input (0) or the output (1), as a player shows them.
+
+    In px to the right and down, and degrees clockwise.
+    """
     poses = path.poses()[which]
     steps = compose(inverse(poses[1:]), poses[:-1])
     steps[[shot.start - 1 for shot in path.shots if shot.start], :] = (1, 0)  # across cuts
-    shift = running_sum(steps[:, 1]) * path.geometry.half_long_px
+    shift = running_sum(steps[:, 1]) * path.geometry.half_long_px * 1j ** ((path.geometry.rotation or 0) // 90)
     return np.stack([shift.real, shift.imag, np.degrees(running_sum(np.angle(steps[:, 0])))], axis=1)
 
 

@@ -4,22 +4,18 @@ from __future__ import annotations
 
 from dataclasses import replace
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated
+from typing import Annotated
 
 import typer
 
 from localfiles import check_target
+from stabilize.cli import saved
 from stabilize.cli.inputs import find_sequence, video_file
 from stabilize.cli.options import Choices, with_settings_options
-from stabilize.errors import MotionError, UsageError, file_errors
+from stabilize.errors import UsageError, file_errors
 from stabilize.parallel import use_one_opencv_thread
 
 # The library is imported inside the functions, so that --help is fast.
-if TYPE_CHECKING:
-    from stabilize.artifacts import Fingerprint
-    from stabilize.core import Motion
-    from stabilize.solution import Solution
-    from stabilize.video.probe import MediaInfo
 
 Input = Annotated[Path | None, typer.Argument(metavar="IN", help="The video.", show_default=False)]
 Output = Annotated[
@@ -37,10 +33,10 @@ PathOutput = Annotated[
 SavedMotion = Annotated[Path | None, typer.Argument(metavar="MOTION", help="Output of `analyse`.", show_default=False)]
 MotionInput = Annotated[
     Path | None,
-    typer.Option("--motion", metavar="FILE.npz", help="Output of `analyse`: solve and render.", show_default=False),
+    typer.Option("--motion", metavar="FILE.npz", help="Output of `analyse`, or vid.stab's .trf.", show_default=False),
 ]
 PathInput = Annotated[
-    Path | None, typer.Option("--path", metavar="FILE.npz", help="Output of `solve`: only render.", show_default=False)
+    Path | None, typer.Option("--path", metavar="FILE.npz", help="Output of `solve`.", show_default=False)
 ]
 Video = Annotated[
     Path | None,
@@ -61,6 +57,18 @@ Mask = Annotated[
         metavar="FILE",
         help="A second video, of what is real in the output: white the frame itself, gray (128) other frames, black "
         "made up. For programs that paint the rest anew.",
+        show_default=False,
+    ),
+]
+Inverse = Annotated[
+    bool, typer.Option("--inverse", help="IN is the steady video of --path, edited: put the shake back into it.")
+]
+Filmed = Annotated[
+    Path | None,
+    typer.Option(
+        "--video",
+        metavar="FILE",
+        help="With --inverse: the video as filmed, for what the crop has cut off.",
         show_default=False,
     ),
 ]
@@ -133,14 +141,19 @@ def solve(
     if motion is None:
         raise UsageError("the motion file is missing (MOTION): the output of `stabilize analyse`")
     from stabilize import pipeline, spool
-    from stabilize.artifacts import load_motion
+    from stabilize.artifacts import fingerprint, load_motion
     from stabilize.cli.progress import progress
     from stabilize.cli.summary import show_path
     from stabilize.path_file import save_path
 
-    loaded, origin = load_motion(motion)
-    if video is not None:
-        _check_origin(video, origin, motion)
+    if not saved.is_trf(motion):
+        loaded, origin = load_motion(motion)
+        if video is not None:
+            saved.check_origin(video, origin, motion)
+    elif video is None:
+        raise UsageError(f"{motion}: says nothing of the size and the times of the frames: add --video IN")
+    else:
+        loaded, origin = saved.motion_of(motion, pipeline.used_video(video, config), config), fingerprint(video)
     target = output or motion.with_name(f"{motion.stem.removesuffix('_motion')}_path.npz")
     with file_errors():
         check_target(target, [path for path in (motion, video, gyro) if path is not None], overwrite)
@@ -160,6 +173,8 @@ def render(
     path: PathInput = None,
     output: Output = None,
     mask: Mask = None,
+    inverse: Inverse = False,
+    video: Filmed = None,
     gyro: Gyro = None,
     overwrite: Overwrite = False,
     quiet: Quiet = False,
@@ -170,10 +185,11 @@ def render(
     if (motion is None) == (path is None):
         raise UsageError("give either --path FILE.npz (from `solve`) or --motion FILE.npz (from `analyse`)")
     if path is not None:
-        reason = "the path is already solved; pass it to `solve` instead, or render with --motion"
-        choices.check_unused("gyro", "fuse", "path", reason=reason)
-        if gyro is not None:
-            raise UsageError(f"--gyro has no effect here: {reason}")
+        saved.check_solved(choices, gyro)
+    if inverse and (path is None or mask is not None):
+        raise UsageError("--inverse needs --path FILE.npz, by which the video was steadied, and writes no --mask")
+    if video is not None and not inverse:
+        raise UsageError("--video has no effect without --inverse")
     from stabilize import pipeline
     from stabilize.cli.plan import plan
     from stabilize.cli.progress import progress
@@ -183,48 +199,23 @@ def render(
     from stabilize.video.probe import probe
 
     opened = context.with_resource(video_file(source, find_sequence([source], config), output, config))
+    if inverse and path is not None:
+        from stabilize.cli.inverse import shake_again
+
+        shake_again(opened, path, video, output, choices=choices, quiet=quiet, as_json=as_json)
+        return
     info = with_interlacing(probe(opened.file), config.decode)
-    solution = None if path is None else _load_solution(path, info.path)
-    loaded = None if motion is None else _load_motion(motion, info)
+    solution = None if path is None else saved.solution_of(path, info.path)
     output = output or default_output(opened.name.absolute(), config.encode.codec)
     target = plan(info, output, config).output.target
     use_one_opencv_thread()
     with progress(not (quiet or as_json)) as step:
         if solution is not None:
             report = pipeline.stabilize_path(info, solution, target, config, step, mask=mask)
-        elif loaded is not None:
-            known = (loaded, ())
+        elif motion is not None:
+            known = (saved.motion_of(motion, info, config, step), ())
             report = pipeline.stabilize_video(info, target, config, step, gyro, mask=mask, analysis=lambda *_: known)
     show_report(report, quiet, as_json)
-
-
-def _load_motion(file: Path, video: MediaInfo) -> Motion:
-    """Load a motion. Raises MotionError if it belongs to another video."""
-    from stabilize.artifacts import load_motion
-    from stabilize.motion.display import displayed
-
-    motion, origin = load_motion(file)
-    _check_origin(video.path, origin, file)
-    return displayed(motion, video.video.rotation)
-
-
-def _load_solution(file: Path, video: Path) -> Solution:
-    """Load a path. Raises MotionError if it belongs to another video."""
-    from stabilize.path_file import load_path
-    from stabilize.solution import Solution
-
-    path, evidence, origin = load_path(file)
-    _check_origin(video, origin, file)
-    return Solution(path, evidence, {})
-
-
-def _check_origin(video: Path, origin: Fingerprint | None, file: Path) -> None:
-    from stabilize.artifacts import fingerprint
-
-    if origin is not None and origin != fingerprint(video):
-        raise MotionError(
-            f"{file} belongs to another video than {video}, or to an earlier version of it; analyse the video again"
-        )
 
 
 @with_settings_options("part", "decode", "motion", "gyro", "fuse", "path", "render", "encode")

@@ -1,0 +1,97 @@
+"""The command `handover`: the path or the motion, in the files of other programs."""
+
+from __future__ import annotations
+
+from dataclasses import asdict
+from enum import StrEnum
+from pathlib import Path
+from typing import TYPE_CHECKING, Annotated
+
+import typer
+
+from localfiles.terminal import say, say_json
+from stabilize.cli import saved
+from stabilize.cli.commands import Gyro, Input, Json, MotionInput, Overwrite, PathInput, Quiet, require_video
+from stabilize.cli.options import Choices, with_settings_options
+from stabilize.errors import UsageError
+from stabilize.parallel import use_one_opencv_thread
+
+if TYPE_CHECKING:
+    from stabilize.handover.formats import Written
+
+
+class TrfEncoding(StrEnum):
+    """Of vid.stab's local motions."""
+
+    TEXT = "text"
+    BINARY = "binary"
+
+
+Outputs = Annotated[
+    list[Path] | None,
+    typer.Option(
+        "--output",
+        "-o",
+        metavar="FILE",
+        help="Repeatable. NAME.%04d.exr or .png: STmaps; .nk: Nuke; .jsx: After Effects; .py: Blender; .otio: "
+        "OpenTimelineIO; .gyroflow, .gcsv: Gyroflow; .trf: vid.stab; .csv, .json: the camera's path.",
+        show_default=False,
+    ),
+]
+Inverse = Annotated[bool, typer.Option("--inverse", help="STmaps that put the shake back into the steady picture.")]
+Trf = Annotated[
+    TrfEncoding | None,
+    typer.Option("--trf", help="A .trf gets the motion, as from vidstabdetect, and not the path.", show_default=False),
+]
+
+
+@with_settings_options("part", "motion", "gyro", "fuse", "path")
+def handover(
+    source: Input = None,
+    *,
+    choices: Choices,
+    output: Outputs = None,
+    motion: MotionInput = None,
+    path: PathInput = None,
+    gyro: Gyro = None,
+    inverse: Inverse = False,
+    trf: Trf = None,
+    overwrite: Overwrite = False,
+    quiet: Quiet = False,
+    as_json: Json = False,
+) -> None:
+    """Write the stabilisation for an editing or compositing program, which then renders it."""
+    source, config = require_video(source), choices.resolve()
+    if not output:
+        raise UsageError("what to write is missing: -o FILE.nk, for example; --help lists the formats")
+    if path is not None:
+        saved.check_solved(choices, gyro)
+    from stabilize.cli.progress import progress
+    from stabilize.cli.summary import show_warnings
+    from stabilize.handover.footage import Footage
+    from stabilize.handover.formats import Wanted, check_wanted, hand_over
+    from stabilize.pipeline import used_video
+
+    info = used_video(source, config)
+    named = [Path(file) for file in (source, motion, path, gyro, config.gyro.lens) if file is not None]
+    wanted = Wanted(output, named, overwrite, inverse, trf)
+    check_wanted(wanted, info.path)
+    use_one_opencv_thread()
+    with progress(not (quiet or as_json)) as step:
+        loaded = None if motion is None else saved.motion_of(motion, info, config, step)
+        solved = None if path is None else saved.solution_of(path, info.path).path
+        footage = Footage(info, config, gyro, loaded, solved, step)
+        written = hand_over(footage, wanted)
+    warnings = tuple(dict.fromkeys(footage.notes))
+    if as_json:
+        say_json({"source": str(source), "written": [asdict(one) for one in written], "warnings": warnings})
+        return
+    for one in () if quiet else written:
+        _show(one)
+    show_warnings(warnings)
+
+
+def _show(one: Written) -> None:
+    say(f"{one.target}: {one.use}")
+    if one.fit is not None:
+        say(f"  its {one.fit} is {one.error_px:.2f} px (RMS) from what `render` and STmaps do")

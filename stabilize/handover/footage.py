@@ -1,0 +1,81 @@
+"""What can be handed over of a video. Each part is computed when the first file needs it."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from fractions import Fraction
+from functools import cached_property
+from pathlib import Path
+
+from stabilize.config import Config
+from stabilize.core import Motion, Timeline
+from stabilize.gyroscope.find import candidate_logs
+from stabilize.gyroscope.match import Comparison, compare_logs
+from stabilize.gyroscope.synchronised import rotation_by
+from stabilize.handover.placement import Placement, place
+from stabilize.kept_motions import measure_once
+from stabilize.path.measure import SolvedPath
+from stabilize.pipeline import solve_with
+from stabilize.progress import StageProgress
+from stabilize.video.probe import MediaInfo
+
+
+@dataclass  # neither frozen nor with slots: it keeps what it has computed
+class Footage:
+    """A video and its settings. Its properties raise like the stages of `pipeline`."""
+
+    info: MediaInfo
+    """Of the part that is used."""
+    config: Config
+    gyro: Path | None = None
+    """A log; None: one beside or inside the video."""
+    saved_motion: Motion | None = None
+    """In place of an analysis."""
+    saved_path: SolvedPath | None = None
+    """In place of solving."""
+    progress: StageProgress | None = None
+    notes: tuple[str, ...] = ()
+    """For the user, of all that was computed so far."""
+
+    def __post_init__(self) -> None:
+        self._logs = candidate_logs(self.info.path, self.gyro, self.config.gyro, self.info.tracks)
+
+    @cached_property
+    def motion(self) -> Motion:
+        if self.saved_motion is not None:
+            return self.saved_motion
+        motion, notes = measure_once(self.info, self.config, self.progress, self._logs is not None)
+        self.notes += notes
+        return motion
+
+    @cached_property
+    def comparison(self) -> Comparison:
+        found = Comparison() if self._logs is None else compare_logs(self.motion, self._logs, self.config.gyro)
+        self.notes += found.notes
+        return found
+
+    @cached_property
+    def path(self) -> SolvedPath:
+        if self.saved_path is not None:
+            return self.saved_path
+        rotation, notes = rotation_by(self.motion, self.comparison, self.config.gyro.nudge_ms)
+        solution = solve_with(self.motion, rotation, self.config, self.progress, self.info)
+        self.notes += (*notes, *solution.evidence.notes)
+        return solution.path
+
+    @cached_property
+    def placement(self) -> Placement:
+        return place(self.path, self.progress)
+
+    @property
+    def rate(self) -> Fraction:
+        """Frames per second."""
+        return self.info.video.average_rate
+
+    def start_s(self, timeline: Timeline) -> float:
+        """When the first frame of a path or a motion is shown, since the first one of the file."""
+        return max(float(int(timeline.pts[0]) * timeline.time_base) - self.info.video.start_s, 0.0)
+
+    def skipped_frames(self, timeline: Timeline) -> int:
+        """How many frames of the file lie before it, at a constant rate."""
+        return round(self.start_s(timeline) * self.rate)

@@ -1,0 +1,151 @@
+"""Which file is written for which name."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Sequence
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Literal
+
+from gyro.readers import SIDE_FILES
+from localfiles import check_target, write_bytes
+from stabilize.errors import UsageError, file_errors
+from stabilize.handover import otio, stmap, tables, tracking, trf, vidstab
+from stabilize.handover.footage import Footage
+from stabilize.handover.gyroflow import gyroflow_files
+from stabilize.video.pictures import PLACEHOLDER
+
+
+@dataclass(frozen=True, slots=True)
+class Format:
+    """A file of text that says where each frame goes as a whole."""
+
+    text: Callable[[Footage], str]
+    fit: Literal["transform", "corner pin"]
+    """The best that it has."""
+    use: str
+    """For the user."""
+
+
+FORMATS = {
+    ".csv": Format(tables.csv_table, "corner pin", "the camera's path, and the correction of each frame"),
+    ".json": Format(tables.json_table, "corner pin", "the camera's path, and the correction of each frame"),
+    ".nk": Format(tracking.nuke_nodes, "corner pin", "Nuke: select the Read, then File > Insert Comp Nodes"),
+    ".jsx": Format(tracking.after_effects_script, "corner pin", "After Effects: File > Scripts > Run Script File"),
+    ".py": Format(tracking.blender_script, "transform", "Blender: run it in the text editor"),
+    ".otio": Format(otio.otio_timeline, "transform", "OpenTimelineIO: import it as a timeline"),
+    ".trf": Format(vidstab.corrections, "transform", f"FFmpeg: vidstabtransform=input=FILE:{trf.FILTER_OPTIONS}"),
+}
+LOCAL_MOTIONS = {"text": trf.motions_text, "binary": trf.motions_binary}
+GYROFLOW = (".gcsv", ".gyroflow")
+SUFFIXES = (*FORMATS, *stmap.ENCODERS, *GYROFLOW)
+UNEVEN = (
+    "the frame rate varies: a program that shows the video at a constant rate may give a frame the correction of "
+    "another; convert it to a constant rate first"
+)
+
+
+@dataclass(frozen=True, slots=True)
+class Wanted:
+    """What is to be written."""
+
+    targets: Sequence[Path]
+    inputs: Sequence[Path] = ()
+    """Files that are never replaced."""
+    overwrite: bool = False
+    inverse: bool = False
+    """Whether STmaps put the shake back."""
+    trf: str | None = None
+    """A name in LOCAL_MOTIONS: a .trf has the motion, and not the path."""
+
+
+@dataclass(frozen=True, slots=True)
+class Written:
+    """One of the targets."""
+
+    target: str
+    files: int
+    use: str
+    """For the user."""
+    fit: str | None = None
+    """What stands for the warp; None where nothing has to."""
+    error_px: float | None = None
+    """RMS distance between the two."""
+
+
+def check_wanted(wanted: Wanted, video: Path) -> None:
+    """Refuse before any work is done what cannot be written. Raises UsageError, OutputError."""
+    suffixes = {target.suffix.lower() for target in wanted.targets}
+    names = [name for target in wanted.targets for name in _first_names(target)]
+    if wanted.inverse and not suffixes <= stmap.ENCODERS.keys():
+        raise UsageError("--inverse is for STmaps (.exr, .png) alone: write the other files by a command of their own")
+    if wanted.trf is not None and ".trf" not in suffixes:
+        raise UsageError("--trf has no effect here: add -o FILE.trf")
+    if ".otio" in suffixes:
+        otio.check_library()
+    if len({name.absolute() for name in names}) < len(names):
+        raise UsageError("two outputs have the same name: give each once")
+    logs = {f"{video.stem}{ending}".lower() for ending in SIDE_FILES}
+    for name in names:
+        if name.name.lower() in logs and name.parent.resolve() == video.parent.resolve():
+            other = f"{video.stem}_steady{name.suffix}"
+            raise UsageError(f"{name}: is where the video's gyroscope log is looked for: choose a name like {other}")
+    _check(names, wanted)
+
+
+def hand_over(footage: Footage, wanted: Wanted) -> list[Written]:
+    """Write what `check_wanted` has passed. Raises like it, and like the stages."""
+    if footage.info.video.variable_rate:
+        footage.notes += (UNEVEN,)
+    return [_write_target(footage, target, wanted) for target in wanted.targets]
+
+
+def _first_names(target: Path) -> list[Path]:
+    """The files of a target that are known before the video is read."""
+    suffix = target.suffix.lower()
+    if suffix not in SUFFIXES:
+        raise UsageError(f"{target}: the end of the name says what is written: {', '.join(SUFFIXES)}")
+    if suffix not in stmap.ENCODERS:
+        return [target.with_suffix(".gyroflow.gcsv"), target] if suffix == ".gyroflow" else [target]
+    if len(PLACEHOLDER.findall(target.name)) != 1:
+        raise UsageError(f"{target}: each frame has an STmap of its own: give a name like stmap.%04d{suffix}")
+    return [stmap.numbered(target, 1)]
+
+
+def _write_target(footage: Footage, target: Path, wanted: Wanted) -> Written:
+    suffix, names = target.suffix.lower(), _first_names(target)
+    if suffix in stmap.ENCODERS:
+        return _write_stmaps(footage, target, wanted)
+    if suffix in GYROFLOW:
+        for name, text in zip(names, gyroflow_files(footage, names[0]), strict=False):
+            _write(name, text.encode(), wanted)
+        use = "load it as motion data" if suffix == ".gcsv" else f"open it; {names[0].name} belongs to it"
+        return Written(str(target), len(names), f"Gyroflow: {use}")
+    if suffix == ".trf" and wanted.trf is not None:
+        _write(target, LOCAL_MOTIONS[wanted.trf](vidstab.local_motions(footage)), wanted)
+        return Written(str(target), 1, "FFmpeg: vidstabtransform=input=FILE, which smooths it in its own way")
+    form, placement = FORMATS[suffix], footage.placement
+    _write(target, form.text(footage).encode(), wanted)
+    error_px = placement.transform_error_px if form.fit == "transform" else placement.pin_error_px
+    return Written(str(target), 1, form.use, form.fit, error_px)
+
+
+def _write_stmaps(footage: Footage, pattern: Path, wanted: Wanted) -> Written:
+    names = stmap.stmap_names(footage, pattern)
+    _check(names, wanted)
+    for index, data in enumerate(stmap.stmaps(footage, pattern.suffix.lower(), wanted.inverse)):
+        _write(names[index], data, wanted)
+        if footage.progress:
+            footage.progress("stmap", index + 1, len(names))
+    return Written(str(pattern), len(names), f"{len(names)} STmaps: read them as raw data, without a colour space")
+
+
+def _check(names: Iterable[Path], wanted: Wanted) -> None:
+    with file_errors():
+        for name in names:
+            check_target(name, wanted.inputs, wanted.overwrite)
+
+
+def _write(name: Path, data: bytes, wanted: Wanted) -> None:
+    with file_errors():
+        write_bytes(name, data, wanted.inputs, wanted.overwrite)

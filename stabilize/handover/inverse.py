@@ -1,0 +1,133 @@
+"""Put the shake that a path has removed back into a steady video, after it was edited."""
+
+from __future__ import annotations
+
+from collections.abc import Generator, Iterable, Iterator
+from contextlib import ExitStack, closing
+from itertools import repeat
+from pathlib import Path
+
+import numpy as np
+
+from stabilize.config import Config
+from stabilize.core import StablePath, WarpField
+from stabilize.errors import InputError, MotionError
+from stabilize.handover import maps
+from stabilize.parallel import cores, map_in_order
+from stabilize.progress import StageProgress
+from stabilize.rendering.backends import open_backend
+from stabilize.rendering.borders import black, with_border
+from stabilize.rendering.run import MAX_WORKERS
+from stabilize.rendering.size import DISTORTION_MAX
+from stabilize.video.buffers import new_frame, plane_views
+from stabilize.video.colour import FULL_RANGE, LIMITED_RANGE
+from stabilize.video.frame import Frame
+from stabilize.video.open_input import reopen
+from stabilize.video.probe import MediaInfo, VideoInfo
+from stabilize.video.reader import read_frames
+from stabilize.video.span import Span
+from stabilize.video.writer import VideoWriter
+
+MATRICES = {1: "ITU709", 5: "ITU601", 6: "ITU601"}  # by AVColorSpace: those that editors convert between
+FEATHER_PX = 4  # over which the edited picture fades into the filmed one: as far as its edge disturbs interpolation
+
+
+def render_inverse(
+    edited: MediaInfo,
+    path: StablePath,
+    target: Path,
+    config: Config,
+    *,
+    filmed: MediaInfo | None = None,
+    progress: StageProgress | None = None,
+) -> tuple[int, tuple[str, ...]]:
+    """Write the edited video in the size and with the motion of the filmed one. Returns its frames, and warnings.
+
+    Frames are counted, for editors give them times of their own. What the crop has cut off is taken from `filmed`, or
+    is black. Raises MotionError for a video of another shape than the steady one, or with more frames.
+    """
+    _check_shape(edited, path)
+    video, total = edited.video, len(path.timeline)
+    size = maps.turned_size(maps.filmed_size(path), video.rotation)
+    warp = open_backend(config.render, video.colour.chroma_location)
+
+    def shaken(numbered: tuple[int, Frame, Frame | None]) -> Frame:
+        index, frame, below = numbered
+        back = maps.inverse_map(maps.steady_map(path, index))
+        field = maps.stored_field(back, frame.size, video.rotation, video.rotation)
+        out = new_frame(frame.layout, *size, frame.pts, frame.duration)
+        if below is None or filmed is None:
+            warp(*with_border(frame, field, black), out)
+            return out
+        above = new_frame(frame.layout, *size, frame.pts)
+        warp(frame, field, above)
+        warp(below, maps.stored_field(maps.identity_map(2, 2), below.size, filmed.video.rotation, video.rotation), out)
+        _lay_over(above, out, field, frame.size)
+        return out
+
+    with ExitStack() as stack:
+        source = stack.enter_context(reopen(edited))
+        writer = stack.enter_context(VideoWriter(source, target, config.encode, size))
+        reading = stack.enter_context(read_frames(source))
+        below = repeat(None) if filmed is None else stack.enter_context(closing(_filmed_frames(filmed, edited, path)))
+        frames = ((index, frame, next(below)) for index, frame in _counted(reading, total, edited))
+        for frame in map_in_order(shaken, frames, min(cores(), MAX_WORKERS)):
+            writer.write(frame)
+            if progress:
+                progress("render", writer.frames, total)
+    fewer = f"it has {writer.frames} frames of the path's {total}, which were taken to be the first ones"
+    return writer.frames, (*reading.report.warnings, *writer.warnings, *([fewer] if writer.frames < total else []))
+
+
+def _check_shape(edited: MediaInfo, path: StablePath) -> None:
+    video, (steady_width, steady_height) = edited.video, maps.steady_size(path)
+    width, height = maps.turned_size((video.width, video.height), video.rotation)
+    if abs(width * steady_height / (height * steady_width) - 1) > DISTORTION_MAX:
+        raise MotionError(
+            f"{edited.path}: is {width}x{height}, and the steady video of this path {steady_width}x{steady_height}; "
+            "export the edit in that shape"
+        )
+
+
+def _counted(frames: Iterable[Frame], total: int, edited: MediaInfo) -> Iterator[tuple[int, Frame]]:
+    for index, frame in enumerate(frames):
+        if index == total:
+            raise MotionError(
+                f"{edited.path}: has more than the {total} frames of the path; export the edit with the frames of the "
+                "steady video, or choose them by --start and --end"
+            )
+        yield index, frame
+
+
+def _filmed_frames(filmed: MediaInfo, edited: MediaInfo, path: StablePath) -> Generator[Frame, None, None]:
+    """From the first one of the path on, in the pixel format and the colours of the edit."""
+    own, wanted = filmed.video, edited.video
+    with read_frames(filmed, Span(int(path.timeline.pts[0]), None)) as frames:
+        for frame in frames:
+            yield _recoloured(frame, own, wanted)
+    raise InputError(f"{filmed.path}: ends before its path does; leave --video out")
+
+
+def _recoloured(frame: Frame, own: VideoInfo, wanted: VideoInfo) -> Frame:
+    """Editors write other pixel formats and ranges; a matrix that is not stated is taken to have stayed."""
+    ranges = [FULL_RANGE if video.colour.range == FULL_RANGE else LIMITED_RANGE for video in (own, wanted)]
+    matrices = [MATRICES.get(video.colour.matrix) for video in (own, wanted)]
+    converted = frame.buffer.reformat(
+        format=wanted.layout.name,
+        src_colorspace=matrices[0] if all(matrices) else None,
+        dst_colorspace=matrices[1] if all(matrices) else None,
+        src_color_range=ranges[0],
+        dst_color_range=ranges[1],
+        interpolation="BICUBIC",
+    )
+    return Frame(frame.pts, wanted.layout, plane_views(converted, wanted.layout), buffer=converted)
+
+
+def _lay_over(above: Frame, out: Frame, field: WarpField, source_size: maps.Size) -> None:
+    """Blend `above` into `out`, as far as the field that made it has read inside its source."""
+    from_centre = field.source_px + 0.5 - np.array(source_size) / 2
+    for upper, lower in zip(above.planes, out.planes, strict=True):
+        x, y = np.abs(maps.at_pixels(from_centre, (lower.shape[1], lower.shape[0])))
+        share = (np.minimum(source_size[0] / 2 - x, source_size[1] / 2 - y) / FEATHER_PX).clip(0, 1)
+        share = share[..., None] if lower.ndim == 3 else share
+        lower[:] = np.rint(share * upper + (1 - share) * lower)

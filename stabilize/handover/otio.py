@@ -1,0 +1,82 @@
+"""A timeline of OpenTimelineIO: a clip for each shot, with the key frames of a transform.
+
+The format defines no transform. It is written as DaVinci Resolve writes its own, and in our terms beside that.
+"""
+
+from __future__ import annotations
+
+from importlib.util import find_spec
+from typing import Any
+
+from localfiles.text import clean
+from stabilize.errors import UsageError
+from stabilize.handover.footage import Footage
+from stabilize.handover.placement import Placement
+from stabilize.handover.tables import listed
+from stabilize.video.probe import MediaInfo
+from stabilize.video.source import open_container
+
+
+def check_library() -> None:
+    """Raises UsageError where it is not installed."""
+    if find_spec("opentimelineio") is None:
+        raise UsageError("a timeline needs one more library: pip install 'stabilize-video[otio]'")
+
+
+def otio_timeline(footage: Footage) -> str:
+    """The text of an .otio file."""
+    from opentimelineio import core, opentime, schema
+
+    info, path, rate = footage.info, footage.path, float(footage.rate)
+    name, start, skipped = clean(info.path.name), _first_timecode(info), footage.skipped_frames(path.timeline)
+
+    def frames(first: int, count: int) -> Any:
+        return opentime.TimeRange(opentime.RationalTime(start + first, rate), opentime.RationalTime(count, rate))
+
+    timeline = schema.Timeline(f"{name} steady")
+    for kind in ("Video", "Audio") if any(track.kind == "audio" for track in info.tracks) else ("Video",):
+        track = schema.Track(kind=kind)
+        for shot in path.shots:
+            media = schema.ExternalReference(info.path.as_uri(), frames(0, skipped + len(path.timeline)))
+            clip = schema.Clip(name, media, frames(skipped + shot.start, shot.stop - shot.start))
+            if kind == "Video":
+                clip.effects.append(schema.Effect("stabilize", "Resolve Effect", _transform(footage.placement, shot)))
+            track.append(clip)
+        timeline.tracks.append(track)
+    return str(core.serialize_json_to_string(timeline, indent=1))
+
+
+def _first_timecode(info: MediaInfo) -> int:
+    """In frames; editors find the frames of a file by it. 0 where it has none that suits its rate."""
+    from opentimelineio import opentime
+
+    with open_container(info.path) as container:
+        tags = [stream.metadata for stream in container.streams] + [container.metadata]
+        timecode = next((text for one in tags for name, text in one.items() if name.lower() == "timecode"), "")
+    rate = opentime.RationalTime.nearest_smpte_timecode_rate(float(info.video.average_rate))
+    try:
+        return int(opentime.from_timecode(clean(timecode), rate).value)
+    except ValueError:
+        return 0
+
+
+def _transform(placement: Placement, shot: slice) -> dict[str, Any]:
+    (x, y), rotation_deg, scale = placement.shift_px[shot].T, placement.rotation_deg[shot], placement.scale[shot]
+    width, height = placement.filmed_size
+    own = {"shift_x_px": x, "shift_y_px": y, "rotation_deg": rotation_deg, "scale": scale}
+    resolve = {"ZoomX": scale, "ZoomY": scale, "Pan": x / width, "Tilt": -y / height, "RotationAngle": -rotation_deg}
+    effect = {"Effect Name": "Transform", "Name": "Transform", "Enabled": True, "Type": 2}
+    return {
+        "Resolve_OTIO": effect | {"Parameters": [_parameter(name, listed(values)) for name, values in resolve.items()]},
+        "stabilize": {name: listed(values) for name, values in own.items()},
+    }
+
+
+def _parameter(name: str, values: list[float]) -> dict[str, Any]:
+    return {
+        "Parameter ID": f"transformation{name}",
+        "Variant Type": "Double",
+        "Default Parameter Value": float(name.startswith("Zoom")),
+        "Parameter Value": values[0],
+        "Key Frames": {str(frame): {"Value": value, "Variant Type": "Double"} for frame, value in enumerate(values)},
+    }

@@ -1,0 +1,60 @@
+"""`render --inverse` makes the filmed frames of the steady ones, with what was painted on those."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import cv2
+import numpy as np
+import pytest
+
+from tests.short_clips import write_small
+from tests.stabilize.handover.conftest import FRAMES, SIZE, Cases, distance_px, exit_code, luma, program, stabilize
+
+slow = pytest.mark.slow
+LOSSLESS = ("--crf", 0, "--set", "encode.preset=ultrafast")
+
+
+@pytest.mark.parametrize("kind", ["mesh", *(pytest.param(k, marks=slow) for k in ("turned", "rotation", "expanded"))])
+def test_the_shake_comes_back(cases: Cases, tmp_path: Path, kind: str) -> None:
+    case, middle = cases(kind), np.s_[:, 35:-35, 35:-35]
+    stabilize("render", case.rendered, "--path", case.path, "--inverse", "-o", tmp_path / "a.mp4", *LOSSLESS)
+    made = luma(tmp_path / "a.mp4")
+    found_px = distance_px(made[middle], case.filmed[middle])
+    print(f"--inverse, {kind}: {found_px:.3f} px, {cv2.PSNR(made[middle], case.filmed[middle]):.1f} dB")
+    assert made.shape == case.filmed.shape and found_px < 0.05
+    assert (np.median(made[:, 0, 0]) == 16) == (kind != "expanded"), "what was cropped is black"
+
+
+@slow
+@pytest.mark.parametrize("export", ["-pix_fmt yuv422p10le a.mov", "-pix_fmt yuvj420p a.mkv", "%03d.png"])
+def test_an_edit_in_another_size_clock_and_format_lies_over_the_video(
+    cases: Cases, tmp_path: Path, export: str
+) -> None:
+    case, words = cases("square"), export.split()
+    graph = "drawbox=80:80:20:20:white:fill,scale=360:360,setpts=N/25/TB"
+    program("ffmpeg", "-i", case.rendered, "-vf", graph, "-r", 25, "-crf", 5, *words, folder=tmp_path)
+    options = ("--path", case.path, "--inverse", "--video", case.video, "--crf", 1)
+    stabilize("render", tmp_path / words[-1], *options, "-o", tmp_path / "b.mkv")
+    program("ffmpeg", "-i", "b.mkv", "-vf", "scale=out_range=tv", "-pix_fmt", "yuv420p", "b.y4m", folder=tmp_path)
+    difference = np.abs(luma(tmp_path / "b.y4m").astype(int) - case.filmed)
+    assert difference[:, :30].mean() < 1, "what the crop has cut off"
+    painted = (difference > 30).sum(axis=(1, 2))
+    assert painted.min() > 200 and painted.max() < 500
+
+
+@pytest.mark.parametrize(
+    ("frames", "size", "code", "said"),
+    [(FRAMES + 1, (64, 36), 5, "more than the 24"), (2, (64, 64), 5, "in that shape"), (2, SIZE, 0, "2 frames of")],
+)
+def test_another_video_is_noticed(cases, tmp_path, capsys, *, frames, size, code, said) -> None:
+    edited = write_small("walk", tmp_path / "a.mp4", frames, size)
+    assert exit_code("render", edited, "--path", cases("mesh").path, "--inverse", *LOSSLESS) == code
+    assert said in capsys.readouterr().err and (tmp_path / "a_shaken.mp4").exists() == (code == 0)
+
+
+def test_the_filmed_video_is_neither_shaken_nor_replaced(cases: Cases) -> None:
+    case = cases("mesh")
+    options = ("--path", case.path, "--inverse")
+    assert exit_code("render", case.video, *options) == 2
+    assert exit_code("render", case.rendered, *options, "--video", case.video, "-o", case.video, "-y") == 2
