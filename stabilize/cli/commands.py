@@ -10,6 +10,7 @@ import typer
 
 from localfiles import check_target
 from stabilize.cli import saved
+from stabilize.cli.forecast import say_forecast
 from stabilize.cli.inputs import find_sequence, video_file
 from stabilize.cli.options import Choices, with_settings_options
 from stabilize.errors import UsageError, file_errors
@@ -209,6 +210,8 @@ def render(
     output = output or default_output(opened.name.absolute(), config.encode.codec)
     target = plan(info, output, config).output.target
     use_one_opencv_thread()
+    if not (quiet or as_json):
+        say_forecast(info, config)
     with progress(not (quiet or as_json)) as step:
         if solution is not None:
             report = pipeline.stabilize_path(info, solution, target, config, step, mask=mask)

@@ -17,6 +17,7 @@ from localfiles import check_target
 from localfiles.leftovers import temporary_folder
 from localfiles.terminal import complain
 from stabilize.cli.commands import Gyro, Json, Mask, Output, Overwrite, Quiet, Scheduler, require_video
+from stabilize.cli.forecast import say_forecast
 from stabilize.cli.inputs import Input, describe, find_sequence, video_file
 from stabilize.cli.options import Choices, parse_clock, with_settings_options
 from stabilize.cli.progress import duration
@@ -174,6 +175,8 @@ def _steady_one(source: Input, output: Path | None, config: Config, extras: Extr
         config = _previewed(info, extras.preview, target, config, extras)
     if replaces:
         target.unlink(missing_ok=True)
+    if not (extras.quiet or extras.as_json):
+        say_forecast(info, config)
     with progress(not (extras.quiet or extras.as_json)) as step:
         report = _steadied(info, target, config, step, extras)
         if extras.compare is not None:
@@ -266,6 +269,8 @@ def _frame_by_frame(source: Input, output: Path, config: Config, extras: Extras)
         numbers = source.pictures.numbers if source.pictures else ()
         pictures = PictureOutput(output, info.video, numbers, config.encode.overwrite)
     use_one_opencv_thread()
+    if not extras.quiet:
+        say_forecast(info, config)
     with progress(not extras.quiet) as step:
         info, solution = solve_video(info, config, step, extras.gyro, measure_once if extras.cached else None)
     if not extras.quiet:

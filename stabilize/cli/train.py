@@ -8,12 +8,14 @@ from typing import Annotated
 import typer
 
 from localfiles.terminal import complain
+from stabilize.cli import train_pictures
 from stabilize.cli.help import HELP_NAMES, Command, Group, examples
 from stabilize.cli.training import Training, loss_weights, run_training, with_training_options
 
 app = typer.Typer(
     cls=Group, no_args_is_help=True, context_settings=HELP_NAMES, help="Train networks on your own recordings."
 )
+train_pictures.register(app)
 Logs = Annotated[
     Path | None,
     typer.Option(

@@ -20,6 +20,7 @@ from stabilize.caches import cache_folder
 from stabilize.errors import InputError, OutputError, UsageError, file_errors
 from stabilize.nets.checkpoints import CHECKPOINTS, Checkpoint, Page, Trained, checkpoint, parts_of
 from stabilize.nets.devices import device_of, require_torch, torch_for
+from stabilize.nets.safetensors_file import is_safetensors, safetensors_of
 from stabilize.settings import Device
 
 if TYPE_CHECKING:
@@ -69,12 +70,12 @@ def path_of(name: str) -> Path:
 
 
 def weights_for(network: str) -> str:
-    """Return the name of the checkpoint to use for a network: the first in the table that is here.
+    """Return the name of the checkpoint to use for a network: one's own, else the first in the table that is here.
 
     Raises UsageError, with the commands that get one, if none is.
     """
     fitting = [entry for entry in CHECKPOINTS if entry.network == network]
-    for entry in fitting:
+    for entry in sorted(fitting, key=lambda one: not isinstance(one.origin, Trained)):
         if find(entry) is not None:
             return entry.name
     raise UsageError(f"no weights for the network {network} are here: {_advice(fitting[0])}")
@@ -116,7 +117,8 @@ def store(entry: Checkpoint, file: Path, *, exact: bool) -> str | None:
     """
     with file_errors():
         data = _unpacked(entry, file, read_bytes(file, MAX_BYTES, "checkpoint"))
-        if not data.startswith(_CHECKPOINT_STARTS) and hashlib.sha256(data).hexdigest() != entry.sha256:
+        known_format = data.startswith(_CHECKPOINT_STARTS) or is_safetensors(data)
+        if not known_format and hashlib.sha256(data).hexdigest() != entry.sha256:
             raise InputError(f"{file}: is not a checkpoint of PyTorch; was a web page saved in its place?")
         difference = entry.difference(data)
         if exact and difference is not None:
@@ -193,6 +195,8 @@ def load(name: str, part: str | None = None) -> dict[str, Tensor]:
 
 def _content(data: bytes, pickled: bool, torch: Any) -> Any:
     """What a checkpoint holds; of a pickled module its tensors."""
+    if is_safetensors(data):
+        return safetensors_of(data)
     try:
         return torch.load(io.BytesIO(data), map_location="cpu", weights_only=True)
     except PICKLE_ERRORS:

@@ -172,4 +172,7 @@ def _fusta(device: Device) -> Complete:
 NETWORKS: dict[FillNet, Callable[[Device], Complete]] = {
     "difrint": _difrint,
     "fusta": _fusta,
+    "ovs": partial(_small, "ovs"),
+    "difrint-small": partial(_small, "difrint-small"),
+    "fusta-small": partial(_small, "fusta-small"),
 }

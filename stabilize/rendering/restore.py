@@ -77,4 +77,5 @@ def _network(name: RestoreNet, device: Device) -> Callable[[Float32], Float32]:
 
 NETWORKS: dict[RestoreNet, Callable[[Device], Callable[[Float32], Float32]]] = {
     "edvr": partial(_network, "edvr"),
+    "sttn": partial(_network, "sttn"),
 }

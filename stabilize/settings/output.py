@@ -54,22 +54,29 @@ class RenderConfig(Settings):
     fill_net: Annotated[
         FillNet | None,
         about(
-            "Network that makes what the frame does not show, with --border fill; on a CPU it takes minutes a frame.",
+            "Network that makes what the frame does not show, with --border fill; on a CPU up to minutes a frame.",
             "--fill-net",
             none="none: neighbouring frames are laid around it",
             choices={
                 "difrint": "interpolates between a frame before and one after (DIFRINT)",
                 "fusta": "fuses eleven frames (FuSta)",
+                "ovs": "continues flow beyond the frame (OVS), after `train fill`",
+                "difrint-small": "a narrow DIFRINT, after `train fill`",
+                "fusta-small": "a narrow FuSta, after `train fill`",
             },
         ),
     ] = None
     restore: Annotated[
         RestoreNet | None,
         about(
-            "Network that sharpens the steady frames by their neighbours; on a CPU it takes minutes a frame.",
+            "Network that sharpens the steady frames by their neighbours; on a CPU up to minutes a frame.",
             "--restore",
             none="none",
-            choices={"nafssr": "NAFSSR, each eye of a 3-D video by the other", "edvr": "EDVR"},
+            choices={
+                "nafssr": "NAFSSR, each eye of a 3-D video by the other",
+                "edvr": "EDVR",
+                "sttn": "STTN, after `train restore`",
+            },
         ),
     ] = None
     scale: Annotated[
@@ -133,6 +140,7 @@ class RenderConfig(Settings):
                 "superslomo": "the network Super SloMo",
                 "rrin": "the network RRIN",
                 "flavr": "the network FLAVR, which knows only halves, quarters or eighths of the time between frames",
+                "film": "the network FILM, for large motion",
             },
         ),
     ] = "flow"

@@ -12,6 +12,7 @@ import torch
 
 from localfiles import read_bytes, write_bytes
 from stabilize.errors import InputError, file_errors
+from stabilize.nets.safetensors_file import is_safetensors, safetensors_of
 from stabilize.nets.training.task import Entry, Snapshot
 from stabilize.nets.weights import MAX_BYTES, PICKLE_ERRORS, tensors_of
 
@@ -52,6 +53,8 @@ def _content(file: Path) -> dict[str, Any]:
     with file_errors():
         data = read_bytes(file, MAX_BYTES, "checkpoint")
     try:
+        if is_safetensors(data):
+            return safetensors_of(data)
         content = torch.load(io.BytesIO(data), map_location="cpu", weights_only=True)
     except PICKLE_ERRORS as error:
         raise InputError(f"{file}: is not a checkpoint, or holds more than tensors, and was not loaded") from error
