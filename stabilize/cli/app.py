@@ -23,6 +23,7 @@ LAZY = {  # command -> (module, name in it, short help)
         "Stabilise many videos; after a stop, run it again to resume.",
     ),
     "tune": ("stabilize.cli.tune", "tune", "Choose settings by looking at the result, in the browser."),
+    "handover": ("stabilize.cli.handover", "handover", "Write the stabilisation for an editing program."),
     "live": ("stabilize.cli.live", "live", "Stabilise video while it is filmed."),
     "metrics": ("metrics.cli", "metrics_command", "Score a stabilised video, alone or against its input."),
     "score": ("stabilize.cli.score", "score", "Score many clips and several methods."),
@@ -55,6 +56,10 @@ EXAMPLES = {
         "stabilize batch footage/ -o /shared/steady --scheduler tcp://head:8786",
     ),
     "tune": ("stabilize tune clip.mp4", "stabilize tune clip.mp4 --preset walk -o steady.mkv"),
+    "handover": (
+        "stabilize handover clip.mp4 -o steady.nk -o steady.jsx --preset walk",
+        "stabilize handover clip.mp4 --path clip_path.npz -o stmap.%04d.exr",
+    ),
     "live": (
         "ffmpeg -nostdin -i clip.mp4 -f yuv4mpegpipe - | stabilize live - | ffplay -",
         "stabilize live v4l2:/dev/video0 --look-ahead 10 | ffplay -",
