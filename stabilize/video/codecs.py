@@ -94,7 +94,7 @@ ENCODERS: dict[str, Encoder] = {
             "vp9",
             "libvpx-vp9",
             24,
-            "3",
+            "4",  # a third quicker than 3, for .2 dB; 5 is no quicker
             tuple(map(str, range(9))),
             "cpu-used",
             (("b", "0"), ("row-mt", "1")),
