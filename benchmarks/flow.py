@@ -1,7 +1,11 @@
-"""`python -m benchmarks.flow [--networks raft-small]`: dense optical flow against the truth of ../shared/data/flow.
+"""`python -m benchmarks.flow [--networks raft-small net.onnx]`: optical flow of gray pictures against the truth.
 
-DIS in its three presets, and the networks whose weights are here (`stabilize weights`): mean end-point error, px, and
-processor time of a pair one way, on one thread.
+KLT, DIS in its three presets, and the networks whose weights are here (`stabilize weights`), on one thread. In px:
+
+- mean end-point error of each pair of ../shared/data/flow, and of all
+- corners: the same at the corners that KLT finds again, since it has no dense flow
+- graf: mean error over the picture of a homography fitted to the flow at corners, for ../shared/data/homography
+- shaken: its median for graf1 under 8 homographies as between frames, whose corners move up to 12 px
 """
 
 from __future__ import annotations
@@ -18,15 +22,19 @@ from rich.console import Console
 from rich.table import Table
 
 from stabilize.errors import StabilizeError
-from stabilize.motion.sources import NETWORKS
+from stabilize.motion.features import corners
+from stabilize.motion.sources import NETWORKS, PicturePair, prepare
+from stabilize.motion.sources.klt import klt
+from stabilize.nets.exported import ExportedFlow
 
 from .peers import ROOT, machine
 
 Float32 = NDArray[np.float32]
 UInt8 = NDArray[np.uint8]
-Flow = Callable[[UInt8, UInt8], Float32]  # of two pictures (h, w, 3), RGB: (h, w, 2), px
+Flow = Callable[[UInt8, UInt8], Float32]  # of two gray pictures: (h, w, 2), px; NaN where nothing is found
 
 PAIRS = ROOT.parent / "shared" / "data" / "flow"
+GRAF = PAIRS.with_name("homography")
 PRESETS = {"dis-ultrafast": 0, "dis-fast": 1, "dis-medium": 2}
 UNKNOWN = 1e8  # px: from here on the truth is not known
 
@@ -39,20 +47,29 @@ def truth(file: Path) -> Float32:
 
 
 def picture(file: Path) -> UInt8:
-    """(h, w, 3), RGB."""
-    encoded = np.fromfile(file, np.uint8)
-    return np.asarray(cv2.cvtColor(cv2.imdecode(encoded, cv2.IMREAD_COLOR), cv2.COLOR_BGR2RGB), np.uint8)  # type: ignore
+    """(h, w), gray."""
+    return np.asarray(cv2.imdecode(np.fromfile(file, np.uint8), cv2.IMREAD_GRAYSCALE), np.uint8)
+
+
+def sparse(first: UInt8, second: UInt8) -> Float32:
+    """KLT, at its corners."""
+    points = corners(first).points
+    found, flow = klt(PicturePair(prepare(first), prepare(second), points)), np.full((*first.shape, 2), np.nan, "f")
+    x, y = points[found.weight > 0].round().astype(int).T
+    flow[y, x] = (found.points - points)[found.weight > 0]
+    return flow
 
 
 def dis(preset: int) -> Flow:
     """Dense inverse search."""
-    search = cv2.DISOpticalFlow.create(preset)
-    grays = cv2.COLOR_RGB2GRAY
-    return lambda a, b: search.calc(cv2.cvtColor(a, grays), cv2.cvtColor(b, grays), None)  # type: ignore
+    return lambda a, b: cv2.DISOpticalFlow.create(preset).calc(a, b, None)  # type: ignore
 
 
 def network(name: str) -> Flow:
     """Raises UsageError where PyTorch or its weights are not here."""
+    if name not in NETWORKS:
+        exported = ExportedFlow(Path(name))
+        return lambda a, b: exported(a, b)[0]
     from stabilize.nets.devices import torch_for
 
     torch_for("a network").set_num_threads(1)
@@ -64,6 +81,7 @@ def network(name: str) -> Flow:
 
 def methods(names: list[str], console: Console) -> Iterator[tuple[str, Flow, int]]:
     """Name, function, and in how many ways it computes the flow."""
+    yield "klt", sparse, 2
     for name, preset in PRESETS.items():
         yield name, dis(preset), 1
     for name in names:
@@ -74,26 +92,56 @@ def methods(names: list[str], console: Console) -> Iterator[tuple[str, Flow, int
 
 
 def measure(flow: Flow) -> tuple[list[float], float]:
-    """Errors of all pairs, px, and mean processor seconds."""
-    errors, start = [], process_time()
+    """Errors, px: of each pair, their mean, and that at corners; and mean processor seconds."""
+    errors, at_corners, seconds = [], [], []
     for folder in sorted(PAIRS.iterdir()):
         first, second = (picture(folder / f"frame1{i}.png") for i in (0, 1))
-        true = truth(folder / "flow10.flo")
-        known = (np.abs(true) < UNKNOWN).all(axis=2)
-        errors.append(float(np.linalg.norm(flow(first, second) - true, axis=2)[known].mean()))
-    return errors, (process_time() - start) / len(errors)
+        true, start = truth(folder / "flow10.flo"), process_time()
+        found = flow(first, second)
+        seconds.append(process_time() - start)
+        error, known = np.linalg.norm(found - true, axis=2), (np.abs(true) < UNKNOWN).all(axis=2)
+        errors.append(float(error[known].mean()))
+        at_corners.append(error[known & np.isfinite(sparse(first, second)[..., 0])].mean())
+    return [*errors, float(np.mean(errors)), float(np.mean(at_corners))], float(np.mean(seconds))
+
+
+def homography_error(flow: Flow, first: UInt8, second: UInt8, H_second_first: NDArray[np.float64]) -> float:
+    """Mean px; NaN where none can be fitted."""
+    points = corners(first).points.round()
+    moved = points + flow(first, second)[points[:, 1].astype(int), points[:, 0].astype(int)]
+    found = np.isfinite(moved[:, 0])
+    H = cv2.findHomography(points[found], moved[found], cv2.RANSAC, 1.0)[0] if found.sum() >= 4 else None
+    if H is None:
+        return np.nan
+    fitted, true = (cv2.perspectiveTransform(points[None], one) for one in (H, H_second_first))
+    return float(np.linalg.norm(fitted - true, axis=2).mean())
+
+
+def homographies(flow: Flow) -> tuple[float, float]:
+    """The errors `graf` and `shaken`, at half the files' size: 400x320."""
+    first, third = (np.asarray(cv2.pyrDown(picture(GRAF / f"graf{i}.png")), np.uint8) for i in (1, 3))
+    stored, half = cv2.FileStorage(str(GRAF / "H1to3p.xml"), cv2.FILE_STORAGE_READ), np.diag([0.5, 0.5, 1])
+    wide = homography_error(flow, first, third, half @ stored.getFirstTopLevelNode().mat() @ np.linalg.inv(half))
+    ends, shaken = np.array([[0, 0], [400, 0], [400, 320], [0, 320]], np.float32), []
+    for moves in np.random.default_rng(0).uniform(-12, 12, (8, 4, 2)).astype(np.float32):
+        H = np.asarray(cv2.getPerspectiveTransform(ends, ends + moves), np.float64)
+        second = cv2.warpPerspective(first, H, (400, 320), flags=cv2.INTER_LANCZOS4, borderMode=cv2.BORDER_REFLECT)
+        shaken.append(homography_error(flow, first, np.asarray(second, np.uint8), H))
+    return wide, float(np.median(shaken))
 
 
 def main() -> int:
     """Exit code 0: it was measured; there is no bar."""
     parser = argparse.ArgumentParser(prog="python -m benchmarks.flow", description=__doc__)
-    parser.add_argument("--networks", nargs="*", default=list(NETWORKS), choices=NETWORKS, help="(default: all)")
-    names, console = parser.parse_args().networks, Console(width=100)
+    parser.add_argument("--networks", nargs="*", default=list(NETWORKS), help="names or ONNX files (default: all)")
+    names, console = parser.parse_args().networks, Console(width=140)
     cv2.setNumThreads(1)
-    table = Table("method", *(folder.name for folder in sorted(PAIRS.iterdir())), "mean px", "s", title=machine())
+    pairs = (folder.name for folder in sorted(PAIRS.iterdir()))
+    table = Table("method", *pairs, "mean", "corners", "graf", "shaken", "ms one way", title=machine())
     for name, flow, ways in methods(names, console):
         errors, seconds = measure(flow)
-        table.add_row(name, *(f"{error:.2f}" for error in errors), f"{np.mean(errors):.3f}", f"{seconds / ways:.2f}")
+        cells = (f"{error:.2f}" if np.isfinite(error) else "-" for error in (*errors, *homographies(flow)))
+        table.add_row(Path(name).name, *cells, f"{1000 * seconds / ways:.0f}")
     console.print(table)
     return 0
 

@@ -3,14 +3,18 @@
 from __future__ import annotations
 
 from pathlib import Path
-from typing import Annotated
+from typing import TYPE_CHECKING, Annotated, Literal
 
 import typer
 
 from localfiles.terminal import complain
 from stabilize.cli import train_pictures
 from stabilize.cli.help import HELP_NAMES, Command, Group, examples
-from stabilize.cli.training import Training, loss_weights, run_training, with_training_options
+from stabilize.cli.training import Clips, Training, footage_of, loss_weights, run_training, with_training_options
+from stabilize.errors import UsageError
+
+if TYPE_CHECKING:
+    from stabilize.nets.training.task import Task
 
 app = typer.Typer(
     cls=Group, no_args_is_help=True, context_settings=HELP_NAMES, help="Train networks on your own recordings."
@@ -25,24 +29,79 @@ Logs = Annotated[
         show_default=False,
     ),
 ]
-
-
-@app.callback()
-def _group() -> None:
-    """Keeps `path` a command of its own while it is the only one."""
+FlowNet = Annotated[Literal["pwc-small", "raft-small"], typer.Option("--net", help="The network, as in `--flow`.")]
+PathNet = Annotated[Literal["dvs", "xu2018", "yu2020"], typer.Option("--net", help="The network, as in `--solver`.")]
 
 
 @app.command(
     cls=Command,
-    epilog=examples("stabilize train path -o mine.pth", "stabilize train path -o mine.pth --logs logs --loss even=200"),
+    epilog=examples(
+        "stabilize train flow -o flow.pth --minutes 10",
+        "stabilize train flow clips/ -o mine.pth --from flow.pth --loss truth=0",
+    ),
 )
 @with_training_options
-def path(training: Training, logs: Logs = None) -> None:
-    """Train the network of `--solver dvs`: how a virtual camera turns."""
+def flow(training: Training, clips: Clips = None, net: FlowNet = "pwc-small") -> None:
+    """Train a network of optical flow: on generated scenes, and on your clips."""
+    from stabilize.nets.training.flow import LOSS_WEIGHTS, flow_task
+
+    weights = loss_weights(training, LOSS_WEIGHTS)
+    footage = footage_of(training, clips, 2) if clips else None
+    run_training(training, flow_task(net, footage, weights), f"--flow {net}")
+
+
+@app.command(cls=Command, epilog=examples("stabilize train homography clips/ -o mesh.pth --minutes 10"))
+@with_training_options
+def homography(training: Training, clips: Clips = None) -> None:
+    """Train the network of `--flow multigrid`: a homography, and a mesh around it."""
+    from stabilize.nets.multigrid import LONG_SIDE_PX
+    from stabilize.nets.training.meshes import LOSS_WEIGHTS, mesh_task
+
+    weights = loss_weights(training, LOSS_WEIGHTS)
+    footage = footage_of(training, clips, 2, LONG_SIDE_PX) if clips else None
+    run_training(training, mesh_task(footage, weights), "--flow multigrid")
+
+
+@app.command(
+    cls=Command,
+    epilog=examples(
+        "stabilize train path -o mine.pth",
+        "stabilize train path -o mine.pth --logs logs --loss even=200",
+        "stabilize train path clips/ --net yu2020 -o mine.pth",
+    ),
+)
+@with_training_options
+def path(training: Training, clips: Clips = None, net: PathNet = "dvs", logs: Logs = None) -> None:
+    """Train a network that plans the steady path."""
+    if net == "dvs" and clips:
+        raise UsageError("dvs learns from gyroscope logs (--logs), not from clips; --net xu2018 and yu2020 do")
+    if net != "dvs" and logs:
+        raise UsageError(f"--logs is for --net dvs; {net} learns from clips")
+    task = _dvs(training, logs) if net == "dvs" else {"xu2018": _xu2018, "yu2020": _yu2020}[net](training, clips)
+    run_training(training, task, f"--solver {net}")
+
+
+def _dvs(training: Training, logs: Path | None) -> Task:
     from stabilize.gyroscope.recordings import recorded_turns
     from stabilize.nets.training.cameras import STEP_S, camera_maker
     from stabilize.nets.training.turns import LOSS_WEIGHTS, RECORDING_STEPS, turn_task
 
     weights = loss_weights(training, LOSS_WEIGHTS)
     recordings = [] if logs is None else recorded_turns(logs, STEP_S, RECORDING_STEPS, complain)
-    run_training(training, turn_task(camera_maker(recordings), weights), "--solver dvs")
+    return turn_task(camera_maker(recordings), weights)
+
+
+def _xu2018(training: Training, clips: list[Path] | None) -> Task:
+    from stabilize.nets.training.steady_frames import LOSS_WEIGHTS, steady_task
+    from stabilize.nets.xu2018 import LONG_SIDE_PX
+
+    weights = loss_weights(training, LOSS_WEIGHTS)
+    return steady_task(footage_of(training, clips, 1, LONG_SIDE_PX) if clips else None, weights)
+
+
+def _yu2020(training: Training, clips: list[Path] | None) -> Task:
+    from stabilize.nets.training.warp_fields import FLOW_SIDE_PX, LOSS_WEIGHTS, warp_task
+    from stabilize.nets.yu2020 import WINDOW
+
+    weights = loss_weights(training, LOSS_WEIGHTS)
+    return warp_task(footage_of(training, clips, WINDOW + 1, 2 * FLOW_SIDE_PX) if clips else None, weights)

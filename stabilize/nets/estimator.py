@@ -16,14 +16,15 @@ from stabilize.nets.ca_udhn import ca_udhn
 from stabilize.nets.checkpoints import parts_of
 from stabilize.nets.devices import device_of
 from stabilize.nets.dut_flow import DutFlow
+from stabilize.nets.exported import padded_side
 from stabilize.nets.flownet2 import FlowNet2, FlowNetC, FlowNetS, FlowNetSD, flownet2
 from stabilize.nets.gmflow import gmflow
+from stabilize.nets.multigrid import multigrid
 from stabilize.nets.pwc import pwc
+from stabilize.nets.pwc_small import pwc_small
 from stabilize.nets.raft import raft_large, raft_small
 from stabilize.nets.weights import load, weights_for
 from stabilize.settings import Device
-
-SIDE_MIN_PX = 128  # smaller pictures are enlarged by repeating their edge: the coarsest level needs some
 
 
 class FlowNetwork(Protocol):
@@ -55,8 +56,15 @@ NETWORKS: dict[str, Callable[..., FlowNetwork]] = {
     "flownet2-c": partial(flownet2, FlowNetC),
     "ca-udhn": ca_udhn,
     "dut": DutFlow,
+    "pwc-small": pwc_small,
+    "multigrid": multigrid,
 }
 """From the tensors of each file that `parts_of` names to the network."""
+
+
+def flow_network(name: str) -> FlowNetwork:
+    """With the weights that are here. Raises UsageError where there are none, InputError for damaged ones."""
+    return NETWORKS[name](*(load(weights_for(part)) for part in parts_of(name)))
 
 
 class FlowEstimator:
@@ -65,7 +73,7 @@ class FlowEstimator:
     def __init__(self, name: str, device: Device = "cpu") -> None:
         """Raises UsageError where the weights or the device are not there, InputError for damaged weights."""
         self._device = device_of(device)
-        self._network = NETWORKS[name](*(load(weights_for(part)) for part in parts_of(name))).to(self._device)
+        self._network = flow_network(name).to(self._device)
         self._last: tuple[UInt8, Any] | None = None
 
     def __call__(self, first: UInt8, second: UInt8) -> tuple[Float32, Float32]:
@@ -83,8 +91,7 @@ class FlowEstimator:
     def _encoded(self, picture: UInt8) -> Any:
         colours = np.atleast_3d(picture)
         pixels = torch.from_numpy(colours.copy()).to(self._device).permute(2, 0, 1)[None].float().expand(-1, 3, -1, -1)
-        height, width = (max(SIDE_MIN_PX, side) for side in picture.shape[:2])
-        below, right = (-(-side // self._network.multiple) * self._network.multiple for side in (height, width))
+        below, right = (padded_side(side, self._network.multiple) for side in picture.shape[:2])
         if self._network.scaled:
             return self._network.encode(_resized(pixels, (below, right)))
         padding = (0, right - picture.shape[1], 0, below - picture.shape[0])

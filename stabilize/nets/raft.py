@@ -89,19 +89,19 @@ class Correlation:
 
     def __init__(self, first: Tensor, second: Tensor, radius: int) -> None:
         """Both (b, c, h, w)."""
-        b, c, h, w = first.shape
+        c = first.shape[1]
         self._levels = [second]
         for _ in range(LEVELS - 1):
             self._levels.append(functional.avg_pool2d(self._levels[-1], 2))
         side = torch.arange(-radius, radius + 1, dtype=first.dtype, device=first.device)
         self._window = torch.stack(torch.meshgrid(side, side, indexing="ij"), dim=-1)  # x varies along the first axis
-        self._blocks = (first.flatten(2).transpose(1, 2) / c**0.5).split(max(1, BLOCK_VALUES // (b * h * w)), dim=1)
+        self._blocks = _in_blocks(first.flatten(2).transpose(1, 2) / c**0.5)
         self._kept = self._compared(self._blocks[0]) if len(self._blocks) == 1 else None
 
     def __call__(self, at: Tensor) -> Tensor:
         """(b, levels * window^2, h, w) of the windows around the places (b, 2, h, w), px."""
         b, _, h, w = at.shape
-        places = at.flatten(2).transpose(1, 2).split(self._blocks[0].shape[1], dim=1)
+        places = _in_blocks(at.flatten(2).transpose(1, 2))
         found = [
             self._looked_up(self._kept or self._compared(block), place)
             for block, place in zip(self._blocks, places, strict=True)
@@ -120,6 +120,13 @@ class Correlation:
             for i, level in enumerate(compared)
         ]
         return torch.cat([window.reshape(b, n, -1) for window in windows], dim=2)
+
+
+def _in_blocks(pixels: Tensor) -> Sequence[Tensor]:
+    """Parts of (b, h * w, c). An exported graph is the same for all sizes, and so has one."""
+    if torch.onnx.is_in_onnx_export():
+        return [pixels]
+    return pixels.split(max(1, BLOCK_VALUES // (pixels.shape[0] * pixels.shape[1])), dim=1)
 
 
 class ConvGru(nn.Module):

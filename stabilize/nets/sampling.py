@@ -23,7 +23,7 @@ def pixel_grid(like: Tensor) -> Tensor:
 def read(picture: Tensor, at: Tensor, outside: Outside = "zeros") -> Tensor:
     """Bilinear values (b, c, k, m) of pictures (b, c, h, w) at pixels (b, k, m, 2)."""
     height, width = picture.shape[-2:]
-    last = torch.tensor([max(width - 1, 1), max(height - 1, 1)], dtype=at.dtype, device=at.device)
+    last = at.new_tensor([max(width - 1, 1), max(height - 1, 1)])
     return functional.grid_sample(picture, 2 * at / last - 1, padding_mode=outside, align_corners=True)
 
 
@@ -67,6 +67,11 @@ def splatted(picture: Tensor, flow: Tensor) -> Tensor:
 def enlarged(flow: Tensor, factor: int) -> Tensor:
     """A flow (b, 2, h, w) in pixels of a picture larger by a factor, bilinear from corner to corner."""
     return factor * functional.interpolate(flow, scale_factor=factor, mode="bilinear", align_corners=True)
+
+
+def resized_flow(flow: Tensor, factor: int) -> Tensor:
+    """The same from edge to edge, for levels that were made by averaging."""
+    return factor * functional.interpolate(flow, scale_factor=factor, mode="bilinear")
 
 
 def enlarged_by_weights(flow: Tensor, weights: Tensor, factor: int) -> Tensor:

@@ -189,7 +189,8 @@ def test_a_licence_must_be_accepted_first(server: FileServer) -> None:
 @pytest.mark.parametrize("entry", CHECKPOINTS, ids=lambda entry: entry.name)
 def test_the_table_names_each_once_and_what_it_is_known_by(entry: Checkpoint) -> None:
     assert [other.name for other in CHECKPOINTS].count(entry.name) == 1
-    assert entry.licence and entry.source.startswith("https://")
+    assert entry.licence and entry.source
+    assert entry.source.startswith("https://") or isinstance(entry.origin, Trained)  # then it may be a paper
     known = entry.sha256 or entry.git_blob
     assert (known is None) == (entry.hash_from is None)
     assert known is None or re.fullmatch("[0-9a-f]{64}" if entry.sha256 else "[0-9a-f]{40}", known)

@@ -2,20 +2,20 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from collections.abc import Callable
+from pathlib import Path
 
 import cv2
 import numpy as np
 
-from stabilize.core import UInt8
+from stabilize.core import Float32, UInt8
 from stabilize.fields.flow import forward_backward_error
 from stabilize.motion.sources.contract import DenseField, Follow, MotionSource, PicturePair
 from stabilize.motion.sources.dis import DENSE_ROUND_TRIP_MAX_PX
 from stabilize.nets.devices import device_of, require_torch
 from stabilize.settings import Device
 
-if TYPE_CHECKING:
-    from stabilize.nets.estimator import FlowEstimator
+BothWays = Callable[[UInt8, UInt8], tuple[Float32, Float32]]
 
 
 def network(name: str, reduction: int = 1) -> MotionSource:
@@ -42,7 +42,19 @@ def network(name: str, reduction: int = 1) -> MotionSource:
     return MotionSource(open_on, check=check)
 
 
-def _field(estimator: FlowEstimator, pair: PicturePair, reduction: int) -> DenseField:
+def exported_network(file: Path) -> MotionSource:
+    """The source that asks a file of `stabilize export`, on the CPU. Opening it raises InputError and UsageError."""
+
+    def open_on(_: Device) -> Follow:
+        from stabilize.nets.exported import ExportedFlow
+
+        estimator = ExportedFlow(file)
+        return lambda pairs: [_field(estimator, pair, 1) for pair in pairs]
+
+    return MotionSource(open_on)
+
+
+def _field(estimator: BothWays, pair: PicturePair, reduction: int) -> DenseField:
     """The flow, sure where it leads there and back."""
     there, back = estimator(*(_reduced(picture.gray, reduction) for picture in (pair.prev, pair.next)))
     error = forward_backward_error(there, back)

@@ -15,6 +15,8 @@ from stabilize.core import Float
 
 Range = tuple[float, float]
 STEP_S = 0.04  # at which the network turns the virtual camera
+FRAME_S = 1 / 30
+FOCAL = 1.575  # of a phone, in units of half the picture's long side, as DVS assumes
 DRIFT_HZ: Range = (0.05, 0.5)
 TREMOR_HZ: Range = (0.8, 12.0)
 DRIFT_DEG: Range = (0.2, 4.0)  # RMS
@@ -101,6 +103,13 @@ def make_cameras(rng: np.random.Generator, count: int, steps: int, step_s: float
         / _log_uniform(rng, DEPTH_M, count)[:, None]
     )
     return Cameras(orientation.as_quat().reshape(count, steps, 4), np.moveaxis(way, 0, -1))
+
+
+def picture_paths(rng: np.random.Generator, count: int, frames: int) -> Float:
+    """(count, frames, 3): where such cameras look in each frame: x and y in units, and roll in radians."""
+    cameras = make_cameras(rng, count, frames, FRAME_S)
+    angles = Rotation.from_quat(cameras.orientation.reshape(-1, 4)).inv().as_euler("YXZ").reshape(count, frames, 3)
+    return np.unwrap(angles, axis=1) * [FOCAL, FOCAL, 1]
 
 
 def _log_uniform(rng: np.random.Generator, limits: Range, count: int) -> Float:

@@ -12,9 +12,9 @@ from dataclasses import dataclass
 import torch
 from torch import Tensor
 
+from stabilize.nets.training.cameras import FOCAL
 from stabilize.nets.training.quaternions import conjugate, product, rotated
 
-FOCAL = 1.575  # of a phone, in units of half the picture's long side, as DVS assumes
 HALF_HEIGHT = 9 / 16
 CROP = 0.2  # share of the width that may be cropped: the default of `stabilize run`
 EASE = 0.7  # share of the room inside the crop that costs nothing

@@ -14,6 +14,7 @@ from stabilize.errors import UsageError
 from stabilize.nets.devices import require_package
 
 WEIGHT_MAX = 64  # 7 bits: on processors without VNNI, sums of products of 8 bits saturate
+HEAD_CHANNELS_MAX = 4  # of a convolution that gives flow or colours, not features: it is not rounded
 
 
 def round_as_int8(network: nn.Module) -> None:
@@ -21,7 +22,7 @@ def round_as_int8(network: nn.Module) -> None:
     require_package("torchao", "train --int8", "export")
     from torchao.quantization import pt2e
 
-    layers = [layer for layer in network.modules() if type(layer) is nn.Conv2d]
+    layers = [one for one in network.modules() if type(one) is nn.Conv2d and one.out_channels > HEAD_CHANNELS_MAX]
     if not layers:
         raise UsageError("--int8 rounds convolutions, and this network has none: leave it out")
     for layer in layers:

@@ -95,10 +95,14 @@ def test_weights_that_are_no_numbers_are_never_kept() -> None:
 @pytest.mark.slow
 def test_it_learns_through_rounding() -> None:
     pytest.importorskip("torchao")
-    levels = replace(TASK, figure=lambda network, batch: torch.tensor(len(network(batch[0]).unique())))
+    levels = replace(
+        TASK,
+        network=lambda: torch.nn.Conv2d(2, 8, 1),
+        figure=lambda network, batch: torch.tensor(len(network(batch[0]).unique())),
+    )
     result = train(levels, Plan(100, int8=True))
     assert result.log[-1].held_out <= 256 < train(levels, Plan(1)).log[-1].held_out
-    assert taps(result) == pytest.approx([0.5, -1], abs=0.03)
+    assert taps(result) == pytest.approx([0.5, -1] * 8, abs=0.03)
     assert set(result.weights) == {"weight", "bias"}
 
 

@@ -1,0 +1,122 @@
+"""The command `export`: a network as an ONNX file."""
+
+from __future__ import annotations
+
+from dataclasses import asdict
+from pathlib import Path
+from typing import TYPE_CHECKING, Annotated
+
+import typer
+
+from localfiles.terminal import complain, say, say_json
+from localfiles.writing import check_target, write_bytes
+from stabilize.cli.commands import Json, Overwrite, Quiet
+from stabilize.cli.progress import progress
+from stabilize.cli.text import say_table
+from stabilize.errors import UsageError, file_errors
+from stabilize.nets.devices import require_package
+
+if TYPE_CHECKING:
+    from stabilize.core import Float32
+    from stabilize.nets.export import Comparison, Exportable
+    from stabilize.nets.training.footage import Shots
+
+FLOWS = ("pwc-small", "raft-small", "raft", "pwc")
+PICTURES = ("rife", "film", "sttn", "nafssr", "ovs", "fusta-small", "difrint-small")
+CLIP_FRAMES = 200
+CALIBRATION_PX, COMPARED_PX = (192, 256), (360, 640)  # height, width
+CALIBRATIONS, COMPARISONS = 12, 2
+MISSING_PX = 32  # at the side of a frame that is to be filled
+Net = Annotated[str, typer.Argument(metavar="NET", help=f"One of {', '.join(FLOWS + PICTURES)}.", show_default=False)]
+Output = Annotated[
+    Path | None,
+    typer.Option("--output", "-o", metavar="FILE", help="The file (default: NET.onnx).", show_default=False),
+]
+Int8 = Annotated[bool, typer.Option("--int8", help="Convolutions in integers, calibrated on --clip.")]
+Clip = Annotated[
+    Path | None,
+    typer.Option("--clip", metavar="VIDEO", help="A typical video, or a folder, to try it on.", show_default=False),
+]
+
+
+def export(
+    net: Net,
+    *,
+    output: Output = None,
+    int8: Int8 = False,
+    clip: Clip = None,
+    overwrite: Overwrite = False,
+    quiet: Quiet = False,
+    as_json: Json = False,
+) -> None:
+    """Write a network as an ONNX file, which runs without PyTorch."""
+    _check(net, int8, clip)
+    target, inputs = output or Path(f"{net}.onnx"), [clip] if clip else []
+    if target.suffix.lower() != ".onnx":
+        raise UsageError(f"{target}: the name must end in .onnx")
+    with file_errors():
+        check_target(target, inputs, overwrite)
+    model, found = _exported(net, int8, clip, shown=not (quiet or as_json))
+    with file_errors():
+        write_bytes(target, model, inputs, overwrite)
+    unit = "px" if net in FLOWS else "levels of 255"
+    if as_json:
+        say_json({"output": target, "network": net, "int8": int8, "bytes": len(model), "unit": unit} | asdict(found))
+    elif quiet:
+        say(target)
+    else:
+        rows = {
+            "size": f"{len(model) / 1e6:.2f} MB, {'int8' if int8 else 'float32'}",
+            "error": f"{found.error:.2g} {unit}, against PyTorch on {clip or 'a pattern'}",
+            "time": f"{found.onnx_ms:.0f} ms at 640x360; PyTorch {found.torch_ms:.0f} ms",
+        }
+        say_table(str(target), rows.items())
+
+
+def _check(net: str, int8: bool, clip: Path | None) -> None:
+    if net not in FLOWS + PICTURES:
+        raise UsageError(f"{net!r} cannot be exported; these can: {', '.join(FLOWS + PICTURES)}")
+    if int8 and clip is None:
+        raise UsageError("--int8 measures the range of values on real frames: give a typical video with --clip")
+    for package in ("torch", "onnx", "onnxruntime"):
+        require_package(package, "export", "export")
+
+
+def _exported(net: str, int8: bool, clip: Path | None, shown: bool) -> tuple[bytes, Comparison]:
+    """The file, and how it does on other frames than those of its calibration."""
+    from stabilize.batches.footage import read_footage
+    from stabilize.nets.export import compare, exportable, pattern, to_int8, to_onnx
+
+    network = exportable(net)
+    footage = read_footage([clip], network.frames, CLIP_FRAMES, max(COMPARED_PX), warn=complain) if clip else None
+    with progress(shown, "steps") as step:
+        report = step or (lambda *_: None)
+        report("export", 0, 2 + int8)
+        model = to_onnx(network)
+        report("export", 1, 2 + int8)
+        if footage is None:
+            return model, compare(network, model, [pattern(network, COMPARED_PX)] * COMPARISONS)
+        if int8:
+            model = to_int8(model, _examples(network, footage.taught, CALIBRATIONS, CALIBRATION_PX))
+            report("export", 2, 3)
+        return model, compare(network, model, _examples(network, footage.held_out, COMPARISONS, COMPARED_PX))
+
+
+def _examples(network: Exportable, shots: Shots, count: int, size: tuple[int, int]) -> list[Float32]:
+    """Each (1, n, c, h, w). Networks that fill take more channels than colours."""
+    import numpy as np
+
+    from stabilize.nets.exported import padded_side
+    from stabilize.nets.training.footage import draw_frames
+    from stabilize.rendering.neighbour_flow import with_flow
+
+    rng, examples = np.random.default_rng(0), []
+    height, width = (padded_side(side, network.multiple) for side in size)
+    for _ in range(count):
+        frames = draw_frames(shots, rng, network.frames, (height, width)).astype(np.float32) / 255
+        if network.channels > 3:
+            seen = np.ones_like(frames[..., :1])
+            seen[0, :, :MISSING_PX] = 0
+            frames = with_flow(np.concatenate([frames, seen], axis=3), range(1, len(frames)))
+        examples.append(np.ascontiguousarray(frames.transpose(0, 3, 1, 2)[None], np.float32))
+    return examples

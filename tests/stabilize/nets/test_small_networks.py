@@ -1,0 +1,106 @@
+"""The networks that are trained here: their geometry is right, their examples are true, and they learn."""
+
+from __future__ import annotations
+
+from functools import partial
+
+import cv2
+import numpy as np
+import pytest
+from scipy.ndimage import map_coordinates
+
+torch = pytest.importorskip("torch")
+
+from stabilize.nets.homography import fitted_homography, homography_flow  # noqa: E402
+from stabilize.nets.multigrid import contextual_correlation  # noqa: E402
+from stabilize.nets.training import flow, meshes, steady_frames, warp_fields  # noqa: E402
+from stabilize.nets.training.footage import Footage  # noqa: E402
+from stabilize.nets.training.scenes import Pairs, generated_pairs  # noqa: E402
+from stabilize.nets.training.task import Plan  # noqa: E402
+from stabilize.nets.training.trainer import train  # noqa: E402
+from stabilize.nets.xu2018 import xu2018  # noqa: E402
+
+BLOBS = np.asarray(cv2.resize(np.random.default_rng(0).integers(0, 255, (40, 40, 3), np.uint8), (280, 280)), np.uint8)
+SHAKE = np.random.default_rng(1).integers(0, 5, (24, 2))
+SHOT = np.stack([BLOBS[y : y + 256, x : x + 256] for x, y in SHAKE])
+FOOTAGE = Footage([SHOT], [SHOT[:, ::-1]])
+TASKS = {
+    "pwc-small": partial(flow.flow_task, "pwc-small", FOOTAGE, flow.LOSS_WEIGHTS),
+    "multigrid": partial(meshes.mesh_task, FOOTAGE, meshes.LOSS_WEIGHTS),
+    "xu2018": partial(steady_frames.steady_task, FOOTAGE, steady_frames.LOSS_WEIGHTS),
+    "yu2020": partial(warp_fields.warp_task, FOOTAGE, warp_fields.LOSS_WEIGHTS),
+}
+
+
+@pytest.fixture(autouse=True)
+def _one_thread() -> None:
+    torch.set_num_threads(1)
+
+
+def test_a_homography_is_found_in_a_flow_of_which_a_part_moves_otherwise() -> None:
+    home = np.indices((24, 40), np.float32)[::-1].transpose(1, 2, 0).copy()
+    moved = cv2.perspectiveTransform(home, np.array([[1.02, 0.03, 1], [-0.02, 0.99, -2], [1e-3, -1e-3, 1]]))
+    true = torch.tensor(moved - home).permute(2, 0, 1)[None]
+    seen, weight = true.clone(), torch.ones(1, 1, 24, 40)
+    seen[..., 5:15, 10:25] += 3
+    assert (homography_flow(fitted_homography(seen, weight), true) - true).abs().max() < 0.02
+    assert torch.equal(fitted_homography(seen, 0 * weight)[0], torch.eye(3))
+
+
+def test_contextual_correlation_finds_a_shift_of_half_the_picture() -> None:
+    first = torch.tensor(np.random.default_rng(0).normal(size=(1, 8, 12, 16)), dtype=torch.float32)
+    found = contextual_correlation(first, first.roll((2, 8), (2, 3)))[0, :, 1:9, 1:7]
+    assert (found - torch.tensor([8, 2])[:, None, None]).abs().max() < 0.01
+
+
+def test_a_mesh_may_bend_only_where_the_depth_changes() -> None:
+    step = torch.zeros(1, 1, 33, 33)
+    step[..., 18:] = 1
+    torn = torch.cat([0 * step, 4 * step], dim=1)
+    assert meshes.bending(torn, step) < 1e-6 and meshes.bending(torn, 0 * step) > 0.01
+
+
+def test_generated_flow_leads_to_the_same_gray_on_the_plane_and_on_things() -> None:
+    pairs, flows, things = generated_pairs([SHOT], np.random.default_rng(0), 8, Pairs(96, (4, 5), 2))
+    for (first, second), true, thing in zip(pairs.numpy(), flows.numpy(), things.numpy()[:, 0], strict=True):
+        ratio = map_coordinates(second, np.indices((96, 96)) + true[::-1], order=1, cval=np.nan) / first
+        for layer in np.unique(thing):
+            assert np.nanmedian(np.abs(ratio - np.nanmedian(ratio))[thing == layer]) < 0.04
+    assert things.any()
+
+
+def test_without_truth_the_true_flow_costs_least() -> None:
+    pair = torch.tensor(np.stack([BLOBS[:64, 3:67, 0], BLOBS[:64, :64, 0]]))[None].float()
+    right = torch.tensor([1.0, 0])[:, None, None].expand(1, 2, 64, 64)
+    assert np.argmin([flow.unsupervised_losses(pair, x * right, -x * right)["census"] for x in range(6)]) == 3
+    assert flow.visible(3 * right, -3 * right).all() and not flow.visible(3 * right, 0 * right).any()
+
+
+@pytest.mark.parametrize("loss", ["adversarial", "discriminator"])
+def test_generator_and_discriminator_learn_from_their_own_losses_alone(loss: str) -> None:
+    task = TASKS["xu2018"]()
+    net = task.network()
+    task.losses(net, task.batch(np.random.default_rng(0)))[loss].backward()
+    for name, weight in net.named_parameters():
+        assert (weight.grad is not None) == (name.startswith("discriminator") == (loss == "discriminator"))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", TASKS)
+def test_bfloat16_gives_nearly_the_same_losses(name: str) -> None:
+    exact, rough = (train(TASKS[name](), Plan(1, bf16=bf16)).log[-1].losses["total"] for bf16 in (False, True))
+    assert rough != exact and rough == pytest.approx(exact, rel=0.05)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", ["pwc-small", "multigrid"])
+def test_the_held_out_error_falls(name: str) -> None:
+    log = train(TASKS[name](), Plan(60)).log
+    assert log[-1].held_out < 0.8 * log[0].held_out
+
+
+@pytest.mark.slow
+def test_xu2018_learns_to_steady_frames_by_its_own_output() -> None:
+    network = xu2018(train(TASKS["xu2018"](), Plan(120)).weights)
+    shift_px = np.array([128 * warp[:2, 2].numpy() for warp in network.follow(torch.tensor(SHOT[..., 1]).float())])
+    assert np.diff(SHAKE + shift_px, 2, axis=0).std() < 0.5 * np.diff(SHAKE, 2, axis=0).std()
