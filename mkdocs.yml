@@ -33,6 +33,7 @@ nav:
       - Command line: cli.md
       - Settings: settings.md
       - Neural networks: networks.md
+      - Training and export: training.md
       - What is kept of a file: files.md
       - Gyroscope logs: gyro-logs.md
       - Scores: metrics.md

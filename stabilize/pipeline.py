@@ -34,7 +34,7 @@ from stabilize.online import frames_ahead, solve_online
 from stabilize.parallel import prefetch
 from stabilize.path.keyframes import values_at
 from stabilize.path.measure import SolvedPath, evidence
-from stabilize.path.solvers import ROTATION_SOLVERS, SOLVERS, check_solver, finished
+from stabilize.path.solvers import FRAME_SOLVERS, ROTATION_SOLVERS, SOLVERS, check_solver, finished
 from stabilize.path.subject import subject_shake
 from stabilize.progress import StageProgress
 from stabilize.rendering.backends import open_backend
@@ -131,7 +131,7 @@ def solve(
 ) -> SolvedPath:
     """Compute the smooth path for a motion, with the rotation of a gyroscope log (`rotation_of`) if there is one.
 
-    Only the solver "stabnet" needs the `video`.
+    Only the solvers "stabnet" and "xu2018" need the `video`.
 
     Raises SolveError if no path fits the crop, UsageError if the solver needs a log that covers more of the video, or
     an unknown lens is to be corrected, GyroError if the lens profile of the settings is needed and cannot be read.
@@ -151,10 +151,10 @@ def solve(
     if config.path.solver == "online":
         return replace(solve_online(motion, config, fields, solver_progress), correction=correction)
     camera = camera_path(motion, config.fuse, fields)
-    if config.path.solver == "stabnet":
-        from stabilize.path.learned_mesh import solve_stabnet  # imported late: like above
+    if config.path.solver in FRAME_SOLVERS:
+        from stabilize.path.learned_mesh import solve_by_frames  # imported late: like above
 
-        return finished(solve_stabnet(camera, video, config.path, solver_progress), correction, config.path)
+        return finished(solve_by_frames(camera, video, config.path, solver_progress), correction, config.path)
     return SOLVERS[config.path.solver](camera, rotation, correction, config.path, solver_progress)
 
 

@@ -32,12 +32,13 @@ def about(  # noqa: PLR0917
     none: str = "",
     choices: Mapping[str, str] | None = None,
     plugins: bool = False,
+    suffix: str = "",
 ) -> Meta:
     """Describe a setting.
 
     `text`: one sentence. `option`: its command line option; without one it is set by `--set` or a file. `none`: what
     None means. `choices`: what each value means, in the order of the type. `plugins`: whether the name of a plug-in
-    will do, too (`stabilize.plugins`).
+    will do, too (`stabilize.plugins`). `suffix`: that of files whose paths will do.
     """
     extra: dict[str, Any] = {
         "option": option,
@@ -46,7 +47,7 @@ def about(  # noqa: PLR0917
         "none": none,
         "choices": dict(choices or {}),
     }
-    extra["plugins"] = plugins
+    extra |= {"plugins": plugins, "suffix": suffix}
     shown = {"unit": unit, "none": none, "choices": dict(choices or {})}
     return Meta(description=text, extra=extra, extra_json_schema={k: v for k, v in shown.items() if v})
 
@@ -79,7 +80,7 @@ def checked(value: Any, hint: Any, name: str) -> Any:
     """Convert `value` to the annotated type: integers become float, lists tuples. Raises ValueError."""
     if isinstance(value, Settings):
         return value  # checked on construction
-    if isinstance(value, str) and PLUGIN_NAME.fullmatch(value) and _takes_plugins(hint):
+    if isinstance(value, str) and _is_plugin_or_file(value, hint):
         return value
     try:
         result = msgspec.convert(value, hint)
@@ -91,8 +92,10 @@ def checked(value: Any, hint: Any, name: str) -> Any:
     return result
 
 
-def _takes_plugins(hint: Any) -> bool:
-    return is_described(hint) and bool((description(hint).extra or {}).get("plugins"))
+def _is_plugin_or_file(value: str, hint: Any) -> bool:
+    extra = (description(hint).extra or {}) if is_described(hint) else {}
+    is_file = extra.get("suffix") and value.lower().endswith(extra["suffix"])
+    return bool(is_file or (extra.get("plugins") and PLUGIN_NAME.fullmatch(value)))
 
 
 def _number_hint(value: Any, hint: Any) -> str:

@@ -35,7 +35,6 @@ ALLOWED = {  # (file, what it calls): why that reaches no path of a user
     ("stabilize/handover/inverse.py", "VideoWriter"): "the same",
     ("stabilize/streaming/sinks.py", "VideoWriter"): "the same",
     ("stabilize/cli/run.py", "file.open"): "standard input, in a temporary folder",
-    ("stabilize/cli/train.py", "torch.save"): "memory",
     ("stabilize/cli/tune.py", "webbrowser.open"): "no file",
     ("stabilize/nets/training/saved.py", "torch.save"): "memory",
     ("stabilize/kept_motions.py", "file.touch"): "the time at which a kept motion was used",

@@ -30,6 +30,7 @@ LAZY = {  # command -> (module, name in it, short help)
     "plot": ("stabilize.cli.plot", "plot", "Show saved paths side by side, as a page."),
     "gyro": ("stabilize.cli.gyroscope", "app", "Inspect, synchronise and export gyroscope logs."),
     "train": ("stabilize.cli.train", "app", "Train networks on your own recordings."),
+    "export": ("stabilize.cli.export", "export", "Write a network as an ONNX file, which runs without PyTorch."),
     "weights": ("stabilize.cli.weights", "app", "Get the weights of neural networks."),
     "calibrate": ("gyro.cli", "calibrate", "Calibrate a lens from views of a chessboard."),
 }
@@ -65,6 +66,7 @@ EXAMPLES = {
         "stabilize live v4l2:/dev/video0 --look-ahead 10 | ffplay -",
         "stabilize live rtsp://camera/stream -o steady.mkv",
     ),
+    "export": ("stabilize export pwc-small", "stabilize export raft-small -o net.onnx --int8 --clip clip.mp4"),
     "analyse": ("stabilize analyse clip.mp4 -o clip.npz", "stabilize analyse night.mp4 --flow dis"),
     "solve": (
         "stabilize solve clip_motion.npz",

@@ -64,7 +64,7 @@ def _annotation(entry: Entry) -> Any:
     if typing.get_args(entry.hint)[0] is bool:
         return _option(bool, entry.extra["option"], entry.text, panel)
     literal = next((k for k in kinds(entry.hint) if typing.get_origin(k) is typing.Literal), None)
-    if literal is None:
+    if literal is None or entry.extra["suffix"]:
         return _option(str, entry.extra["option"], text, panel, metavar=entry.extra["metavar"] or None)
     return _option(_enumeration(typing.get_args(literal)), entry.extra["option"], text, panel)
 

@@ -164,6 +164,10 @@ CHECKPOINTS = (
         licence="CC BY-NC-SA 4.0",
         commercial=False,
     ),
+    trained("pwc-small", "flow", "https://github.com/NVlabs/PWC-Net"),
+    trained("multigrid", "homography", "https://arxiv.org/abs/2107.02524"),
+    trained("xu2018", "path --net xu2018", "Xu et al., Pacific Graphics 2018"),
+    trained("yu2020", "path --net yu2020", "Yu and Ramamoorthi, CVPR 2020"),
     Checkpoint(
         name="gmflow",
         network="gmflow",

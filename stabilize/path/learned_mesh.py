@@ -1,13 +1,13 @@
 """Networks that plan how a mesh over the frames moves, inside our crop.
 
-DUT (Xu et al., IEEE TIP 2022) smooths the paths of the mesh; StabNet (Wang et al., IEEE TIP 2019) looks at each frame
-and at steady ones before it. The path takes the similarity that is nearest to the mesh; what else moves in the frame is
-removed by every solver alike.
+DUT (Xu et al., IEEE TIP 2022) smooths the paths of the mesh, and Yu and Ramamoorthi (2020) make warp fields of its
+flow; StabNet (Wang et al., IEEE TIP 2019) and Xu et al. (2018) look at each frame and at steady ones before it. The
+path takes the similarity that is nearest to the mesh; what else moves in the frame is removed by every solver alike.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from itertools import islice
 
 import numpy as np
@@ -15,8 +15,9 @@ import numpy as np
 from stabilize.core import CameraPath, Float, Float32, Timeline, UInt8
 from stabilize.errors import UsageError
 from stabilize.fields.grid import node_positions
-from stabilize.fields.similarity import nearest_similarity, to_complex, to_real
+from stabilize.fields.similarity import compose, nearest_similarity, to_complex, to_real
 from stabilize.nets.devices import require_torch
+from stabilize.path.crop import IDENTITY
 from stabilize.path.similarity import SimilarityPath
 from stabilize.path.target import solve_towards
 from stabilize.progress import SolverProgress
@@ -26,6 +27,8 @@ from stabilize.video.reader import read_luma
 
 LONG_SIDE_VERTICES = 40  # 16 px apart at 640 px, as the smoother was taught it
 KEPT = slice(None, None, 4)  # vertices that are smoothed: a similarity needs no more
+Viewer = tuple[tuple[int, int], Callable[[Iterator[UInt8]], Float]]
+"""Width and height at which a network sees frames, and what makes crop poses (n, 4) of those of a shot."""
 
 
 def solve_dut(camera: CameraPath, config: PathConfig, progress: SolverProgress | None = None) -> SimilarityPath:
@@ -51,32 +54,90 @@ def solve_dut(camera: CameraPath, config: PathConfig, progress: SolverProgress |
     return solve_towards(camera, target, config, progress)
 
 
-def solve_stabnet(
+def solve_yu2020(camera: CameraPath, config: PathConfig, progress: SolverProgress | None = None) -> SimilarityPath:
+    """The path of warp fields from the camera's flow. Raises like `solve_dut`.
+
+    A window slides over each shot: its first frame is warped already, and the warp of its second is kept.
+    """
+    require_torch("the solver 'yu2020'")
+    import torch
+
+    from stabilize.nets.weights import load, weights_for
+    from stabilize.nets.yu2020 import NODES, WINDOW, yu2020
+
+    network, nodes = yu2020(load(weights_for("yu2020"))), node_positions(NODES, NODES, camera.geometry.half_extent)
+    places = nodes[..., 0] + 1j * nodes[..., 1]
+
+    def target(frames: slice) -> Float:
+        steps = camera.step[frames.start : frames.stop - 1]
+        poses = np.tile(IDENTITY, (len(steps) + 1, 1))
+        beyond = np.tile(steps[-WINDOW:].mean(axis=0) if len(steps) else IDENTITY, (WINDOW, 1))  # a pan goes on
+        ahead = to_complex(np.concatenate([steps, beyond]))
+        for index in range(len(steps)):
+            first = compose(ahead[index], to_complex(poses[index]))
+            z, w = np.vstack([first, ahead[index + 1 : index + WINDOW]]).T[..., None, None]
+            flows = (z - 1) * places + w
+            warps = network(torch.tensor(np.stack([flows.real, flows.imag])[None], dtype=torch.float32))
+            poses[index + 1] = _nearest(np.moveaxis(warps[:, :, 1].numpy(), 1, -1) + nodes, nodes)[0]
+        return poses
+
+    return solve_towards(camera, target, config, progress)
+
+
+def solve_by_frames(
     camera: CameraPath, video: MediaInfo | None, config: PathConfig, progress: SolverProgress | None = None
 ) -> SimilarityPath:
-    """The path of StabNet, which looks at the frames again. Raises like `solve_dut`, and InputError."""
+    """The path of a network that looks at the frames again. Raises like `solve_dut`, and InputError."""
     if video is None:
-        raise UsageError("the solver 'stabnet' looks at the frames: give the video, too (--video)")
-    require_torch("the solver 'stabnet'")
+        raise UsageError(f"the solver '{config.solver}' looks at the frames: give the video, too (--video)")
+    require_torch(f"the solver '{config.solver}'")
+    size, poses_of = {"stabnet": _stabnet, "xu2018": _xu2018}[config.solver](camera.geometry.half_extent)
+    with read_luma(video, size) as reader:
+        pictures = one_for_each(reader, camera.timeline)
+
+        def shown(frames: slice) -> Iterator[UInt8]:
+            """The next shot. The network takes the time, not the solver after it."""
+            for done, picture in enumerate(islice(pictures, frames.stop - frames.start), frames.start + 1):
+                yield picture
+                if progress:
+                    progress(done, len(camera.timeline))
+
+        return solve_towards(camera, lambda frames: poses_of(shown(frames)), config)
+
+
+def _stabnet(half_extent: tuple[float, float]) -> Viewer:
     import torch
 
     from stabilize.nets.stabnet import SIZE, VERTICES, stabnet
     from stabilize.nets.weights import load, weights_for
 
-    network, half_extent = stabnet(load(weights_for("stabnet"))), camera.geometry.half_extent
-    nodes = node_positions(VERTICES, VERTICES, half_extent)
+    network, nodes = stabnet(load(weights_for("stabnet"))), node_positions(VERTICES, VERTICES, half_extent)
 
-    with read_luma(video, SIZE[::-1]) as reader:
-        pictures = one_for_each(reader, camera.timeline)
+    def poses_of(shot: Iterator[UInt8]) -> Float:
+        grays = (torch.from_numpy(one / np.float32(255) - np.float32(0.5)) for one in shot)
+        with torch.inference_mode():
+            return _nearest(np.stack([mesh.numpy() for mesh in network.follow(grays)]) * half_extent, nodes)
 
-        def target(frames: slice) -> Float:
-            """Of the next shot."""
-            shot = islice(pictures, frames.stop - frames.start)
-            grays = (torch.from_numpy(one / np.float32(255) - np.float32(0.5)) for one in shot)
-            with torch.inference_mode():
-                return _nearest(np.stack([mesh.numpy() for mesh in network.follow(grays)]) * half_extent, nodes)
+    return SIZE[::-1], poses_of
 
-        return solve_towards(camera, target, config, progress)
+
+def _xu2018(half_extent: tuple[float, float]) -> Viewer:
+    import torch
+
+    from stabilize.nets.weights import load, weights_for
+    from stabilize.nets.xu2018 import LONG_SIDE_PX, MULTIPLE_PX, xu2018
+
+    network = xu2018(load(weights_for("xu2018")))
+    width, height = (MULTIPLE_PX * max(round(LONG_SIDE_PX * side / MULTIPLE_PX), 2) for side in half_extent)
+    nodes, stretch = node_positions(2, 2, half_extent), np.array([width, height]) / LONG_SIDE_PX / half_extent
+
+    def poses_of(shot: Iterator[UInt8]) -> Float:
+        with torch.inference_mode():
+            warps = np.array([warp.tolist() for warp in network.follow(torch.from_numpy(one).float() for one in shot)])
+        moved = np.einsum("nij,rcj->nrci", warps[:, :2, :2], nodes * stretch) + warps[:, None, None, :2, 2]
+        return _nearest(moved / stretch, nodes)
+
+    return (width, height), poses_of
 
 
 def _nearest(moved: Float, nodes: Float) -> Float:

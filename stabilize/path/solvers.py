@@ -72,7 +72,7 @@ def _dvs(
     return solve_dvs(camera, rotation, config, progress)
 
 
-def _dut(
+def _mesh(
     camera: CameraPath,
     rotation: CameraRotation | None,
     correction: LensCorrection | None,
@@ -80,9 +80,10 @@ def _dut(
     progress: SolverProgress | None,
 ) -> SolvedPath:
     """What a network makes of a mesh's paths. Raises UsageError where PyTorch or its weights are not here."""
-    from stabilize.path.learned_mesh import solve_dut
+    from stabilize.path.learned_mesh import solve_dut, solve_yu2020
 
-    return finished(solve_dut(camera, config, progress), correction, config)
+    solve = solve_yu2020 if config.solver == "yu2020" else solve_dut
+    return finished(solve(camera, config, progress), correction, config)
 
 
 def check_solver(name: SolverName) -> None:
@@ -96,8 +97,18 @@ def check_solver(name: SolverName) -> None:
 
 
 SOLVERS: Registry[Solver] = Registry(
-    "stabilize.solvers", {"l1": _l1, "rotation": _rotation, "dvs": _dvs, "dvs-compat": _dvs, "dut": _dut}
-)  # "online" needs the motion, "stabnet" the video: stabilize.pipeline
-NETWORKS: dict[SolverName, str] = {"dvs": "dvs", "dvs-compat": "dvs", "dut": "dut-smoother", "stabnet": "stabnet"}
+    "stabilize.solvers",
+    {"l1": _l1, "rotation": _rotation, "dvs": _dvs, "dvs-compat": _dvs, "dut": _mesh, "yu2020": _mesh},
+)  # "online" needs the motion, FRAME_SOLVERS the video: stabilize.pipeline
+NETWORKS: dict[SolverName, str] = {
+    "dvs": "dvs",
+    "dvs-compat": "dvs",
+    "dut": "dut-smoother",
+    "stabnet": "stabnet",
+    "xu2018": "xu2018",
+    "yu2020": "yu2020",
+}
+FRAME_SOLVERS: tuple[SolverName, ...] = ("stabnet", "xu2018")
+"""Those that look at the frames."""
 ROTATION_SOLVERS: tuple[SolverName, ...] = ("rotation", "dvs", "dvs-compat")
 """Those that work on the camera's rotation."""

@@ -32,7 +32,7 @@ class MotionConfig(Settings):
     flow: Annotated[
         FlowName,
         about(
-            "How points are tracked from frame to frame.",
+            "How points are tracked from frame to frame; also FILE.onnx, of `stabilize export`.",
             "--flow",
             choices={
                 "klt": "pyramidal Lucas-Kanade at corners",
@@ -47,9 +47,13 @@ class MotionConfig(Settings):
                 "flownet2-c": "another, which compares features",
                 "ca-udhn": "the network CA-UDHN, which sees one homography",
                 "dut": "the networks of DUT, which see a mesh",
+                "pwc-small": "a small, quick network that you train",
+                "multigrid": "a network that you train, which sees a homography and a mesh",
                 "auto": "klt, and where that finds little motion or none, dis, and raft-small if its weights are here",
             },
             plugins=True,
+            suffix=".onnx",
+            metavar="NAME",
         ),
     ] = "klt"
     device: Annotated[

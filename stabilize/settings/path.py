@@ -75,6 +75,8 @@ class PathConfig(Settings):
                 "dvs-compat": "the same with the quirks of its authors' program, to compare with their results",
                 "dut": "the path that a network makes of the motion of a mesh (DUT)",
                 "stabnet": "what a network makes of each frame and of steady ones before it (StabNet)",
+                "xu2018": "the same by a small adversarial network that you train",
+                "yu2020": "the warps that a small network, which you train, makes of the flow of 20 frames",
                 "online": "like l1, but no frame waits for more than --look-ahead later ones, as in `stabilize live`",
             },
             plugins=True,

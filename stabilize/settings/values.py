@@ -48,6 +48,8 @@ FlowName: TypeAlias = Literal[
     "flownet2-c",
     "ca-udhn",
     "dut",
+    "pwc-small",
+    "multigrid",
     "auto",
 ]
 Zoom: TypeAlias = Literal["dynamic", "static"]
@@ -57,7 +59,7 @@ RestoreNet: TypeAlias = Literal["edvr", "sttn", "nafssr"]
 Between: TypeAlias = Literal["flow", "rife", "superslomo", "rrin", "flavr", "film"]
 Pitch: TypeAlias = Literal["keep", "follow"]
 FrameSize: TypeAlias = Literal["same", "expand"]
-SolverName: TypeAlias = Literal["l1", "rotation", "dvs", "dvs-compat", "dut", "stabnet", "online"]
+SolverName: TypeAlias = Literal["l1", "rotation", "dvs", "dvs-compat", "dut", "stabnet", "xu2018", "yu2020", "online"]
 Interpolation: TypeAlias = Literal["bilinear", "bicubic", "lanczos"]
 BackendName: TypeAlias = Literal["cpu", "torch", "cuda"]
 Device: TypeAlias = Literal["auto", "cpu", "cuda", "mps"]

@@ -7,6 +7,7 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from pathlib import Path
 
 from stabilize.errors import UsageError
 from stabilize.motion.sources.contract import (
@@ -20,16 +21,25 @@ from stabilize.motion.sources.contract import (
 )
 from stabilize.motion.sources.dis import DIS
 from stabilize.motion.sources.klt import KLT
-from stabilize.motion.sources.network import network
+from stabilize.motion.sources.network import exported_network, network
 from stabilize.motion.sources.picture import Picture, prepare
 from stabilize.plugins import Registry
 from stabilize.settings import Device, FlowName
 
 NETWORKS = (
     *("raft-small", "raft", "pwc", "gmflow", "flownet2", "flownet2-s", "flownet2-sd", "flownet2-c"),
-    *("ca-udhn", "dut"),
+    *("ca-udhn", "dut", "pwc-small", "multigrid"),
 )
-SOURCES: Registry[MotionSource] = Registry(
+
+
+class _Sources(Registry[MotionSource]):
+    """A name may also be that of an exported network's file."""
+
+    def __missing__(self, name: str) -> MotionSource:
+        return exported_network(Path(name)) if name.lower().endswith(".onnx") else super().__missing__(name)
+
+
+SOURCES: Registry[MotionSource] = _Sources(
     "stabilize.flows",
     {
         "klt": KLT,
