@@ -197,7 +197,7 @@ class EncodeConfig(Settings):
     ] = None
     preset: Annotated[
         Text | None,
-        about("Speed preset of the encoder.", "--encoder-preset", "", "NAME", "h264 and hevc medium, av1 8, vp9 3"),
+        about("Speed preset of the encoder.", "--encoder-preset", "", "NAME", "h264 and hevc medium, av1 8, vp9 4"),
     ] = None
     pix_fmt: Annotated[
         Text | None, about("Pixel format, as FFmpeg names it.", "--pix-fmt", "", "NAME", "as the input, if possible")
