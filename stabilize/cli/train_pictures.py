@@ -113,10 +113,13 @@ def _check_sizes(name: str, width: int | None, patch: int | None) -> None:
 
 
 def _losses(training: Training, name: str, features: Path | None, teacher: str | None) -> Losses:
+    from stabilize.nets.pictures import KINDS
     from stabilize.nets.training.perceptual import Classifier
     from stabilize.nets.training.picture_tasks import LOSSES, Losses, teacher_of
 
     defaults = dict.fromkeys(LOSSES, 0.0) | {"charbonnier": 1.0, "distillation": 1.0 if teacher else 0.0}
+    if KINDS[name].job == "fill":
+        defaults["rms"] = 1.0  # few large errors, a thing in the wrong place, are what is seen
     if features:
         defaults |= {"perceptual": 0.05, "gram": 0.05}  # then each is of the order of the first
         with file_errors():

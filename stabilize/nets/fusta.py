@@ -24,7 +24,6 @@ FUSED = (16, 64, 64, 32, 32, 32, 32)  # between the inputs and outputs of the ot
 SCALED = {1: "down", 2: "down", 4: "up", 5: "up"}  # their layers that change the size
 WIDTH_MIN = 8  # channels: fewer are no quicker
 AT_ONCE_PX = 128 * 128
-WHOLE = 0.99  # share of a moved pixel that a frame must show
 MARGIN_PX = 256  # around the key frame, in which features of other frames are kept; as published
 MULTIPLE = 4  # px, of which both sides of a picture must be
 
@@ -91,8 +90,7 @@ class SmallFusta(Fusta):
         seen = self._aligned(layers)
         pictures, confidence = self._fused(seen, 1 - layers[:, :, 6:7], 0)
         trust = confidence - confidence[:, :1] + by_nearness(layers[:, :, 7:])
-        whole = (seen[:, 1:, -1:] > WHOLE).float()  # detail fades with the mask: such pixels are darker
-        return weighed(layers[:, 0], pictures[:, 1:], whole, trust[:, 1:])
+        return weighed(layers[:, 0], pictures[:, 1:], seen[:, 1:, -1:], trust[:, 1:])
 
 
 def _of_all(network: Callable[[Tensor], Tensor], *parts: Tensor) -> Tensor:

@@ -16,6 +16,7 @@ CHANNELS = [3, 1, 2, 1, 1]
 FLOW_UNIT_PX = 4.0
 NEXT_TRUST = 7.0  # logarithm of how much more the next frame counts than the smooth guess
 TRUST_MAX = 30.0
+WHOLE = 0.99  # share of a moved pixel that a frame must show: the others would draw a line along its edge
 
 
 def by_nearness(away: Tensor) -> Tensor:
@@ -28,7 +29,7 @@ def weighed(own: Tensor, pictures: Tensor, seen: Tensor, trust: Tensor) -> Tenso
 
     `seen` and `trust` (b, n, 1, h, w): where each shows something, and the logarithm of its weight.
     """
-    weights = seen.detach().square() * trust.clamp(max=TRUST_MAX).exp() * (1 - own[:, None, 3:4])
+    weights = (seen > WHOLE).float() * trust.clamp(max=TRUST_MAX).exp() * (1 - own[:, None, 3:4])
     return (own[:, :3] + (weights * pictures).sum(dim=1)) / (1 + weights.sum(dim=1))
 
 

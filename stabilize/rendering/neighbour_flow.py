@@ -26,8 +26,7 @@ def with_flow(views: Float32, steps: Sequence[int]) -> Float32:
     own_gray = _gray(own)
     for layer, view, step in zip(layers[1:], views[1:], steps, strict=True):
         layer[..., :3] = picture = np.where(view[..., 3:] > 0, view[..., :3], own)
-        gray = _gray(picture)
-        layer[..., 4:6], layer[..., 6] = _flow(np.where(own_seen > 0, own_gray, gray), gray, own_seen * view[..., 3])
+        layer[..., 4:6], layer[..., 6] = _flow(own_gray, _gray(picture), own_seen * view[..., 3])
         layer[..., 7] = np.log(max(abs(step), 1))
     return layers
 
@@ -36,6 +35,8 @@ def _flow(first: UInt8, second: UInt8, both: Float32) -> tuple[Float32, Float32]
     """Flow (h, w, 2), spread from where `both` pictures show something, and (h, w) how well it fits there, 0 to 1."""
     if min(both.shape) < SIDE_MIN_PX:
         return np.zeros((*both.shape, 2), np.float32), both
+    # The rest is made smooth: whatever stood there in both would draw the flow at the edge to 0.
+    first, second = np.moveaxis(spread(np.dstack([first, second]).astype(np.float32), both), 2, 0).astype(np.uint8, "C")
     search = cv2.DISOpticalFlow.create(cv2.DISOPTICAL_FLOW_PRESET_FAST)
     search.setFinestScale(1)
     flow = search.calc(first, second, None)  # type: ignore[call-overload]

@@ -53,8 +53,13 @@ def check_fill_net(config: RenderConfig, border: Border) -> None:
 
 def with_network(composer: Composer, name: FillNet, device: Device) -> Composer:
     """The same composer; around the frame itself, the network's picture is shown."""
-    complete, alone = NETWORKS[name](device), Lock()  # one frame at a time: each takes all cores, and much memory
     multiple = MULTIPLE if name == "fusta" else 1  # the others pad: scaling by a little only blurs
+    return completed(composer, NETWORKS[name](device), multiple)
+
+
+def completed(composer: Composer, complete: Complete, multiple: int = 1) -> Composer:
+    """The same with any picture, made of frames whose sides are multiples of so many pixels."""
+    alone = Lock()  # one frame at a time: each takes all cores, and much memory
 
     def fill(window: Window, slot: Slot, path: StablePath, out: Frame, warp: Warp) -> Float32 | None:
         weights = composer.fill(window, slot, path, out, warp)

@@ -27,7 +27,7 @@ from stabilize.nets.training.picture_sets import PictureSet, Scene
 from stabilize.nets.training.task import HELD_OUT_SEED, Batch, Task
 
 HELD_OUT_BATCHES = 16
-LOSSES = ("charbonnier", "census", "laplacian", "perceptual", "gram", "distillation")
+LOSSES = ("charbonnier", "rms", "census", "laplacian", "perceptual", "gram", "distillation")
 
 
 @dataclass(frozen=True, slots=True)
@@ -50,7 +50,7 @@ def _nafssr(width: int) -> nn.Module:
 
 
 STUDENTS = {
-    "ovs": Student(Ovs, 16, False, side_px=96),
+    "ovs": Student(Ovs, 16, False),
     "difrint-small": Student(SmallDifrint, 8),
     "fusta-small": Student(SmallFusta, 8, rate=4e-3, side_px=32),
     "film": Student(Film, 8, False, rate=1e-3),
@@ -98,7 +98,7 @@ class Losses:
         """Those that count."""
         given, true, counts = batch
         made = torch.lerp(true, made.float(), counts)
-        losses = {"charbonnier": charbonnier(made, true, counts)}
+        losses = {"charbonnier": charbonnier(made, true, counts), "rms": _rms(made, true, counts)}
         if self.weights["census"]:
             losses["census"] = census(made, true, counts)
         if self.weights["laplacian"]:
@@ -135,7 +135,7 @@ def picture_task(
 
     def figure(network: nn.Module, batch: Batch) -> Tensor:
         given, true, counts = batch
-        return 255 * masked_mean((made(network, given).clamp(0, 1) - true).square(), counts).sqrt()
+        return 255 * _rms(made(network, given).clamp(0, 1), true, counts)
 
     return Task(
         name=name,
@@ -148,6 +148,10 @@ def picture_task(
         figure_name="RMS error, levels of 255",
         rate=student.rate,
     )
+
+
+def _rms(made: Tensor, true: Tensor, counts: Tensor) -> Tensor:
+    return (masked_mean((made - true).square(), counts) + 1e-12).sqrt()
 
 
 def _looked_at(kind: Kind, given: Tensor) -> Tensor:
