@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from fractions import Fraction
-from itertools import takewhile
+from itertools import takewhile, tee
+from operator import itemgetter
+from typing import TypeVar
 
 from stabilize.core import FrameGeometry, Motion
+from stabilize.motion.eyes import of_both_eyes
 from stabilize.motion.observation import FrameMotion
 from stabilize.motion.parts import in_parts
 from stabilize.motion.records import Heard, collect
@@ -16,7 +19,9 @@ from stabilize.motion.stream import Keep, MotionStream, Shown, View, follow_view
 from stabilize.parallel import prefetch
 from stabilize.progress import FrameProgress
 from stabilize.settings import MotionConfig
+from stabilize.video.packing import Packing
 
+T = TypeVar("T")
 AHEAD_FRAMES = 4  # prepared before they are needed
 
 
@@ -30,24 +35,36 @@ def estimate_motion(
     keep: Keep | None = None,
     look_ahead_max: int | None = None,
     heard: Heard | None = None,
+    eyes: Packing | None = None,
 ) -> Motion:
     """Motion between all neighbours among `pictures` (pts and uint8 pixels of `picture_size`, gray or RGB as the
     source needs). `keep` says of which pairs the matches stay; None: of none. `look_ahead_max` is that of the stream.
-    `heard` hears of each frame as its motion becomes final.
+    `heard` hears of each frame as its motion becomes final. With `eyes`, each picture holds two of that geometry.
 
     Raises MotionError where there are none, or their times cannot be used.
     """
-    with _views(pictures, config) as views:
-        counted = _counted(views, progress)
+
+    def measured(views: Iterable[View]) -> Iterator[FrameMotion]:
         if config.is_undivided:
-            return collect(
-                _final(MotionStream(geometry, time_base, config, keep, look_ahead_max=look_ahead_max), counted),
-                geometry,
-                time_base,
-                heard,
-            )
-        frames = in_parts(counted, _streams(geometry, time_base, config, keep, look_ahead_max), time_base)
-        return collect((frame for _, frame in frames), geometry, time_base, heard)
+            return _final(MotionStream(geometry, time_base, config, keep, look_ahead_max=look_ahead_max), views)
+        begin = _streams(geometry, time_base, config, keep, look_ahead_max)
+        return (frame for _, frame in in_parts(views, begin, time_base))
+
+    if eyes is None:
+        with _views(pictures, config) as views:
+            return collect(measured(_counted(views, progress)), geometry, time_base, heard)
+    halves = ([(pts, half.copy()) for half in eyes.halves(picture)] for pts, picture in pictures)
+    prepared = [map(prepare_view, eye) for eye in _apart(halves)]
+    followed = (eye if config.reference else follow_views(eye, SOURCES[config.flow], config.device) for eye in prepared)
+    with prefetch(zip(*followed, strict=True), AHEAD_FRAMES) as pairs:
+        left, right = _apart(pairs)
+        frames = map(of_both_eyes, measured(_counted(left, progress)), measured(right))
+        return collect(frames, geometry, time_base, heard)
+
+
+def _apart(pairs: Iterable[Sequence[T]]) -> list[Iterator[T]]:
+    """The first of each pair, and the second; both for the same thread."""
+    return [map(itemgetter(eye), copy) for eye, copy in enumerate(tee(pairs))]
 
 
 def estimate_part(

@@ -16,6 +16,7 @@ from torch.nn import functional
 from stabilize.nets.loaded import State, loaded
 
 SURROUND_PX = 45, 135  # height, width of what the mean of a channel is taken of (Chu et al., ECCV 2022)
+BAND_ROWS = 16  # in which the eyes are compared at once: each takes memory by the square of its width
 
 
 class Nafssr(nn.Module):
@@ -72,6 +73,9 @@ class _BothEyes(nn.Module):
         self.beta, self.gamma = (nn.Parameter(torch.zeros(1, width, 1, 1)) for _ in range(2))
 
     def forward(self, x: Tensor) -> Tensor:
+        return torch.cat([self._rows(band) for band in x.split(BAND_ROWS, dim=2)], dim=2)
+
+    def _rows(self, x: Tensor) -> Tensor:
         left, right = x.split(1)
         places = self.l_proj1(self.norm_l(left)), self.r_proj1(self.norm_r(right))
         alike = torch.einsum("bchw,bchv->bhwv", *places) / x.shape[1] ** 0.5

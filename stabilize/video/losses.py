@@ -12,6 +12,7 @@ from stabilize.video.containers import Container
 from stabilize.video.layouts import LAYOUTS
 from stabilize.video.output import output_time_base, position_of
 from stabilize.video.probe import MediaInfo, VideoInfo
+from stabilize.video.stereo import holds_mark
 
 ROUNDED_SHARE_MAX = Fraction(1, 10)  # of the interval between frames: nobody sees less
 _DEFAULT_SITING = "left"  # assumed by players if unspecified
@@ -52,14 +53,14 @@ def fates(info: MediaInfo, container: Container, encoding: Encoding) -> Iterator
         yield Fate("fields", False, video.interlacing.note)
     if video.closed_captions:
         yield Fate("closed captions", False, "closed captions inside the video are left out")
-    yield from _marks(video, container)
+    yield from _marks(video, container, encoding)
     yield from _recorded(info, container)
     yield from _colours(video, container, encoding)
     if _rounding(video, container) > ROUNDED_SHARE_MAX:
         yield Fate("frame times", False, f"{muxer} cannot store the frame times exactly: they are rounded")
 
 
-def _marks(video: VideoInfo, container: Container) -> Iterator[Fate]:
+def _marks(video: VideoInfo, container: Container, encoding: Encoding) -> Iterator[Fate]:
     """Those that are no longer true of a picture that was moved and cropped are left out."""
     marks = video.marks
     if marks.dolby_vision:
@@ -71,8 +72,11 @@ def _marks(video: VideoInfo, container: Container) -> Iterator[Fate]:
     if marks.projection:
         loss = f"the mark of a 360-degree video ({marks.projection}) is left out: its picture was moved as a flat one"
         yield Fate("360 degrees", False, loss)
-    if marks.stereo:
-        loss = f"the mark of a 3-D video ({marks.stereo}) is left out: its views are no longer aligned"
+    if video.stereo:
+        loss = f"the mark of a 3-D video ({video.stereo.name}) is left out: {container.muxer} cannot hold it, .mkv can"
+        yield Fate("3-D", holds_mark(container, encoding, video.stereo), loss)
+    elif marks.stereo:
+        loss = f"the mark of a 3-D video ({marks.stereo}) is left out: its views were moved as one picture"
         yield Fate("3-D", False, loss)
     if marks.ambient_light:
         loss = f"the ambient light that the colours were made for is left out: {container.muxer} does not store it"

@@ -22,11 +22,14 @@ _FRAME_SIDE_DATA = (
     *_DYNAMIC_HDR,
     SideData.AMBIENT_VIEWING_ENVIRONMENT,
     SideData.A53_CC,
+    SideData.STEREO3D,
 )
 _TURN = 1 << 16  # 1 in the first two columns of a display matrix
 _TURNS = {0: (_TURN, 0), 90: (0, _TURN), 180: (-_TURN, 0), 270: (0, -_TURN)}  # (cos, sin) of clockwise degrees
 _V360_INPUTS = {"half equirectangular": "hequirect", "cubemap": "c3x2", "fisheye": "fisheye"}  # FFmpeg's filter
 _FLAT = ("", "rectilinear")  # projections
+SIDE_BY_SIDE, TOP_AND_BOTTOM, INVERTED = "side by side", "top and bottom", " (inverted)"  # FFmpeg's words
+_STEREO_KINDS = {1: SIDE_BY_SIDE, 2: TOP_AND_BOTTOM}  # AVStereo3DType
 
 
 @dataclass(frozen=True, slots=True)
@@ -88,9 +91,19 @@ def marks_of(side_data: dict[SideData, bytes], stated: dict[str, str]) -> Marks:
         dynamic_hdr=next((name for kind, name in _DYNAMIC_HDR.items() if kind in side_data), ""),
         dolby_vision=f"{vision[1]}.{vision[2]}".removesuffix(".0") if vision else "",
         projection="" if projection in _FLAT else projection,
-        stereo="" if stereo.startswith("2D") else stereo.split(", ")[0],
+        stereo=_stereo(stereo, side_data.get(SideData.STEREO3D)),
         ambient_light=_ambient_light(side_data.get(SideData.AMBIENT_VIEWING_ENVIRONMENT)),
     )
+
+
+def _stereo(stated: str, data: bytes | None) -> str:
+    """By the container, or else by the codec."""
+    if stated or data is None:
+        kind, inverted = stated.split(", ", maxsplit=1)[0].removesuffix(INVERTED), INVERTED in stated
+    else:
+        number, flags = struct.unpack_from("=2i", data)  # AVStereo3D
+        kind, inverted = _STEREO_KINDS.get(number, ""), bool(flags & 1)
+    return "" if kind in ("", "2D") else kind + INVERTED * inverted
 
 
 def hdr_of(side_data: dict[SideData, bytes]) -> Hdr | None:

@@ -7,6 +7,7 @@ import io
 import os
 from collections.abc import Iterable, Iterator
 from contextlib import ExitStack, contextmanager
+from fractions import Fraction
 from pathlib import Path
 from types import TracebackType
 from typing import Any, Self
@@ -21,7 +22,7 @@ from stabilize.video.open_input import OpenInput, reopen
 from stabilize.video.output import copy_tags, open_output, position_of
 from stabilize.video.plan import OutputPlan
 from stabilize.video.probe import MediaInfo
-from stabilize.video.quicktime import add_ambient_light, add_position
+from stabilize.video.quicktime import add_ambient_light, add_position, add_stereo
 from stabilize.video.remux import TrackCopy, part_times
 from stabilize.video.tracks import FileTracks
 
@@ -103,7 +104,7 @@ class OutputFile:
         info = self._plan.info
         with output_errors(self.target):
             for packet in packets:
-                self._copy.copy_until(info.pace.filmed(packet.dts * packet.time_base + info.origin_s))
+                self._copy.copy_until(Fraction(info.pace.filmed(packet.dts * packet.time_base + info.origin_s)))
                 self._output.mux(packet)
                 self._packets += 1
 
@@ -123,7 +124,9 @@ class OutputFile:
         """Write what PyAV cannot pass to the muxer into the finished file. Yields what there is no room for."""
         info, container, file = self._plan.info, self._plan.container, self._pending
         aspect, light = info.video.sample_aspect_ratio, info.video.marks.ambient_light
-        if aspect != 1 and container.is_matroska and not set_pixel_aspect(file, aspect):
+        stereo = info.video.stereo
+        of_display = aspect / Fraction(*stereo.counts) if stereo else aspect  # Matroska's display is that of one eye
+        if aspect != 1 and container.is_matroska and not set_pixel_aspect(file, of_display):
             yield f"the pixel aspect ratio {aspect}"
         if container.is_quicktime:
             position = position_of(info.metadata)
@@ -131,6 +134,8 @@ class OutputFile:
                 yield "the position"
             if light and not add_ambient_light(file, light):
                 yield "the ambient light"
+            if stereo and not stereo.right_first and not add_stereo(file, stereo.side_by_side):
+                yield "the mark of 3-D"
 
 
 @contextmanager

@@ -21,6 +21,7 @@ from stabilize.video.recorded import moved_tags
 
 # Prefixes of keys that describe the input's encoding.
 _ENCODING_KEYS = ("BPS", "DURATION", "NUMBER_OF_", "_STATISTICS_", "ENCODER", "encoder", "ALPHA_MODE", "alpha_mode")
+_STEREO_KEYS = ("stereo_mode", "STEREO_MODE")  # written where they still hold
 _BRAND_KEYS = ("major_brand", "minor_version", "compatible_brands")  # the muxer writes its own
 # Keys that the MP4 muxer writes as iTunes metadata, which players read. Others need QuickTime's free-form keys.
 _ITUNES_KEYS = re.compile(
@@ -41,7 +42,8 @@ def clean_metadata(metadata: dict[str, str]) -> dict[str, str]:
     A QuickTime file can hold its creation time twice, in its header and as a free-form key. FFmpeg 9 reads it as
     "time;time", which it cannot parse when writing.
     """
-    cleaned = {key: value for key, value in metadata.items() if not key.startswith((*_ENCODING_KEYS, *_BRAND_KEYS))}
+    left_out = (*_ENCODING_KEYS, *_STEREO_KEYS, *_BRAND_KEYS)
+    cleaned = {key: value for key, value in metadata.items() if not key.startswith(left_out)}
     if "creation_time" in cleaned:
         cleaned["creation_time"] = cleaned["creation_time"].split(";")[0]
     return cleaned
@@ -108,6 +110,8 @@ def add_video(output: Any, video: VideoInfo, container: Container, encoding: Enc
         stream.set_display_matrix(video.display_matrix)
     if encoder.separate_alpha and LAYOUTS[encoding.pix_fmt].has_alpha:
         stream.metadata["alpha_mode"] = "1"
+    if video.stereo and container.is_matroska:
+        stream.metadata["stereo_mode"] = video.stereo.name
     return stream
 
 

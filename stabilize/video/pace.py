@@ -69,7 +69,7 @@ AS_FILMED = Pace()
 def pace_of(config: RenderConfig, start_s: Fraction) -> Pace:
     """The pace of the settings, whose key frames count from a time of the file."""
     keys = config.speed if isinstance(config.speed, tuple) else ((0.0, config.speed),)
-    slow = _simple(config.slow)
+    slow = _simple(config.slow) / (config.hyperlapse or 1)
     return Pace(tuple((start_s + _simple(at_s), slow / _simple(speed)) for at_s, speed in keys))
 
 

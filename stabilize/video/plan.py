@@ -11,6 +11,7 @@ from stabilize.video.codecs import Encoding, choose_encoding
 from stabilize.video.containers import Container, container_of
 from stabilize.video.losses import losses
 from stabilize.video.probe import MediaInfo
+from stabilize.video.stereo import with_mark
 
 
 @dataclass(frozen=True, slots=True)
@@ -51,7 +52,7 @@ def plan_output(
     size = size or (info.video.width, info.video.height)
     container = container_of(target)
     info = _on_ticks(info) if container.time_base == 0 else info
-    encoding = choose_encoding(config, info.video, container, size)
+    encoding = with_mark(choose_encoding(config, info.video, container, size), info.video.stereo)
     return OutputPlan(
         info=info,
         target=Path(target),

@@ -28,6 +28,7 @@ from stabilize.video.frame import PixelLayout
 from stabilize.video.interlacing import Interlacing
 from stabilize.video.marks import UNMARKED, Hdr, Marks, hdr_of, marks_of, side_data_of
 from stabilize.video.pace import AS_FILMED, Pace
+from stabilize.video.packing import Packing
 from stabilize.video.source import check_size, decoder_of, is_cover, open_container, pick_video
 from stabilize.video.span import WHOLE, Span
 from stabilize.video.timestamps import nominal_step
@@ -121,6 +122,8 @@ class VideoInfo:
     """What becomes of its fields; None: not decided (`video.fields`), and frames are read as they are."""
     marks: Marks = UNMARKED
     """What else the file says of its pictures."""
+    stereo: Packing | None = None
+    """How two eyes lie in its frames; None: they are one picture, or that is not decided (`video.stereo`)."""
 
     @property
     def geometry(self) -> FrameGeometry:

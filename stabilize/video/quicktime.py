@@ -31,6 +31,11 @@ def add_ambient_light(path: Path, light: tuple[int, int, int]) -> bool:
     return _add(path, _FIRST_ENTRY, _box(b"amve", struct.pack(">IHH", *light)))
 
 
+def add_stereo(path: Path, side_by_side: bool) -> bool:
+    """Write how the eyes lie, the left one first (Spherical Video V2). Returns False like `add_position`."""
+    return _add(path, _FIRST_ENTRY, _box(b"st3d", struct.pack(">IB", 0, 2 if side_by_side else 1)))
+
+
 def _add(path: Path, place: tuple[bytes, ...], new: bytes) -> bool:
     with path.open("r+b") as file:
         start = size = 0

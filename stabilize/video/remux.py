@@ -84,7 +84,7 @@ class TrackCopy:
         try:
             if plan.track.kind == "audio":
                 pace = self._info.pace
-                ends_s = pace.filmed(self._info.origin_s), pace.filmed(self._stop_s)
+                ends_s = Fraction(pace.filmed(self._info.origin_s)), pace.filmed(self._stop_s)
                 sound = SoundConverter(stream, self._output, plan.codec, *ends_s, pace, self._info.pitch)
                 self._sounds[index] = sound
             else:

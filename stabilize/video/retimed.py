@@ -6,29 +6,38 @@ from dataclasses import replace
 from fractions import Fraction
 from math import ceil, gcd
 
+from stabilize.errors import UsageError
 from stabilize.settings import RenderConfig
-from stabilize.video.pace import pace_of
+from stabilize.video.pace import Time, pace_of
 from stabilize.video.pictures import exact_rate
 from stabilize.video.probe import MediaInfo
 from stabilize.video.span import Span
 
+TICKS_MIN = 100  # from one frame to the next, where they may be at any time
+
 
 def retimed(info: MediaInfo, config: RenderConfig) -> MediaInfo:
-    """What the output is written from: the file, as though it had been recorded at that pace, at a constant rate.
+    """What the output is written from: the file, as though it had been recorded at that pace and rate.
 
     All times of frames at the new rate are multiples of its time base exactly; those of the input are, where the speed
-    does not change.
+    does not change. Raises UsageError for settings that contradict each other.
     """
+    if config.hyperlapse is not None and config.has_new_pictures:
+        raise UsageError(
+            "--hyperlapse shows chosen frames at the rate of the input: leave --slow, --speed and --fps out"
+        )
     if not config.has_own_times:
         return info
     video, pace = info.video, pace_of(config, info.origin_s)
     rate = video.average_rate if config.fps is None else exact_rate(config.fps)
     unit = _common_unit(video.time_base * pace.keys[0][1], 1 / rate)
+    if config.variable_rate:
+        unit /= ceil(TICKS_MIN * unit * rate)
 
     def on_clock(time: int) -> int:
         return ceil(pace.shown(time * video.time_base) / unit)
 
-    def lasting(length_s: Fraction) -> Fraction:
+    def lasting(length_s: Fraction) -> Time:
         return pace.shown(info.origin_s + length_s) - pace.shown(info.origin_s)
 
     start, stop = (None if end is None else on_clock(end) for end in (info.span.start, info.span.stop))
@@ -36,7 +45,7 @@ def retimed(info: MediaInfo, config: RenderConfig) -> MediaInfo:
         video,
         time_base=unit,
         average_rate=rate,
-        variable_rate=False,
+        variable_rate=config.variable_rate,
         frames=round(lasting(video.frames / video.average_rate) * rate),
         start_s=float(pace.shown(Fraction(video.start_s))),
     )

@@ -87,7 +87,7 @@ class PacedSound:
         near = self._read(earliest, self._block + 2 * self._search)
         chosen = _best_start(near.mean(axis=0), old.mean(axis=0))
         self._continued = earliest + chosen + self._block
-        return old + (near[:, chosen : chosen + self._block] - old) * self._fade_in
+        return np.asarray(old + (near[:, chosen : chosen + self._block] - old) * self._fade_in)
 
     def _as_from_tape(self, begin: float, end: float) -> Float:
         """A block whose samples are read where they lie, with less treble where they lie far apart (Smith 1984)."""

@@ -15,10 +15,12 @@ from tempfile import TemporaryDirectory
 import pytest
 from av.codec.codec import UnknownCodecError
 
+from stabilize.settings import DecodeConfig
 from stabilize.video.containers import check_tracks
 from stabilize.video.losses import fates
 from stabilize.video.plan import plan_output
 from stabilize.video.probe import MediaInfo, probe
+from stabilize.video.stereo import with_stereo
 from tests.products import every_value_once
 from tests.stabilize.video.camera_files import CODEC_NAMES, THINGS, Thing
 from tests.stabilize.video.transcoding import rewrite
@@ -47,7 +49,7 @@ def write_sources(folder: Path) -> dict[Thing, Path]:
 
 def said(thing: Thing, info: MediaInfo, suffix: str) -> str:
     """What the product says becomes of a thing."""
-    plan = plan_output(info, Path(f"out{suffix}"))
+    plan = plan_output(with_stereo(info, DecodeConfig()), Path(f"out{suffix}"))
     if thing.what in ("audio", "subtitle", "data"):
         (track,) = (of for of in check_tracks(plan.info, plan.container) if of.track.kind == thing.what)
         return "kept" if track.reason is None else CODEC_NAMES[track.codec] if track.codec else "lost"

@@ -10,8 +10,10 @@ from typing import Any
 
 import av
 
-from stabilize.settings import EncodeConfig
+from stabilize.settings import DecodeConfig, EncodeConfig
+from stabilize.video.probe import probe
 from stabilize.video.reader import read_frames
+from stabilize.video.stereo import with_stereo
 from stabilize.video.writer import VideoWriter
 
 
@@ -36,7 +38,8 @@ def exact_times(path: Path) -> list[Fraction]:
 
 def rewrite(source: Path, target: Path, **config: Any) -> VideoWriter:
     """The same with new frames, as after a warp: those of a decoder carry marks of the input to some encoders."""
-    with VideoWriter(source, target, EncodeConfig(**config)) as writer, read_frames(source) as frames:
+    info = with_stereo(probe(source), DecodeConfig())
+    with VideoWriter(info, target, EncodeConfig(**config)) as writer, read_frames(source) as frames:
         for frame in frames:
             writer.write(replace(frame, buffer=None))
     return writer
