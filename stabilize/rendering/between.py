@@ -1,4 +1,4 @@
-"""Pictures of moments at which no frame was taken, from the frames before and after (`--slow`, `--output-fps`).
+"""Pictures of moments at which no frame was taken, from the frames before and after (`--slow`, `--fps`).
 
 Both frames are laid over the output's pose, so that only what moves in the scene is left between them. That is found
 once for all moments between two frames, as a camera would see it that stands still half way.
@@ -9,7 +9,6 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import dataclass, replace
 from threading import Lock
-from typing import cast
 
 import numpy as np
 
@@ -18,13 +17,13 @@ from stabilize.errors import UsageError
 from stabilize.nets.weights import require_network
 from stabilize.parallel import Shared
 from stabilize.rendering.backends import Warp
-from stabilize.rendering.compose import Composer
+from stabilize.rendering.compose import Composer, with_fields
 from stabilize.rendering.layers import on_grid, place
 from stabilize.rendering.matching import SourceFrame
 from stabilize.rendering.network_view import View
 from stabilize.rendering.open_field import OpenField, read
 from stabilize.rendering.rgb import as_frame, as_rgb, change, levels_of
-from stabilize.rendering.scene_motion import HIDDEN, SceneMotion, Side, scene_motion, sides_at
+from stabilize.rendering.scene_motion import SceneMotion, moving_at, scene_motion
 from stabilize.rendering.schedule import Slot
 from stabilize.rendering.shown import levels
 from stabilize.rendering.tiles import at_pixels, mix
@@ -36,6 +35,7 @@ from stabilize.video.frame import Frame
 SAME_SHARE = 0.02  # of the time to the next frame, from either: the picture is still that frame's
 PAUSE_INTERVALS = 4.0  # without a frame: what happened in between is not known, and the last one stands
 FLOW_PX = 320  # long side of the pictures in which flow is found, at most
+BEYOND = 1e-3  # weight of a frame beyond its edge, where the other one does not show a place either
 SCENES_HELD = 4  # pairs of frames between which pictures are made at a time, at most
 
 
@@ -70,8 +70,8 @@ def with_between(composer: Composer, config: RenderConfig) -> Composer:
     make, reach = (_by_flow(), 1) if config.between == "flow" else _by_network(config.between, config.device)
 
     def fill(window: Window, slot: Slot, path: StablePath, out: Frame, warp: Warp) -> Float32 | None:
-        here, there = window.centre.time_s, _next_time_s(window)
-        if there is None or there - here > PAUSE_INTERVALS * path.timeline.interval_s:
+        here, there = window.centre.time_s, _next_time_s(window, path)
+        if there is None:
             return composer.fill(window, replace(slot, time_s=here), path, out, warp)
         share, following = (slot.time_s - here) / (there - here), replace(window, position=window.position + 1)
         if SAME_SHARE < share < 1 - SAME_SHARE:
@@ -93,12 +93,12 @@ def _by_flow() -> Make:
         places = scene.fields[0].places_px(own)
         pictures = out, new_frame(out.layout, *out.size, out.pts, out.duration)
         shown, seen = [], []
-        sides = sides_at(scene.motion, moment.share)
-        for one, field, side, picture in zip(moment.sides, scene.fields, sides, pictures, strict=True):
-            offset, weight = _read_side(side, places, out.size)
-            moved = WarpField(field.source_px(places + offset))
+        way_px, later = _read_at(moving_at(scene.motion, moment.share), places, out.size)
+        ends = (-moment.share, 1 - later), (1 - moment.share, later)
+        for one, field, (part, weight), picture in zip(moment.sides, scene.fields, ends, pictures, strict=True):
+            moved = WarpField(field.source_px(places + np.float32(part) * way_px))
             shown.append(composer.fill(one, moment.slot, _path_with(path, one, moved), picture, warp))
-            seen.append(weight * (place(one.centre, moved, grid).seen + HIDDEN))
+            seen.append(weight * (place(one.centre, moved, grid).seen + BEYOND))
         mix(pictures[1], seen[1] / (seen[0] + seen[1]), out)
         return shown[0]
 
@@ -122,13 +122,13 @@ def _view(source: SourceFrame, field: WarpField, size: tuple[int, int]) -> UInt8
     return np.asarray(read(small[..., None], x, y)[..., 0].clip(0, 255), np.uint8)
 
 
-def _read_side(side: Side, places_px: Float32, size: tuple[int, int]) -> tuple[Float32, Float32]:
-    """The offset of a side, in pixels of an output of (width, height), and its weight, at places there."""
-    rows, cols = side.weight.shape
+def _read_at(moving: Float32, places_px: Float32, size: tuple[int, int]) -> tuple[Float32, Float32]:
+    """Way and weight of `moving_at` at places of an output of (width, height), and in its pixels."""
+    rows, cols = moving.shape[:2]
     px_per_sample = np.array(size, np.float32) / np.array([cols, rows], np.float32)
     x, y = np.moveaxis((places_px + np.float32(0.5)) / px_per_sample - np.float32(0.5), 2, 0)
-    found = read(np.dstack([side.offset_px, side.weight]), x, y)
-    return found[..., :2] * px_per_sample, found[..., 2]
+    found = read(moving, x, y)
+    return np.asarray(found[..., :2] * px_per_sample, np.float32), found[..., 2]
 
 
 def _by_network(name: Between, device: Device) -> tuple[Make, int]:
@@ -164,33 +164,20 @@ def check_between(config: RenderConfig) -> None:
     """Raises UsageError where the network of the settings cannot run here, or has nothing to do."""
     if config.between == "flow":
         return
-    if not config.has_own_times:
-        raise UsageError(
-            f"--between {config.between} makes pictures between frames: add --slow, --speed or --output-fps"
-        )
+    if not config.has_new_pictures:
+        raise UsageError(f"--between {config.between} makes pictures between frames: add --slow, --speed or --fps")
     require_network(config.between, config.device)
 
 
-def _next_time_s(window: Window) -> float | None:
-    """When the next frame of the same shot was taken."""
-    later = window.frames[window.position + 1 :]
-    return later[0].time_s if later else None
-
-
-@dataclass(frozen=True, slots=True)
-class _PathWith:
-    """A path with another field for one frame."""
-
-    path: StablePath
-    index: int
-    changed: WarpField
-
-    def __getattr__(self, name: str) -> object:
-        return getattr(self.path, name)
-
-    def field(self, source: int, time_s: float) -> WarpField:
-        return self.changed if source == self.index else self.path.field(source, time_s)
+def _next_time_s(window: Window, path: StablePath) -> float | None:
+    """When the next frame of the same shot was taken; None where there is none, or only after a pause."""
+    if window.position + 1 == len(window.frames):
+        return None
+    here, there = window.frames[window.position : window.position + 2]
+    usual_s = (there.index - here.index) * path.timeline.interval_s  # those in between were doubles
+    return there.time_s if 0 < there.time_s - here.time_s <= PAUSE_INTERVALS * usual_s else None
 
 
 def _path_with(path: StablePath, window: Window, field: WarpField) -> StablePath:
-    return cast(StablePath, _PathWith(path, window.centre.index, field))
+    """The path with another field for one frame."""
+    return with_fields(path, lambda index, time_s: field if index == window.centre.index else path.field(index, time_s))

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import dataclass
+from typing import cast
 
-from stabilize.core import Float32, StablePath
+from stabilize.core import Float32, StablePath, WarpField
 from stabilize.rendering.backends import Warp
 from stabilize.rendering.borders import Surround, black, blur, mirror, with_border
 from stabilize.rendering.fill import REACH_FRAMES, fill
@@ -28,6 +29,20 @@ class Composer:
     """How many frames before the source frame it needs; at the start of a shot it gets fewer."""
     after: int = 0
     """How many after it; at the end of a shot it gets fewer."""
+
+
+@dataclass(frozen=True, slots=True)
+class _WithFields:
+    path: StablePath
+    field: Callable[[int, float], WarpField]
+
+    def __getattr__(self, name: str) -> object:
+        return getattr(self.path, name)
+
+
+def with_fields(path: StablePath, field: Callable[[int, float], WarpField]) -> StablePath:
+    """The same path with other fields: for a composer that has another one place the frames."""
+    return cast(StablePath, _WithFields(path, field))
 
 
 def crop(window: Window, slot: Slot, path: StablePath, out: Frame, warp: Warp) -> None:

@@ -3,39 +3,45 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import ExitStack
 from dataclasses import replace
 
 from localfiles.reading import PathLike
 from stabilize.core import StablePath
+from stabilize.errors import MotionError
 from stabilize.parallel import map_in_order, prefetch
 from stabilize.progress import FrameProgress
 from stabilize.rendering.backends import Warp, open_backend
 from stabilize.rendering.between import check_between, with_between
 from stabilize.rendering.compose import COMPOSERS, Composer
 from stabilize.rendering.deblur import deblurred
+from stabilize.rendering.doubles import without_doubles
 from stabilize.rendering.mask import mask_writer, with_masks
 from stabilize.rendering.matching import Matching, SourceFrame, check_video
 from stabilize.rendering.network_fill import check_fill_net, with_network
 from stabilize.rendering.restore import check_restore, restored
-from stabilize.rendering.schedule import Schedule, Slot, as_filmed, at_even_times
+from stabilize.rendering.schedule import Schedule, Slot, as_filmed, at_even_times, at_own_times, one_after_another
 from stabilize.rendering.size import kept_size, scaled_geometry, scaled_size, window_size
+from stabilize.rendering.stereo import both_eyes, check_eyes, restored_together
 from stabilize.rendering.window import Window, frames_ahead, windows
 from stabilize.settings import Border, EncodeConfig, RenderConfig
 from stabilize.video.buffers import crop_frame, new_frame
 from stabilize.video.frame import Frame
 from stabilize.video.open_input import reopen
+from stabilize.video.packing import packed_size
 from stabilize.video.plan import OutputPlan
-from stabilize.video.probe import MediaInfo
+from stabilize.video.probe import MediaInfo, VideoInfo
 from stabilize.video.reader import FrameFormat, read_frames
 from stabilize.video.retimed import retimed
 from stabilize.video.segments import SegmentWriter
 from stabilize.video.span import WHOLE, Span
+from stabilize.video.stereo import one_eye
 from stabilize.video.writer import VideoWriter
 
 MAX_WORKERS = 4  # threads that compose: each holds an output frame and its window
 FRAMES_AHEAD = 4  # between decode, compose and encode: enough to overlap, little enough to keep memory small
+ONE_PICTURE = "the motion was measured on whole frames, so both eyes are moved as one picture: analyse with --stereo"
 
 
 def render_video(
@@ -53,12 +59,13 @@ def render_video(
     `mask` is a file for the masks of its frames (`rendering.mask`).
     Raises MotionError where the path was made for another video, UsageError for a backend that is not there.
     """
-    check_video(info, path)
+    measured = _as_measured(info, path, config)
+    info, notes = measured, () if measured is info else (ONE_PICTURE,)
     size, path, form = _scaled(info, path, config)
     warp = open_backend(config, info.video.colour.chroma_location)
-    masks: dict[int, Frame] = {}
-    composer = _composer(path, config)
-    composer = composer if mask is None else with_masks(composer, masks)
+    stereo = info.video.stereo
+    masks: list[dict[int, Frame]] = [] if mask is None else [{}, {}] if stereo else [{}]
+    composer = _composer(info, path, config, masks)
     depth = max(1, FRAMES_AHEAD - frames_ahead(composer.after))  # the window holds the others
     shown = retimed(info, config)
     with ExitStack() as stack:
@@ -68,25 +75,26 @@ def render_video(
         of_masks = None if mask is None else stack.enter_context(mask_writer(shown, mask, coded_size, overwrite))
         reading = read_frames(source, form=form)
         with prefetch(reading, depth) as frames:
-            sources = Matching(frames, path.timeline, str(info.path))
+            matching, sources = _sources(frames, info, path, config)
             made = output_frames(sources, path, warp, composer, _schedule(info, path, config), size=size)
             with prefetch(made, FRAMES_AHEAD) as ready:
                 for done, frame in enumerate(ready, start=1):
                     writer.write(frame)
                     if of_masks is not None:
-                        of_masks.write(crop_frame(masks.pop(frame.pts), coded_size))
+                        eyes = [one.pop(frame.pts) for one in masks]
+                        of_masks.write(crop_frame(stereo.joined(eyes) if stereo else eyes[0], coded_size))
                     if progress:
                         progress(done)
-    return (*reading.report.warnings, *sources.warnings, *writer.warnings)
+    return (*reading.report.warnings, *notes, *matching.warnings, *writer.warnings)
 
 
 def steady_frames(info: MediaInfo, path: StablePath, config: RenderConfig) -> Iterator[Frame]:
     """The frames that `render_video` would encode. Raises like it."""
-    check_video(info, path)
+    info = _as_measured(info, path, config)
     size, path, form = _scaled(info, path, config)
-    warp, composer = open_backend(config, info.video.colour.chroma_location), _composer(path, config)
+    warp, composer = open_backend(config, info.video.colour.chroma_location), _composer(info, path, config)
     with read_frames(info, form=form) as reading:
-        sources = Matching(reading, path.timeline, str(info.path))
+        _, sources = _sources(reading, info, path, config)
         yield from output_frames(sources, path, warp, composer, _schedule(info, path, config), size=size)
 
 
@@ -99,7 +107,7 @@ def render_part(
     """
     info, pts = plan.info, path.timeline.pts
     size, path, form = _scaled(info, path, config)
-    warp, composer = open_backend(config, info.video.colour.chroma_location), _composer(path, config)
+    warp, composer = open_backend(config, info.video.colour.chroma_location), _composer(info, path, config)
     # Those around the part are needed for its first and last frames.
     first = max(part.start - composer.before, 0)
     beyond = min(part.stop + frames_ahead(composer.after), len(pts) - 1)
@@ -116,26 +124,69 @@ def render_part(
         return (*reading.report.warnings, *sources.warnings)
 
 
+def _as_measured(info: MediaInfo, path: StablePath, config: RenderConfig) -> MediaInfo:
+    """The video that a path is of: without its eyes, if it is of whole frames. Raises MotionError for another one's."""
+    video, made = info.video, path.geometry
+    if video.stereo and (made.width, made.height) == (video.width, video.height):
+        info = replace(info, video=replace(video, stereo=None))
+    times = video.time_base / path.timeline.time_base
+    if config.hyperlapse not in (None, times):
+        raise MotionError(f"the path was not solved for --hyperlapse {config.hyperlapse}: render with --motion instead")
+    shown = replace(one_eye(info.video), time_base=video.time_base / (config.hyperlapse or 1))
+    check_video(replace(info, video=shown), path)
+    return info
+
+
+def _sources(
+    frames: Iterable[Frame], info: MediaInfo, path: StablePath, config: RenderConfig
+) -> tuple[Matching, Iterable[SourceFrame]]:
+    """What places frames on the path, and those that the output is made of."""
+    timeline = path.timeline
+    if config.hyperlapse is not None:
+        frames = (frame for frame in frames if timeline.pts[timeline.nearest(frame.pts)] == frame.pts)
+    matching = Matching(frames, timeline, str(info.path))
+    return matching, without_doubles(matching, path.shots) if config.has_new_pictures else matching
+
+
 def _schedule(info: MediaInfo, path: StablePath, config: RenderConfig) -> Schedule:
-    shown = retimed(info, config)
-    return as_filmed if shown is info else at_even_times(shown, path.timeline)
+    if not config.has_own_times:
+        return as_filmed
+    schedule = one_after_another if config.hyperlapse else at_own_times if config.variable_rate else at_even_times
+    return schedule(retimed(info, config), path.timeline)
 
 
-def check_networks(config: RenderConfig, border: Border) -> None:
+def check_networks(config: RenderConfig, border: Border, video: VideoInfo | None = None) -> None:
     """Raises UsageError for a network of the settings that has nothing to do, or cannot run here."""
     check_fill_net(config, border)
+    if video is not None:
+        check_eyes(config, video)
     check_restore(config)
     check_between(config)
 
 
-def _composer(path: StablePath, config: RenderConfig) -> Composer:
+def _composer(
+    info: MediaInfo, path: StablePath, config: RenderConfig, masks: Sequence[dict[int, Frame]] = ()
+) -> Composer:
+    """Of whole frames. It leaves the masks of each eye in `masks`, if there are any."""
+    check_eyes(config, info.video)
+    stereo, together = info.video.stereo, config.restore == "nafssr"
+    alone = replace(config, restore=None) if together else config
+    eyes = [_of_one_eye(path, alone) for _ in range(2 if stereo else 1)]  # each remembers things of its own frames
+    eyes = list(map(with_masks, eyes, masks)) or eyes
+    if stereo is None:
+        return eyes[0]
+    composer = both_eyes(eyes, stereo)
+    return restored_together(composer, stereo, config.device) if together else composer
+
+
+def _of_one_eye(path: StablePath, config: RenderConfig) -> Composer:
     composer = COMPOSERS[path.border]
     if config.fill_net is not None:
         composer = with_network(composer, config.fill_net, config.device)
     composer = deblurred(composer, len(path.timeline)) if config.deblur else composer
     if config.restore is not None:
         composer = restored(composer, config.restore, config.device)
-    return with_between(composer, config) if config.has_own_times else composer
+    return with_between(composer, config) if config.has_new_pictures else composer
 
 
 def output_size(info: MediaInfo, path: StablePath, config: RenderConfig) -> tuple[int, int]:
@@ -147,14 +198,17 @@ def _scaled(
     info: MediaInfo, path: StablePath, config: RenderConfig
 ) -> tuple[tuple[int, int], StablePath, FrameFormat | None]:
     """The size of the output, the path for frames of that scale, and their format, None for that of the video."""
-    video, window = info.video, path.margin if min(path.margin) < 0 else (0, 0)
+    video, stereo = one_eye(info.video), info.video.stereo
+    window = path.margin if min(path.margin) < 0 else (0, 0)
     size, shown = scaled_size(video, config, window), window_size(video, config, window)
     form = None
     if size != (video.width, video.height):
-        path, form = path.resized(scaled_geometry(path.geometry, size)), (*size, video.layout)
+        path, form = path.resized(scaled_geometry(path.geometry, size)), (*packed_size(size, stereo), video.layout)
     if config.no_enlarge and path.border == "crop":
-        return kept_size(shown, float(path.width_share.min())), path, form
-    return shown if any(window) else _with_margin(size, path), path, form
+        shown = kept_size(shown, float(path.width_share.min()))
+    elif not any(window):
+        shown = _with_margin(size, path)
+    return packed_size(shown, stereo), path, form
 
 
 def _with_margin(size: tuple[int, int], path: StablePath) -> tuple[int, int]:

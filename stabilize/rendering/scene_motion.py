@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
+import cv2
 import numpy as np
 
 from stabilize.core import Float32, UInt8
@@ -19,25 +20,16 @@ FLOW_MIN_PX = 12  # side of a picture in which flow is found; in smaller ones no
 DOUBT_PX = 0.5  # between a pixel and where it ends after both flows, at which it counts half
 UNSURE = 1e-3  # weight of a pixel whose flow is wrong, where no other one arrives
 ARRIVED = 0.3, 0.7  # of a pixel: below the first a place is hidden, above the second it is seen. Both frames then count
-HIDDEN = 1e-3  # weight of a picture in which a place is hidden, where the other one does not show it either
-
-
-@dataclass(frozen=True, slots=True)
-class Side:
-    """How one of two pictures shows a moment between them."""
-
-    offset_px: Float32
-    """(h, w, 2) from each pixel at that moment to where it is in the picture."""
-    weight: Float32
-    """(h, w) how much the picture is to count, 0 to 1; those of both sides add up to 1."""
+UNSEEN = 0.1  # weight of a picture in which a place seems hidden
+CELL_PX = 2  # side of what is carried as one: the flow has no finer detail (docs/decisions.md)
 
 
 @dataclass(frozen=True, slots=True)
 class Departure:
-    """Where the pixels of a picture go."""
+    """Where the cells of a picture go."""
 
-    flow_px: Float32
-    """(h, w, 2) to the other picture."""
+    flow: Float32
+    """(h, w, 2) to the other picture, in cells."""
     sure: Float32
     """(h, w) how surely, 0 to 1."""
 
@@ -56,33 +48,41 @@ def scene_motion(first: UInt8, second: UInt8) -> SceneMotion:
 
 def _departure(flow: Float32, back: Float32) -> Departure:
     sure = 1 / (1 + np.square(forward_backward_error(flow, back) / np.float32(DOUBT_PX)))
-    return Departure(spread(flow, sure), sure)
+    flow = spread(flow, sure)
+    size = np.array(sure.shape[::-1])
+    cells = size // CELL_PX
+    flow, sure = (
+        cv2.resize(one, cells.tolist(), interpolation=cv2.INTER_AREA).astype(np.float32) for one in (flow, sure)
+    )
+    return Departure((flow * cells / size).astype(np.float32), sure)
 
 
-def sides_at(motion: SceneMotion, share: float) -> tuple[Side, Side]:
-    """How both pictures show the moment after a `share` of the time between them, 0 to 1."""
-    parts = share, 1 - share
-    arrivals = [_arrived(departure, part) for departure, part in zip(motion, parts, strict=True)]
-    first, second = (near * (seen + HIDDEN) for near, (_, seen) in zip(parts[::-1], arrivals, strict=True))
-    first_share = np.asarray(first / (first + second), np.float32)
-    return Side(arrivals[0][0], first_share), Side(arrivals[1][0], 1 - first_share)
+def moving_at(motion: SceneMotion, share: float) -> Float32:
+    """What is at each cell after a `share` of the time between both pictures, 0 to 1.
 
-
-def _arrived(departure: Departure, share: float) -> tuple[Float32, Float32]:
-    """The pixels of a picture after a `share` of their way.
-
-    Returns (h, w, 2) from where each is then to where it came from, and (h, w) whether any arrives there, 0 to 1.
+    Returns (h, w, 3): its way (x, y) from the first picture to the second, in cells, and how much the second one is to
+    count, 0 to 1. There is one way for both: else what they disagree on would be shown twice.
     """
-    moved, weight = np.float32(share) * departure.flow_px, departure.sure + np.float32(UNSURE)
-    sums = _splat(moved, np.dstack([moved * weight[..., None], weight, np.ones_like(weight)]))
-    count = sums[..., 3].clip(0, 1)
-    offset = -spread(sums[..., :2] / np.maximum(sums[..., 2:3], UNSURE**2), count)
-    return offset, ((count - ARRIVED[0]) / (ARRIVED[1] - ARRIVED[0])).clip(0, 1)
+    there, back = _arrived(motion[0], share), _arrived(motion[1], 1 - share)
+    weight = (1 - share) * there[2] + share * back[2]
+    way = np.dstack([((1 - share) * there[i] - share * back[i]) / np.maximum(weight, UNSURE**2) for i in (0, 1)])
+    first, second = (
+        near * (((count - ARRIVED[0]) / (ARRIVED[1] - ARRIVED[0])).clip(0, 1) + UNSEEN)
+        for near, count in ((1 - share, there[3]), (share, back[3]))
+    )
+    return np.dstack([spread(way, (there[3] + back[3]).clip(0, 1)), second / (first + second)]).astype(np.float32)
+
+
+def _arrived(departure: Departure, share: float) -> Float32:
+    """Sums (4, h, w) over the cells that arrive after a `share` of their way: weighted flow x and y, weight, number."""
+    flow, weight = departure.flow, departure.sure + np.float32(UNSURE)
+    values = np.stack([flow[..., 0] * weight, flow[..., 1] * weight, weight, np.ones_like(weight)])
+    return _splat(np.float32(share) * flow, values)
 
 
 def _splat(moved: Float32, values: Float32) -> Float32:
-    """Values (h, w, channels) added up where their pixels arrive, shared among the four pixels around each place."""
-    height, width, channels = values.shape
+    """Values (channels, h, w) added up where their pixels arrive, shared among the four pixels around each place."""
+    channels, height, width = values.shape
     y, x = np.indices((height, width), np.float32)
     x, y = (x + moved[..., 0] + 1).clip(0, width + 1), (y + moved[..., 1] + 1).clip(0, height + 1)
     left, top = x.astype(np.int64), y.astype(np.int64)
@@ -92,5 +92,5 @@ def _splat(moved: Float32, values: Float32) -> Float32:
         part = (1 - np.abs(x - left - column)) * (1 - np.abs(y - top - row))
         places = ((top + row) * shape[1] + left + column).ravel()
         for c in range(channels):
-            sums[c] += np.bincount(places, (part * values[..., c]).ravel(), sums.shape[1])
-    return np.ascontiguousarray(np.moveaxis(sums.reshape(channels, *shape)[:, 1:-2, 1:-2], 0, 2), np.float32)
+            sums[c] += np.bincount(places, (part * values[c]).ravel(), sums.shape[1])
+    return sums.reshape(channels, *shape)[:, 1:-2, 1:-2].astype(np.float32)

@@ -13,7 +13,9 @@ from stabilize.errors import UsageError
 from stabilize.fields.warp import Margin, window_margin
 from stabilize.settings import PathConfig, RenderConfig
 from stabilize.video.frame import Frame
+from stabilize.video.packing import packed_size
 from stabilize.video.probe import VideoInfo
+from stabilize.video.stereo import one_eye
 
 SIZE_PATTERN = re.compile(r"(\d{1,5})?x(\d{1,5})?")
 EVEN_PX, ROUNDING_PX = 2, 1e-6  # every pixel format and encoder takes even sizes
@@ -33,7 +35,8 @@ def shaped(path: PathConfig, config: RenderConfig, geometry: FrameGeometry) -> P
 
 def planned_size(video: VideoInfo, path: PathConfig, config: RenderConfig) -> tuple[int, int]:
     """(width, height) in stored px of the output, before its path is known. Raises like `scaled_size`."""
-    return window_size(video, config, planned_window(video, path, config))
+    eye = one_eye(video)
+    return packed_size(window_size(eye, config, planned_window(eye, path, config)), video.stereo)
 
 
 def planned_window(video: VideoInfo, path: PathConfig, config: RenderConfig) -> Margin:

@@ -1,0 +1,114 @@
+"""Both eyes of a stereo video by one path, with their disparity kept.
+
+A warp that turns both pictures alike turns the disparity between them, too: 15 px at 2 degrees become half a pixel of
+height, which eyes cannot fuse without strain. So the path moves the view half way between the eyes, and each eye shows
+a point beside that, in the same row. The disparity for this may be rough: its errors count by the sine of the angle.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
+from functools import cached_property, partial
+from threading import Lock
+
+import numpy as np
+
+from stabilize.core import Float32, StablePath, WarpField
+from stabilize.errors import UsageError
+from stabilize.fields.flow import dense_flow, forward_backward_error
+from stabilize.parallel import THREADS_MAX, Shared
+from stabilize.rendering.backends import Warp
+from stabilize.rendering.compose import Composer, with_fields
+from stabilize.rendering.layers import node_grid, on_grid
+from stabilize.rendering.matching import SourceFrame
+from stabilize.rendering.open_field import read
+from stabilize.rendering.rgb import as_frame, as_rgb, change, levels_of
+from stabilize.rendering.scene_motion import FLOW_MIN_PX
+from stabilize.rendering.schedule import Slot
+from stabilize.rendering.shown import levels
+from stabilize.rendering.spread import spread
+from stabilize.rendering.window import Window
+from stabilize.settings import Device, RenderConfig
+from stabilize.video.frame import Frame
+from stabilize.video.packing import Packing
+from stabilize.video.probe import VideoInfo
+
+DISPARITY_PX = 320  # long side of the pictures in which it is found, at most
+AGREED_PX = 1.0  # there, between a pixel and where it ends by way of the other eye: with more it is hidden from that
+
+
+@dataclass(frozen=True)  # no slots: they leave no place for what is cached
+class _Eyes:
+    """A frame as the left and the right eye see it."""
+
+    sources: Sequence[SourceFrame]
+
+    @cached_property
+    def disparities(self) -> list[Float32]:
+        """For each eye (h, w, 1), over its picture: how far to the right the other one shows a point, px of an eye."""
+        left, right = (levels(one.frame, DISPARITY_PX).astype(np.uint8) for one in self.sources)
+        if min(left.shape) < 2 * FLOW_MIN_PX:
+            return [np.zeros((1, 1, 1), np.float32)] * 2
+        flows, scale = (dense_flow(left, right), dense_flow(right, left)), self.sources[0].frame.size[0] / left.shape[1]
+        return [
+            spread(
+                flow[..., :1] * np.float32(scale), (forward_backward_error(flow, back) < AGREED_PX).astype(np.float32)
+            )
+            for flow, back in (flows, flows[::-1])
+        ]
+
+
+def both_eyes(composers: Sequence[Composer], packing: Packing) -> Composer:
+    """A composer of whole frames, from one for the left eye and one for the right; the path is that of one eye."""
+    divided = Shared[int, _Eyes](composers[0].before + composers[0].after + THREADS_MAX)
+
+    def divide(source: SourceFrame) -> _Eyes:
+        return _Eyes([replace(source, frame=eye) for eye in packing.eyes(source.frame)])
+
+    def fill(window: Window, slot: Slot, path: StablePath, out: Frame, warp: Warp) -> None:
+        frames = [divided.get(source.frame.pts, partial(divide, source)) for source in window.frames]
+        for eye, (composer, picture) in enumerate(zip(composers, packing.eyes(out), strict=True)):
+            seen = Window(tuple(frame.sources[eye] for frame in frames), window.position, None)
+            composer.fill(seen, slot, _path_of_eye(path, frames, eye), picture, warp)
+
+    return replace(composers[0], fill=fill)
+
+
+def _path_of_eye(path: StablePath, frames: Sequence[_Eyes], eye: int) -> StablePath:
+    by_index, size = {frame.sources[eye].index: frame for frame in frames}, frames[0].sources[eye].frame.size
+    return with_fields(path, lambda i, time_s: _levelled(path.field(i, time_s), by_index[i].disparities[eye], size))
+
+
+def _levelled(field: WarpField, disparity: Float32, size: tuple[int, int]) -> WarpField:
+    """The field for an eye of (width, height): half of its disparity stays along the rows, and in proportion."""
+    along = np.gradient(field.source_px, axis=1)  # a step along a row of the output, in the frame
+    aside = along / max(np.linalg.norm(along.mean(axis=(0, 1))), np.float32(1e-6)) - np.array([1, 0], np.float32)
+    source_px, aside = (on_grid(values, node_grid(size)) for values in (field.source_px, aside))
+    scale = np.array(disparity.shape[1::-1], np.float32) / np.array(size, np.float32)
+    x, y = np.moveaxis((source_px + np.float32(0.5)) * scale - np.float32(0.5), 2, 0)
+    return WarpField(source_px + read(disparity, x, y) * np.float32(0.5) * aside)
+
+
+def check_eyes(config: RenderConfig, video: VideoInfo) -> None:
+    """Raises UsageError where the settings need two eyes, and the video has one."""
+    if config.restore == "nafssr" and video.stereo is None:
+        raise UsageError("--restore nafssr needs both eyes of a 3-D video: add --stereo sbs or --stereo tab")
+
+
+def restored_together(composer: Composer, packing: Packing, device: Device) -> Composer:
+    """The same composer of whole frames; NAFSSR restores each eye by what the other one shows."""
+    from stabilize.nets.pictures import picture_network  # imported late: it needs PyTorch
+
+    network, alone = picture_network("nafssr", device), Lock()  # one frame at a time: each takes all cores
+
+    def fill(window: Window, slot: Slot, path: StablePath, out: Frame, warp: Warp) -> None:
+        composer.fill(window, slot, path, out, warp)
+        eyes, values = packing.eyes(out), levels_of(window.centre.frame)
+        pictures = [as_rgb(eye, values, eye.size) for eye in eyes]
+        with alone:
+            made = network(np.stack(pictures))
+        for eye, before, after in zip(eyes, pictures, np.dsplit(made, 2), strict=True):
+            change(eye, as_frame(before, values, eye), as_frame(after, values, eye))
+
+    return replace(composer, fill=fill)
