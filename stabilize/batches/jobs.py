@@ -14,6 +14,7 @@ from gyro.readers import logs_beside
 from localfiles.lists import Row, read_list
 from stabilize import __version__
 from stabilize.artifacts import fingerprint
+from stabilize.batches.tuned import output_name, read_tuned, with_values
 from stabilize.config import Config, to_toml, with_settings
 from stabilize.errors import InputError, UsageError, file_errors
 from stabilize.video.containers import CONTAINERS, output_suffix
@@ -74,7 +75,14 @@ def find_jobs(sources: Sequence[Path], folder: Path, config: Config) -> list[Job
         jobs = clips(sources, folder, config, _shared_folder(jobs))
     if clash := _same_target(jobs):
         raise UsageError(f"{clash[0].source} and {clash[1].source} would both be written to {clash[0].target}")
-    return jobs
+    return with_tuned(jobs, folder)
+
+
+def with_tuned(jobs: Sequence[Job], folder: Path) -> list[Job]:
+    """The jobs with what was chosen for them on the batch's page, which overrides all other settings."""
+    tuned = read_tuned(folder)
+    chosen = ((job, tuned.get(output_name(job.target, folder))) for job in jobs)
+    return [replace(job, config=with_values(job.config, values)) if values else job for job, values in chosen]
 
 
 def clips(sources: Sequence[Path], folder: Path, config: Config, home: Path | None = None) -> list[Job]:

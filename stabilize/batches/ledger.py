@@ -15,6 +15,7 @@ from pathlib import Path
 from typing import Any, BinaryIO
 
 from stabilize.batches.jobs import LEDGER, Job
+from stabilize.batches.tuned import output_name
 from stabilize.errors import OutputError
 
 try:
@@ -45,8 +46,7 @@ class Ledger:
         return [record for name, record in self._last.items() if name not in done or (self._folder / name).exists()]
 
     def _name(self, job: Job) -> str:
-        """Of a target, seen from the ledger's folder: the same from wherever the batch is started."""
-        return os.path.relpath(job.target, self._folder)
+        return output_name(job.target, self._folder)
 
     def made(self, job: Job) -> bool:
         """Whether the file at a job's target is a batch's own, and may be replaced; any other is the user's."""

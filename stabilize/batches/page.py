@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import base64
+import json
 import math
 import os
 from collections.abc import Iterable, Mapping
@@ -19,6 +20,7 @@ from localfiles.errors import LocalFileError
 from localfiles.text import clean
 from localfiles.videos import open_video
 from stabilize.batches.ledger import DONE
+from stabilize.batches.tuned import read_tuned
 
 PICTURE_PX = 320  # width
 QUALITY = 70  # of the JPEG pictures, 0 to 100
@@ -27,18 +29,30 @@ body { font: 16px/1.4 system-ui, sans-serif; max-width: 70rem; margin: 2rem auto
 ul { display: grid; grid-template-columns: repeat(auto-fill, minmax(18rem, 1fr)); gap: 1.5rem; padding: 0 }
 li { list-style: none; overflow-wrap: anywhere }
 img { width: 100%; border-radius: .4rem }
-.failed { color: light-dark(#a11, #f88) }"""
+.failed { color: light-dark(#a11, #f88) }
+button { font: inherit; padding: .5rem 1rem }"""
+VIEWPORT = '<meta name="viewport" content="width=device-width, initial-scale=1">'
+AS_FILE = f"<style>{STYLE}</style>", "To tune single clips by eye, run `stabilize batch` again with --tune."
+SERVED = (
+    '<link rel="icon" href="data:,"><link rel="stylesheet" href="batch.css">'
+    '<script type="module" src="page/batch.js"></script>',
+    'Open a clip to tune it.<p role="status"><button>Finish: steady the tuned clips again</button>',
+)
 
 
-def page(records: Iterable[Mapping[str, Any]], folder: Path) -> str:
-    """The page, to lie in `folder`, of the last record of each clip. It needs no other file but the videos it links."""
-    ordered = sorted(records, key=_needs_a_look)
-    failed = sum(record["status"] != DONE for record in ordered)
+def page(records: Iterable[Mapping[str, Any]], folder: Path, tuning: Mapping[str, str] | None = None) -> str:
+    """The page, to lie in `folder`, of the last record of each clip. It needs no other file but the videos it links.
+
+    With `tuning`, addresses by the names of outputs, it is to be served, and these clips link there instead.
+    """
+    ordered = sorted((one for one in records if tuning is None or one["target"] in tuning), key=_needs_a_look)
+    failed, tuned = sum(record["status"] != DONE for record in ordered), read_tuned(folder)
     title = f"{len(ordered) - failed} clips steadied" + (f", {failed} failed" if failed else "")
-    items = "\n".join(_item(record, folder) for record in ordered)
-    head = f'<!doctype html>\n<html lang="en"><meta charset="utf-8"><title>{title}</title>\n<style>{STYLE}</style>'
+    items = "\n".join(_item(one, folder, tuning or {}) + _settings(tuned.get(one["target"])) for one in ordered)
+    style, advice = AS_FILE if tuning is None else SERVED
+    head = f'<!doctype html>\n<html lang="en"><meta charset="utf-8">{VIEWPORT}<title>{title}</title>\n{style}'
     order = "First those that failed, then those that still shake most."
-    return f"{head}\n<h1>{title}</h1>\n<p>{order}\n<ul>\n{items}\n</ul>\n"
+    return f"{head}\n<h1>{title}</h1>\n<p>{order} {advice}\n<ul>\n{items}\n</ul>\n"
 
 
 def _needs_a_look(record: Mapping[str, Any]) -> tuple[bool, float]:
@@ -47,13 +61,20 @@ def _needs_a_look(record: Mapping[str, Any]) -> tuple[bool, float]:
     return True, -float(record["report"]["shake_after"]["shift_percent"])
 
 
-def _item(record: Mapping[str, Any], folder: Path) -> str:
+def _item(record: Mapping[str, Any], folder: Path, tuning: Mapping[str, str]) -> str:
+    name, address = Path(record["target"]), tuning.get(record["target"])
     if record["status"] != DONE:
-        return f'<li class="failed">{_shown(record["source"])}<br>{_shown(record.get("error") or "was not finished")}'
-    name = Path(record["target"])
+        source = _shown(record["source"])
+        source = source if address is None else f'<a href="{address}">{source}</a>'
+        return f'<li class="failed">{source}<br>{_shown(record.get("error") or "was not finished")}'
     warnings = "".join(f"<br>{escape(warning)}" for warning in (record["report"] or {"warnings": ()})["warnings"])
-    link = f'<a href="{quote(os.fsencode(name.as_posix()))}">{_picture(folder / name)}{_shown(name)}</a>'
+    link = f'<a href="{address or quote(os.fsencode(name.as_posix()))}">{_picture(folder / name)}{_shown(name)}</a>'
     return f"<li>{link}<br>{escape(record['verdict'])}{warnings}"
+
+
+def _settings(values: Mapping[str, Any] | None) -> str:
+    listed = ", ".join(f"{name}={json.dumps(value)}" for name, value in (values or {}).items())
+    return listed and f"<br><strong>Tuned:</strong> {_shown(listed)}"
 
 
 def _shown(text: object) -> str:

@@ -15,6 +15,7 @@ from localfiles.text import clean
 from stabilize.cli.commands import Json, Overwrite, Quiet, Scheduler
 from stabilize.cli.options import Choices, with_settings_options
 from stabilize.cli.progress import on_terminal, progress
+from stabilize.cli.tune import Browser, Port, check_libraries, tune_batch
 from stabilize.errors import StabilizeError, UsageError
 
 # The library is imported inside the functions, so that --help is fast.
@@ -66,6 +67,9 @@ Logs = Annotated[
 Watch = Annotated[
     bool, typer.Option("--watch", help="Go on with clips that are copied into the folders later, until Ctrl-C.")
 ]
+Tune = Annotated[
+    bool, typer.Option("--tune", help="Then open the batch's page in the browser, to tune single clips by eye.")
+]
 
 
 class BatchError(StabilizeError):
@@ -85,6 +89,9 @@ def batch(
     max_memory: MaxMemory = None,
     scheduler: Scheduler = None,
     watch: Watch = False,
+    tune: Tune = False,
+    port: Port = 0,
+    browser: Browser = True,
     overwrite: Overwrite = False,
     quiet: Quiet = False,
     as_json: Json = False,
@@ -95,6 +102,11 @@ def batch(
         raise UsageError("the videos are missing (SRC...)")
     memory_max_bytes = None if max_memory is None else round(max_memory * 1e9)
     limits = {"at_once": at_once, "memory_max_bytes": memory_max_bytes, "scheduler": scheduler}
+    if tune:
+        if watch or as_json:
+            raise UsageError("--tune waits for you when all clips are done: leave --watch and --json out")
+        _tune_clips(sources, _folder(output), config, quiet, logs, port=port, browser=browser, **limits)
+        return
     steady = watch_clips if watch else steady_clips
     steady(sources, output, config, quiet, as_json, logs, **limits)
 
@@ -136,6 +148,41 @@ def watch_clips(  # noqa: PLR0917
             complain(str(error))
 
 
+def _tune_clips(
+    sources: list[Path],
+    folder: Path,
+    config: Config,
+    quiet: bool,
+    logs: Path | None,
+    *,
+    port: int,
+    browser: bool,
+    **limits: Any,
+) -> None:
+    """Steady all clips, serve their page, and steady those again that were tuned there."""
+    from stabilize.batches.jobs import find_jobs, with_tuned
+
+    check_libraries()
+    jobs, failure = _with_logs(find_jobs(sources, folder, config), logs, not quiet), None
+    try:
+        _steady(jobs, folder, quiet, False, None, **limits)
+    except BatchError as error:  # other settings may help
+        failure = error
+    if tune_batch(jobs, folder, port, browser):
+        _steady(with_tuned(jobs, folder), folder, quiet, False, None, **limits)
+    elif failure is not None:
+        raise failure
+
+
+def _with_logs(jobs: list[Job], logs: Path | None, shown: bool) -> list[Job]:
+    if logs is None:
+        return jobs
+    from stabilize.batches.logs import with_logs
+
+    with progress(shown, "clips") as step:
+        return with_logs(jobs, logs, step and (lambda done: step("logs", done, len(jobs))))
+
+
 def _folder(output: Path | None) -> Path:
     """Where the results go. Raises UsageError for what is plainly meant as the name of one video."""
     from stabilize.video.containers import CONTAINERS
@@ -152,11 +199,7 @@ def _steady(jobs: list[Job], output: Path, quiet: bool, as_json: bool, logs: Pat
     from stabilize.batches.run import PAGE
     from stabilize.batches.run import batch as run_batch
 
-    if logs is not None:
-        from stabilize.batches.logs import with_logs
-
-        with progress(not (quiet or as_json), "clips") as step:
-            jobs = with_logs(jobs, logs, step and (lambda done: step("logs", done, len(jobs))))
+    jobs = _with_logs(jobs, logs, not (quiet or as_json))
     counts = {"done": 0, "kept": 0, "failed": 0}
     with _progress(len(jobs), not (quiet or as_json)) as (step, clip_done):
         for result in run_batch(jobs, output, progress=step, **limits):

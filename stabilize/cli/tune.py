@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import os
-import webbrowser
-from collections.abc import Callable
-from contextlib import ExitStack
+import sys
+from collections.abc import Callable, Sequence
+from contextlib import ExitStack, closing
 from importlib.util import find_spec
-from typing import Annotated
+from pathlib import Path
+from typing import TYPE_CHECKING, Annotated
 
 import typer
 
@@ -17,6 +18,11 @@ from stabilize.cli.options import Choices, with_settings_options
 from stabilize.cli.signals import asking
 from stabilize.errors import UsageError
 from stabilize.parallel import use_one_opencv_thread
+
+if TYPE_CHECKING:
+    from stabilize.batches.jobs import Job
+    from stabilize.tuning.guard import App
+    from stabilize.tuning.server import End
 
 LIBRARIES = ("starlette", "uvicorn")
 Port = Annotated[int, typer.Option("--port", min=0, max=65535, help="Of the page; 0: any that is free.")]
@@ -35,31 +41,53 @@ def tune(
 ) -> None:
     """Choose settings by looking at the result, on a page that only this machine can open. Ctrl-C ends it."""
     source, config = require_video(source), choices.resolve()
-    if not all(map(find_spec, LIBRARIES)):
-        raise UsageError("the page needs two more libraries: pip install 'stabilize-video[ui]'")
+    check_libraries()
     from stabilize.pipeline import used_video
     from stabilize.tuning.answers import Session
+    from stabilize.tuning.app import page_app
     from stabilize.tuning.clip import Clip
-    from stabilize.tuning.server import serve
     from stabilize.video.containers import default_output
 
     info = used_video(source, config)
     target = output or default_output(info.path.absolute(), config.encode.codec)
     use_one_opencv_thread()
+    with closing(Session(Clip(info, config, gyro), config, target.absolute())) as session:
+        _show(lambda _: page_app(session), port, browser)
+
+
+def tune_batch(jobs: Sequence[Job], folder: Path, port: int, browser: bool) -> bool:
+    """Serve the page of a batch that has run. Returns whether the tuned clips are to be steadied now."""
+    from stabilize.tuning.batch import Batch
+
+    use_one_opencv_thread()
+    with closing(Batch(jobs, folder)) as batch:
+        _show(batch.app, port, browser)
+    return batch.is_finished
+
+
+def check_libraries() -> None:
+    """Raises UsageError where those of the server are not installed."""
+    if not all(map(find_spec, LIBRARIES)):
+        raise UsageError("the page needs two more libraries: pip install 'stabilize-video[ui]'")
+
+
+def _show(app: Callable[[End], App], port: int, browser: bool) -> None:
+    import webbrowser
+
+    from stabilize.tuning.server import serve
+
     with ExitStack() as stack:
 
-        def opened(address: str, end: Callable[[], None]) -> None:
+        def opened(address: str, end: End) -> None:
             stack.enter_context(asking(end))
             say(address)
             complain("Ctrl-C ends it")
             if browser and _has_screen():
-                webbrowser.open(address)
+                webbrowser.open_new_tab(address)
 
-        session = Session(Clip(info, config, gyro), config, target.absolute())
-        stack.callback(session.close)
-        serve(session, port, opened)
+        serve(app, port, opened)
 
 
 def _has_screen() -> bool:
     """Whether a browser would open a window, and not take over the terminal."""
-    return os.name != "posix" or bool(os.environ.get("DISPLAY") or os.environ.get("WAYLAND_DISPLAY"))
+    return sys.platform in ("win32", "darwin") or bool(os.environ.get("DISPLAY") or os.environ.get("WAYLAND_DISPLAY"))

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import threading
 from collections.abc import Iterator
-from contextlib import contextmanager
-from dataclasses import dataclass
+from contextlib import contextmanager, suppress
+from dataclasses import dataclass, replace
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 from gyro.errors import GyroError
 from stabilize.config import Config
@@ -16,8 +17,14 @@ from stabilize.fields.rotation import CameraRotation
 from stabilize.gyroscope.find import candidate_logs
 from stabilize.kept_motions import measure_once
 from stabilize.motion.records import Records
+from stabilize.pipeline import measure
 from stabilize.video.probe import MediaInfo
 
+if TYPE_CHECKING:
+    from stabilize.tuning.log import Log
+
+INTERNAL_ERROR = "an internal error; the terminal says more"
+GLIMPSE_FRAMES, GLIMPSED_FRAMES_MIN = 12, 100
 FIRST_FRAMES, GROWTH = 30, 1.5  # known when the motion is first told, and by what factor more each next time
 
 
@@ -30,12 +37,16 @@ class Known:
     """What is known of a clip's motion."""
 
     motion: Motion
-    rotation: CameraRotation | None = None
-    """Of a gyroscope log that agrees; looked for when the motion is whole."""
+    log: Log | None = None
+    """Compared when the motion is whole."""
     notes: tuple[str, ...] = ()
     """For the user."""
     is_whole: bool = False
     """Whether nothing will be added."""
+
+    def rotation(self, config: Config) -> tuple[CameraRotation | None, tuple[str, ...]]:
+        """By a gyroscope log that agrees, and notes for the user."""
+        return (None, ()) if self.log is None else self.log.rotation(config.gyro.nudge_ms)
 
 
 @dataclass(frozen=True, slots=True)
@@ -87,21 +98,33 @@ class Analysis:
             pass
         except (StabilizeError, GyroError, OSError) as error:
             self.error = str(error)
+        except Exception:
+            self.error = INTERNAL_ERROR
+            raise
         finally:
             self.ended.set()
 
     def _measure(self) -> None:
         info, config = self._info, self._config
         logs = candidate_logs(info.path, self._gyro, config.gyro, info.tracks)
+        if info.video.frames > GLIMPSED_FRAMES_MIN:
+            self._glimpse()
         motion, notes = measure_once(info, config, self._report, logs is not None, self._heard)
-        rotation = None
+        log = None
         if logs is not None:
-            from stabilize.gyroscope.synchronised import synchronised_rotation  # imported late: most videos have no log
+            from stabilize.tuning.log import Log  # imported late: most videos have no log
 
             self.known = Known(motion, notes=notes)
-            rotation, more = synchronised_rotation(motion, logs, config.gyro, self._report)
-            notes = (*notes, *more)
-        self.known = Known(motion, rotation, notes, is_whole=True)
+            self._report("gyro", 0, 0)
+            log = Log(motion, logs, config.gyro)
+        self.known = Known(motion, log, notes, is_whole=True)
+
+    def _glimpse(self) -> None:
+        """The first frames alone: in the whole analysis their motion waits for seconds of later ones."""
+        info, video = self._info, self._info.video
+        stop = info.origin + round(GLIMPSE_FRAMES / (video.average_rate * video.time_base))
+        with suppress(StabilizeError):  # a dark beginning, say; whatever matters, the whole analysis will tell
+            self.known = Known(measure(replace(info, span=replace(info.span, stop=stop)), self._config, None, False)[0])
 
     def _report(self, stage: str, done: int, total: int) -> None:
         self._may_go_on.wait()

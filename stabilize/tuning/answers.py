@@ -7,22 +7,32 @@ from pathlib import Path
 from typing import Any
 
 from localfiles import check_target, write_text
+from localfiles.text import clean
 from stabilize.config import Config, to_toml
 from stabilize.errors import UsageError, file_errors
 from stabilize.schema import brief
 from stabilize.tuning import form, shown
 from stabilize.tuning.clip import Clip
+from stabilize.tuning.excerpt import SHOWN_S
 from stabilize.tuning.pictures import Pictures
 from stabilize.tuning.rendering import Rendering
+
+PutBack = Callable[[Mapping[str, Any]], None]
+"""Gives changed settings, by their full names, to the batch that a clip is of."""
 
 
 class Session:
     """What the page works on: one clip, and the files that may be written, all in one folder."""
 
-    def __init__(self, clip: Clip, config: Config, target: Path) -> None:
-        self.clip, self.config, self.target = clip, config, target
+    def __init__(self, clip: Clip, config: Config, target: Path, put_back: PutBack | None = None) -> None:
+        self.clip, self.config, self.target, self.put_back = clip, config, target, put_back
         self.pictures = Pictures(clip.info)
         self.rendering: Rendering | None = None
+
+    @property
+    def is_writing(self) -> bool:
+        """Whether a video is being written."""
+        return self.rendering is not None and self.rendering.status == "running"
 
     def close(self) -> None:
         """End all that runs in the background."""
@@ -50,7 +60,7 @@ def clip_facts(session: Session, asked: Mapping[str, Any]) -> dict[str, Any]:
     """What stays as it is."""
     info, video = session.clip.info, session.clip.info.video
     return {
-        "name": info.path.name,
+        "name": clean(info.path.name),
         "width": video.width,
         "height": video.height,
         "pixelAspect": video.geometry.pixel_aspect,
@@ -61,9 +71,10 @@ def clip_facts(session: Session, asked: Mapping[str, Any]) -> dict[str, Any]:
         "origin": info.origin,
         "controls": form.controls(session.config),
         "presets": form.presets(),
-        "target": session.target.name,
-        "settingsFile": _settings_file(session).name,
-        "folder": str(session.target.parent),
+        "target": clean(session.target.name),
+        "settingsFile": clean(_settings_file(session).name),
+        "previewS": SHOWN_S,
+        "inBatch": session.put_back is not None,
     }
 
 
@@ -75,7 +86,7 @@ def state(session: Session, asked: Mapping[str, Any]) -> dict[str, Any]:
         "stage": analysis.stage,
         "known": 0 if known is None else len(known.motion.timeline),
         "whole": known is not None and known.is_whole,
-        "error": analysis.error,
+        "error": clean(analysis.error),
     }
     if rendering is not None:
         found["rendering"] = {
@@ -91,12 +102,27 @@ def solve(session: Session, asked: Mapping[str, Any]) -> dict[str, Any]:
     """The path by some settings; only what says the same elsewhere while no motion is known."""
     config = session.config_of(asked)
     target = session.file_of(asked, session.target)
-    said = {"command": form.command(session.clip.info.path, config, session.clip.gyro, target)}
-    solved = session.clip.solve(config)
+    said = {"command": clean(form.command(session.clip.info.path, config, session.clip.gyro, target))}
+    solved = session.clip.solve(config, session.clip.analysis_by(config))
     if solved is None:
         return said
     facts = shown.facts(solved.solution, solved.known.motion)
     return said | facts | {"number": solved.number, "whole": solved.known.is_whole}
+
+
+def draft(session: Session, asked: Mapping[str, Any]) -> dict[str, Any]:
+    """The path of some seconds around a frame, which is quick; nothing while their motion is not known."""
+    frame = asked.get("frame")
+    if type(frame) is not int or frame < 0:
+        raise UsageError(f"frame must be a whole number from 0, not {brief(frame)}")
+    found = session.clip.draft(session.config_of(asked), frame)
+    return {} if found is None else shown.outline(found.path, found.first) | {"number": found.number}
+
+
+def log(session: Session, asked: Mapping[str, Any]) -> dict[str, Any]:
+    """How the gyroscope log fits the picture; nothing where there is none, or not yet."""
+    known = session.clip.analysis.known
+    return {} if known is None or known.log is None else known.log.facts(session.config_of(asked).gyro.nudge_ms)
 
 
 def render(session: Session, asked: Mapping[str, Any]) -> dict[str, Any]:
@@ -105,7 +131,7 @@ def render(session: Session, asked: Mapping[str, Any]) -> dict[str, Any]:
     overwrite = asked.get("replace") is True
     with file_errors():
         check_target(target, [session.clip.info.path], overwrite)
-    if session.rendering is not None and session.rendering.status == "running":
+    if session.rendering is not None and session.is_writing:
         raise UsageError(f"{session.rendering.target.name} is being written: wait for it, or stop it")
     config = form.replacing(config) if overwrite else config
     session.rendering = Rendering(session.clip, config, target)
@@ -127,7 +153,17 @@ def save(session: Session, asked: Mapping[str, Any]) -> dict[str, Any]:
     text, replace = to_toml(session.config_of(asked)), asked.get("replace") is True
     with file_errors():
         write_text(file, text, [session.clip.info.path], overwrite=replace)
-    return {"file": str(file)}
+    return {"file": clean(file)}
+
+
+def put_back(session: Session, asked: Mapping[str, Any]) -> dict[str, Any]:
+    """Give the settings to the batch; the clip opens with them from now on."""
+    if session.put_back is None:
+        raise UsageError("this clip is of no batch: save its settings instead")
+    config = session.config_of(asked)
+    session.put_back(asked.get("settings", {}))
+    session.config = config
+    return {}
 
 
 def _settings_file(session: Session) -> Path:
@@ -139,8 +175,11 @@ ANSWERS: dict[str, Answer] = {
     "clip": clip_facts,
     "state": state,
     "solve": solve,
+    "draft": draft,
+    "log": log,
     "render": render,
     "stop": stop,
     "save": save,
+    "put-back": put_back,
 }
 """By the last part of the address; all are asked by POST with a JSON object."""

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+import re
+from collections.abc import Callable, Mapping, Sequence
 from functools import cache
 from importlib.resources import files
 from pathlib import Path
-from typing import Any, cast
+from typing import Any
 
 import msgspec
 from starlette.applications import Starlette
@@ -17,46 +18,61 @@ from starlette.routing import Route
 
 from gyro.errors import GyroError
 from localfiles import LocalFileError
+from localfiles.text import clean
 from stabilize.errors import OutputError, StabilizeError, UsageError
 from stabilize.tuning import shown
 from stabilize.tuning.answers import ANSWERS, Session
 
 BODY_BYTES_MAX = 1 << 20
+PTS = re.compile(r"-?[0-9]{1,18}")
 KINDS = {".html": "text/html", ".css": "text/css", ".js": "text/javascript"}
 
 
 def page_app(session: Session) -> Starlette:
-    """The application, whose paths begin with any word: `guard.Guard` checks it."""
+    """The application for one clip."""
+    return application(clip_routes("/{token}", lambda _: session))
+
+
+def application(routes: Sequence[Route]) -> Starlette:
+    """Its paths begin with any word: `guard.Guard` checks it."""
+    kinds = (StabilizeError, GyroError, LocalFileError)
+    return Starlette(routes=routes, exception_handlers=dict.fromkeys(kinds, _told))
+
+
+def clip_routes(place: str, session_of: Callable[[Request], Session]) -> list[Route]:
+    """The page of a clip, and all that it asks for."""
 
     async def answer(request: Request) -> Response:
         question = ANSWERS.get(request.path_params["question"])
         if question is None:
             return Response(status_code=404)
         asked = await _body(request)
-        return _json(await run_in_threadpool(question, session, asked))
+        return _json(await run_in_threadpool(lambda: question(session_of(request), asked)))
 
     def picture(request: Request) -> Response:
-        found = session.pictures.at(request.path_params["pts"])
+        if not PTS.fullmatch(request.path_params["pts"]):
+            return Response(status_code=404)
+        found = session_of(request).pictures.at(int(request.path_params["pts"]))
         return Response(found.jpeg, media_type="image/jpeg", headers={"x-pts": str(found.pts)})
 
     def fields(request: Request) -> Response:
         number, first, count = (request.path_params[name] for name in ("number", "first", "count"))
-        data = shown.fields(session.clip.solved(number).solution.path, first, count)
+        data = shown.fields(session_of(request).clip.path(number), first, count)
         return Response(data, media_type="application/octet-stream")
 
-    def asset(request: Request) -> Response:
-        found = _assets().get(request.path_params.get("name", "index.html"))
-        return Response(status_code=404) if found is None else Response(found[0], media_type=found[1])
-
-    routes = [
-        Route("/{token}/", asset),
-        Route("/{token}/page/{name}", asset),
-        Route("/{token}/ask/{question}", answer, methods=["POST"]),
-        Route("/{token}/picture/{pts:int}", picture),
-        Route("/{token}/fields/{number:int}/{first:int}/{count:int}", fields),
+    return [
+        Route(place + "/", asset),
+        Route(place + "/page/{name}", asset),
+        Route(place + "/ask/{question}", answer, methods=["POST"]),
+        Route(place + "/picture/{pts}", picture),
+        Route(place + "/fields/{number:int}/{first:int}/{count:int}", fields),
     ]
-    kinds = (StabilizeError, GyroError, LocalFileError)
-    return Starlette(routes=routes, exception_handlers=dict.fromkeys(kinds, _told))
+
+
+def asset(request: Request) -> Response:
+    """One of the page's own files."""
+    found = _assets().get(request.path_params.get("name", "index.html"))
+    return Response(status_code=404) if found is None else Response(found[0], media_type=found[1])
 
 
 async def _body(request: Request) -> Mapping[str, Any]:
@@ -67,7 +83,7 @@ async def _body(request: Request) -> Mapping[str, Any]:
         if len(data) > BODY_BYTES_MAX:
             raise UsageError("a request is too large")
     try:
-        return cast("dict[str, Any]", msgspec.json.decode(data or b"{}", type=dict[str, Any]))
+        return msgspec.json.decode(data or b"{}", type=dict[str, Any])
     except (msgspec.DecodeError, RecursionError) as error:
         raise UsageError(f"a request must be a JSON object ({error})") from error
 
@@ -79,7 +95,7 @@ def _json(value: Any) -> Response:
 def _told(request: Request, error: Exception) -> Response:
     """An error that the user can mend, as text for the page."""
     exists = isinstance(error, OutputError) and "already exists" in str(error)
-    return Response(msgspec.json.encode({"error": str(error), "exists": exists}), 400, media_type="application/json")
+    return Response(msgspec.json.encode({"error": clean(error), "exists": exists}), 400, media_type="application/json")
 
 
 @cache

@@ -59,7 +59,7 @@ def changed(config: Config, values: Mapping[str, Any]) -> Config:
         if name not in known:
             raise UsageError(f"{brief(name)} cannot be changed on the page: give it to `stabilize tune`")
         choices = known[name].extra["choices"]
-        if choices and value is not None and value != known[name].default and value not in choices:
+        if choices and value is not None and value != known[name].default and value not in list(choices):
             raise UsageError(f"{name} must be one of {', '.join(choices)}, not {brief(value)}")  # and no plug-in
         config = cast(Config, updated(config, nested(name, value)))
     return config

@@ -5,11 +5,13 @@ from __future__ import annotations
 import threading
 from pathlib import Path
 
+from gyro.errors import GyroError
 from localfiles import LocalFileError
+from localfiles.text import clean
 from stabilize.config import Config
 from stabilize.errors import MotionError, StabilizeError
 from stabilize.pipeline import stabilize_path
-from stabilize.tuning.analysis import Stage, Stopped
+from stabilize.tuning.analysis import INTERNAL_ERROR, Stage, Stopped
 from stabilize.tuning.clip import Clip
 from stabilize.verdict import verdict
 
@@ -39,20 +41,22 @@ class Rendering:
             report = self._write()
         except Stopped:
             self.status, self.said = "stopped", "stopped; nothing was written"
-        except (StabilizeError, LocalFileError, OSError) as error:
-            self.status, self.said = "failed", str(error)
+        except (StabilizeError, GyroError, LocalFileError, OSError) as error:
+            self.status, self.said = "failed", clean(error)
+        except Exception:
+            self.status, self.said = "failed", INTERNAL_ERROR
+            raise
         else:
             self.status, self.said = "done", report
 
     def _write(self) -> str:
-        solved = self._clip.solve(self._config)
-        while solved is None or not solved.known.is_whole:
-            analysis = self._clip.analysis
-            while not analysis.ended.wait(0.1):
-                self._report(analysis.stage.name, analysis.stage.done, analysis.stage.total)
-            solved = self._clip.solve(self._config)
-            if solved is None:
-                raise MotionError("the analysis was begun anew: render again")
+        analysis = self._clip.analysis_by(self._config)
+        while not analysis.ended.wait(0.1):
+            self._report(analysis.stage.name, analysis.stage.done, analysis.stage.total)
+        self._report("solve", 0, 0)
+        solved = self._clip.solve(self._config, analysis)
+        if solved is None or not solved.known.is_whole:
+            raise MotionError("the analysis was begun anew: render again")
         report = stabilize_path(self._clip.info, solved.solution, self.target, self._config, self._report)
         return verdict(report, report.frames)
 

@@ -11,10 +11,9 @@ from contextlib import closing, contextmanager
 import uvicorn
 
 from stabilize.errors import UsageError
-from stabilize.tuning.answers import Session
-from stabilize.tuning.app import page_app
-from stabilize.tuning.guard import Guard
+from stabilize.tuning.guard import App, Guard
 
+End = Callable[[], None]
 HOST = "127.0.0.1"
 END_S = 1  # for answers that are under way when the server ends
 
@@ -27,8 +26,8 @@ class _Server(uvicorn.Server):
         yield
 
 
-def serve(session: Session, port: int, opened: Callable[[str, Callable[[], None]], None]) -> None:
-    """Serve the page. `opened(address, end)` is called when it can be loaded; `end()` ends the server.
+def serve(app: Callable[[End], App], port: int, opened: Callable[[str, End], None]) -> None:
+    """Serve `app(end)`. `opened(address, end)` is called when it can be loaded; `end()` ends the server.
 
     Port 0 is any that is free. Raises UsageError for one that is taken.
     """
@@ -37,13 +36,22 @@ def serve(session: Session, port: int, opened: Callable[[str, Callable[[], None]
     except OSError as error:
         raise UsageError(f"--port {port}: cannot be used ({error.strerror or error})") from error
     with closing(listening):
+        # Connections inherit it. Without it a small answer waits for the acknowledgement of its headers.
+        listening.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         port, token = listening.getsockname()[1], secrets.token_urlsafe(24)
-        options = {"log_level": "warning", "access_log": False, "server_header": False, "lifespan": "off", "ws": "none"}
-        app = Guard(page_app(session), token, port)
-        server = _Server(uvicorn.Config(app, timeout_graceful_shutdown=END_S, **options))
 
         def end() -> None:
             server.should_exit = True
 
+        config = uvicorn.Config(
+            Guard(app(end), token, port),
+            log_level="warning",
+            access_log=False,
+            server_header=False,
+            lifespan="off",
+            ws="none",
+            timeout_graceful_shutdown=END_S,
+        )
+        server = _Server(config)
         opened(f"http://{HOST}:{port}/{token}/", end)
         asyncio.run(server.serve([listening]))

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from typing import Any, cast
+from typing import Any
 
 import numpy as np
 
-from stabilize.core import Float, Motion, StablePath
-from stabilize.path.measure import SolvedPath, shake_along, steadied_parts
+from localfiles.text import clean
+from stabilize.core import Float, Motion, PairStatus, StablePath
+from stabilize.path.measure import SolvedPath, kept, shake_along, steadied_parts
 from stabilize.path.sweeps import stretches
 from stabilize.solution import Solution
 from stabilize.verdict import STEADY_SHIFT_PERCENT, verdict
@@ -19,30 +20,40 @@ DIGITS = 4  # after the point
 def facts(solution: Solution, motion: Motion) -> dict[str, Any]:
     """Of all frames that are known: lists of numbers, one for each."""
     path, frames = solution.path, len(motion.timeline)
-    before, after = path.poses()
-    shake = shake_along(path)
-    long_side_px = path.geometry.half_long_px
-    rows, cols = path.field(0, 0.0).source_px.shape[:2]
+    shake, quarter_turns = shake_along(path), (path.geometry.rotation or 0) // 90
+    turn, shift = np.array(path.poses()).transpose(2, 0, 1)
+    shift_px = shift * path.geometry.half_long_px * 1j**quarter_turns
+    edges = 100 * path.edge_crop.T
+    for _ in range(quarter_turns):
+        edges = edges[[3, 2, 0, 1]]  # left, right, top, bottom
     curves = {
-        "shake": [100 / 2 * one for one in shake],
-        "across": [one[:, 1].real * long_side_px for one in (before, after)],
-        "down": [one[:, 1].imag * long_side_px for one in (before, after)],
-        "roll": [np.degrees(np.unwrap(np.angle(one[:, 0]))) for one in (before, after)],
-        "zoom": [1 / path.width_share],
-        "edges": list(100 * path.edge_crop.T),
+        "across": shift_px.real,
+        "down": shift_px.imag,
+        "roll": np.degrees(np.unwrap(np.angle(turn))),
+        "edges": edges,
     }
-    width, height = path.geometry.width + 2 * path.margin[0], path.geometry.height + 2 * path.margin[1]
-    return {
-        "frames": frames,
+    curves |= {"shake": 100 / 2 * np.array(shake), "zoom": 1 / path.width_share[None]}
+    unmeasured = ~motion.measured & (motion.status != PairStatus.CUT)
+    return outline(path, 0) | {
         "pts": motion.timeline.pts.tolist(),
         "cuts": [shot.start for shot in path.shots[1:]],
         "unsteadied": [[part.start, part.stop] for part in stretches(_as_filmed(path, shake[0]))],
-        "unmeasured": [[part.start, part.stop + 1] for part in stretches(~motion.measured & (motion.status != 1))],
-        "curves": {name: [_rounded(one) for one in lines] for name, lines in curves.items()},
-        "nodes": [rows, cols],
-        "output": {"width": width, "height": height, "border": path.border},
+        "unmeasured": [[part.start, part.stop + 1] for part in stretches(unmeasured)],
+        "curves": {name: lines.round(DIGITS).tolist() for name, lines in curves.items()},
         "verdict": verdict(solution.evidence, frames),
-        "notes": list(solution.evidence.notes),
+        "notes": list(map(clean, solution.evidence.notes)),
+    }
+
+
+def outline(path: SolvedPath, first: int) -> dict[str, Any]:
+    """What the page needs to draw the fields of a path that begins at a frame of the clip."""
+    width, height = path.geometry.width + 2 * path.margin[0], path.geometry.height + 2 * path.margin[1]
+    return {
+        "first": first,
+        "frames": len(path.timeline),
+        "nodes": path.field(0, 0.0).source_px.shape[:2],
+        "output": {"width": width, "height": height, "border": path.border},
+        "kept": kept(path),
     }
 
 
@@ -64,7 +75,3 @@ def _as_filmed(path: SolvedPath, shake: Float) -> np.ndarray:
     for part in steadied_parts(path):
         swept[part] = False
     return np.asarray(swept | (same & (50 * shake > STEADY_SHIFT_PERCENT)))
-
-
-def _rounded(values: Float) -> list[float]:
-    return cast("list[float]", np.round(values, DIGITS).tolist())

@@ -24,9 +24,10 @@ class Chromium:
         self.profile = tempfile.TemporaryDirectory(prefix="judge-chromium-", ignore_cleanup_errors=True)
         to_child, self._write = os.pipe()
         self._read, from_child = os.pipe()
-        command = [EXECUTABLE, "--headless=new", "--no-sandbox", "--disable-gpu", "--remote-debugging-pipe"]
+        command = [EXECUTABLE, "--headless=new", "--disable-gpu", "--remote-debugging-pipe"]
         command += ["--mute-audio", f"--user-data-dir={self.profile.name}", "--no-first-run"]
         command += ["--disable-background-networking", "--disable-component-update", "--enable-unsafe-swiftshader"]
+        command += ["--disable-quic", "--disable-sync", *(["--no-sandbox"] if os.geteuid() == 0 else [])]
         command += ["--autoplay-policy=no-user-gesture-required", "about:blank"]
 
         def wire() -> None:  # the protocol wants descriptors 3 and 4; parked high first, lest one lands on the other
@@ -105,11 +106,20 @@ class Chromium:
             assert time.monotonic() < deadline, f"never true: {expression}"
             time.sleep(0.05)
 
-    def key(self, key: str, code: str, number: int, text: str = "") -> None:
+    def key(self, key: str, code: str, number: int, text: str = "", shift: bool = False) -> None:
         """Press and release a key, as a keyboard does."""
-        common = {"key": key, "code": code, "windowsVirtualKeyCode": number}
+        common = {"key": key, "code": code, "windowsVirtualKeyCode": number, "modifiers": 8 * shift}
         self.call("Input.dispatchKeyEvent", type="keyDown", **common, **({"text": text} if text else {}))
         self.call("Input.dispatchKeyEvent", type="keyUp", **common)
+
+    def drag(self, selector: str, *places: tuple[float, float]) -> None:
+        """Press the mouse, move it and release it, at shares of an element's width and height. One place: a click."""
+        element = f"document.querySelector({selector!r})"
+        box = self.run(f"{element}.scrollIntoView({{block: 'nearest'}}); {element}.getBoundingClientRect().toJSON()")
+        steps = [("Pressed", places[0]), *(("Moved", place) for place in places[1:]), ("Released", places[-1])]
+        for kind, (across, down) in steps:
+            x, y = box["x"] + across * box["width"], box["y"] + down * box["height"]
+            self.call("Input.dispatchMouseEvent", type=f"mouse{kind}", x=x, y=y, button="left", clickCount=1)
 
     def errors(self) -> list[str]:
         """Everything that went to the console as an error or warning, and uncaught exceptions."""

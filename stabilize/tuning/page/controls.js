@@ -6,6 +6,7 @@ export class Controls {
   #values = new Map(); #usual = new Map(); #shown = new Map(); #changed; #now;
 
   // `changed()` is called when a value is; `now()` gives the time in seconds that key frames are set at.
+  // A setting goes into `place`, unless an element of the page asks for it by data-setting.
   constructor(place, controls, changed, now) {
     [this.#changed, this.#now] = [changed, now];
     const groups = new Map();
@@ -14,7 +15,7 @@ export class Controls {
       this.#usual.set(control.name, control.value);
       const group = i < FIRST ? "" : control.name.split(".")[0];
       if (!groups.has(group)) groups.set(group, group ? folded(place, group) : place);
-      groups.get(group).append(this.#make(control));
+      (document.querySelector(`[data-setting="${control.name}"]`) ?? groups.get(group)).append(this.#make(control));
     });
   }
 
@@ -23,13 +24,19 @@ export class Controls {
     return Object.fromEntries([...this.#values].filter(([name, value]) => !same(value, this.#usual.get(name))));
   }
 
+  get(name) {
+    return this.#values.get(name);
+  }
+
   has(values) {
     return Object.entries(values).every(([name, value]) => same(value, this.#values.get(name)));
   }
 
   set(values) {
-    for (const [name, value] of Object.entries(values)) this.#values.set(name, value);
-    this.refresh();
+    for (const [name, value] of Object.entries(values)) {
+      this.#values.set(name, value);
+      this.#shown.get(name)(value);
+    }
     this.#changed();
   }
 
@@ -40,13 +47,11 @@ export class Controls {
 
   // Sliders of settings with key frames follow the time.
   refresh() {
-    for (const [name, show] of this.#shown) show(this.#values.get(name));
+    for (const [name, value] of this.#values) if (Array.isArray(value)) this.#shown.get(name)(value);
   }
 
   #put(name, value) {
-    this.#values.set(name, value);
-    this.#shown.get(name)(value);
-    this.#changed();
+    this.set({ [name]: value });
   }
 
   #make(control) {
@@ -91,7 +96,7 @@ export class Controls {
 
   #number({ name, none, value: usual }, kind, kinds) {
     const scale = scaleOf(kind, usual), main = Object.assign(make("input"), { type: "number", step: "any", placeholder: none || "" });
-    const slider = Object.assign(make("input"), { type: "range", min: 0, max: 1, step: 0.002 });
+    const slider = Object.assign(make("input"), { type: "range", min: 0, max: 1, step: 0.005 });
     slider.setAttribute("aria-label", title(name));
     const row = make("div", "row"), more = [row];
     const optional = kinds.some((one) => one.type === "null"), keyed = kinds.some((one) => one.type === "array");
@@ -107,19 +112,24 @@ export class Controls {
     if (keyed) {
       row.append(button("◆ key", `${title(name)}: set a key frame here`, () => {
         const value = this.#values.get(name);
-        this.#put(name, withKey(Array.isArray(value) ? value : [], this.#now(), valueAt(value, this.#now())));
+        this.#put(name, withKey(Array.isArray(value) ? value : [], this.#now(), valueAt(value, this.#now()) ?? scale.value(0)));
       }));
       more.push(keys);
     }
+    let listed;
     const show = (value) => {
       const now = valueAt(value, this.#now());
       if (document.activeElement !== main || !Array.isArray(value)) main.value = now ?? "";
-      slider.value = now === null ? 0 : scale.share(now);
+      // Not where it is right already: an arrow key would never get beyond what is rounded to the same value.
+      if (scale.value(Number(slider.value)) !== now) slider.value = now === null ? 0 : scale.share(now);
       slider.setAttribute("aria-valuetext", now === null ? none : String(now));
+      if (value === listed) return;
+      listed = value;
       keys.replaceChildren(...(Array.isArray(value) ? value : []).map(([time, at]) => button(`${time.toFixed(1)} s: ${at} ✕`,
         `Remove the key frame at ${time.toFixed(2)} s`, () => {
           const left = value.filter(([other]) => other !== time);
           this.#put(name, left.length ? left : at);
+          slider.focus();
         })));
     };
     return { main, more, show };
@@ -127,7 +137,7 @@ export class Controls {
 }
 
 // The setting's value at a time, as `render` takes it: linear between key frames.
-export function valueAt(setting, time) {
+function valueAt(setting, time) {
   if (!Array.isArray(setting)) return setting;
   const after = setting.findIndex(([at]) => at >= time);
   if (after === 0) return setting[0][1];
@@ -160,11 +170,11 @@ const same = (one, other) => JSON.stringify(one) === JSON.stringify(other);
 
 // path.max_crop: max crop; path.strength.roll: strength roll; units are said apart.
 function title(name) {
-  const words = name.split(".").slice(1).join(" ").replace(/_(s|deg|px)$/, "").replaceAll("_", " ");
+  const words = name.split(".").slice(1).join(" ").replace(/_(s|ms|deg|px)$/, "").replaceAll("_", " ");
   return words[0].toUpperCase() + words.slice(1);
 }
 
-function make(tag, kind = "", text = "") {
+export function make(tag, kind = "", text = "") {
   return Object.assign(document.createElement(tag), { className: kind, textContent: text });
 }
 

@@ -1,6 +1,6 @@
 // A solved path: what is said of each frame, and the fields that make the steady picture, loaded where they are needed.
 
-const FIELDS_AT_ONCE = 32;
+const FIELDS_AT_ONCE = 32, PARTS_MAX = 64;
 
 export class Path {
   #parts = new Map();
@@ -11,9 +11,14 @@ export class Path {
     this.#arrived = arrived;
   }
 
-  // The field of a frame: (rows, columns, 2) shares of the stored picture; undefined until it is here.
-  field(frame) {
-    if (frame >= this.facts.frames) return undefined;
+  has(frame) {
+    return frame >= this.facts.first && frame < this.facts.first + this.facts.frames;
+  }
+
+  // The field of a frame of the clip: (rows, columns, 2) shares of the stored picture; undefined until it is here.
+  field(index) {
+    if (!this.has(index)) return undefined;
+    const frame = index - this.facts.first;
     const part = Math.floor(frame / FIELDS_AT_ONCE), found = this.#load(part);
     if ((frame % FIELDS_AT_ONCE) * 2 > FIELDS_AT_ONCE) this.#load(part + 1);
     if (!(found instanceof Float32Array)) return undefined;
@@ -31,6 +36,7 @@ export class Path {
         this.#arrived();
       }).catch(() => this.#parts.delete(part));
       this.#parts.set(part, coming);
+      if (this.#parts.size > PARTS_MAX) this.#parts.delete(this.#parts.keys().next().value);
     }
     return this.#parts.get(part);
   }

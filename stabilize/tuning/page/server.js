@@ -11,3 +11,18 @@ export async function ask(question, about = {}) {
   if (answer.ok) return found;
   throw Object.assign(new Error(found.error || `the server answers ${answer.status}; its terminal says more`), found);
 }
+
+// A function that runs `work`, one run at a time: all calls during a run lead to one more.
+export function oneAtATime(work) {
+  let running = false, again = false;
+  return async () => {
+    again = true;
+    if (running) return;
+    running = true;
+    while (again) {
+      again = false;
+      await work();
+    }
+    running = false;
+  };
+}

@@ -1,30 +1,24 @@
-// The steady picture, warped by the GPU as `render` does it: each pixel lies between four nodes of the field.
+// The steady picture, warped by the GPU: two triangles for each cell of the field that `render` uses.
 
 const VERTICES = `#version 300 es
-out vec2 place;
+uniform highp sampler2D field;
+uniform mat2 turn;
+out vec2 source;
 void main() {
-  vec2 corner = vec2(gl_VertexID & 1, gl_VertexID >> 1) * 4.0 - 1.0;
-  place = vec2(corner.x, -corner.y) * 0.5 + 0.5;
-  gl_Position = vec4(corner, 0, 1);
+  ivec2 cells = textureSize(field, 0) - 1;
+  int cell = gl_VertexID / 6, corner = gl_VertexID % 3 + gl_VertexID % 6 / 3;
+  ivec2 node = ivec2(cell % cells.x + (corner & 1), cell / cells.x + (corner >> 1));
+  source = texelFetch(field, node, 0).xy;
+  gl_Position = vec4((vec2(node) / vec2(cells) - 0.5) * turn * vec2(2, -2), 0, 1);
 }`;
 const PIXELS = `#version 300 es
 precision highp float;
-precision highp int;
 uniform sampler2D picture;
-uniform highp sampler2D field;
-uniform mat2 turn;
 uniform int border;
-in vec2 place;
+in vec2 source;
 out vec4 colour;
 void main() {
-  ivec2 last = textureSize(field, 0) - 1;
-  vec2 node = (turn * (place - 0.5) + 0.5) * vec2(last);
-  ivec2 first = clamp(ivec2(node), ivec2(0), last - 1);
-  vec2 share = node - vec2(first);
-  vec2 upper = mix(texelFetch(field, first, 0).xy, texelFetch(field, first + ivec2(1, 0), 0).xy, share.x);
-  vec2 lower = mix(texelFetch(field, first + ivec2(0, 1), 0).xy, texelFetch(field, first + 1, 0).xy, share.x);
-  vec2 source = mix(upper, lower, share.y);
-  colour = texture(picture, source);
+  colour = textureLod(picture, source, 0.0);
   bool beyond = any(lessThan(source, vec2(0))) || any(greaterThan(source, vec2(1)));
   if (beyond && border == 1) colour = vec4(0, 0, 0, 1);
   if (beyond && border == 3) colour = mix(colour, vec4(0.5, 0.5, 0.5, 1), mod(gl_FragCoord.x + gl_FragCoord.y, 16.0) < 8.0 ? 0.75 : 0.55);
@@ -33,11 +27,11 @@ void main() {
 const BORDERS = { crop: 0, black: 1, mirror: 2, blur: 2, fill: 3 };
 
 export class Steady {
-  #gl; #at = {}; #canvas; #shown = null;
+  #gl; #at = {}; #canvas; #clip; #shown = null;
 
-  constructor(canvas) {
-    this.#canvas = canvas;
-    const gl = this.#gl = canvas.getContext("webgl2", { antialias: false });
+  constructor(canvas, clip) {
+    [this.#canvas, this.#clip] = [canvas, clip];
+    const gl = this.#gl = canvas.getContext("webgl2", { antialias: false, depth: false });
     if (!gl) throw new Error("this browser has no WebGL 2, which shows the steady picture: try another browser");
     const program = gl.createProgram();
     for (const [kind, text] of [[gl.VERTEX_SHADER, VERTICES], [gl.FRAGMENT_SHADER, PIXELS]]) {
@@ -59,9 +53,11 @@ export class Steady {
     });
   }
 
-  // `size`: (width, height) of the canvas; `rotation`: degrees clockwise by which players turn the stored picture.
-  draw(bitmap, field, nodes, { size, rotation, border }) {
-    const gl = this.#gl, mode = BORDERS[border];
+  // A frame by the field of a path with these facts, at `scale` times the size of its bitmap.
+  draw(bitmap, field, { nodes, output }, scale = 1) {
+    const gl = this.#gl, mode = BORDERS[output.border], { width, height, rotation } = this.#clip;
+    const size = [(bitmap.width * output.width) / width, (bitmap.height * output.height) / height].map((side) => Math.round(side * scale));
+    if (rotation % 180) size.reverse();
     if (this.#canvas.width !== size[0] || this.#canvas.height !== size[1]) [this.#canvas.width, this.#canvas.height] = size;
     gl.viewport(0, 0, ...size);
     gl.activeTexture(gl.TEXTURE0);
@@ -74,6 +70,6 @@ export class Steady {
     const angle = rotation * Math.PI / 180, [cos, sin] = [Math.cos(angle), Math.sin(angle)];
     gl.uniformMatrix2fv(this.#at.turn, false, [cos, -sin, sin, cos]);
     gl.uniform1i(this.#at.border, mode);
-    gl.drawArrays(gl.TRIANGLES, 0, 3);
+    gl.drawArrays(gl.TRIANGLES, 0, 6 * (nodes[0] - 1) * (nodes[1] - 1));
   }
 }

@@ -116,7 +116,7 @@ export class Timeline {
   }
 }
 
-function range(lines, zero) {
+export function range(lines, zero) {
   let low = zero ? 0 : Infinity, high = zero ? 0 : -Infinity;
   for (const line of lines) for (const value of line) { low = Math.min(low, value); high = Math.max(high, value); }
   const room = Math.max(high - low, 1e-3) * 0.02;

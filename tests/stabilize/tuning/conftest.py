@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import threading
 from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -16,6 +17,7 @@ pytest.importorskip("uvicorn", reason="needs the extra [ui]")
 
 from stabilize.config import Config
 from stabilize.tuning.answers import Session
+from stabilize.tuning.app import page_app
 from stabilize.tuning.clip import Clip
 from stabilize.tuning.server import serve
 from stabilize.video.probe import probe
@@ -38,6 +40,12 @@ def clip(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 @pytest.fixture(scope="module")
 def served(clip: Path) -> Iterator[Served]:
+    with serving(clip) as one:
+        yield one
+
+
+@contextmanager
+def serving(clip: Path) -> Iterator[Served]:
     ready, addresses, ends = threading.Event(), list[str](), list[Callable[[], None]]()
 
     def opened(address: str, end: Callable[[], None]) -> None:
@@ -46,7 +54,7 @@ def served(clip: Path) -> Iterator[Served]:
         ready.set()
 
     session = Session(Clip(probe(clip), Config(), None), Config(), clip.with_name("steady.mp4"))
-    thread = threading.Thread(target=serve, args=(session, 0, opened))
+    thread = threading.Thread(target=serve, args=(lambda _: page_app(session), 0, opened))
     thread.start()
     try:
         assert ready.wait(10)

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import base64
+import re
+import subprocess
 import sys
 from collections.abc import Iterator
 from itertools import islice
@@ -16,7 +18,9 @@ import pytest
 from stabilize.rendering.run import steady_frames
 from stabilize.settings import RenderConfig
 from tests.metrics.chromium import EXECUTABLE, Chromium
-from tests.stabilize.tuning.conftest import FRAMES, SIZE, Served
+from tests.short_clips import CLIPS, copy_start
+from tests.stabilize.handover.conftest import program
+from tests.stabilize.tuning.conftest import FRAMES, SIZE, Served, serving
 
 pytestmark = [
     pytest.mark.slow,
@@ -24,6 +28,7 @@ pytestmark = [
     pytest.mark.skipif(EXECUTABLE is None or sys.platform == "win32", reason="needs headless Chromium"),
 ]
 SHOWN = "document.body.dataset.drawn"
+MIDDLE = (0.5, 0.5)
 LOOKS = {"desktop": (1400, "light"), "phone": (390, "dark")}
 
 
@@ -39,13 +44,20 @@ def open_page(browser: Chromium, served: Served, look: str = "desktop") -> None:
     browser.events.clear()
     width, scheme = LOOKS[look]
     browser.open(served.address, width, 900, scheme)
-    browser.wait(f"{SHOWN} && document.getElementById('work').hidden")
+    browser.wait(f"{SHOWN} && document.getElementById('work').hidden && !verdict.textContent.startsWith('So far')")
 
 
 def change(browser: Chromium, element: str, value: Any, event: str = "input") -> None:
     """As a user moves a slider or chooses."""
     found = f"document.getElementById('{element}')"
     browser.run(f"{found}.value = {value!r}; {found}.dispatchEvent(new Event('{event}')); null")
+
+
+def says(browser: Chromium, element: str, text: str) -> str:
+    """Wait until an element's text contains this, and return it."""
+    content = f"document.querySelector({element!r})?.textContent"
+    browser.wait(f"{content}?.includes({text!r})")
+    return str(browser.run(content))
 
 
 def complaints(browser: Chromium) -> list[str]:
@@ -66,7 +78,16 @@ def test_it_loads_and_asks_nobody_else(browser: Chromium, served: Served, look: 
     assert complaints(browser) == []
 
 
-def test_the_page_shows_what_render_writes(browser: Chromium, served: Served) -> None:
+@pytest.fixture
+def turned(browser: Chromium, clip: Path, tmp_path: Path, request: pytest.FixtureRequest) -> Iterator[Served]:
+    with serving(copy_start(clip, tmp_path / "turned.mp4", FRAMES, request.param)) as served:
+        yield served
+        browser.call("Page.navigate", url="about:blank")
+
+
+@pytest.mark.parametrize("turned", [0, 90], indirect=True)
+def test_the_page_shows_what_render_writes(browser: Chromium, turned: Served) -> None:
+    served = turned
     open_page(browser, served)
     change(browser, "seek", 25)
     browser.wait(f"{SHOWN}.startsWith('25 ')")
@@ -75,15 +96,16 @@ def test_the_page_shows_what_render_writes(browser: Chromium, served: Served) ->
     again = "const seek = document.getElementById('seek'); seek.value = 25; seek.dispatchEvent(new Event('input'))"
     data = browser.run(f"(() => {{ {again}; return document.getElementById('steady').toDataURL(); }})()")
     pixels = np.frombuffer(base64.b64decode(data.partition(",")[2]), np.uint8)
-    shown = cv2.cvtColor(cv2.imdecode(pixels, cv2.IMREAD_COLOR), cv2.COLOR_BGR2RGB)
-    path = served.session.clip.solved(number).solution.path
+    shown = np.asarray(cv2.imdecode(pixels, cv2.IMREAD_COLOR_RGB))
+    shown = np.rot90(shown, served.session.clip.info.video.rotation // 90)
+    path = served.session.clip.path(number)
     frames = steady_frames(served.session.clip.info, path, RenderConfig(interpolation="bilinear"))
     written = next(islice(frames, 25, None)).buffer.to_ndarray(format="rgb24")
     assert shown.shape == written.shape == (*SIZE[::-1], 3)
     assert np.abs(shown.astype(float) - written).mean() < 4
     grays = [cv2.cvtColor(one, cv2.COLOR_RGB2GRAY).astype(np.float32) for one in (shown, written)]
-    shift_px, _ = cv2.phaseCorrelate(*grays, cv2.createHanningWindow(SIZE, cv2.CV_32F))
-    assert np.hypot(*shift_px) < 0.05
+    shift_px, _ = cv2.phaseCorrelate(grays[0], grays[1], cv2.createHanningWindow(SIZE, cv2.CV_32F))
+    assert np.linalg.norm(shift_px) < 0.05
 
 
 def test_a_slider_solves_again(browser: Chromium, served: Served) -> None:
@@ -114,3 +136,111 @@ def test_it_renders(browser: Chromium, served: Served, clip: Path) -> None:
     browser.wait("document.getElementById('rendering-text').textContent.includes('from_page.mp4 is written')")
     assert clip.with_name("from_page.mp4").exists()
     assert complaints(browser) == []
+
+
+def test_a_dragged_slider_sets_key_frames(browser: Chromium, served: Served) -> None:
+    open_page(browser, served)
+    browser.drag("[aria-label='Horizon: set a key frame here']", MIDDLE)
+    change(browser, "seek", 30)
+    browser.drag("[aria-label=Horizon]", (0.05, 0.5), MIDDLE, (1.1, 0.5))
+    says(browser, "#command", "--horizon 0.0:0.0,1.0:45.0")
+    assert complaints(browser) == []
+
+
+def test_a_long_clip_shows_a_draft_and_then_the_whole(browser: Chromium, tmp_path: Path) -> None:
+    loop = [CLIPS / "handheld.mp4", "-vf", "scale=96:54,loop=4:200", "-frames:v", 720, tmp_path / "long.mp4"]
+    program("ffmpeg", "-i", *loop)
+    with serving(tmp_path / "long.mp4") as served:
+        open_page(browser, served)
+        change(browser, "seek", 500)
+        change(browser, "set-path-max_crop", "0.05", "change")
+        says(browser, "#steady-state", "a draft")
+        browser.wait("document.getElementById('steady-state').textContent === ''")
+        assert "--max-crop 0.05" in browser.run("command.textContent") and complaints(browser) == []
+
+
+def test_tab_reaches_every_control_and_arrows_move_sliders_of_whole_numbers(browser: Chromium, served: Served) -> None:
+    open_page(browser, served)
+    count = browser.run("""for (const group of document.querySelectorAll('details')) group.open = true;
+        const all = document.querySelectorAll('button, select, summary, #filmed, input:not([type=radio]), :checked');
+        var left = new Set([...all].filter((one) => one.tagName !== 'OPTION' && one.checkVisibility()));
+        addEventListener('focusin', (event) => left.delete(event.target)); left.size""")
+    for _ in range(count + 1):
+        browser.key("Tab", "Tab", 9)
+    assert count > 60 and browser.run("[...left].map((one) => one.outerHTML)") == []
+    browser.run("""document.querySelector('[aria-label="Look ahead"]').focus()""")
+    browser.key("Home", "Home", 36)
+    for _ in range(35):
+        browser.key("ArrowRight", "ArrowRight", 39)
+    assert browser.run("document.getElementById('set-path-look_ahead').value") == "1"
+
+
+def test_each_preset_plays_in_a_loop_and_is_chosen_by_its_picture(browser: Chromium, served: Served) -> None:
+    open_page(browser, served)
+    browser.drag("#presets > :last-child", MIDDLE)
+    says(browser, "#previews > :last-child", "keeps")
+    for moment in ("> 25", "< 20"):
+        browser.wait(f"document.getElementById('seek').value {moment}")
+    pictures = browser.run("""document.getElementById('seek').dispatchEvent(new Event('input'));
+        [...document.querySelectorAll('#previews canvas')].map((one) => one.toDataURL())""")
+    assert len(set(pictures)) >= 4 and min(map(len, pictures)) > 20_000
+    browser.drag("#previews > :nth-child(4)", MIDDLE)
+    says(browser, "#command", "--zoom static")
+    assert complaints(browser) == []
+
+
+def test_mouse_and_keys_point_at_the_subject_of_an_upright_clip(browser: Chromium, clip: Path, tmp_path: Path) -> None:
+    with serving(copy_start(clip, tmp_path / "upright.mp4", FRAMES, 90)) as served:
+        open_page(browser, served)
+        change(browser, "seek", 3)
+        wide = browser.run("filmed.clientWidth / filmed.clientHeight") / (180 / 320)  # it has black bars at its sides
+        browser.drag("#filmed", (0.5 + 30.5 / 180 / wide, 80.5 / 320))
+        says(browser, "#command", "--subject 120,80@0.1")
+        browser.key("ArrowDown", "ArrowDown", 40, shift=True)
+        browser.key("Enter", "Enter", 13)
+        browser.wait("/--subject 120,8[67]@0.1/.test(command.textContent)")
+        says(browser, "#verdict", "subject")
+        browser.drag("#let-go", MIDDLE)
+        browser.wait("!command.textContent.includes('--subject')")
+        assert complaints(browser) == []
+        browser.call("Page.navigate", url="about:blank")
+
+
+def test_a_nudged_log_fits_worse_either_way_and_is_not_compared_again(browser: Chromium, handheld: Path) -> None:
+    with serving(handheld) as served:
+        open_page(browser, served)
+        analysis, figures = served.session.clip.analysis, r"-?\d+\.\d+"
+        offset_ms, _, residual = map(float, re.findall(figures, says(browser, "#log-text", "handheld.csv")))
+        for nudge_ms in (-10, 10):
+            change(browser, "set-gyro-nudge_ms", nudge_ms, "change")
+            text = says(browser, "#log-text", f"Offset {offset_ms + nudge_ms:.1f}")
+            assert float(re.findall(figures, text)[2]) > 1.2 * residual
+        says(browser, "#command", "--gyro-nudge 10")
+        assert served.session.clip.analysis is analysis and analysis.known and analysis.known.log
+        found, later = (analysis.known.log.rotation(nudge_ms)[0] for nudge_ms in (0, 5))
+        assert found and later
+        moved, per_frame = later.orientation - found.orientation, np.gradient(found.orientation, axis=0)
+        assert np.sum(moved * per_frame) / np.sum(per_frame**2) == pytest.approx(0.005 * 30, rel=0.25)
+
+
+def test_a_clip_of_a_batch_is_tuned_and_steadied_again(browser: Chromium, clip: Path, tmp_path: Path) -> None:
+    clips = [str(copy_start(clip, tmp_path / name, FRAMES)) for name in ("a.mp4", "b.mp4")]
+    words = [sys.executable, "-m", "stabilize", "batch", *clips, "-o", str(tmp_path / "out"), "--tune", "--no-browser"]
+    with subprocess.Popen(words, stdout=subprocess.PIPE, text=True) as batch:
+        try:
+            assert batch.stdout is not None
+            browser.open(next(line.strip() for line in batch.stdout if line.startswith("http")))
+            browser.events.clear()
+            browser.drag("a[href='1/'] img", MIDDLE)
+            says(browser, "#name", "b.mp4")
+            change(browser, "set-path-max_crop", "0.01", "change")
+            browser.run("document.getElementById('put-back').click()")
+            says(browser, "li:has([href='1/'])", "Tuned: path.max_crop=0.01")
+            browser.wait("document.readyState === 'complete'")
+            browser.drag("button", MIDDLE)
+            assert batch.wait(60) == 0
+            said = batch.stdout.read()
+            assert "a.mp4: done before" in said and re.search(r"b\.mp4: .*9[89] % of the picture", said)
+            assert complaints(browser) == []
+        finally:
+            batch.terminate()

@@ -13,17 +13,22 @@ import numpy as np
 import pytest
 
 from stabilize import analyse
+from stabilize.batches.jobs import find_jobs
+from stabilize.batches.tuned import put_back
 from stabilize.cli.app import command as program
 from stabilize.cli.options import Choices
 from stabilize.config import Config, entries
-from stabilize.errors import InputError
+from stabilize.core import Motion
+from stabilize.errors import InputError, UsageError
 from stabilize.tuning import form, pictures
 from stabilize.tuning.analysis import Analysis
+from stabilize.tuning.excerpt import solve_excerpt
 from stabilize.video.probe import probe
 from tests.stabilize.tuning.conftest import FRAMES, SIZE
 
 CHOSEN: list[dict[str, Any]] = [
     {},
+    {"gyro.nudge_ms": -2.5, "path.horizon_deg": [[0, 0], [2, 45]]},
     {"path.smoothness_s": [[0, 1], [2.5, 3]], "path.max_crop": 0.123456789, "path.strength.roll": [[0, 0], [1, 0.5]]},
     {"path.aspect": "9:16", "path.tripod": True, "motion.subject": "100,50.5@0.25", "path.horizon_deg": 2},
     {"motion.mesh": False, "encode.preset": "8", "encode.pix_fmt": "yuv420p", "render.no_enlarge": True},
@@ -37,7 +42,12 @@ def test_the_command_line_says_the_same(values: dict[str, Any], monkeypatch: pyt
     assert "-o" not in words
     found: list[Config] = []
     resolve = Choices.resolve
-    monkeypatch.setattr(Choices, "resolve", lambda self: found.append(resolve(self)) or found[-1])
+
+    def noted(self: Choices) -> Config:
+        found.append(resolve(self))
+        return found[-1]
+
+    monkeypatch.setattr(Choices, "resolve", noted)
     with pytest.raises(Exception, match=r"a b\.mp4"):  # no such file
         program().main(args=words, standalone_mode=False)
     assert found[0] == config
@@ -62,7 +72,7 @@ def test_every_setting_has_a_control_or_is_left_to_the_command_line() -> None:
 
 def test_pictures_are_exact_in_any_order_and_few_are_kept(clip: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     with av.open(str(clip)) as container:
-        frames = {frame.pts: frame.to_ndarray(format="rgb24") for frame in container.decode(video=0)}
+        frames = {frame.pts or 0: frame.to_ndarray(format="rgb24") for frame in container.decode(video=0)}
     monkeypatch.setattr(pictures, "KEPT_BYTES_MAX", 100_000)
     shown = pictures.Pictures(probe(clip))
     times = sorted(frames)
@@ -70,7 +80,7 @@ def test_pictures_are_exact_in_any_order_and_few_are_kept(clip: Path, monkeypatc
     for index in (20, 21, 5, 39, 0, 20, 38):
         picture = shown.at(times[index])
         assert picture.pts == times[index]
-        pixels = cv2.cvtColor(cv2.imdecode(np.frombuffer(picture.jpeg, np.uint8), cv2.IMREAD_COLOR), cv2.COLOR_BGR2RGB)
+        pixels = np.asarray(cv2.imdecode(np.frombuffer(picture.jpeg, np.uint8), cv2.IMREAD_COLOR_RGB))
         distances = {pts: float(np.abs(pixels.astype(float) - other).mean()) for pts, other in frames.items()}
         assert min(distances, key=distances.__getitem__) == picture.pts and distances[picture.pts] < 6
     assert shown.at(times[7] - 1).pts == times[7], "the first frame at a time or after it"
@@ -115,3 +125,26 @@ def test_a_failed_analysis_says_why(tmp_path: Path, clip: Path) -> None:
     file.write_bytes(b"")
     analysis = Analysis(info, Config(), None)
     assert analysis.ended.wait(20) and "clip.mp4" in analysis.error and analysis.known is None
+
+
+def test_key_frames_stay_at_their_frames_in_an_excerpt(handheld_motion: Motion) -> None:
+    config = form.changed(Config(), {"path.max_crop": [[0.5, 0.2], [1.4, 0.2], [1.5, 0.01]]})
+    path = solve_excerpt(handheld_motion, None, config, slice(20, 60))
+    assert np.array_equal(path.timeline.pts, handheld_motion.timeline.pts[20:60])
+    assert path.crop[25:].max() < 0.0105 < path.crop[:10].max()
+
+
+def test_what_is_put_back_holds_for_that_clip_alone(tmp_path: Path) -> None:
+    (tmp_path / "list.csv").write_text("source,path.horizon_deg\na.mp4,2\nb.mp4,2\n")
+    put_back(tmp_path, tmp_path / "b.mp4", {"path.horizon_deg": None})
+    put_back(tmp_path, tmp_path / "b.mp4", {"path.max_crop": [[1, 0.1]]})
+    paths = [job.config.path for job in find_jobs([tmp_path / "list.csv"], tmp_path, Config())]
+    assert [(path.horizon_deg, path.max_crop) for path in paths] == [(2, 0.2), (None, ((1, 0.1),))]
+
+
+@pytest.mark.parametrize("text", ["{", "[]", '{"a.mp4": 1}', '{"a.mp4": {"path.solver": "my.plugin"}}'])
+def test_a_damaged_list_of_tuned_clips_is_named_and_kept(tmp_path: Path, text: str) -> None:
+    (tmp_path / "stabilize-tuned.json").write_text(text)
+    with pytest.raises(UsageError, match=r"stabilize-tuned\.json"):
+        put_back(tmp_path, tmp_path / "b.mp4", {})
+    assert (tmp_path / "stabilize-tuned.json").read_text() == text

@@ -76,7 +76,15 @@ def test_files_are_written_beside_the_output_alone(served: Served, question: str
 
 @pytest.mark.parametrize(
     "settings",
-    [{"gyro.lens": "/etc/passwd"}, {"part.end_s": 1}, {"path.solver": "os.system"}, {"path.max_crop": 7}, {"no": 1}, 3],
+    [
+        {"gyro.lens": "/etc/passwd"},
+        {"part.end_s": 1},
+        {"path.solver": "os.system"},
+        {"path.max_crop": 7},
+        {"no": 1},
+        3,
+        {"path.zoom": []},
+    ],
 )
 def test_settings_that_reach_further_or_are_none_are_refused(served: Served, settings: Any) -> None:
     status, answer = told(served, "solve", settings=settings)
@@ -95,9 +103,15 @@ def test_a_path_is_solved_and_its_fields_are_those_of_the_renderer(served: Serve
     assert "--max-crop 0.1" in facts["command"]
     body = ask(served, f"fields/{facts['number']}/10/5")[1]
     fields = np.frombuffer(body, np.float32).reshape(5, *facts["nodes"], 2)
-    path = served.session.clip.solved(facts["number"]).solution.path
+    path = served.session.clip.path(facts["number"])
     source_px = path.field(12, float(path.timeline.time_s[12])).source_px
     assert np.allclose(fields[2] * (320, 180) - 0.5, source_px, atol=1e-3)
+
+
+@pytest.mark.parametrize("frame", [-1, 0.5, None, "1"])
+def test_a_draft_is_of_a_frame(served: Served, frame: Any) -> None:
+    assert told(served, "draft", frame=frame)[0] == 400
+    assert told(served, "draft", frame=10**9) == (200, {})
 
 
 def test_pictures_are_the_frames_asked_for(served: Served) -> None:

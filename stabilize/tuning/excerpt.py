@@ -1,0 +1,52 @@
+"""Some frames of a clip as a clip of their own: they are solved in the same time, however long the whole is."""
+
+from __future__ import annotations
+
+from dataclasses import fields, replace
+from typing import Any
+
+import numpy as np
+
+from stabilize.config import Config, entries, nested, updated
+from stabilize.core import Motion, Timeline
+from stabilize.fields.rotation import CameraRotation
+from stabilize.matches import no_matches
+from stabilize.path.keyframes import values_at
+from stabilize.path.measure import SolvedPath
+from stabilize.pipeline import solve
+
+SHOWN_S = 3.0
+AROUND_S = 6.0  # on either side of what is shown, since a path is free at its ends: benchmarks/README.md
+
+
+def frames_around(timeline: Timeline, frame: int) -> slice:
+    """Those to solve for a look at the seconds from one frame on."""
+    at_s = timeline.time_at(frame)
+    return slice(timeline.locate(at_s - AROUND_S)[0], timeline.locate(at_s + SHOWN_S + AROUND_S)[0] + 1)
+
+
+def solve_excerpt(motion: Motion, rotation: CameraRotation | None, config: Config, frames: slice) -> SolvedPath:
+    """The path of these frames alone. Raises like `pipeline.solve`."""
+    timeline, count = motion.timeline, len(motion.timeline)
+    subject = motion.subject and replace(motion.subject, **_arrays(motion.subject, frames, count))
+    times = replace(timeline, pts=timeline.pts[frames])
+    part = replace(motion, timeline=times, matches=no_matches(), subject=subject, **_arrays(motion, frames, count))
+    rotation = rotation and replace(rotation, **_arrays(rotation, frames, count))
+    return solve(part, _since(config, timeline.time_at(frames.start)), None, rotation)
+
+
+def _arrays(whole: Any, frames: slice, count: int) -> dict[str, Any]:
+    """The parts of a dataclass's arrays, which have a row for each of `count` frames, or for each pair."""
+    pairs = slice(frames.start, frames.stop - 1)
+    values = ((field.name, getattr(whole, field.name)) for field in fields(whole))
+    return {name: one[frames if len(one) == count else pairs] for name, one in values if isinstance(one, np.ndarray)}
+
+
+def _since(config: Config, start_s: float) -> Config:
+    """The same key frames on a clock that begins later."""
+    for entry in entries(config.path, "path."):
+        if isinstance(entry.default, tuple):
+            first = 0.0, float(values_at(entry.default, np.array([start_s]))[0])
+            later = [(time_s - start_s, value) for time_s, value in entry.default if time_s > start_s]
+            config = updated(config, nested(entry.name, [first, *later]))
+    return config

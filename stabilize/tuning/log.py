@@ -1,0 +1,52 @@
+"""A clip's gyroscope log: compared with the picture once, and then moved by hand as often as is wanted."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from functools import lru_cache, partial
+from pathlib import Path
+from typing import Any
+
+import numpy as np
+
+from gyro.plot import log_rates, video_rates
+from gyro.readers import Candidate
+from localfiles.text import clean
+from stabilize.core import Motion
+from stabilize.gyroscope.match import compare_logs, nudged
+from stabilize.gyroscope.synchronised import rotation_by
+from stabilize.settings import GyroConfig
+
+DIGITS = 2  # after the point, of degrees per second
+
+
+class Log:
+    """The first of some logs that agrees with a motion, or else one that does not."""
+
+    def __init__(self, motion: Motion, logs: Iterator[Candidate], config: GyroConfig) -> None:
+        comparison = compare_logs(motion, logs, config)
+        self.rotation = lru_cache(maxsize=2)(partial(rotation_by, motion, comparison))
+        """For a nudge in ms: the camera's rotation or None, and notes for the user."""
+        self._match = match = comparison.match
+        if match is not None:
+            self._time_s, self._picture_rad_s = video_rates(match.tracks, match.sync.focal_px)
+
+    def facts(self, nudge_ms: float) -> dict[str, Any]:
+        """What the page shows: rates (3, n-1) in degrees a second, null where there are none. Empty without a log."""
+        if self._match is None:
+            return {}
+        match = nudged(self._match, nudge_ms)
+        picture, log = np.degrees(self._picture_rad_s), np.degrees(log_rates(match, self._time_s))
+        logged_s = match.sync.log_time(self._time_s)
+        picture[np.bincount(match.tracks.pair, minlength=len(picture)) == 0] = np.nan
+        log[(logged_s < match.log.time_s[0]) | (logged_s > match.log.time_s[-1])] = np.nan
+        squares = np.sum((picture - log) ** 2, axis=1)
+        return {
+            "name": clean(Path(match.log.source).name),
+            "refusal": match.sync.refusal,
+            "offsetMs": 1000 * match.sync.offset_s,
+            "errorMs": 1000 * match.sync.std["offset_s"],
+            "residual": float(np.sqrt(np.nanmean(squares))) if np.isfinite(squares).any() else None,
+            "picture": picture.T.round(DIGITS).tolist(),
+            "log": log.T.round(DIGITS).tolist(),
+        }
