@@ -26,6 +26,8 @@ nav:
       - Which preset when: presets.md
       - Tuning by eye: tune.md
       - People in front: people.md
+      - Slow motion and hyperlapse: slow-motion.md
+      - 3-D video: stereo.md
       - Questions and answers: faq.md
       - Python: python.md
   - How it works: how-it-works.md

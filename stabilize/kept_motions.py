@@ -81,7 +81,8 @@ def _file(info: MediaInfo, config: Config, matches: bool) -> Path | None:
     code = sorted((file.relative_to(CODE).as_posix(), file.stat().st_mtime_ns) for file in CODE.rglob("*.py"))
     code += [(library.__name__, library.__version__) for library in LIBRARIES]
     # The fingerprint knows only both ends of a file: another one may have the same.
-    content = (source, os.path.realpath(info.path), status.st_mtime_ns, info.span, info.video.interlacing)
+    pictures = info.span, info.video.interlacing, info.video.stereo
+    content = (source, os.path.realpath(info.path), status.st_mtime_ns, pictures)
     facts = (*content, config.motion, motion_look_ahead(config), matches, __version__, code, kernels.USED)
     return cache_folder("motions", FOLDER_VARIABLE) / f"{hashlib.sha256(repr(facts).encode()).hexdigest()[:32]}.npz"
 

@@ -32,6 +32,7 @@ from stabilize.motion.stream import picture_size
 from stabilize.motion.tracker import lost_notes
 from stabilize.online import frames_ahead, solve_online
 from stabilize.parallel import prefetch
+from stabilize.path.hyperlapse import hastened, solve_hyperlapse
 from stabilize.path.keyframes import values_at
 from stabilize.path.measure import SolvedPath, evidence
 from stabilize.path.solvers import FRAME_SOLVERS, ROTATION_SOLVERS, SOLVERS, check_solver, finished
@@ -47,10 +48,12 @@ from stabilize.solution import Solution
 from stabilize.video.fields import with_interlacing
 from stabilize.video.marks import check_flat
 from stabilize.video.open_input import OpenInput, reopen
+from stabilize.video.packing import packed_size
 from stabilize.video.part import part_of
 from stabilize.video.probe import MediaInfo, probe
 from stabilize.video.reader import read_luma, read_rgb
 from stabilize.video.retimed import retimed
+from stabilize.video.stereo import one_eye, with_stereo
 from stabilize.video.writer import VideoWriter
 
 if TYPE_CHECKING:
@@ -77,7 +80,7 @@ def analyse(source: Source, config: Config | None = None, progress: StageProgres
 def used_video(source: Source, config: Config) -> MediaInfo:
     """What is in a video, the part of it that is used, and how its pictures are read. Raises InputError, UsageError."""
     info = source if isinstance(source, MediaInfo) else probe(source)
-    return part_of(with_interlacing(info, config.decode), config.part)
+    return part_of(with_stereo(with_interlacing(info, config.decode), config.decode), config.part)
 
 
 def measure(
@@ -93,16 +96,18 @@ def measure(
     motion becomes final.
     """
     info = source.info if isinstance(source, OpenInput) else source
-    video = info.video
+    video, stereo = one_eye(info.video), info.video.stereo
     if not config.motion.flat:
         check_flat(info.path, video.marks)
     read = READERS[SOURCES[config.motion.flow].needs.pixels]
-    size = picture_size(video.geometry, config.motion)
+    size = packed_size(picture_size(video.geometry, config.motion), stereo)
     keep = compared_stretches(duration_s(info)) if matches else None
     with read(source, size) as reader, prefetch(reader, READ_AHEAD_FRAMES) as frames:
         report = (lambda done: progress("analyse", done, video.frames)) if progress else None
         most, form = motion_look_ahead(config), (video.geometry, video.time_base, config.motion)
-        motion = estimate_motion(frames, *form, progress=report, keep=keep, look_ahead_max=most, heard=heard)
+        motion = estimate_motion(
+            frames, *form, progress=report, keep=keep, look_ahead_max=most, heard=heard, eyes=stereo
+        )
         _, absent = further_sources(config.motion.flow, config.motion.device)
         return motion, (*reader.report.warnings, *absent, *spool.memory_warning(motion.mesh))
 
@@ -148,6 +153,9 @@ def solve(
         from stabilize.gyroscope.corrected import correct_frames  # imported late: most runs do not need it
 
         motion, fields, correction = correct_frames(motion, fields, config.gyro, config.path.lens_correction)
+    if (times := config.render.hyperlapse) is not None:
+        camera = camera_path(motion, hastened(config.fuse, times), fields)
+        return finished(solve_hyperlapse(camera, times, config.path, solver_progress), correction, config.path)
     if config.path.solver == "online":
         return replace(solve_online(motion, config, fields, solver_progress), correction=correction)
     camera = camera_path(motion, config.fuse, fields)
@@ -322,7 +330,7 @@ def check_output(video: OpenInput, target: PathLike, config: Config, mask: PathL
     if mask is not None:
         check_mask(video.info, mask, target, border, config.encode.overwrite)
     open_backend(config.render, video.info.video.colour.chroma_location)
-    check_networks(config.render, border)
+    check_networks(config.render, border, video.info.video)
     check_solver(config.path.solver)
 
 

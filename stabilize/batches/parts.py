@@ -60,7 +60,7 @@ def stabilize_in_parts(
     which only a part is used.
     """
     if config.render.has_own_times:
-        raise UsageError("--slow, --speed and --output-fps are rendered by one process: leave --workers out")
+        raise UsageError("--slow, --speed, --fps and --hyperlapse are rendered by one process: leave --workers out")
     analysis, rendering = partial(_analyse, executor), partial(_render, executor, segments)
     return pipeline.stabilize_video(source, target, config, progress, gyro, analysis=analysis, rendering=rendering)
 
@@ -71,7 +71,7 @@ def _analyse(
     """Like `pipeline.measure`."""
     info = source.info if isinstance(source, OpenInput) else source
     count = math.ceil(pipeline.duration_s(info) / PART_S)
-    if count > 1 and not config.motion.is_undivided and not info.is_part:
+    if count > 1 and not config.motion.is_undivided and not info.is_part and info.video.stereo is None:
         if not config.motion.flat:
             check_flat(info.path, info.video.marks)
         first_pts = _first_pts(info, config)

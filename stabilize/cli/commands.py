@@ -11,7 +11,7 @@ import typer
 from localfiles import check_target
 from stabilize.cli import saved
 from stabilize.cli.forecast import say_forecast
-from stabilize.cli.inputs import find_sequence, video_file
+from stabilize.cli.inputs import find_sequence, video_file, with_rate
 from stabilize.cli.options import Choices, with_settings_options
 from stabilize.errors import UsageError, file_errors
 from stabilize.parallel import use_one_opencv_thread
@@ -107,7 +107,7 @@ def analyse(
 ) -> None:
     """Measure the motion of a video and save it for `solve` and `render`."""
     source, config = require_video(source), choices.resolve()
-    opened = context.with_resource(video_file(source, find_sequence([source], config), output, config))
+    opened = context.with_resource(video_file(source, find_sequence([source]), output, config))
     from stabilize import pipeline, spool
     from stabilize.artifacts import fingerprint, save_motion
     from stabilize.cli.progress import progress
@@ -199,12 +199,13 @@ def render(
     from stabilize.video.fields import with_interlacing
     from stabilize.video.probe import probe
 
-    opened = context.with_resource(video_file(source, find_sequence([source], config), output, config))
+    opened = context.with_resource(video_file(source, find_sequence([source]), output, config))
     if inverse and path is not None:
         from stabilize.cli.inverse import shake_again
 
         shake_again(opened, path, video, output, choices=choices, quiet=quiet, as_json=as_json)
         return
+    config = with_rate(config, opened.pictures)
     info = with_interlacing(probe(opened.file), config.decode)
     solution = None if path is None else saved.solution_of(path, info.path)
     output = output or default_output(opened.name.absolute(), config.encode.codec)
@@ -237,7 +238,8 @@ def info(
     from stabilize.video.probe import probe
 
     use_one_opencv_thread()
-    opened = context.with_resource(video_file(source, find_sequence([source], config), output, config))
+    opened = context.with_resource(video_file(source, find_sequence([source]), output, config))
+    config = with_rate(config, opened.pictures)
     known = with_interlacing(probe(opened.file), config.decode)
     found = next(candidate_logs(known.path, None, config.gyro, known.tracks) or iter(()), None)
     log = None if found is None or found.log is None else found.log.source

@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -45,17 +45,21 @@ def video_file(source: Path, pictures: Pictures | None, output: Path | None, con
         yield Input(file, name, pictures)
 
 
-def find_sequence(sources: Sequence[Path], config: Config) -> Pictures | None:
-    """The numbered pictures that are meant; None for videos, and for a folder with any below it.
-
-    Raises UsageError where --fps is given for what has times of its own.
-    """
+def find_sequence(sources: Sequence[Path]) -> Pictures | None:
+    """The numbered pictures that are meant; None for videos, and for a folder with any below it."""
     from stabilize.video.pictures import find_pictures
 
-    found = None if _is_folder_of_videos(sources) else find_pictures(sources)
-    if found is None and config.decode.fps is not None:
-        raise UsageError(f"{sources[0]}: has times of its own; --fps is the rate of numbered pictures, as img%04d.png")
-    return found
+    return None if _is_folder_of_videos(sources) else find_pictures(sources)
+
+
+def with_rate(config: Config, pictures: Pictures | None = None) -> Config:
+    """The settings for an input: a video has a rate of its own, so --fps is that of its output. Raises UsageError."""
+    fps = config.decode.fps
+    if pictures is not None or fps is None:
+        return config
+    if config.render.fps not in (None, fps):
+        raise UsageError("for a video, --fps and --output-fps both say the rate of the output: leave one out")
+    return replace(config, decode=replace(config.decode, fps=None), render=replace(config.render, fps=fps))
 
 
 def _is_folder_of_videos(sources: Sequence[Path]) -> bool:

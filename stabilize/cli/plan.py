@@ -9,11 +9,13 @@ from typing import Any
 
 from stabilize.config import Config
 from stabilize.rendering.size import planned_size
+from stabilize.rendering.stereo import check_eyes
 from stabilize.video.codecs import Encoding
 from stabilize.video.containers import TrackPlan, check_tracks, default_output, is_regenerated
 from stabilize.video.plan import OutputPlan, plan_output
 from stabilize.video.probe import MediaInfo, Track, VideoInfo
 from stabilize.video.retimed import retimed
+from stabilize.video.stereo import with_stereo
 
 LARGER = "the output will be larger than that, by as much as the path needs to show all frames whole"
 
@@ -39,6 +41,8 @@ class Plan:
 def plan(info: MediaInfo, target: Path | None, config: Config) -> Plan:
     """Plan the output. Raises UsageError for settings that the video or the container does not allow."""
     target = target or default_output(info.path, config.encode.codec)
+    info = with_stereo(info, config.decode)
+    check_eyes(config.render, info.video)
     size = planned_size(info.video, config.path, config.render)
     output = plan_output(retimed(info, config.render), target, config.encode, size)
     if config.path.frame == "expand":
@@ -121,6 +125,7 @@ def _video(info: MediaInfo) -> str:
         f"pixel aspect ratio {video.sample_aspect_ratio}" if video.sample_aspect_ratio != 1 else "",
         f"turned by {video.rotation} degrees{_shown(video)}" if video.rotation else "",
         "interlaced" if video.interlaced else "",
+        f"3-D ({video.stereo.name}{', squeezed' * video.stereo.squeezed})" if video.stereo else "",
     ]
     return ", ".join(filter(None, facts))
 

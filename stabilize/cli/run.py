@@ -18,7 +18,7 @@ from localfiles.leftovers import temporary_folder
 from localfiles.terminal import complain
 from stabilize.cli.commands import Gyro, Json, Mask, Output, Overwrite, Quiet, Scheduler, require_video
 from stabilize.cli.forecast import say_forecast
-from stabilize.cli.inputs import Input, describe, find_sequence, video_file
+from stabilize.cli.inputs import Input, describe, find_sequence, video_file, with_rate
 from stabilize.cli.options import Choices, parse_clock, with_settings_options
 from stabilize.cli.progress import duration
 from stabilize.errors import UsageError, file_errors
@@ -97,7 +97,8 @@ def run(
     config = choices.resolve()
     source = require_video(sources[0] if sources else None)
     extras = Extras(preview, compare, mask, gyro, workers, scheduler, cached, quiet, as_json)
-    pictures = find_sequence(sources or [], config)
+    pictures = find_sequence(sources or [])
+    config = with_rate(config, pictures)
     if pictures is None and (len(sources or ()) > 1 or os.path.isdir(source)):
         _steady_several(sources or [], output, config, extras)
         return
@@ -144,7 +145,7 @@ def _check_extras(config: Config, extras: Extras) -> None:
     if extras.mask is not None and extras.workers > 1:
         raise UsageError("--mask and --workers cannot be used together")
     if extras.compare is not None and config.render.has_own_times:
-        raise UsageError("--compare shows frames of the same time: leave --slow, --speed and --output-fps out")
+        raise UsageError("--compare shows frames of the same time: leave --slow, --speed, --fps and --hyperlapse out")
     if extras.workers > 1 and (config.part != PartConfig() or extras.preview is not None):
         raise UsageError("--workers renders whole videos: leave --start, --end and --preview out")
 

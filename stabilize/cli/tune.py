@@ -14,6 +14,7 @@ import typer
 
 from localfiles.terminal import complain, say
 from stabilize.cli.commands import Gyro, Input, Output, require_video
+from stabilize.cli.inputs import with_rate
 from stabilize.cli.options import Choices, with_settings_options
 from stabilize.cli.signals import asking
 from stabilize.errors import UsageError
@@ -40,7 +41,9 @@ def tune(
     browser: Browser = True,
 ) -> None:
     """Choose settings by looking at the result, on a page that only this machine can open. Ctrl-C ends it."""
-    source, config = require_video(source), choices.resolve()
+    source, config = require_video(source), with_rate(choices.resolve())
+    if config.render.hyperlapse is not None:
+        raise UsageError("the page shows all frames: give --hyperlapse to `stabilize run`")
     check_libraries()
     from stabilize.pipeline import used_video
     from stabilize.tuning.answers import Session

@@ -90,6 +90,8 @@ def solve_by_frames(
     """The path of a network that looks at the frames again. Raises like `solve_dut`, and InputError."""
     if video is None:
         raise UsageError(f"the solver '{config.solver}' looks at the frames: give the video, too (--video)")
+    if video.video.stereo is not None:
+        raise UsageError(f"the solver '{config.solver}' knows no 3-D video: choose another one, or add --stereo off")
     require_torch(f"the solver '{config.solver}'")
     size, poses_of = {"stabnet": _stabnet, "xu2018": _xu2018}[config.solver](camera.geometry.half_extent)
     with read_luma(video, size) as reader:

@@ -21,7 +21,7 @@ BACKENDS: Registry[Backend] = Registry("stabilize.renderers", {"cpu": CpuWarp, "
 
 def open_backend(config: RenderConfig, siting: str) -> Warp:
     """The backend of the settings. Raises UsageError where it, its device or its kernel is not there."""
-    networks = config.fill_net or config.restore
+    networks = config.fill_net or config.restore or config.between != "flow"
     if config.backend == "cpu" and not networks and config.device not in ("auto", "cpu"):
         raise UsageError(f"render.device={config.device} needs render.backend=torch; the cpu backend knows no devices")
     return BACKENDS[config.backend](config, siting)

@@ -49,7 +49,7 @@ def check_video(info: MediaInfo, path: StablePath) -> None:
     if (made.width, made.height) != (video.width, video.height):
         raise MotionError(
             f"{info.path}: is {video.width}x{video.height}, the motion was measured on {made.width}x{made.height}; "
-            "analyse it again"
+            "analyse it again, or give the same --stereo"
         )
     if made.rotation not in (None, video.rotation):
         raise MotionError(
@@ -59,7 +59,7 @@ def check_video(info: MediaInfo, path: StablePath) -> None:
     if path.timeline.time_base != video.time_base:
         raise MotionError(
             f"{info.path}: counts time in units of {video.time_base} s, the motion was measured on a video that counts "
-            f"in {path.timeline.time_base} s; analyse it again, or give the same --deinterlace"
+            f"in {path.timeline.time_base} s; analyse it again, or give the same --deinterlace and --hyperlapse"
         )
 
 

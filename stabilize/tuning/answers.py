@@ -16,6 +16,7 @@ from stabilize.tuning.clip import Clip
 from stabilize.tuning.excerpt import SHOWN_S
 from stabilize.tuning.pictures import Pictures
 from stabilize.tuning.rendering import Rendering
+from stabilize.video.stereo import one_eye
 
 PutBack = Callable[[Mapping[str, Any]], None]
 """Gives changed settings, by their full names, to the batch that a clip is of."""
@@ -58,7 +59,7 @@ class Session:
 
 def clip_facts(session: Session, asked: Mapping[str, Any]) -> dict[str, Any]:
     """What stays as it is."""
-    info, video = session.clip.info, session.clip.info.video
+    info, video = session.clip.info, one_eye(session.clip.info.video)
     return {
         "name": clean(info.path.name),
         "width": video.width,

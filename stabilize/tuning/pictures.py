@@ -14,9 +14,11 @@ from stabilize.core import UInt8
 from stabilize.errors import InputError
 from stabilize.motion.stream import analysis_size
 from stabilize.parallel import prefetch
+from stabilize.video.packing import packed_size
 from stabilize.video.probe import MediaInfo
 from stabilize.video.reader import read_rgb
 from stabilize.video.span import Span
+from stabilize.video.stereo import one_eye
 
 LONG_SIDE_PX = 720
 QUALITY = 82  # of the JPEG pictures, 0 to 100
@@ -39,7 +41,7 @@ class Pictures:
     """The frames of a video around the last one that was asked for. Several threads may ask at once."""
 
     def __init__(self, info: MediaInfo) -> None:
-        self.size = analysis_size(info.video.geometry, LONG_SIDE_PX)
+        self.size = analysis_size(one_eye(info.video).geometry, LONG_SIDE_PX)
         """(width, height) in square px."""
         self._info = info
         self._near_ticks = ON_THE_WAY_S_MAX / float(info.video.time_base)
@@ -74,8 +76,10 @@ class Pictures:
     def _enter(self, pts: int) -> None:
         self._reading.close()
         self._last, self._since = None, pts
-        reader = self._reading.enter_context(read_rgb(self._info, self.size, Span(pts, self._info.span.stop)))
-        pictures = (Picture(at, _jpeg(rgb)) for at, rgb in reader)
+        stereo = self._info.video.stereo
+        size = packed_size(self.size, stereo)
+        reader = self._reading.enter_context(read_rgb(self._info, size, Span(pts, self._info.span.stop)))
+        pictures = (Picture(at, _jpeg(stereo.halves(rgb)[0] if stereo else rgb)) for at, rgb in reader)
         self._coming = self._reading.enter_context(prefetch(pictures, AHEAD_FRAMES))
 
     def _keep(self, picture: Picture) -> None:

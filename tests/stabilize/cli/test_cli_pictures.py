@@ -79,11 +79,6 @@ def test_messages(words, message, tmp_path, monkeypatch, cli):
     assert result.code in {2, 3} and message in result.err and result.err.count("\n") == 1
 
 
-def test_a_video_has_no_other_rate(clip: Path, cli: Callable[..., object]) -> None:
-    result = cli("run", clip, "--fps", "10")
-    assert result.code == 2 and "--fps" in result.err  # type: ignore[attr-defined]
-
-
 @pytest.mark.parametrize("suffix, deep", [("png", False), ("png", True), ("tif", True), ("jpg", False)])
 def test_pictures_are_written_with_the_numbers_of_the_input(suffix, deep, tmp_path, cli):
     write(tmp_path / "in", "a%03d.png", [5, 6, 9], deep)
