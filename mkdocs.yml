@@ -25,6 +25,7 @@ nav:
       - Tutorial: tutorial.md
       - Which preset when: presets.md
       - Tuning by eye: tune.md
+      - Hand-over to editors: editors.md
       - People in front: people.md
       - Slow motion and hyperlapse: slow-motion.md
       - 3-D video: stereo.md
