@@ -39,7 +39,8 @@ def network_costs(config: RenderConfig, size: tuple[int, int], ratio: float) -> 
 def _cost(name: str, size: tuple[int, int], time: float, device: Device) -> Cost:
     require_network(name, device)
     from stabilize.nets.cost import Cost, seconds_of
-    from stabilize.nets.estimator import SIDE_MIN_PX, FlowEstimator
+    from stabilize.nets.estimator import FlowEstimator
+    from stabilize.nets.exported import SIDE_MIN_PX
     from stabilize.nets.pictures import picture_network
 
     network = picture_network(name, device)
