@@ -9,6 +9,7 @@ from pathlib import Path
 
 from stabilize.config import Config
 from stabilize.core import Motion, Timeline
+from stabilize.errors import UsageError
 from stabilize.gyroscope.find import candidate_logs
 from stabilize.gyroscope.match import Comparison, compare_logs
 from stabilize.gyroscope.synchronised import rotation_by
@@ -17,6 +18,7 @@ from stabilize.kept_motions import measure_once
 from stabilize.path.measure import SolvedPath
 from stabilize.pipeline import solve_with
 from stabilize.progress import StageProgress
+from stabilize.rendering.matching import check_video
 from stabilize.video.probe import MediaInfo
 
 
@@ -38,6 +40,10 @@ class Footage:
     """For the user, of all that was computed so far."""
 
     def __post_init__(self) -> None:
+        if self.info.video.stereo is not None:
+            raise UsageError(f"{self.info.path}: is read as two eyes, which no file for editors holds: use `run`")
+        if self.config.render.hyperlapse is not None:
+            raise UsageError("no file for editors holds a hyperlapse: leave render.hyperlapse out, or use `run`")
         self._logs = candidate_logs(self.info.path, self.gyro, self.config.gyro, self.info.tracks)
 
     @cached_property
@@ -57,10 +63,12 @@ class Footage:
     @cached_property
     def path(self) -> SolvedPath:
         if self.saved_path is not None:
+            check_video(self.info, self.saved_path)
             return self.saved_path
         rotation, notes = rotation_by(self.motion, self.comparison, self.config.gyro.nudge_ms)
         solution = solve_with(self.motion, rotation, self.config, self.progress, self.info)
         self.notes += (*notes, *solution.evidence.notes)
+        check_video(self.info, solution.path)  # a saved motion may be of one eye, or of fields
         return solution.path
 
     @cached_property

@@ -64,6 +64,8 @@ def load_trf(file: Path, info: MediaInfo, progress: StageProgress | None = None)
     The video is read for the times of its frames. Raises InputError, and MotionError for a file that is damaged or
     plainly of another video.
     """
+    if info.video.stereo is not None:
+        raise MotionError(f"{file}: is of both eyes as one picture: measure the motion with `stabilize analyse`")
     found, geometry = trf.read_trf(file), info.video.geometry
     times = _frame_times(info, progress)
     frames = max(found, default=0) if isinstance(found, dict) else len(found)
