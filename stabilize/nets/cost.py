@@ -16,7 +16,7 @@ from torch.overrides import TorchFunctionMode
 from stabilize.errors import UsageError
 
 MEMORY_VARIABLE = "STABILIZE_NETWORK_GB"
-MEMORY_BYTES = 3e9  # the same on all machines, and so are tiles and output
+MEMORY_BYTES = 3e9  # on a CPU: the same on all machines, and so are tiles and output
 BEYOND_TENSORS = 2.0  # memory of a process over that of its tensors: copies within layers (benchmarks.picture_networks)
 
 

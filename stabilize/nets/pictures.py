@@ -23,7 +23,7 @@ from stabilize.nets.tiling import in_tiles, tiles_of
 from stabilize.nets.weights import load, weights_for
 from stabilize.settings import Device
 
-LARGE_PX = 2560  # long side from which RIFE looks for motion at half the size, as its authors do with 4K
+LARGE_PX = 2560 * 1080  # from this area, which tiles of 4K have too, RIFE looks for motion at half the size
 HALVINGS = 4  # of the time between two frames, for a network that knows only the middle
 MEMORY_PROBE_PX, TIME_PROBE_PX = 128, 256  # sides of the pictures by which a network's cost is found
 LAYER = sum(CHANNELS)
@@ -39,7 +39,7 @@ def _pair(network: nn.Module, frames: Tensor, time: float) -> Tensor:
 
 def _rife(network: nn.Module, frames: Tensor, time: float) -> Tensor:
     """Large pictures with motion from smaller ones."""
-    return network(*frames.unbind(1), time, 0.5 if max(frames.shape[3:]) >= LARGE_PX else 1.0)
+    return network(*frames.unbind(1), time, 0.5 if frames.shape[3] * frames.shape[4] >= LARGE_PX else 1.0)
 
 
 def _flavr(network: flavr.Flavr, frames: Tensor, time: float) -> Tensor:

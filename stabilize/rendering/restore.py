@@ -5,10 +5,9 @@ The neighbours come in the view of the output frame, by the path. So the network
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from dataclasses import replace
 from functools import partial
-from itertools import product
 from threading import Lock
 
 import numpy as np
@@ -25,8 +24,6 @@ from stabilize.settings import Device, RenderConfig, RestoreNet
 from stabilize.video.frame import Frame
 
 REACH_FRAMES = 2  # before and after a frame
-TILE_PX = 512  # side of what is restored at once: memory grows with its area
-OVERLAP_PX = 32  # around it, that the network sees as well
 
 
 def check_restore(config: RenderConfig) -> None:
@@ -53,20 +50,6 @@ def restored(composer: Composer, name: RestoreNet, device: Device) -> Composer:
 
     before, after = max(composer.before, REACH_FRAMES), max(composer.after, REACH_FRAMES)
     return replace(composer, fill=fill, before=before, after=after)
-
-
-def in_tiles(frames: Float32, network: Callable[[Float32], Float32]) -> Float32:
-    """The picture (h, w, 3) that a network makes of frames (n, h, w, 3), part by part."""
-    made: Float32 = np.empty_like(frames[0])
-    for rows, cols in product(*(list(_parts(side)) for side in made.shape[:2])):
-        seen = tuple(slice(max(0, part.start - OVERLAP_PX), part.stop + OVERLAP_PX) for part in (rows, cols))
-        inner = tuple(slice(p.start - s.start, p.stop - s.start) for p, s in zip((rows, cols), seen, strict=True))
-        made[rows, cols] = network(frames[:, *seen])[inner]
-    return made
-
-
-def _parts(length: int) -> Iterator[slice]:
-    return (slice(start, min(start + TILE_PX, length)) for start in range(0, length, TILE_PX))
 
 
 def _network(name: RestoreNet, device: Device) -> Callable[[Float32], Float32]:

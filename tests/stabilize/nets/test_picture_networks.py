@@ -19,6 +19,8 @@ from stabilize.nets.pictures import KINDS, PictureNetwork, by_halving, picture_n
 from stabilize.nets.sttn import sampled  # noqa: E402
 from stabilize.nets.training.perceptual import Classifier, gram, laplacian, perceptual  # noqa: E402
 from stabilize.nets.training.picture_tasks import untrained  # noqa: E402
+from stabilize.rendering.forecast import network_costs  # noqa: E402
+from stabilize.settings import RenderConfig  # noqa: E402
 from tests.stabilize.nets.test_picture_sets import texture  # noqa: E402
 
 
@@ -132,3 +134,12 @@ def test_a_vgg_is_read_from_its_tensors_alone(tmp_path: Path) -> None:
     torch.save(layers.state_dict(), tmp_path / "other.pth")
     with pytest.raises(InputError, match="neither a VGG"):
         Classifier(tmp_path / "other.pth")
+
+
+def test_the_forecast_grows_with_the_picture_until_it_is_tiled(tmp_path: Path) -> None:
+    torch.save(untrained("sttn", 8, None, False)().state_dict(), tmp_path / "own.pth")
+    weights.store(checkpoint("sttn"), tmp_path / "own.pth", exact=False)
+    config = RenderConfig(restore="sttn", device="cpu")
+    small, large = (network_costs(config, size, 1)["sttn"] for size in ((320, 180), (7680, 4320)))
+    assert small.tiles == 1 < large.tiles and small.seconds < large.seconds
+    assert small.memory_bytes < 1e8 and 1.5e9 < large.memory_bytes < 3.1e9

@@ -13,20 +13,6 @@ from stabilize.settings import RenderConfig
 from tests.stabilize.rendering.rendering_scene import filmed, shaky
 
 
-def test_tiles_join_without_seams(monkeypatch: pytest.MonkeyPatch) -> None:
-    """A network that sees as far as a tile overlaps gives the same in parts as in one."""
-    monkeypatch.setattr(restore, "TILE_PX", 20)
-    monkeypatch.setattr(restore, "OVERLAP_PX", 4)
-    frames = np.random.default_rng(1).random((5, 33, 47, 3), np.float32)
-
-    def mean_around(seen: np.ndarray) -> np.ndarray:
-        around = np.pad(seen.mean(axis=0), ((4, 4), (4, 4), (0, 0)))
-        parts = [around[y : y + seen.shape[1], x : x + seen.shape[2]] for y in range(9) for x in range(9)]
-        return np.asarray(np.mean(parts, axis=0))
-
-    np.testing.assert_allclose(restore.in_tiles(frames, mean_around), mean_around(frames), atol=1e-5)
-
-
 def test_the_network_sees_five_frames_that_stand_still(monkeypatch: pytest.MonkeyPatch) -> None:
     seen = []
 

@@ -1,0 +1,105 @@
+"""From pictures to weights, and from these to a video."""
+
+from __future__ import annotations
+
+import json
+from pathlib import Path
+from typing import Any
+
+import cv2
+import pytest
+
+from tests.stabilize.nets.test_picture_sets import texture
+
+torch = pytest.importorskip("torch")
+
+
+@pytest.fixture(autouse=True)
+def _sets(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The folders `reds` and `pairs`, in the current one."""
+    torch.set_num_threads(1)
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("STABILIZE_WEIGHTS", str(tmp_path / "weights"))
+    world = texture()
+    for top in (0, 100):
+        names = [*(f"reds/train_sharp/{top}/{i}.png" for i in range(5)), *(f"pairs/{top}_{eye}.png" for eye in "LR")]
+        for left, name in enumerate(names):
+            Path(name).parent.mkdir(parents=True, exist_ok=True)
+            cv2.imwrite(name, world[top : top + 100, left : left + 100])
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "words",
+    [
+        "fill reds --pixel-shuffle",
+        "fill reds --net fusta-small --loss census=1",
+        "fill reds --net difrint-small --yuv",
+        "between reds --loss laplacian=1",
+        "restore reds --yuv --no-pixel-shuffle",
+        "restore pairs --net nafssr",
+    ],
+)
+def test_what_is_trained_runs_and_teaches(words: str, cli: Any, clip: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("stabilize.nets.training.picture_tasks.HELD_OUT_BATCHES", 1)
+    monkeypatch.setattr("stabilize.cli.forecast.LONG_S", 0)
+    short = ["train", *words.split(), "--rounds", "1", "--batch", "2"]
+    done = cli(*short, "-o", "own.pth")
+    assert done.code == 0, done.err
+    store, run = (part.split() for part in done.err.split("to use it: stabilize ")[1].split(", then stabilize "))
+    use = [*run, clip, "-o", "out.mp4", "--end", "0.2"]
+    refused = cli(*use)
+    assert refused.code == 2 and "stabilize weights" in refused.err
+    assert cli(*store).code == 0
+    done = cli(*use)
+    assert done.code == 0 and f"the network {run[-1]} will take about" in done.err, done.err
+    taught = cli(*short, "-o", "student.pth", "--teacher", run[-1], "--json", "--bf16")
+    assert 0 < json.loads(taught.out)["log"][-1]["losses"]["distillation"] < 0.1
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", ["difrint", "fusta", "edvr", "flavr"])
+def test_a_network_of_the_published_shape_is_foretold(name: str, cli: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+    from benchmarks.picture_networks import PUBLISHED
+    from stabilize.nets.checkpoints import CHECKPOINTS, parts_of
+    from stabilize.nets.raft import LARGE, Raft
+    from stabilize.rendering.forecast import network_costs
+    from stabilize.settings import RenderConfig
+
+    for constant in ("MEMORY_PROBE_PX", "TIME_PROBE_PX"):
+        monkeypatch.setattr(f"stabilize.nets.pictures.{constant}", 32)
+    for part in parts_of(name):
+        torch.save((Raft(LARGE) if part == "raft" else PUBLISHED[part]()).state_dict(), "random.pth")
+        cli("weights", "import", next(one.name for one in CHECKPOINTS if one.network == part), "random.pth")
+    settings: Any = {"slow": 2, {"edvr": "restore", "flavr": "between"}.get(name, "fill_net"): name}
+    cost = network_costs(RenderConfig(device="cpu", **settings), (3840, 2160), 2)[name]
+    assert cost.seconds > 0 and (name == "fusta" or cost.memory_bytes < 3.5e9)
+    assert cost.tiles > 4 or "fill_net" in settings  # these see frames of 640 px
+
+
+@pytest.mark.slow
+def test_the_held_out_error_falls_also_when_rounded_to_int8(cli: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+    pytest.importorskip("torchao")
+    monkeypatch.setattr("stabilize.nets.training.picture_tasks.HELD_OUT_BATCHES", 4)
+    done = cli("train", "restore", "reds", "-o", "own.pth", "--rounds", 80, "--patch", 32, "--int8", "--json")
+    log = json.loads(done.out)["log"]
+    assert log[-1]["held_out"] < 0.9 * log[0]["held_out"]
+
+
+@pytest.mark.parametrize(
+    "words, said",
+    [
+        ("fill reds --net film", "trains ovs"),
+        ("fill pairs", "--net nafssr"),
+        ("restore reds --net nafssr", "stereo pairs"),
+        ("restore reds --loss gram=1", "--features FILE"),
+        ("restore reds --loss distillation=1", "--teacher NAME"),
+        ("restore reds --teacher rife", "edvr, sttn"),
+        ("between reds --teacher rife", "weights fetch rife"),
+        ("between reds --patch 96", "multiple of 64"),
+        ("fill reds --net fusta-small --pixel-shuffle", "one way"),
+    ],
+)
+def test_what_cannot_work_is_refused(words: str, said: str, cli: Any) -> None:
+    done = cli("train", *words.split(), "-o", "own.pth")
+    assert done.code == 2 and said in done.err and not Path("own.pth").exists()
