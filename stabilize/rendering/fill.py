@@ -1,21 +1,23 @@
 """The composer `fill`: what a frame does not show of its output picture is taken from its neighbours in time.
 
 The one that shows most of what is missing comes first; each fills what it can, as far as it fits, softly joined, and
-what is still missing then decides on the next. What none of them shows takes after its surroundings.
+what is still missing then decides on the next. What none of them shows takes after its surroundings. With a mask
+of people (`rendering.people`), that is done for them and for the background apart.
 """
 
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 import cv2
 import numpy as np
 
 from stabilize.core import Float32, StablePath, WarpField
 from stabilize.rendering.backends import Warp
-from stabilize.rendering.layers import Place, aligned, luma, node_grid, on_grid, place
+from stabilize.rendering.layers import Place, aligned, at_nodes, luma, node_grid, on_grid, place
 from stabilize.rendering.matching import SourceFrame
+from stabilize.rendering.people import People, people_in
 from stabilize.rendering.schedule import Slot
 from stabilize.rendering.spread import spread
 from stabilize.rendering.tiles import corners_px, lay
@@ -30,6 +32,9 @@ NEAR_FRAMES = 4.0  # further away, a neighbour must show e times as much to be p
 NEW_SHARE_MIN = 0.01  # of what is missing, that a further neighbour must show
 CANDIDATE_STEP = 3  # nodes from one to the next at which neighbours are compared before they are chosen
 FEATHER_NODES = 1.5  # over which one frame passes into another
+PEOPLE_FRAMES = 8  # up to which a neighbour shows a person as he is now
+APART_SHARE = 0.33  # of those in which people must be elsewhere than the background, to be a layer
+GUESS_NODES = 3.0  # standard deviation of the blur of a person's outline where no frame shows it
 ROUNDING_PX = 1e-3
 BESIDE = np.ones((3, 3), np.uint8)  # a node and those around it
 
@@ -44,6 +49,19 @@ class Candidate:
     """(rows, cols) 1 where it shows the output's nodes, each CANDIDATE_STEP-th, else 0."""
     nearness: float
     """In time, 0 to 1."""
+    mask: Float32 | None = None
+    """Of the part of it that may be laid (`Place.mask`)."""
+
+
+@dataclass(frozen=True, slots=True)
+class Layer:
+    """What moves as one: the whole picture, or its people, or its background."""
+
+    own: Place
+    """Where the frame itself shows it."""
+    neighbours: Sequence[Candidate]
+    missing: Float32
+    """(rows, cols) 1 where the output reaches beyond the frame."""
 
 
 def fill(window: Window, slot: Slot, path: StablePath, out: Frame, warp: Warp) -> Float32 | None:
@@ -53,23 +71,80 @@ def fill(window: Window, slot: Slot, path: StablePath, out: Frame, warp: Warp) -
     if _lies_inside(field, window.centre.frame.size):
         return None
     own = place(window.centre, field, node_grid(out.size))
-    own_luma, own_share = luma(own), _inner(own.seen)
-    known, neighbours = own_share, candidates(window, slot, path, own)
-    missing = 1 - own.seen
-    least = NEW_SHARE_MIN * float(missing.mean())
+    own_share, neighbours = _inner(own.seen), candidates(window, slot, path, own)
+    people = people_in(window.centre, path.geometry.rotation)
+    in_front = [] if people is None else _candidates_of_people(people, field, neighbours)
+    if people is None or not in_front:
+        known = _lay_neighbours(Layer(own, neighbours, 1 - own.seen), own_share, out, warp)
+        _fill_rest(out, known, 1 - known, warp)
+    else:
+        known = _fill_apart(*_layers(people, field, own, in_front, neighbours), own_share, out, warp)
+    return np.dstack([own_share, known])
+
+
+def _lay_neighbours(layer: Layer, known: Float32, out: Frame, warp: Warp) -> Float32:
+    """Lay them where the output is not `known` (rows, cols), 0 to 1; returns what is known then."""
+    own, own_luma, neighbours = layer.own, luma(layer.own), list(layer.neighbours)
+    least = NEW_SHARE_MIN * float(layer.missing.mean())
     for _ in range(min(LAYERS_MAX, len(neighbours))):
-        best = most_useful(neighbours, missing * (1 - known), least)
+        best = most_useful(neighbours, layer.missing * (1 - known), least)
         if best is None:
             break
         neighbours.remove(best)
-        layer, fit = aligned(place(best.source, best.field, own.seen.shape), own, own_luma)
-        new = (1 - known) * _inner(layer.seen) * fit
+        laid, fit = aligned(place(best.source, best.field, own.seen.shape, best.mask), own, own_luma)
+        new = (1 - known) * _inner(laid.seen) * fit
         known = known + new
-        beside = cv2.dilate(layer.seen, BESIDE) * fit  # lest something else shows between two nodes at its edge
+        beside = cv2.dilate(laid.seen, BESIDE) * fit  # lest something else shows between two nodes at its edge
         share = np.divide(new, known, out=beside, where=known > 0)
-        lay(layer.source.frame, layer.source_px, share, out, warp)
-    _fill_rest(out, known, warp)
-    return np.dstack([own_share, known])
+        lay(laid.source.frame, laid.source_px, share, out, warp)
+    return known
+
+
+def _candidates_of_people(people: People, field: WarpField, neighbours: Sequence[Candidate]) -> list[Candidate]:
+    """The people of the near neighbours, where they are in this frame; none where they move with the background."""
+    near = [one for one in neighbours if abs(one.source.index - people.source.index) <= PEOPLE_FRAMES]
+    found = [(one, theirs) for one in near if (theirs := people.field(field, one.source)) is not None]
+    if sum(people.move_apart(field, theirs, one.field) for one, theirs in found) <= APART_SHARE * len(near):
+        return []
+    return [_masked(replace(one, field=theirs), people.mask(one.source)) for one, theirs in found]
+
+
+def _masked(one: Candidate, mask: Float32) -> Candidate:
+    return replace(one, seen=place(one.source, one.field, one.seen.shape, mask).seen, mask=mask)
+
+
+def _layers(
+    people: People, field: WarpField, own: Place, in_front: list[Candidate], neighbours: list[Candidate]
+) -> tuple[Layer, Layer]:
+    """That of the people, and that of the background."""
+    source, missing = people.source, 1 - own.seen
+    front, back = (place(source, field, missing.shape, mask) for mask in (people.mask(source), people.behind(source)))
+    behind = [_masked(one, people.behind(one.source)) for one in neighbours]
+    return Layer(front, in_front, missing), Layer(back, behind, missing)
+
+
+def _fill_apart(front: Layer, back: Layer, own_share: Float32, out: Frame, warp: Warp) -> Float32:
+    """People first, then the background around them; returns what frames show (rows, cols), 0 to 1.
+
+    Where the frame cuts a person off, he goes on, though no frame may show how: no background is laid there.
+    """
+    assert front.own.mask is not None
+    known = _lay_neighbours(front, own_share, out, warp)
+    person = at_nodes(front.own.mask, front.own)
+    shown = person * own_share + known - own_share
+    guessed = (1 - known) * np.asarray(cv2.GaussianBlur(person * _may_go_on(front), (0, 0), GUESS_NODES), np.float32)
+    _fill_rest(out, shown, guessed / np.maximum(known + guessed, 1e-6), warp)
+    covered = _lay_neighbours(back, known + guessed, out, warp)
+    _fill_rest(out, (covered - guessed - shown).clip(0, 1), 1 - covered, warp)
+    return np.asarray((covered - guessed).clip(0, 1), np.float32)
+
+
+def _may_go_on(front: Layer) -> Float32:
+    """(rows, cols) 0 where the neighbours that reach there show no person, by a vote in which near ones count more."""
+    votes = [
+        one.nearness * (2 * one.seen - place(one.source, one.field, one.seen.shape).seen) for one in front.neighbours
+    ]
+    return on_grid((np.sum(votes, axis=0) >= 0).astype(np.float32)[..., None], front.missing.shape)[..., 0]
 
 
 def _lies_inside(field: WarpField, size: tuple[int, int]) -> bool:
@@ -109,8 +184,8 @@ def most_useful(neighbours: Sequence[Candidate], missing: Float32, least: float)
     return max(useful, key=lambda pair: pair[0].nearness * pair[1])[0] if useful else None
 
 
-def _fill_rest(out: Frame, known: Float32, warp: Warp) -> None:
-    """Spread what is `known` (rows, cols), 0 to 1, over the rest of the picture, in place."""
+def _fill_rest(out: Frame, known: Float32, share: Float32, warp: Warp) -> None:
+    """Spread what is `known` (rows, cols), 0 to 1, over a `share` of each node of the picture, in place."""
     rows, cols = known.shape
     planes = []
     for index, plane in enumerate(out.planes):
@@ -118,7 +193,7 @@ def _fill_rest(out: Frame, known: Float32, warp: Warp) -> None:
         small, weight = (cv2.resize(one, shape[1::-1], interpolation=cv2.INTER_AREA) for one in (plane, known))
         filled = spread(small.reshape(*shape[:2], -1).astype(np.float32), weight.astype(np.float32))
         planes.append(np.rint(filled).astype(plane.dtype).reshape(shape))
-    lay(Frame(out.pts, out.layout, tuple(planes)), corners_px((cols, rows)), 1 - known, out, warp)
+    lay(Frame(out.pts, out.layout, tuple(planes)), corners_px((cols, rows)), share, out, warp)
 
 
 def _inner(seen: Float32) -> Float32:

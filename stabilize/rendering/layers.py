@@ -36,6 +36,8 @@ class Place:
     """(rows, cols, 2) where each node is found in it."""
     seen: Float32
     """(rows, cols) 1 where the frame shows it, else 0."""
+    mask: Float32 | None = None
+    """1 where the frame's overview shows what counts as seen, else 0; None: all of it does."""
 
 
 def node_grid(size: tuple[int, int]) -> tuple[int, int]:
@@ -44,9 +46,9 @@ def node_grid(size: tuple[int, int]) -> tuple[int, int]:
     return max(3, round(size[1] * scale) + 1), max(3, round(size[0] * scale) + 1)
 
 
-def place(source: SourceFrame, field: WarpField, grid: tuple[int, int]) -> Place:
-    """A frame over the output's nodes, by its field."""
-    return _placed(source, on_grid(field.source_px, grid))
+def place(source: SourceFrame, field: WarpField, grid: tuple[int, int], mask: Float32 | None = None) -> Place:
+    """A frame, or the part of it in a `mask`, over the output's nodes, by its field."""
+    return _placed(source, on_grid(field.source_px, grid), mask)
 
 
 def on_grid(values: Float32, grid: tuple[int, int]) -> Float32:
@@ -58,8 +60,12 @@ def on_grid(values: Float32, grid: tuple[int, int]) -> Float32:
 
 def luma(at: Place) -> Float32:
     """(rows, cols) what a frame shows at the nodes, about as coarse as they are, in 8-bit levels."""
-    small = at.source.overview
-    px_per_sample = np.float32(at.source.frame.size[0] // small.shape[1])
+    return at_nodes(at.source.overview, at)
+
+
+def at_nodes(small: Float32, at: Place) -> Float32:
+    """(rows, cols) values of the size of a frame's overview at the nodes; beyond the frame, those of its edge."""
+    px_per_sample = np.float32(at.source.px_per_sample)
     x, y = np.moveaxis((at.source_px + np.float32(0.5)) / px_per_sample - np.float32(0.5), 2, 0)
     return _read(small, x, y)
 
@@ -70,7 +76,8 @@ def aligned(neighbour: Place, own: Place, own_luma: Float32) -> tuple[Place, Flo
     first = np.where(own.seen > 0, own_luma, shown)
     second = np.where(neighbour.seen > 0, shown, first)
     y, x = np.indices(first.shape, np.float32) + _flow(first, second, own.seen * neighbour.seen)
-    moved = _placed(neighbour.source, np.dstack([_read(axis, x, y) for axis in np.moveaxis(neighbour.source_px, 2, 0)]))
+    source_px = np.dstack([_read(axis, x, y) for axis in np.moveaxis(neighbour.source_px, 2, 0)])
+    moved = _placed(neighbour.source, source_px, neighbour.mask)
     both = own.seen * moved.seen
     alike = spread(_likeness(own_luma, luma(moved), both)[..., None], both)[..., 0]
     fit = _ramp(alike, *ALIKE)
@@ -81,11 +88,12 @@ def _ramp(values: Float32, none: float, full: float) -> Float32:
     return np.asarray(((values - none) / (full - none)).clip(0, 1), np.float32)
 
 
-def _placed(source: SourceFrame, source_px: Float32) -> Place:
+def _placed(source: SourceFrame, source_px: Float32, mask: Float32 | None) -> Place:
     width, height = source.frame.size
     x, y = source_px[..., 0], source_px[..., 1]
     seen = (x >= EDGE_PX) & (x <= width - 1 - EDGE_PX) & (y >= EDGE_PX) & (y <= height - 1 - EDGE_PX)
-    return Place(source, source_px, seen.astype(np.float32))
+    whole = Place(source, source_px, seen.astype(np.float32))
+    return whole if mask is None else Place(source, source_px, whole.seen * (at_nodes(mask, whole) > 0.5), mask)
 
 
 def _flow(first: Float32, second: Float32, both: Float32) -> Float32:

@@ -42,6 +42,16 @@ class SourceFrame:
         small = cv2.resize(plane[: rows * width, : cols * width], (cols, rows), interpolation=cv2.INTER_AREA)
         return np.asarray(small * np.float32(255 / self.frame.layout.max_value), np.float32)
 
+    @property
+    def px_per_sample(self) -> int:
+        """Of the overview."""
+        return int(self.frame.size[0] // self.overview.shape[1])
+
+    @cached_property
+    def masks(self) -> dict[object, Float32]:
+        """Of the overview, by the network that made each: they are kept for as long as the frame is."""
+        return {}
+
 
 def check_video(info: MediaInfo, path: StablePath) -> None:
     """Raises MotionError where a path was plainly made for another video."""

@@ -31,7 +31,7 @@ class OpenField:
         flat = places.reshape(-1, 3).astype(np.float64), field.source_px.reshape(-1, 2)
         straight = np.linalg.lstsq(*flat, rcond=None)[0].astype(np.float32)
         rows, cols = field.source_px.shape[:2]
-        scale = np.array([cols - 1, rows - 1], np.float32) / np.array(size, np.float32)
+        scale = np.array([(cols - 1) / size[0], (rows - 1) / size[1]], np.float32)
         return cls(straight, field.source_px - places @ straight, scale)
 
     def source_px(self, places_px: Float32) -> Float32:
