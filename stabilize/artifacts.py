@@ -120,8 +120,17 @@ def _schema_3(archive: Archive) -> None:
         archive.add(name, values)
 
 
+def _schema_4(archive: Archive) -> None:
+    """From schema 3, which had no outline of the subject."""
+    archive.add("subject_cover", _cover_array(None, mesh_shape(read_video_header(archive)[1].half_extent)))
+
+
 MOTION = FileKind(
-    3, "a motion saved by `stabilize analyse`", "analyse again", "H_next_prev", {1: _schema_2, 2: _schema_3}
+    4,
+    "a motion saved by `stabilize analyse`",
+    "analyse again",
+    "H_next_prev",
+    {1: _schema_2, 2: _schema_3, 3: _schema_4},
 )
 
 
@@ -135,6 +144,7 @@ def save_motion(
     arrays = {name: getattr(motion, name) for name in MOTION_ARRAYS}
     arrays |= {f"matches_{name}": getattr(motion.matches, name) for name in MATCH_ARRAYS}
     arrays |= _subject_arrays(motion.subject)
+    arrays["subject_cover"] = _cover_array(motion.subject, motion.mesh_shape)
     header = video_header(motion.timeline, motion.geometry, source)
     write_archive(path, MOTION, header, {"pts": motion.timeline.pts} | arrays, overwrite)
 
@@ -143,8 +153,9 @@ def load_motion(path: PathLike) -> tuple[Motion, Fingerprint | None]:
     """Load a motion and the fingerprint of its source video. Raises MotionError if the file is not a valid motion."""
     with read_archive(path, MOTION) as archive:
         timeline, geometry, source = read_video_header(archive)
-        specs = _array_specs(len(timeline), mesh_shape(geometry.half_extent))
-        matches, subject = _read_matches(archive), _read_subject(archive)
+        mesh = mesh_shape(geometry.half_extent)
+        specs = _array_specs(len(timeline), mesh)
+        matches, subject = _read_matches(archive), _read_subject(archive, len(timeline), mesh)
         motion = Motion(timeline, geometry, **archive.arrays(specs), matches=matches, subject=subject)
     return motion, source
 
@@ -196,13 +207,21 @@ def _subject_arrays(subject: Subject | None) -> dict[str, NDArray[Any]]:
     return {f"subject_{name}": getattr(subject, name) for name in SUBJECT_COLUMNS}
 
 
-def _read_subject(archive: Archive) -> Subject | None:
+def _cover_array(subject: Subject | None, mesh: tuple[int, int]) -> NDArray[Any]:
+    """As it is saved; without rows where the subject's outline is not known."""
+    if subject is None or subject.cover is None:
+        return np.zeros((0, mesh[0] - 1, mesh[1] - 1), np.uint8)
+    return subject.cover
+
+
+def _read_subject(archive: Archive, frames: int, mesh: tuple[int, int]) -> Subject | None:
     """Read the subject. Raises one of `archive.DAMAGE_ERRORS`."""
     arrays = {
         name: archive.array(f"subject_{name}", np.float64, (None, *columns))
         for name, columns in SUBJECT_COLUMNS.items()
     }
-    return Subject(**arrays) if len(arrays["share"]) else None
+    cover = archive.array("subject_cover", np.uint8, (None, mesh[0] - 1, mesh[1] - 1), frames)
+    return Subject(**arrays, cover=cover if len(cover) else None) if len(arrays["share"]) else None
 
 
 def _parse_time_base(text: object) -> Fraction:

@@ -188,6 +188,8 @@ class Subject:
     """(n,) of the picture that it covers, 0 where there is none; smooth in time."""
     weight: Float
     """(n-1,) trust in each step, 0 to 1."""
+    cover: UInt8 | None = None
+    """(n, rows - 1, cols - 1) how much of each cell of the mesh shows it, 0 to 255; None: its outline is not known."""
 
     def __post_init__(self) -> None:
         frames = len(self.share)
@@ -241,6 +243,8 @@ class Motion:
         check_array(self.sharpness, "sharpness", np.float32, (frames if len(self.sharpness) else 0,))
         require(not len(self.matches) or int(self.matches.pair[-1]) < pairs, f"matches must lie in {pairs} pairs")
         require(self.subject is None or len(self.subject.share) == frames, f"subject must be of {frames} frames")
+        if self.subject is not None and self.subject.cover is not None:
+            check_array(self.subject.cover, "cover", np.uint8, (frames, *(nodes - 1 for nodes in self.mesh_shape)))
         self._check_values()
 
     def _check_values(self) -> None:

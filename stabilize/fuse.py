@@ -15,8 +15,10 @@ from stabilize import spool
 from stabilize.core import CameraPath, Float, Float16, Float32, Motion, PairStatus
 from stabilize.fields.grid import node_positions, sample
 from stabilize.fields.picture_motion import bridge_gaps, picture_motion
+from stabilize.fields.pumping import pumping
 from stabilize.fields.similarity import nearest_similarity, to_real
 from stabilize.fields.smoothing import KERNEL_SIGMAS, gaussian_mean, in_frames
+from stabilize.fields.subject import spare_subject
 from stabilize.fields.wobble import LOCAL_UNITS_MAX, accumulate_wobble, limit_wobble, neighbourhoods
 from stabilize.gyroscope.fields import RotationFields
 from stabilize.settings import FuseConfig
@@ -41,17 +43,45 @@ def camera_path(motion: Motion, config: FuseConfig, rotation: RotationFields | N
     valid = (measured if rotation is None else measured | rotation.known) & _is_plausible(step)
     step[~valid] = (1, 0, 0, 0)
     local[~valid] = 0
-    sigma = in_frames(config.wobble_s, motion.timeline.interval_s)
+    interval_s, too_large = motion.timeline.interval_s, np.zeros(len(wobble))
     for shot in motion.shots:
         pairs = _pairs_of(shot)
         bridge_gaps(step[pairs], valid[pairs])
-        accumulate_wobble(wobble[shot], sigma)
-    limit_wobble(wobble, config.wobble_limit)
+        accumulate_wobble(wobble[shot], in_frames(config.wobble_s, interval_s))
+        if config.wobble_s:
+            too_large[shot] = pumping(step[pairs], interval_s)
+    _add_pumping(wobble, too_large, motion.geometry.half_extent)
+    too_large *= limit_wobble(wobble, config.wobble_limit)
+    step = _rectified(step, wobble, too_large, motion.geometry.half_extent)
     if rotation is not None:
         for part in spool.chunks(len(wobble), wobble, size=CHUNK_FRAMES):
             wobble[part] += rotation.shutter(part).clip(-SHUTTER_UNITS_MAX, SHUTTER_UNITS_MAX).astype(np.float16)
+    if motion.subject is not None:
+        for shot in motion.shots:
+            spare_subject(wobble, step, motion.subject, shot, interval_s)
     level = None if rotation is None else rotation.level
     return CameraPath(motion.timeline, motion.geometry, step, wobble, tuple(motion.shots), level, motion.subject)
+
+
+def _add_pumping(wobble: Float16, too_large: Float, half_extent: tuple[float, float]) -> None:
+    """Add to the wobble, in place, that each frame is `too_large` (n,) by a share of its size."""
+    nodes = node_positions(wobble.shape[1], wobble.shape[2], half_extent)
+    for part in spool.chunks(len(wobble), wobble):
+        if too_large[part].any():
+            wobble[part] += (too_large[part, None, None, None] * nodes).astype(np.float16)
+
+
+def _rectified(step: Float, wobble: Float16, too_large: Float, half_extent: tuple[float, float]) -> Float:
+    """The steps (n-1, 4) between frames without their wobble, of which each is `too_large` (n,) by a share.
+
+    What stretches a frame stretches the shift that leads into it, too.
+    """
+    to_slope = np.linalg.pinv(node_positions(wobble.shape[1], wobble.shape[2], half_extent).reshape(-1, 2))
+    shift, size = step[:, 2:].copy(), 1 + too_large[:, None]
+    for part in spool.chunks(len(step), wobble):
+        slope = to_slope @ wobble[1:][part].reshape(len(shift[part]), -1, 2)
+        shift[part] -= np.einsum("ni,nij->nj", shift[part], slope)
+    return np.concatenate([step[:, :2] * size[:-1] / size[1:], shift], axis=1)
 
 
 def _support(motion: Motion) -> Float:

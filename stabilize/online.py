@@ -185,7 +185,7 @@ def _motion(frames: list[FrameMotion], geometry: FrameGeometry, time_base: Fract
         np.array([pair.model for pair in pairs], np.uint8),
         np.array([pair.coverage for pair in pairs], np.float32),
         np.array([pair.residual for pair in pairs], np.float32),
-        subject=subject_among(frames, timeline),
+        subject=subject_among(frames, timeline, geometry),
     )
 
 
@@ -238,4 +238,5 @@ def _followed(subject: Subject | None, index: int) -> Followed:
     if subject is None:
         return NOTHING_FOLLOWED
     share, weight = float(subject.share[index]), float(subject.weight[index - 1])
-    return Followed(subject.step[index - 1], subject.centre[index], share, weight)
+    cover = None if subject.cover is None else np.array(subject.cover[index])
+    return Followed(subject.step[index - 1], subject.centre[index], share, weight, cover)

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 import numpy as np
 
 from stabilize import spool
-from stabilize.core import Float16, Float32
+from stabilize.core import Float, Float16, Float32
 from stabilize.fields.smoothing import KERNEL_SIGMAS, gaussian_mean
 
 LOCAL_UNITS_MAX = 20.0  # of a pair, far above what `limit_wobble` leaves; float16 holds its sum over the longest window
@@ -44,14 +44,14 @@ def accumulate_wobble(wobble: Float16, sigma: float) -> None:
         wobble[part] = profile[inner]
 
 
-def limit_wobble(wobble: Float16, limit: float) -> None:
+def limit_wobble(wobble: Float16, limit: float) -> Float:
     """Scale down, in place, the wobble of every frame in which a node moves beyond a limit in units.
 
-    A frame is scaled as a whole, so that it does not fold.
+    A frame is scaled as a whole, so that it does not fold. Returns the share (n,) that is left of each.
     """
-    if limit <= 0:
-        wobble[:] = 0
-        return
+    left = np.empty(len(wobble))
     for part in spool.chunks(len(wobble), wobble):
         largest = np.abs(wobble[part]).max(axis=(1, 2, 3)).astype(np.float64)
-        wobble[part] *= np.minimum(1, limit / np.maximum(largest, 1e-9)).astype(np.float16)[:, None, None, None]
+        left[part] = np.minimum(1, limit / np.maximum(largest, 1e-9))
+        wobble[part] *= left[part].astype(np.float16)[:, None, None, None]
+    return left

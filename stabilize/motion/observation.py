@@ -33,6 +33,8 @@ class Followed:
     """Of the picture that it covers; 0 while nothing is known of it."""
     weight: float
     """Trust in the step, 0 to 1."""
+    cover: UInt8 | None = None
+    """How much of each cell of the mesh shows it, 0 to 255; None: its outline is not known."""
 
 
 NOTHING = Followed(np.array([1.0, 0, 0, 0]), np.zeros(2), 0.0, 0.0)

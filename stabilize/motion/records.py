@@ -10,7 +10,7 @@ import numpy as np
 from numpy.typing import DTypeLike, NDArray
 
 from stabilize import spool
-from stabilize.core import FrameGeometry, Motion, Subject, Timeline, shots_of
+from stabilize.core import FrameGeometry, Motion, Subject, Timeline, UInt8, shots_of
 from stabilize.errors import MotionError
 from stabilize.matches import Matches
 from stabilize.motion.mesh import mesh_shape
@@ -50,6 +50,7 @@ class Records:
         self._sharpness: list[float] = []
         self._pairs = np.zeros(spool.CHUNK_FRAMES, PAIR)
         self._mesh = _Rows((*mesh_shape(geometry.half_extent), 2), np.float16, spool.CHUNK_FRAMES)
+        self._cover = _Rows(_cells(geometry), np.uint8, spool.CHUNK_FRAMES)
         self._matches = _Rows((), MATCH, MATCH_ROWS)
 
     def __len__(self) -> int:
@@ -67,6 +68,7 @@ class Records:
         fit = motion.status, motion.model, motion.coverage, motion.residual, motion.H_next_prev
         self._pairs[pair] = (*fit, _followed_row(frame))
         self._mesh.add(motion.mesh[None])
+        self._cover.add(_covers([frame], self._geometry))
         if frame.matches is not None:
             self._matches.add(_rows(pair, frame))
 
@@ -84,7 +86,9 @@ class Records:
             mesh=self._mesh.array,
             sharpness=np.array(self._sharpness, np.float32),
             matches=Matches(**{name: matches[name] for name in MATCH.names or ()}),
-            subject=subject_of(pairs["followed"], timeline, shots_of(pairs["status"])),
+            subject=subject_of(
+                pairs["followed"], self._cover.array, timeline, shots_of(pairs["status"]), self._geometry.half_extent
+            ),
         )
 
 
@@ -104,10 +108,24 @@ def collect(
     return records.motion()
 
 
-def subject_among(frames: Sequence[FrameMotion], timeline: Timeline) -> Subject | None:
+def subject_among(frames: Sequence[FrameMotion], timeline: Timeline, geometry: FrameGeometry) -> Subject | None:
     """What is followed through some frames of one shot."""
     followed = np.array([_followed_row(frame) for frame in frames[1:]], FOLLOWED)
-    return subject_of(followed, timeline, [slice(0, len(frames))])
+    return subject_of(followed, _covers(frames[1:], geometry), timeline, [slice(0, len(frames))], geometry.half_extent)
+
+
+def _cells(geometry: FrameGeometry) -> tuple[int, int]:
+    rows, cols = mesh_shape(geometry.half_extent)
+    return rows - 1, cols - 1
+
+
+def _covers(frames: Sequence[FrameMotion], geometry: FrameGeometry) -> UInt8:
+    """`Followed.cover` of each frame, 0 where it has none."""
+    covers = np.zeros((len(frames), *_cells(geometry)), np.uint8)
+    for cover, frame in zip(covers, frames, strict=True):
+        if frame.followed.cover is not None:
+            cover[:] = frame.followed.cover
+    return covers
 
 
 def _followed_row(frame: FrameMotion) -> tuple[Any, ...]:

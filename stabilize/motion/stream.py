@@ -20,6 +20,7 @@ from stabilize.motion.features import Corners, corners
 from stabilize.motion.matches import kept_matches
 from stabilize.motion.mesh import mesh_shape
 from stabilize.motion.observation import Followed, FrameMotion, Observation, PairMatches
+from stabilize.motion.outline import Outliner
 from stabilize.motion.pair import FittedPair, PairFit, failed, fit_pair, sharpness
 from stabilize.motion.retry import Search, opinions
 from stabilize.motion.sources import (
@@ -36,6 +37,7 @@ from stabilize.motion.stand import Stand, advance, slow
 from stabilize.motion.stand_filter import STAND_LOOK_AHEAD_FRAMES, StandFilter
 from stabilize.motion.subject import SubjectFollower
 from stabilize.motion.tracker import ObjectTracker
+from stabilize.nets.people import people_net
 from stabilize.settings import Device, MotionConfig
 
 KEY_COVERAGE_MIN = 0.25  # a key frame serves while it explains this share of the picture
@@ -127,6 +129,8 @@ class MotionStream:
         self._subject = SubjectFollower(geometry.half_extent, time_base)
         self._tracker = None if config.subject_point is None else ObjectTracker(geometry, config.subject_point)
         self._tracked: deque[Followed] = deque()  # in frames whose motion is not final
+        net = people_net() if look_ahead_max is None else None  # live video has no time for it
+        self._outliner = None if net is None else Outliner(net, geometry.rotation)
         self._keep, self._time_base, self._first_pts = keep, time_base, first_pts
 
     @property
@@ -140,6 +144,8 @@ class MotionStream:
         self._first_pts = one.pts if self._first_pts is None else self._first_pts
         if self._tracker is not None:
             self._tracked.append(self._tracker.push(one.picture.gray, self._time_s(one.pts)))
+        if self._outliner is not None:
+            self._outliner.see(one.picture.gray)
         return self._followed(self._decided(self._pairs.observe(one)))
 
     def finish(self) -> list[FrameMotion]:
@@ -158,6 +164,8 @@ class MotionStream:
             followed = [self._subject.push(frame) for frame in frames]
         else:
             followed = [replace(frame, followed=self._tracked.popleft()) for frame in frames]
+        if self._outliner is not None:
+            followed = [self._outliner.outlined(frame) for frame in followed]
         return [frame if self._keeps(frame.pts) else replace(frame, matches=None) for frame in followed]
 
     def _keeps(self, pts: int) -> bool:

@@ -16,8 +16,10 @@ import numpy as np
 from numpy.typing import NDArray
 from scipy.ndimage import maximum_filter1d
 
-from stabilize.core import Float, Float32, PairStatus, Subject, Timeline
+from stabilize import spool
+from stabilize.core import Float, Float32, PairStatus, Subject, Timeline, UInt8
 from stabilize.fields.smoothing import gaussian_mean, in_frames
+from stabilize.fields.subject import moved_by
 from stabilize.motion.mesh import mesh_shape
 from stabilize.motion.models import errors, robust_weight, similarity
 from stabilize.motion.observation import Followed, FrameMotion, PairMatches
@@ -32,9 +34,11 @@ STAYS = 0.25, 0.45  # mean belief in the group's places from which on it stays i
 FORGET_S = 4.0  # in which it loses it while nothing speaks for either motion
 FIRST = 0.1  # weight of what moves apart and is not yet believed: the largest group in the middle is followed first
 BELIEVED = 0.3, 0.6  # belief from which on a cell belongs to the subject in part, and wholly
+COVERED = 0.1, 0.4  # the same for its outline, which had better be too wide
 SHARE_MIN = 0.01, 0.03  # of the picture: a group below is none, and is one from the other on
 MATCHES_MIN = 12
 RECOGNISED_S = 1.2  # after which a subject is known: it was there before
+WHOLE = 0.6  # of the area that it has by then, from which on its outline is known
 FADE_S = 0.2  # standard deviation of the share's smoothing: it fades in and out within half a second
 
 
@@ -108,7 +112,8 @@ class SubjectFollower:
             return Followed(step, np.zeros(2), 0.0, trust)
         middle = np.array([(belonging * self._x).sum() / total, (belonging * self._y).sum() / total, 1])
         share = total / belonging.size * _ramp((belonging * self._stays).sum() / total, STAYS)
-        return Followed(step, (self._T_unit_cells @ middle)[:2], float(share), trust)
+        cover = np.rint(255 * _ramp(self._cells, COVERED)).astype(np.uint8)
+        return Followed(step, (self._T_unit_cells @ middle)[:2], float(share), trust, cover)
 
 
 def _ramp(values: Float, ends: tuple[float, float]) -> Float:
@@ -137,9 +142,11 @@ def _evidence(from_camera: Float, from_group: Float) -> Float:
     return (camera - group) / (camera + group)
 
 
-def subject_of(followed: NDArray[np.void], timeline: Timeline, shots: list[slice]) -> Subject | None:
-    """What was followed through a video, by the fields of `Followed` of each pair (n-1,): known from where it began,
-    and faded in and out. None where there is nothing.
+def subject_of(
+    followed: NDArray[np.void], covers: UInt8, timeline: Timeline, shots: list[slice], half_extent: tuple[float, float]
+) -> Subject | None:
+    """What was followed through a video, by the fields of `Followed` and its cover of each pair (n-1,): known from
+    where it began, and faded in and out. None where there is nothing.
     """
     frames = len(timeline)
     share, centre = np.zeros(frames), np.zeros((frames, 2))
@@ -150,9 +157,44 @@ def subject_of(followed: NDArray[np.void], timeline: Timeline, shots: list[slice
         if not len(known):
             continue
         found = one["share"] * _ramp(one["share"], SHARE_MIN)
-        sooner = maximum_filter1d(np.append(found[:1], found), lead, origin=-(lead // 2), mode="nearest")
+        sooner = _most_ahead(np.append(found[:1], found), lead)
         share[shot] = gaussian_mean(sooner, in_frames(FADE_S, timeline.interval_s)).clip(0, 1)
         for axis in (0, 1):
             centre[shot, axis] = np.interp(np.arange(len(sooner)), known + 1, one["centre"][known, axis])
+    if not share.any():
+        return None
     weight = followed["weight"] * (np.minimum(share[1:], share[:-1]) > 0)
-    return Subject(followed["step"].copy(), centre, share, weight) if share.any() else None
+    cover = spool.zeros((frames, *covers.shape[1:]), np.uint8)
+    subject = Subject(followed["step"].copy(), centre, share, weight, cover)
+    for shot in shots:
+        if share[shot].any():
+            way_cells = _way(subject, shot) / half_extent / 2 * covers.shape[:0:-1]
+            _outline(cover[shot], covers[shot.start : shot.stop - 1], way_cells, lead)
+    return subject
+
+
+def _way(subject: Subject, shot: slice) -> Float:
+    """How far (n, 2) its middle has moved since the first frame of a shot, units."""
+    pairs = slice(shot.start, shot.stop - 1)
+    moved = np.append(0, np.cumsum(moved_by(subject.step[pairs], subject.centre[pairs])))
+    return np.column_stack([moved.real, moved.imag])
+
+
+def _outline(cover: UInt8, of_pairs: UInt8, way_cells: Float, lead: int) -> None:
+    """Fill the cover of a shot's n frames from that of its pairs. Where much more of the subject is known within `lead`
+    frames, that is moved back along its way (n, 2).
+    """
+    area = np.concatenate([of_pairs[part].mean(axis=(1, 2)) for part in spool.chunks(len(of_pairs), of_pairs)])
+    whole = np.flatnonzero(area >= WHOLE * _most_ahead(area, lead))  # the last pair is one
+    pair = whole[np.searchsorted(whole, np.arange(-1, len(area)))]
+    back = way_cells - way_cells[pair + 1]
+    for part in spool.chunks(len(cover), cover, of_pairs):
+        cover[part] = of_pairs[pair[part]]
+        for frame in part.start + np.flatnonzero(back[part].any(axis=1)):
+            shift = np.column_stack([np.eye(2), back[frame]])
+            cover[frame] = cv2.warpAffine(cover[frame], shift, cover.shape[:0:-1], borderMode=cv2.BORDER_REPLICATE)
+
+
+def _most_ahead(values: Float, count: int) -> Float:
+    """The largest of `count` values (n,) from each on."""
+    return np.asarray(maximum_filter1d(values, count, origin=-(count // 2), mode="nearest"))

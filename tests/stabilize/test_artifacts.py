@@ -55,7 +55,8 @@ def make_matches(rng: np.random.Generator, pairs: int) -> Matches:
 
 def make_subject(rng: np.random.Generator, frames: int) -> Subject:
     step, centre = rng.uniform(0.5, 1, (frames - 1, 4)), rng.uniform(-1, 1, (frames, 2))
-    return Subject(step, centre, rng.uniform(0, 1, frames), rng.uniform(0, 1, frames - 1))
+    cover = rng.integers(0, 256, (frames, 9, 16), np.uint8)
+    return Subject(step, centre, rng.uniform(0, 1, frames), rng.uniform(0, 1, frames - 1), cover)
 
 
 def test_saved_motion_is_loaded_unchanged(tmp_path: Path) -> None:
@@ -70,9 +71,20 @@ def test_saved_motion_is_loaded_unchanged(tmp_path: Path) -> None:
         np.testing.assert_array_equal(getattr(loaded, name), getattr(motion, name))
     for name in MATCH_ARRAYS:
         np.testing.assert_array_equal(getattr(loaded.matches, name), getattr(motion.matches, name))
-    for name in SUBJECT_COLUMNS:
+    for name in (*SUBJECT_COLUMNS, "cover"):
         np.testing.assert_array_equal(getattr(loaded.subject, name), getattr(motion.subject, name))
     assert [p.name for p in tmp_path.iterdir()] != [] and not list(tmp_path.glob("*.part"))
+
+
+def test_a_subject_of_schema_3_has_no_outline(tmp_path: Path) -> None:
+    file = tmp_path / "motion.npz"
+    save_motion(make_motion(), file)
+    with np.load(file) as saved:
+        arrays = {name: saved[name] for name in saved if name != "subject_cover"}
+    header = json.dumps(json.loads(arrays.pop("header").tobytes()) | {"schema": 3})
+    np.savez(file, header=np.frombuffer(header.encode(), np.uint8), **arrays)
+    subject = load_motion(file)[0].subject
+    assert subject is not None and subject.cover is None
 
 
 def test_a_motion_without_a_subject_has_none_when_it_is_loaded(tmp_path: Path) -> None:

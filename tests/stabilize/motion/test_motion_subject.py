@@ -16,6 +16,7 @@ from stabilize.core import FrameGeometry, Motion, MotionModel, PairMotion, PairS
 from stabilize.motion.estimate import estimate_motion
 from stabilize.motion.mesh import flat_mesh
 from stabilize.motion.observation import FrameMotion, PairMatches
+from stabilize.motion.outline import cover_of_people
 from stabilize.motion.records import collect
 from stabilize.motion.subject import SubjectFollower
 from stabilize.settings import MotionConfig
@@ -84,6 +85,28 @@ def test_who_holds_the_camera_is_followed_from_the_first_frame(seed: int, share:
     assert np.median(found.weight) > 0.7
     at = np.array([front(i / RATE)[1:] for i in range(len(found.centre))])
     assert np.abs(found.centre - at)[RATE:].mean() < 0.1
+
+
+def test_the_outline_goes_with_the_subject_from_the_first_frame() -> None:
+    def front(t: float) -> np.ndarray:
+        return np.array([0, 0.3 * np.exp(-5 * t), 0])
+
+    cover = subject(filmed(shaken(1, 0.2), front, 0.35, seconds=2)).cover
+    assert cover is not None
+    x, y = np.meshgrid((np.arange(16) - 7.5) / 8, (np.arange(9) - 4) / 8)
+    for frame in (0, 10, 50):
+        away = np.hypot(x - front(frame / RATE)[1], y)
+        assert cover[frame][away < 0.25].mean() > 128 and cover[frame][away > 0.55].max() < 50
+
+
+def test_of_several_people_the_one_who_moves_as_the_subject_is_cut_out_whole() -> None:
+    people, (face, bush) = np.zeros((90, 160), np.float32), np.zeros((2, 9, 16), np.uint8)
+    people[20:, 60:100] = people[30:60, 130:150] = 1
+    face[2:6, 6:11] = bush[:3, :3] = 255
+    whole = np.zeros((9, 16))
+    whole[2:, 6:10] = 255
+    np.testing.assert_array_equal(cover_of_people(people, face), whole)
+    np.testing.assert_array_equal(cover_of_people(people, bush), bush)
 
 
 def test_who_talks_before_a_still_camera_is_followed() -> None:
