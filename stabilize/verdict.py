@@ -12,6 +12,7 @@ STEADY_SHIFT_PERCENT, STEADY_ROLL_DEG = 0.1, 0.05  # shake of a camera on a trip
 STEADIER_RATIO_MIN = 1.05  # below, nobody sees a difference
 STEADIER_RATIO_MAX = 100.0  # above, the ratio says no more than that the output stands still
 BREATHING_PERCENT = 0.5  # zoom that varies by less is not seen
+DRIFT_PERCENT_S = 2.0  # nor is zoom that is slower for half of the time
 AT_LIMIT_MIN = 0.5  # share of the frames at the crop limit, from which a larger crop is worth a word
 NOTHING_CROPPED_MIN = 0.999  # share of the picture that is kept
 SUPPORT_MIN = 0.2  # share of the picture by which motion is told, below which a path says nothing of its own steadiness
@@ -25,7 +26,7 @@ def verdict(figures: Report | Evidence, frames: int) -> str:
     if figures.border != "crop":
         facts.append(f"{_percent(figures.filled)} filled on average, {_percent(figures.most_filled)} at most")
     elif not _was_steady(figures):
-        facts.append(_zoom(figures.crop_breathing))
+        facts.append(_zoom(figures.crop_breathing, figures.crop_speed))
     return "; ".join([", ".join(facts), *_advice(figures)])
 
 
@@ -75,10 +76,11 @@ def _steadier_ratio(figures: Report | Evidence) -> float:
     return before.roll_deg / max(after.roll_deg, 1e-9)
 
 
-def _zoom(breathing: float) -> str:
-    if breathing < BREATHING_PERCENT:
+def _zoom(breathing: float, speed: float) -> str:
+    if breathing < BREATHING_PERCENT and speed < DRIFT_PERCENT_S:
         return "zoom steady"
-    return f"zoom varies by {breathing:.1f} % (--zoom static keeps it constant)"
+    how = f"drifts by {speed:.1f} % a second" if breathing < BREATHING_PERCENT else f"varies by {breathing:.1f} %"
+    return f"zoom {how} (--zoom static keeps it constant)"
 
 
 def _advice(figures: Report | Evidence) -> list[str]:

@@ -20,6 +20,7 @@ from stabilize.path.terms import SolverInput
 VIEW_GROWTH, ZOOM_GROWTH = 4.0, 8.0  # of a factor from one solution to the next
 SHAKE_RATIO_MAX = 1.02  # of the input's shake: above, the next solution crops less there
 ZOOM_RIPPLE_MAX = 9e-3  # RMS of the crop's log scale about its smooth: above, the next solution zooms less there
+SUBJECT_SHARE = 0.05  # of the picture, from which on the background behind a subject is compared by itself as well
 GUARD_S = 0.25  # before and after such frames, that are treated like them
 FADE_S = 0.5  # standard deviation of the change to and fro
 CALM_UNITS = 0.007  # RMS of the shake that is left (2.2 px of 640), below which it counts for more,
@@ -60,6 +61,9 @@ def after_solution(balance: Balance, data: SolverInput, frames: slice, pose: Flo
     """The balance for the next solution, from the crop poses (n, 4) of this one; the same object where it may stand."""
     intervals = data.intervals[frames.start : frames.stop - 1]
     shakier = np.maximum(*shake_ratios(data.camera, frames, pose, intervals, data.interval_s)) > SHAKE_RATIO_MAX
+    if data.background is not None and data.background.subject is not None:
+        _, swaying = shake_ratios(data.background, frames, pose, intervals, data.interval_s)
+        shakier |= (swaying > SHAKE_RATIO_MAX) & (data.background.subject.share[frames] > SUBJECT_SHARE)
     restless = shakier | (zoom_ripple(pose, data.interval_s) > ZOOM_RIPPLE_MAX)
     if not restless.any():
         return balance

@@ -97,10 +97,12 @@ class Evidence:
     """Of what is filmed before the background, in the input; None where nothing is."""
     subject_after: Shake | None = None
     """The same in the output."""
+    crop_speed: float = 0.0
+    """Median speed of the crop's own zoom, percent a second."""
 
     def __post_init__(self) -> None:
         shares = (self.crop_kept, self.least_crop_kept, self.crop_breathing, self.crop_limit, self.at_crop_limit)
-        if not all(0 <= share < np.inf for share in shares) or self.unmeasured < 0:
+        if not all(0 <= share < np.inf for share in (*shares, self.crop_speed)) or self.unmeasured < 0:
             raise ValueError("figures of the crop and unmeasured pairs must be finite, and 0 or more")
         if not 0 <= self.support <= 1:
             raise ValueError("support must be a share")
@@ -141,6 +143,7 @@ def evidence(  # noqa: PLR0917
         support=support,
         subject_before=subject and subject[0],
         subject_after=subject and subject[1],
+        crop_speed=crop_speed(path),
     )
 
 
@@ -154,6 +157,13 @@ def crop_breathing(path: SolvedPath) -> float:
     sigma = in_frames(SHAKE_SIGMA_S, path.timeline.interval_s)
     log_scale = np.log(path.width_share)
     return 100 * _rms(np.concatenate([from_smooth(log_scale[shot], sigma) for shot in path.shots]))
+
+
+def crop_speed(path: SolvedPath) -> float:
+    """Median speed of the crop's own zoom, percent a second: a drift that is too even to be breathing."""
+    log_scale = np.log(path.width_share)
+    steps = np.abs(np.concatenate([np.diff(log_scale[shot]) for shot in path.shots]))
+    return 100 * float(np.median(steps)) / path.timeline.interval_s if len(steps) else 0.0
 
 
 def shake(path: SolvedPath) -> tuple[Shake, Shake]:

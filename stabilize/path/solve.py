@@ -26,6 +26,7 @@ from stabilize.progress import SolverProgress
 from stabilize.settings import PathConfig
 
 AS_FILMED_RATIO = 1.15  # of the input's acceleration: above, in the solution, the input's own path is shown
+ROUNDING_UNITS = 1e-12  # of the step of a camera that stands still
 SHORT_S = 0.5  # of a shot with little to steady
 TOO_FAST = "the camera moves further than the {} can follow there; a larger {} may help"
 SHOTS_LISTED = 5  # whose times a note lists
@@ -128,7 +129,7 @@ def _times(camera: CameraPath, parts: list[slice]) -> str:
 def _solve_shot(data: SolverInput, shot: slice) -> _SolvedShot:
     """The shot's path; with a level horizon it stands, however much shake it enlarges."""
     frames = shot.stop - shot.start
-    if not _has_motion(data.camera, shot):
+    if not (_has_motion(data.camera, shot) or _is_placed(data)):
         return _SolvedShot(np.tile(IDENTITY, (frames, 1)), np.zeros(frames))
     pose = solve_shot(data, shot)
     may_help = data.config.output_border != "crop" or bool(data.max_crop(shot).any())
@@ -151,8 +152,15 @@ def _as_filmed_where(data: SolverInput, shot: slice, pose: Float, share: Float) 
     return _SolvedShot(shrink_into_frame(camera, shot, mixed, window=data.window), share)
 
 
+def _is_placed(data: SolverInput) -> bool:
+    """Whether the crop has somewhere to be, even if the camera stands still."""
+    framed = data.camera.subject is not None and (any(data.window) or data.config.center)
+    return framed or (data.config.horizon_deg is not None and data.camera.level is not None)
+
+
 def _has_motion(camera: CameraPath, shot: slice) -> bool:
-    return bool((camera.step[shot.start : shot.stop - 1] != IDENTITY).any() or _has_wobble(camera.wobble[shot]))
+    moved = np.abs(camera.step[shot.start : shot.stop - 1] - IDENTITY) > ROUNDING_UNITS
+    return bool(moved.any() or _has_wobble(camera.wobble[shot]))
 
 
 def _has_wobble(wobble: Float16) -> bool:

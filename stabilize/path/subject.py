@@ -16,6 +16,7 @@ from scipy.ndimage import maximum_filter1d
 from stabilize.core import CameraPath, Float, Subject
 from stabilize.fields.similarity import Complex, inverse, to_complex, to_real
 from stabilize.fields.smoothing import gaussian_mean, in_frames
+from stabilize.fields.subject import moved_by
 from stabilize.path.measure import SHAKE_SIGMA_S, Shake, SolvedPath, from_smooth, running_sum, shake_of_steps
 from stabilize.path.similarity import SimilarityPath
 from stabilize.path.sweeps import stretches
@@ -28,9 +29,9 @@ UNSEEN_UNITS = 1e-6
 
 
 def with_subject(camera: CameraPath, config: PathConfig) -> CameraPath:
-    """The camera path with the steps that are to be steadied."""
+    """The camera path with the steps that are to be steadied; a tripod follows nobody unless it is told to."""
     subject = camera.subject
-    if subject is None or config.steady == "background":
+    if subject is None or config.steady == "background" or (config.tripod and config.steady == "auto"):
         return camera
     step, interval_s = camera.step.copy(), camera.timeline.interval_s
     present = _presence(subject, interval_s)
@@ -39,13 +40,22 @@ def with_subject(camera: CameraPath, config: PathConfig) -> CameraPath:
         if not present[pairs].any():
             continue
         background, own = to_complex(camera.step[pairs]), displacement(subject, pairs)
-        apart = _bridged(own - _moved(background, subject.centre[pairs]), subject.weight[pairs])
+        apart = _bridged(own - moved_by(camera.step[pairs], subject.centre[pairs]), subject.weight[pairs])
         share = np.ones(len(own))
         if config.steady == "auto":
             share = _share(background[:, 1], own, apart, subject.share[pairs], interval_s)
-        shift = background[:, 1] + present[pairs] * share * apart
-        step[pairs] = to_real(np.column_stack([background[:, 0], shift]))
+        step[pairs] = _held(background, apart, subject.centre[pairs], present[pairs] * share)
     return replace(camera, step=step)
+
+
+def _held(background: Complex, apart: Complex, centre: Float, share: Float) -> Float:
+    """Steps (m, 4) a `share` (m,) of the way from the background's (m, 2) to a subject that moves `apart` from it.
+
+    The background's zoom is not the subject's: with it, a smooth path would carry a car that is chased out of view.
+    """
+    turn, shift = background.T
+    held = turn / np.abs(turn) ** share
+    return to_real(np.column_stack([held, shift + share * apart + (turn - held) * (centre @ np.array([1, 1j]))]))
 
 
 def subject_shake(path: SolvedPath) -> tuple[Shake, Shake] | None:
@@ -55,7 +65,7 @@ def subject_shake(path: SolvedPath) -> tuple[Shake, Shake] | None:
     subject = path.camera.subject
     seen = (np.minimum(subject.share[:-1], subject.share[1:]) > 0) & (subject.weight > 0)
     seen[[shot.start - 1 for shot in path.shots[1:]]] = False
-    at, shift = _complex(subject.centre), displacement(subject, slice(None))
+    at, shift = subject.centre @ np.array([1, 1j]), displacement(subject, slice(None))
     turn, origin = inverse(to_complex(path.crop_pose)).T  # into the output
     shown = turn[1:] * (at[:-1] + shift) + origin[1:] - turn[:-1] * at[:-1] - origin[:-1]
     parts = stretches(seen)
@@ -68,17 +78,7 @@ def subject_shake(path: SolvedPath) -> tuple[Shake, Shake] | None:
 
 def displacement(subject: Subject, pairs: slice) -> Complex:
     """How far (m,) the middle of the subject moves from each frame to the next, units."""
-    return _moved(to_complex(subject.step[pairs]), subject.centre[:-1][pairs])
-
-
-def _moved(steps: Complex, points: Float) -> Complex:
-    """How far (m,) each step (m, 2) moves a point (m, 2) of its own."""
-    at = _complex(points)
-    return np.asarray(steps[:, 0] * at + steps[:, 1] - at)
-
-
-def _complex(points: Float) -> Complex:
-    return np.asarray(points[:, 0] + 1j * points[:, 1])
+    return moved_by(subject.step[pairs], subject.centre[:-1][pairs])
 
 
 def _presence(subject: Subject, interval_s: float) -> Float:

@@ -66,6 +66,8 @@ class SolverInput:
     """(x, y) px by which the output is smaller than the frame at each side, below 0: it has a shape of its own."""
     target: Float | None = None
     """(n, 4) poses that the crop is drawn to, whatever its scale."""
+    background: CameraPath | None = None
+    """Like `camera`, of the background alone, where that is held together with a subject."""
 
     def max_crop(self, frames: slice) -> Float:
         """The share of the width (n,) that may be cropped from each frame."""
@@ -78,7 +80,8 @@ def solver_input(camera: CameraPath, config: PathConfig) -> SolverInput:
     intervals = capture_intervals(camera)
     steadied = without_sweeps(with_subject(camera, config), intervals)
     window = window_margin(camera.geometry, config.width_over_height)
-    return SolverInput(steadied, config, timeline.time_s, intervals, timeline.interval_s, window)
+    background = without_sweeps(camera, intervals) if camera.subject is not None and config.steady == "auto" else None
+    return SolverInput(steadied, config, timeline.time_s, intervals, timeline.interval_s, window, background=background)
 
 
 def objective_terms(data: SolverInput, frames: slice, shake: Float, zoom: Float, roll: Float) -> tuple[Term, ...]:

@@ -70,6 +70,7 @@ def test_a_full_frame() -> None:
 def test_a_crop_that_breathes() -> None:
     assert of(crop_breathing=1.21).endswith(", zoom varies by 1.2 % (--zoom static keeps it constant)")
     assert of(crop_breathing=0.49).endswith(", zoom steady")
+    assert of(crop_speed=2.6).endswith(", zoom drifts by 2.6 % a second (--zoom static keeps it constant)")
 
 
 @pytest.mark.parametrize(

@@ -84,6 +84,18 @@ def test_the_subject_alone_is_held_if_that_is_asked_for() -> None:
     assert person < 0.1 < background
 
 
+def test_what_is_chased_is_held_while_the_background_comes_nearer() -> None:
+    camera = filmed(HAND, WALK + np.outer(TIME_S - 2.5, (0.2, 0)), 0.1)
+    camera.step[:, 0] = 1.03 + 0.02 * np.sin(4 * TIME_S[1:])
+    assert left(camera, steady="subject")[1] < 0.15
+
+
+def test_before_a_still_camera_nothing_is_cropped_but_a_window_is_drawn_to_the_subject() -> None:
+    camera = filmed(1e-16 * HAND, WALK + np.array([0.4, 0]), 0.3)
+    assert not solve_path(camera, PathConfig()).crop.any()
+    assert 0.25 < solve_path(camera, PathConfig(aspect="9:16")).crop_pose[:, 2].mean() < 0.55
+
+
 def test_an_upright_window_is_drawn_to_the_subject() -> None:
     camera = filmed(HAND, WALK + np.array([0.4, 0]), 0.3)
     path = solve_path(camera, PathConfig(aspect="9:16"))
