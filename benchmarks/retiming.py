@@ -32,7 +32,8 @@ from .peers import CLIPS, FFMPEG, Encoder, call, our_command, timed
 QUICK = EncodeConfig(codec="h264", crf=14, preset="ultrafast", overwrite=True)
 LOSSLESS = ("-an", "-c:v", "libx264", "-qp", "0", "-preset", "ultrafast")
 TIMES, SLOW = 8, 4
-CLICKS_S, CLICK_EVERY_S, SOUND_HZ = 600, 2, 16000  # the first is the length of the output
+CLICKS_S, SOUND_HZ = 600, 16000  # the first is the length of the output
+RATE = Fraction(5000, 1001)  # so that clicks lie anywhere in the pieces that slow sound is made of
 
 
 def _made(source: Path, name: str, settings: RenderConfig) -> Path:
@@ -51,7 +52,7 @@ def _every(source: Path, step: int, first: int = 0) -> Path:
 
 def _print_shake(name: str, video: Path) -> None:
     steps = judge.steps_of(video)
-    found = judge.shake(steps, steps.found)
+    found = judge.shake(steps, np.append(steps.found[:-1], False))  # after the last frame, slow motion stands
     figures = f"accel {found.accel_px:.2f} px, jitter {found.jitter_px:.2f} px, roll {found.roll_deg:.3f} deg"
     print(f"{name}: {figures}, {found.judged:.0%} of the pairs judged", flush=True)
 
@@ -75,9 +76,9 @@ def hyperlapse() -> None:
 
 
 def _clicks(length_s: int) -> Path:
-    """A tiny dark video of 5 frames a second, with a flash and a click at the same times."""
-    target, since = FOLDER / "clicks.mov", f"(mod(t,{CLICK_EVERY_S})-1)"
-    picture = f"color=black:8x8:5,drawbox=c=white:t=fill:enable='lt(abs({since}),0.1)'"
+    """A tiny dark video, with a flash and a click at the same times."""
+    target, since = FOLDER / "clicks.mov", f"(mod(t,{10 / RATE})-{5 / RATE})"
+    picture = f"color=black:8x8:{RATE},drawbox=c=white:t=fill:enable='lt(abs({since}),0.1)'"
     sound = f"aevalsrc='sin(9600*{since})*exp(-pow({since}/0.002,2))':s={SOUND_HZ}"
     inputs = (word for source in (picture, sound) for word in ("-f", "lavfi", "-i", source))
     call([*FFMPEG, *inputs, "-t", str(length_s), "-c:a", "pcm_s16le", str(target)])
@@ -107,7 +108,7 @@ def drift() -> None:
         sound = np.concatenate([frame.to_ndarray()[0] for frame in heard]).astype(float)
         clicks_s = _events_s((heard[0].time or 0) + np.arange(len(sound)) / SOUND_HZ, sound**2)
         late_ms = 1000 * (clicks_s - _events_s(*np.array(seen).T))
-        exact = all(time_s == float(n / Fraction(settings.fps or 5)) for n, (time_s, _) in enumerate(seen))
+        exact = all(time_s == float(n / Fraction(settings.fps or RATE)) for n, (time_s, _) in enumerate(seen))
         figures = f"drift {np.polyfit(clicks_s, late_ms, 1)[0] * CLICKS_S:+.3f} ms, worst {abs(late_ms).max():.2f} ms"
         print(f"{name}: {len(late_ms)} clicks, {figures}; frame times exact: {exact}", flush=True)
 
@@ -136,10 +137,9 @@ def memory() -> None:
 def main(arguments: Sequence[str]) -> None:
     parts = {part.__name__: part for part in (shake, hyperlapse, drift, speed, memory)}
     parser = argparse.ArgumentParser(prog="python -m benchmarks.retiming", description=__doc__)
-    parser.add_argument("parts", nargs="+", choices=parts)
+    parser.add_argument("part", choices=parts)  # one alone: a child process counts the memory of this one, too
     FOLDER.mkdir(parents=True, exist_ok=True)
-    for name in parser.parse_args(arguments).parts:
-        parts[name]()
+    parts[parser.parse_args(arguments).part]()
 
 
 if __name__ == "__main__":

@@ -155,11 +155,10 @@ def _schedule(info: MediaInfo, path: StablePath, config: RenderConfig) -> Schedu
     return schedule(retimed(info, config), path.timeline)
 
 
-def check_networks(config: RenderConfig, border: Border, video: VideoInfo | None = None) -> None:
+def check_networks(config: RenderConfig, border: Border, video: VideoInfo) -> None:
     """Raises UsageError for a network of the settings that has nothing to do, or cannot run here."""
     check_fill_net(config, border)
-    if video is not None:
-        check_eyes(config, video)
+    check_eyes(config, video)
     check_restore(config)
     check_between(config)
 
