@@ -37,6 +37,7 @@ nav:
       - Settings: settings.md
       - Neural networks: networks.md
       - Training and export: training.md
+      - Training picture networks: training-pictures.md
       - What is kept of a file: files.md
       - Gyroscope logs: gyro-logs.md
       - Scores: metrics.md
