@@ -23,6 +23,7 @@ from stabilize.config import Config
 from stabilize.core import Motion
 from stabilize.errors import InputError, MotionError, OutputError
 from stabilize.motion.records import Heard
+from stabilize.nets.people import people_net
 from stabilize.pipeline import measure, motion_look_ahead
 from stabilize.progress import StageProgress
 from stabilize.video.open_input import OpenInput
@@ -83,7 +84,7 @@ def _file(info: MediaInfo, config: Config, matches: bool) -> Path | None:
     # The fingerprint knows only both ends of a file: another one may have the same.
     pictures = info.span, info.video.interlacing, info.video.stereo
     content = (source, os.path.realpath(info.path), status.st_mtime_ns, pictures)
-    facts = (*content, config.motion, motion_look_ahead(config), matches, __version__, code, kernels.USED)
+    facts = (*content, config.motion, motion_look_ahead(config), matches, people_net() is not None, __version__, code, kernels.USED)
     return cache_folder("motions", FOLDER_VARIABLE) / f"{hashlib.sha256(repr(facts).encode()).hexdigest()[:32]}.npz"
 
 
