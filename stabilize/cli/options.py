@@ -8,7 +8,7 @@ from collections.abc import Callable, Collection, Iterable
 from copy import copy
 from dataclasses import dataclass, field
 from enum import StrEnum
-from functools import cache, wraps
+from functools import cache, partial, wraps
 from pathlib import Path
 from typing import Annotated, Any
 
@@ -64,9 +64,19 @@ def _annotation(entry: Entry) -> Any:
     if typing.get_args(entry.hint)[0] is bool:
         return _option(bool, entry.extra["option"], entry.text, panel)
     literal = next((k for k in kinds(entry.hint) if typing.get_origin(k) is typing.Literal), None)
-    if literal is None or entry.extra["suffix"]:
+    if literal is None:
         return _option(str, entry.extra["option"], text, panel, metavar=entry.extra["metavar"] or None)
-    return _option(_enumeration(typing.get_args(literal)), entry.extra["option"], text, panel)
+    names, suffix = typing.get_args(literal), entry.extra["suffix"]
+    parser = partial(_name_or_file, names, suffix) if suffix else None
+    return _option(
+        _enumeration(names), entry.extra["option"], text, panel, parser=parser, metavar="NAME" if suffix else None
+    )
+
+
+def _name_or_file(names: tuple[str, ...], suffix: str, text: str) -> str:
+    if text not in names and not text.lower().endswith(suffix):
+        raise typer.BadParameter(f"{text!r} is not one of {', '.join(map(repr, names))}, nor a FILE{suffix}")
+    return text
 
 
 def _enumeration(values: Iterable[str]) -> Any:

@@ -53,7 +53,6 @@ class MotionConfig(Settings):
             },
             plugins=True,
             suffix=".onnx",
-            metavar="NAME",
         ),
     ] = "klt"
     device: Annotated[
