@@ -84,7 +84,8 @@ def _file(info: MediaInfo, config: Config, matches: bool) -> Path | None:
     # The fingerprint knows only both ends of a file: another one may have the same.
     pictures = info.span, info.video.interlacing, info.video.stereo
     content = (source, os.path.realpath(info.path), status.st_mtime_ns, pictures)
-    facts = (*content, config.motion, motion_look_ahead(config), matches, people_net() is not None, __version__, code, kernels.USED)
+    means = __version__, code, kernels.USED, people_net() is not None
+    facts = (*content, config.motion, motion_look_ahead(config), matches, means)
     return cache_folder("motions", FOLDER_VARIABLE) / f"{hashlib.sha256(repr(facts).encode()).hexdigest()[:32]}.npz"
 
 
