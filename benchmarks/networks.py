@@ -1,7 +1,7 @@
 """`python -m benchmarks.networks [NAME ...]`: what the published networks cost for a picture of 640x360 px.
 
 Parameters, processor time on one thread, and the memory of a process that does nothing else. The weights are those by
-formula of ../shared/data/nets/zoo: they cost the same.
+formula of ../shared/data/nets/zoo, or untrained ones: they cost the same. Flow is one way.
 """
 
 from __future__ import annotations
@@ -36,6 +36,12 @@ def _fusion(network: Any, frames: Any) -> Any:
 
 RUNS: dict[str, Run] = {
     **dict.fromkeys(("FlowNet2S", "FlowNet2SD", "FlowNet2C", "FlowNet2", "resnet34"), _flow),
+    **dict.fromkeys(("raft-small", "raft", "pwc", "gmflow", "pwc-small", "multigrid"), _flow),
+    "RFDet": lambda network, frames: network(frames[:1, :1]),
+    "Smoother": lambda network, frames: network.smoothed(frames[0, :2, :300, :88].reshape(2, 30, 22, 40)),  # 30 frames
+    "dvs": lambda network, frames: network(frames.new_zeros(1, network.inputs), None),  # without the code of its flow
+    "xu2018": lambda network, frames: list(network.follow(255 * frames[:2, 0, :144, :256])),
+    "yu2020": lambda network, frames: network(frames.new_zeros(1, 2, 20, 8, 8)),
     "stabNet": lambda network, frames: network(frames.new_zeros(1, 13, 288, 512)),
     "DIFNet2": lambda network, frames: network(*frames[:3].split(1)),
     "AdaCoFNet": _fusion,
@@ -44,17 +50,35 @@ RUNS: dict[str, Run] = {
 }
 
 
-def measure(name: str) -> dict[str, float]:
-    """In this process: millions of parameters, seconds, and megabytes."""
-    import torch
-
+def built(name: str) -> Any:
+    """A network whose weights mean nothing."""
+    from stabilize.nets import dvs, gmflow, multigrid, pwc, pwc_small, raft, xu2018, yu2020
     from tests.stabilize.nets.formula import weights_by_formula
     from tests.stabilize.nets.test_zoo import CASES, ZOO
 
-    torch.set_num_threads(1)
+    untrained: dict[str, Callable[[], Any]] = {
+        "raft-small": lambda: raft.Raft(raft.SMALL),
+        "raft": lambda: raft.Raft(raft.LARGE),
+        "pwc": pwc.Pwc,
+        "gmflow": gmflow.GmFlow,
+        "pwc-small": pwc_small.PwcSmall,
+        "multigrid": multigrid.MultiGrid,
+        "dvs": dvs.TurnNet,
+        "xu2018": xu2018.Xu2018,
+        "yu2020": yu2020.Yu2020,
+    }
+    if name in untrained:
+        return untrained[name]().eval()
     case = next(case for case in CASES if case.name == name)
-    shapes = json.loads((ZOO / case.folder / "shapes.json").read_text())[name]
-    network = case.build(weights_by_formula(shapes, case.gain))
+    return case.build(weights_by_formula(json.loads((ZOO / case.folder / "shapes.json").read_text())[name], case.gain))
+
+
+def measure(name: str) -> dict[str, float]:
+    """In this process: millions of parameters, seconds of the first call, and megabytes."""
+    import torch
+
+    torch.set_num_threads(1)
+    network = built(name)
     frames = torch.tensor(np.random.default_rng(1).random((5, 3, *SIZE), np.float32))
     with torch.inference_mode():
         start = process_time()
@@ -67,12 +91,12 @@ def measure(name: str) -> dict[str, float]:
 
 def main() -> None:
     """Each network in a process of its own."""
-    table = Table("network", "parameters, M", "processor time, s", "memory, MB", title=machine())
+    table = Table("network", "parameters, M", "processor time, ms", "memory, MB", title=machine())
     for name in sys.argv[1:] or RUNS:
         program = f"import json; from benchmarks.networks import measure; print(json.dumps(measure({name!r})))"
         answer = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, check=True)
         found = json.loads(answer.stdout)
-        table.add_row(name, f"{found['parameters']:.1f}", f"{found['seconds']:.1f}", f"{found['memory']:.0f}")
+        table.add_row(name, f"{found['parameters']:.2f}", f"{1000 * found['seconds']:.0f}", f"{found['memory']:.0f}")
     Console().print(table)
 
 

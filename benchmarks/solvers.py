@@ -3,11 +3,14 @@ solver does with the same motion.
 
 The motions are those of the shared clips, and of generated cameras that turn without a step aside: all solvers see the
 same homographies, and the focal length is given. Figures are from the paths alone, px at a long side of 640.
+With `--judge SECONDS`, the beginning of each clip is rendered by each solver instead, and scored by `metrics`. Solvers
+whose weights are not here are left out; the weights of the others are named.
 """
 
 from __future__ import annotations
 
 import argparse
+import hashlib
 import sys
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
@@ -19,15 +22,21 @@ from rich.table import Table
 
 import samples
 from localfiles.writing import write_text
-from stabilize import Config, solve
+from metrics import judge
+from stabilize import Config, render, solve
 from stabilize.config import with_settings
 from stabilize.core import FrameGeometry, Motion, MotionModel, PairStatus, Timeline
+from stabilize.errors import UsageError
 from stabilize.motion.mesh import mesh_shape
+from stabilize.nets import weights
+from stabilize.nets.checkpoints import checkpoint
 from stabilize.path.measure import SolvedPath
+from stabilize.path.solvers import FRAME_SOLVERS, NETWORKS, check_solver
 from stabilize.path_page import acceleration_px, path_page
+from stabilize.video.probe import probe
 
 from .paths import motion_of
-from .peers import CLIPS, WORK
+from .peers import CLIPS, WORK, call
 
 SOLVERS: Mapping[str, tuple[str, ...]] = {
     "l1": (),
@@ -37,12 +46,15 @@ SOLVERS: Mapping[str, tuple[str, ...]] = {
     "rotation": ("path.solver=rotation",),
     "dvs": ("path.solver=dvs",),
     "dvs-compat": ("path.solver=dvs-compat",),
+    **{name: (f"path.solver={name}",) for name in ("dut", "stabnet", "xu2018", "yu2020")},
 }
 MOTIONS = ("handheld", "walk", "action", "pan", "strong")
 SEEDS = 3
 FOCAL_PX, DURATION_S = 504.0, 20.0  # of a phone's picture of 640 px
 LONG_SIDE_PX = 640
 TITLES = ("accel in", "accel", "over input's", "width kept", "least kept")
+SCORES = ("stability", "shake", "vibration", "acceleration", "visible", "empty_max")
+Row = tuple[str, str, tuple[float, ...]]  # motion, solver, figures
 
 
 def turning(name: str, seed: int) -> Motion:
@@ -80,29 +92,74 @@ def figures(path: SolvedPath) -> tuple[float, ...]:
     return before, after, after / before, float(width.mean()), float(width.min())
 
 
+def usable(names: Sequence[str]) -> Iterator[str]:
+    """The solvers that can run. Prints which weights they have."""
+    for name in names:
+        solver = with_settings(Config(), SOLVERS[name]).path.solver
+        try:
+            check_solver(solver)
+        except UsageError as error:
+            print(f"{name}: left out: {error}")
+            continue
+        if solver in NETWORKS:
+            entry = checkpoint(weights.weights_for(NETWORKS[solver]))
+            origin = "published" if entry.hash_from and weights.is_here(entry) else "trained or imported here"
+            print(f"{name}: {entry.name}, {origin}, sha256 {hashlib.sha256(weights.read(entry.name)).hexdigest()[:8]}")
+        yield name
+
+
+def by_paths(clips: Sequence[str], cameras: Sequence[str], solvers: Sequence[str], page: bool) -> Iterator[Row]:
+    """As in TITLES, of the solvers that need no frames."""
+    names = [name for name in solvers if name not in FRAME_SOLVERS]
+    for title, motion, settings in motions(clips, cameras):
+        paths = {name: solve(motion, with_settings(Config(), [*settings, *SOLVERS[name]])) for name in names}
+        yield from ((title, name, figures(path)) for name, path in paths.items())
+        if page:
+            write_text(WORK / "solvers" / f"{title.replace(' ', '-')}.html", path_page(paths), overwrite=True)
+
+
+def by_metrics(clips: Sequence[str], solvers: Sequence[str], seconds: float) -> Iterator[Row]:
+    """As in SCORES, and the same of the input."""
+    for clip in clips:
+        source, whole = WORK / "solvers" / f"{clip}-{seconds:g}.mp4", next(CLIPS.glob(f"{clip}.*"))
+        if not source.exists():
+            call(["ffmpeg", "-v", "error", "-i", str(whole), "-t", str(seconds), "-an", "-crf", "14", str(source)])
+        motion = motion_of(source, Config())
+        for name in solvers:
+            config = with_settings(Config(), [*SOLVERS[name], "encode.overwrite=true", "encode.preset=ultrafast"])
+            target = source.with_name(f"{clip} {name}.mp4")
+            render(source, solve(motion, config, video=probe(source)), target, config)
+            scores = {score.name: score for score in judge(target, source).scores}
+            before, after = np.array([(scores[one].input, scores[one].value) for one in SCORES], float).T
+            if name == solvers[0]:
+                yield clip, "input", tuple(before)
+            yield clip, name, tuple(after)
+
+
 def main(words: Sequence[str] | None = None) -> int:
     parser = argparse.ArgumentParser(prog="python -m benchmarks.solvers", description=__doc__)
     parser.add_argument("--clips", nargs="*", default=[], metavar="NAME", help="shared clips")
     parser.add_argument("--motions", nargs="*", default=MOTIONS, metavar="NAME", help="generated cameras")
     parser.add_argument("--solvers", nargs="+", default=list(SOLVERS), metavar="NAME")
     parser.add_argument("--page", action="store_true", help="write a page for each motion to work/solvers")
+    parser.add_argument("--judge", type=float, metavar="SECONDS", help="render so much of each clip, and score it")
     given = parser.parse_args(words)
-    rows: dict[str, list[tuple[float, ...]]] = {name: [] for name in given.solvers}
-    for title, motion, settings in motions(given.clips, given.motions):
-        paths = {name: solve(motion, with_settings(Config(), [*settings, *SOLVERS[name]])) for name in given.solvers}
-        for name, path in paths.items():
-            rows[name].append(figures(path))
-            print(f"{title:12} {name:18}", *(f"{figure:8.3f}" for figure in rows[name][-1]), flush=True)
-        if given.page:
-            folder = WORK / "solvers"
-            folder.mkdir(parents=True, exist_ok=True)
-            write_text(folder / f"{title.replace(' ', '-')}.html", path_page(paths), overwrite=True)
+    (WORK / "solvers").mkdir(parents=True, exist_ok=True)
+    solvers = list(usable(given.solvers))
+    if given.judge:
+        titles, measured = list(SCORES), by_metrics(given.clips, solvers, given.judge)
+    else:
+        titles, measured = list(TITLES), by_paths(given.clips, given.motions, solvers, given.page)
+    rows: dict[str, list[tuple[float, ...]]] = {}
+    for title, name, row in measured:
+        rows.setdefault(name, []).append(row)
+        print(f"{title:12} {name:18}", *(f"{figure:8.3f}" for figure in row), flush=True)
     table = Table(title="medians", box=None)
-    for column in ("", *TITLES):
+    for column in ("", *titles):
         table.add_column(column, justify="right")
     for name, found in rows.items():
         table.add_row(name, *(f"{value:.3f}" for value in np.median(found, axis=0)))
-    Console().print(table)
+    Console(width=120).print(table)
     return 0
 
 

@@ -18,7 +18,6 @@ import torch
 from onnxruntime import quantization
 from torch import Tensor, nn
 
-from localfiles import read_bytes
 from localfiles.leftovers import temporary_folder
 from stabilize.core import Float32
 from stabilize.errors import OutputError
@@ -26,11 +25,10 @@ from stabilize.nets.estimator import FlowNetwork, flow_network
 from stabilize.nets.exported import Exported, padded_side
 from stabilize.nets.pictures import KINDS, picture_network
 from stabilize.nets.training.rounding import HEAD_CHANNELS_MAX
-from stabilize.nets.weights import MAX_BYTES
 
 OPSET = 20  # the first that samples volumes
 TRACED_PX, TRIED_PX = (128, 192), (192, 320)  # height, width
-ERROR_MAX = 0.01  # px or levels; rounding makes less than a tenth of it
+ERROR_MAX = 0.01  # px or levels
 
 
 @dataclass(frozen=True, slots=True)
@@ -168,7 +166,9 @@ def to_int8(model: bytes, examples: Sequence[Float32]) -> bytes:
             reduce_range=True,  # as `training.rounding`
             activation_type=quantization.QuantType.QUInt8,
         )
-        return read_bytes(folder / "int8.onnx", MAX_BYTES, "network")
+        quantised = onnx.load(folder / "int8.onnx")
+    quantised.graph.ClearField("value_info")  # shapes that the runtime finds itself: more bytes than small weights
+    return quantised.SerializeToString()
 
 
 def compare(network: Exportable, model: bytes, examples: Sequence[Float32]) -> Comparison:

@@ -1,0 +1,139 @@
+"""From `train` by way of `weights import` and `export` to a run."""
+
+from __future__ import annotations
+
+import csv
+import json
+import subprocess
+import sys
+from pathlib import Path
+
+import numpy as np
+import pytest
+
+from stabilize import Config, analyse, solve
+from stabilize.artifacts import load_motion
+from stabilize.cli.boundary import run_process
+from stabilize.cli.export import FLOWS, PICTURES
+from stabilize.config import with_settings
+from stabilize.path_page import acceleration_px
+from stabilize.video.probe import probe
+from tests.short_clips import write_small
+
+torch = pytest.importorskip("torch")
+RAFT_SMALL = Path(__file__).parents[4] / "shared" / "data" / "nets" / "raft-small.pth"
+
+
+@pytest.fixture(autouse=True)
+def _in_a_folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("STABILIZE_WEIGHTS", str(tmp_path / "weights"))
+    monkeypatch.chdir(tmp_path)
+    torch.set_num_threads(1)
+
+
+@pytest.fixture(scope="module")
+def clip(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    return write_small("walk", tmp_path_factory.mktemp("clip") / "walk.mp4", 45, (240, 136))
+
+
+@pytest.fixture
+def with_onnx() -> None:
+    for package in ("onnx", "onnxruntime"):
+        pytest.importorskip(package)
+
+
+def run(line: str, *more: object) -> int:
+    return run_process([*line.split(), *map(str, more)])
+
+
+def store(name: str, network) -> None:
+    torch.save(network.state_dict(), "any.pth")
+    assert run(f"weights import {name} any.pth") == 0
+
+
+@pytest.mark.slow
+def test_a_resumed_training_gives_a_solver_that_steadies(clip: Path, capfd: pytest.CaptureFixture[str]) -> None:
+    training = "train path --net yu2020 -o a.pth --history a.csv --curve a.html --rate 0.03"
+    assert run(training, "--rounds", 4) == 0
+    assert run(training, "--rounds", 80) == 4
+    capfd.readouterr()
+    assert run(training, "--rounds", 80, "--resume", "--json") == 0
+    rounds = [line["round"] for line in json.loads(capfd.readouterr().out)["log"]]
+    assert rounds[:6] == [0, 1, 2, 3, 4, 8] and rounds[-1] == 80
+    assert [int(row["round"]) for row in csv.DictReader(Path("a.csv").read_text().splitlines())] == rounds
+    assert Path("a.html").read_text().count("<polyline") == 4  # held out, the total and two losses
+    assert run("weights import yu2020 a.pth") == 0
+    before, after = acceleration_px(solve(analyse(clip), with_settings(Config(), ["path.solver=yu2020"])))
+    assert after < 0.4 * before
+
+
+@pytest.mark.slow
+def test_the_output_stays_inside_the_frame_whatever_xu2018_says(clip: Path) -> None:
+    from stabilize.nets.xu2018 import Xu2018
+
+    torch.manual_seed(0)
+    wild = Xu2018()
+    torch.nn.init.constant_(wild.mix, -3)
+    store("xu2018", wild)
+    path = solve(analyse(clip), with_settings(Config(), ["path.solver=xu2018"]), video=probe(clip))
+    shown = np.array([path.field(frame, time_s).source_px for frame, time_s in enumerate(path.timeline.time_s)])
+    assert (shown > -0.51).all() and (shown < (239.51, 135.51)).all() and path.width_share.min() < 0.9
+
+
+@pytest.mark.parametrize(
+    "line, code, said",
+    [
+        ("run --flow multigrid", 2, "`stabilize train homography -o FILE`"),
+        ("run --solver xu2018", 2, "`stabilize train path --net xu2018 -o FILE`"),
+        ("train path -o a.pth", 2, "dvs learns from gyroscope logs"),
+        ("train flow -o a.pth --minutes nan", 2, "above 0"),
+        ("train flow -o a.pth --curve a.pth", 2, "a file each"),
+        ("train path --net yu2020 -o a.pth --from", 3, "is not a checkpoint"),
+        ("export gmflow --clip", 2, "these can: pwc-small"),
+        ("export pwc-small --int8 -o", 2, "--clip"),
+    ],
+)
+def test_what_is_wrong_is_said(line: str, code: int, said: str, clip: Path, capfd: pytest.CaptureFixture[str]) -> None:
+    assert run(line, clip) == code
+    assert said in capfd.readouterr().err and not list(Path().iterdir())
+
+
+@pytest.mark.usefixtures("with_onnx")
+def test_a_file_that_is_no_network_is_named(clip: Path, capfd: pytest.CaptureFixture[str]) -> None:
+    Path("my net.ONNX").write_text("<html>")
+    assert run("analyse -o a.npz", clip, "--flow", "./my net.ONNX") == 3
+    assert "my net.ONNX: is no ONNX model" in capfd.readouterr().err
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("with_onnx")
+@pytest.mark.skipif(not RAFT_SMALL.exists(), reason="../shared/data/nets is not here")
+def test_a_flow_in_int8_finds_the_motion_without_pytorch(clip: Path) -> None:
+    assert run("weights import raft-small", RAFT_SMALL) == run("export raft-small --int8 --clip", clip) == 0
+    assert Path("raft-small.onnx").stat().st_size < 0.6 * RAFT_SMALL.stat().st_size
+    program = "import sys; sys.modules['torch'] = None; from stabilize.cli import main; main()"
+    words = ["analyse", str(clip), "--end", "0.2", "--flow", "raft-small.onnx", "-o", "a.npz"]
+    subprocess.run([sys.executable, "-c", program, *words], check=True)
+    found = load_motion("a.npz")[0].H_next_prev[:, :2, 2]
+    tracked = analyse(clip).H_next_prev[: len(found), :2, 2]
+    assert np.abs(found - tracked).mean() < 0.25 * np.abs(tracked).mean()
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("with_onnx")
+@pytest.mark.parametrize("name", [name for name in FLOWS + PICTURES if name not in ("raft-small", "rife")])
+def test_an_exported_network_says_the_same_at_another_size(name: str) -> None:
+    from stabilize.nets import pwc, pwc_small, raft
+    from stabilize.nets.checkpoints import CHECKPOINTS
+    from stabilize.nets.export import compare, exportable, pattern, to_onnx
+    from stabilize.nets.training.picture_tasks import untrained
+
+    torch.manual_seed(0)
+    flows = {"pwc-small": pwc_small.PwcSmall, "pwc": pwc.Pwc, "raft": lambda: raft.Raft(raft.LARGE)}
+    made = (flows.get(name) or untrained(name, None, None, False))()  # type: ignore[operator, unused-ignore]
+    for weight in made.parameters():
+        if not weight.any():  # a last layer of zeros would hide all others
+            torch.nn.init.normal_(weight, std=0.02)
+    store(next(entry.name for entry in CHECKPOINTS if entry.network == name), made)
+    network = exportable(name)
+    assert compare(network, to_onnx(network), [pattern(network, (250, 140))]).error < 0.01
