@@ -35,6 +35,10 @@ class Pyramid(nn.Module):
             nn.ReLU(),
             nn.Conv2d(FEATURES, FEATURES, 3, padding=1, bias=False),
         )
+        # Filters with a mean make all features alike, and the cost volume flat.
+        for weight in self.parameters():
+            drawn = nn.init.kaiming_normal_(weight.data)
+            drawn -= drawn.mean(dim=(1, 2, 3), keepdim=True)
 
     def forward(self, gray: Tensor) -> list[Tensor]:
         levels = []

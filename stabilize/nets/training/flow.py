@@ -16,7 +16,7 @@ from torch.nn import functional
 
 from stabilize.nets.pwc_small import PwcSmall
 from stabilize.nets.raft import SMALL, Raft
-from stabilize.nets.sampling import warped
+from stabilize.nets.sampling import resized_flow, warped
 from stabilize.nets.training.footage import Footage
 from stabilize.nets.training.photometric import census, masked_mean
 from stabilize.nets.training.scenes import Pairs, filmed_pairs, generated_pairs, textures
@@ -78,9 +78,14 @@ def level_error(flows: Sequence[Tensor], true: Tensor) -> Tensor:
 
 
 def _without_truth(net: Network, pairs: Tensor) -> dict[str, Tensor]:
-    both_ways = torch.cat([pairs, pairs.flip(1)])
-    there = net.flow(*_encoded(net, both_ways)).float()
-    return unsupervised_losses(both_ways, there, there.roll(len(pairs), dims=0))
+    """Means over all levels: census sees no further than a pixel, so only reduced pictures show a large motion."""
+    both_ways, found = torch.cat([pairs, pairs.flip(1)]), []
+    levels = _levels(net, both_ways)
+    for level in levels:
+        there = resized_flow(level.float(), pairs.shape[-1] // levels[-1].shape[-1])
+        reduced = functional.avg_pool2d(both_ways, pairs.shape[-1] // there.shape[-1])
+        found.append(unsupervised_losses(reduced, there, there.roll(len(pairs), dims=0)))
+    return {name: torch.stack([losses[name] for losses in found]).mean() for name in found[0]}
 
 
 def unsupervised_losses(pairs: Tensor, there: Tensor, back: Tensor) -> dict[str, Tensor]:

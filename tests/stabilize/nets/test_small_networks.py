@@ -20,7 +20,8 @@ from stabilize.nets.training.task import Plan  # noqa: E402
 from stabilize.nets.training.trainer import train  # noqa: E402
 from stabilize.nets.xu2018 import xu2018  # noqa: E402
 
-BLOBS = np.asarray(cv2.resize(np.random.default_rng(0).integers(0, 255, (40, 40, 3), np.uint8), (280, 280)), np.uint8)
+OCTAVES = [cv2.resize(np.random.default_rng(n).normal(0, 35, (n, n, 3)), (280, 280)) for n in (5, 10, 20, 40)]
+BLOBS = (128 + np.sum(OCTAVES, axis=0)).clip(1, 255).astype(np.uint8)  # of all sizes, as in a photograph
 SHAKE = np.random.default_rng(1).integers(0, 5, (24, 2))
 SHOT = np.stack([BLOBS[y : y + 256, x : x + 256] for x, y in SHAKE])
 FOOTAGE = Footage([SHOT], [SHOT[:, ::-1]])
@@ -94,13 +95,13 @@ def test_bfloat16_gives_nearly_the_same_losses(name: str) -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", ["pwc-small", "multigrid"])
-def test_the_held_out_error_falls(name: str) -> None:
-    log = train(TASKS[name](), Plan(60)).log
-    assert log[-1].held_out < 0.8 * log[0].held_out
+def test_the_held_out_error_falls_below_that_of_seeing_no_motion(name: str) -> None:
+    task = TASKS[name]()
+    assert train(task, Plan(100)).log[-1].held_out < 0.8 * task.held_out[0][1].norm(dim=1).mean()
 
 
 @pytest.mark.slow
 def test_xu2018_learns_to_steady_frames_by_its_own_output() -> None:
-    network = xu2018(train(TASKS["xu2018"](), Plan(120)).weights)
+    network = xu2018(train(TASKS["xu2018"](), Plan(300)).weights)
     shift_px = np.array([128 * warp[:2, 2].numpy() for warp in network.follow(torch.tensor(SHOT[..., 1]).float())])
     assert np.diff(SHAKE + shift_px, 2, axis=0).std() < 0.5 * np.diff(SHAKE, 2, axis=0).std()
