@@ -132,7 +132,7 @@ def test_a_small_output_shows_what_the_large_one_does(tmp_path: Path, settings: 
     stabilize_video(CLIP, tmp_path / "small.mp4", with_settings(config, ["render.scale=0.5"]))
     for large, small in zip(grays(tmp_path / "large.mp4"), grays(tmp_path / "small.mp4"), strict=True):
         reduced = cv2.resize(large, small.shape[::-1], interpolation=cv2.INTER_AREA)
-        shift, _ = cv2.phaseCorrelate(reduced, small, cv2.createHanningWindow(small.shape[::-1], cv2.CV_32F))
+        shift = cv2.findTransformECC(reduced, small, np.eye(2, 3, dtype=np.float32), cv2.MOTION_TRANSLATION)[1][:, 2]
         assert np.abs(shift).max() < apart_px
         assert np.abs(reduced - small)[4:-4, 4:-4].mean() < 3
 
