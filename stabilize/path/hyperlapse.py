@@ -19,7 +19,8 @@ from stabilize import spool
 from stabilize.core import CameraPath, Float, Int, Timeline
 from stabilize.errors import SolveError, UsageError
 from stabilize.fields.similarity import compose, to_complex, to_real
-from stabilize.path.measure import running_sum
+from stabilize.fields.smoothing import in_frames
+from stabilize.path.measure import from_smooth, running_sum
 from stabilize.path.similarity import SimilarityPath
 from stabilize.path.solve import solve_path
 from stabilize.progress import SolverProgress
@@ -32,6 +33,7 @@ REACH_STEPS, REACH_FRAMES_MAX = 8, 64  # from a step to the frames that may stan
 TURN_COST = 5.0  # of its speed,
 SPEED_COST = 0.02  # of time that passes twice as fast as it should,
 ACCELERATION_COST = 0.05  # and of a change to that from one frame to the next
+SLOW_ROLL_S = 4.0  # of the input: standard deviation of the Gaussian that tells it from shake
 WOBBLE_S_MAX = 1.0  # of the input: parallax over a longer time is more than a warp can take out
 
 
@@ -49,17 +51,27 @@ def solve_hyperlapse(
     timeline = camera.timeline
     if (timeline.time_base / times).denominator > TIME_BASE_MAX:
         raise SolveError("the video's clock is too fine for --hyperlapse; copy it first: ffmpeg -i IN -c copy IN.mkv")
+    camera = _without_slow_roll(camera) if camera.level is None else camera
     chosen = [frames for shot in camera.shots if len(frames := chosen_frames(camera, shot, times))]
     path = solve_path(_of_frames(camera, chosen), config, progress)
     shown = Timeline(timeline.pts[np.concatenate(chosen)], timeline.time_base / times)
     return replace(path, camera=replace(path.camera, timeline=shown))
 
 
+def _without_slow_roll(camera: CameraPath) -> CameraPath:
+    """Slow roll is shown as filmed: over many pairs parallax adds up to one, and to undo that tilts the horizon."""
+    step, sigma = to_complex(camera.step).copy(), in_frames(SLOW_ROLL_S, camera.timeline.interval_s)
+    for shot in camera.shots:
+        turn = step[shot.start : shot.stop - 1, 0]
+        turn[:] = np.abs(turn) * np.exp(1j * np.diff(from_smooth(running_sum(np.angle(turn)), sigma)))
+    return replace(camera, step=to_real(step))
+
+
 def chosen_frames(camera: CameraPath, shot: slice, times: int) -> Int:
     """Frames of a shot, in order: one for each whose index is a multiple of `times`."""
     steps = np.arange(-shot.start % times, shot.stop - shot.start, times)
     if len(steps) < 3:
-        return steps + shot.start
+        return np.asarray(steps + shot.start)
     reach = min(REACH_STEPS * times, REACH_FRAMES_MAX)
     near = (steps[:, None] + np.arange(-reach, reach + 1)).clip(0, shot.stop - shot.start - 1)
     near[[0, -1]] = steps[[0, -1], None]  # else what is hard to steady at either end would be left out
