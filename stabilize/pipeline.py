@@ -7,9 +7,7 @@ program (`cv2.setNumThreads(1)`, as in the command line).
 
 from __future__ import annotations
 
-import time
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
 from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -44,7 +42,7 @@ from stabilize.rendering.run import check_networks, render_video
 from stabilize.rendering.size import planned_size, shaped
 from stabilize.report import Report
 from stabilize.settings import Border
-from stabilize.solution import Solution
+from stabilize.solution import Solution, timed
 from stabilize.video.fields import with_interlacing
 from stabilize.video.marks import check_flat
 from stabilize.video.open_input import OpenInput, reopen
@@ -342,7 +340,7 @@ def _solved(
     if logs is None:
         _require_lens(config)
     seconds: dict[str, float] = {}
-    with _timed(seconds, "analyse"):
+    with timed(seconds, "analyse"):
         motion, notes = (analysis or measure)(video, config, progress, logs is not None)
     return _solution(motion, logs, config, progress, info).after(seconds, notes)
 
@@ -355,7 +353,7 @@ def _solution(
     video: MediaInfo | None,
 ) -> Solution:
     seconds: dict[str, float] = {}
-    with _timed(seconds, "gyro"):
+    with timed(seconds, "gyro"):
         rotation, notes = _by_logs(motion, logs, config, progress)
     return solve_with(motion, rotation, config, progress, video).after(seconds, notes)
 
@@ -372,7 +370,7 @@ def solve_with(
     notes = horizon_notes(config.path, rotation)
     if config.motion.subject_point is not None:
         notes += lost_notes(motion, config.motion.subject_point)
-    with _timed(seconds, "solve"):
+    with timed(seconds, "solve"):
         path = solve(motion, config, progress, rotation, video)
     max_crop = values_at(config.path.max_crop, path.timeline.time_s)
     support = 1.0 if rotation is not None else motion.support
@@ -390,16 +388,9 @@ def _rendered(  # noqa: PLR0917
     rendering: Rendering | None = None,
 ) -> Report:
     seconds: dict[str, float] = {}
-    with _timed(seconds, "render"):
+    with timed(seconds, "render"):
         if rendering is not None:
             notes = rendering(info, solution, target, config, progress)
         else:
             notes = render(info, solution.path, target, config, progress, mask=mask)
     return solution.report(info, target, seconds, notes, mask)
-
-
-@contextmanager
-def _timed(seconds: dict[str, float], stage: str) -> Iterator[None]:
-    start = time.perf_counter()
-    yield
-    seconds[stage] = time.perf_counter() - start

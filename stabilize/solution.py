@@ -3,6 +3,9 @@
 from __future__ import annotations
 
 import os
+import time
+from collections.abc import Iterator
+from contextlib import contextmanager
 from dataclasses import dataclass, fields, replace
 
 from localfiles.reading import PathLike
@@ -48,3 +51,11 @@ class Solution:
             seconds=self.seconds | seconds,
             warnings=tuple(dict.fromkeys((*summary.notes, *notes))),
         )
+
+
+@contextmanager
+def timed(seconds: dict[str, float], stage: str) -> Iterator[None]:
+    """Enter the duration of a stage."""
+    start = time.perf_counter()
+    yield
+    seconds[stage] = time.perf_counter() - start

@@ -36,7 +36,7 @@ class Flavr(nn.Module):
         mean = frames.mean(dim=(1, 3, 4), keepdim=True)
         *skipped, x = self.encoder((frames - mean).transpose(1, 2))
         for i, layer in enumerate(self.decoder):
-            x = _leaky(next(iter(layer.values()))(x))
+            x = _leaky(next(layer.children())(x))
             x = torch.cat([x, skipped.pop()], dim=1) if i < len(self.decoder) - 1 else x
         x = _leaky(self.feature_fuse["conv"](x.transpose(1, 2).flatten(1, 2)))
         return self.outconv(x).unflatten(1, (self.pictures, 3)) + mean

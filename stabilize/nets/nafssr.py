@@ -32,7 +32,7 @@ class Nafssr(nn.Module):
     def forward(self, eyes: Tensor) -> Tensor:
         x = self.intro(eyes)
         for step in self.body:
-            x = step["module"](x)
+            x = step.get_submodule("module")(x)
         return self.up(x) + functional.interpolate(eyes, scale_factor=self.factor, mode="bilinear")
 
 

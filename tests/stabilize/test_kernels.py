@@ -78,7 +78,7 @@ def test_corners_are_those_of_opencv(shape):
 def test_points_are_followed_to_where_they_went_as_by_opencv(shift):
     scene = texture(240, 380)
     first, moved = scene[30:-30, 30:-30], np.column_stack([np.eye(2), np.subtract(shift, 30)])
-    second = np.asarray(cv2.warpAffine(scene, moved, (320, 180)))
+    second = np.asarray(cv2.warpAffine(scene, moved, (320, 180)), np.uint8)
     pair = PicturePair(prepare(first), prepare(second), corners(first).points)
     compiled, plain = with_and_without(lambda: klt(pair))
     both = compiled.weight * plain.weight > 0
