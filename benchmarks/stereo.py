@@ -51,9 +51,8 @@ def _seen(texture: Any, size: tuple[int, int], pose: Float, side: float) -> Any:
     for _ in range(3):
         ground = middle + turn * side * (GROUND + WAVES * np.sin(5 * ground.real + 7 * ground.imag))
     place = np.where((abs(board.real - 0.2) < 0.12) & (abs(board.imag) < 0.12), board + 0.6j, ground)
-    return cv2.remap(
-        texture, *(((c + 1) * size[0]).astype(np.float32) for c in (place.real, place.imag)), cv2.INTER_LINEAR
-    )
+    across, down = (((c + 1) * size[0]).astype(np.float32) for c in (place.real, place.imag))
+    return np.asarray(cv2.remap(texture, across, down, cv2.INTER_LINEAR))
 
 
 def write_pair(target: Path, pair: Pair) -> Path:

@@ -113,7 +113,7 @@ def _examples(network: Exportable, shots: Shots, count: int, size: tuple[int, in
     rng, examples = np.random.default_rng(0), []
     height, width = (padded_side(side, network.multiple) for side in size)
     for _ in range(count):
-        frames = draw_frames(shots, rng, network.frames, (height, width)).astype(np.float32) / 255
+        frames = (draw_frames(shots, rng, network.frames, (height, width)) / 255).astype(np.float32)
         if network.channels > 3:
             seen = np.ones_like(frames[..., :1])
             seen[0, :, :MISSING_PX] = 0

@@ -293,7 +293,7 @@ CHECKPOINTS = (
     Checkpoint(
         name="film",
         network="film",
-        origin=Page("https://github.com/google-research/frame-interpolation", "the model (convert it: docs/networks.md)"),
+        origin=Page("https://github.com/google-research/frame-interpolation", "the model (see docs/networks.md)"),
         source="https://github.com/google-research/frame-interpolation",
         licence="Apache-2.0",
     ),
