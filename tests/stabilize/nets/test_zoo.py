@@ -229,7 +229,7 @@ def both_eyes(name: str, whole: str, step: int) -> Case:
         yield whole, net(eyes).flatten(0, 1)[None, :, ::step, ::step]
         yield f"{name}_crop32x48", net(eyes[..., :32, :48]).flatten(0, 1)[None, :, ::2, ::2]
 
-    return Case("nafssr", name, nafssr, answers, change=change, slow=True)
+    return Case("nafssr", name, nafssr, answers, change=change, slow=name != "T_4x")
 
 
 CASES = (

@@ -95,6 +95,17 @@ def test_chroma_follows_its_siting(siting: str, backend: str) -> None:
     assert error.max() < 0.005  # half a luma sample off would be 0.01
 
 
+@pytest.mark.parametrize("backend", BACKENDS)
+@pytest.mark.parametrize("siting", SITING)
+def test_chroma_keeps_its_siting_upside_down(siting: str, backend: str) -> None:
+    """A shift hides a siting that is wrong in source and output alike; half a turn doubles it."""
+    layout = LAYOUTS["yuv420p10le"]
+    turned = WarpField(_field((0, 0)).source_px[::-1, ::-1].copy())
+    out = _warped(_picture(layout, siting), turned, siting, _config(backend))
+    x, y = _place(layout, 1, siting)
+    assert np.abs(out.planes[1] / layout.max_value - _wave(W - 1 - x, H - 1 - y))[4:-4, 4:-4].max() < 0.005
+
+
 @pytest.mark.parametrize("backend, kernel", KERNELS)
 def test_no_field_no_change(backend: str, kernel: str) -> None:
     source = _picture(LAYOUTS["yuv420p"], "left")
