@@ -16,7 +16,8 @@ Mask = NDArray[np.bool_]
 
 MAX_CORNERS = 250
 MIN_CORNER_DISTANCE_PX = 12.0
-LK_WINDOW_PX = (16, 16)  # OpenCV takes eight columns at a time: 15 would take nearly twice as long
+LK_WINDOW_PX = (15, 15)
+BACK_PX = (16, 16)  # window of the way back, which only checks: OpenCV is nearly twice as fast with it, but drifts more
 LK_PYRAMID_LEVELS = 3  # motion up to 60 px per frame at a long side of 640 px
 FORWARD_BACKWARD_MAX_PX = 0.5
 RANSAC_PX = 1.5
@@ -65,7 +66,7 @@ def track(prev: Gray, following: Gray, points: Points, near: bool = False) -> tu
     if not near:
         # Starting at the expected end point, the fine levels suffice to detect a wrong track.
         back, backward_ok, _ = cv2.calcOpticalFlowPyrLK(
-            following, prev, moved, start.copy(), winSize=LK_WINDOW_PX, maxLevel=1, flags=cv2.OPTFLOW_USE_INITIAL_FLOW
+            following, prev, moved, start.copy(), winSize=BACK_PX, maxLevel=1, flags=cv2.OPTFLOW_USE_INITIAL_FLOW
         )
         valid &= (backward_ok.ravel() == 1) & (
             np.linalg.norm((back - start).reshape(-1, 2), axis=1) < FORWARD_BACKWARD_MAX_PX
