@@ -64,6 +64,7 @@ Rendering = Callable[[MediaInfo, Solution, PathLike, Config, "StageProgress | No
 """Writes a solved video; returns warnings."""
 READERS = {"gray": read_luma, "rgb": read_rgb}
 READ_AHEAD_FRAMES = 8  # decoded before the analysis needs them
+NO_SUBJECT = "--subject has no effect: a hyperlapse, and solvers that turn a camera, hold the background"
 
 
 def analyse(source: Source, config: Config | None = None, progress: StageProgress | None = None) -> Motion:
@@ -369,7 +370,8 @@ def solve_with(
     seconds: dict[str, float] = {}
     notes = horizon_notes(config.path, rotation)
     if config.motion.subject_point is not None:
-        notes += lost_notes(motion, config.motion.subject_point)
+        unused = config.path.solver in ROTATION_SOLVERS or config.render.hyperlapse is not None
+        notes += (NO_SUBJECT,) if unused else lost_notes(motion, config.motion.subject_point)
     with timed(seconds, "solve"):
         path = solve(motion, config, progress, rotation, video)
     max_crop = values_at(config.path.max_crop, path.timeline.time_s)

@@ -15,6 +15,7 @@ from stabilize.fields.smoothing import in_frames
 from stabilize.motion.estimate import estimate_motion
 from stabilize.motion.stream import picture_size
 from stabilize.parallel import prefetch
+from stabilize.path.keyframes import counted_from
 from stabilize.path.measure import from_smooth
 from stabilize.pipeline import duration_s
 from stabilize.settings import MotionConfig, PartConfig
@@ -36,15 +37,18 @@ def preview_config(  # noqa: PLR0917
 ) -> Config:
     """The settings for so many seconds around a time, quick and small.
 
-    Without a time they are those in which the camera shakes most, by its motion where that is known. Raises UsageError
-    where the settings name a part themselves.
+    Without a time they are those in which the camera shakes most, by its motion where that is known, or those from
+    which a subject is followed. Raises UsageError where the settings name a part themselves.
     """
     if config.part != PartConfig():
         raise UsageError("--preview chooses a part of the video: leave --start and --end out")
-    length_s = duration_s(info)
+    length_s, point = duration_s(info), config.motion.subject_point
+    if at_s is None and point is not None:
+        at_s = point.time_s + seconds / 2
     if at_s is None:
         at_s = max(shakes(info), default=(0.0, 0.0))[1] if motion is None else _worst_moment_s(motion)
     start_s = max(min(at_s - seconds / 2, length_s - seconds), 0.0)
+    config = _from(config, start_s, seconds)
     is_free = config.encode.codec is None and config.encode.preset is None and "h264" in container_of(target).video
     scale = config.render.scale
     if config.render.size is None and scale == 1:
@@ -56,6 +60,18 @@ def preview_config(  # noqa: PLR0917
         render=replace(config.render, scale=scale, interpolation="bilinear"),
         encode=replace(config.encode, codec="h264", preset="veryfast") if is_free else config.encode,
     )
+
+
+def _from(config: Config, start_s: float, seconds: float) -> Config:
+    """The settings with their times counted from the start of a preview. Raises UsageError if it lacks the subject."""
+    motion, point = config.motion, config.motion.subject_point
+    if point is not None:
+        at_s = round(point.time_s - start_s, 3)
+        if not 0 <= at_s < seconds:
+            raise UsageError(f"--subject is chosen at {point.time_s:g} s, outside the preview: give --preview no time")
+        motion = replace(motion, subject=f"{point.x_px:g},{point.y_px:g}@{abs(at_s):g}")
+    path, render = counted_from(config.path, start_s), counted_from(config.render, start_s)
+    return replace(config, motion=motion, path=path, render=render)
 
 
 def shakes(info: MediaInfo, places: int = PLACES) -> list[tuple[float, float]]:

@@ -43,6 +43,8 @@ def solution_of(file: Path, video: Path) -> Solution:
     from stabilize.path_file import load_path
     from stabilize.solution import Solution
 
+    if is_trf(file):
+        raise UsageError(f"{file}: vid.stab's file is a motion, not a path: give it as --motion")
     path, evidence, origin = load_path(file)
     check_origin(video, origin, file)
     return Solution(path, evidence, {})

@@ -105,8 +105,8 @@ def _evidence_rows(source: Report | Evidence, frames: int, shots: int) -> list[t
 
 
 def _margin_rows(margin: tuple[int, int]) -> list[tuple[str, str]]:
-    """Nothing for an output that is as large as the frame."""
-    return [("margin", "{} x {} px at each side of the frame".format(*margin))] if any(margin) else []
+    """Nothing for an output that is no larger than the frame."""
+    return [("margin", "{} x {} px at each side of the frame".format(*margin))] if max(margin) > 0 else []
 
 
 def _filled(source: Report | Evidence) -> str:

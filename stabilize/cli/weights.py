@@ -16,6 +16,7 @@ from stabilize.cli.text import say_table
 from stabilize.errors import InputError
 from stabilize.nets import weights
 from stabilize.nets.checkpoints import CHECKPOINTS, Checkpoint, Package, Trained, checkpoint
+from stabilize.nets.devices import require_torch
 
 KB = 1000
 Name = Annotated[str, typer.Argument(metavar="NAME", help="As in `stabilize weights list`.", show_default=False)]
@@ -83,6 +84,11 @@ def import_weights(
 ) -> None:
     """Copy weights that you have to where the networks look for them."""
     entry = checkpoint(name)
+    if isinstance(entry.origin, Trained):  # no hash tells a wrong file, and what it would replace cannot be fetched
+        require_torch(f"the network {entry.network}")
+        from stabilize.nets.training.saved import check_trained
+
+        check_trained(file, entry.name)
     difference = weights.store(entry, file, exact=False)
     if difference is not None:
         complain(f"warning: {file}: not the published {name}: {difference}")

@@ -11,7 +11,7 @@ import numpy as np
 
 from stabilize.config import Config
 from stabilize.core import StablePath, WarpField
-from stabilize.errors import InputError, MotionError
+from stabilize.errors import InputError, MotionError, UsageError
 from stabilize.handover import maps
 from stabilize.parallel import cores, map_in_order
 from stabilize.progress import StageProgress
@@ -26,6 +26,7 @@ from stabilize.video.open_input import reopen
 from stabilize.video.probe import MediaInfo, VideoInfo
 from stabilize.video.reader import read_frames
 from stabilize.video.span import Span
+from stabilize.video.stereo import with_stereo
 from stabilize.video.writer import VideoWriter
 
 MATRICES = {1: "ITU709", 5: "ITU601", 6: "ITU601"}  # by AVColorSpace: those that editors convert between
@@ -46,6 +47,8 @@ def render_inverse(
     Frames are counted, for editors give them times of their own. What the crop has cut off is taken from `filmed`, or
     is black. Raises MotionError for a video of another shape than the steady one, or with more frames.
     """
+    if with_stereo(edited, config.decode).video.stereo is not None:
+        raise UsageError(f"{edited.path}: is 3-D, and --inverse takes one picture: export one eye of the edit")
     _check_shape(edited, path)
     video, total = edited.video, len(path.timeline)
     size = maps.turned_size(maps.filmed_size(path), video.rotation)

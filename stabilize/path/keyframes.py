@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
+from dataclasses import fields, replace
+from typing import Any, TypeVar
 
 import numpy as np
 
 from stabilize.core import Float
 from stabilize.schema import KeyFrames
-from stabilize.settings import AxisStrength, PathConfig
+from stabilize.settings import AxisStrength, PathConfig, RenderConfig
+
+Keyed = TypeVar("Keyed", PathConfig, RenderConfig, AxisStrength)
 
 
 def values_at(setting: float | KeyFrames, time_s: Float) -> Float:
@@ -29,3 +32,16 @@ def settings_at(config: PathConfig, time_s: float) -> PathConfig:
         return config
     max_crop, smoothness_s, *axes = (float(values_at(setting, np.array([time_s]))[0]) for setting in keyed)
     return replace(config, max_crop=max_crop, smoothness_s=smoothness_s, strength=AxisStrength(*axes))
+
+
+def counted_from(settings: Keyed, start_s: float) -> Keyed:
+    """The same settings for a part of the video that begins at this time."""
+    changed: dict[str, Any] = {}
+    for field in fields(settings):
+        value = getattr(settings, field.name)
+        if isinstance(value, AxisStrength):
+            changed[field.name] = counted_from(value, start_s)
+        elif isinstance(value, tuple):
+            later = ((time_s - start_s, one) for time_s, one in value if time_s > start_s)
+            changed[field.name] = ((0.0, float(values_at(value, np.array([start_s]))[0])), *later)
+    return replace(settings, **changed)

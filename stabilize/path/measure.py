@@ -130,7 +130,7 @@ def evidence(  # noqa: PLR0917
         unmeasured=unmeasured,
         gyro_used=gyro_used,
         crop_kept=kept(path),
-        least_crop_kept=float(path.width_share.min() ** 2),
+        least_crop_kept=float(_area_share(path).min()),
         shake_before=before,
         shake_after=after,
         crop_breathing=crop_breathing(path),
@@ -149,7 +149,13 @@ def evidence(  # noqa: PLR0917
 
 def kept(path: SolvedPath) -> float:
     """Mean share of the picture's area that the output still shows."""
-    return float(np.mean(path.width_share**2))
+    return float(_area_share(path).mean())
+
+
+def _area_share(path: SolvedPath) -> Float:
+    """(n,); an output of another shape lacks what lies beside its window, too."""
+    window = 1 + 2 * np.minimum(path.margin, 0) / (path.geometry.width, path.geometry.height)
+    return np.asarray(path.width_share**2 * window.prod())
 
 
 def crop_breathing(path: SolvedPath) -> float:

@@ -100,7 +100,8 @@ def _wanted(video: VideoInfo, config: RenderConfig, window: Margin) -> tuple[flo
     stored = video.width + 2 * window[0], video.height + 2 * window[1]
     shown = stored[::-1] if on_side else stored
     factors = [side / own for side, own in zip(asked, shown, strict=True) if side]
-    if min(factors) < DISTORTION_MAX or max(factors) / min(factors) > 1 + DISTORTION_MAX:
+    rounding = 2 * EVEN_PX / min(stored) if any(window) else 0  # a window has whole pixels of chroma at each side
+    if min(factors) < DISTORTION_MAX or max(factors) / min(factors) > 1 + max(DISTORTION_MAX, rounding):
         fitting = f"{asked[0]}x" if asked[0] else f"x{asked[1]}"
         raise UsageError(f"--output-size {config.size}: the video is {shown[0]}x{shown[1]}; {fitting} keeps its shape")
     across, down = (factors[-1], factors[0]) if on_side else (factors[0], factors[-1])

@@ -12,7 +12,7 @@ from stabilize.config import Config, with_settings
 from stabilize.core import FrameGeometry
 from stabilize.errors import UsageError
 from stabilize.fields.warp import window_margin
-from stabilize.path.measure import shake
+from stabilize.path.measure import kept, shake
 from stabilize.path.solve import solve_path
 from stabilize.rendering.size import planned_size
 from stabilize.settings import PathConfig
@@ -51,6 +51,7 @@ def test_the_width_to_spare_takes_out_sideways_shake_without_a_crop() -> None:
     step[:, 3] = 0
     wide, upright = (solve_path(camera_of(step), PathConfig(aspect=aspect)) for aspect in (None, "9:16"))
     assert upright.crop.max() < 0.01 and wide.crop.max() > 0.1
+    assert kept(upright) == pytest.approx((9 / 16) ** 2, abs=0.01)
     assert shake(upright)[1].shift_percent < 0.1 * shake(upright)[0].shift_percent
 
 
@@ -69,6 +70,11 @@ def test_the_output_has_the_size_that_is_asked_for(settings: list[str], rotation
     video, config = replace(probe(CLIP).video, width=640, height=360, rotation=rotation), Config()
     config = with_settings(config, settings)
     assert planned_size(video, config.path, config.render) == size
+
+
+def test_the_rounded_window_of_a_small_clip_has_its_shape() -> None:
+    config = with_settings(Config(), ["render.size=180x320"])
+    assert planned_size(replace(probe(CLIP).video, width=320, height=180), config.path, config.render) == (180, 320)
 
 
 @pytest.mark.parametrize("other", ["path.solver=rotation", "path.frame=expand"])

@@ -39,14 +39,24 @@ def read_snapshot(file: Path, network: str) -> Snapshot:
         training = msgspec.convert(content.get("training"), _Training)
     except msgspec.ValidationError as error:
         raise InputError(f"{file}: holds no training to resume; --from begins a new one with its weights") from error
-    if training.network != network:
-        raise InputError(f"{file}: is a training of {training.network}, not of {network}")
+    _check_network(content, file, network)
     return Snapshot(tensors_of(content), training.optimiser, training.log)
 
 
 def read_weights(file: Path) -> Snapshot:
     """The weights alone, of any checkpoint. Raises InputError."""
     return Snapshot(tensors_of(_content(file)))
+
+
+def check_trained(file: Path, network: str) -> None:
+    """Raises InputError if a file holds no weights, or says that they are of another network."""
+    _check_network(_content(file), file, network)
+
+
+def _check_network(content: dict[str, Any], file: Path, network: str) -> None:
+    training = content.get("training")
+    if isinstance(training, dict) and training.get("network") != network:
+        raise InputError(f"{file}: is a training of {training.get('network')}, not of {network}")
 
 
 def _content(file: Path) -> dict[str, Any]:

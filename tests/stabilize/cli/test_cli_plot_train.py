@@ -50,6 +50,7 @@ def test_trained_weights_can_be_imported(tmp_path: Path, monkeypatch: pytest.Mon
     target = str(tmp_path / "mine.pth")
     assert run_process(["train", "path", "-o", target, "--rounds", "1", "--loss", "smooth=0.5", "-q"]) == 0
     assert run_process(["weights", "import", "dvs", target]) == 0
+    assert run_process(["weights", "import", "sttn", target]) == 3 and not list(tmp_path.glob("weights/sttn*"))
     from stabilize.nets.dvs import Dvs
     from stabilize.nets.weights import load
 
