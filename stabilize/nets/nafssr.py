@@ -73,6 +73,8 @@ class _BothEyes(nn.Module):
         self.beta, self.gamma = (nn.Parameter(torch.zeros(1, width, 1, 1)) for _ in range(2))
 
     def forward(self, x: Tensor) -> Tensor:
+        if torch.onnx.is_in_onnx_export():  # the number of bands would be that of one height for ever
+            return self._rows(x)
         return torch.cat([self._rows(band) for band in x.split(BAND_ROWS, dim=2)], dim=2)
 
     def _rows(self, x: Tensor) -> Tensor:
