@@ -51,9 +51,9 @@ def _packets(file: Path) -> list[tuple[int, int | None, int | None]]:
 
 
 def _written(clip: Path, folder: Path) -> tuple[Path, Path]:
-    """By `run` and by `live`."""
+    """By `run` and by `live`, which takes 3-D video as one picture."""
     steady, live = (folder / f"{command}{clip.suffix}" for command in ("run", "live"))
-    assert run(["run", str(clip), "-o", str(steady), "--flat", *PLAIN]) == 0
+    assert run(["run", str(clip), "-o", str(steady), "--flat", "--stereo", "off", *PLAIN]) == 0
     assert run(["live", str(clip), "-o", str(live), "--flat", *PLAIN]) == 0
     return steady, live
 
