@@ -42,6 +42,6 @@ def counted_from(settings: Keyed, start_s: float) -> Keyed:
         if isinstance(value, AxisStrength):
             changed[field.name] = counted_from(value, start_s)
         elif isinstance(value, tuple):
-            later = ((time_s - start_s, one) for time_s, one in value if time_s > start_s)
+            later: KeyFrames = tuple((time_s - start_s, one) for time_s, one in value if time_s > start_s)
             changed[field.name] = ((0.0, float(values_at(value, np.array([start_s]))[0])), *later)
     return replace(settings, **changed)

@@ -7,6 +7,7 @@ import json
 import subprocess
 import sys
 from pathlib import Path
+from typing import Any
 
 import numpy as np
 import pytest
@@ -129,8 +130,8 @@ def test_an_exported_network_says_the_same_at_another_size(name: str) -> None:
     from stabilize.nets.training.picture_tasks import untrained
 
     torch.manual_seed(0)
-    flows = {"pwc-small": pwc_small.PwcSmall, "pwc": pwc.Pwc, "raft": lambda: raft.Raft(raft.LARGE)}
-    made = (flows.get(name) or untrained(name, None, None, False))()  # type: ignore[operator, unused-ignore]
+    flows: dict[str, Any] = {"pwc-small": pwc_small.PwcSmall, "pwc": pwc.Pwc, "raft": lambda: raft.Raft(raft.LARGE)}
+    made = (flows.get(name) or untrained(name, None, None, False))()
     for weight in made.parameters():
         if not weight.any():  # a last layer of zeros would hide all others
             torch.nn.init.normal_(weight, std=0.02)
