@@ -60,7 +60,7 @@ def test_film_moves_both_frames_half_way() -> None:
 @pytest.mark.slow
 def test_the_names_and_shapes_of_film_make_a_file_of_the_published_size(tmp_path: Path) -> None:
     pytest.importorskip("safetensors.torch").save_file(Film(64, False).half().state_dict(), tmp_path / "film")
-    assert (tmp_path / "film").stat().st_size == checkpoint("film").size
+    assert (tmp_path / "film").stat().st_size == 68_882_302  # of the published weights, converted to float16
     weights.store(checkpoint("film"), tmp_path / "film", exact=False)
     assert picture_network("film").of_batch(torch.rand(1, 2, 3, 30, 50)).shape == (1, 3, 30, 50)
 
