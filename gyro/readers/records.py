@@ -46,9 +46,9 @@ def read(path: Path, options: ReadOptions) -> GyroLog:
     ]
     rows = [_flat(record) for record in marked or records]
     header = list(rows[0]) if rows else []
-    values = np.array([[_number(row.get(name)) for name in header] for row in rows], float).reshape(len(rows), -1)
+    values = np.array([[_number(row.get(name)) for name in header] for row in rows], float)
     program = find_program(Head(TextForm(), header, values), path) if header else None
-    columns = columns_by_name(header, values, program, bool(marked)) if len(rows) > 1 else None
+    columns = columns_by_name(header, values, program, bool(marked)) if header and len(rows) > 1 else None
     if columns is None:
         raise NoLogError(f"{path.name}: no records with a time and rates or an orientation; export the log as CSV")
     return _log(path, values, columns, options)

@@ -187,3 +187,10 @@ def test_hostile_files_are_cheap(tmp_path, name, data):
         tracemalloc.stop()
     assert peak < 30 * len(data) + 64e6
     assert time.perf_counter() - started < 10
+
+
+@pytest.mark.parametrize("text", ["1", "[]", '{"gyro": 1}', "[{}, {}]"])
+def test_json_without_records_is_refused(tmp_path, text):
+    (tmp_path / "log.json").write_text(text)
+    with pytest.raises(GyroError, match="no records"):
+        read_log(tmp_path / "log.json", ReadOptions(format="json"))
