@@ -23,6 +23,7 @@ if TYPE_CHECKING:
     from metrics.dataset.run import Outcome, Workers
     from metrics.model import Judgement
 
+BUSY_CORES = 3  # by the threads of the judge itself: those of OpenCV would only be in their way
 SOME_CLIPS_FAILED = 3  # exit code
 MODE_HELP = "robust (default), or a published metric program: dvs, difrint (= FuSta), difrint-v0, nndvs"
 Mode = Annotated[str, typer.Option("--mode", help=MODE_HELP)]
@@ -51,10 +52,13 @@ def metrics_command(
 ) -> None:
     """Judge a stabilised video: alone, or against its input with --ref. Several are compared."""
     from metrics.judging import check_mode, judge
+    from metrics.opencv import cv2
     from metrics.progress import progress
     from metrics.video import unchanged
 
     check_mode(mode, ref is not None)
+    if mode == "robust" and ref is not None and (os.cpu_count() or 1) <= BUSY_CORES:
+        cv2.setNumThreads(1)
     if report is not None and mode != "robust":
         raise UsageError(f"--report supports the mode robust only: remove --mode {mode}")
     if csv is not None and len(outs) > 1:

@@ -169,10 +169,12 @@ def _plane(frame: Any) -> Gray | None:
     """Return the 8-bit luma plane in full range, (H, W); None if the pixel format has none."""
     if frame.format.name not in LUMA_FIRST:
         return None
+    from metrics.opencv import cv2
+
     plane = frame.planes[0]
     luma = np.frombuffer(plane, np.uint8).reshape(-1, plane.line_size)[: frame.height, : frame.width]
     full = frame.format.name in FULL_RANGE or int(frame.color_range) == 2  # 2: AVCOL_RANGE_JPEG
-    return luma.copy() if full else LIMITED_TO_FULL[luma]
+    return luma.copy() if full else np.asarray(cv2.LUT(luma, LIMITED_TO_FULL))
 
 
 def _gray(frame: Any, size: Size) -> Gray:

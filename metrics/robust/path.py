@@ -133,10 +133,10 @@ def windows(path: Path) -> Windows | None:
     hz = np.asarray(np.fft.rfftfreq(count, 1 / RESAMPLE_HZ), np.float64)
     for t, x in path.pieces:
         passed = _passed_by_spline(hz, 1 / float(np.median(np.diff(t))))
-        for start in _starts(t[0], t[-1], length_s):
-            sample_s = start + np.arange(count) / RESAMPLE_HZ
-            power.append(_spectrum(_resample(t, x, sample_s)) / passed[:, None] ** 2)
-            centres.append(start + length_s / 2)
+        starts = _starts(t[0], t[-1], length_s)
+        resampled = _resample(t, x, starts[:, None] + np.arange(count) / RESAMPLE_HZ)
+        power += [_spectrum(window) / passed[:, None] ** 2 for window in resampled]
+        centres += list(starts + length_s / 2)
     return Windows(hz, np.array(power), np.array(centres), length_s < WINDOW_S)
 
 
@@ -150,7 +150,7 @@ def _resample(t_s: Signal, x: Signal, sample_s: Signal) -> Signal:
     from scipy.interpolate import CubicSpline
 
     if len(t_s) < 4:
-        return np.column_stack([np.interp(sample_s, t_s, column) for column in x.T])
+        return np.stack([np.interp(sample_s, t_s, column) for column in x.T], axis=-1)
     return np.asarray(CubicSpline(t_s, x)(sample_s))
 
 
