@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
+from functools import cache
 from itertools import permutations, product
 
 import numpy as np
@@ -39,14 +40,18 @@ def signed_permutations() -> list[Float]:
     return sorted(matrices, key=lambda m: -np.linalg.det(m))
 
 
+@cache
+def _assignments() -> list[tuple[Float, str, bool]]:
+    return [(M, name, bool(np.linalg.det(M) < 0)) for M in signed_permutations() if (name := matrix_to_letters(M))]
+
+
 def rank_axes(covariance: Float) -> list[Axes]:
     """Return all 48 assignments, best first. `covariance` (3, 3) is the sum over time of camera rate times body rate
     transposed."""
     total = float(np.sum(np.linalg.svd(covariance, compute_uv=False)))
     assignments = [
-        Axes(M, letters, bool(np.linalg.det(M) < 0), float(np.sum(covariance * M)) / max(total, 1e-300))
-        for M in signed_permutations()
-        if (letters := matrix_to_letters(M)) is not None
+        Axes(M.copy(), name, improper, float(np.vdot(covariance, M)) / max(total, 1e-300))
+        for M, name, improper in _assignments()
     ]
     return sorted(assignments, key=lambda axes: (-round(axes.share, 9), axes.improper))
 

@@ -5,12 +5,12 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 import numpy as np
-from scipy.ndimage import uniform_filter1d
 from scipy.spatial.transform import Rotation
 
 from gyro.log import Float
 
 from .model import Observations, undistort
+from .smoothing import running_mean
 from .solve import Fit, own_turns_noise_ratio
 from .turning import Turning
 from .vectors import cross
@@ -80,7 +80,7 @@ def measure_evidence(obs: Observations, log: Turning, fit: Fit, interval_s: floa
     )
     if fit.kind == "shifts":  # a stabilising lens compensates yaw and pitch, not roll
         visual_turn, log_turn, residual = (turn * (0, 0, 1) for turn in (visual_turn, log_turn, residual))
-    slow_visual, slow_residual = (uniform_filter1d(x, frames, axis=0, mode="nearest") for x in (visual_turn, residual))
+    slow_visual, slow_residual = (running_mean(x, frames) for x in (visual_turn, residual))
     axis = [
         float(np.corrcoef(visual_turn[:, i], log_turn[:, i])[0, 1]) if np.ptp(log_turn[:, i]) else 0.0 for i in range(3)
     ]
@@ -145,7 +145,7 @@ def _quick_gain(visual: Float, log: Float, frames: int) -> float:
     """Quick turning of the video over the log's, relative to slow turning, from each pair's (pairs, 2); the larger one
     of both halves.
     """
-    slow = [uniform_filter1d(turn, frames, axis=0, mode="nearest") for turn in (visual, log)]
+    slow = [running_mean(turn, frames) for turn in (visual, log)]
     half = len(visual) // 2
     return max(
         _gain(visual[part] - slow[0][part], log[part] - slow[1][part]) / max(_gain(slow[0][part], slow[1][part]), 1e-3)

@@ -104,9 +104,9 @@ class Observations:
         return replace(self._of(kept), pairs=Pairs(-(-self.pairs.matches // step)))
 
     def _of(self, matches: NDArray[np.bool_]) -> Observations:
-        return replace(
-            self, time_s=self.time_s[:, matches], line=self.line[..., matches], flat=self.flat[..., matches]
-        )
+        """Not by an index, after which the matches would no longer lie side by side in memory."""
+        time_s, line, flat = (values.compress(matches, axis=-1) for values in (self.time_s, self.line, self.flat))
+        return replace(self, time_s=time_s, line=line, flat=flat)
 
 
 def observe(tracks: Tracks, flat: Float, selection: Int, focal_px: float) -> Observations:

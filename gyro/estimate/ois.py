@@ -6,7 +6,6 @@ from dataclasses import dataclass, replace
 
 import numpy as np
 from numpy.typing import NDArray
-from scipy.ndimage import uniform_filter1d
 
 from gyro.log import Float, GyroLog, OisLog
 
@@ -15,6 +14,7 @@ from .problem import SyncSettings, normalize_points, observe_during, turning_dur
 from .residuals import residual_px
 from .result import SyncResult
 from .slow_logs import with_more_samples
+from .smoothing import running_mean
 from .sync import synchronize
 from .tracks import Int, Tracks
 from .translation import loss_weight
@@ -177,4 +177,4 @@ def _accumulate_steps(obs: Observations, step: Float, interval_s: float) -> tupl
     time_s = np.append(obs.time_s[0][first], obs.time_s[1][-1])
     shift = np.vstack([np.zeros(2), np.cumsum(step, axis=0)])
     window = int(np.clip(round(HIGH_PASS_WINDOW_S / interval_s), 3, max(len(shift), 3)))
-    return time_s, shift - uniform_filter1d(shift, window, axis=0, mode="nearest")
+    return time_s, shift - running_mean(shift, window)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 import numpy as np
-from scipy.fft import irfft, next_fast_len, rfft
+from numpy.fft import irfft, rfft
 from scipy.spatial.transform import Rotation
 
 from gyro.errors import SyncError
@@ -152,7 +152,7 @@ def _cross_covariances(rate_cam: Float, time_s: Float, body: Float, *, start_s: 
     origin = place[0]
     picture = np.zeros((place[-1] - origin + 1, 3))
     np.add.at(picture, place - origin, rate_cam)
-    size = next_fast_len(len(body) + len(picture))
+    size = min(odd << ((len(body) + len(picture)) // odd).bit_length() for odd in (1, 3, 5))  # quick for an FFT
     spectrum = rfft(body, size, axis=0)
     kernel = np.conj(rfft(picture, size, axis=0))
     at = origin + lags

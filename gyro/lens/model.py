@@ -183,10 +183,8 @@ def _brown_conrady(coefficients: tuple[float, ...], xy: Float) -> Float:
     x, y = xy[..., 0], xy[..., 1]
     r2 = x * x + y * y
     radial = (1 + r2 * (k1 + r2 * (k2 + r2 * k3))) / (1 + r2 * (k4 + r2 * (k5 + r2 * k6)))
-    return np.stack(
-        [x * radial + 2 * p1 * x * y + p2 * (r2 + 2 * x * x), y * radial + p1 * (r2 + 2 * y * y) + 2 * p2 * x * y],
-        axis=-1,
-    )
+    moved = [x * radial + 2 * p1 * x * y + p2 * (r2 + 2 * x * x), y * radial + p1 * (r2 + 2 * y * y) + 2 * p2 * x * y]
+    return np.stack(moved, axis=-1, out=np.empty_like(xy))  # where all x lie side by side, what follows is quicker
 
 
 def _newton(lens: Lens, target: Float) -> Float:

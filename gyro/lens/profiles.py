@@ -6,15 +6,17 @@ import json
 import math
 from collections.abc import Iterable
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
 from gyro.errors import GyroError, LensError, file_errors
-from gyro.keyed_files import Value, parse_keys
 from gyro.lens.model import MAX_SIDE, Lens
 from gyro.log import Float
 from localfiles import read_text, write_text
+
+if TYPE_CHECKING:
+    from gyro.keyed_files import Value
 
 MAX_BYTES = 1 << 22
 MESSAGE_TEXT_MAX = 60  # characters of a file that a message quotes
@@ -33,6 +35,8 @@ _YAML_MODELS = {
 def load_lens(path: Path | str) -> Lens:
     """Read a lens profile of a known format. Raises InputError where the file cannot be read, LensError where it is
     not a usable profile."""
+    from gyro.keyed_files import parse_keys  # loaded on demand: few runs have a profile
+
     path = Path(path)
     with file_errors():
         text = read_text(path, MAX_BYTES, "lens profile")

@@ -6,7 +6,6 @@ from dataclasses import replace
 from pathlib import Path
 
 from gyro.errors import LogError, file_errors
-from gyro.keyed_files import parse_yaml
 from gyro.log import GyroLog
 from gyro.readers.assemble import add_from_file, file_beside, read_columns
 from gyro.readers.columns import Columns
@@ -31,6 +30,8 @@ def read(path: Path, options: ReadOptions) -> GyroLog:
 
 
 def _with_notes(log: GyroLog, sensor: Path) -> GyroLog:
+    from gyro.keyed_files import parse_yaml  # loaded on demand: every run looks for logs, few find such
+
     with file_errors():
         text = read_text(sensor, MAX_SENSOR_BYTES, "calibration file")
     try:

@@ -140,8 +140,10 @@ class CameraRotation:
         axis, last = (0 if self.by_columns else 1), BANDS - 1
         line = np.nan_to_num((points[..., axis] / self.half_extent[axis] + 1) / 2 * last).clip(0, last)
         left = np.minimum(line.astype(np.intp), last - 1)
-        share, frame = (line - left)[..., None], np.arange(len(turn))[:, None]
-        return tuple(band[frame, left] * (1 - share) + band[frame, left + 1] * share for band in (turn, shift))
+        bands = np.concatenate([turn, shift], axis=2).reshape(-1, 5).T  # numpy is slow along a short last axis
+        at = left + BANDS * np.arange(len(turn))[:, None]
+        both = np.moveaxis(bands.take(at, 1) + (line - left) * np.diff(bands).take(at, 1), 0, -1)
+        return both[..., :3], both[..., 3:]
 
 
 def nearest_rotations(matrices: Float) -> Float:
@@ -153,9 +155,13 @@ def nearest_rotations(matrices: Float) -> Float:
 
 def rotate_rays(rotvec: Float, rays: Float) -> Float:
     """Rays (..., 3) rotated by rotation vectors (..., 3), with Rodrigues' formula."""
-    square = np.sum(rotvec * rotvec, axis=-1, keepdims=True)
-    angle = np.sqrt(square)
-    once = np.cross(rotvec, rays)
-    twice = np.cross(rotvec, once)
-    # sin(a) / a and (1 - cos(a)) / a^2, which is sinc^2(a / 2) / 2: both are defined at an angle of 0.
-    return np.asarray(rays + np.sinc(angle / np.pi) * once + np.sinc(angle / (2 * np.pi)) ** 2 / 2 * twice)
+    turn, ray = (np.moveaxis(one, -1, 0) for one in np.broadcast_arrays(rotvec, rays))
+    half = np.maximum(np.sqrt(turn[0] ** 2 + turn[1] ** 2 + turn[2] ** 2) / 2, 1e-30)
+    axis = turn * (np.sin(half) / half)  # of length 2 sin(half)
+    once = _cross(axis, ray)
+    return np.moveaxis(np.cos(half) * once + _cross(axis, once) / 2 + ray, 0, -1)
+
+
+def _cross(a: Float, b: Float) -> Float:
+    """Of vectors (3, ...)."""
+    return np.array([a[1] * b[2] - a[2] * b[1], a[2] * b[0] - a[0] * b[2], a[0] * b[1] - a[1] * b[0]])

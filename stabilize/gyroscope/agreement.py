@@ -111,7 +111,8 @@ def _left(motion: Motion, fields: RotationFields) -> tuple[Float, Float]:
 def _corner_shutter(fields: RotationFields, shot: slice) -> Float:
     """Displacement (n, 4, 2) by rolling shutter at the corners of a shot's frames, where it is largest."""
     parts = [slice(shot.start + part.start, shot.start + part.stop) for part in spool.chunks(shot.stop - shot.start)]
-    return np.concatenate([fields.shutter(part)[:, [0, 0, -1, -1], [0, -1, 0, -1]] for part in parts])
+    corners = replace(fields, mesh_shape=(2, 2))
+    return np.concatenate([corners.shutter(part).reshape(-1, 4, 2) for part in parts])
 
 
 def _mesh_suffices(corners: Float, interval_s: float, config: FuseConfig) -> bool:
