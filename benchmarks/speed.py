@@ -21,6 +21,7 @@ from statistics import median
 
 from . import peers
 from .arguments import split_options
+from .memory import looped
 from .peers import CLIPS, FFMPEG, ROOT, WORK, Cost, Encoder
 
 WALK, SELFIE = ROOT / "samples/clips/walk.mp4", CLIPS / "selfie.mp4"
@@ -55,6 +56,9 @@ CASES = {
     "1080p": Case(partial(scaled, SELFIE, 1080, 300), ratio_max=1.25),
     "1080p-veryfast": Case(partial(scaled, SELFIE, 1080, 300), "veryfast", 1.6),
     "4k-veryfast": Case(partial(scaled, SELFIE, 2160, 120), "veryfast", 1.8),
+    "1080p-walk": Case(partial(scaled, WALK, 1080, 240), options=("--gyro", str(WALK.with_suffix(".csv")))),
+    "1080p-walk-no-log": Case(partial(scaled, WALK, 1080, 240)),
+    "5min-veryfast": Case(partial(looped, "selfie", 5, 1080), "veryfast", 1.6),
     "walk": Case(lambda: WALK, ratio_max=1.6),
     "walk-no-log": Case(lambda: WALK, options=("--set", "gyro.use=off")),
     "second": Case(partial(scaled, WALK, 360, 30), beyond_imports_max_s=1),
@@ -102,7 +106,7 @@ def main(arguments: Sequence[str]) -> int:
     """Exit code 0: all cases are within their limits; 1: they are not."""
     own_arguments, options = split_options(arguments)
     parser = argparse.ArgumentParser(prog="python -m benchmarks.speed", description=__doc__)
-    parser.add_argument("--cases", nargs="+", choices=CASES, default=list(CASES))
+    parser.add_argument("--cases", nargs="+", choices=CASES, default=[name for name in CASES if "min" not in name])
     parser.add_argument("--rounds", type=int, default=3, help="(default: %(default)s)")
     parser.add_argument("--vidstab", action="store_true", help="vid.stab, too")
     parser.add_argument("--before", type=Path, help="another checkout of the project, too")

@@ -20,7 +20,7 @@ import numpy as np
 from stabilize import pipeline
 from stabilize.config import Config, with_settings
 from stabilize.motion.stream import picture_size
-from stabilize.parallel import use_one_opencv_thread
+from stabilize.parallel import prepare_process
 from stabilize.rendering.run import steady_frames
 from stabilize.video.open_input import reopen
 from stabilize.video.probe import MediaInfo
@@ -53,7 +53,7 @@ def main() -> None:
     parser.add_argument("video", type=Path)
     parser.add_argument("--encoders", nargs="*", default=["h264:veryfast"], help="(default: %(default)s)")
     args, config, spent_ms = parser.parse_args(), Config(), {"": 0.0}
-    use_one_opencv_thread()
+    prepare_process()
     info = pipeline.used_video(args.video, config)
 
     def stage(name: str, work: Callable[[], T], includes: str = "") -> T:

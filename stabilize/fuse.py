@@ -9,7 +9,6 @@ from __future__ import annotations
 
 import numpy as np
 from numpy.typing import NDArray
-from scipy.ndimage import binary_propagation, median_filter
 
 from stabilize import spool
 from stabilize.core import CameraPath, Float, Float16, Float32, Motion, PairStatus
@@ -17,7 +16,13 @@ from stabilize.fields.grid import node_positions, sample
 from stabilize.fields.picture_motion import bridge_gaps, picture_motion
 from stabilize.fields.pumping import pumping
 from stabilize.fields.similarity import nearest_similarity, to_real
-from stabilize.fields.smoothing import KERNEL_SIGMAS, gaussian_mean, in_frames
+from stabilize.fields.smoothing import (
+    KERNEL_SIGMAS,
+    gaussian_mean,
+    in_frames,
+    running_median,
+    stretch_maximum,
+)
 from stabilize.fields.subject import spare_subject
 from stabilize.fields.wobble import LOCAL_UNITS_MAX, accumulate_wobble, limit_wobble, neighbourhoods
 from stabilize.gyroscope.fields import RotationFields
@@ -98,9 +103,9 @@ def _beside_nothing(motion: Motion) -> Mask:
     if not lost.any():
         return lost
     speed = np.linalg.norm(motion.H_next_prev[:, :2, 2], axis=1) / motion.timeline.intervals
-    usual = median_filter(speed, USUAL_PAIRS, mode="nearest")
+    usual = running_median(speed, USUAL_PAIRS, "edge")
     doubtful = motion.measured & (motion.coverage < COVERAGE_FULL) & (speed > HOP_RATIO * usual)
-    return np.asarray(binary_propagation(lost, mask=lost | doubtful) & ~lost)
+    return (stretch_maximum(lost.astype(np.float64), lost | doubtful) > 0) & ~lost
 
 
 def _is_plausible(step: Float) -> Mask:

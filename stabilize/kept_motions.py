@@ -79,7 +79,8 @@ def _file(info: MediaInfo, config: Config, matches: bool) -> Path | None:
         source, status = fingerprint(info.path), info.path.stat()
     except (InputError, OSError):  # a device, a pipe
         return None
-    code = sorted((file.relative_to(CODE).as_posix(), file.stat().st_mtime_ns) for file in CODE.rglob("*.py"))
+    files = [file for file in CODE.rglob("*") if file.suffix in {".py", ".so", ".pyd"}]
+    code = sorted((file.relative_to(CODE).as_posix(), file.stat().st_mtime_ns) for file in files)
     code += [(library.__name__, library.__version__) for library in LIBRARIES]
     # The fingerprint knows only both ends of a file: another one may have the same.
     pictures = info.span, info.video.interlacing, info.video.stereo

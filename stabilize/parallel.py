@@ -6,7 +6,7 @@ import os
 import queue
 import threading
 from collections import deque
-from collections.abc import Callable, Hashable, Iterable, Iterator
+from collections.abc import Callable, Generator, Hashable, Iterable, Iterator
 from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import contextmanager
 from typing import Generic, TypeVar
@@ -31,13 +31,16 @@ def usable_cores() -> int:
     return count or 1
 
 
-def use_one_opencv_thread() -> None:
-    """Disable OpenCV's own threads for the whole process: the stages already run in parallel, and are faster so.
+def prepare_process() -> None:
+    """Set up a process that is ours. OpenCV gets no threads: the stages already run in parallel, and are faster so.
 
     PyTorch's threads, if it is loaded later, wait without spinning: beside other work they would starve each other.
     """
     import cv2
 
+    from stabilize import heap
+
+    heap.reuse()
     os.environ.setdefault("OMP_WAIT_POLICY", "PASSIVE")
     cv2.setNumThreads(1)
 
@@ -124,7 +127,7 @@ class Shared(Generic[K, T]):
         return result.result()
 
 
-def map_in_order(function: Callable[[S], T], items: Iterable[S], workers: int) -> Iterator[T]:
+def map_in_order(function: Callable[[S], T], items: Iterable[S], workers: int) -> Generator[T]:
     """Yield `function(item)` for all items, in order, computed by `workers` threads."""
     with ThreadPoolExecutor(workers, "stabilize-worker") as pool:
         running: deque[Future[T]] = deque()

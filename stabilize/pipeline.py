@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from localfiles.reading import PathLike
-from stabilize import spool
+from stabilize import heap, spool
 from stabilize.config import Config
 from stabilize.core import Motion, StablePath
 from stabilize.errors import UsageError
@@ -63,7 +63,7 @@ Analysis = Callable[["MediaInfo | OpenInput", Config, StageProgress | None, bool
 Rendering = Callable[[MediaInfo, Solution, PathLike, Config, "StageProgress | None"], tuple[str, ...]]
 """Writes a solved video; returns warnings."""
 READERS = {"gray": read_luma, "rgb": read_rgb}
-READ_AHEAD_FRAMES = 8  # decoded before the analysis needs them
+READ_AHEAD_FRAMES = 16  # decoded before the analysis needs them
 NO_SUBJECT = "--subject has no effect: a hyperlapse, and solvers that turn a camera, hold the background"
 
 
@@ -264,7 +264,7 @@ def stabilize_video(
         with reopen(info) as video:
             check_output(video, target, config, mask, config.path.output_border)
             solution = _solved(video, config, progress, gyro, analysis)
-        spool.trim_heap()
+        heap.trim()
         return _rendered(info, solution, target, config, progress, mask, rendering)
 
 

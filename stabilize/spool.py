@@ -6,7 +6,6 @@ are never in a tmpfs, as /tmp often is, since that takes memory too.
 
 from __future__ import annotations
 
-import ctypes
 import mmap
 import os
 import tempfile
@@ -131,10 +130,3 @@ def _file_of(array: NDArray[Any]) -> mmap.mmap | None:
     while base is not None and not isinstance(base, mmap.mmap):
         base = getattr(base, "base", None)
     return base
-
-
-def trim_heap() -> None:
-    """Return freed memory to the system: glibc keeps tens of megabytes after a solve."""
-    malloc_trim = getattr(ctypes.CDLL(None), "malloc_trim", None) if os.name == "posix" else None
-    if malloc_trim is not None:
-        malloc_trim(0)

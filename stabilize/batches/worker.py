@@ -22,7 +22,7 @@ from typing import BinaryIO, Literal, NamedTuple
 from localfiles.leftovers import remove_abandoned
 from localfiles.processes import start_python
 from stabilize.batches.jobs import Job
-from stabilize.parallel import use_one_opencv_thread
+from stabilize.parallel import prepare_process
 from stabilize.report import Report
 
 PROGRESS_INTERVAL_S = 0.2
@@ -128,7 +128,7 @@ def _run(job: Job, out: BinaryIO) -> Ended:
     from stabilize.errors import StabilizeError
     from stabilize.pipeline import stabilize_video
 
-    use_one_opencv_thread()
+    prepare_process()
     last_s = 0.0
 
     def progress(stage: str, done: int, total: int) -> None:

@@ -20,7 +20,7 @@ from localfiles.processes import process_pool
 from stabilize.batches.jobs import Job, replacing
 from stabilize.batches.worker import Ended, Progress, steadied
 from stabilize.errors import ClusterError
-from stabilize.parallel import usable_cores, use_one_opencv_thread
+from stabilize.parallel import prepare_process, usable_cores
 
 CORES_PER_CLIP = 2  # a single clip keeps so many busy most of the time
 CLUSTER_CLIPS_MAX = 100_000  # handed to a scheduler at a time
@@ -67,7 +67,7 @@ def process_executor(count: int) -> AbstractContextManager[Executor]:
     """Processes of this machine, for parts of one clip. They are started afresh: a program that uses them needs `if
     __name__ == "__main__":`.
     """
-    return process_pool(count, use_one_opencv_thread)
+    return process_pool(count, prepare_process)
 
 
 @contextmanager

@@ -14,7 +14,7 @@ from stabilize.cli.forecast import say_forecast
 from stabilize.cli.inputs import find_sequence, video_file, with_rate
 from stabilize.cli.options import Choices, with_settings_options
 from stabilize.errors import UsageError, file_errors
-from stabilize.parallel import use_one_opencv_thread
+from stabilize.parallel import prepare_process
 
 # The library is imported inside the functions, so that --help is fast.
 
@@ -118,7 +118,7 @@ def analyse(
     with file_errors():
         check_target(target, [info.path], overwrite)
     origin = fingerprint(info.path)
-    use_one_opencv_thread()
+    prepare_process()
     with spool.use_folder_of(target), progress(not (quiet or as_json)) as step:
         motion, warnings = pipeline.measure(info, config, step)
     save_motion(motion, target, origin, overwrite=overwrite)
@@ -210,7 +210,7 @@ def render(
     solution = None if path is None else saved.solution_of(path, info.path)
     output = output or default_output(opened.name.absolute(), config.encode.codec)
     target = plan(info, output, config).output.target
-    use_one_opencv_thread()
+    prepare_process()
     if not (quiet or as_json):
         say_forecast(info, config)
     with progress(not (quiet or as_json)) as step:
@@ -237,7 +237,7 @@ def info(
     from stabilize.video.fields import with_interlacing
     from stabilize.video.probe import probe
 
-    use_one_opencv_thread()
+    prepare_process()
     opened = context.with_resource(video_file(source, find_sequence([source]), output, config))
     config = with_rate(config, opened.pictures)
     known = with_interlacing(probe(opened.file), config.decode)

@@ -14,7 +14,7 @@ from stabilize.cli import saved
 from stabilize.cli.commands import Gyro, Input, Json, MotionInput, Overwrite, PathInput, Quiet, require_video
 from stabilize.cli.options import Choices, with_settings_options
 from stabilize.errors import UsageError
-from stabilize.parallel import use_one_opencv_thread
+from stabilize.parallel import prepare_process
 
 if TYPE_CHECKING:
     from stabilize.handover.formats import Written
@@ -76,7 +76,7 @@ def handover(
     named = [Path(file) for file in (source, motion, path, gyro, config.gyro.lens) if file is not None]
     wanted = Wanted(output, named, overwrite, inverse, trf)
     check_wanted(wanted, info.path)
-    use_one_opencv_thread()
+    prepare_process()
     with progress(not (quiet or as_json)) as step:
         loaded = None if motion is None else saved.motion_of(motion, info, config, step)
         solved = None if path is None else saved.solution_of(path, info.path).path

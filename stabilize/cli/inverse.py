@@ -14,7 +14,7 @@ from stabilize.cli.saved import check_origin
 from stabilize.cli.summary import show_warnings
 from stabilize.errors import UsageError, file_errors
 from stabilize.handover.inverse import render_inverse
-from stabilize.parallel import use_one_opencv_thread
+from stabilize.parallel import prepare_process
 from stabilize.path_file import load_path
 from stabilize.pipeline import used_video
 from stabilize.video.containers import output_suffix
@@ -41,7 +41,7 @@ def shake_again(
     target = output or edited.name.with_name(f"{edited.name.stem}_shaken{suffix}")
     with file_errors():
         check_target(target, [one for one in (info.path, file, video) if one is not None], config.encode.overwrite)
-    use_one_opencv_thread()
+    prepare_process()
     with progress(not (quiet or as_json)) as step:
         frames, warnings = render_inverse(info, path, target, config, filmed=filmed, progress=step)
     if as_json:

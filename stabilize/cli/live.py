@@ -94,7 +94,7 @@ def live(
     as_json: Json = False,
 ) -> None:
     """Stabilise video while it is filmed; each frame comes --look-ahead frames later. Ctrl-C ends it."""
-    from stabilize.parallel import use_one_opencv_thread
+    from stabilize.parallel import prepare_process
     from stabilize.streaming.feed import Feed
     from stabilize.streaming.relay import relay
     from stabilize.streaming.sinks import check_sink
@@ -108,7 +108,7 @@ def live(
             raise UsageError("--json and the video would both go to standard output; add -o FILE")
     found = find_source(source, follow, patience_s, fps)
     check_sink(output, found.path, config.encode.overwrite)
-    use_one_opencv_thread()
+    prepare_process()
     stopped, report = threading.Event(), _Report(not (quiet or as_json))
     feed = Feed(found, patience_s, complain, lambda: stopped.is_set() or (output == STDOUT and _reader_has_gone()))
     try:

@@ -58,8 +58,10 @@ def options() -> dict[str, Entry]:
     return {_parameter_name(entry): entry for entry in entries() if entry.extra["option"]}
 
 
-def _annotation(entry: Entry) -> Any:
+@cache
+def _annotation(name: str) -> Any:
     """Annotation of a parameter for Typer: an enumeration, or text that is checked as a setting later."""
+    entry = options()[name]
     text, panel = f"{entry.text} (default: {entry.default_text})", PANELS[entry.name.split(".")[0]]
     if typing.get_args(entry.hint)[0] is bool:
         return _option(bool, entry.extra["option"], entry.text, panel)
@@ -263,7 +265,7 @@ def with_settings_options(
         parameters = [p for p in inspect.signature(command, eval_str=True).parameters.values() if p.name != "choices"]
         added = {"preset": PRESET} | ({"tripod": TRIPOD} if {"motion", "path"} & {*sections} else {})
         added |= {"full_frame": FULL_FRAME} if "path" in sections else {}
-        added |= {name: _annotation(options()[name]) for name in names} | COMMON
+        added |= {name: _annotation(name) for name in names} | COMMON
         unseen = {name for name in names if options()[name].name in hidden}
         unseen |= {"full_frame"} & {*added} if "border" in unseen else set()
         added |= {name: _hidden(added[name]) for name in unseen}

@@ -22,7 +22,7 @@ from stabilize.cli.inputs import Input, describe, find_sequence, video_file, wit
 from stabilize.cli.options import Choices, parse_clock, with_settings_options
 from stabilize.cli.progress import duration
 from stabilize.errors import UsageError, file_errors
-from stabilize.parallel import use_one_opencv_thread
+from stabilize.parallel import prepare_process
 from stabilize.settings import PartConfig
 
 if TYPE_CHECKING:
@@ -171,7 +171,7 @@ def _steady_one(source: Input, output: Path | None, config: Config, extras: Extr
             check_target(extras.compare, [info.path, target], config.encode.overwrite)
     if extras.compare is not None:
         check_side_by_side(info, extras.compare, config.encode)
-    use_one_opencv_thread()
+    prepare_process()
     if extras.preview is not None:
         config = _previewed(info, extras.preview, target, config, extras)
     if replaces:
@@ -269,7 +269,7 @@ def _frame_by_frame(source: Input, output: Path, config: Config, extras: Extras)
     else:
         numbers = source.pictures.numbers if source.pictures else ()
         pictures = PictureOutput(output, info.video, numbers, config.encode.overwrite)
-    use_one_opencv_thread()
+    prepare_process()
     if not extras.quiet:
         say_forecast(info, config)
     with progress(not extras.quiet) as step:

@@ -18,7 +18,7 @@ from stabilize.cli.inputs import with_rate
 from stabilize.cli.options import Choices, with_settings_options
 from stabilize.cli.signals import asking
 from stabilize.errors import UsageError
-from stabilize.parallel import use_one_opencv_thread
+from stabilize.parallel import prepare_process
 
 if TYPE_CHECKING:
     from stabilize.batches.jobs import Job
@@ -53,7 +53,7 @@ def tune(
 
     info = used_video(source, config)
     target = output or default_output(info.path.absolute(), config.encode.codec)
-    use_one_opencv_thread()
+    prepare_process()
     with closing(Session(Clip(info, config, gyro), config, target.absolute())) as session:
         _show(lambda _: page_app(session), port, browser)
 
@@ -62,7 +62,7 @@ def tune_batch(jobs: Sequence[Job], folder: Path, port: int, browser: bool) -> b
     """Serve the page of a batch that has run. Returns whether the tuned clips are to be steadied now."""
     from stabilize.tuning.batch import Batch
 
-    use_one_opencv_thread()
+    prepare_process()
     with closing(Batch(jobs, folder)) as batch:
         _show(batch.app, port, browser)
     return batch.is_finished

@@ -1,10 +1,15 @@
-"""Gaussian smoothing of signals along time."""
+"""Filters of signals along time. Those of scipy would add a quarter of a second to the start of every run."""
 
 from __future__ import annotations
 
+from typing import Literal
+
 import cv2
 import numpy as np
+from numpy.lib.stride_tricks import sliding_window_view
+from numpy.typing import NDArray
 
+from stabilize import spool
 from stabilize.core import Float
 
 KERNEL_SIGMAS = 3.0  # standard deviations from the middle of the kernel to its end
@@ -24,3 +29,28 @@ def gaussian_mean(signal: Float, sigma: float) -> Float:
     length = 2 * round(KERNEL_SIGMAS * sigma) + 1
     mean = cv2.GaussianBlur(flat, (1, length), sigmaX=1, sigmaY=max(sigma, 1e-3), borderType=cv2.BORDER_REPLICATE)
     return np.asarray(mean, np.float64).reshape(signal.shape)
+
+
+def running_maximum(signal: Float, length: int, before: int | None = None) -> Float:
+    """The largest of `length` samples of `signal` (n, ...), `before` of which precede each; by default half."""
+    if not signal.size:
+        return signal
+    flat = np.ascontiguousarray(signal, np.float64).reshape(len(signal), -1)
+    anchor = 0, length // 2 if before is None else before
+    most = cv2.dilate(flat, np.ones((length, 1), np.uint8), anchor=anchor, borderType=cv2.BORDER_REPLICATE)
+    return np.asarray(most, np.float64).reshape(signal.shape)
+
+
+def running_median(signal: Float, length: int, ends: Literal["edge", "symmetric"]) -> Float:
+    """The median of an odd number of samples around each of `signal` (n,), padded as by numpy."""
+    half = length // 2
+    windows, median = sliding_window_view(np.pad(signal, half, ends), length), np.empty(len(signal))
+    for part in spool.chunks(len(signal)):
+        median[part] = np.partition(windows[part], half)[:, half]
+    return median
+
+
+def stretch_maximum(signal: Float, within: NDArray[np.bool_]) -> Float:
+    """For each sample (n,) the largest of its unbroken stretch of `within`; 0 outside."""
+    begins = np.diff(within, prepend=~within[:1])
+    return np.asarray(np.maximum.reduceat(signal, np.flatnonzero(begins))[np.cumsum(begins) - 1] * within)

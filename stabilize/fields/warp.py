@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from functools import lru_cache
+
 import numpy as np
 
 from stabilize.core import Float, FrameGeometry, WarpField, field_nodes
@@ -27,12 +29,15 @@ def window_margin(geometry: FrameGeometry, width_over_height: float | None) -> M
     return x, y
 
 
+@lru_cache(maxsize=16)
 def output_nodes(geometry: FrameGeometry, margin: Margin = (0, 0)) -> Float:
-    """Nodes (rows * cols, 2) of the output picture in units."""
+    """Nodes (rows * cols, 2) of the output picture in units; read-only."""
     rows, cols = _node_counts(geometry, margin)
     y = field_nodes(rows, geometry.height + 2 * margin[1]) - margin[1]
     x = field_nodes(cols, geometry.width + 2 * margin[0]) - margin[0]
-    return geometry.to_unit(np.stack([axis.ravel() for axis in np.meshgrid(x, y)], axis=1))
+    nodes = geometry.to_unit(np.stack([axis.ravel() for axis in np.meshgrid(x, y)], axis=1))
+    nodes.flags.writeable = False
+    return nodes
 
 
 def _node_counts(geometry: FrameGeometry, margin: Margin) -> tuple[int, int]:

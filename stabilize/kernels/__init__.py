@@ -1,7 +1,7 @@
-"""Compiled inner loops for warping, corners and Lucas-Kanade: what OpenCV computes, in a fraction of its time.
+"""Compiled inner loops: what OpenCV, numpy and scipy compute, in a fraction of their time.
 
-They need a C compiler at installation and a processor with AVX2. Whoever calls one asks `takes` first, and OpenCV
-otherwise; the two differ by rounding.
+They need a C compiler at installation and a processor with AVX2. Whoever calls one asks `USED` first, or `takes` for
+planes, and the library otherwise; the two differ by rounding.
 """
 
 from __future__ import annotations
@@ -12,21 +12,24 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
+INTERFACE = 2  # raised with that of module.c when a signature changes: a checkout may hold an older build
+
 try:
     from stabilize.kernels import _compiled as compiled
 except ImportError:
     USED = False
 else:
-    USED = os.environ.get("STABILIZE_KERNELS") != "off"
+    USED = os.environ.get("STABILIZE_KERNELS") != "off" and getattr(compiled, "INTERFACE", None) == INTERFACE
 
 __all__ = ["USED", "compiled", "takes"]
 
 
-def takes(*planes: NDArray[Any]) -> bool:
-    """Whether the kernels are there, and are made for such planes."""
+def takes(*planes: NDArray[Any], deep: bool = False) -> bool:
+    """Whether the kernels are there, and are made for such planes: of 8 bits, or in 16 if `deep`."""
     return USED and all(
-        plane.dtype == np.uint8
-        and plane.strides[1:] == (1,)
+        plane.dtype == (np.uint16 if deep else np.uint8)
+        and plane.flags.aligned
+        and plane.strides[1:] == (plane.itemsize,)
         and plane.shape[1] >= compiled.LANES
         and max(plane.shape) + 2 * compiled.BORDER <= compiled.SIDE_MAX
         for plane in planes

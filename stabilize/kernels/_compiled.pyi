@@ -1,19 +1,52 @@
 # Arrays have two dimensions and contiguous rows; any other type or shape is a ValueError.
-from stabilize.core import Float32, UInt8
+from typing import TypeAlias
+
+import numpy as np
+from numpy.typing import NDArray
+
+from stabilize.core import Float, Float32, UInt8
 
 LANES: int
 SIDE_MAX: int
 WINDOW: int
 BORDER: int
 BLOCK: int
+MEAN_SIDE_MAX: int
 
-def warp_bicubic(source: UInt8, x: Float32, y: Float32, node_row: Float32, out: UInt8, /) -> None:
-    """Fill `out` (h, w) from coordinates (nodes, w), between whose rows each of its own lies at `node_row` (1, h)."""
+_Samples: TypeAlias = NDArray[np.uint8 | np.uint16]
+
+def warp_bicubic(
+    source: _Samples, x: Float32, y: Float32, node_row: Float32, node_col: Float32, out: _Samples, deep: bool, /
+) -> None:
+    """Fill `out` (h, w) from the coordinates of nodes, among which it lies at `node_row` (1, h), `node_col` (1, w).
+
+    Samples have 8 bits, or 10 if `deep`.
+    """
 
 def refine_matches(
     prev: UInt8, next_: UInt8, points: Float32, guesses: Float32, found: UInt8, iterations: int, step_min_px: float, /
 ) -> None:
     """Move `guesses` (k, 2) to where the `points` are, and set `found` (1, k). The pictures have a `BORDER`."""
 
-def corner_strength(gray: UInt8, out: Float32, /) -> None:
-    """Write the smallest eigenvalue over each `BLOCK` whose gradients lie in the picture."""
+def strongest_corners(gray: UInt8, best: Float32, places: NDArray[np.intc], margin_px: int, /) -> None:
+    """For each cell of a grid, write the `best` smallest eigenvalue over a `BLOCK`; if above 0, its pixel's index."""
+
+def block_means(plane: UInt8, out: UInt8, /) -> None:
+    """Fill `out` with the rounded means of square blocks."""
+
+def fit_robustly(
+    matches: Float, scales: Float, H: Float, distances: Float, parameters: int, outlier_medians: float, /
+) -> None:
+    """Move `H` (1, 9) from the identity to `matches` (5, n): x, y, next x, next y, weight.
+
+    The first k are weighted anew for each of the `scales` (1, m), and their `distances` (1, k) are written.
+    """
+
+def band_factorise(band: Float, /) -> bool:
+    """Make Cholesky's factor of a transposed lower band (n, h), in place; False where there is none."""
+
+def band_solve(factor: Float, x: Float, /) -> None:
+    """Make solutions of right sides (m, n), in place."""
+
+def band_multiply(band: Float, x: Float, sums: Float, /) -> None:
+    """Add the product with `x` (1, n) to `sums` (1, n)."""

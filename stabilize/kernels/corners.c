@@ -19,17 +19,32 @@ INLINE void exchange_row(Array gray, int row, int32_t *kept, int32_t *sums) {
 
 INLINE float of_block(const int32_t *sums) { return sums[-2] + sums[-1] + sums[0] + sums[1] + sums[2]; }
 
-AVX2 void corner_strength(Array gray, Array out, int32_t *scratch) {
-    ptrdiff_t cols = gray.cols, edge = BLOCK / 2 + 1;
-    int32_t *sums = scratch + 3 * cols * BLOCK;
-    for (int row = 1; row < gray.rows - 1; row++) {
-        exchange_row(gray, row, scratch + 3 * cols * (row % BLOCK), sums);
-        if (row < BLOCK) continue;
-        float *strength = ROW(float, out, row - BLOCK / 2);
+/* The best of some columns, the first in the order of reading; they begin anew. */
+INLINE void close_cell(float *strengths, const int32_t *places, int count, float *best, int32_t *place) {
+    *best = 0;
+    for (int i = 0; i < count; strengths[i++] = 0)
+        if (strengths[i] > *best || (strengths[i] == *best && *best > 0 && places[i] < *place))
+            *best = strengths[i], *place = places[i];
+}
+
+AVX2 void strongest_corners(Array gray, int margin, Array best, Array places, void *scratch) {
+    ptrdiff_t cols = gray.cols;
+    int height = gray.rows / best.rows, width = gray.cols / best.cols, read = 0;
+    int32_t *kept = scratch, *sums = kept + 3 * cols * BLOCK, *column_place = sums + 3 * cols;
+    float *column_best = (float *)(column_place + cols);
+    for (int row = 0; row < height * best.rows; row++) {
+        if (row >= margin && row < gray.rows - margin) {
+            while (read < row + BLOCK / 2) read++, exchange_row(gray, read, kept + 3 * cols * (read % BLOCK), sums);
 #pragma omp simd
-        for (ptrdiff_t i = edge; i < cols - edge; i++) {
-            float xx = of_block(sums + i), xy = of_block(sums + cols + i), yy = of_block(sums + 2 * cols + i);
-            strength[i] = (xx + yy - sqrtf((xx - yy) * (xx - yy) + 4 * xy * xy)) * SCALE;
+            for (ptrdiff_t i = margin; i < cols - margin; i++) {
+                float xx = of_block(sums + i), xy = of_block(sums + cols + i), yy = of_block(sums + 2 * cols + i);
+                float strength = (xx + yy - sqrtf((xx - yy) * (xx - yy) + 4 * xy * xy)) * SCALE, before = column_best[i];
+                column_place[i] += (row * gray.cols + (int)i - column_place[i]) & -(strength > before);
+                column_best[i] = before > strength ? before : strength;
+            }
         }
+        for (int cell = 0; (row + 1) % height == 0 && cell < best.cols; cell++)
+            close_cell(column_best + cell * width, column_place + cell * width, width, ROW(float, best, row / height) + cell,
+                       ROW(int32_t, places, row / height) + cell);
     }
 }

@@ -5,6 +5,8 @@
 #include <math.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdlib.h>
+#include <string.h>
 
 /* Only marked functions use AVX2, so that the module can be loaded, and refuse, on a processor without it. */
 #define AVX2 __attribute__((target("avx2,fma")))
@@ -30,8 +32,16 @@ static inline int clamp(int value, int low, int high) { return value < low ? low
 #define WINDOW 13 /* of Lucas-Kanade: with a pixel on each side for its gradient, a row fills a register */
 #define BORDER 20 /* that its pictures have on each side: all of a window that just touches them, and of its registers */
 #define BLOCK 5 /* over which a corner's gradients are summed */
+#define MEAN_SIDE_MAX 16 /* of a block whose sum has 16 bits */
 
 /* What they do is said in _compiled.pyi. */
-void warp_bicubic(Array source, Array x, Array y, const float *node_row, Array out);
+void warp_bicubic(Array source, Array x, Array y, const float *node_row, const float *node_col, Array out, int deep,
+                  float *scratch); /* 4 rows */
 void refine_matches(Array prev, Array next, Array points, Array guesses, uint8_t *found, int iterations, float step_min);
-void corner_strength(Array gray, Array out, int32_t *scratch); /* 3 (BLOCK + 1) rows of zeros */
+void strongest_corners(Array gray, int margin, Array best, Array places, void *scratch); /* 3 (BLOCK + 2) rows of zeros */
+void block_means(Array plane, Array out, uint16_t *scratch); /* a row */
+void fit_robustly(Array matches, Array scales, int parameters, double medians, double *H, Array distances,
+                  double *scratch); /* a row */
+int band_factorise(Array band);
+void band_solve(Array factor, double *x);
+void band_multiply(Array band, const double *x, double *sums);

@@ -1,11 +1,10 @@
 /* The kernels as a module of Python: arrays are checked here, and other threads run meanwhile. */
 #include <Python.h>
-#include <stdlib.h>
-#include <string.h>
 
 #include "kernels.h"
 
-#define ARRAYS_MAX 5
+#define INTERFACE 2 /* as in __init__.py */
+#define ARRAYS_MAX 6
 #define SIDE_MAX 32000 /* coordinates have 16 bits */
 
 typedef struct {
@@ -13,9 +12,10 @@ typedef struct {
     Py_buffer views[ARRAYS_MAX];
     Array arrays[ARRAYS_MAX];
     int held;
+    void *scratch;
 } Arguments;
 
-/* Take the objects as arrays, one for each letter of `formats` (B: uint8, f: float32); the last `outputs` are written. */
+/* Take the objects as arrays, one for each letter of `formats` (as in `struct`); the last `outputs` are written. */
 static int hold(Arguments *given, const char *formats, int outputs) {
     for (int i = 0, count = (int)strlen(formats); i < count; i++) {
         Py_buffer *view = given->views + i;
@@ -29,7 +29,15 @@ static int hold(Arguments *given, const char *formats, int outputs) {
     return 1;
 }
 
+/* Room for a kernel's own use, filled with zeros. */
+static int reserve(Arguments *given, size_t count, size_t size) {
+    given->scratch = calloc(count, size);
+    if (!given->scratch) PyErr_NoMemory();
+    return given->scratch != NULL;
+}
+
 static PyObject *release(Arguments *given, int fit) {
+    free(given->scratch);
     while (given->held) PyBuffer_Release(given->views + --given->held);
     if (fit) return Py_NewRef(Py_None);
     if (!PyErr_Occurred()) PyErr_SetString(PyExc_ValueError, "an array has another type or shape than the kernel takes");
@@ -45,12 +53,14 @@ static int is_plane(Array array) {
 static PyObject *call_warp_bicubic(PyObject *module, PyObject *arguments) {
     Arguments given = {0};
     PyObject **o = given.objects;
-    int fit = PyArg_ParseTuple(arguments, "OOOOO", o, o + 1, o + 2, o + 3, o + 4) && hold(&given, "BfffB", 1);
-    Array *a = given.arrays, source = a[0], x = a[1], y = a[2], node_row = a[3], out = a[4];
-    fit = fit && is_plane(source) && is_plane(out) && x.rows >= 2 && is_plane(x) && x.cols == out.cols &&
-          has_shape(y, x.rows, x.cols) && has_shape(node_row, 1, out.rows);
+    int deep;
+    int fit = PyArg_ParseTuple(arguments, "OOOOOOp", o, o + 1, o + 2, o + 3, o + 4, o + 5, &deep) &&
+              hold(&given, deep ? "HffffH" : "BffffB", 1);
+    Array *a = given.arrays, source = a[0], x = a[1], y = a[2], node_row = a[3], node_col = a[4], out = a[5];
+    fit = fit && is_plane(source) && is_plane(out) && x.rows >= 2 && x.cols >= 2 && has_shape(y, x.rows, x.cols) &&
+          has_shape(node_row, 1, out.rows) && has_shape(node_col, 1, out.cols) && reserve(&given, 4 * out.cols, sizeof(float));
     Py_BEGIN_ALLOW_THREADS
-    if (fit) warp_bicubic(source, x, y, ROW(float, node_row, 0), out);
+    if (fit) warp_bicubic(source, x, y, ROW(float, node_row, 0), ROW(float, node_col, 0), out, deep, given.scratch);
     Py_END_ALLOW_THREADS
     return release(&given, fit);
 }
@@ -71,27 +81,101 @@ static PyObject *call_refine_matches(PyObject *module, PyObject *arguments) {
     return release(&given, fit);
 }
 
-static PyObject *call_corner_strength(PyObject *module, PyObject *arguments) {
+/* Whether a plane can be divided into so many cells. */
+static int is_grid(Array cells, Array plane) {
+    return is_plane(plane) && cells.rows > 0 && cells.cols > 0 && cells.rows <= plane.rows && cells.cols <= plane.cols;
+}
+
+static PyObject *call_strongest_corners(PyObject *module, PyObject *arguments) {
     Arguments given = {0};
-    int fit = PyArg_ParseTuple(arguments, "OO", given.objects, given.objects + 1) && hold(&given, "Bf", 1);
-    Array gray = given.arrays[0], out = given.arrays[1];
-    if (!fit || !is_plane(gray) || !has_shape(out, gray.rows, gray.cols)) return release(&given, 0);
-    int32_t *scratch = calloc(3 * (BLOCK + 1) * gray.cols, sizeof *scratch);
-    if (!scratch) {
-        PyErr_NoMemory();
-        return release(&given, 0);
-    }
+    PyObject **o = given.objects;
+    int margin;
+    int fit = PyArg_ParseTuple(arguments, "OOOi", o, o + 1, o + 2, &margin) && hold(&given, "Bfi", 2);
+    Array *a = given.arrays, gray = a[0], best = a[1], places = a[2];
+    fit = fit && is_grid(best, gray) && has_shape(places, best.rows, best.cols) && margin > BLOCK / 2 &&
+          reserve(&given, 3 * (BLOCK + 2) * gray.cols, sizeof(int32_t));
     Py_BEGIN_ALLOW_THREADS
-    corner_strength(gray, out, scratch);
+    if (fit) strongest_corners(gray, margin, best, places, given.scratch);
     Py_END_ALLOW_THREADS
-    free(scratch);
-    return release(&given, 1);
+    return release(&given, fit);
+}
+
+static PyObject *call_block_means(PyObject *module, PyObject *arguments) {
+    Arguments given = {0};
+    PyObject **o = given.objects;
+    int fit = PyArg_ParseTuple(arguments, "OO", o, o + 1) && hold(&given, "BB", 1);
+    Array *a = given.arrays, plane = a[0], out = a[1];
+    fit = fit && is_grid(out, plane) && plane.rows / out.rows == plane.cols / out.cols &&
+          plane.rows / out.rows <= MEAN_SIDE_MAX && reserve(&given, plane.cols, sizeof(uint16_t));
+    Py_BEGIN_ALLOW_THREADS
+    if (fit) block_means(plane, out, given.scratch);
+    Py_END_ALLOW_THREADS
+    return release(&given, fit);
+}
+
+static PyObject *call_fit_robustly(PyObject *module, PyObject *arguments) {
+    Arguments given = {0};
+    PyObject **o = given.objects;
+    int parameters;
+    double medians;
+    int fit = PyArg_ParseTuple(arguments, "OOOOid", o, o + 1, o + 2, o + 3, &parameters, &medians) &&
+              hold(&given, "dddd", 2);
+    Array *a = given.arrays, matches = a[0], scales = a[1], H = a[2], distances = a[3];
+    fit = fit && matches.rows == 5 && scales.rows == 1 && has_shape(H, 1, 9) && distances.rows == 1 && distances.cols > 0 &&
+          distances.cols <= matches.cols && parameters >= 2 && parameters <= 8 && reserve(&given, matches.cols, sizeof(double));
+    Py_BEGIN_ALLOW_THREADS
+    if (fit) fit_robustly(matches, scales, parameters, medians, ROW(double, H, 0), distances, given.scratch);
+    Py_END_ALLOW_THREADS
+    return release(&given, fit);
+}
+
+static PyObject *call_band_factorise(PyObject *module, PyObject *arguments) {
+    Arguments given = {0};
+    PyObject **o = given.objects;
+    int fit = PyArg_ParseTuple(arguments, "O", o) && hold(&given, "d", 1);
+    Array *a = given.arrays, band = a[0];
+    fit = fit && band.cols > 0;
+    int definite;
+    Py_BEGIN_ALLOW_THREADS
+    definite = fit && band_factorise(band);
+    Py_END_ALLOW_THREADS
+    Py_XDECREF(release(&given, fit));
+    return fit ? PyBool_FromLong(definite) : NULL;
+}
+
+static PyObject *call_band_solve(PyObject *module, PyObject *arguments) {
+    Arguments given = {0};
+    PyObject **o = given.objects;
+    int fit = PyArg_ParseTuple(arguments, "OO", o, o + 1) && hold(&given, "dd", 1);
+    Array *a = given.arrays, factor = a[0], x = a[1];
+    fit = fit && factor.cols > 0 && x.cols == factor.rows;
+    Py_BEGIN_ALLOW_THREADS
+    for (int row = 0; fit && row < x.rows; row++) band_solve(factor, ROW(double, x, row));
+    Py_END_ALLOW_THREADS
+    return release(&given, fit);
+}
+
+static PyObject *call_band_multiply(PyObject *module, PyObject *arguments) {
+    Arguments given = {0};
+    PyObject **o = given.objects;
+    int fit = PyArg_ParseTuple(arguments, "OOO", o, o + 1, o + 2) && hold(&given, "ddd", 1);
+    Array *a = given.arrays, band = a[0], x = a[1], sums = a[2];
+    fit = fit && band.cols > 0 && has_shape(x, 1, band.rows) && has_shape(sums, 1, band.rows);
+    Py_BEGIN_ALLOW_THREADS
+    if (fit) band_multiply(band, ROW(double, x, 0), ROW(double, sums, 0));
+    Py_END_ALLOW_THREADS
+    return release(&given, fit);
 }
 
 static PyMethodDef functions[] = {
     {"warp_bicubic", call_warp_bicubic, METH_VARARGS, NULL},
     {"refine_matches", call_refine_matches, METH_VARARGS, NULL},
-    {"corner_strength", call_corner_strength, METH_VARARGS, NULL},
+    {"strongest_corners", call_strongest_corners, METH_VARARGS, NULL},
+    {"block_means", call_block_means, METH_VARARGS, NULL},
+    {"fit_robustly", call_fit_robustly, METH_VARARGS, NULL},
+    {"band_factorise", call_band_factorise, METH_VARARGS, NULL},
+    {"band_solve", call_band_solve, METH_VARARGS, NULL},
+    {"band_multiply", call_band_multiply, METH_VARARGS, NULL},
     {0},
 };
 static PyModuleDef definition = {PyModuleDef_HEAD_INIT, .m_name = "_compiled", .m_methods = functions};
@@ -104,7 +188,8 @@ PyMODINIT_FUNC PyInit__compiled(void) {
     PyObject *module = PyModule_Create(&definition);
     if (module && (PyModule_AddIntMacro(module, LANES) || PyModule_AddIntMacro(module, SIDE_MAX) ||
                    PyModule_AddIntMacro(module, WINDOW) || PyModule_AddIntMacro(module, BORDER) ||
-                   PyModule_AddIntMacro(module, BLOCK)))
+                   PyModule_AddIntMacro(module, BLOCK) || PyModule_AddIntMacro(module, MEAN_SIDE_MAX) ||
+                   PyModule_AddIntMacro(module, INTERFACE)))
         Py_CLEAR(module);
     return module;
 }

@@ -1,4 +1,4 @@
-/* Bicubic sampling of 8 bits along a smooth field.
+/* Bicubic sampling of 8 or 10 bits along a smooth field.
  *
  * Eight neighbours in the output read from a few rows of at most 16 neighbours in the source. So each row is one load,
  * and the taps are picked from it by a shuffle, where a general remap has to gather them one by one.
@@ -45,79 +45,116 @@ INLINE __m256i lesser_end(__m256i values) {
 
 INLINE int any_beyond(__m256i values, int power_of_two) { return !_mm256_testz_si256(values, all(-power_of_two)); }
 
-/* One row of the source for each half, filtered along x: (level - 128) * 128. */
-INLINE __m256i along_row(Array source, const int *left, const int *top, int row, const __m256i *pick, const Taps *x) {
-    const uint8_t *low = ROW(uint8_t, source, clamp(top[0] + row, 0, source.rows - 1)) + left[0];
-    const uint8_t *high = ROW(uint8_t, source, clamp(top[1] + row, 0, source.rows - 1)) + left[1];
-    __m256i levels = _mm256_loadu2_m128i((const __m128i *)high, (const __m128i *)low) ^ _mm256_set1_epi8(-128);
-    __m256i sum = all(0);
-    for (int k = 0; k < 4; k++) sum = add(sum, mul(_mm256_shuffle_epi8(levels, pick[k]), x->weight[k]));
+/* One row of the source for each half, filtered along x: from -ONE for black to ONE for white. */
+INLINE __m256i along_row(Array source, int bits, const int *left, const int *top, int row, const __m256i *pick, const Taps *x) {
+    int size = bits == 8 ? 1 : 2;
+    const __m128i *low = (void *)(ROW(char, source, clamp(top[0] + row, 0, source.rows - 1)) + size * left[0]);
+    const __m128i *high = (void *)(ROW(char, source, clamp(top[1] + row, 0, source.rows - 1)) + size * left[1]);
+    __m256i levels = _mm256_loadu2_m128i(high, low), more = levels, sum = all(0);
+    if (bits == 8) {
+        levels ^= _mm256_set1_epi8(-128);
+    } else {
+        levels = _mm256_slli_epi16(levels, 16 - bits) ^ all(INT16_MIN);
+        more = _mm256_slli_epi16(_mm256_loadu2_m128i(high + 1, low + 1), 16 - bits) ^ all(INT16_MIN);
+    }
+    for (int k = 0; k < 4; k++) {
+        __m256i tap = _mm256_shuffle_epi8(levels, pick[k]);
+        if (bits > 8) tap |= _mm256_shuffle_epi8(more, pick[k] ^ _mm256_set1_epi8(-128));
+        sum = add(sum, mul(tap, x->weight[k]));
+    }
     return sum;
 }
 
+/* The shuffle that picks samples 0 to 15; a byte from 0x80 on picks nothing. One of 8 bits becomes the upper byte. */
+INLINE __m256i picking(__m256i sample, int bits) {
+    if (bits == 8) return _mm256_slli_epi16(sample, 8) | all(0x80);
+    return add(_mm256_mullo_epi16(sample, all(0x0202)), all(0x7170));
+}
+
 /* Sixteen samples at once; 0 where the field is too rough, or shrinks the picture too much, for that. */
-INLINE int sample_together(Array source, const Taps *x, const Taps *y, uint8_t *out) {
+INLINE int sample_together(Array source, int bits, const Taps *x, const Taps *y, void *out) {
     __m256i pick[4], reach = all(0);
     for (int k = 0; k < 4; k++)
         pick[k] = _mm256_min_epi16(_mm256_max_epi16(add(x->whole, all(k - 1)), all(0)), all(source.cols - 1));
     __m256i lefts = _mm256_min_epi16(lesser_end(pick[0]), all(source.cols - LANES));
     for (int k = 0; k < 4; k++) {
         reach |= sub(pick[k], lefts);
-        pick[k] = _mm256_slli_epi16(sub(pick[k], lefts), 8) | all(0x80); /* the level as upper byte, 0 as lower */
+        pick[k] = picking(sub(pick[k], lefts), bits);
     }
-    __m256i tops = lesser_end(y->whole), lower = sub(y->whole, tops), sum = all(128 * 64 + 32);
+    __m256i tops = lesser_end(y->whole), lower = sub(y->whole, tops), sum = all(ONE / 2 + (ONE / 2 >> bits));
     if (any_beyond(reach, LANES) || any_beyond(lower, ROWS_APART_MAX)) return 0;
     int left[2] = {_mm256_extract_epi16(lefts, 0), _mm256_extract_epi16(lefts, 8)};
     int top[2] = {(int16_t)_mm256_extract_epi16(tops, 0) - 1, (int16_t)_mm256_extract_epi16(tops, 8) - 1};
     __m256i rows[4];
-    for (int k = 0; k < 4; k++) rows[k] = along_row(source, left, top, k, pick, x);
+    for (int k = 0; k < 4; k++) rows[k] = along_row(source, bits, left, top, k, pick, x);
     for (int row = 4; any_beyond(lower, 1); row++) { /* samples that lie lower move on by a row */
         __m256i moves = _mm256_cmpgt_epi16(lower, all(0));
         for (int k = 0; k < 3; k++) rows[k] = _mm256_blendv_epi8(rows[k], rows[k + 1], moves);
-        rows[3] = _mm256_blendv_epi8(rows[3], along_row(source, left, top, row, pick, x), moves);
+        rows[3] = _mm256_blendv_epi8(rows[3], along_row(source, bits, left, top, row, pick, x), moves);
         lower = add(lower, moves);
     }
     for (int k = 0; k < 4; k++) sum = add(sum, mul(rows[k], y->weight[k]));
-    sum = _mm256_srai_epi16(sum, 6);
-    _mm_storeu_si128((__m128i *)out, _mm_packus_epi16(_mm256_castsi256_si128(sum), _mm256_extracti128_si256(sum, 1)));
+    sum = _mm256_srai_epi16(sum, 14 - bits);
+    if (bits > 8) _mm256_storeu_si256(out, _mm256_min_epi16(_mm256_max_epi16(sum, all(0)), all((1 << bits) - 1)));
+    else _mm_storeu_si128(out, _mm_packus_epi16(_mm256_castsi256_si128(sum), _mm256_extracti128_si256(sum, 1)));
     return 1;
 }
 
 typedef int16_t Lanes __attribute__((vector_size(32)));
 
-AVX2 __attribute__((noinline)) static void sample_singly(Array source, Taps x, Taps y, uint8_t *out) {
+AVX2 __attribute__((noinline)) static void sample_singly(Array source, int bits, Taps x, Taps y, void *out) {
     for (int i = 0; i < LANES; i++) {
         int64_t sum = ONE * ONE / 2;
         for (int j = 0; j < 4; j++) {
-            const uint8_t *row = ROW(uint8_t, source, clamp(((Lanes)y.whole)[i] + j - 1, 0, source.rows - 1));
-            int along = 0;
-            for (int k = 0; k < 4; k++)
-                along += row[clamp(((Lanes)x.whole)[i] + k - 1, 0, source.cols - 1)] * ((Lanes)x.weight[k])[i];
+            int row = clamp(((Lanes)y.whole)[i] + j - 1, 0, source.rows - 1), along = 0;
+            for (int k = 0; k < 4; k++) {
+                int col = clamp(((Lanes)x.whole)[i] + k - 1, 0, source.cols - 1);
+                along += (bits > 8 ? ROW(uint16_t, source, row)[col] : ROW(uint8_t, source, row)[col]) * ((Lanes)x.weight[k])[i];
+            }
             sum += (int64_t)along * ((Lanes)y.weight[j])[i];
         }
-        out[i] = clamp(sum / (ONE * ONE), 0, 255);
+        int level = clamp(sum / (ONE * ONE), 0, (1 << bits) - 1);
+        if (bits > 8) ((uint16_t *)out)[i] = level;
+        else ((uint8_t *)out)[i] = level;
     }
+}
+
+INLINE void sample(Array source, int bits, const Taps *x, const Taps *y, void *out) {
+    if (!sample_together(source, bits, x, y, out)) sample_singly(source, bits, *x, *y, out);
 }
 
 #define BATCH 16 /* registers whose taps are found before any is sampled: two short loops wait less than a long one */
 
-AVX2 void warp_bicubic(Array source, Array x, Array y, const float *node_row, Array out) {
+INLINE int node_before(float position, int nodes) { return position >= nodes - 2 ? nodes - 2 : position > 0 ? position : 0; }
+
+/* A row of nodes at each column of the output. */
+INLINE void spread(Array nodes, int row, const float *node_col, int count, float *out) {
+    const float *values = ROW(float, nodes, row);
+    for (int i = 0; i < count; i++) {
+        int left = node_before(node_col[i], nodes.cols);
+        out[i] = values[left] + (node_col[i] - left) * (values[left + 1] - values[left]);
+    }
+}
+
+AVX2 void warp_bicubic(Array source, Array x, Array y, const float *node_row, const float *node_col, Array out, int deep,
+                       float *scratch) {
+    float *xs[2] = {scratch, scratch + out.cols}, *ys[2] = {scratch + 2 * out.cols, scratch + 3 * out.cols};
+    int held[2] = {-1, -1}; /* the even and the odd row of nodes that are spread */
     for (int row = 0; row < out.rows; row++) {
-        int above = (int)fminf(fmaxf(node_row[row], 0), x.rows - 2);
+        int above = node_before(node_row[row], x.rows), upper = above % 2;
+        for (int k = above; k < above + 2; held[k % 2] = k, k++)
+            if (held[k % 2] != k) spread(x, k, node_col, out.cols, xs[k % 2]), spread(y, k, node_col, out.cols, ys[k % 2]);
         __m256 share = _mm256_set1_ps(node_row[row] - above);
         for (int start = 0; start < out.cols; start += BATCH * LANES) {
             Taps across[BATCH], down[BATCH];
             int cols[BATCH], count = clamp((out.cols - start + LANES - 1) / LANES, 0, BATCH);
             for (int i = 0; i < count; i++) {
                 int col = cols[i] = clamp(start + i * LANES, 0, out.cols - LANES); /* the last overlaps the one before */
-                across[i] = taps(ROW(float, x, above) + col, ROW(float, x, above + 1) + col, share, source.cols);
-                down[i] = taps(ROW(float, y, above) + col, ROW(float, y, above + 1) + col, share, source.rows);
+                across[i] = taps(xs[upper] + col, xs[!upper] + col, share, source.cols);
+                down[i] = taps(ys[upper] + col, ys[!upper] + col, share, source.rows);
             }
-            for (int i = 0; i < count; i++) {
-                uint8_t *target = ROW(uint8_t, out, row) + cols[i];
-                if (!sample_together(source, across + i, down + i, target))
-                    sample_singly(source, across[i], down[i], target);
-            }
+            for (int i = 0; i < count && !deep; i++) sample(source, 8, across + i, down + i, ROW(uint8_t, out, row) + cols[i]);
+            for (int i = 0; i < count && deep; i++) sample(source, 10, across + i, down + i, ROW(uint16_t, out, row) + cols[i]);
         }
     }
 }

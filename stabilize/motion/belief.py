@@ -134,6 +134,8 @@ def _carried(cells: Float32, found: Found, best: Hypothesis, corners: Corners, d
     H_cells = T_cells_px @ best.H_px @ np.linalg.inv(T_cells_px)
     border: dict[str, Any] = {"borderMode": cv2.BORDER_CONSTANT, "borderValue": NEW}
     moved = np.asarray(cv2.warpPerspective(cells, H_cells, (cols, rows), flags=cv2.INTER_LINEAR, **border), np.float32)
+    if not distinct.any():
+        return moved
     at = (found.next * (sx, sy)).astype(np.intp)
     _uncover(moved, H_cells, found.cell[distinct], at[distinct])
     inside = ((found.next >= 0) & (at < (cols, rows))).all(axis=1)

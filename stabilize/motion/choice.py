@@ -25,6 +25,7 @@ from stabilize.motion.hypotheses import (
     shift_px,
     undisputed,
 )
+from stabilize.motion.models import median
 
 DOUBT = 0.3  # belief below which support speaks against a motion
 LIKELY = 0.5  # belief from which on a cell is background rather than not
@@ -73,8 +74,8 @@ def farthest(found: Found, belief: Belief) -> Hypothesis | None:
 
 def _likely(chance: Float32) -> Mask:
     """Which points (k,) are background for all that is known: the upper half, or fewer where most are foreground."""
-    sure = chance > max(LIKELY, float(np.median(chance)))
-    return sure if sure.sum() >= POINTS_MIN else chance > np.median(chance)
+    sure = chance > max(LIKELY, median(chance))
+    return sure if sure.sum() >= POINTS_MIN else chance > median(chance)
 
 
 def _may_be_background(hypothesis: Hypothesis, found: Found, belief: Belief) -> bool:
@@ -84,7 +85,7 @@ def _may_be_background(hypothesis: Hypothesis, found: Found, belief: Belief) -> 
 def _rival(candidates: list[Hypothesis], best: Hypothesis, found: Found, belief: Belief) -> Hypothesis | None:
     """The largest other group that could be the background as well, and clearly moves otherwise."""
     rivals = [
-        replace(h, support=h.support & ~best.support, shades=np.setdiff1d(h.shades, best.shades))
+        replace(h, support=h.support & ~best.support, shades=np.setdiff1d(h.shades, best.shades, assume_unique=True))
         for h in candidates
         if h is not best and apart_px(h, best, found.prev) > RIVAL_PX * found.coarseness
     ]

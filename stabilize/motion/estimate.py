@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from contextlib import contextmanager
 from fractions import Fraction
 from itertools import takewhile, tee
 from operator import itemgetter
@@ -22,7 +21,7 @@ from stabilize.settings import MotionConfig
 from stabilize.video.packing import Packing
 
 T = TypeVar("T")
-AHEAD_FRAMES = 4  # prepared before they are needed
+AHEAD_FRAMES = 16  # prepared before they are needed: a pair that is tried again takes as long as so many
 
 
 def estimate_motion(
@@ -51,11 +50,10 @@ def estimate_motion(
         return (frame for _, frame in in_parts(views, begin, time_base))
 
     if eyes is None:
-        with _views(pictures, config) as views:
+        with prefetch(_views(pictures, config), AHEAD_FRAMES) as views:
             return collect(measured(_counted(views, progress)), geometry, time_base, heard)
     halves = ([(pts, half.copy()) for half in eyes.halves(picture)] for pts, picture in pictures)
-    prepared = [map(prepare_view, eye) for eye in _apart(halves)]
-    followed = (eye if config.reference else follow_views(eye, SOURCES[config.flow], config.device) for eye in prepared)
+    followed = [_views(eye, config) for eye in _apart(halves)]
     with prefetch(zip(*followed, strict=True), AHEAD_FRAMES) as pairs:
         left, right = _apart(pairs)
         frames = map(of_both_eyes, measured(_counted(left, progress)), measured(right))
@@ -82,7 +80,7 @@ def estimate_part(
     """The motion of a part (`motion.parts`), the same as in `estimate_motion`. `pictures` begin where its warm-up does
     and go on as far as they are wanted; `first_pts` is the time of the video's first frame.
     """
-    with _views(pictures, config) as views:
+    with prefetch(_views(pictures, config), AHEAD_FRAMES) as views:
         begin = _streams(geometry, time_base, config, keep, look_ahead_max)
         frames = in_parts(views, begin, time_base, first_pts)
         return [frame for _, frame in takewhile(lambda one: is_last or one[0] == number, frames)]
@@ -97,15 +95,11 @@ def _streams(
     )
 
 
-@contextmanager
-def _views(pictures: Iterable[Shown], config: MotionConfig) -> Iterator[Iterator[View]]:
-    """What is computed of the frames before the motion of any is known, ahead of its use."""
-    with prefetch(map(prepare_view, pictures), AHEAD_FRAMES) as views:
-        if config.reference:  # the key frame that a frame is held against is not known ahead
-            yield views
-            return
-        with prefetch(follow_views(views, SOURCES[config.flow], config.device), AHEAD_FRAMES) as followed:
-            yield followed
+def _views(pictures: Iterable[Shown], config: MotionConfig) -> Iterator[View]:
+    """What is computed of the frames before the motion of any is known."""
+    views = map(prepare_view, pictures)
+    # The key frame that a frame is held against is not known ahead.
+    return views if config.reference else follow_views(views, SOURCES[config.flow], config.device)
 
 
 def _counted(views: Iterable[View], progress: FrameProgress | None) -> Iterator[View]:

@@ -17,7 +17,6 @@ NOISE_CORNER = 1.82e-5  # which is the noise's variance times this (measured on 
 LEGIBLE = 0.15  # share of legible cells below which a picture is faint; ordinary clips have a half or more
 MOST_NOISE = 0.35  # of the contrast of a reduced picture; noise alone is all of it
 STRETCHED = 50.0  # deviation of a reduced picture, gray levels
-_LAPLACIANS = np.array([[1, -2, 1], [-2, 4, -2], [1, -2, 1]], np.float32)
 
 
 def is_faint(gray: UInt8, best: Float32) -> bool:
@@ -32,7 +31,7 @@ def is_nothing(small: UInt8) -> bool:
 
 def _noise(gray: UInt8) -> float:
     """Deviation of the noise, gray levels (Immerkaer 1996)."""
-    laplacian = cv2.filter2D(gray, cv2.CV_16S, _LAPLACIANS)
+    laplacian = cv2.Sobel(gray, cv2.CV_16S, 2, 2)
     return float(np.sqrt(np.pi / 2) / 6 * cv2.norm(laplacian, cv2.NORM_L1) / gray.size)
 
 

@@ -71,7 +71,12 @@ def corners(gray: UInt8) -> Corners:
 def _strongest(gray: UInt8, grid: tuple[int, int]) -> tuple[Float32, Float32]:
     """The pixel (cells, 2) of the best corner of each cell of the grid, and its strength (cells,)."""
     height, width = gray.shape
-    strength = _strength(gray, min(MARGIN_PX, height // 8, width // 8))
+    margin_px = min(MARGIN_PX, height // 8, width // 8)
+    if kernels.takes(gray) and kernels.compiled.BLOCK == BLOCK_PX and margin_px > BLOCK_PX // 2:
+        strength, places = np.empty(grid, np.float32), np.zeros(grid, np.intc)
+        kernels.compiled.strongest_corners(gray, strength, places, margin_px)
+        return np.stack(np.divmod(places.ravel(), width)[::-1], axis=1, dtype=np.float32), strength.ravel()
+    strength = _strength(gray, margin_px)
     ch, cw = height // grid[0], width // grid[1]
     tiles = strength[: ch * grid[0], : cw * grid[1]].reshape(grid[0], ch, grid[1], cw)
     blocks = tiles.transpose(0, 2, 1, 3).reshape(grid[0] * grid[1], ch * cw)
@@ -84,11 +89,7 @@ def _strongest(gray: UInt8, grid: tuple[int, int]) -> tuple[Float32, Float32]:
 
 def _strength(gray: UInt8, margin_px: int) -> Float32:
     """How much of a corner each pixel is; 0 along the border."""
-    strength = np.empty(gray.shape, np.float32)
-    if kernels.takes(gray) and kernels.compiled.BLOCK == BLOCK_PX and margin_px > BLOCK_PX // 2:
-        kernels.compiled.corner_strength(gray, strength)
-    else:
-        cv2.cornerMinEigenVal(gray, BLOCK_PX, strength)
+    strength = np.asarray(cv2.cornerMinEigenVal(gray, BLOCK_PX), np.float32)
     if margin_px:
         strength[:margin_px] = strength[-margin_px:] = 0
         strength[:, :margin_px] = strength[:, -margin_px:] = 0

@@ -13,7 +13,7 @@ from numpy.typing import NDArray
 
 from stabilize.core import Float, Float32
 from stabilize.motion.features import Corners
-from stabilize.motion.models import errors, transfer
+from stabilize.motion.models import errors, median, transfer
 from stabilize.motion.sources import PointMatches
 
 THRESHOLD_PX = 0.8  # looser, and one motion is fitted through two that differ little
@@ -132,11 +132,11 @@ def distances_px(found: Found, H_px: Float) -> Float:
 
 def shift_px(H_px: Float, points: Float32) -> float:
     """How far a motion moves points (k, 2), in the median."""
-    moved = transfer(H_px, points.astype(np.float64)) - points
-    return float(np.median(np.hypot(moved[:, 0], moved[:, 1])))
+    at = points.astype(np.float64)
+    return median(errors(H_px, at, at))
 
 
 def apart_px(one: Hypothesis, other: Hypothesis, points: Float32) -> float:
     """Median distance of where two motions take points (k, 2)."""
     at = points.astype(np.float64)
-    return float(np.median(errors(one.H_px, at, transfer(other.H_px, at))))
+    return median(errors(one.H_px, at, transfer(other.H_px, at)))

@@ -9,9 +9,9 @@ from functools import cache
 
 import numpy as np
 from numpy.typing import NDArray
-from scipy.linalg import solveh_banded
 
 from stabilize.core import Float, Float16
+from stabilize.fields import banded
 from stabilize.fields.grid import node_positions
 from stabilize.motion.models import robust_weight
 
@@ -48,7 +48,7 @@ def _bending(shape: Shape) -> Float:
             differences = weight * np.diff(nodes, order, axis).reshape(-1, n)
             normal += differences.T @ differences
     normal = STIFFNESS * normal + PULL * np.eye(n)
-    band = np.zeros((2 * shape[1] + 1, n))
+    band = np.zeros((2 * shape[1] + 1, n), order="F")
     for k in range(len(band)):
         band[k, : n - k] = np.diagonal(normal, -k)
     return band
@@ -83,11 +83,12 @@ def local_motion(
 def _solve(nodes: Index, hat: Float, weight: Float, residual: Float, shape: Shape) -> Float:
     """Weighted least squares of residuals (2, k) with bending, as a banded system: (n, 2)."""
     bending = _bending(shape)
-    n = bending.shape[1]
-    weighted, at = weight * hat, (nodes[LATER] - nodes[EARLIER]) * n + nodes[EARLIER]
-    normal = bending + np.bincount(at.ravel(), (weighted[LATER] * hat[EARLIER]).ravel(), bending.size).reshape(-1, n)
-    right = np.array([np.bincount(nodes.ravel(), (weighted * axis).ravel(), n) for axis in residual]).T
-    return np.asarray(solveh_banded(normal, right, lower=True, overwrite_ab=True, check_finite=False))
+    height, n = bending.shape
+    apart = nodes[LATER, :1] - nodes[EARLIER, :1]  # the same in every cell
+    weighted, at = weight * hat, (nodes * height)[EARLIER] + apart
+    normal = np.bincount(at.ravel(), (weighted[LATER] * hat[EARLIER]).ravel(), bending.size).reshape(n, height).T
+    right = np.array([np.bincount(nodes.ravel(), (weighted * axis).ravel(), n) for axis in residual], np.float64)
+    return banded.solve(banded.factorise(normal + bending), right).T
 
 
 def least_stretch(mesh: Float, half_extent: tuple[float, float]) -> float:

@@ -10,13 +10,16 @@ from __future__ import annotations
 from collections.abc import Callable
 
 import numpy as np
+from numpy.typing import ArrayLike
 
+from stabilize import kernels
 from stabilize.core import Float, MotionModel
 from stabilize.fields.grid import node_positions
 
 RIDGE = 1e-9  # keeps the equations of points on a line solvable
 POINTS_EFFECTIVE = 200  # independent ones at the most: neighbours err alike
 OUTLIER_MEDIANS = 2.5  # median distances at which a point starts to count as an outlier, at the least
+SHRINKING = np.array([1.0, 0.5, 0.25])  # of that distance, from one weighting to the next
 ANCHOR_SHAPE, ANCHOR_COUNT = (5, 7), 35  # rows and columns over the frame
 ANCHOR_DISTANCE_UNITS = 0.3  # from the nearest point, at which a place has no support
 ANCHOR_SHARE = 0.02  # of the points' weight, if no place had support; the lever of far places is long
@@ -132,18 +135,18 @@ def choose(
     independent, so they count for less than their number (`POINTS_EFFECTIVE`). Where a frame of `half_extent` has no
     points, affine maps and homographies are held near the similarity: extrapolated, they would say anything.
     """
-    prev, next_, trust = matches
+    prev, _, trust = matches
     anchors = _anchors(prev, half_extent)
     held = anchors[:0], anchors[:0], trust[:0]
     effective = min(len(prev), POINTS_EFFECTIVE)
     best: tuple[float, MotionModel, Float] | None = None
-    for model, (fit, parameters) in LADDER.items():
+    for model, (_, parameters) in LADDER.items():
         if 2 * len(prev) < parameters + 4 or model > highest:
             break
-        H = _fit_robustly(fit, matches, held, scale) if parameters else fit(*matches)
+        H, distance = _fit_robustly(model, matches, held, scale)
         if model is MotionModel.SIMILARITY:
             held = anchors, transfer(H, anchors), np.full(len(anchors), ANCHOR_SHARE * trust.sum() / ANCHOR_COUNT)
-        distance = np.minimum(errors(H, prev, next_), 2 * scale)
+        distance = np.minimum(distance, 2 * scale)
         variance = float(distance @ distance) / len(distance) / 2 + floor**2
         length = 2 * effective * np.log(variance) + parameters * np.log(2 * effective)
         if best is None or length < best[0]:
@@ -154,29 +157,36 @@ def choose(
 
 def _anchors(points: Float, half_extent: tuple[float, float]) -> Float:
     """Places (m, 2) of the frame that are far from all points (k, 2)."""
-    grid = node_positions(*ANCHOR_SHAPE, half_extent).reshape(-1, 2)
-    square = ((grid[:, :1] - points[:, 0]) ** 2 + (grid[:, 1:] - points[:, 1]) ** 2).min(axis=1)
+    grid = node_positions(*ANCHOR_SHAPE, half_extent)
+    square = ((grid[:1, :, :1] - points[:, 0]) ** 2 + (grid[:, :1, 1:] - points[:, 1]) ** 2).min(axis=2)
     return np.asarray(grid[square > ANCHOR_DISTANCE_UNITS**2])
 
 
-def _fit_robustly(fit: Fit, matches: Weighted, held: Weighted, scale: float) -> Float:
+def _fit_robustly(model: MotionModel, matches: Weighted, held: Weighted, scale: float) -> tuple[Float, Float]:
     """Iterated reweighting; the scale shrinks to what the fit leaves, to tell a motion apart that differs a little.
 
-    The weights of what is `held` stay as they are.
+    The weights of what is `held` stay as they are. Returns the fit, and the distances (k,) that it leaves.
     """
-    prev, next_, trust = matches
+    (prev, next_, trust), (fit, parameters) = matches, LADDER[model]
+    H = np.eye(3)
+    if not parameters:
+        return H, errors(H, prev, next_)
     all_prev, all_next, weight = (np.concatenate(both) for both in zip(matches, held, strict=True))
+    if kernels.USED:
+        rows, left = np.array([*all_prev.T, *all_next.T, weight], np.float64), np.empty((1, len(prev)))
+        kernels.compiled.fit_robustly(rows, scale * SHRINKING[None], H.reshape(1, 9), left, parameters, OUTLIER_MEDIANS)
+        return H, left[0]
     H = fit(all_prev, all_next, weight)
-    for shrink in (1.0, 0.5, 0.25):
+    for shrink in SHRINKING:
         distance = errors(H, prev, next_)
-        outlier = max(shrink * scale, OUTLIER_MEDIANS * _middle(distance))
+        outlier = max(shrink * scale, OUTLIER_MEDIANS * np.sort(distance)[len(distance) // 2])
         weight[: len(trust)] = trust * robust_weight(distance, outlier) + 1e-9
         # The one fit that iterates goes on from where it is.
         H = _refined(H, all_prev, all_next, weight) if fit is homography else fit(all_prev, all_next, weight)
-    return H
+    return H, errors(H, prev, next_)
 
 
-def _middle(values: Float) -> float:
-    """The (upper) median; numpy's own costs ten times as much on so few values."""
-    half = len(values) // 2
-    return float(np.partition(values, half)[half])
+def median(values: ArrayLike) -> float:
+    """Of values (k,), at least one: as numpy's, and quicker."""
+    ordered = np.sort(values)
+    return float(ordered[len(ordered) // 2] + ordered[(len(ordered) - 1) // 2]) / 2

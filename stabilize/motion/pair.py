@@ -20,7 +20,7 @@ from stabilize.motion.choice import FOREGROUND, SHADED_SHIFT_MAX_PX, camera_moti
 from stabilize.motion.features import Corners
 from stabilize.motion.hypotheses import POINTS_MIN, Found, Hypothesis, found_of, shift_px
 from stabilize.motion.mesh import Shape, flat_mesh, local_motion
-from stabilize.motion.models import choose, errors, transfer
+from stabilize.motion.models import choose, errors, median, transfer
 from stabilize.motion.retry import SEARCHES, Search, is_shown
 from stabilize.motion.shading import shaded_cells
 from stabilize.motion.sources import Picture, PointMatches
@@ -177,7 +177,7 @@ def _apart_px(task: PairFit, one: PairMotion, other: PairMotion) -> float:
     geometry = task.geometry
     points = geometry.to_unit(task.corners.points.astype(np.float64))
     apart = transfer(one.H_next_prev, points) - transfer(other.H_next_prev, points)
-    return float(np.median(np.hypot(*apart.T))) * geometry.half_long_px
+    return median(np.hypot(*apart.T)) * geometry.half_long_px
 
 
 def _why(pictures: tuple[Picture, Picture], corners: int, usual_sharpness: float) -> PairStatus:
@@ -202,9 +202,9 @@ def _measure(
     prev, next_ = (geometry.to_unit(points.astype(np.float64)) for points in (found.prev, found.next))
     outlier, noise = (px * found.coarseness / geometry.half_long_px for px in (OUTLIER_PX, NOISE_PX))
     chance, support = task.belief.cells.ravel()[found.cell].astype(np.float64), best.support
-    supporting = prev[support], next_[support], (chance * found.weight)[support]
+    supporting = prev.compress(support, 0), next_.compress(support, 0), (chance * found.weight)[support]
     model, H = choose(supporting, outlier, noise, geometry.half_extent, HIGHEST[found.blurred])
-    residual = float(np.median(errors(H, prev[support], next_[support])))
+    residual = median(errors(H, *supporting[:2]))
     if residual > outlier or not possible(H[None])[0]:
         return None
     # In a bare picture what corners there are lie mostly on what is filmed: no mesh can be told from them.

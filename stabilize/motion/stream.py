@@ -19,6 +19,7 @@ from stabilize.motion.cuts import FLASH_FRAMES, CutFilter, thumbnail
 from stabilize.motion.features import Corners, corners
 from stabilize.motion.matches import kept_matches
 from stabilize.motion.mesh import mesh_shape
+from stabilize.motion.models import median
 from stabilize.motion.observation import Followed, FrameMotion, Observation, PairMatches
 from stabilize.motion.outline import Outliner
 from stabilize.motion.pair import FittedPair, PairFit, failed, fit_pair, sharpness
@@ -270,7 +271,7 @@ class _PairEstimator:
             PairFit,
             (key.picture, view.picture),
             key.corners,
-            usual_sharpness=float(np.median(self._sharpness)),
+            usual_sharpness=median(self._sharpness),
             shape=self._shape,
             mesh=self._config.mesh,
             opinions=opinions,

@@ -14,11 +14,10 @@ from fractions import Fraction
 import cv2
 import numpy as np
 from numpy.typing import NDArray
-from scipy.ndimage import maximum_filter1d
 
 from stabilize import spool
 from stabilize.core import Float, Float32, PairStatus, Subject, Timeline, UInt8
-from stabilize.fields.smoothing import gaussian_mean, in_frames
+from stabilize.fields.smoothing import gaussian_mean, in_frames, running_maximum
 from stabilize.fields.subject import moved_by
 from stabilize.motion.mesh import mesh_shape
 from stabilize.motion.models import errors, robust_weight, similarity
@@ -157,7 +156,7 @@ def subject_of(
         if not len(known):
             continue
         found = one["share"] * _ramp(one["share"], SHARE_MIN)
-        sooner = _most_ahead(np.append(found[:1], found), lead)
+        sooner = running_maximum(np.append(found[:1], found), lead, before=0)
         share[shot] = gaussian_mean(sooner, in_frames(FADE_S, timeline.interval_s)).clip(0, 1)
         for axis in (0, 1):
             centre[shot, axis] = np.interp(np.arange(len(sooner)), known + 1, one["centre"][known, axis])
@@ -185,7 +184,7 @@ def _outline(cover: UInt8, of_pairs: UInt8, way_cells: Float, lead: int) -> None
     frames, that is moved back along its way (n, 2).
     """
     area = np.concatenate([of_pairs[part].mean(axis=(1, 2)) for part in spool.chunks(len(of_pairs), of_pairs)])
-    whole = np.flatnonzero(area >= WHOLE * _most_ahead(area, lead))  # the last pair is one
+    whole = np.flatnonzero(area >= WHOLE * running_maximum(area, lead, before=0))  # the last pair is one
     pair = whole[np.searchsorted(whole, np.arange(-1, len(area)))]
     back = way_cells - way_cells[pair + 1]
     for part in spool.chunks(len(cover), cover, of_pairs):
@@ -193,8 +192,3 @@ def _outline(cover: UInt8, of_pairs: UInt8, way_cells: Float, lead: int) -> None
         for frame in part.start + np.flatnonzero(back[part].any(axis=1)):
             shift = np.column_stack([np.eye(2), back[frame]])
             cover[frame] = cv2.warpAffine(cover[frame], shift, cover.shape[:0:-1], borderMode=cv2.BORDER_REPLICATE)
-
-
-def _most_ahead(values: Float, count: int) -> Float:
-    """The largest of `count` values (n,) from each on."""
-    return np.asarray(maximum_filter1d(values, count, origin=-(count // 2), mode="nearest"))

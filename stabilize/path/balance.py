@@ -10,10 +10,9 @@ from dataclasses import dataclass, replace
 
 import numpy as np
 from numpy.typing import NDArray
-from scipy.ndimage import maximum_filter1d
 
 from stabilize.core import Float
-from stabilize.fields.smoothing import gaussian_mean, in_frames
+from stabilize.fields.smoothing import gaussian_mean, in_frames, running_maximum
 from stabilize.path.compare import shake_ratios, zoom_ripple
 from stabilize.path.terms import SolverInput
 
@@ -78,5 +77,5 @@ def after_solution(balance: Balance, data: SolverInput, frames: slice, pose: Flo
 def faded(frames: NDArray[np.bool_], interval_s: float) -> Float:
     """1 at the given frames (n,) and GUARD_S around, falling smoothly to 0."""
     guard = 2 * round(in_frames(GUARD_S, interval_s)) + 1
-    wide = maximum_filter1d(frames.astype(np.float64), guard + 2 * round(in_frames(2 * FADE_S, interval_s)))
+    wide = running_maximum(frames.astype(np.float64), guard + 2 * round(in_frames(2 * FADE_S, interval_s)))
     return np.asarray(gaussian_mean(wide, in_frames(FADE_S, interval_s)).clip(0, 1))

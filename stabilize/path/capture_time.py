@@ -8,11 +8,10 @@ did the picture move on in proportion to the interval, or as from any frame to t
 from __future__ import annotations
 
 import numpy as np
-from scipy.ndimage import gaussian_filter1d, median_filter
 
 from stabilize.core import CameraPath, Float
 from stabilize.fields.similarity import Complex, to_complex
-from stabilize.fields.smoothing import in_frames
+from stabilize.fields.smoothing import in_frames, running_median
 
 LOCAL_PAIRS = 31  # whose median is the usual interval around a pair: a change of rate is no odd interval
 SAME_RATE_RATIO = 1.15  # between medians, which wander where all stamps are uneven: 25 to 30 frames a second are 1.2
@@ -48,7 +47,7 @@ def _of_shot(intervals: Float, shift: Complex, sigma: float) -> Float:
 
 def _usual(intervals: Float) -> Float:
     """The interval (n,) that is usual around each pair: a mean of running medians of the same rate."""
-    median = np.asarray(median_filter(intervals, LOCAL_PAIRS, mode="reflect"), np.float64)
+    median = running_median(intervals, LOCAL_PAIRS, "symmetric")
     padded = np.pad(median, LOCAL_PAIRS // 2, mode="reflect")
     total, count = np.zeros(len(median)), np.zeros(len(median))
     for first in range(LOCAL_PAIRS):
@@ -62,8 +61,9 @@ def _usual(intervals: Float) -> Float:
 def _share(evidence: Float, sigma: float) -> Float:
     """Probability (n,) of each interval being true, by its own evidence and that of its neighbourhood."""
     bounded = evidence.clip(-PAIR_EVIDENCE_MAX, PAIR_EVIDENCE_MAX)
-    # The sum over the neighbourhood: a Gaussian mean times the kernel's weight, that of a pair for itself being 1.
-    near = gaussian_filter1d(bounded, sigma, mode="constant") * sigma * np.sqrt(2 * np.pi) - bounded
+    radius = round(4 * sigma)
+    bell = np.exp(-0.5 * (np.arange(-radius, radius + 1) / sigma) ** 2)
+    near = np.convolve(np.pad(bounded, radius), bell, "valid") - bounded
     log_odds = PRIOR + evidence + near.clip(-NEAR_EVIDENCE_MAX, NEAR_EVIDENCE_MAX)
     return np.asarray(1 / (1 + np.exp(-log_odds.clip(-50, 50))))
 
@@ -77,7 +77,7 @@ def _evidence(ratio: Float, shift: Complex, factor: Float) -> Float:
     speed = shift / factor
     predicted = _predicted(speed)
     # The median of |error|^2 is ln 2 times its mean where errors are Gaussian.
-    spread = median_filter(np.abs(speed - predicted) ** 2, LOCAL_PAIRS, mode="reflect") / np.log(2)
+    spread = running_median(np.abs(speed - predicted) ** 2, LOCAL_PAIRS, "symmetric") / np.log(2)
     as_usual, as_stated = (
         _log_likelihood(np.abs(shift - predicted * f) ** 2, spread * f**2 + NOISE_UNITS**2) for f in (1.0, ratio)
     )

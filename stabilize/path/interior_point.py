@@ -16,11 +16,10 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 import numpy as np
-from scipy.linalg import LinAlgError, cho_solve_banded, cholesky_banded
-from scipy.linalg.blas import dsbmv
 
 from stabilize.core import Float
 from stabilize.errors import SolveError
+from stabilize.fields import banded
 from stabilize.fields.similarity import to_complex, to_real
 from stabilize.path.differences import Difference
 
@@ -80,8 +79,7 @@ class _Squares:
 
     def gradient(self, poses: Float) -> Float:
         """At poses (n, k, 4), in their shape."""
-        product = dsbmv(len(self.band) - 1, 1.0, self.band, poses.ravel(), lower=1)
-        return np.asarray(product + self.slope, np.float64).reshape(poses.shape)
+        return (banded.multiply(self.band, poses.ravel()) + self.slope).reshape(poses.shape)
 
     def value(self, poses: Float, gradient: Float) -> float:
         """At poses (n, k, 4), with the gradient there."""
@@ -210,8 +208,8 @@ def _factorise(band: Float) -> Float:
     # 1e-12 of the diagonal keeps the last, ill-conditioned iterations factorisable without moving the answer.
     band[0] *= 1 + 1e-12
     try:
-        return np.asarray(cholesky_banded(band, lower=True, overwrite_ab=True, check_finite=False))
-    except LinAlgError as error:
+        return banded.factorise(band)
+    except np.linalg.LinAlgError as error:
         raise SolveError(NOT_CONVERGED) from error
 
 
@@ -271,7 +269,7 @@ def _direction(system: _System, s: _State, at: _Linearised, target: float, affin
     centre = (target - second) / s.slack - s.multiplier
     barrier = s.multiplier / s.slack
     rhs[:, 0] -= (s.multiplier + centre + barrier * gap) @ problem.g
-    poses = cho_solve_banded((at.factor, True), rhs.ravel(), check_finite=False).reshape(s.poses.shape)
+    poses = banded.solve(at.factor, rhs.ravel()).reshape(s.poses.shape)
     toward = poses[:, 0] @ problem.g.T
     du, dv, dy = [], [], []
     for k, term in enumerate(system.absolutes):

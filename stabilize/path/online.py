@@ -10,11 +10,10 @@ from __future__ import annotations
 from dataclasses import replace
 
 import numpy as np
-from scipy.ndimage import maximum_filter1d
 
 from stabilize import spool
 from stabilize.core import CameraPath, Float, Subject, Timeline
-from stabilize.fields.smoothing import in_frames
+from stabilize.fields.smoothing import in_frames, running_maximum
 from stabilize.path.balance import Balance, with_calm
 from stabilize.path.crop import IDENTITY, half_span, margins
 from stabilize.path.interior_point import Problem, Term, solve
@@ -91,7 +90,7 @@ def _mean_step(camera: CameraPath) -> Float:
 def _room(data: SolverInput, crop: Float) -> Float:
     """How far (n, 4) the crop may reach to each side, by the margins that poses (n, 4) near it need."""
     needed, _ = margins(data.camera, crop, slice(0, len(crop)), data.window)
-    return np.asarray(np.tile(half_span(data.camera.geometry), 2) - maximum_filter1d(needed, 5, axis=0) - SAFETY_UNITS)
+    return np.asarray(np.tile(half_span(data.camera.geometry), 2) - running_maximum(needed, 5) - SAFETY_UNITS)
 
 
 def _problem(data: SolverInput, room: Float, shown: Float, expected: Float, known: int) -> Problem:

@@ -14,13 +14,12 @@ from itertools import pairwise
 
 import numpy as np
 from numpy.typing import NDArray
-from scipy.ndimage import convolve1d, maximum_filter1d, minimum_filter1d
 from scipy.spatial.transform import Rotation
 
 from stabilize.core import CameraPath, Float, FrameGeometry
 from stabilize.errors import SolveError, UsageError
 from stabilize.fields.rotation import CameraRotation, nearest_rotations, rotate_rays
-from stabilize.fields.smoothing import gaussian_mean, in_frames
+from stabilize.fields.smoothing import gaussian_mean, in_frames, running_maximum
 from stabilize.path.crop import border_points, half_span
 from stabilize.path.keyframes import values_at
 from stabilize.path.lens_correction import LensCorrection, correct_lens
@@ -254,15 +253,15 @@ def _bisect(fits: Callable[[Float], NDArray[np.bool_]], good: Float, target: Flo
 
 def _smooth_below(values: Float, radius: int) -> Float:
     """A smooth curve that is nowhere above values (n,)."""
-    return _bell_mean(minimum_filter1d(values, 2 * radius + 1, mode="nearest"), radius)
+    return -_smooth_above(-values, radius)
 
 
 def _smooth_above(values: Float, radius: int) -> Float:
     """A smooth curve that is nowhere below values (n,)."""
-    return _bell_mean(maximum_filter1d(values, 2 * radius + 1, mode="nearest"), radius)
+    return _bell_mean(running_maximum(values, 2 * radius + 1), radius)
 
 
 def _bell_mean(values: Float, radius: int) -> Float:
     """The mean under a bell of this radius: that of a running extreme over the same radius crosses no value."""
     bell = np.hanning(2 * radius + 3)[1:-1]
-    return np.asarray(convolve1d(values, bell / bell.sum(), mode="nearest"))
+    return np.asarray(np.convolve(np.pad(values, radius, "edge"), bell / bell.sum(), "valid"))

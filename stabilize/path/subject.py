@@ -11,11 +11,10 @@ from __future__ import annotations
 from dataclasses import replace
 
 import numpy as np
-from scipy.ndimage import maximum_filter1d
 
 from stabilize.core import CameraPath, Float, Subject
 from stabilize.fields.similarity import Complex, inverse, to_complex, to_real
-from stabilize.fields.smoothing import gaussian_mean, in_frames
+from stabilize.fields.smoothing import gaussian_mean, in_frames, running_maximum
 from stabilize.fields.subject import moved_by
 from stabilize.path.measure import SHAKE_SIGMA_S, Shake, SolvedPath, from_smooth, running_sum, shake_of_steps
 from stabilize.path.similarity import SimilarityPath
@@ -83,7 +82,7 @@ def displacement(subject: Subject, pairs: slice) -> Complex:
 
 def _presence(subject: Subject, interval_s: float) -> Float:
     """(n-1,) from 0 where there is no subject to 1 where it has been there for a while."""
-    most = maximum_filter1d(subject.share, 2 * round(in_frames(FADE_S, interval_s)) + 1)
+    most = running_maximum(subject.share, 2 * round(in_frames(FADE_S, interval_s)) + 1)
     present = subject.share / np.maximum(most, 1e-9)
     return np.asarray(np.minimum(present[1:], present[:-1]))
 

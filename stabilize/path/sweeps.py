@@ -10,11 +10,10 @@ from dataclasses import replace
 
 import numpy as np
 from numpy.typing import NDArray
-from scipy.ndimage import binary_dilation, maximum, maximum_filter1d
 
 from stabilize.core import CameraPath, Float, Timeline
 from stabilize.fields.similarity import Complex, to_complex, to_real
-from stabilize.fields.smoothing import gaussian_mean, in_frames
+from stabilize.fields.smoothing import gaussian_mean, in_frames, running_maximum, stretch_maximum
 
 # Speeds of the picture's centre and of its roll, in units (half the long side) or radians a second.
 QUICK = 1.5  # a sweep lasts for as long as the camera is quicker
@@ -43,7 +42,7 @@ def _without_sweeps(step: Float, intervals: Float, interval_s: float) -> Float:
     if peak.max(initial=0) <= LET_THROUGH[0]:
         return step
     let_through, hidden = (
-        gaussian_mean(maximum_filter1d(_rise(peak, *limits), 4 * round(sigma) + 1), sigma)[:, None]
+        gaussian_mean(running_maximum(_rise(peak, *limits), 4 * round(sigma) + 1), sigma)[:, None]
         for limits in (LET_THROUGH, HIDDEN)
     )
     swept = (let_through * smooth + hidden * (speed - smooth)) * time_s
@@ -60,7 +59,7 @@ def between_sweeps(shift: Complex, shot: slice, timeline: Timeline) -> list[slic
     hidden = _peaks(np.linalg.norm(smooth, axis=1)) > HIDDEN[0]
     if not hidden.any():
         return [shot]
-    shown = ~binary_dilation(hidden, iterations=max(round(in_frames(EDGE_S, interval_s)), 1))
+    shown = running_maximum(hidden.astype(np.float64), 2 * max(round(in_frames(EDGE_S, interval_s)), 1) + 1) == 0
     return [slice(shot.start + part.start, shot.start + part.stop + 1) for part in stretches(shown)]
 
 
@@ -72,11 +71,7 @@ def stretches(values: NDArray[np.bool_]) -> list[slice]:
 
 def _peaks(speed: Float) -> Float:
     """For each pair (m,) the highest speed of the sweep that it belongs to, 0 outside of sweeps."""
-    quick = speed > QUICK
-    if not quick.any():
-        return np.zeros(len(speed))
-    stretch = np.cumsum(np.diff(quick, prepend=False))  # numbers the stretches, quick and slow in turns
-    return np.asarray(maximum(speed, stretch, np.arange(stretch[-1] + 1))[stretch] * quick)
+    return stretch_maximum(speed, speed > QUICK)
 
 
 def _rise(value: Float, start: float, stop: float) -> Float:

@@ -11,7 +11,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import numpy as np
 
-from stabilize import spool
+from stabilize import heap
 from stabilize.core import Float
 from stabilize.parallel import cores
 from stabilize.path.balance import Balance, after_solution, with_calm
@@ -40,7 +40,7 @@ def solve_shot(data: SolverInput, shot: slice) -> Float:
 
     def solve_one(window: slice, real_scale: Float | None) -> Float:
         pose = _solve_window(data, window, real_scale) if cropped else solve_full_frame(data, window)
-        spool.trim_heap()  # or freed memory of each window would stay with the process
+        heap.trim()  # or freed memory of each window would stay with the process
         return pose
 
     def solve_all(pool: ThreadPoolExecutor, real_scale: Float | None = None) -> Float:

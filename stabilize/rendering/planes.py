@@ -24,14 +24,24 @@ class CpuWarp:
         self._siting = siting
 
     def __call__(self, source: Frame, field: WarpField, out: Frame) -> None:
+        deep = source.layout.max_value == 1023
         for layout, plane, target in zip(source.layout.planes, source.planes, out.planes, strict=True):
             form = out.size, (layout.width_shift, layout.height_shift), self._siting
-            if self._sample is bicubic and kernels.takes(plane, target):
-                (x, y), top, below_share = _node_rows(field, *form)
-                kernels.compiled.warp_bicubic(plane, x, y, (top + below_share).astype(np.float32)[None], target)
+            if self._sample is bicubic and kernels.takes(plane, target, deep=deep):
+                kernels.compiled.warp_bicubic(plane, *_among_nodes(field, *form), target, deep)
             else:
                 self._sample(plane, plane_map(field, *form), target)
-            _within_depth(target, source.layout)
+                _within_depth(target, source.layout)
+
+
+def _among_nodes(
+    field: WarpField, out_size: tuple[int, int], shifts: tuple[int, int], siting: str
+) -> tuple[Float32, Float32, Float32, Float32]:
+    """x and y of the nodes, and where among them the rows (1, h) and the columns (1, w) of a plane lie."""
+    place = siting_of(siting)
+    x, y = (np.ascontiguousarray(plane_nodes(field.source_px, shifts, place, axis)) for axis in (0, 1))
+    cols, rows = (np.add(*at, dtype=np.float32) for at in map(between_nodes, x.shape[::-1], out_size, shifts, place))
+    return x, y, rows[None], cols[None]
 
 
 def plane_map(field: WarpField, out_size: tuple[int, int], shifts: tuple[int, int], siting: str) -> Iterator[Band]:

@@ -2,15 +2,14 @@
 
 from __future__ import annotations
 
-import os
-from collections.abc import Iterable, Iterator, Sequence
-from contextlib import ExitStack
+from collections.abc import Generator, Iterable, Iterator, Sequence
+from contextlib import ExitStack, closing
 from dataclasses import replace
 
 from localfiles.reading import PathLike
 from stabilize.core import StablePath
 from stabilize.errors import MotionError
-from stabilize.parallel import map_in_order, prefetch
+from stabilize.parallel import cores, map_in_order, prefetch
 from stabilize.progress import FrameProgress
 from stabilize.rendering.backends import Warp, open_backend
 from stabilize.rendering.between import check_between, with_between
@@ -40,7 +39,7 @@ from stabilize.video.stereo import one_eye
 from stabilize.video.writer import VideoWriter
 
 MAX_WORKERS = 4  # threads that compose: each holds an output frame and its window
-FRAMES_AHEAD = 4  # between decode, compose and encode: enough to overlap, little enough to keep memory small
+FRAMES_AHEAD = 1  # decoded before they are needed: the threads that compose are ahead of the encoder as it is
 ONE_PICTURE = "the motion was measured on whole frames, so both eyes are moved as one picture: analyse with --stereo"
 
 
@@ -66,7 +65,6 @@ def render_video(
     stereo = info.video.stereo
     masks: list[dict[int, Frame]] = [] if mask is None else [{}, {}] if stereo else [{}]
     composer = _composer(info, path, config, masks)
-    depth = max(1, FRAMES_AHEAD - frames_ahead(composer.after))  # the window holds the others
     shown = retimed(info, config)
     with ExitStack() as stack:
         source = stack.enter_context(reopen(info))
@@ -74,11 +72,11 @@ def render_video(
         coded_size, overwrite = writer.plan.encoding.size, encode.overwrite
         of_masks = None if mask is None else stack.enter_context(mask_writer(shown, mask, coded_size, overwrite))
         reading = read_frames(source, form=form)
-        with prefetch(reading, depth) as frames:
+        with prefetch(reading, FRAMES_AHEAD) as frames:
             matching, sources = _sources(frames, info, path, config)
             made = output_frames(sources, path, warp, composer, _schedule(info, path, config), size=size)
-            with prefetch(made, FRAMES_AHEAD) as ready:
-                for done, frame in enumerate(ready, start=1):
+            with closing(made):
+                for done, frame in enumerate(made, start=1):
                     writer.write(frame)
                     if of_masks is not None:
                         eyes = [one.pop(frame.pts) for one in masks]
@@ -223,20 +221,23 @@ def output_frames(  # noqa: PLR0917
     schedule: Schedule = as_filmed,
     part: Span = WHOLE,
     size: tuple[int, int] | None = None,
-) -> Iterator[Frame]:
+) -> Generator[Frame]:
     """The frames of the output in order, of a part of the sources, several in the making at a time.
 
     `size` is their (width, height), by default that of the sources and the path's margin. A field spans any.
     """
 
-    def made(plan: tuple[Window, Slot]) -> Frame:
-        window, slot = plan
+    def planned(window: Window, slot: Slot) -> tuple[Window, Slot, Frame]:
+        """The empty frame is made by the thread that frees it, whose memory is then used again."""
         frame = window.centre.frame
-        out = new_frame(frame.layout, *(size or _with_margin(frame.size, path)), slot.pts, slot.duration)
+        return window, slot, new_frame(frame.layout, *(size or _with_margin(frame.size, path)), slot.pts, slot.duration)
+
+    def made(plan: tuple[Window, Slot, Frame]) -> Frame:
+        window, slot, out = plan
         composer.fill(window, slot, path, out, warp)
         return out
 
     around = windows(sources, path.shots, composer.before, composer.after)
     own = (window for window in around if part.contains(window.centre.frame.pts))
-    plans = ((window, slot) for window in own for slot in schedule(window.centre, window.following))
-    return map_in_order(made, plans, min(MAX_WORKERS, os.cpu_count() or 1))
+    plans = (planned(window, slot) for window in own for slot in schedule(window.centre, window.following))
+    return map_in_order(made, plans, min(MAX_WORKERS, cores()))

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from typing import Any
 
 import av
@@ -30,7 +31,7 @@ def _plane_view(plane: Any, layout: PixelLayout, shape: tuple[int, ...]) -> Plan
     rows = np.frombuffer(plane, layout.dtype).reshape(shape[0], -1)
     if plane.line_size < 0:
         rows = rows[::-1]
-    return rows[:, : int(np.prod(shape[1:]))].reshape(shape)
+    return rows[:, : math.prod(shape[1:])].reshape(shape)
 
 
 def new_frame(layout: PixelLayout, width: int, height: int, pts: int, duration: int = 0) -> Frame:

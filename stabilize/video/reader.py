@@ -14,7 +14,6 @@ from types import TracebackType
 from typing import Any, Generic, Self, TypeVar
 
 import av
-import cv2
 import numpy as np
 
 from localfiles.reading import PathLike
@@ -27,6 +26,7 @@ from stabilize.video.interlacing import Interlacing, whole_pictures
 from stabilize.video.open_input import OpenInput, check_unchanged, reopen
 from stabilize.video.probe import MediaInfo, probe
 from stabilize.video.read_report import ReadReport
+from stabilize.video.shrink import shrunk
 from stabilize.video.source import check_size, decoder_of, open_container, pick_video
 from stabilize.video.span import WHOLE, EntryPoint, InexactSeekError, Span, can_seek, seek_times
 from stabilize.video.timestamps import PresentationClock, nominal_step, repair_times
@@ -355,8 +355,7 @@ def read_rgb(source: Source, size: tuple[int, int], span: Span = WHOLE) -> Frame
 
 def to_gray8(luma: Plane, layout: PixelLayout, size: tuple[int, int]) -> UInt8:
     """Return a luma plane resized to `size` (width, height) in px and reduced to 8 bits; always a new array."""
-    is_native = size == (luma.shape[1], luma.shape[0])
-    reduced = luma.copy() if is_native else np.asarray(cv2.resize(luma, size, interpolation=cv2.INTER_AREA))
+    reduced = shrunk(luma, size)
     shift = layout.bits + layout.lsb_shift - 8
     if shift:
         reduced = np.minimum((reduced.astype(np.uint32) + (1 << shift >> 1)) >> shift, 255)

@@ -1,4 +1,4 @@
-"""The compiled kernels give what OpenCV gives in their place, and touch nothing but their arrays."""
+"""The compiled kernels give what the libraries give in their place, and touch nothing but their arrays."""
 
 from __future__ import annotations
 
@@ -11,14 +11,17 @@ import numpy as np
 import pytest
 
 from stabilize import kernels
-from stabilize.core import WarpField
+from stabilize.core import MotionModel, WarpField
+from stabilize.fields import banded
 from stabilize.motion.features import corners
+from stabilize.motion.models import choose, transfer
 from stabilize.motion.sources import PicturePair, prepare
 from stabilize.motion.sources.klt import klt
 from stabilize.rendering.planes import CpuWarp
 from stabilize.settings import RenderConfig
 from stabilize.video.frame import Frame
 from stabilize.video.layouts import LAYOUTS
+from stabilize.video.shrink import shrunk
 
 built = pytest.mark.skipif(not kernels.USED, reason="the kernels are not built, or the processor has no AVX2")
 
@@ -49,20 +52,21 @@ def test_they_are_built_where_they_can_be():
 @pytest.mark.parametrize(
     ("scale", "roll", "rough_px"), [(1, 0, 0), (0.8, 0.02, 0), (1.2, -0.5, 1), (1, 1.57, 0), (1, 3, 0), (4, 0, 60)]
 )
-def test_the_warp_is_within_a_code_value_of_opencv(size, scale, roll, rough_px):
-    rng, (width, height) = np.random.default_rng(1), size
-    source = rng.choice(np.array([0, 255, 90], np.uint8), (height, width))[::-1]  # overshoots as far as any can
+@pytest.mark.parametrize(("name", "share_max"), [("gray", 0.03), ("gray10le", 0.12)])  # levels are four times as fine
+def test_the_warp_is_within_a_code_value_of_opencv(size, scale, roll, rough_px, *, name, share_max):
+    rng, (width, height), gray = np.random.default_rng(1), size, LAYOUTS[name]
+    source = rng.choice(np.array([0, gray.max_value, 90], gray.dtype), (height, width))[::-1]  # overshoots most
     nodes = np.linspace(-width, width, 9) / 2 + 0.5j * np.linspace(-height, height, 5)[:, None]
     nodes = nodes * scale * np.exp(1j * roll) + complex(width - 1, height - 1) / 2
     field = WarpField((np.dstack([nodes.real, nodes.imag]) + rng.normal(0, rough_px, (5, 9, 2))).astype(np.float32))
 
     def warped():
-        around, gray = np.full((height + 2, width + 32), 7, np.uint8), LAYOUTS["gray"]
+        around = np.full((height + 2, width + 32), 7, gray.dtype)
         CpuWarp(RenderConfig(), "left")(Frame(0, gray, (source,)), field, Frame(0, gray, (around[1:-1, 16:-16],)))
         return around.astype(int)
 
     compiled, plain = with_and_without(warped)
-    assert np.abs(compiled - plain).max() <= 1 and np.mean(compiled != plain) < 0.03
+    assert np.abs(compiled - plain).max() <= 1 and np.mean(compiled != plain) < share_max
 
 
 @built
@@ -102,4 +106,52 @@ def test_points_that_are_nowhere_are_not_found():
 )
 def test_arrays_that_do_not_fit_are_refused(out):
     with pytest.raises(ValueError, match="type or shape"):
-        kernels.compiled.corner_strength(texture(32, 32), out)
+        kernels.compiled.strongest_corners(texture(32, 32), out, np.zeros((32, 32), np.intc), 3)
+
+
+@built
+@pytest.mark.parametrize("side", [1, 2, 3, 4, 5, 6, 10, 16, 17])
+def test_means_of_blocks_are_those_of_opencv(side):
+    plane = np.random.default_rng(0).integers(256, size=(9 * side, 40 * side), dtype=np.uint8)[::-1, : 37 * side]
+    plane[:side] = 255
+    np.testing.assert_array_equal(*with_and_without(lambda: shrunk(plane, (37, 9))))
+
+
+@built
+@pytest.mark.parametrize("reach", [1.0, 0.5])  # the latter leaves parts of the frame without points
+@pytest.mark.parametrize(
+    ("model", "entries"),
+    [
+        (MotionModel.TRANSLATION, [0, 0, 3, 0, 0, -2, 0, 0, 0]),
+        (MotionModel.SIMILARITY, [1, -2, 3, 2, 1, -2, 0, 0, 0]),
+        (MotionModel.AFFINE, [1, -2, 3, 1.5, 1.5, -2, 0, 0, 0]),
+        (MotionModel.HOMOGRAPHY, [1, -2, 3, 2, 1, -2, 0.8, -0.5, 0]),
+    ],
+)
+def test_models_are_fitted_as_by_numpy(model, entries, reach):
+    rng, true = np.random.default_rng(2), np.eye(3) + np.reshape(entries, (3, 3)) / 100
+    prev = rng.uniform(-reach, reach, (301, 2))
+    next_ = transfer(true, prev) + rng.normal(0, 1e-4, prev.shape)
+    next_[:10] += 0.02
+    matches = prev, next_, rng.uniform(0.3, 1, len(prev))
+    compiled, plain = with_and_without(lambda: choose(matches, 0.0025, 1e-4, (1.0, 1.0)))
+    assert compiled[0] == plain[0] and (reach < 1 or compiled[0] == model)
+    np.testing.assert_allclose(compiled[1], plain[1], atol=1e-9)
+
+
+@pytest.mark.parametrize(("height", "size"), [(1, 3), (4, 4), (9, 5), (26, 70)])
+def test_banded_matrices_behave_like_full_ones(height, size):
+    rng = np.random.default_rng(0)
+    band, right, full = rng.normal(size=(height, size)), rng.normal(size=(2, size)), np.zeros((size, size))
+    band[0] += 4 * height
+    for below, column in np.ndindex(band.shape):
+        if column + below < size:
+            full[column + below, column] = full[column, column + below] = band[below, column]
+
+    def check():
+        np.testing.assert_allclose(banded.multiply(band, right[0]), full @ right[0])
+        np.testing.assert_allclose(banded.solve(banded.factorise(band.copy()), right) @ full, right)
+        with pytest.raises(np.linalg.LinAlgError):
+            banded.factorise(-band)
+
+    with_and_without(check)

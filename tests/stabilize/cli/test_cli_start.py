@@ -11,6 +11,7 @@ from pathlib import Path
 
 import pytest
 
+from stabilize import kernels
 from tests.products import every_value_once
 from tests.stabilize.cli.result import ROOT
 
@@ -22,12 +23,12 @@ for words in {lines!r}:
     try:
         run(words)
     finally:
-        print("loaded", *sorted({{m.split(".")[0] for m in sys.modules}}), file=sys.__stdout__)
+        print("loaded", *sys.modules, file=sys.__stdout__)
 """
 
 
 def loaded(*lines: str) -> dict[str, set[str]]:
-    """Top-level modules after each of some command lines, run one after the other in a new process."""
+    """The modules after each of some command lines, run one after the other in a new process."""
     script = SCRIPT.format(lines=[line.split() for line in lines])
     done = subprocess.run([sys.executable, "-c", script], capture_output=True, text=True, check=False, cwd=ROOT)
     modules = [set(line.split()) for line in done.stdout.splitlines() if line.startswith("loaded ")]
@@ -48,11 +49,11 @@ def test_help_of_other_packages_loads_no_libraries():
     assert {line: found & libraries for line, found in modules.items() if found & libraries} == {}
 
 
-@pytest.mark.slow
-def test_a_run_never_loads_torch(clip):
+def test_a_plain_run_loads_only_what_it_needs(clip):
     (modules,) = loaded(f"run {clip} -q").values()
     assert "cv2" in modules
-    assert not modules & {"torch", "kornia", "gyro.estimate", "metrics"}
+    assert not modules & {"torch", "kornia", "gyro.estimate", "metrics", "scipy.ndimage", "scipy.spatial", "yaml"}
+    assert ("scipy.linalg" in modules) != kernels.USED
 
 
 @pytest.mark.slow

@@ -1,0 +1,25 @@
+"""When glibc gives freed memory back to the system. With other C libraries these functions do nothing."""
+
+from __future__ import annotations
+
+import ctypes
+import sys
+
+M_TRIM_THRESHOLD, M_MMAP_THRESHOLD = -1, -3  # of malloc.h
+BLOCK_BYTES_MAX = 32 << 20  # the most that glibc allows: a frame of 4K and 10 bits fits
+
+
+def reuse() -> None:
+    """Have the whole process keep freed frames for the next ones: fresh pages have to be cleared by the system."""
+    _call("mallopt", M_MMAP_THRESHOLD, BLOCK_BYTES_MAX)
+    _call("mallopt", M_TRIM_THRESHOLD, 2 * BLOCK_BYTES_MAX)
+
+
+def trim() -> None:
+    """Return freed memory now: tens of megabytes after a solve."""
+    _call("malloc_trim", 0)
+
+
+def _call(name: str, *arguments: int) -> None:
+    if sys.platform == "linux" and (function := getattr(ctypes.CDLL(None), name, None)):
+        function(*arguments)

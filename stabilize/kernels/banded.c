@@ -1,0 +1,51 @@
+/* Symmetric banded matrices, a row of the array for each column from the diagonal down. LAPACK makes several calls for
+ * each column, which cost more than the arithmetic of so narrow a band.
+ */
+#include "kernels.h"
+
+/* How many entries of a column lie in the matrix. */
+INLINE int reach(Array band, int column) { return clamp(band.rows - column, 0, band.cols); }
+
+INLINE void add_scaled(double *restrict sums, const double *restrict values, double factor, int count) {
+    for (int i = 0; i < count; i++) sums[i] += factor * values[i];
+}
+
+INLINE double dot(const double *a, const double *b, int count) {
+    __m256d four = _mm256_setzero_pd();
+    double sum = 0;
+    for (; count >= 4; count -= 4) four += _mm256_loadu_pd(a + count - 4) * _mm256_loadu_pd(b + count - 4);
+    while (count--) sum += a[count] * b[count];
+    return sum + (four[0] + four[1]) + (four[2] + four[3]);
+}
+
+AVX2 int band_factorise(Array band) {
+    for (int j = 0; j < band.rows; j++) {
+        double *column = ROW(double, band, j);
+        if (!(column[0] > 0)) return 0;
+        double inverse = 1 / sqrt(column[0]);
+        int count = reach(band, j);
+        for (int i = 0; i < count; i++) column[i] *= inverse;
+        for (int i = 1; i < count; i++) add_scaled(ROW(double, band, j + i), column + i, -column[i], count - i);
+    }
+    return 1;
+}
+
+AVX2 void band_solve(Array factor, double *x) {
+    for (int j = 0; j < factor.rows; j++) {
+        const double *column = ROW(double, factor, j);
+        x[j] *= 1 / column[0];
+        add_scaled(x + j + 1, column + 1, -x[j], reach(factor, j) - 1);
+    }
+    for (int j = factor.rows - 1; j >= 0; j--) {
+        const double *column = ROW(double, factor, j);
+        x[j] = (x[j] - dot(column + 1, x + j + 1, reach(factor, j) - 1)) * (1 / column[0]);
+    }
+}
+
+AVX2 void band_multiply(Array band, const double *x, double *sums) {
+    for (int j = 0; j < band.rows; j++) {
+        const double *column = ROW(double, band, j);
+        sums[j] += dot(column, x + j, reach(band, j));
+        add_scaled(sums + j + 1, column + 1, x[j], reach(band, j) - 1);
+    }
+}
