@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, replace
-from importlib import import_module
 
 import numpy as np
 
@@ -76,7 +75,7 @@ def motion(track: Track, size: tuple[int, int], filmed: Track | None = None, sha
 def judge_robust(pairs: FramePairs, out: VideoInfo, ref: VideoInfo | None) -> Judgement:
     """Score the output alone, or against its input if `ref` is given. `pairs` are at analysis size."""
     with ThreadPoolExecutor(1) as loader:
-        loader.submit(import_module, "scipy.interpolate")  # for the spectra: afterwards, all would wait for it
+        loader.submit(path.load_spline)  # afterwards, all would wait for it
         measured, subjects = separated(measure(pairs, out, ref), out.size, ref.size if ref else None)
     out_motion = motion(measured.out, out.size, measured.ref if ref else None)
     ref_motion = motion(measured.ref, ref.size) if ref else None

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import dataclass
+from functools import partial
 
 import numpy as np
 from numpy.typing import NDArray
@@ -146,12 +148,17 @@ def _starts(first_s: float, last_s: float, length_s: float) -> Signal:
     return np.asarray(first_s + HOP_S * np.arange(count), np.float64)
 
 
-def _resample(t_s: Signal, x: Signal, sample_s: Signal) -> Signal:
+def load_spline() -> Callable[[Signal, Signal], Callable[[Signal], Signal]]:
+    """Return the spline that paths are resampled by; the first call takes a quarter of a second."""
     from scipy.interpolate import CubicSpline
 
+    return partial(CubicSpline, axis=0)
+
+
+def _resample(t_s: Signal, x: Signal, sample_s: Signal) -> Signal:
     if len(t_s) < 4:
         return np.stack([np.interp(sample_s, t_s, column) for column in x.T], axis=-1)
-    return np.asarray(CubicSpline(t_s, x)(sample_s))
+    return load_spline()(t_s, x)(sample_s)
 
 
 def _passed_by_spline(hz: Signal, fps: float) -> Signal:
