@@ -6,7 +6,10 @@ import os
 from collections.abc import Iterator
 
 import pytest
+from hypothesis import settings
 
+settings.register_profile("seeded", derandomize=True, deadline=None)  # --hypothesis-profile default draws anew
+settings.load_profile("seeded")
 os.environ["STABILIZE_MOTIONS"] = ""  # an analysis of an earlier run would hide what the code does now
 
 

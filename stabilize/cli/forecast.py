@@ -19,12 +19,13 @@ def say_forecast(info: MediaInfo, config: Config) -> None:
     render = config.render
     if render.fill_net is None and render.restore is None and render.between == "flow":
         return
+    from stabilize.pipeline import used_video
     from stabilize.rendering.forecast import network_costs
     from stabilize.rendering.size import planned_size
-    from stabilize.video.part import part_of
     from stabilize.video.retimed import retimed
 
-    used, size = part_of(info, config.part), planned_size(info.video, config.path, render)
+    used = used_video(info, config)
+    size = planned_size(used.video, config.path, render)
     frames = retimed(used, render).video.frames
     for name, cost in network_costs(render, size, frames / max(used.video.frames, 1)).items():
         if not frames or frames * cost.seconds >= LONG_S:

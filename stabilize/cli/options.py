@@ -221,7 +221,18 @@ def parse_clock(text: str) -> Any:
         return text
 
 
+def _parse_rate(text: str) -> Any:
+    """A number, or a ratio such as 30000/1001, as FFmpeg writes rates."""
+    try:
+        frames, seconds = map(float, text.split("/"))
+        return frames / seconds
+    except (ValueError, ZeroDivisionError):
+        return parse_value(text)
+
+
 PARSERS: dict[str, Callable[[str], Any]] = {
+    "decode.fps": _parse_rate,
+    "render.fps": _parse_rate,
     "path.strength": _parse_axes,
     "part.start_s": parse_clock,
     "part.end_s": parse_clock,

@@ -46,6 +46,15 @@ def test_fps_is_the_rate_of_a_videos_output_and_doubled_frames_do_not_stop_it(tm
     assert np.diff(spot[:31]) == pytest.approx(2, abs=0.7)
 
 
+@pytest.mark.parametrize("option", ["--fps", "--output-fps"])
+def test_a_rate_may_be_a_ratio(option, tmp_path, cli):
+    source, target = write(tmp_path / "in.mp4", frames=4), tmp_path / "out.mp4"
+    refused = cli("run", source, option, "30/0", "-o", target)
+    assert refused.code == 2 and option in refused.err
+    assert cli("run", source, option, "60000/1001", "-o", target).code == 0
+    assert list(_shown(target))[1] == Fraction(1001, 60000)
+
+
 def test_at_a_variable_rate_each_frame_has_its_own_time(tmp_path, cli):
     pts, unit = (0, 3000, 9100, 11900, 15000, 21000), Fraction(1, 90000)
     source = write(tmp_path / "in.mp4", frames=len(pts), pts=pts, time_base=unit)
