@@ -14,7 +14,7 @@ from metrics.video import VideoInfo
 
 SCORES = "metrics.model.Judgement.scores"  # the group of their old names
 SCHEMA = 1
-VERSION = "8"  # raise whenever a score of any mode changes: stored scores of another version are not reused
+VERSION = "7"  # raise whenever a score of any mode changes: stored scores of another version are not reused
 
 Better = Literal["higher", "lower", "neither"]
 Series = NDArray[np.float64]

@@ -17,7 +17,7 @@ Mask = NDArray[np.bool_]
 MAX_CORNERS = 250
 MIN_CORNER_DISTANCE_PX = 12.0
 LK_WINDOW_PX = (15, 15)
-QUICK_PX = (16, 16)  # for a first guess, and the way back: OpenCV is nearly twice as fast with it, but drifts more
+BACK_PX = (16, 16)  # window of the way back, which only checks: OpenCV is nearly twice as fast with it, but drifts more
 LK_PYRAMID_LEVELS = 3  # motion up to 60 px per frame at a long side of 640 px
 FORWARD_BACKWARD_MAX_PX = 0.5
 RANSAC_PX = 1.5
@@ -59,18 +59,14 @@ def track(prev: Gray, following: Gray, points: Points, near: bool = False) -> tu
         return points[:0], points[:0]
     start = points.reshape(-1, 1, 2)
     levels = 1 if near else LK_PYRAMID_LEVELS
-    halves = cv2.pyrDown(prev), cv2.pyrDown(following)
-    rough, _, _ = cv2.calcOpticalFlowPyrLK(*halves, start / 2, None, winSize=QUICK_PX, maxLevel=levels - 1)
-    moved, forward_ok, _ = cv2.calcOpticalFlowPyrLK(
-        prev, following, start, 2 * rough, winSize=LK_WINDOW_PX, maxLevel=0, flags=cv2.OPTFLOW_USE_INITIAL_FLOW
-    )
+    moved, forward_ok, _ = cv2.calcOpticalFlowPyrLK(prev, following, start, None, winSize=LK_WINDOW_PX, maxLevel=levels)
     h, w = following.shape
     x, y = moved[:, 0, 0], moved[:, 0, 1]
     valid = (forward_ok.ravel() == 1) & (x >= 0) & (y >= 0) & (x < w) & (y < h)
     if not near:
         # Starting at the expected end point, the fine levels suffice to detect a wrong track.
         back, backward_ok, _ = cv2.calcOpticalFlowPyrLK(
-            following, prev, moved, start.copy(), winSize=QUICK_PX, maxLevel=1, flags=cv2.OPTFLOW_USE_INITIAL_FLOW
+            following, prev, moved, start.copy(), winSize=BACK_PX, maxLevel=1, flags=cv2.OPTFLOW_USE_INITIAL_FLOW
         )
         valid &= (backward_ok.ravel() == 1) & (
             np.linalg.norm((back - start).reshape(-1, 2), axis=1) < FORWARD_BACKWARD_MAX_PX
