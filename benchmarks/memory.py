@@ -17,16 +17,21 @@ FAST = Encoder("ultrafast", 30)
 
 
 def looped(clip: str, minutes: float, height: int) -> Path:
-    """The clip repeated to a duration: scaled once, then copied packet by packet."""
+    """A shared clip, scaled and repeated."""
     files = sorted(CLIPS.glob(f"{clip}.*"))
     if not files:
         raise PeerError(f"no clip {clip!r} in {CLIPS}")
-    key = fingerprint(files[0], height)
-    once, target = WORK / f"loop-{clip}-{key}.mp4", WORK / f"loop-{clip}-{minutes:g}min-{key}.mp4"
+    once = WORK / f"loop-{clip}-{fingerprint(files[0], height)}.mp4"
     encode = ("-vf", f"scale=-2:{height}", "-c:v", "libx264", "-preset", "veryfast", "-crf", "23", "-an")
     if not once.exists():
         with unfinished(once) as part:
             call([*FFMPEG, "-i", str(files[0]), *encode, str(part)])
+    return repeated(once, minutes)
+
+
+def repeated(once: Path, minutes: float) -> Path:
+    """A video copied packet by packet up to a duration."""
+    target = once.with_stem(f"{once.stem}-{minutes:g}min")
     if not target.exists():
         length = ("-t", str(60 * minutes))
         with unfinished(target) as part:

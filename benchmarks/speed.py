@@ -21,7 +21,7 @@ from statistics import median
 
 from . import peers
 from .arguments import split_options
-from .memory import looped
+from .memory import repeated
 from .peers import CLIPS, FFMPEG, ROOT, WORK, Cost, Encoder
 
 WALK, SELFIE = ROOT / "samples/clips/walk.mp4", CLIPS / "selfie.mp4"
@@ -58,7 +58,7 @@ CASES = {
     "4k-veryfast": Case(partial(scaled, SELFIE, 2160, 120), "veryfast", 1.8),
     "1080p-walk": Case(partial(scaled, WALK, 1080, 240), options=("--gyro", str(WALK.with_suffix(".csv")))),
     "1080p-walk-no-log": Case(partial(scaled, WALK, 1080, 240)),
-    "5min-veryfast": Case(partial(looped, "selfie", 5, 1080), "veryfast", 1.6),
+    "5min-veryfast": Case(lambda: repeated(scaled(SELFIE, 1080, 300), 5), "veryfast", 1.6),
     "walk": Case(lambda: WALK, ratio_max=1.6),
     "walk-no-log": Case(lambda: WALK, options=("--set", "gyro.use=off")),
     "second": Case(partial(scaled, WALK, 360, 30), beyond_imports_max_s=1),
