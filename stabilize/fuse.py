@@ -16,13 +16,7 @@ from stabilize.fields.grid import node_positions, sample
 from stabilize.fields.picture_motion import bridge_gaps, picture_motion
 from stabilize.fields.pumping import pumping
 from stabilize.fields.similarity import nearest_similarity, to_real
-from stabilize.fields.smoothing import (
-    KERNEL_SIGMAS,
-    gaussian_mean,
-    in_frames,
-    running_median,
-    stretch_maximum,
-)
+from stabilize.fields.smoothing import KERNEL_SIGMAS, gaussian_mean, in_frames, running_median, stretch_maximum
 from stabilize.fields.subject import spare_subject
 from stabilize.fields.wobble import LOCAL_UNITS_MAX, accumulate_wobble, limit_wobble, neighbourhoods
 from stabilize.gyroscope.fields import RotationFields

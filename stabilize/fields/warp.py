@@ -56,4 +56,4 @@ def on_frame(source: Float) -> Float:
 
 def warp_field(source: Float, geometry: FrameGeometry, margin: Margin = (0, 0)) -> WarpField:
     """The field of source points (rows * cols, 2), units, one for each node of the output."""
-    return WarpField(geometry.to_px(source).reshape(*_node_counts(geometry, margin), 2).astype(np.float32))
+    return WarpField(geometry.to_px(source).reshape(*_node_counts(geometry, margin), 2).astype(np.float32, order="C"))
