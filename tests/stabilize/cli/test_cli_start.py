@@ -49,8 +49,9 @@ def test_help_of_other_packages_loads_no_libraries():
     assert {line: found & libraries for line, found in modules.items() if found & libraries} == {}
 
 
-def test_a_plain_run_loads_only_what_it_needs(clip):
-    (modules,) = loaded(f"run {clip} -q").values()
+def test_a_plain_run_loads_only_what_it_needs(tmp_path):
+    shaky = shutil.copy(ROOT / "samples/clips/walk.mp4", tmp_path)  # without its log
+    (modules,) = loaded(f"run {shaky} --end 0.4 -q").values()
     assert "cv2" in modules
     assert not modules & {"torch", "kornia", "gyro.estimate", "metrics", "scipy.ndimage", "scipy.spatial", "yaml"}
     assert ("scipy.linalg" in modules) != kernels.USED
