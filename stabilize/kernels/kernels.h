@@ -18,6 +18,8 @@
 #define sub _mm256_sub_epi16
 #define mul _mm256_mulhrs_epi16 /* rounded product / 2^15 */
 
+INLINE __m256i plus_product(__m256i sum, __m256i a, __m256i b) { return _mm256_add_epi32(sum, _mm256_madd_epi16(a, b)); }
+
 /* A two-dimensional array whose rows are contiguous; `stride` is in bytes. */
 typedef struct {
     char *data;

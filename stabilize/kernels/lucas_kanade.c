@@ -45,8 +45,6 @@ INLINE __m256i scharr(__m256i before, __m256i middle, __m256i after) {
     return add(add(mul(before, all(3 << 8)), mul(after, all(3 << 8))), mul(middle, all(10 << 8)));
 }
 
-INLINE __m256i plus_product(__m256i sum, __m256i a, __m256i b) { return _mm256_add_epi32(sum, _mm256_madd_epi16(a, b)); }
-
 INLINE float total(__m256i sums) {
     __m256 eight = _mm256_cvtepi32_ps(sums);
     __m128 four = _mm256_castps256_ps128(eight) + _mm256_extractf128_ps(eight, 1), two = four + _mm_movehl_ps(four, four);

@@ -71,6 +71,24 @@ INLINE __m256i picking(__m256i sample, int bits) {
     return add(_mm256_mullo_epi16(sample, all(0x0202)), all(0x7170));
 }
 
+/* Four of `along_row`, filtered along y, as levels. */
+INLINE __m128i down_8_bits(const __m256i *rows, const __m256i *weight) {
+    __m256i sum = all(128 * 64 + 32);
+    for (int k = 0; k < 4; k++) sum = add(sum, mul(rows[k], weight[k]));
+    sum = _mm256_srai_epi16(sum, 6);
+    return _mm_packus_epi16(_mm256_castsi256_si128(sum), _mm256_extracti128_si256(sum, 1));
+}
+
+/* The same with sums of 32 bits: those of 16 would round one sample in twenty the wrong way. */
+INLINE __m256i down_10_bits(const __m256i *rows, const __m256i *weight) {
+    __m256i low = _mm256_set1_epi32(ONE * ONE + (1 << 18)), high = low;
+    for (int k = 0; k < 4; k += 2) {
+        low = plus_product(low, _mm256_unpacklo_epi16(rows[k], rows[k + 1]), _mm256_unpacklo_epi16(weight[k], weight[k + 1]));
+        high = plus_product(high, _mm256_unpackhi_epi16(rows[k], rows[k + 1]), _mm256_unpackhi_epi16(weight[k], weight[k + 1]));
+    }
+    return _mm256_min_epu16(_mm256_packus_epi32(_mm256_srai_epi32(low, 19), _mm256_srai_epi32(high, 19)), all(1023));
+}
+
 /* Sixteen samples at once; 0 where the field is too rough, or shrinks the picture too much, for that. */
 INLINE int sample_together(Array source, int bits, const Taps *x, const Taps *y, void *out) {
     __m256i pick[4], reach = all(0);
@@ -81,7 +99,7 @@ INLINE int sample_together(Array source, int bits, const Taps *x, const Taps *y,
         reach |= sub(pick[k], lefts);
         pick[k] = picking(sub(pick[k], lefts), bits);
     }
-    __m256i tops = lesser_end(y->whole), lower = sub(y->whole, tops), sum = all(ONE / 2 + (ONE / 2 >> bits));
+    __m256i tops = lesser_end(y->whole), lower = sub(y->whole, tops);
     if (any_beyond(reach, LANES) || any_beyond(lower, ROWS_APART_MAX)) return 0;
     int left[2] = {_mm256_extract_epi16(lefts, 0), _mm256_extract_epi16(lefts, 8)};
     int top[2] = {(int16_t)_mm256_extract_epi16(tops, 0) - 1, (int16_t)_mm256_extract_epi16(tops, 8) - 1};
@@ -93,10 +111,8 @@ INLINE int sample_together(Array source, int bits, const Taps *x, const Taps *y,
         rows[3] = _mm256_blendv_epi8(rows[3], along_row(source, bits, left, top, row, pick, x), moves);
         lower = add(lower, moves);
     }
-    for (int k = 0; k < 4; k++) sum = add(sum, mul(rows[k], y->weight[k]));
-    sum = _mm256_srai_epi16(sum, 14 - bits);
-    if (bits > 8) _mm256_storeu_si256(out, _mm256_min_epi16(_mm256_max_epi16(sum, all(0)), all((1 << bits) - 1)));
-    else _mm_storeu_si128(out, _mm_packus_epi16(_mm256_castsi256_si128(sum), _mm256_extracti128_si256(sum, 1)));
+    if (bits == 8) _mm_storeu_si128(out, down_8_bits(rows, y->weight));
+    else _mm256_storeu_si256(out, down_10_bits(rows, y->weight));
     return 1;
 }
 

@@ -52,7 +52,7 @@ def test_they_are_built_where_they_can_be():
 @pytest.mark.parametrize(
     ("scale", "roll", "rough_px"), [(1, 0, 0), (0.8, 0.02, 0), (1.2, -0.5, 1), (1, 1.57, 0), (1, 3, 0), (4, 0, 60)]
 )
-@pytest.mark.parametrize(("name", "share_max"), [("gray", 0.03), ("gray10le", 0.12)])  # levels are four times as fine
+@pytest.mark.parametrize(("name", "share_max"), [("gray", 0.03), ("gray10le", 0.05)])  # levels are four times as fine
 def test_the_warp_is_within_a_code_value_of_opencv(size, scale, roll, rough_px, *, name, share_max):
     rng, (width, height), gray = np.random.default_rng(1), size, LAYOUTS[name]
     source = rng.choice(np.array([0, gray.max_value, 90], gray.dtype), (height, width))[::-1]  # overshoots most
