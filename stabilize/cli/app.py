@@ -1,4 +1,4 @@
-"""The command line application. Commands of other packages are imported only when they are called."""
+"""The command line application. A command is imported and built only when it is called."""
 
 from __future__ import annotations
 
@@ -12,11 +12,26 @@ from typing import Annotated, Any
 import typer
 
 from stabilize import __version__
-from stabilize.cli import commands
 from stabilize.cli.help import HELP_NAMES, Command, Group, examples
-from stabilize.cli.run import run
 
 LAZY = {  # command -> (module, name in it, short help)
+    "run": ("stabilize.cli.run", "run", "Stabilise a video; audio, metadata and everything else in the file is kept."),
+    "analyse": (
+        "stabilize.cli.commands",
+        "analyse",
+        "Measure the motion of a video and save it for `solve` and `render`.",
+    ),
+    "solve": (
+        "stabilize.cli.commands",
+        "solve",
+        "Compute the smooth path for a saved motion and save it for `render`.",
+    ),
+    "render": ("stabilize.cli.commands", "render", "Stabilise a video with a saved path or a saved motion."),
+    "info": (
+        "stabilize.cli.commands",
+        "info",
+        "Show what is in a video, which preset suits it, and what `run` would write; nothing is written.",
+    ),
     "batch": (
         "stabilize.cli.batch",
         "batch",
@@ -94,17 +109,17 @@ class LazyGroup(Group):
     """A group whose `LAZY` commands are listed without importing them."""
 
     def list_commands(self, ctx: Any) -> list[str]:
-        return [*self.commands, *(name for name in LAZY if _exists(name))]
+        return [name for name in LAZY if _exists(name)]
 
     def get_command(self, ctx: Any, cmd_name: str) -> Any:
         if cmd_name in LAZY and _exists(cmd_name):
             return Command(cmd_name, help=LAZY[cmd_name][2])
-        return super().get_command(ctx, cmd_name)
+        return None
 
     def resolve_command(self, ctx: Any, args: list[str]) -> Any:
         if args and args[0] in LAZY and _exists(args[0]):
             return args[0], _load(args[0]), args[1:]
-        if args and not args[0].startswith("-") and args[0] not in self.commands:
+        if args and not args[0].startswith("-"):
             ctx.fail(f"no such command: {args[0]}{_suggestion(args[0], self.list_commands(ctx))}")
         return super().resolve_command(ctx, args)
 
@@ -163,8 +178,4 @@ def command() -> Any:
         context_settings=HELP_NAMES,
     )
     app.callback()(_root)
-    for name, lines in EXAMPLES.items():
-        if name not in LAZY:
-            function = run if name == "run" else getattr(commands, name)
-            app.command(name, cls=Command, epilog=examples(*lines), context_settings=HELP_NAMES)(function)
     return typer.main.get_command(app)
