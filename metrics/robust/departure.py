@@ -5,13 +5,12 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 import numpy as np
-from scipy.ndimage import gaussian_filter1d
 
-from metrics.robust.path import MIN_WINDOW_S, Path, Signal
+from metrics.robust.path import MIN_WINDOW_S, Path
+from metrics.robust.series import TRUNCATE, Signal, gaussian
 
 SMOOTH_S = 0.5  # standard deviation of the smooth path; what is slower is the camera's intended motion
 SPEED_SMOOTH_S = 0.1  # of the scale, before its speed is taken: what is quicker is the measurement's own noise
-TRUNCATE = 4.0  # standard deviations at which the kernel ends
 
 
 @dataclass(frozen=True)
@@ -52,7 +51,7 @@ def smoothed(t_s: Signal, x: Signal, sigma_s: float) -> Signal:
     sigma = sigma_s / _interval_s(t_s)
     pad = min(len(x) - 1, int(TRUNCATE * sigma) + 1)
     longer = np.pad(x, ((pad, pad), (0, 0)), mode="reflect", reflect_type="odd")
-    smooth = gaussian_filter1d(longer, sigma, axis=0, mode="nearest", truncate=TRUNCATE)
+    smooth = gaussian(longer, sigma)
     return np.asarray(smooth[pad : len(longer) - pad])
 
 

@@ -10,11 +10,11 @@ from dataclasses import dataclass, replace
 
 import numpy as np
 from numpy.typing import NDArray
-from scipy.ndimage import gaussian_filter1d
 
 from metrics.robust.groups import Groups, grouped
 from metrics.robust.measure import Measured, Track
-from metrics.robust.path import CUT, Signal, in_frames
+from metrics.robust.path import CUT, in_frames
+from metrics.robust.series import Signal, gaussian
 from metrics.video import Size
 
 MIN_SHARE = 0.04  # of the picture
@@ -80,7 +80,7 @@ def in_view(groups: Groups) -> Times:
         known = np.isfinite(values)
         pair = np.arange(len(values))
         bridged = np.interp(pair, pair[known], values[known]) if known.any() else np.full(len(values), np.inf)
-        return np.asarray(gaussian_filter1d(bridged, in_frames(SLOW_S, groups.t_s)))
+        return gaussian(bridged, in_frames(SLOW_S, groups.t_s), mirrored=True)
 
     speed, passing = (
         np.hypot(slow(step[:, 0]), slow(step[:, 1])) / interval_s for step in (groups.subject, groups.there)

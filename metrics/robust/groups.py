@@ -10,10 +10,10 @@ from dataclasses import dataclass
 
 import numpy as np
 from numpy.typing import NDArray
-from scipy.ndimage import gaussian_filter1d, uniform_filter
 
 from metrics.robust.motion import Points
-from metrics.robust.path import Signal, in_frames
+from metrics.robust.path import in_frames
+from metrics.robust.series import Signal, gaussian
 from metrics.video import Size
 
 Cells = NDArray[np.float32]  # (N, ROWS * COLUMNS) of N frame pairs
@@ -153,8 +153,8 @@ def _compared(models: tuple[_Model, _Model], moves: Moves, known: Cells, belief:
 
 def _pooled(cells: Cells, sigma: float) -> Cells:
     """Sum over a second or two and over the neighbours."""
-    long = gaussian_filter1d(cells, sigma, axis=0, mode="nearest").reshape(-1, ROWS, COLUMNS)
-    return np.asarray(uniform_filter(long, (0, 3, 3), mode="constant")).reshape(len(cells), -1)
+    down, across = (np.abs(np.subtract.outer(range(side), range(side))) <= 1 for side in (ROWS, COLUMNS))
+    return np.asarray(gaussian(cells, sigma) @ np.kron(down, across) / 9, np.float32)
 
 
 def _steps(moves: NDArray[np.float16], belief: Cells, size: Size) -> tuple[Signal, ...]:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, replace
 
 import numpy as np
@@ -74,9 +73,7 @@ def motion(track: Track, size: tuple[int, int], filmed: Track | None = None, sha
 
 def judge_robust(pairs: FramePairs, out: VideoInfo, ref: VideoInfo | None) -> Judgement:
     """Score the output alone, or against its input if `ref` is given. `pairs` are at analysis size."""
-    with ThreadPoolExecutor(1) as loader:
-        loader.submit(path.load_spline)  # afterwards, all would wait for it
-        measured, subjects = separated(measure(pairs, out, ref), out.size, ref.size if ref else None)
+    measured, subjects = separated(measure(pairs, out, ref), out.size, ref.size if ref else None)
     out_motion = motion(measured.out, out.size, measured.ref if ref else None)
     ref_motion = motion(measured.ref, ref.size) if ref else None
     wobble_out, wobble_in = _wobble(measured.out), _wobble(measured.ref)

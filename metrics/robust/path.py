@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from dataclasses import dataclass
-from functools import partial
 
 import numpy as np
 from numpy.typing import NDArray
 
-Signal = NDArray[np.float64]
+from metrics.robust.series import Signal, resampled
+
 Mask = NDArray[np.bool_]
 
 CUT = np.inf  # in place of a step between two scenes
@@ -136,8 +135,8 @@ def windows(path: Path) -> Windows | None:
     for t, x in path.pieces:
         passed = _passed_by_spline(hz, 1 / float(np.median(np.diff(t))))
         starts = _starts(t[0], t[-1], length_s)
-        resampled = _resample(t, x, starts[:, None] + np.arange(count) / RESAMPLE_HZ)
-        power += [_spectrum(window) / passed[:, None] ** 2 for window in resampled]
+        even = resampled(t, x, starts[:, None] + np.arange(count) / RESAMPLE_HZ)
+        power += [_spectrum(window) / passed[:, None] ** 2 for window in even]
         centres += list(starts + length_s / 2)
     return Windows(hz, np.array(power), np.array(centres), length_s < WINDOW_S)
 
@@ -146,19 +145,6 @@ def _starts(first_s: float, last_s: float, length_s: float) -> Signal:
     room = last_s - first_s - length_s
     count = int(np.floor(room / HOP_S + 1e-6)) + 1 if room > -1e-6 else 0
     return np.asarray(first_s + HOP_S * np.arange(count), np.float64)
-
-
-def load_spline() -> Callable[[Signal, Signal], Callable[[Signal], Signal]]:
-    """Return the spline that paths are resampled by; the first call takes a quarter of a second."""
-    from scipy.interpolate import CubicSpline
-
-    return partial(CubicSpline, axis=0)
-
-
-def _resample(t_s: Signal, x: Signal, sample_s: Signal) -> Signal:
-    if len(t_s) < 4:
-        return np.stack([np.interp(sample_s, t_s, column) for column in x.T], axis=-1)
-    return load_spline()(t_s, x)(sample_s)
 
 
 def _passed_by_spline(hz: Signal, fps: float) -> Signal:

@@ -5,9 +5,9 @@ before anybody sees anything on the way, and no steadiness of the rest makes up 
 from __future__ import annotations
 
 import numpy as np
-from scipy.ndimage import gaussian_filter1d
 
-from metrics.robust.path import CUT, Signal, in_frames
+from metrics.robust.path import CUT, in_frames
+from metrics.robust.series import Signal, gaussian
 
 # Long sides a second: a sweep lasts for as long as the camera is quicker than the first, and is one if it reaches the
 # second, at which another view appears within half a second.
@@ -25,7 +25,7 @@ def sweeps(t_s: Signal, step: Signal) -> Times:
     interval_s = np.diff(t_s)
     middle = (t_s[1:] + t_s[:-1]) / 2
     speed = [np.interp(middle, middle[known], (step[known, k] / interval_s[known])) for k in range(2)]
-    smooth = gaussian_filter1d(np.column_stack(speed), in_frames(SMOOTH_S, t_s), axis=0, mode="nearest")
+    smooth = gaussian(np.column_stack(speed), in_frames(SMOOTH_S, t_s))
     pace = np.hypot(*smooth.T)
     edges = np.flatnonzero(np.diff(np.concatenate([[False], pace > QUICK, [False]]))).reshape(-1, 2)
     return tuple((float(t_s[a]) - EDGE_S, float(t_s[b]) + EDGE_S) for a, b in edges if pace[a:b].max() > PEAK)

@@ -12,6 +12,7 @@ from pathlib import Path
 import pytest
 
 from stabilize import kernels
+from stabilize.cli.boundary import run
 from tests.products import every_value_once
 from tests.stabilize.cli.result import ROOT
 
@@ -55,6 +56,14 @@ def test_a_plain_run_loads_only_what_it_needs(tmp_path):
     assert "cv2" in modules
     assert not modules & {"torch", "kornia", "gyro.estimate", "metrics", "scipy.ndimage", "scipy.spatial", "yaml"}
     assert ("scipy.linalg" in modules) != kernels.USED
+
+
+def test_the_judge_loads_neither_scipy_nor_other_commands(tmp_path):
+    steady = tmp_path / "steady.mp4"
+    assert run(["run", str(ROOT / "samples/clips/walk.mp4"), "--end=1.2", "--set=gyro.use=off", "-o", str(steady)]) == 0
+    (modules,) = loaded(f"metrics {steady} -q").values()
+    assert "numpy.fft" in modules  # it came as far as the spectra
+    assert not modules & {"scipy", "stabilize.cli.run"}
 
 
 @pytest.mark.slow
