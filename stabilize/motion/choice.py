@@ -26,6 +26,7 @@ from stabilize.motion.hypotheses import (
     undisputed,
 )
 from stabilize.motion.models import median
+from stabilize.motion.shutter import is_one_scene
 
 DOUBT = 0.3  # belief below which support speaks against a motion
 LIKELY = 0.5  # belief from which on a cell is background rather than not
@@ -91,6 +92,7 @@ def _rival(candidates: list[Hypothesis], best: Hypothesis, found: Found, belief:
     ]
     least = RIVAL_SHARE * belief.cells.size
     rivals = [h for h in rivals if h.cells >= least and mean_chance(belief, found, h) > LIKELY]
+    rivals = [h for h in rivals if not is_one_scene(found, best, h)]
     return max(rivals, key=lambda h: h.cells, default=None)
 
 
