@@ -12,7 +12,7 @@ from stabilize.core import Float
 from stabilize.motion.hypotheses import POINTS_MIN, THRESHOLD_PX, Found, Hypothesis
 
 DEGREE = 3  # of the shift over the lines; a higher one begins to follow outlines
-HELD_MIN = 0.9  # share of a group: over .92 in bent pictures, under .86 in all disputes of real clips and foregrounds
+HELD_MIN = 0.94  # share of a group: from .97 in bent pictures, up to .91 in disputes of real clips and foregrounds
 
 
 def is_one_scene(found: Found, one: Hypothesis, other: Hypothesis) -> bool:
@@ -31,5 +31,5 @@ def is_one_scene(found: Found, one: Hypothesis, other: Hypothesis) -> bool:
 
 
 def _terms(line: Float, along: Float) -> Float:
-    """(k, n): each line is shifted and turned, and the picture tilts as a whole."""
-    return np.column_stack([np.vander(line, DEGREE + 1), along[:, None] * np.vander(line, DEGREE), along**2])
+    """(k, n): a turn of the camera moves the points of a line by a parabola, which changes from line to line."""
+    return np.column_stack([along[:, None] ** power * np.vander(line, DEGREE + 1 - power) for power in range(3)])
