@@ -157,7 +157,8 @@ def score(dataset: Path, mode: str, to: Path, workers: Workers, *, as_json: bool
 def _report_failures(outcomes: tuple[Outcome, ...]) -> None:
     failed = [o for o in outcomes if o.judgement is None]
     for o in failed:
-        complain(f"not judged: {o.job.method}/{o.job.category}/{o.job.clip}: {o.error}")
+        name = "/".join(filter(None, (o.job.method, o.job.category, o.job.clip)))
+        complain(f"not judged: {name}: {o.error}")
     if failed:
         raise typer.Exit(SOME_CLIPS_FAILED)
 

@@ -49,8 +49,8 @@ def number(value: float | None, unit: str = "share") -> str:
     if value is None:
         return NO_VALUE
     if unit == "share":
-        return f"{value:.4f}"
-    return f"{value:.2f}" if abs(value) < 100 else f"{value:.0f}"
+        return f"{value:z.4f}"
+    return f"{value:z.2f}" if abs(value) < 100 else f"{value:.0f}"
 
 
 def scores_table(judgement: Judgement) -> Table:

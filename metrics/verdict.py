@@ -25,7 +25,7 @@ def verdict(judgement: Judgement) -> str:
 
 def _steadiness(shake: Score, roll: Score = NO_ROLL) -> str:
     if shake.value is None or roll.value is None:
-        return "its motion could not be measured"
+        return "its steadiness cannot be judged (that takes over a second of unbroken motion)"
     is_still = shake.value < STILL_SHAKE and roll.value < STILL_ROLL_DEG
     if shake.input is None or roll.input is None:
         return "as still as on a tripod" if is_still else f"shakes by {shake.value:.2g} % of the picture"

@@ -19,7 +19,8 @@ try:
 except ImportError:
     USED = False
 else:
-    USED = os.environ.get("STABILIZE_KERNELS") != "off" and getattr(compiled, "INTERFACE", None) == INTERFACE
+    _wanted = os.environ.get("STABILIZE_KERNELS", "").lower() not in {"off", "0", "no", "false"}
+    USED = _wanted and getattr(compiled, "INTERFACE", None) == INTERFACE
 
 __all__ = ["USED", "compiled", "takes"]
 
