@@ -17,8 +17,8 @@ def matches(across_px, columns):
     """Of points that move to the side by so much."""
     prev = np.column_stack([X, Y]).astype(np.float32)
     moved = np.column_stack([across_px + 5, np.full(len(X), 2)]) + np.random.default_rng(0).normal(0, 0.1, prev.shape)
-    points = (np.ascontiguousarray(at[:, ::-1] if columns else at, np.float32) for at in (prev, prev + moved))
-    return Found(*points, np.ones(len(X), np.float32), np.arange(len(X)), 1)
+    a, b = (np.ascontiguousarray(at[:, ::-1] if columns else at, np.float32) for at in (prev, prev + moved))
+    return Found(a, b, np.ones(len(X), np.float32), np.arange(len(X)), 1)
 
 
 @pytest.mark.parametrize("columns", [False, True])
@@ -26,6 +26,7 @@ def matches(across_px, columns):
 def test_lines_that_sway_are_no_rivals(amplitude_px, columns):
     found = matches(amplitude_px * np.sin(Y / 130), columns)
     best, rival = camera_motion(found, Belief(np.full((18, 32), 0.7, np.float32)))
+    assert best is not None
     assert best.support.mean() < 0.85  # no homography holds it all
     assert rival is None
 
