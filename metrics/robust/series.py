@@ -7,8 +7,6 @@ from typing import TypeVar
 import numpy as np
 from numpy.typing import NDArray
 
-from metrics.opencv import cv2
-
 Signal = NDArray[np.float64]
 Real = TypeVar("Real", np.float32, np.float64)
 
@@ -17,10 +15,12 @@ TRUNCATE = 4.0  # standard deviations at which a Gaussian ends
 
 def gaussian(x: NDArray[Real], sigma: float, *, mirrored: bool = False) -> NDArray[Real]:
     """Return values (N, ...) smoothed over `sigma` rows. Beyond the ends they stay as they are, or are `mirrored`."""
-    kernel = cv2.getGaussianKernel(2 * int(TRUNCATE * sigma + 0.5) + 1, sigma)
-    border = cv2.BORDER_REFLECT if mirrored else cv2.BORDER_REPLICATE
-    smooth: NDArray[Real] = cv2.sepFilter2D(x.reshape(len(x), -1), -1, np.ones(1), kernel, borderType=border)
-    return smooth.reshape(x.shape)
+    reach = int(TRUNCATE * sigma + 0.5)
+    kernel = np.exp(-0.5 * (np.arange(-reach, reach + 1) / sigma) ** 2)
+    kernel /= kernel.sum()
+    columns = np.pad(x.reshape(len(x), -1).T, ((0, 0), (reach, reach)), "symmetric" if mirrored else "edge")
+    # Not OpenCV's filter: it takes gigabytes for the wide kernels of a damaged clock.
+    return np.array([np.convolve(column, kernel, "valid") for column in columns], x.dtype).T.reshape(x.shape)
 
 
 def resampled(t_s: Signal, x: Signal, at_s: Signal) -> Signal:
