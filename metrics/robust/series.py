@@ -1,4 +1,4 @@
-"""Smoothing and resampling of time series, with scipy's results: to load its own takes a tenth of a short judgement."""
+"""Smoothing and resampling of time series, with scipy's results: to load its own delays a judgement by about 0.3 s."""
 
 from __future__ import annotations
 
