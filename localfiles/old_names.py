@@ -6,6 +6,7 @@ Python shows it to those who can change it.
 
 from __future__ import annotations
 
+import inspect
 import sys
 import warnings
 from collections.abc import Callable, Iterator, Mapping
@@ -123,6 +124,50 @@ def takes_old_names(kind: type[T]) -> type[T]:
     kind.__init__ = initialise  # type: ignore[assignment, method-assign]
     kind.__getattr__ = get  # type: ignore[attr-defined]
     return kind
+
+
+def positional_fields(latest: str, *earlier: str) -> Callable[[type[T]], type[T]]:
+    """Let a keyword-only dataclass take the fields of released versions by position.
+
+    A field that is not listed stays keyword-only, so it can be declared anywhere without moving the others.
+
+    Args:
+        latest: The space-separated field names, in the order of the latest release.
+        earlier: Different orders of earlier releases, newest first. If the class refuses the values in the latest
+            order with a TypeError or ValueError, the first of these that it accepts is used, with a warning.
+    """
+    orders = [tuple(order.split()) for order in (latest, *earlier)]
+
+    def decorate(kind: type[T]) -> type[T]:
+        create: Callable[..., None] = kind.__init__
+
+        @wraps(create)
+        def initialise(self: T, *values: Any, **named: Any) -> None:
+            errors: list[Exception] = []
+            for order in orders if values else orders[:1]:
+                try:
+                    if len(values) > len(order):
+                        raise TypeError(f"{kind.__name__}() takes at most {len(order)} positional arguments")
+                    create(self, **dict(zip(order, values, strict=False)), **named)
+                except (TypeError, ValueError) as error:
+                    errors.append(error)
+                    continue
+                if errors:
+                    names = ", ".join(order[: len(values)])
+                    message = f"{kind.__name__}({names}) is the order of an earlier version: pass these by keyword"
+                    warnings.warn(message, OldNameWarning, stacklevel=_level_of_caller())
+                return
+            raise errors[0]
+
+        signature = inspect.signature(create)
+        rest = dict(signature.parameters)
+        first = [rest.pop(name).replace(kind=inspect.Parameter.POSITIONAL_OR_KEYWORD) for name in ("self", *orders[0])]
+        initialise.__signature__ = signature.replace(parameters=[*first, *rest.values()])  # type: ignore[attr-defined]
+        kind.__init__ = initialise  # type: ignore[assignment, method-assign]
+        kind.__match_args__ = orders[0]  # type: ignore[attr-defined, misc]
+        return kind
+
+    return decorate
 
 
 def _level_of_caller() -> int:

@@ -19,9 +19,9 @@ from typing import Any
 import msgspec
 
 from localfiles import ReadError, read_text
-from localfiles.old_names import keep_old_names, name_today, takes_old_names
+from localfiles.old_names import keep_old_names, name_today, positional_fields, takes_old_names
 from stabilize.errors import UsageError
-from stabilize.schema import brief, checked, description, hints, is_described, requirement
+from stabilize.schema import Settings, brief, checked, description, hints, is_described, requirement
 from stabilize.settings import (
     DecodeConfig,
     EncodeConfig,
@@ -44,8 +44,9 @@ BARE_POINT = re.compile(r"(?<![\w.])[+-]?(\d+\.|\.\d+)(?![\w.])")  # .25 and 1.,
 keep_old_names(__name__)
 
 
+@positional_fields("motion gyro fuse path render encode part decode")
 @takes_old_names
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True, slots=True, kw_only=True)
 class Config:
     """The settings of every stage. The defaults suit a hand-held clip."""
 
@@ -146,10 +147,7 @@ def updated(config: Any, changes: Mapping[str, Any], where: str = "") -> Any:
         if is_dataclass(current):
             values[key] = updated(current, value, name)
             continue
-        try:
-            values[key] = checked(value, known[key], name)
-        except ValueError as error:
-            raise UsageError(str(error)) from error
+        values[key] = checked(value, known[key], name)
     return replace(config, **values)
 
 
@@ -250,14 +248,17 @@ def with_preset(config: Config, name: str) -> Config:
     return typing.cast(Config, updated(config, PRESETS[name].changes))
 
 
-def to_toml(config: Config) -> str:
-    """All settings as TOML. `load_config` reads the same settings back."""
+def to_toml(config: Config | Settings, prefix: str = "") -> str:
+    """All settings as TOML. `load_config` reads the same settings back.
+
+    For one section, such as `config.path`, the result is the body of its table, and `prefix` is that table's name.
+    """
     lines = []
-    for entry in entries(config):
+    for entry in entries(config, f"{prefix}." if prefix else ""):
         table, _, name = entry.name.rpartition(".")
         if is_dataclass(entry.default):
             continue
-        if f"[{table}]" not in lines:
+        if table != prefix and f"[{table}]" not in lines:
             lines += ["", f"[{table}]"]
         if entry.default is None:
             lines.append(f"# {name} is not set: {entry.extra['none']}")

@@ -15,6 +15,8 @@ from typing import Any, Literal, TypeAlias
 import msgspec
 from msgspec import Meta
 
+from stabilize.errors import UsageError
+
 MAX_KEY_FRAMES = 100_000
 MAX_SHOWN_CHARACTERS = 60  # of a value in a message
 NUMBER_AS_TEXT = re.compile(r"([+-]?\d{1,9}(?:[.,]\d{1,9})?)(\s?%)?", re.ASCII)
@@ -52,10 +54,15 @@ def about(  # noqa: PLR0917
     return Meta(description=text, extra=extra, extra_json_schema={k: v for k, v in shown.items() if v})
 
 
+class SettingError(UsageError, ValueError):
+    """A setting has a value that it does not accept. It is a usage error wherever the settings are constructed."""
+
+
 class Settings:
     """Base of every stage's settings: a frozen dataclass whose values are checked on construction.
 
-    Raises ValueError with the name of the setting and the values it accepts.
+    New fields are keyword-only; `positional_fields` lists those that released versions take by position.
+    Raises SettingError with the name of the setting and the values it accepts.
     """
 
     __slots__ = ()
@@ -77,7 +84,7 @@ def _hints(kind: Any) -> dict[str, Any]:
 
 
 def checked(value: Any, hint: Any, name: str) -> Any:
-    """Convert `value` to the annotated type: integers become float, lists tuples. Raises ValueError."""
+    """Convert `value` to the annotated type: integers become float, lists tuples. Raises SettingError."""
     if isinstance(value, Settings):
         return value  # checked on construction
     if isinstance(value, str) and _is_plugin_or_file(value, hint):
@@ -86,9 +93,9 @@ def checked(value: Any, hint: Any, name: str) -> Any:
         result = msgspec.convert(value, hint)
     except (msgspec.ValidationError, OverflowError) as error:
         message = f"{name} must be {requirement(hint)}, not {brief(value)}{_number_hint(value, hint)}"
-        raise ValueError(message) from error
+        raise SettingError(message) from error
     if isinstance(result, tuple) and not _are_increasing(result):
-        raise ValueError(f"{name}: needs 1 to {MAX_KEY_FRAMES} key frames with increasing times")
+        raise SettingError(f"{name}: needs 1 to {MAX_KEY_FRAMES} key frames with increasing times")
     return result
 
 

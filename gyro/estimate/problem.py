@@ -10,6 +10,7 @@ from scipy.spatial.transform import Rotation
 from gyro.errors import SyncError
 from gyro.lens import Lens, resize_lens, undistort
 from gyro.log import Float, GyroLog
+from localfiles.old_names import positional_fields
 
 from .axes import rank_axes
 from .integrate import find_gaps, in_gaps
@@ -31,7 +32,13 @@ BLUR_STD = 0.5  # of `Camera.blur`: any exposure up to 33 ms
 STATED_AXES_SHARE_MIN = 0.9  # of the motion explained by the axes that the log states
 
 
-@dataclass(frozen=True, slots=True)
+@positional_fields(
+    "offset_range_s max_drift focal_px focal_rel_std k1 k1_std readout_s readout_std_s R_cam_gyro rotation_std_rad "
+    "stated_rotation_std_rad bias_std_rad_s scale_rel_std lens seed",
+    "offset_range_s max_drift focal_px focal_rel_std k1 k1_std readout_s readout_std_s R_cam_gyro rotation_std_rad "
+    "stated_rotation_std_rad bias_std_rad_s lens seed",
+)
+@dataclass(frozen=True, slots=True, kw_only=True)
 class SyncSettings:
     """Prior knowledge; None is unknown. A standard deviation of 0 fixes a value."""
 
@@ -56,6 +63,11 @@ class SyncSettings:
     """Replaces the self-calibrated lens. Then `focal_rel_std` and `k1_std` are its uncertainty: cameras crop
     electronically without stating it."""
     seed: int = 0
+
+    def __post_init__(self) -> None:
+        # This also tells the released positional orders apart: `lens` used to be in the place of `scale_rel_std`.
+        if isinstance(self.scale_rel_std, Lens | None):
+            raise TypeError(f"scale_rel_std must be a number, not {type(self.scale_rel_std).__name__}")
 
     def prior_focal_px(self, tracks: Tracks) -> float:
         """Return the initial focal length: of the lens, of the settings, or of a common wide camera."""

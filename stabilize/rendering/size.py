@@ -86,9 +86,10 @@ def _sides(config: RenderConfig) -> tuple[int, int]:
     if config.size is None:
         return 0, 0
     found = SIZE_PATTERN.fullmatch(config.size)
-    if found is None or not any(found.groups()):
+    width, height = (0, 0) if found is None else (int(found[1] or 0), int(found[2] or 0))
+    if not (width or height):
         raise UsageError(f"--output-size {config.size}: give 1280x for a width, x720 for a height, or 1280x720")
-    return int(found[1] or 0), int(found[2] or 0)
+    return width, height
 
 
 def _wanted(video: VideoInfo, config: RenderConfig, window: Margin) -> tuple[float, float]:

@@ -7,6 +7,7 @@ from typing import Annotated, Literal
 
 from msgspec import Meta
 
+from localfiles.old_names import positional_fields
 from stabilize.schema import Settings, about
 from stabilize.settings.values import DEVICES, Device, FlowName, Point, Text
 
@@ -22,7 +23,8 @@ class SubjectPoint:
     """Since the first frame."""
 
 
-@dataclass(frozen=True, slots=True)
+@positional_fields("long_side flow device mesh reference flat subject", "long_side flow mesh reference")
+@dataclass(frozen=True, slots=True, kw_only=True)
 class MotionConfig(Settings):
     """How the motion of a video is measured."""
 
@@ -97,7 +99,8 @@ class MotionConfig(Settings):
         return self.reference or self.subject is not None
 
 
-@dataclass(frozen=True, slots=True)
+@positional_fields("use columns gyro_unit time_unit focal_px lens nudge_ms")
+@dataclass(frozen=True, slots=True, kw_only=True)
 class GyroConfig(Settings):
     """What is known about a gyroscope log. Everything else is auto-detected."""
 

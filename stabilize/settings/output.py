@@ -7,6 +7,7 @@ from typing import Annotated
 
 from msgspec import Meta
 
+from localfiles.old_names import positional_fields
 from stabilize.schema import Settings, about
 from stabilize.settings.values import (
     DEVICES,
@@ -23,7 +24,12 @@ from stabilize.settings.values import (
 )
 
 
-@dataclass(frozen=True, slots=True)
+@positional_fields(
+    "interpolation backend device fill_net restore scale size slow speed pitch fps between no_enlarge deblur "
+    "variable_rate hyperlapse",
+    "interpolation backend device scale size deblur",
+)
+@dataclass(frozen=True, slots=True, kw_only=True)
 class RenderConfig(Settings):
     """How pixels are rendered."""
 
@@ -180,7 +186,8 @@ class RenderConfig(Settings):
         return self.slow != 1 or self.speed != 1 or self.fps is not None
 
 
-@dataclass(frozen=True, slots=True)
+@positional_fields("codec crf preset pix_fmt overwrite threads")
+@dataclass(frozen=True, slots=True, kw_only=True)
 class EncodeConfig(Settings):
     """How the output is encoded."""
 

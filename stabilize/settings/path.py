@@ -7,7 +7,7 @@ from typing import Annotated, Literal
 
 from msgspec import Meta
 
-from localfiles.old_names import takes_old_names
+from localfiles.old_names import positional_fields, takes_old_names
 from stabilize.errors import UsageError
 from stabilize.schema import Settings, about
 from stabilize.settings.values import (
@@ -25,8 +25,9 @@ from stabilize.settings.values import (
 )
 
 
+@positional_fields("wobble_s wobble_limit unused_doubt")
 @takes_old_names
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True, slots=True, kw_only=True)
 class FuseConfig(Settings):
     """How visual motion and gyroscope are combined to the camera path."""
 
@@ -58,8 +59,14 @@ class AxisStrength(Settings):
     roll: Annotated[KeyedShare, about("Share of the rotation in the image plane.")] = 1.0
 
 
+@positional_fields(
+    "solver look_ahead smoothness_s max_crop zoom frame border max_fill steady aspect center tripod strength "
+    "lens_correction horizon_deg unused_loss",
+    "solver look_ahead smoothness_s max_crop zoom frame border max_fill tripod strength lens_correction horizon_deg",
+    "smoothness_s max_crop zoom loss tripod strength horizon_deg",
+)
 @takes_old_names
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True, slots=True, kw_only=True)
 class PathConfig(Settings):
     """How the smooth path is computed."""
 

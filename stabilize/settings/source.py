@@ -7,6 +7,7 @@ from typing import Annotated, Literal
 
 from msgspec import Meta
 
+from localfiles.old_names import positional_fields
 from stabilize.schema import Settings, about
 
 
@@ -24,7 +25,8 @@ class PartConfig(Settings):
     ] = None
 
 
-@dataclass(frozen=True, slots=True)
+@positional_fields("deinterlace fps stereo eyes")
+@dataclass(frozen=True, slots=True, kw_only=True)
 class DecodeConfig(Settings):
     """How a video is read."""
 
