@@ -124,7 +124,7 @@ def homography(previous: Gray, following: Gray) -> Float | None:
 
 def motion(previous: Gray, following: Gray) -> Fit | None:
     """Corners tracked there and back, MAGSAC; None where too few agree."""
-    corners = _spread_corners(previous)
+    corners = spread_corners(previous)
     if len(corners) < MIN_INLIERS:
         return None
     there, back = _track(previous, following, corners)
@@ -149,7 +149,7 @@ def _turn_and_scale(fit: Fit) -> complex:
     return complex(np.vdot(p, q) / np.vdot(p, p))
 
 
-def _spread_corners(picture: Gray) -> Any:
+def spread_corners(picture: Gray, per_cell: int = PER_CELL) -> Any:
     """Corners (n, 1, 2), at most a few from each cell: agreement then counts area, and a textured thing does not
     outvote the world.
     """
@@ -159,7 +159,7 @@ def _spread_corners(picture: Gray) -> Any:
     cell = (found[:, 0] // CELL_PX).astype(int) @ np.array([1, 1000])
     order = np.argsort(cell, kind="stable")  # within a cell: best first
     first = np.searchsorted(cell[order], cell[order])
-    return found[order[np.arange(len(order)) - first < PER_CELL]]
+    return found[order[np.arange(len(order)) - first < per_cell]]
 
 
 def _track(previous: Gray, following: Gray, corners: Any) -> tuple[Any, Any]:

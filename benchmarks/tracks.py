@@ -1,0 +1,91 @@
+"""Track acceleration and worst jerk: steadiness measured on pixels, without a motion model.
+
+Corners spread over each frame are tracked to the previous and the next frame. The median length of their second
+differences is the acceleration of that frame. Lengths are px at a long side of 640.
+"""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Iterable, Iterator
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+import cv2
+import numpy as np
+
+from .judge import FORWARD_BACKWARD_PX, MIN_INLIERS, Float, Gray, frames, spread_corners
+
+Region = tuple[float, float, float, float]
+"""Left, top, right and bottom, as fractions of the frame's width and height."""
+WHOLE_FRAME: Region = (0.0, 0.0, 1.0, 1.0)
+CORNERS_PER_CELL = 2
+# OpenCV tracks a window of 16 px twice as fast as one of 21.
+LUCAS_KANADE: dict[str, Any] = {"winSize": (16, 16), "maxLevel": 4, "criteria": (3, 10, 0.02)}
+
+
+@dataclass(frozen=True, slots=True)
+class Acceleration:
+    """Track acceleration of a video."""
+
+    per_frame_px: Float
+    """(n,); NaN at both ends and where too few corners could be tracked."""
+
+    @property
+    def mean_px(self) -> float:
+        """The track acceleration."""
+        return float(np.nanmean(self.per_frame_px))
+
+    @property
+    def worst_px(self) -> float:
+        """The worst jerk."""
+        return float(np.nanmax(self.per_frame_px))
+
+    @property
+    def tracked(self) -> float:
+        """Fraction of the inner frames that were measured."""
+        return float(np.isfinite(self.per_frame_px[1:-1]).mean())
+
+
+def track_acceleration(video: Path, region: Region = WHOLE_FRAME) -> Acceleration:
+    """Measure a video, using only the corners inside `region`."""
+    inner = [
+        np.median(np.linalg.norm(tracks[0] - 2 * tracks[1] + tracks[2], axis=1))
+        if tracks.shape[1] >= MIN_INLIERS
+        else np.nan
+        for tracks in three_frame_tracks(cropped(frame, region) for frame in frames(video))
+    ]
+    return Acceleration(np.array([np.nan, *inner, np.nan]))
+
+
+def cropped(frame: Gray, region: Region) -> Gray:
+    """The part of a frame inside a region."""
+    left, top, right, bottom = np.rint(np.array(region) * np.tile(frame.shape[::-1], 2)).astype(int)
+    return np.ascontiguousarray(frame[top:bottom, left:right])
+
+
+def three_frame_tracks(images: Iterable[Gray]) -> Iterator[Float]:
+    """For each inner frame, the positions (3, k, 2) of its corners in the previous, the same and the next frame."""
+    window: deque[Gray] = deque(maxlen=3)
+    for image in images:
+        window.append(image)
+        if len(window) == 3:
+            yield _tracks(*window)
+
+
+def _tracks(previous: Gray, middle: Gray, following: Gray) -> Float:
+    corners = spread_corners(middle, CORNERS_PER_CELL)
+    if not len(corners):
+        return np.zeros((3, 0, 2))
+    before, after = (_tracked(middle, other, corners) for other in (previous, following))
+    tracks = np.array([before, corners[:, 0], after], np.float64)
+    return tracks[:, np.isfinite(tracks).all(axis=(0, 2))]
+
+
+def _tracked(source: Gray, target: Gray, corners: Any) -> Float:
+    """Positions (k, 2) of corners in another frame; NaN where they fail the forward-backward check."""
+    there, found, _ = cv2.calcOpticalFlowPyrLK(source, target, corners, np.empty_like(corners), **LUCAS_KANADE)
+    back, returned, _ = cv2.calcOpticalFlowPyrLK(target, source, there, np.empty_like(corners), **LUCAS_KANADE)
+    good = (found > 0) & (returned > 0) & (np.linalg.norm(back - corners, axis=2) < FORWARD_BACKWARD_PX)
+    return np.where(good, there[:, 0], np.nan)
