@@ -9,16 +9,34 @@ torch = pytest.importorskip("torch")
 pytest.importorskip("onnx")
 onnxruntime = pytest.importorskip("onnxruntime")
 
-from stabilize.nets.export import Exportable, to_onnx  # noqa: E402
+from stabilize.nets.export import Exportable, pattern, to_int8, to_onnx  # noqa: E402
 
 
 class MeanFrame(torch.nn.Module):
+    """Averages two frames, by way of a layer that is wide enough to be quantised."""
+
+    def __init__(self):
+        super().__init__()
+        self.convolution = torch.nn.Conv2d(6, 64, 1, bias=False)
+        self.convolution.weight.data = torch.eye(64, 6)[..., None, None]
+
     def forward(self, frames):
-        return frames.mean(dim=1)
+        features = self.convolution(torch.cat([frames[:, 0], frames[:, 1]], dim=1))
+        return (features[:, :3] + features[:, 3:6]) / 2
 
 
-def test_an_exported_network_runs_at_a_size_that_was_not_traced():
-    session = onnxruntime.InferenceSession(to_onnx(Exportable(MeanFrame(), "picture", multiple=8)))
-    frames = np.random.default_rng(0).random((1, 2, 3, 24, 40), np.float32)
-    np.testing.assert_allclose(session.run(["picture"], {"frames": frames})[0], frames.mean(axis=1), atol=1e-6)
-    assert session.get_modelmeta().custom_metadata_map == {"multiple": "8"}
+NETWORK = Exportable(MeanFrame(), "picture", multiple=8)
+FRAMES = pattern(NETWORK, (24, 40))  # not the size that is traced
+
+
+def largest_error(model):
+    (image,) = onnxruntime.InferenceSession(model).run(["picture"], {"frames": FRAMES})
+    return np.abs(image - FRAMES.mean(axis=1)).max()
+
+
+def test_an_exported_network_computes_the_same():
+    assert largest_error(to_onnx(NETWORK)) < 1e-6
+
+
+def test_int8_adds_only_rounding_error():
+    assert 1e-4 < largest_error(to_int8(to_onnx(NETWORK), [FRAMES])) < 0.01

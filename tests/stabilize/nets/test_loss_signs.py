@@ -47,7 +47,7 @@ def test_every_motion_loss_of_a_random_network_is_positive(name):
     network = task.network()
     with torch.no_grad():
         for weight in network.parameters():  # a last layer of zeros would make the regularisers 0
-            weight += 0.02 * torch.randn_like(weight)
+            weight.add_(0.02 * torch.randn_like(weight))
         found = task.losses(network, task.batch(np.random.default_rng(0)))
     assert {loss for loss, value in found.items() if value > 0} == set(task.weights)
 
