@@ -4,13 +4,21 @@ STAMP := .venv/.installed
 # setuptools frames a warning that folders here are named like the packages: they are the packages.
 QUIET := PYTHONWARNINGS='ignore:Editable installation'
 
-.PHONY: run test test-slow test-by-hand lint types check samples settings site gallery clean
+.PHONY: install install-nets test-weights run test test-slow test-by-hand lint types check samples settings site gallery clean
 
 $(STAMP): pyproject.toml constraints.txt setup.py $(wildcard stabilize/kernels/*.[ch])
 	test -x $(PY) || python3 -m venv .venv
 	$(PY) -m pip install --quiet --upgrade pip
 	$(QUIET) $(PY) -m pip install --quiet --editable '.[dev]' --constraint constraints.txt
 	touch $@
+
+install: $(STAMP)  ## create .venv with the project and the development tools
+
+install-nets: $(STAMP)  ## add PyTorch and ONNX, for the tests of the neural networks
+	$(PY) -m pip install --quiet --constraint constraints.txt torch torchao safetensors onnx onnxruntime
+
+test-weights: $(STAMP)  ## fetch the person segmentation weights into a folder that only their tests read
+	STABILIZE_WEIGHTS=.venv/test-weights $(PY) -m stabilize weights fetch people
 
 run: $(STAMP)  ## stabilise the sample clip with its gyro log and say where the result is
 	mkdir -p out

@@ -8,6 +8,8 @@ from collections.abc import Iterator
 import pytest
 from hypothesis import settings
 
+pytest_plugins = ["pytester", "tests.prerequisites"]
+
 settings.register_profile("seeded", derandomize=True, deadline=None)  # --hypothesis-profile default draws anew
 settings.load_profile("seeded")
 os.environ["STABILIZE_MOTIONS"] = ""  # an analysis of an earlier run would hide what the code does now

@@ -1,4 +1,4 @@
-"""The network that finds people; it runs only where `stabilize weights fetch people` has been called."""
+"""The network that finds people; `make test-weights` fetches its weights."""
 
 from __future__ import annotations
 
@@ -14,6 +14,8 @@ from stabilize.nets.checkpoints import checkpoint
 from stabilize.nets.people import people_net
 
 SELFIE = Path(__file__).parents[3] / "shared" / "data" / "clips" / "selfie.mp4"
+# Not the default folder: weights there change the analysis in every other test.
+TEST_WEIGHTS = Path(__file__).parents[2] / ".venv" / "test-weights"
 
 
 def test_only_the_published_file_is_run(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -26,10 +28,13 @@ def test_only_the_published_file_is_run(tmp_path: Path, monkeypatch: pytest.Monk
 
 
 @pytest.mark.parametrize("rotation", [0, 90, 180, 270])
-def test_a_face_is_found_however_it_is_stored(rotation: int) -> None:
+def test_a_face_is_found_however_it_is_stored(rotation: int, monkeypatch: pytest.MonkeyPatch) -> None:
+    if not SELFIE.exists():
+        pytest.skip(f"{SELFIE} is absent")
+    monkeypatch.setenv(weights.FOLDER_VARIABLE, str(TEST_WEIGHTS))
     net = people_net()
-    if net is None or not SELFIE.exists():
-        pytest.skip("needs the weights `people` and the shared clips")
+    if net is None:
+        pytest.skip("needs the weights `people`")
     with av.open(str(SELFIE)) as video:
         rgb = next(video.decode(video=0)).to_ndarray(format="rgb24").astype(np.float32) / 255
     for picture in (rgb, rgb[..., 1]):

@@ -139,8 +139,6 @@ def test_exported_path_turns_as_the_body_did(tmp_path, truth):
 def test_sync_of_a_sample_with_its_side_file(tmp_path):
     """The log beside the clip has a true offset of 0."""
     clip = CLIPS / "handheld.mp4"
-    if not clip.exists():
-        pytest.skip(f"{clip} is absent: run `make samples`")
     facts = json.loads(run("sync", clip, "--json", "--plot", tmp_path / "sync.png"))
     assert facts["accepted"] and not facts["mirrored"]
     assert abs(facts["offset_s"]) < 5e-4 + 3 * facts["standard_errors"]["offset_s"]

@@ -36,8 +36,10 @@ def weights(request: pytest.FixtureRequest, tmp_path: Path, monkeypatch: pytest.
     if flow not in NETWORKS:
         return
     torch = pytest.importorskip("torch")
-    if flow != "raft-small" or not RAFT_SMALL.exists():
+    if flow != "raft-small":
         pytest.skip(f"no weights of {flow} are here")
+    if not RAFT_SMALL.exists():
+        pytest.skip(f"{RAFT_SMALL} is absent")
     torch.set_num_threads(1)
     monkeypatch.setenv("STABILIZE_WEIGHTS", str(tmp_path))
     store(checkpoint(flow), RAFT_SMALL, exact=True)
