@@ -31,6 +31,7 @@ from stabilize.video.source import check_size, decoder_of, open_container, pick_
 from stabilize.video.span import WHOLE, EntryPoint, InexactSeekError, Span, can_seek, seek_times
 from stabilize.video.timestamps import PresentationClock, nominal_step, repair_times
 from stabilize.video.tracks import PassedTracks
+from stabilize.video.truncation import is_truncated
 
 T = TypeVar("T")
 _THREADS_MAX = 8  # each has a frame in memory
@@ -134,6 +135,8 @@ class FrameReader(Generic[T]):
                 if self._shared and self._shared.demux and self._record.frames_received >= _LIVE_RECORD_FRAMES:
                     self._count_losses(Span(stop=pts // self._interlacing.ticks))
                     self._record.reset()
+            else:
+                self._check_truncation(container)
             self._count_missing(container, stream, seeks)
         finally:
             _flush(decoder)
@@ -220,6 +223,12 @@ class FrameReader(Generic[T]):
         self._count(lost=missing.undecoded, gaps=missing.in_gaps, hidden=missing.hidden)
         return missing
 
+    def _check_truncation(self, container: Any) -> None:
+        """At the end of the file, report if that is earlier than its container declares."""
+        is_live = self._shared is not None and self._shared.demux is not None
+        if not is_live and not self.report.failure and is_truncated(self._path, container.format.name):
+            self.report = replace(self.report, failure="it is truncated")
+
     def _count_missing(self, container: Any, stream: Any, after_seek: bool) -> None:
         """Count missing frames, by the packets and by the header."""
         missing = self._count_losses(self._coded)
@@ -228,8 +237,10 @@ class FrameReader(Generic[T]):
         header_frames = None if after_seek else _header_frames(container, stream)
         if header_frames is not None:
             self._count(missing=max(0, header_frames - self._record.packets_sent - missing.in_gaps))
-        elif (end := _header_end(stream)) is not None and (end - self._end_pts) * stream.time_base > _END_GAP_S_MAX:
-            self._count(missing=round((end - self._end_pts) / nominal_step(stream)))
+        elif (end := _header_end(container, stream, bool(self.report.failure))) is not None:
+            tolerance_s = 0 if self.report.failure else _END_GAP_S_MAX
+            if (end - self._end_pts) * stream.time_base > tolerance_s:
+                self._count(missing=round((end - self._end_pts) / nominal_step(stream)))
 
     def _in_one_format(self, frames: Iterator[Any], target: FrameFormat | None = None) -> Iterator[Any]:
         """Yield all frames in one size and layout, by default those of the first frame."""
@@ -294,8 +305,10 @@ def _header_frames(container: Any, stream: Any) -> int | None:
     return int(tag[0]) if tag else None
 
 
-def _header_end(stream: Any) -> int | None:
+def _header_end(container: Any, stream: Any, ends_early: bool) -> int | None:
     """Return the end of the stream by the header or, in Matroska, by a tag of the track; None if unknown."""
+    if ends_early and container.format.name == "avi":  # FFmpeg scales the duration down to the size of the file
+        return int(stream.frames)
     if stream.duration:
         return int((stream.start_time or 0) + stream.duration)
     tag = re.fullmatch(r"(\d{1,6}):(\d{1,2}):(\d{1,2}(?:\.\d{1,12})?)", stream.metadata.get("DURATION", ""), re.ASCII)

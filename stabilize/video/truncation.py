@@ -1,0 +1,116 @@
+"""Detect a truncated file by the sizes that its container declares.
+
+FFmpeg ends such a file like a complete one, and the duration in the header is too inexact to show a short loss.
+Raw streams declare no sizes, and a stream without a total size shows nothing if it is cut between two of its units.
+"""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Callable
+from typing import BinaryIO
+
+from localfiles.reading import PathLike
+
+_SEGMENT, _CUES = b"\x18\x53\x80\x67", b"\x1c\x53\xbb\x6b"
+_FRAME_ELEMENTS = (b"\x1f\x43\xb6\x75", b"\xa0", b"\xa3")  # Cluster, BlockGroup, SimpleBlock
+_EBML_HEADER_BYTES = 12  # the longest ID and size
+_RIFF_UNKNOWN_SIZE = 0xFFFFFFFF  # written to a pipe
+_TS_LAYOUTS = ((188, 0), (192, 4), (204, 0))  # packet size and position of the sync byte: plain, AVCHD, DVB
+_TS_SYNC, _TS_PACKETS_PROBED = b"G", 8
+_OGG_PAGE_BYTES_MAX, _OGG_HEADER_BYTES = 65307, 27
+
+
+def is_truncated(path: PathLike, demuxer: str) -> bool:
+    """Whether a file ends before the media data that it declares. `demuxer` is FFmpeg's name. Raises OSError."""
+    check = _CHECKS.get(demuxer.partition(",")[0])
+    if check is None or not os.path.isfile(path):
+        return False
+    with open(path, "rb") as file:
+        return check(file, os.fstat(file.fileno()).st_size)
+
+
+def _is_matroska_truncated(file: BinaryIO, size: int) -> bool:
+    """Walk the elements up to the one that the file ends in. Live recordings have elements of unknown size."""
+    is_short, position = False, 0
+    while element := _ebml_element(file, position):
+        name, start, end = element
+        if name == _SEGMENT and end is not None:
+            if end <= size:
+                return False
+            is_short, position = True, start
+        elif end is not None and end > size:
+            return name in _FRAME_ELEMENTS or (is_short and name != _CUES)  # a cut in the index loses no frame
+        else:
+            position = start if end is None else end
+    return is_short
+
+
+def _ebml_element(file: BinaryIO, position: int) -> tuple[bytes, int, int | None] | None:
+    """Return an element's ID and its body's start and end (None if unknown); None if no header is there."""
+    file.seek(position)
+    header = file.read(_EBML_HEADER_BYTES)
+    name_bytes = 9 - header[0].bit_length() if header else len(header)
+    if name_bytes >= len(header) or not header[name_bytes]:
+        return None
+    size_bytes = 9 - header[name_bytes].bit_length()
+    unknown, start = (1 << 7 * size_bytes) - 1, position + name_bytes + size_bytes
+    length = int.from_bytes(header[name_bytes : name_bytes + size_bytes], "big") & unknown
+    return header[:name_bytes], start, None if length == unknown else start + length
+
+
+def _is_avi_truncated(file: BinaryIO, size: int) -> bool:
+    """Check each RIFF chunk: a file over 1 GiB has several."""
+    position = 0
+    while (header := file.read(8)).startswith(b"RIFF"):
+        length = int.from_bytes(header[4:], "little")
+        if length == _RIFF_UNKNOWN_SIZE:
+            return False
+        if position + 8 + length > size:
+            return True
+        position = file.seek(position + 8 + length + length % 2)
+    return False
+
+
+def _is_mp4_truncated(file: BinaryIO, size: int) -> bool:
+    """Check the top-level boxes with media data. Other bytes may follow them, such as a phone's trailer."""
+    position = 0
+    while len(header := file.read(16)) >= 8:
+        length = int.from_bytes(header[:4], "big")
+        length = int.from_bytes(header[8:], "big") if length == 1 else length
+        if length < 8:  # 0: the box extends to the end of the file
+            return False
+        if position + length > size:
+            return header[4:8] in (b"mdat", b"moof")
+        position = file.seek(position + length)
+    return False
+
+
+def _is_ts_truncated(file: BinaryIO, size: int) -> bool:
+    """Check whether the file ends inside a packet."""
+    for length, sync in _TS_LAYOUTS:
+        partial = size % length
+        file.seek(max(size - partial - _TS_PACKETS_PROBED * length, 0))
+        if set(file.read()[sync::length]) == set(_TS_SYNC):
+            return partial > 0
+    return False
+
+
+def _is_ogg_truncated(file: BinaryIO, size: int) -> bool:
+    """Check whether the file ends inside a page."""
+    file.seek(max(size - _OGG_PAGE_BYTES_MAX, 0))
+    _, magic, rest = file.read().rpartition(b"OggS\0")
+    page = magic + rest
+    if not magic or len(page) < _OGG_HEADER_BYTES:
+        return bool(magic)
+    body = _OGG_HEADER_BYTES + page[_OGG_HEADER_BYTES - 1]
+    return len(page) < body + sum(page[_OGG_HEADER_BYTES:body])
+
+
+_CHECKS: dict[str, Callable[[BinaryIO, int], bool]] = {
+    "matroska": _is_matroska_truncated,
+    "avi": _is_avi_truncated,
+    "mov": _is_mp4_truncated,
+    "mpegts": _is_ts_truncated,
+    "ogg": _is_ogg_truncated,
+}

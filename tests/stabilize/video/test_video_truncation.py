@@ -1,0 +1,79 @@
+"""A truncated file gives a warning however few frames it loses, and a complete one gives none."""
+
+from fractions import Fraction
+
+import av
+import pytest
+
+from stabilize.video.reader import read_luma
+from stabilize.video.span import WHOLE, Span
+from tests.stabilize.video.clipmaker import write
+
+FRAMES = 50
+INTRA = {"g": "1", "bf": "0", "preset": "ultrafast"}
+CONTAINERS = {
+    "mkv": (".mkv", {}),
+    "live mkv": (".mkv", {"container_options": {"live": "1"}}),
+    "avi": (".avi", {"time_base": Fraction(1, 25)}),
+    "fragmented mp4": (".mp4", {"container_options": {"movflags": "frag_keyframe+empty_moov"}}),
+    "ts": (".ts", {"time_base": Fraction(1, 90000)}),
+    "m2ts": (".m2ts", {"time_base": Fraction(1, 90000)}),
+    "ogg": (".ogv", {"codec": "libvpx", "options": {"deadline": "realtime"}, "time_base": Fraction(1, 25)}),
+}
+
+
+def clip(folder, kind):
+    suffix, changes = CONTAINERS[kind]
+    return write(
+        folder / f"a{suffix}", **{"frames": FRAMES, "time_base": Fraction(1, 1000), "options": INTRA} | changes
+    )
+
+
+def report(path, span=WHOLE):
+    reading = read_luma(path, (48, 32), span)
+    list(reading)
+    return reading.report
+
+
+def packet_positions(path):
+    with av.open(str(path)) as container:
+        return [packet.pos for packet in container.demux(video=0) if packet.size]
+
+
+@pytest.mark.parametrize("kind", CONTAINERS)
+def test_a_cut_in_the_last_frames_is_reported(tmp_path, kind):
+    path = clip(tmp_path, kind)
+    assert (report(path).frames, report(path).warnings) == (FRAMES, ())
+    path.write_bytes(path.read_bytes()[: packet_positions(path)[-3] + 40])
+    cut = report(path)
+    assert cut.frames < FRAMES
+    assert any("ends early" in warning and "truncated" in warning for warning in cut.warnings)
+
+
+@pytest.mark.parametrize("kind", ["mkv", "avi"])
+@pytest.mark.parametrize("fraction", [0.5, 0.93])
+def test_the_lost_frames_are_counted(tmp_path, kind, fraction):
+    path = clip(tmp_path, kind)
+    path.write_bytes(path.read_bytes()[: round(fraction * path.stat().st_size)])
+    cut = report(path)
+    assert cut.missing > 0 and cut.frames + cut.lost + cut.missing == FRAMES
+
+
+def test_only_a_part_that_reaches_the_cut_is_warned(tmp_path):
+    path = clip(tmp_path, "mkv")
+    path.write_bytes(path.read_bytes()[: packet_positions(path)[40]])
+    assert report(path, Span(0, 1000)).warnings == ()
+    assert "ends early" in report(path, Span(0, 1900)).warnings[-1]
+
+
+def test_a_cut_in_the_matroska_index_loses_nothing(tmp_path):
+    path = clip(tmp_path, "mkv")
+    path.write_bytes(path.read_bytes()[:-5])
+    assert (report(path).frames, report(path).warnings) == (FRAMES, ())
+
+
+@pytest.mark.parametrize("kind", ["mkv", "avi", "fragmented mp4", "ogg"])
+def test_a_trailer_is_no_truncation(tmp_path, kind):
+    path = clip(tmp_path, kind)
+    path.write_bytes(path.read_bytes() + b"appended by a camera")
+    assert (report(path).frames, report(path).warnings) == (FRAMES, ())
