@@ -10,6 +10,7 @@ from math import ceil
 
 from stabilize.core import Timeline
 from stabilize.rendering.matching import SourceFrame
+from stabilize.video.output_limits import check_output_length
 from stabilize.video.pace import Time
 from stabilize.video.probe import MediaInfo
 
@@ -42,6 +43,10 @@ class _Clock:
 
     shown: MediaInfo
     timeline: Timeline
+
+    def __post_init__(self) -> None:
+        frames = len(self.timeline)
+        check_output_length(self.shown, frames, self.timeline.time_at(frames - 1) + self.timeline.interval_s)
 
     @property
     def step(self) -> int:

@@ -13,6 +13,7 @@ from stabilize.errors import UsageError
 from stabilize.fields.warp import Margin, window_margin
 from stabilize.settings import PathConfig, RenderConfig
 from stabilize.video.frame import Frame
+from stabilize.video.output_limits import check_output_size
 from stabilize.video.packing import packed_size
 from stabilize.video.probe import VideoInfo
 from stabilize.video.stereo import one_eye
@@ -36,7 +37,9 @@ def shaped(path: PathConfig, config: RenderConfig, geometry: FrameGeometry) -> P
 def planned_size(video: VideoInfo, path: PathConfig, config: RenderConfig) -> tuple[int, int]:
     """(width, height) in stored px of the output, before its path is known. Raises like `scaled_size`."""
     eye = one_eye(video)
-    return packed_size(window_size(eye, config, planned_window(eye, path, config)), video.stereo)
+    size = packed_size(window_size(eye, config, planned_window(eye, path, config)), video.stereo)
+    check_output_size(size)
+    return size
 
 
 def planned_window(video: VideoInfo, path: PathConfig, config: RenderConfig) -> Margin:
@@ -62,7 +65,7 @@ def scaled_size(video: VideoInfo, config: RenderConfig, window: Margin = (0, 0))
     """(width, height) in stored px that frames are scaled to, in whole pixels of chroma, so that what the output shows
     of them (see `window_size`) has the size that is asked for.
 
-    Raises UsageError for a size that is none, or that would distort the picture.
+    Raises UsageError for a size that is invalid or too large, or that would distort the picture.
     """
     if config.no_enlarge and (config.size is not None or config.scale > 1):
         option = "--scale" if config.size is None else "--output-size"
@@ -72,7 +75,9 @@ def scaled_size(video: VideoInfo, config: RenderConfig, window: Margin = (0, 0))
     if (round(width), round(height)) == (video.width, video.height):
         return video.width, video.height
     step_x, step_y = (max(1 << shift for shift in shifts) for shifts in _chroma_shifts(video))
-    return max(round(width / step_x), 1) * step_x, max(round(height / step_y), 1) * step_y
+    size = max(round(width / step_x), 1) * step_x, max(round(height / step_y), 1) * step_y
+    check_output_size(size)
+    return size
 
 
 def kept_size(size: tuple[int, int], share: float) -> tuple[int, int]:

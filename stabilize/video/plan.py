@@ -10,6 +10,7 @@ from stabilize.settings import EncodeConfig
 from stabilize.video.codecs import Encoding, choose_encoding
 from stabilize.video.containers import Container, container_of
 from stabilize.video.losses import losses
+from stabilize.video.output_limits import check_output_size
 from stabilize.video.probe import MediaInfo
 from stabilize.video.stereo import with_mark
 
@@ -32,6 +33,8 @@ class OutputPlan:
     """Whether to replace an existing file."""
     warnings: tuple[str, ...]
     """What is lost or converted, except other tracks."""
+    is_recording: bool = False
+    """Whether the source cannot be read again, so that the file must be playable at all times and is never removed."""
 
 
 def _on_ticks(info: MediaInfo) -> MediaInfo:
@@ -50,6 +53,7 @@ def plan_output(
     """
     config = config or EncodeConfig()
     size = size or (info.video.width, info.video.height)
+    check_output_size(size)
     container = container_of(target)
     info = _on_ticks(info) if container.time_base == 0 else info
     encoding = with_mark(choose_encoding(config, info.video, container, size), info.video.stereo)

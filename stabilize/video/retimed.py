@@ -8,6 +8,7 @@ from math import ceil, gcd
 
 from stabilize.errors import UsageError
 from stabilize.settings import RenderConfig
+from stabilize.video.output_limits import check_frame_ratio
 from stabilize.video.pace import Time, pace_of
 from stabilize.video.pictures import exact_rate
 from stabilize.video.probe import MediaInfo
@@ -20,7 +21,7 @@ def retimed(info: MediaInfo, config: RenderConfig) -> MediaInfo:
     """What the output is written from: the file, as though it had been recorded at that pace and rate.
 
     All times of frames at the new rate are multiples of its time base exactly; those of the input are, where the speed
-    does not change. Raises UsageError for settings that contradict each other.
+    does not change. Raises UsageError for settings that contradict each other, or make too many frames.
     """
     if config.hyperlapse is not None and config.has_new_pictures:
         raise UsageError(
@@ -49,7 +50,7 @@ def retimed(info: MediaInfo, config: RenderConfig) -> MediaInfo:
         frames=round(lasting(video.frames / video.average_rate) * rate),
         start_s=float(pace.shown(Fraction(video.start_s))),
     )
-    return replace(
+    output = replace(
         info,
         video=shown,
         span=Span(start, stop),
@@ -58,6 +59,8 @@ def retimed(info: MediaInfo, config: RenderConfig) -> MediaInfo:
         pace=pace,
         pitch=config.pitch,
     )
+    check_frame_ratio(info, output)
+    return output
 
 
 def _common_unit(first: Fraction, second: Fraction) -> Fraction:

@@ -1,0 +1,43 @@
+"""The largest and the longest output. Settings that are valid one by one can multiply to more than any run finishes."""
+
+from __future__ import annotations
+
+from localfiles.videos import MAX_PIXELS, MAX_SIDE
+from stabilize.errors import UsageError
+from stabilize.video.probe import MediaInfo
+
+FRAMES_MAX = 1 << 23  # 77 hours at 30 frames/s
+HOURS_MAX = 100
+FRAMES_PER_INPUT_FRAME_MAX = 10_000  # what --slow and --speed reach together
+_ADVICE = "lower --slow or the frame rate, raise --speed"
+
+
+def check_output_size(size: tuple[int, int]) -> None:
+    """Raise UsageError if frames of (width, height) px are larger than those that can be read."""
+    width, height = size
+    if max(size) > MAX_SIDE or width * height > MAX_PIXELS:
+        raise UsageError(
+            f"the output needs frames of {width}x{height}; the limit is {MAX_SIDE} px per side and "
+            f"{MAX_PIXELS:,} pixels: choose a smaller --output-size or --scale"
+        )
+
+
+def check_frame_ratio(source: MediaInfo, output: MediaInfo) -> None:
+    """Raise UsageError if retiming makes too many frames of each input frame."""
+    if output.video.frames > FRAMES_PER_INPUT_FRAME_MAX * source.video.frames:
+        ratio = output.video.frames // source.video.frames
+        raise UsageError(
+            f"the output would have {ratio:,} frames per input frame; the limit is {FRAMES_PER_INPUT_FRAME_MAX:,}: "
+            f"{_ADVICE}"
+        )
+
+
+def check_output_length(output: MediaInfo, input_frames: int, input_s: float) -> None:
+    """Raise UsageError if a retimed output is too long. It may always be as long as the part of the input it shows."""
+    if output.video.frames > max(FRAMES_MAX, input_frames):
+        excess = f"have {output.video.frames:,} frames; the limit is {FRAMES_MAX:,}"
+    elif output.duration_s > max(HOURS_MAX * 3600, input_s):
+        excess = f"last {output.duration_s / 3600:,.1f} hours; the limit is {HOURS_MAX}"
+    else:
+        return
+    raise UsageError(f"the output would {excess}: {_ADVICE}, or select a part with --start and --end")
