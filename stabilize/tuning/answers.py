@@ -7,7 +7,6 @@ from pathlib import Path
 from typing import Any
 
 from localfiles import check_target, write_text
-from localfiles.text import clean
 from stabilize.config import Config, to_toml
 from stabilize.errors import UsageError, file_errors
 from stabilize.schema import brief
@@ -16,6 +15,7 @@ from stabilize.tuning.clip import Clip
 from stabilize.tuning.excerpt import SHOWN_S
 from stabilize.tuning.pictures import Pictures
 from stabilize.tuning.rendering import Rendering
+from stabilize.tuning.text import page_text
 from stabilize.video.stereo import one_eye
 
 PutBack = Callable[[Mapping[str, Any]], None]
@@ -51,8 +51,10 @@ class Session:
 
     def file_of(self, asked: Mapping[str, Any], usual: Path) -> Path:
         """The file that a request names, in the folder of the output. Raises UsageError for any other place."""
-        name = asked.get("name") or usual.name
-        if not isinstance(name, str) or name != Path(name).name or name.startswith("."):
+        name = asked.get("name") or page_text(usual.name)
+        if name == page_text(usual.name):  # the page returns the name as it was shown, which may contain escapes
+            return self.target.with_name(usual.name)
+        if not isinstance(name, str) or name != page_text(Path(name).name) or name.startswith("."):
             raise UsageError(f"{brief(name)}: give the name of a file alone; it is written to {self.target.parent}")
         return self.target.with_name(name)
 
@@ -61,7 +63,7 @@ def clip_facts(session: Session, asked: Mapping[str, Any]) -> dict[str, Any]:
     """What stays as it is."""
     info, video = session.clip.info, one_eye(session.clip.info.video)
     return {
-        "name": clean(info.path.name),
+        "name": page_text(info.path.name),
         "width": video.width,
         "height": video.height,
         "pixelAspect": video.geometry.pixel_aspect,
@@ -72,8 +74,8 @@ def clip_facts(session: Session, asked: Mapping[str, Any]) -> dict[str, Any]:
         "origin": info.origin,
         "controls": form.controls(session.config),
         "presets": form.presets(),
-        "target": clean(session.target.name),
-        "settingsFile": clean(_settings_file(session).name),
+        "target": page_text(session.target.name),
+        "settingsFile": page_text(_settings_file(session).name),
         "previewS": SHOWN_S,
         "inBatch": session.put_back is not None,
     }
@@ -87,14 +89,14 @@ def state(session: Session, asked: Mapping[str, Any]) -> dict[str, Any]:
         "stage": analysis.stage,
         "known": 0 if known is None else len(known.motion.timeline),
         "whole": known is not None and known.is_whole,
-        "error": clean(analysis.error),
+        "error": page_text(analysis.error),
     }
     if rendering is not None:
         found["rendering"] = {
             "stage": rendering.stage,
             "status": rendering.status,
             "said": rendering.said,
-            "target": rendering.target.name,
+            "target": page_text(rendering.target.name),
         }
     return found
 
@@ -103,7 +105,7 @@ def solve(session: Session, asked: Mapping[str, Any]) -> dict[str, Any]:
     """The path by some settings; only what says the same elsewhere while no motion is known."""
     config = session.config_of(asked)
     target = session.file_of(asked, session.target)
-    said = {"command": clean(form.command(session.clip.info.path, config, session.clip.gyro, target))}
+    said = {"command": form.command(session.clip.info.path, config, session.clip.gyro, target)}
     solved = session.clip.solve(config, session.clip.analysis_by(config))
     if solved is None:
         return said
@@ -154,7 +156,7 @@ def save(session: Session, asked: Mapping[str, Any]) -> dict[str, Any]:
     text, replace = to_toml(session.config_of(asked)), asked.get("replace") is True
     with file_errors():
         write_text(file, text, [session.clip.info.path], overwrite=replace)
-    return {"file": clean(file)}
+    return {"file": page_text(file)}
 
 
 def put_back(session: Session, asked: Mapping[str, Any]) -> dict[str, Any]:

@@ -12,16 +12,16 @@ from typing import Any
 import msgspec
 from starlette.applications import Starlette
 from starlette.concurrency import run_in_threadpool
-from starlette.requests import Request
+from starlette.requests import ClientDisconnect, Request
 from starlette.responses import Response
 from starlette.routing import Route
 
 from gyro.errors import GyroError
 from localfiles import LocalFileError
-from localfiles.text import clean
 from stabilize.errors import OutputError, StabilizeError, UsageError
 from stabilize.tuning import shown
 from stabilize.tuning.answers import ANSWERS, Session
+from stabilize.tuning.text import page_text
 
 BODY_BYTES_MAX = 1 << 20
 PTS = re.compile(r"-?[0-9]{1,18}")
@@ -78,13 +78,15 @@ def asset(request: Request) -> Response:
 async def _body(request: Request) -> Mapping[str, Any]:
     """The JSON object of a request. Raises UsageError for anything else."""
     data = b""
-    async for part in request.stream():
-        data += part
-        if len(data) > BODY_BYTES_MAX:
-            raise UsageError("a request is too large")
     try:
+        async for part in request.stream():
+            data += part
+            if len(data) > BODY_BYTES_MAX:
+                raise UsageError(f"a request is too large; the limit is {BODY_BYTES_MAX >> 20} MiB")
         return msgspec.json.decode(data or b"{}", type=dict[str, Any])
-    except (msgspec.DecodeError, RecursionError) as error:
+    except ClientDisconnect as error:
+        raise UsageError("a request was cut off") from error
+    except (msgspec.DecodeError, UnicodeError, RecursionError) as error:
         raise UsageError(f"a request must be a JSON object ({error})") from error
 
 
@@ -95,7 +97,9 @@ def _json(value: Any) -> Response:
 def _told(request: Request, error: Exception) -> Response:
     """An error that the user can mend, as text for the page."""
     exists = isinstance(error, OutputError) and "already exists" in str(error)
-    return Response(msgspec.json.encode({"error": clean(error), "exists": exists}), 400, media_type="application/json")
+    return Response(
+        msgspec.json.encode({"error": page_text(error), "exists": exists}), 400, media_type="application/json"
+    )
 
 
 @cache

@@ -5,7 +5,6 @@ What a control looks like follows from the one description of its setting.
 
 from __future__ import annotations
 
-import shlex
 from collections.abc import Iterator, Mapping
 from dataclasses import is_dataclass
 from functools import cache
@@ -15,6 +14,7 @@ from typing import Any, cast
 from stabilize.config import PRESETS, Config, Entry, entries, json_schema, nested, toml_value, updated, with_preset
 from stabilize.errors import UsageError
 from stabilize.schema import brief
+from stabilize.tuning.text import shell_command
 from stabilize.video.containers import default_output
 
 FIRST = (
@@ -78,7 +78,7 @@ def command(source: Path, config: Config, gyro: Path | None, output: Path) -> st
         if entry.default != usual.default and not is_dataclass(entry.default) and entry.name != "encode.overwrite":
             words += _words(entry)
     usual_output = default_output(source, config.encode.codec)
-    return shlex.join([*words, *(["-o", str(output)] if output != usual_output.absolute() else [])])
+    return shell_command([*words, *(["-o", str(output)] if output != usual_output.absolute() else [])])
 
 
 def _changeable(config: Config) -> Iterator[Entry]:

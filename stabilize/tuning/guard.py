@@ -8,6 +8,7 @@ from typing import Any
 
 Message = MutableMapping[str, Any]
 App = Callable[[Message, Callable[[], Awaitable[Message]], Callable[[Message], Awaitable[None]]], Awaitable[None]]
+PATH_CHARACTERS_MAX = 1024  # far more than the page asks for; Python refuses to parse numbers of 4300 digits
 HEADERS = {
     "content-security-policy": "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' blob: data:; "
     "connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'",
@@ -50,6 +51,6 @@ class Guard:
         headers = [(name, value) for name, value in scope["headers"] if name in {b"host", b"origin"}]
         hosts = [value for name, value in headers if name == b"host"]
         origins = {value for name, value in headers if name == b"origin"}
-        token = scope["path"].encode().split(b"/")[1]
+        token = scope["path"].encode().partition(b"/")[2].partition(b"/")[0]  # `OPTIONS *` has no slash
         is_here = len(hosts) == 1 and hosts[0] in self._hosts and origins <= self._origins
-        return secrets.compare_digest(token, self._token) and is_here
+        return secrets.compare_digest(token, self._token) and is_here and len(scope["path"]) <= PATH_CHARACTERS_MAX

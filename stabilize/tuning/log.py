@@ -11,11 +11,11 @@ import numpy as np
 
 from gyro.plot import log_rates, video_rates
 from gyro.readers import Candidate
-from localfiles.text import clean
 from stabilize.core import Motion
 from stabilize.gyroscope.match import compare_logs, nudged
 from stabilize.gyroscope.synchronised import rotation_by
 from stabilize.settings import GyroConfig
+from stabilize.tuning.text import page_text
 
 DIGITS = 2  # after the point, of degrees per second
 
@@ -42,8 +42,8 @@ class Log:
         log[(logged_s < match.log.time_s[0]) | (logged_s > match.log.time_s[-1])] = np.nan
         squares = np.sum((picture - log) ** 2, axis=1)
         return {
-            "name": clean(Path(match.log.source).name),
-            "refusal": match.sync.refusal,
+            "name": page_text(Path(match.log.source).name),
+            "refusal": match.sync.refusal and page_text(match.sync.refusal),
             "offsetMs": 1000 * match.sync.offset_s,
             "errorMs": 1000 * match.sync.std["offset_s"],
             "residual": float(np.sqrt(np.nanmean(squares))) if np.isfinite(squares).any() else None,

@@ -7,12 +7,12 @@ from pathlib import Path
 
 from gyro.errors import GyroError
 from localfiles import LocalFileError
-from localfiles.text import clean
 from stabilize.config import Config
 from stabilize.errors import MotionError, StabilizeError
 from stabilize.pipeline import stabilize_path
 from stabilize.tuning.analysis import INTERNAL_ERROR, Stage, Stopped
 from stabilize.tuning.clip import Clip
+from stabilize.tuning.text import page_text
 from stabilize.verdict import verdict
 
 
@@ -42,7 +42,7 @@ class Rendering:
         except Stopped:
             self.status, self.said = "stopped", "stopped; nothing was written"
         except (StabilizeError, GyroError, LocalFileError, OSError) as error:
-            self.status, self.said = "failed", clean(error)
+            self.status, self.said = "failed", page_text(error)
         except Exception:
             self.status, self.said = "failed", INTERNAL_ERROR
             raise

@@ -6,11 +6,11 @@ from typing import Any
 
 import numpy as np
 
-from localfiles.text import clean
 from stabilize.core import Float, Motion, PairStatus, StablePath
 from stabilize.path.measure import SolvedPath, kept, shake_along, steadied_parts
 from stabilize.path.sweeps import stretches
 from stabilize.solution import Solution
+from stabilize.tuning.text import page_text
 from stabilize.verdict import STEADY_SHIFT_PERCENT, verdict
 
 FIELDS_MAX = 128  # that are asked for at once
@@ -41,7 +41,7 @@ def facts(solution: Solution, motion: Motion) -> dict[str, Any]:
         "unmeasured": [[part.start, part.stop + 1] for part in stretches(unmeasured)],
         "curves": {name: lines.round(DIGITS).tolist() for name, lines in curves.items()},
         "verdict": verdict(solution.evidence, frames),
-        "notes": list(map(clean, solution.evidence.notes)),
+        "notes": list(map(page_text, solution.evidence.notes)),
     }
 
 
