@@ -7,21 +7,29 @@ the centre at (1 - zoom / 100) e^(i alpha) p - (x + iy).
 
 from __future__ import annotations
 
+import io
+import os
 import re
 import struct
 from collections.abc import Iterable, Iterator
+from itertools import chain
 from pathlib import Path
+from typing import BinaryIO, TextIO
 
 import numpy as np
 from numpy.lib.recfunctions import structured_to_unstructured
 
-from localfiles.reading import decoded, read_bytes
+from localfiles import local_file, text_encoding
+from localfiles.errors import reason
+from localfiles.reading import open_regular
 from stabilize.core import Float, Int
-from stabilize.errors import MotionError, file_errors
+from stabilize.errors import InputError, MotionError, file_errors
 from stabilize.fields.similarity import Complex
 from stabilize.handover.maps import Size
 
 BYTES_MAX = 1 << 30
+LINE_CHARACTERS_MAX = 1 << 22  # a line holds all fields of a frame, some 45 characters each
+HEAD_BYTES = 1 << 12  # enough to tell the encoding
 FILTER_OPTIONS = "relative=0:smoothing=0:optzoom=0"  # with which vidstabtransform applies transforms as they are
 CORRECTIONS = "# corrections by stabilize"
 TEXT_MAGIC, BINARY_MAGIC = "VID.STAB 1", b"TRF1"
@@ -76,29 +84,54 @@ def motions_binary(frames: Iterable[Int]) -> bytes:
 
 
 def read_trf(file: Path) -> LocalMotions | Float:
-    """Local motions, or transforms (n, 4) from frame to frame. Raises InputError, and MotionError for its content."""
-    with file_errors():
-        data = read_bytes(file, BYTES_MAX, "file of vid.stab")
-        if data.startswith(BINARY_MAGIC):
-            return dict(_binary_frames(data, file))
-        text = decoded(data, file, "file of vid.stab")
-    if CORRECTIONS in text:
-        raise MotionError(f"{file}: has finished corrections, and no motion: hand over with --trf text")
-    stripped = enumerate(map(str.strip, text.split("\n")), start=1)
-    lines = [(f"{file}, line {number}", line) for number, line in stripped if line and not line.startswith("#")]
-    if lines and lines[0][1] == TEXT_MAGIC:
-        return dict(_text_frame(*line) for line in lines[1:])
-    return np.array([_transform(*line) for line in lines]).reshape(-1, 4)
+    """Read local motions, or transforms (n, 4) from frame to frame.
+
+    The file is parsed as it is read, so an invalid one is refused at its first bad record. Raises InputError, and
+    MotionError for its content.
+    """
+    try:
+        with file_errors(), open_regular(local_file(file), str(file)) as stream:
+            size = os.fstat(stream.fileno()).st_size
+            if size > BYTES_MAX:
+                raise InputError(f"{file}: larger than {BYTES_MAX >> 20} MiB, the limit for a file of vid.stab")
+            head = stream.read(HEAD_BYTES)
+            if head.startswith(BINARY_MAGIC):
+                return dict(_binary_frames(stream, size, file))
+            stream.seek(0)
+            with io.TextIOWrapper(stream, text_encoding(head) or "utf-8", errors="replace") as text:
+                return _parse_lines(_lines(text, file))
+    except OSError as error:
+        raise InputError(f"{file}: cannot be read ({reason(error)})") from error
 
 
-def _binary_frames(data: bytes, file: Path) -> Iterator[tuple[int, Int]]:
-    at, last = len(HEADER), 0
-    while at < len(data):
-        number, count = FRAME.unpack_from(data, at) if at + FRAME.size <= len(data) else (0, 0)
-        start, at = at + FRAME.size, at + FRAME.size + count * FIELD.itemsize
-        if number <= last or not start <= at <= len(data):
+def _lines(text: TextIO, file: Path) -> Iterator[tuple[str, str]]:
+    """Yield (location for messages, line) of each line that is neither blank nor a comment."""
+    for number, whole in enumerate(iter(lambda: text.readline(LINE_CHARACTERS_MAX + 1), ""), start=1):
+        if len(whole) > LINE_CHARACTERS_MAX and not whole.endswith("\n"):
+            raise MotionError(f"{file}, line {number}: has more than {LINE_CHARACTERS_MAX} characters; {AGAIN}")
+        if CORRECTIONS in whole:
+            raise MotionError(f"{file}: has finished corrections, and no motion: hand over with --trf text")
+        if (line := whole.strip()) and not line.startswith("#"):
+            yield f"{file}, line {number}", line
+
+
+def _parse_lines(lines: Iterator[tuple[str, str]]) -> LocalMotions | Float:
+    first = next(lines, None)
+    if first is None:
+        return np.zeros((0, 4))
+    if first[1] == TEXT_MAGIC:
+        return dict(_text_frame(*line) for line in lines)
+    return np.fromiter((_transform(*line) for line in chain([first], lines)), np.dtype((np.float64, 4)))
+
+
+def _binary_frames(stream: BinaryIO, size: int, file: Path) -> Iterator[tuple[int, Int]]:
+    stream.seek(len(HEADER))
+    last = 0
+    while header := stream.read(FRAME.size):
+        number, count = FRAME.unpack(header) if len(header) == FRAME.size else (0, 0)
+        if number <= last or not 0 <= count * FIELD.itemsize <= size - stream.tell():
             raise MotionError(f"{file}: is damaged or cut off after frame {last}; {AGAIN}")
-        records, last = np.frombuffer(data, FIELD, count, start), number
+        records, last = np.frombuffer(stream.read(count * FIELD.itemsize), FIELD), number
         yield number, structured_to_unstructured(records[["dx", "dy", "x", "y"]]).astype(np.int64)
 
 
