@@ -5,15 +5,17 @@ from __future__ import annotations
 import os
 import tempfile
 import zipfile
+from collections.abc import Iterator
+from contextlib import contextmanager
 from dataclasses import replace
 from pathlib import Path, PurePosixPath
-from typing import IO
 
-from gyro.errors import InputError, LogError, NoLogError
+from gyro.errors import InputError, LogError, NoLogError, OutputError
 from gyro.log import GyroLog
 from gyro.readers import delimited
 from gyro.readers.options import ReadOptions
 from gyro.readers.text import open_log
+from localfiles.errors import reason
 
 MAX_BYTES = 1 << 30  # of one unpacked file
 MEMBERS_MAX = 10_000
@@ -28,23 +30,31 @@ def sniff(head: bytes, path: Path) -> bool:
 
 def read(path: Path, options: ReadOptions) -> GyroLog:
     """Read the gyroscope's file in a zip. Only files of known names are unpacked, up to MAX_BYTES each, into a
-    temporary folder. Raises NoLogError where there is none."""
+    temporary folder. Raises NoLogError where there is none, LogError for damage, OutputError if it cannot be unpacked.
+    """
     with open_log(path) as file, tempfile.TemporaryDirectory(prefix="gyro-") as folder:
-        try:
-            with zipfile.ZipFile(file) as archive:
-                names = _members(archive, path)
-                for name, member in names.items():
-                    with archive.open(member) as packed:
-                        _unpack(packed, Path(folder, name), path)
-        except (zipfile.BadZipFile, NotImplementedError, RuntimeError, EOFError, ValueError) as error:
-            raise LogError(f"{path.name}: a damaged or encrypted zip; unpack it and give {GYROSCOPE}") from error
+        with _damage_errors(path):
+            archive = zipfile.ZipFile(file)
+        with archive:
+            for name, member in _members(archive, path).items():
+                _unpack(_chunks(archive, member, path), Path(folder, name), path)
         log = delimited.read(Path(folder, GYROSCOPE), options, "phone")
     return replace(log, source=str(path), beside=(), notes=(f"{GYROSCOPE} in {path.name}", *log.notes))
 
 
+@contextmanager
+def _damage_errors(path: Path) -> Iterator[None]:
+    """Turn every error of `zipfile` into a LogError: it passes on those of zlib, bz2, lzma, struct and seek."""
+    try:
+        yield
+    except Exception as error:
+        raise LogError(f"{path.name}: a damaged or encrypted zip; unpack it and give {GYROSCOPE}") from error
+
+
 def _members(archive: zipfile.ZipFile, path: Path) -> dict[str, zipfile.ZipInfo]:
     """Return the members that are read, by their plain names."""
-    found = {PurePosixPath(info.filename).name: info for info in archive.infolist()[:MEMBERS_MAX] if not info.is_dir()}
+    files = (info for info in archive.infolist()[:MEMBERS_MAX] if not info.filename.endswith("/"))
+    found = {PurePosixPath(info.filename).name: info for info in files}
     if "[Content_Types].xml" in found:
         raise NoLogError(f"{path.name}: a spreadsheet; save it as CSV")
     if GYROSCOPE not in found:
@@ -52,15 +62,24 @@ def _members(archive: zipfile.ZipFile, path: Path) -> dict[str, zipfile.ZipInfo]
     return {name: found[name] for name in (GYROSCOPE, *BESIDE) if name in found}
 
 
-def _unpack(packed: IO[bytes], target: Path, path: Path) -> None:
+def _chunks(archive: zipfile.ZipFile, member: zipfile.ZipInfo, path: Path) -> Iterator[bytes]:
+    with _damage_errors(path), archive.open(member) as packed:
+        while chunk := packed.read(1 << 20):
+            yield chunk
+
+
+def _unpack(chunks: Iterator[bytes], target: Path, path: Path) -> None:
     """Write a member to a file. The size that the archive states is not relied on."""
-    with target.open("wb") as file:
-        left = MAX_BYTES
-        while part := packed.read(1 << 20):
-            left -= len(part)
-            if left < 0:
-                raise LogError(f"{path.name}: {target.name} in it is larger than {MAX_BYTES >> 20} MiB")
-            file.write(part)
+    try:
+        with target.open("wb") as file:
+            for chunk in chunks:
+                if file.tell() + len(chunk) > MAX_BYTES:
+                    raise LogError(f"{path.name}: {target.name} in it is larger than {MAX_BYTES >> 20} MiB")
+                file.write(chunk)
+    except OSError as error:
+        raise OutputError(
+            f"{path.name}: cannot be unpacked in {target.parent.parent} ({reason(error)}); set TMPDIR to another folder"
+        ) from error
 
 
 def gyroscope_file(folder: Path) -> Path:
