@@ -23,7 +23,18 @@ LATEX_ESCAPES = {
     "}": r"\}",
     "~": r"\textasciitilde{}",
     "^": r"\textasciicircum{}",
+    # The default font encoding has other glyphs in these places; babel makes a shorthand of the quotation mark.
+    "<": r"\textless{}",
+    ">": r"\textgreater{}",
+    "|": r"\textbar{}",
+    '"': r"\texttt{\char34}",
+    "`": r"\textasciigrave{}",
+    # At the start of a row these would be an argument of the line break or rule before it.
+    "[": "{[}",
+    "]": "{]}",
+    "*": "{*}",
 }
+LATEX_LIGATURE = re.compile(r"([-',])(?=\1)")  # doubled, these become a dash or a quotation mark
 NO_VALUE = "–"
 ARROWS = {"higher": "↑", "lower": "↓", "neither": ""}
 NUMERIC_CELL = re.compile(r"-?\d+(\.\d+)?( %| \[-?\d+(\.\d+)?, -?\d+(\.\d+)?\])?")  # a number, a share, an interval
@@ -179,7 +190,8 @@ def as_latex(table: Table) -> str:
 
 
 def _tex(text: str) -> str:
-    return "".join(LATEX_ESCAPES.get(char, char) for char in clean(text).replace(NO_VALUE, "--"))
+    escaped = "".join(LATEX_ESCAPES.get(char, char) for char in clean(text))
+    return LATEX_LIGATURE.sub(r"\1{}", escaped).replace(NO_VALUE, "--")
 
 
 def _tex_row(cells: Iterable[str]) -> str:

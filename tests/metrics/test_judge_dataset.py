@@ -267,7 +267,8 @@ def test_every_format_escapes() -> None:
     table = Table(HOSTILE, ("m", HOSTILE), ((HOSTILE, "-0.25 [-0.5, 0.1]"), ("=1+1", "-0.5")), (HOSTILE,))
     assert as_markdown(table).splitlines()[4].replace("\\|", "").count("|") == 3
     assert "<i>" not in as_markdown(table).replace("\\<", "")
-    assert r"a|b \& 50\% <i>\_\$x\textbackslash{} \textbackslash{}n\{z\}" in as_latex(table)
+    escaped = r"a\textbar{}b \& 50\% \textless{}i\textgreater{}\_\$x\textbackslash{} \textbackslash{}n\{z\}"
+    assert escaped in as_latex(table)
     assert len(as_latex(table).splitlines()) == 12
     for text in (as_markdown(table), as_latex(table), as_csv(table)):
         assert all(c.isprintable() or c == "\n" for c in text)
