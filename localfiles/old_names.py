@@ -13,8 +13,9 @@ from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass
 from functools import wraps
-from typing import Any, TypeVar
+from typing import Any, ParamSpec, TypeVar
 
+P = ParamSpec("P")
 T = TypeVar("T")
 PACKAGES = {"stabilize", "gyro", "metrics", "localfiles", "dataclasses"}  # whose lines nobody can change who is warned
 
@@ -54,6 +55,7 @@ OLD_NAMES: Mapping[str, Mapping[str, Today]] = {
     "gyro.lens.calibrate.Calibration": {"views_seen": Today("views_total")},
     "gyro.estimate": {"known_settings": Today("prior_settings"), "without_shift": Today("remove_lens_shift")},
     "gyro.estimate.integrate.OrientationTrack": {"known": Today("covers")},
+    "gyro.estimate.result.self_calibrated_lens": {"prior_std": Today("width")},
     "gyro.estimate.result.SyncResult": {"held": Today("unobservable")},
 }
 """A module, a class, or a group of names -> old name -> what stands for it."""
@@ -124,6 +126,17 @@ def takes_old_names(kind: type[T]) -> type[T]:
     kind.__init__ = initialise  # type: ignore[assignment, method-assign]
     kind.__getattr__ = get  # type: ignore[attr-defined]
     return kind
+
+
+def takes_old_keywords(function: Callable[P, T]) -> Callable[P, T]:
+    """Decorate a function: its arguments can also be passed by their keywords of earlier versions."""
+    owner = f"{function.__module__}.{function.__qualname__}"
+
+    @wraps(function)
+    def call(*values: Any, **named: Any) -> T:
+        return function(*values, **{name_today(owner, name) or name: value for name, value in named.items()})
+
+    return call
 
 
 def positional_fields(latest: str, *earlier: str) -> Callable[[type[T]], type[T]]:

@@ -9,7 +9,7 @@ from scipy.spatial.transform import Rotation
 
 from gyro.lens import Lens, simple_lens
 from gyro.log import Float
-from localfiles.old_names import takes_old_names
+from localfiles.old_names import takes_old_keywords, takes_old_names
 
 from .axes import nearest_axes
 from .evidence import ZOOM_MIN, Evidence, refusal_reason
@@ -132,6 +132,7 @@ def make_result(problem: Problem, fit: Fit, evidence: Evidence, parallax: float)
     )
 
 
+@takes_old_keywords
 def self_calibrated_lens(result: SyncResult, width: int, height: int) -> Lens:
     """Return the lens of a synchronisation without a given lens: OpenCV's polynomial (k1, k2, p1 = p2 = 0, k3) fitted
     to the division model over a full-size frame of `width` x `height` pixels."""

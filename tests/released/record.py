@@ -1,6 +1,7 @@
 """All names of a version that a program or a script may use, as JSON: `python -m tests.released.record`.
 
-`test_released.py` compares every later version with these files. This module runs in the tree of any version.
+`test_released.py` and `test_signatures.py` compare every later version with these files.
+This module runs in the tree of any version.
 """
 
 from __future__ import annotations
@@ -8,6 +9,8 @@ from __future__ import annotations
 import contextlib
 import enum
 import importlib
+import importlib.util
+import inspect
 import io
 import json
 import tempfile
@@ -18,6 +21,7 @@ from pathlib import Path
 from typing import Any
 
 MODULES = ("stabilize", "stabilize.config", "metrics", "gyro.readers", "gyro.lens", "gyro.estimate")
+PLUGIN_MODULES = ("stabilize.settings", "stabilize.motion.sources")  # not in every version
 LOG = Path(__file__).parents[2] / "samples" / "clips" / "handheld.csv"
 
 
@@ -39,6 +43,29 @@ def settings() -> Names:
 def python_names() -> Names:
     """What each module offers."""
     return {module: {*public_names(module)} for module in MODULES}
+
+
+def signatures() -> dict[str, str]:
+    """`module:name` -> `parameters` of every public class, method and function."""
+    found = {}
+    for module in filter(importlib.util.find_spec, (*MODULES, *PLUGIN_MODULES)):
+        for name in public_names(module):
+            value = getattr(importlib.import_module(module), name, None)
+            if inspect.isfunction(value) or (inspect.isclass(value) and inspect.isfunction(value.__init__)):
+                found[f"{module}:{name}"] = parameters(value)
+            for method in dir(value) if inspect.isclass(value) else ():
+                if method[0] != "_" and inspect.isfunction(getattr(value, method, None)):
+                    found[f"{module}:{name}.{method}"] = parameters(getattr(value, method))
+    return found
+
+
+def parameters(function: Any) -> str:
+    """The signature without annotations and values: `a b= * c=`."""
+    bare = [
+        p.replace(annotation=p.empty, default=p.empty if p.default is p.empty else ...)
+        for p in inspect.signature(function).parameters.values()
+    ]
+    return str(inspect.Signature(bare))[1:-1].replace("=Ellipsis", "=").replace(",", "")
 
 
 def options(command: Any = None, name: str = "stabilize") -> Iterator[tuple[str, set[str]]]:
@@ -119,4 +146,4 @@ if __name__ == "__main__":
     lines = {
         kind: {where: " ".join(sorted(names)) for where, names in found.items()} for kind, found in record().items()
     }
-    print(json.dumps(lines, indent=1))
+    print(json.dumps(lines | {"signatures": signatures()}, indent=1))

@@ -28,33 +28,33 @@ from stabilize.path_file import PATH, load_path
 from tests.released import record
 
 ROOT = Path(__file__).parents[2]
-VERSIONS = sorted(file.stem for file in Path(__file__).parent.glob("*.json"))
-SAVED = ROOT.parent / "shared" / "data" / "released"
+SAVED = Path(__file__).parent
+VERSIONS = sorted(file.parent.name for file in SAVED.glob("*/record.json"))
 GONE = {"track_frames", "track_video"}  # of gyro.estimate, without documentation: `gyro` decodes no video any more
 Names = dict[str, set[str]]
 
 
 def recorded(version: str, kind: str) -> Names:
-    text = Path(__file__).with_name(f"{version}.json").read_text()
+    text = (SAVED / version / "record.json").read_text()
     return {where: set(names.split()) for where, names in json.loads(text)[kind].items()}
 
 
 def saved(pattern: str) -> list[Any]:
-    """The files of all versions, or a reason to skip."""
+    """The files of all versions."""
     files = sorted(SAVED.glob(pattern))
-    absent = pytest.param(SAVED, marks=pytest.mark.skip(reason=f"{SAVED} is absent"))
-    return [pytest.param(file, id=f"{file.parent.name}/{file.name}") for file in files] or [absent]
+    assert files, pattern
+    return [pytest.param(file, id=f"{file.parent.name}/{file.name}") for file in files]
 
 
 @pytest.mark.slow
 @pytest.mark.timeout(900)
-@pytest.mark.parametrize("program", saved("*/program.py"))
+@pytest.mark.parametrize("program", saved("*/program.py.txt"))
 def test_a_program_runs_to_its_end(program: Path, tmp_path: Path) -> None:
     for file in (ROOT / "samples" / "clips").iterdir():
         shutil.copy(file, tmp_path)
-    shutil.copy(program, tmp_path)
+    shutil.copy(program, tmp_path / "program.py")
     where = os.environ | {"PYTHONPATH": str(ROOT)}
-    words = [sys.executable, program.name]
+    words = [sys.executable, "program.py"]
     done = subprocess.run(words, cwd=tmp_path, env=where, capture_output=True, text=True, check=False)
     assert done.returncode == 0 and done.stdout.splitlines()[-1] == "ok", done.stderr
 
@@ -82,6 +82,29 @@ def test_a_path_opens(file: Path) -> None:
     assert source is not None and len(path.timeline) == 240 and evidence.crop_kept > 0.8
     field = path.field(100, path.timeline.time_at(100)).source_px
     assert np.ptp(field[..., 0]) > 0.8 * 640
+
+
+@pytest.mark.parametrize("file", [*saved("*/aspect_path.npz"), *saved("*/hyperlapse_path.npz")])
+def test_a_path_of_another_shape_or_speed_opens(file: Path) -> None:
+    path, _, source = load_path(file)
+    with np.load(file) as stored:
+        np.testing.assert_array_equal(path.timeline.pts, stored["pts"])
+        np.testing.assert_array_equal(path.crop_pose, stored["crop_pose"])
+    assert source is not None and np.isfinite(path.field(10, path.timeline.time_at(10)).source_px).all()
+    assert path.margin[0] < 0 if file.stem == "aspect_path" else len(path.timeline) < 240
+
+
+@pytest.mark.parametrize("file", saved("*/current_settings.toml"))
+@pytest.mark.filterwarnings("ignore::localfiles.old_names.OldNameWarning")
+def test_every_stored_setting_keeps_its_value(file: Path) -> None:
+    def check(config: Any, table: dict[str, Any]) -> None:
+        for name, value in table.items():
+            if isinstance(value, dict):
+                check(getattr(config, name), value)
+            else:
+                assert json.loads(json.dumps(getattr(config, name))) == value, name
+
+    check(load_config(file), tomllib.loads(file.read_text()))
 
 
 @pytest.mark.parametrize("file", saved("*/settings.toml"))
