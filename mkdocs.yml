@@ -35,6 +35,7 @@ nav:
   - Reference:
       - Command line: cli.md
       - Settings: settings.md
+      - Limits: limits.md
       - Neural networks: networks.md
       - Training and export: training.md
       - Training picture networks: training-pictures.md

@@ -1,0 +1,79 @@
+"""The table in docs/limits.md states the limits that the code enforces."""
+
+import importlib
+from pathlib import Path
+
+import pytest
+
+PAGE = Path(__file__).parents[1] / "docs" / "limits.md"
+UNIT_BYTES = {"KiB": 1 << 10, "MiB": 1 << 20}
+CONSTANTS = {
+    "input or output frame: width or height": "localfiles.videos.MAX_SIDE",
+    "input or output frame: area": "localfiles.videos.MAX_PIXELS",
+    "input image: file size": "stabilize.video.pictures.PICTURE_BYTES_MAX",
+    "retimed output: length": "stabilize.video.output_limits.FRAMES_MAX",
+    "retimed output: duration": "stabilize.video.output_limits.HOURS_MAX",
+    "retimed output: frames per input frame, on average": "stabilize.video.output_limits.FRAMES_PER_INPUT_FRAME_MAX",
+    "preview: duration": "stabilize.cli.run.PREVIEW_S_MAX",
+    "live input: data before the first frame": "stabilize.streaming.packets.FIRST_BYTES_MAX",
+    "motion or path file: length": "stabilize.archive.FRAMES_MAX",
+    "motion file: point matches": "stabilize.artifacts.MATCHES_MAX",
+    "`.trf` file: file size": "stabilize.handover.trf.BYTES_MAX",
+    "`.trf` file: line length": "stabilize.handover.trf.LINE_CHARACTERS_MAX",
+    "settings file: file size": "stabilize.config.MAX_TOML_BYTES",
+    "settings file or `--set`: line length": "stabilize.config.MAX_LINE_CHARACTERS",
+    "setting: text length": "stabilize.settings.MAX_TEXT_CHARACTERS",
+    "setting: key frames": "stabilize.schema.MAX_KEY_FRAMES",
+    "batch list: file size": "stabilize.batches.jobs.LIST_BYTES_MAX",
+    "tuned settings of a batch: file size": "stabilize.batches.tuned.BYTES_MAX",
+    "request to `tune`: body size": "stabilize.tuning.app.BODY_BYTES_MAX",
+    "gyroscope log: length": "gyro.readers.table.MAX_ROWS",
+    "gyroscope log: lowest sample rate": "gyro.readers.clock.RATE_MIN_HZ",
+    "gyroscope log: highest sample rate": "gyro.readers.clock.RATE_MAX_HZ",
+    "gyroscope log as text: file size": "gyro.readers.table.MAX_BYTES",
+    "gyroscope log as text: lines, including blank and bad ones": "gyro.readers.table.MAX_LINES",
+    "gyroscope log as text: line length": "gyro.readers.table.MAX_LINE_BYTES",
+    "gyroscope log as text: columns": "gyro.readers.layout.MAX_COLUMNS",
+    "gyroscope log as JSON: file size": "gyro.readers.records.MAX_BYTES",
+    "gyroscope log in a zip: unpacked size of each file": "gyro.readers.archive.MAX_BYTES",
+    "gyroscope log in a zip: entries searched": "gyro.readers.archive.MEMBERS_MAX",
+    "GPMF in a video: track size": "gyro.readers.gopro.MAX_TRACK_BYTES",
+    "GPMF as a bare file: file size": "gyro.readers.gopro.MAX_RAW_BYTES",
+    "GPMF: payloads": "gyro.readers.gopro.MAX_PAYLOADS",
+    "GPMF: payload size": "gyro.readers.gpmf.MAX_PAYLOAD_BYTES",
+    "synchronisation: offsets searched times windows of video": "gyro.estimate.seed.CORRELATION_CELLS_MAX",
+    "lens profile: file size": "gyro.lens.profiles.MAX_BYTES",
+    "lens profile as YAML: length": "gyro.keyed_files.MAX_YAML_CHARACTERS",
+    "lens profile: nesting depth": "gyro.keyed_files.MAX_DEPTH",
+    "lens profile: width or height": "gyro.lens.model.MAX_SIDE",
+    "EuRoC `sensor.yaml`: file size": "gyro.readers.euroc.MAX_SENSOR_BYTES",
+    "calibration image: file size": "gyro.lens.calibrate.MAX_IMAGE_BYTES",
+    "calibration image: area": "gyro.lens.calibrate.MAX_PIXELS",
+    "weights or ONNX network: file size": "stabilize.nets.weights.MAX_BYTES",
+    "list of training images: file size": "stabilize.nets.training.picture_sets.LIST_BYTES_MAX",
+    "dataset manifest: file size": "metrics.dataset.layout.MAX_MANIFEST_BYTES",
+    "metrics report: outputs compared": "metrics.report.page.OUTPUTS_MAX",
+}
+
+
+def stated():
+    """Row name -> the limit; sizes in bytes."""
+    rows = [line.strip("| ").split(" | ") for line in PAGE.read_text().splitlines() if line.startswith("|")][2:]
+    return {
+        f"{subject}: {quantity}": int(limit.replace(",", "")) * UNIT_BYTES.get(unit, 1)
+        for subject, quantity, limit, unit in rows
+    }
+
+
+def test_every_row_has_a_constant():
+    assert list(stated()) == list(CONSTANTS)
+
+
+@pytest.mark.parametrize("row", CONSTANTS)
+def test_a_stated_limit_is_that_of_the_code(row):
+    module, _, name = CONSTANTS[row].rpartition(".")
+    if module.startswith("stabilize.nets.training"):
+        pytest.importorskip("torch")
+    if module.startswith("stabilize.tuning"):
+        pytest.importorskip("starlette", reason="needs the extra [ui]")
+    assert stated()[row] == getattr(importlib.import_module(module), name)
