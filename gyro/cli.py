@@ -102,10 +102,10 @@ def log_facts(log: GyroLog) -> dict[str, object]:
 
 def check_output(path: Path, inputs: Iterable[Path | str], overwrite: bool) -> None:
     """Check an output path before any work is done. Raises UsageError or OutputError."""
-    from localfiles import check_target
+    from localfiles import check_files
 
     with file_errors():
-        check_target(path, inputs, overwrite)
+        check_files(inputs, [path], overwrite)
 
 
 def sync_facts(match: Match, notes: tuple[str, ...] = ()) -> dict[str, object]:

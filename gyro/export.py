@@ -15,7 +15,7 @@ from gyro.log import Float, GyroLog
 from gyro.readers.gcsv import R_CAM_BODY
 from gyro.readers.options import G_M_S2
 from localfiles import write_text
-from localfiles.text import clean
+from localfiles.text import clean, csv_path
 
 CHUNK_ROWS = 65536  # per step: Python numbers take ten times the memory of an array
 
@@ -47,7 +47,7 @@ def gcsv_text(log: GyroLog) -> str:
     note = "axes unknown" if log.R_cam_gyro is None else f"from {log.format}"
     header = ["GYROFLOW IMU LOG", "version,1.3", "id,stabilize", f"orientation,{orientation or 'XYZ'}", f"note,{note}"]
     if log.lens:
-        header.append(f"lensprofile,{clean(log.lens)}")
+        header.append(f"lensprofile,{csv_path(clean(log.lens))}")
     if log.readout_s is not None:
         header += [f"frame_readout_time,{abs(log.readout_s) * 1000:.6g}"]
         header += [f"frame_readout_direction,{0 if log.readout_s >= 0 else 1}"]

@@ -14,6 +14,8 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
 
+from localfiles.errors import WriteError, reason
+
 try:
     import fcntl
 except ImportError:  # Windows: what killed processes leave remains
@@ -34,11 +36,17 @@ def create_file(path: Path) -> int:
 
 @contextmanager
 def temporary_folder(parent: Path | None = None) -> Iterator[Path]:
-    """A new folder in `parent`, None: in the system's for temporary files. It is removed at the end. Raises OSError."""
-    parent = Path(tempfile.gettempdir()) if parent is None else parent
-    remove_abandoned(parent)
-    folder = parent / f".{secrets.token_hex(4)}{FOLDER_SUFFIX}"
-    handle = _create_folder(folder)
+    """A new folder in `parent`, None: in the system's for temporary files. It is removed at the end.
+
+    Raises WriteError if it cannot be created.
+    """
+    try:
+        parent = Path(tempfile.gettempdir()) if parent is None else parent
+        remove_abandoned(parent)
+        folder = parent / f".{secrets.token_hex(4)}{FOLDER_SUFFIX}"
+        handle = _create_folder(folder)
+    except OSError as error:
+        raise WriteError(f"{parent or 'TMPDIR'}: no temporary folder can be created there ({reason(error)})") from error
     try:
         yield folder
     finally:

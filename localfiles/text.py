@@ -24,6 +24,12 @@ def csv_text(text: object) -> str:
     return '"' + cell.replace('"', '""') + '"' if any(c in cell for c in ",\";'") else cell
 
 
+def csv_path(path: str) -> str:
+    """Return a CSV cell that still names the same file when it is read back, and is never a formula."""
+    cell = f"./{path}" if path.startswith(FORMULA_STARTS) or path[:1].isspace() else path
+    return '"' + cell.replace('"', '""') + '"' if any(c in cell for c in ',";|\t\r\n') else cell
+
+
 def markdown_text(text: object) -> str:
     """Return a Markdown table cell that contains no columns, links, images or HTML."""
     cell = "".join(f"\\{c}" if c in _MARKDOWN else c for c in clean(text))

@@ -7,15 +7,38 @@ from __future__ import annotations
 
 import os
 import secrets
-from collections.abc import Iterable, Iterator
+from collections.abc import Collection, Iterable, Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
 
-from localfiles.errors import SameFileError, WriteError, reason
+from localfiles.collisions import File, check_distinct
+from localfiles.errors import WriteError, reason
 from localfiles.leftovers import SUFFIX, create_file, remove_abandoned
 from localfiles.reading import PathLike
 
 TEMPORARY_NAME_BYTES = 80  # length of the target's name in the temporary one; file names are limited in bytes
+
+
+def check_files(
+    inputs: Iterable[File], outputs: Iterable[File], overwrite: bool, replaceable: Collection[PathLike] = ()
+) -> None:
+    """Check all files of a command, once, before any work is done.
+
+    Args:
+        inputs: Every file that the command reads, with sequences, folders and lists expanded.
+        outputs: Every file that it writes.
+        overwrite: Whether existing outputs may be replaced.
+        replaceable: Outputs that may be replaced in any case, because the command itself wrote them earlier.
+
+    Raises:
+        SameFileError: An output is an input or another output (`check_distinct`).
+        WriteError: An output exists or cannot be written (`check_target`).
+    """
+    outputs = list(outputs)
+    check_distinct(inputs, outputs)
+    for target in outputs:
+        if target is not None and not isinstance(target, int):
+            check_target(target, (), overwrite or target in replaceable)
 
 
 def check_target(target: PathLike, inputs: Iterable[PathLike], overwrite: bool) -> None:
@@ -44,8 +67,7 @@ def check_target(target: PathLike, inputs: Iterable[PathLike], overwrite: bool) 
 
 
 def _check_existing(file: Path, shown: str, inputs: Iterable[PathLike], overwrite: bool) -> None:
-    if any(_same(file, source) for source in inputs):
-        raise SameFileError(f"{shown}: is the input itself; choose another name for the output")
+    check_distinct(inputs, [shown])
     if not file.is_file():
         raise WriteError(f"{shown}: is not a regular file; choose another name")
     if not overwrite:
@@ -58,13 +80,6 @@ def _exists(file: Path) -> bool:
     except (FileNotFoundError, NotADirectoryError):
         return False
     return True
-
-
-def _same(target: Path, source: PathLike) -> bool:
-    try:
-        return os.path.samefile(target, source)
-    except (OSError, ValueError):
-        return False
 
 
 @contextmanager

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
-from localfiles import check_target, write_text
+from localfiles import check_files, write_text
 from localfiles.old_names import OLD_NAMES
 from localfiles.terminal import complain, say, say_json
 from metrics.errors import UsageError, file_errors
@@ -64,7 +64,8 @@ def metrics_command(
     if csv is not None and len(outs) > 1:
         raise UsageError("--csv holds the frames of one video: give one")
     inputs = [*outs, *([] if ref is None else [ref])]
-    _check_targets([path for path in (csv, report) if path is not None], inputs, overwrite)
+    with file_errors():
+        check_files(inputs, [csv, report], overwrite)
     show_progress = not (quiet or as_json)
     texts: dict[Path, str] = {}
     judgements = []
@@ -161,15 +162,6 @@ def _report_failures(outcomes: tuple[Outcome, ...]) -> None:
         complain(f"not judged: {name}: {o.error}")
     if failed:
         raise typer.Exit(SOME_CLIPS_FAILED)
-
-
-def _check_targets(targets: list[Path], inputs: list[Path], overwrite: bool) -> None:
-    """Refuse targets that could not be written, before any work is done."""
-    with file_errors():
-        for target in targets:
-            check_target(target, inputs, overwrite)
-    if len({os.path.realpath(target) for target in targets}) < len(targets):
-        raise UsageError(f"{targets[0]}: --csv and --report need different files")
 
 
 def _frame_count(path: Path) -> int | None:

@@ -22,6 +22,7 @@ from stabilize.caches import cache_folder
 from stabilize.config import Config
 from stabilize.core import Motion
 from stabilize.errors import InputError, MotionError, OutputError
+from stabilize.input_files import setting_files
 from stabilize.motion.records import Heard
 from stabilize.nets.people import people_net
 from stabilize.pipeline import measure, motion_look_ahead
@@ -59,13 +60,13 @@ def measure_once(
 def kept_motion(info: MediaInfo, config: Config, matches: bool = True) -> Motion | None:
     """The motion of an earlier run; None where there is none."""
     file = _file(info, config, matches)
-    if file is None or not file.is_file():
+    if file is None or not os.path.isfile(file):  # False also where the folder cannot be read
         return None
     with suppress(OSError):  # of another user, say
         file.touch()
     try:
         return load_motion(file)[0]
-    except MotionError:
+    except (MotionError, InputError):
         return None
 
 
@@ -77,6 +78,7 @@ def _file(info: MediaInfo, config: Config, matches: bool) -> Path | None:
         return None
     try:
         source, status = fingerprint(info.path), info.path.stat()
+        named = [fingerprint(file) for name, file in setting_files(config).items() if name.startswith("motion.")]
     except (InputError, OSError):  # a device, a pipe
         return None
     files = [file for file in CODE.rglob("*") if file.suffix in {".py", ".so", ".pyd"}]
@@ -86,7 +88,7 @@ def _file(info: MediaInfo, config: Config, matches: bool) -> Path | None:
     pictures = info.span, info.video.interlacing, info.video.stereo
     content = (source, os.path.realpath(info.path), status.st_mtime_ns, pictures)
     means = __version__, code, kernels.USED, people_net() is not None
-    facts = (*content, config.motion, motion_look_ahead(config), matches, means)
+    facts = (*content, config.motion, named, motion_look_ahead(config), matches, means)
     return cache_folder("motions", FOLDER_VARIABLE) / f"{hashlib.sha256(repr(facts).encode()).hexdigest()[:32]}.npz"
 
 

@@ -33,15 +33,13 @@ from stabilize.parallel import prefetch
 from stabilize.path.hyperlapse import hastened, solve_hyperlapse
 from stabilize.path.keyframes import values_at
 from stabilize.path.measure import SolvedPath, evidence
-from stabilize.path.solvers import FRAME_SOLVERS, ROTATION_SOLVERS, SOLVERS, check_solver, finished
+from stabilize.path.solvers import FRAME_SOLVERS, ROTATION_SOLVERS, SOLVERS, finished
 from stabilize.path.subject import subject_shake
+from stabilize.preflight import check_output, protect_inputs
 from stabilize.progress import StageProgress
-from stabilize.rendering.backends import open_backend
-from stabilize.rendering.mask import check_mask
-from stabilize.rendering.run import check_networks, render_video
-from stabilize.rendering.size import planned_size, shaped
+from stabilize.rendering.run import render_video
+from stabilize.rendering.size import shaped
 from stabilize.report import Report
-from stabilize.settings import Border
 from stabilize.solution import Solution, timed
 from stabilize.video.fields import with_interlacing
 from stabilize.video.marks import check_flat
@@ -52,7 +50,6 @@ from stabilize.video.probe import MediaInfo, probe
 from stabilize.video.reader import read_luma, read_rgb
 from stabilize.video.retimed import retimed
 from stabilize.video.stereo import one_eye, with_stereo
-from stabilize.video.writer import VideoWriter
 
 if TYPE_CHECKING:
     from gyro.readers import Candidate
@@ -229,6 +226,7 @@ def render(
     """
     config = config or Config()
     info = used_video(source, config)
+    protect_inputs(info, target, config, mask)
     shown = retimed(info, config.render)
     total = len(path.timeline) if shown is info else shown.video.frames
     frame_progress = (lambda done: progress("render", min(done, total), total)) if progress else None
@@ -251,15 +249,16 @@ def stabilize_video(
     A log is used only if it agrees with the visual motion. `mask` is a second output: see `render`.
     `analysis` takes the place of `measure`, `rendering` that of `render`.
 
-    Refused before any work is done: a target that exists (unless the config allows to overwrite it), settings that its
-    container does not allow, a `gyro` that cannot be read, a lens to correct that nothing tells, and a backend that is
-    not installed.
+    Refused before any work is done: an output that is one of the inputs, a target that exists (unless the config allows
+    to overwrite it), settings that its container does not allow, a `gyro` that cannot be read, a lens to correct that
+    nothing tells, and a backend that is not installed.
 
     Several threads of a process may each call this function. OpenCV's threads are left as they are; it is faster
     without them (`cv2.setNumThreads(1)`).
     """
     config = config or Config()
     info = used_video(source, config)
+    protect_inputs(info, target, config, mask, gyro)
     with spool.use_folder_of(target):
         with reopen(info) as video:
             check_output(video, target, config, mask, config.path.output_border)
@@ -294,6 +293,7 @@ def stabilize_path(
     """Like `stabilize_video`, with a path that was solved before: only render."""
     config = config or Config()
     info = used_video(source, config)
+    protect_inputs(info, target, config, mask)
     with reopen(info) as video:
         check_output(video, target, config, mask, solution.path.border)
     with spool.use_folder_of(target):
@@ -320,17 +320,6 @@ def solve_motion(
         log = None if gyro is None else Path(gyro)
         logs = candidate_logs(Path(video if video is not None else ""), log, config.gyro)
     return _solution(motion, logs, config, progress, None if video is None else used_video(video, config))
-
-
-def check_output(video: OpenInput, target: PathLike, config: Config, mask: PathLike | None, border: Border) -> None:
-    """Refuse outputs that cannot be written and a backend that is not installed, before any work is done."""
-    size, shown = planned_size(video.info.video, config.path, config.render), retimed(video.info, config.render)
-    VideoWriter(replace(video, info=shown), target, config.encode, size).dry_run()
-    if mask is not None:
-        check_mask(video.info, mask, target, border, config.encode.overwrite)
-    open_backend(config.render, video.info.video.colour.chroma_location)
-    check_networks(config.render, border, video.info.video)
-    check_solver(config.path.solver)
 
 
 def _solved(

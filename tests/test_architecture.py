@@ -20,8 +20,8 @@ LAYERS = [
     | {"schema", "settings", "caches", "plugins", "kernels"},
     {"fields", "video", "nets"},
     {"motion", "path", "rendering", "fuse", "gyroscope", "gyro_lens"},
-    {"archive", "artifacts", "path_file", "path_page", "config", "report", "solution", "verdict"},
-    {"pipeline", "online", "kept_motions", "preview"},
+    {"archive", "artifacts", "path_file", "path_page", "config", "report", "solution", "verdict", "input_files"},
+    {"pipeline", "online", "kept_motions", "preview", "preflight"},
     {"batches", "streaming", "tuning", "handover"},
     {"cli", "__main__"},
 ]

@@ -10,7 +10,7 @@ import json
 from collections.abc import Sequence
 from pathlib import Path
 
-from localfiles import ReadError, check_target, local_file, write_text
+from localfiles import ReadError, check_files, local_file, write_text
 from localfiles.errors import reason
 from metrics.dataset.run import Outcome
 from metrics.dataset.summary import as_dict, summary_tables
@@ -41,9 +41,9 @@ def prepare(folder: Path, mode: str, inputs: Sequence[Path], overwrite: bool) ->
         (folder / "finished").mkdir(exist_ok=True)
     except (OSError, ValueError) as error:
         raise OutputError(f"{folder}: no folder for results can be created here ({reason(error)})") from error
-    for name, text in result_texts((), mode).items():
-        with file_errors():
-            check_target(folder / name, inputs, overwrite or _is_earlier_result(folder / name, text))
+    texts = {folder / name: text for name, text in result_texts((), mode).items()}
+    with file_errors():
+        check_files(inputs, texts, overwrite, [file for file, text in texts.items() if _is_earlier_result(file, text)])
 
 
 def write_results(folder: Path, texts: dict[str, str], inputs: Sequence[Path], overwrite: bool) -> None:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from itertools import islice, pairwise
 from pathlib import Path
 
@@ -11,7 +11,7 @@ import cv2
 import numpy as np
 
 from stabilize import spool
-from stabilize.batches.jobs import clips
+from stabilize.batches.jobs import LIST_SUFFIX, VIDEO_SUFFIXES, clips
 from stabilize.config import Config
 from stabilize.core import UInt8
 from stabilize.errors import InputError
@@ -22,10 +22,22 @@ from stabilize.motion.sources.klt import klt
 from stabilize.nets.training.footage import Footage
 from stabilize.pipeline import used_video
 from stabilize.progress import StageProgress
+from stabilize.video.pictures import SUFFIXES
 from stabilize.video.reader import read_rgb
 
 CLIP_FRAMES_MIN = 30  # rather fewer clips than less of each
 HELD_OUT_EVERY = 5
+_FOOTAGE_ENDINGS = (*VIDEO_SUFFIXES, *SUFFIXES, "list.txt")  # the last: the scene lists of Vimeo-90k
+
+
+def footage_files(sources: Iterable[Path]) -> Iterator[Path]:
+    """Yield the files that training may read: the sources, the clips of lists, and the footage below folders."""
+    for source in sources:
+        yield source
+        if source.suffix.lower() == LIST_SUFFIX:
+            yield from (job.source for job in clips([source], Path(os.devnull), Config()))
+        for place, _, names in os.walk(source):
+            yield from (Path(place, name) for name in names if name.lower().endswith(_FOOTAGE_ENDINGS))
 
 
 def read_footage(

@@ -5,8 +5,7 @@ from __future__ import annotations
 import hashlib
 import json
 import os
-import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
 
@@ -14,17 +13,19 @@ from gyro.readers import logs_beside
 from localfiles.lists import Row, read_list
 from stabilize import __version__
 from stabilize.artifacts import fingerprint
+from stabilize.batches.clip_list import GYRO, OUTPUT, SOURCE, ignored_columns, row_config
 from stabilize.batches.tuned import output_name, read_tuned, with_values
-from stabilize.config import Config, to_toml, with_settings
+from stabilize.config import Config, to_toml
 from stabilize.errors import InputError, UsageError, file_errors
+from stabilize.input_files import setting_files
 from stabilize.video.containers import CONTAINERS, output_suffix
 
 LEDGER = "stabilize-batch.jsonl"  # in the folder of a batch's results
 VIDEO_SUFFIXES = frozenset({*CONTAINERS, ".mpg", ".mpeg", ".wmv", ".insv"})  # of files that are taken from a folder
 LIST_SUFFIX = ".csv"
 LIST_BYTES_MAX = 1 << 24
-SOURCE, OUTPUT, GYRO = "source", "output", "gyro"  # columns of a list; all others are settings
-_DECIMAL_COMMA = re.compile(r"\A([+-]?\d+),(\d+)\Z")
+Note = Callable[[str], None]
+"""Called with a remark for the user."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -41,11 +42,12 @@ class Job:
     """A gyroscope log; None: one beside or inside the video, if there is one."""
 
     def key(self) -> str:
-        """Of the input, its logs, the settings and the version: what has the same key need not be made again.
+        """Of the input, its logs, the settings, their files and the version: the same key gives the same output.
 
         Raises InputError for a file that cannot be read.
         """
-        files = [fingerprint(file).sha256 for file in (self.source, *self.logs())]
+        named = filter(os.path.isfile, setting_files(self.config).values())  # a missing one may not be needed
+        files = [fingerprint(file).sha256 for file in (self.source, *self.logs(), *named)]
         encode = replace(self.config.encode, overwrite=False)
         facts = [__version__, to_toml(replace(self.config, encode=encode)), *files]
         return hashlib.sha256(json.dumps(facts).encode()).hexdigest()
@@ -59,18 +61,24 @@ class Job:
 
 def replacing(job: Job) -> Job:
     """The same job, which may replace the file at its target."""
-    return replace(job, config=replace(job.config, encode=replace(job.config.encode, overwrite=True)))
+    return replace(job, config=with_overwrite(job.config))
 
 
-def find_jobs(sources: Sequence[Path], folder: Path, config: Config) -> list[Job]:
+def with_overwrite(config: Config) -> Config:
+    """Return the same settings, with permission to replace an existing output."""
+    return replace(config, encode=replace(config.encode, overwrite=True))
+
+
+def find_jobs(sources: Sequence[Path], folder: Path, config: Config, *, note: Note | None = None) -> list[Job]:
     """The clips of `sources`: videos, folders with all that is below them, and lists (.csv).
 
     Results keep their names and lie in `folder` as the clips of a folder do in that; where two would be the same, as
     of two cards, all lie there as the clips do below the folder that they share. A list has the column `source`, and
     may have `output`, `gyro` and any setting by its full name; its paths start at its own folder, `output` at `folder`.
+    Other columns are ignored, and `note` is called with their names.
     Raises InputError where there is no video or a list cannot be read, UsageError where two have the same output.
     """
-    jobs = clips(sources, folder, config)
+    jobs = clips(sources, folder, config, note=note)
     if _same_target(jobs):
         jobs = clips(sources, folder, config, _shared_folder(jobs))
     if clash := _same_target(jobs):
@@ -85,9 +93,11 @@ def with_tuned(jobs: Sequence[Job], folder: Path) -> list[Job]:
     return [replace(job, config=with_values(job.config, values)) if values else job for job, values in chosen]
 
 
-def clips(sources: Sequence[Path], folder: Path, config: Config, home: Path | None = None) -> list[Job]:
+def clips(
+    sources: Sequence[Path], folder: Path, config: Config, home: Path | None = None, *, note: Note | None = None
+) -> list[Job]:
     """Like `find_jobs`, but several may have the same output. Results lie in `folder` as the clips do in `home`."""
-    jobs = [job for source in sources for job in _jobs(source, folder, config, home)]
+    jobs = [job for source in sources for job in _jobs(source, folder, config, home, note)]
     if not jobs:
         raise InputError(f"no videos in {', '.join(map(str, sources))}")
     return jobs
@@ -106,9 +116,9 @@ def _shared_folder(jobs: Sequence[Job]) -> Path | None:
         return None
 
 
-def _jobs(source: Path, folder: Path, config: Config, home: Path | None) -> Iterator[Job]:
+def _jobs(source: Path, folder: Path, config: Config, home: Path | None, note: Note | None) -> Iterator[Job]:
     if source.suffix.lower() == LIST_SUFFIX:
-        yield from _listed(source, folder, config, home)
+        yield from _listed(source, folder, config, home, note)
     elif os.path.isdir(source):  # (Path's own raises OSError where a name is too long)
         for video in _videos(source, folder):
             yield Job(video, _target(video, home or source, folder, config), config)
@@ -141,11 +151,14 @@ def _target(video: Path, home: Path, folder: Path, config: Config) -> Path:
     return wanted.with_suffix(output_suffix(wanted, config.encode.codec))
 
 
-def _listed(path: Path, folder: Path, config: Config, home: Path | None) -> Iterator[Job]:
+def _listed(path: Path, folder: Path, config: Config, home: Path | None, note: Note | None) -> Iterator[Job]:
     with file_errors():
         rows = read_list(path, LIST_BYTES_MAX, "list of clips", [SOURCE])
     if rows is None:
         raise UsageError(f"{path}: a line above the clips must name the columns, one of them `{SOURCE}`")
+    if note and (ignored := ignored_columns(rows)):
+        known = f"{SOURCE}, {OUTPUT}, {GYRO}, and settings by their full names, such as path.smoothness_s"
+        note(f"{path}: ignored columns: {', '.join(ignored)} (a list can have {known})")
     for row in rows:
         try:
             yield _listed_job(row, folder, config, home)
@@ -158,9 +171,7 @@ def _listed_job(row: Row, folder: Path, config: Config, home: Path | None) -> Jo
         raise UsageError(f"has no {SOURCE}")
     with file_errors():
         source, gyro = row.file(SOURCE), row.file(GYRO) if GYRO in row.cells else None
-    settings = {name: cell for name, cell in row.cells.items() if name not in {SOURCE, OUTPUT, GYRO}}
-    settings = {name: _DECIMAL_COMMA.sub(r"\1.\2", cell) for name, cell in settings.items()}
-    config = with_settings(config, [f"{name}={cell}" for name, cell in settings.items()])
+    config = row_config(row, config)
     output = row.cells.get(OUTPUT)
     target = folder / output if output else _target(source, home or source.parent, folder, config)
     return Job(source, target, config, gyro)

@@ -10,10 +10,11 @@ import json
 import os
 import time
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Any, BinaryIO
 
+from localfiles.errors import DISK_FULL
 from stabilize.batches.jobs import LEDGER, Job
 from stabilize.batches.tuned import output_name
 from stabilize.errors import OutputError
@@ -100,8 +101,12 @@ def _ends_with_newline(file: BinaryIO) -> bool:
 @contextmanager
 def open_ledger(folder: Path) -> Iterator[Ledger]:
     """The ledger of an output folder, which is made where it is missing. Raises OutputError."""
-    with _opened(folder / LEDGER) as file:
+    file = _opened(folder / LEDGER)
+    try:
         yield Ledger(file, folder)
+    finally:
+        with suppress(OSError):  # closing tries again to write a line whose failure has been reported
+            file.close()
 
 
 def _opened(path: Path) -> BinaryIO:
@@ -122,4 +127,5 @@ def _write_errors(path: object) -> Iterator[None]:
     try:
         yield
     except OSError as error:
-        raise OutputError(f"{path}: cannot be written ({error.strerror})") from error
+        advice = "; free some space and run the same command again to resume" if error.errno in DISK_FULL else ""
+        raise OutputError(f"{path}: cannot be written ({error.strerror}){advice}") from error

@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-import csv
-import io
 import os
 from collections.abc import Sequence
 from dataclasses import replace
 from pathlib import Path
 
-from stabilize.batches.jobs import GYRO, SOURCE, Job
+from localfiles.text import csv_path
+from stabilize.batches.clip_list import GYRO, SOURCE
+from stabilize.batches.jobs import Job
 from stabilize.gyroscope.folder import FoundLog, find_folder_logs
 from stabilize.progress import FrameProgress
 
@@ -24,10 +24,7 @@ def with_logs(jobs: Sequence[Job], logs: Path, progress: FrameProgress | None = 
 
 def list_of_logs(videos: Sequence[Path], logs: Sequence[FoundLog | None], home: Path) -> str:
     """A list of videos and their logs for `find_jobs`, to be written into the folder `home`."""
-    text = io.StringIO()
-    rows = csv.writer(text, lineterminator="\n")
-    rows.writerow([SOURCE, GYRO])
+    rows = [(SOURCE, GYRO)]
     for video, one in zip(videos, logs, strict=True):
-        log = "" if one is None else os.path.relpath(one.log, home)
-        rows.writerow([os.path.relpath(video, home), log])
-    return text.getvalue()
+        rows.append((os.path.relpath(video, home), "" if one is None else os.path.relpath(one.log, home)))
+    return "".join(",".join(map(csv_path, row)) + "\n" for row in rows)

@@ -19,8 +19,9 @@ from localfiles.reading import PathLike
 from stabilize import pipeline
 from stabilize.config import Config
 from stabilize.core import Motion
-from stabilize.errors import UsageError
+from stabilize.errors import UsageError, file_errors
 from stabilize.gyroscope.stretches import compared_stretches
+from stabilize.input_files import with_absolute_files
 from stabilize.motion.estimate import estimate_part
 from stabilize.motion.observation import FrameMotion
 from stabilize.motion.parts import PART_S, WARM_UP_S
@@ -61,6 +62,7 @@ def stabilize_in_parts(
     """
     if config.render.has_own_times:
         raise UsageError("--slow, --speed, --fps and --hyperlapse are rendered by one process: leave --workers out")
+    config = with_absolute_files(config)
     analysis, rendering = partial(_analyse, executor), partial(_render, executor, segments)
     return pipeline.stabilize_video(source, target, config, progress, gyro, analysis=analysis, rendering=rendering)
 
@@ -124,7 +126,7 @@ def _render(  # noqa: PLR0917
     count = max(1, min(segments, frames // SEGMENT_FRAMES_MIN))
     borders = [frames * i // count for i in range(count + 1)]
     plan = plan_output(info, target, config.encode, output_size(info, path, config.render))
-    with temporary_folder(Path(target).absolute().parent) as place:
+    with file_errors(), temporary_folder(Path(target).absolute().parent) as place:
         saved, files = place / "path.npz", [place / f"{number}.segment" for number in range(count)]
         save_path(path, solution.evidence, saved)
         tasks = [

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from concurrent.futures import Future
 from contextlib import ExitStack
 from dataclasses import asdict, dataclass
@@ -10,14 +10,18 @@ from pathlib import Path
 from queue import SimpleQueue
 from typing import Literal
 
+from localfiles.collisions import File, check_distinct
 from localfiles.writing import write_text
-from stabilize.batches.jobs import Job, replacing
+from stabilize.batches.jobs import LEDGER, Job, replacing
 from stabilize.batches.ledger import FAILED, STARTED, Ledger, open_ledger
 from stabilize.batches.memory import memory_bytes, usable_memory_bytes
 from stabilize.batches.page import page
+from stabilize.batches.tuned import TUNED
 from stabilize.batches.worker import Ended, Progress
 from stabilize.batches.workers import Workers, cluster, processes
 from stabilize.errors import ClusterError, StabilizeError, file_errors
+from stabilize.input_files import clip_files
+from stabilize.nets.weights import stored_files
 from stabilize.report import Report
 from stabilize.verdict import verdict
 
@@ -53,6 +57,16 @@ class _Running:
     """Memory that it needs."""
 
 
+def check_jobs(jobs: Sequence[Job], folder: Path, inputs: Iterable[File] = ()) -> None:
+    """Raise UsageError if an output of a batch is another output, an input of any of its clips, or one of `inputs`.
+
+    An output that exists or cannot be written is not refused here: it fails only its own clip.
+    """
+    read = [*inputs, *stored_files(), *(file for job in jobs for file in clip_files(job.source, job.config, job.gyro))]
+    with file_errors():
+        check_distinct(read, [*(job.target for job in jobs), *(folder / name for name in (LEDGER, PAGE, TUNED))])
+
+
 def batch(
     jobs: Sequence[Job],
     folder: Path,
@@ -69,9 +83,10 @@ def batch(
     does not end the others. `at_once` is how many clips run at the same
     time, as long as all together need no more than `memory_max_bytes`; None: as the machine allows. With the address of
     a `scheduler` of Dask, or "local", they run on its workers, without `progress`.
-    Raises OutputError where the ledger cannot be written, or another batch has it; ClusterError where no scheduler
-    answers, or it has gone.
+    Raises UsageError, before any work, where an output is an input of any clip; OutputError where the ledger cannot be
+    written, or another batch has it; ClusterError where no scheduler answers, or it has gone.
     """
+    check_jobs(jobs, folder)
     events: SimpleQueue[Event] = SimpleQueue()
     with ExitStack() as stack:
         ledger = stack.enter_context(open_ledger(folder))

@@ -10,7 +10,7 @@ import logging
 import os
 import threading
 from collections.abc import Callable, Iterator
-from concurrent.futures import Executor, Future, ThreadPoolExecutor
+from concurrent.futures import CancelledError, Executor, Future, ThreadPoolExecutor
 from contextlib import AbstractContextManager, ExitStack, contextmanager
 from dataclasses import dataclass, replace
 from pathlib import Path
@@ -19,7 +19,8 @@ from typing import Any
 from localfiles.processes import process_pool
 from stabilize.batches.jobs import Job, replacing
 from stabilize.batches.worker import Ended, Progress, steadied
-from stabilize.errors import ClusterError
+from stabilize.errors import ClusterError, StabilizeError
+from stabilize.input_files import with_absolute_files
 from stabilize.parallel import prepare_process, usable_cores
 
 CORES_PER_CLIP = 2  # a single clip keeps so many busy most of the time
@@ -74,11 +75,11 @@ def process_executor(count: int) -> AbstractContextManager[Executor]:
 def cluster_executor(scheduler: str, count: int | None) -> Iterator[Executor]:
     """The workers of a scheduler of Dask, by its address; "local" starts one here, with `count` workers.
 
-    What a lost worker had is begun again by another. Raises ClusterError.
+    What a lost worker had is begun again by another. Raises ClusterError, also if the scheduler is lost later.
     """
     try:
         import dask
-        from distributed import Client, LocalCluster
+        from distributed import Client, KilledWorker, LocalCluster
     except ImportError as error:
         raise ClusterError("a scheduler needs Dask: pip install 'stabilize-video[cluster]'") from error
     logging.getLogger("distributed").setLevel(logging.CRITICAL)  # what it logs of a lost scheduler is said by our error
@@ -91,14 +92,22 @@ def cluster_executor(scheduler: str, count: int | None) -> Iterator[Executor]:
             client = stack.enter_context(Client(address, timeout=CONNECT_S, set_as_default=False))
         except (OSError, ValueError) as error:
             raise ClusterError(f"{scheduler}: no scheduler answers there ({error})") from error
-        yield client.get_executor()
+        try:
+            yield client.get_executor()
+        except KilledWorker as error:
+            raise ClusterError(f"{scheduler}: the workers were lost repeatedly; do they have enough memory?") from error
+        except Exception as error:
+            # Dask cancels the pending tasks, and refuses new ones with errors of several types.
+            is_lost = isinstance(error, CancelledError) or client.status != "running"
+            if is_lost and not isinstance(error, StabilizeError):
+                raise ClusterError(f"{scheduler}: the scheduler has gone; run the same command again") from error
+            raise
 
 
 def _with_whole_paths(job: Job) -> Job:
     """A worker runs in another folder."""
     gyro = None if job.gyro is None else _whole(job.gyro)
-    lens = None if job.config.gyro.lens is None else os.path.abspath(job.config.gyro.lens)
-    config = replace(job.config, gyro=replace(job.config.gyro, lens=lens))
+    config = with_absolute_files(job.config)
     return replace(job, source=_whole(job.source), target=_whole(job.target), config=config, gyro=gyro)
 
 

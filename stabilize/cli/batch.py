@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
-from dataclasses import asdict
+from dataclasses import asdict, dataclass
+from functools import cache
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any
 
@@ -79,6 +80,18 @@ class BatchError(StabilizeError):
     exit_code = 7
 
 
+@dataclass(frozen=True, slots=True)
+class Request:
+    """The files and settings that the command line gives for a batch."""
+
+    sources: list[Path]
+    output: Path | None
+    config: Config
+    config_file: Path | None = None
+    logs: Path | None = None
+    """Folder of gyroscope logs."""
+
+
 @with_settings_options("decode", "motion", "gyro", "fuse", "path", "render", "encode")
 def batch(
     sources: Sources = None,
@@ -103,68 +116,59 @@ def batch(
         raise UsageError("the videos are missing (SRC...)")
     memory_max_bytes = None if max_memory is None else round(max_memory * 1e9)
     limits = {"at_once": at_once, "memory_max_bytes": memory_max_bytes, "scheduler": scheduler}
+    request = Request(sources, output, config, choices.file, logs)
     if tune:
         if watch or as_json:
             raise UsageError("--tune waits for you when all clips are done: leave --watch and --json out")
-        _tune_clips(sources, _folder(output), config, quiet, logs, port=port, browser=browser, **limits)
+        _tune_clips(request, quiet, port=port, browser=browser, **limits)
         return
     steady = watch_clips if watch else steady_clips
-    steady(sources, output, config, quiet, as_json, logs, **limits)
+    steady(request, quiet, as_json, **limits)
 
 
-def steady_clips(  # noqa: PLR0917
-    sources: list[Path],
-    output: Path | None,
-    config: Config,
-    quiet: bool,
-    as_json: bool,
-    logs: Path | None = None,
-    **limits: Any,
-) -> None:
-    """Steady all clips of `sources` into a folder, show the results, and raise BatchError where any failed."""
-    from stabilize.batches.jobs import find_jobs
-
-    output = _folder(output)
-    _steady(find_jobs(sources, output, config), output, quiet, as_json, logs, **limits)
+def steady_clips(request: Request, quiet: bool, as_json: bool, **limits: Any) -> None:
+    """Steady all clips into a folder, show the results, and raise BatchError where any failed."""
+    _steady(_job_finder(request)(), _folder(request.output), quiet, as_json, request.logs, **limits)
 
 
-def watch_clips(  # noqa: PLR0917
-    sources: list[Path],
-    output: Path | None,
-    config: Config,
-    quiet: bool,
-    as_json: bool,
-    logs: Path | None,
-    **limits: Any,
-) -> None:
+def watch_clips(request: Request, quiet: bool, as_json: bool, **limits: Any) -> None:
     """Steady the clips of folders as they arrive. Ends only by a signal."""
-    from stabilize.batches.jobs import find_jobs
     from stabilize.batches.watch import arriving
 
-    folder = _folder(output)
-    for jobs in arriving(lambda: find_jobs(sources, folder, config)):
+    for jobs in arriving(_job_finder(request)):
         try:
-            _steady(jobs, folder, quiet, as_json, logs, **limits)
+            _steady(jobs, _folder(request.output), quiet, as_json, request.logs, **limits)
         except BatchError as error:
             complain(str(error))
 
 
-def _tune_clips(
-    sources: list[Path],
-    folder: Path,
-    config: Config,
-    quiet: bool,
-    logs: Path | None,
-    *,
-    port: int,
-    browser: bool,
-    **limits: Any,
-) -> None:
-    """Steady all clips, serve their page, and steady those again that were tuned there."""
-    from stabilize.batches.jobs import find_jobs, with_tuned
+def _job_finder(request: Request) -> Callable[[], list[Job]]:
+    """Return a function that finds the clips and checks all files of the batch. It prints each note once."""
+    from stabilize.batches.jobs import find_jobs
+    from stabilize.batches.run import check_jobs
 
+    folder, inputs = _folder(request.output), [*request.sources, request.config_file]
+    if request.logs is not None:
+        from stabilize.gyroscope.folder import folder_log_files
+
+        inputs += folder_log_files(request.logs)
+    note = cache(lambda text: complain(f"note: {text}"))
+
+    def find() -> list[Job]:
+        jobs = find_jobs(request.sources, folder, request.config, note=note)
+        check_jobs(jobs, folder, inputs)
+        return jobs
+
+    return find
+
+
+def _tune_clips(request: Request, quiet: bool, *, port: int, browser: bool, **limits: Any) -> None:
+    """Steady all clips, serve their page, and steady those again that were tuned there."""
+    from stabilize.batches.jobs import with_tuned
+
+    folder = _folder(request.output)
     check_libraries()
-    jobs, failure = _with_logs(find_jobs(sources, folder, config), logs, not quiet), None
+    jobs, failure = _with_logs(_job_finder(request)(), request.logs, not quiet), None
     try:
         _steady(jobs, folder, quiet, False, None, **limits)
     except BatchError as error:  # other settings may help

@@ -8,10 +8,10 @@ from typing import Annotated
 
 import typer
 
-from localfiles import check_target
+from localfiles import check_files
 from stabilize.cli import saved
 from stabilize.cli.forecast import say_forecast
-from stabilize.cli.inputs import find_sequence, video_file, with_rate
+from stabilize.cli.inputs import base_name, find_sequence, source_files, video_file, with_rate
 from stabilize.cli.options import Choices, with_settings_options
 from stabilize.errors import UsageError, file_errors
 from stabilize.parallel import prepare_process
@@ -107,16 +107,18 @@ def analyse(
 ) -> None:
     """Measure the motion of a video and save it for `solve` and `render`."""
     source, config = require_video(source), choices.resolve()
-    opened = context.with_resource(video_file(source, find_sequence([source]), output, config))
+    pictures = find_sequence([source])
+    name = base_name(source, pictures)
+    target = output or name.with_name(f"{name.stem}_motion.npz")
+    with file_errors():
+        check_files([choices.file, *source_files(source, pictures, config)], [target], overwrite)
+    opened = context.with_resource(video_file(source, pictures, output, config))
     from stabilize import pipeline, spool
     from stabilize.artifacts import fingerprint, save_motion
     from stabilize.cli.progress import progress
     from stabilize.cli.summary import show_motion
 
     info = pipeline.used_video(opened.file, config)  # first, because it refuses pipes: hashing one would wait forever
-    target = output or opened.name.with_name(f"{opened.name.stem}_motion.npz")
-    with file_errors():
-        check_target(target, [info.path], overwrite)
     origin = fingerprint(info.path)
     prepare_process()
     with spool.use_folder_of(target), progress(not (quiet or as_json)) as step:
@@ -145,6 +147,7 @@ def solve(
     from stabilize.artifacts import fingerprint, load_motion
     from stabilize.cli.progress import progress
     from stabilize.cli.summary import show_path
+    from stabilize.input_files import run_inputs
     from stabilize.path_file import save_path
 
     if not saved.is_trf(motion):
@@ -157,7 +160,7 @@ def solve(
         loaded, origin = saved.motion_of(motion, pipeline.used_video(video, config), config), fingerprint(video)
     target = output or motion.with_name(f"{motion.stem.removesuffix('_motion')}_path.npz")
     with file_errors():
-        check_target(target, [path for path in (motion, video, gyro) if path is not None], overwrite)
+        check_files([motion, choices.file, *run_inputs(video, config, gyro)], [target], overwrite)
     with spool.use_folder_of(target), progress(not (quiet or as_json)) as step:
         solution = pipeline.solve_motion(loaded, config, video=video, gyro=gyro, progress=step)
         save_path(solution.path, solution.evidence, target, origin, overwrite=overwrite)
@@ -195,11 +198,19 @@ def render(
     from stabilize.cli.plan import plan
     from stabilize.cli.progress import progress
     from stabilize.cli.summary import show_report
-    from stabilize.video.containers import default_output
+    from stabilize.video.containers import container_of, default_output, output_suffix
     from stabilize.video.fields import with_interlacing
     from stabilize.video.probe import probe
 
-    opened = context.with_resource(video_file(source, find_sequence([source]), output, config))
+    pictures = find_sequence([source])
+    name, codec = base_name(source, pictures), config.encode.codec
+    shaken = name.with_name(f"{name.stem}_shaken{output_suffix(name, codec)}")
+    output = output or (shaken if inverse else default_output(name.absolute(), codec))
+    container_of(output)  # an unknown format is a usage error, whatever lies at that name
+    with file_errors():
+        inputs = [motion, path, video, choices.file, *source_files(source, pictures, config, gyro)]
+        check_files(inputs, [output, mask], config.encode.overwrite)
+    opened = context.with_resource(video_file(source, pictures, output, config))
     if inverse and path is not None:
         from stabilize.cli.inverse import shake_again
 
@@ -208,7 +219,6 @@ def render(
     config = with_rate(config, opened.pictures)
     info = with_interlacing(probe(opened.file), config.decode)
     solution = None if path is None else saved.solution_of(path, info.path)
-    output = output or default_output(opened.name.absolute(), config.encode.codec)
     target = plan(info, output, config).output.target
     prepare_process()
     if not (quiet or as_json):

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 
 from localfiles.terminal import complain, say, say_json
-from localfiles.writing import check_target, write_bytes
+from localfiles.writing import check_files, write_bytes
 from stabilize.cli.commands import Json, Overwrite, Quiet
 from stabilize.cli.progress import progress
 from stabilize.cli.text import say_table
@@ -51,14 +51,17 @@ def export(
 ) -> None:
     """Write a network as an ONNX file, which runs without PyTorch."""
     _check(net, int8, clip)
-    target, inputs = output or Path(f"{net}.onnx"), [clip] if clip else []
+    from stabilize.batches.footage import footage_files
+    from stabilize.nets.weights import stored_files
+
+    target = output or Path(f"{net}.onnx")
     if target.suffix.lower() != ".onnx":
         raise UsageError(f"{target}: the name must end in .onnx")
     with file_errors():
-        check_target(target, inputs, overwrite)
+        check_files([*stored_files(), *footage_files([clip] if clip else [])], [target], overwrite)
     model, found = _exported(net, int8, clip, shown=not (quiet or as_json))
     with file_errors():
-        write_bytes(target, model, inputs, overwrite)
+        write_bytes(target, model, overwrite=overwrite)
     unit = "px" if net in FLOWS else "levels of 255"
     if as_json:
         say_json({"output": target, "network": net, "int8": int8, "bytes": len(model), "unit": unit} | asdict(found))

@@ -49,9 +49,11 @@ def sync(  # noqa: PLR0917
     Exit code 1 if log and video disagree.
     """
     from gyro.readers import Candidate, find_logs, read_log, side_files
+    from gyro.readers.companions import log_files
 
     options = logs.read_options(columns, gyro_units, accel_units, time_unit, log_format)
-    inputs = [path for path in (video, log, lens, *side_files(video)) if path is not None]
+    inputs = [video, *([lens] if lens else [])]
+    inputs += [file for one in (log, *side_files(video)) if one is not None for file in log_files(one)]
     if plot is not None:
         from gyro.plot import check_ending, plot_sync
 
@@ -60,7 +62,7 @@ def sync(  # noqa: PLR0917
     candidates = find_logs(video, options) if log is None else [Candidate(read_log(log, options))]
     match, notes = _match_video(video, candidates, focal_px, lens)
     if plot is not None:
-        plot_sync(match, plot, [*inputs, *match.log.files], overwrite)
+        plot_sync(match, plot, inputs, overwrite)
     if as_json:
         logs.say_json(logs.sync_facts(match, notes))
     else:
@@ -88,13 +90,13 @@ def export(  # noqa: PLR0917
     from gyro.errors import UsageError
     from gyro.export import write_gcsv, write_path
     from gyro.readers import read_log
+    from gyro.readers.companions import log_files
 
     if output.suffix.lower() not in (".gcsv", ".csv", ".json"):
         raise UsageError(f"{output}: export writes .gcsv, .csv or .json")
-    logs.check_output(output, [log, *([video] if video else [])], overwrite)
+    inputs = [*log_files(log), *([video] if video else [])]
+    logs.check_output(output, inputs, overwrite)
     gyro_log = read_log(log, logs.read_options(columns, gyro_units, accel_units, time_unit, log_format))
-    inputs = [*map(Path, gyro_log.files), *([video] if video else [])]
-    logs.check_output(output, inputs, overwrite)  # again: a log may consist of several files
     if output.suffix.lower() == ".gcsv":
         write_gcsv(gyro_log, output, inputs, overwrite)
     else:
@@ -117,20 +119,22 @@ def match(
 
     The motion of a video's beginning and end is compared with that of all logs.
     """
+    from gyro.errors import file_errors
     from localfiles import write_bytes
     from stabilize.batches.jobs import clips
     from stabilize.batches.logs import list_of_logs
     from stabilize.cli.progress import progress
     from stabilize.config import Config
-    from stabilize.gyroscope.folder import find_folder_logs
+    from stabilize.gyroscope.folder import find_folder_logs, folder_log_files
 
     videos = [job.source for job in clips(sources, Path(), Config())]
     if output is not None:
-        logs.check_output(output, videos, overwrite)
+        logs.check_output(output, [*sources, *videos, *folder_log_files(folder)], overwrite)
     with progress(not as_json, "videos") as step:
         found = find_folder_logs(videos, folder, step and (lambda done: step("compare", done, len(videos))))
     if output is not None:
-        write_bytes(output, os.fsencode(list_of_logs(videos, found, output.parent)), videos, overwrite)
+        with file_errors():
+            write_bytes(output, os.fsencode(list_of_logs(videos, found, output.parent)), overwrite=overwrite)
     if as_json:
         facts = [{} if one is None else asdict(one) for one in found]
         logs.say_json([{"video": video, "log": None} | fact for video, fact in zip(videos, facts, strict=True)])

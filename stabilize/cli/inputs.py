@@ -9,12 +9,16 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from localfiles import local_file
+from localfiles.collisions import STDIN, File
 from localfiles.leftovers import temporary_folder
-from stabilize.errors import UsageError
+from stabilize.errors import UsageError, file_errors
 
 if TYPE_CHECKING:
     from stabilize.config import Config
     from stabilize.video.pictures import Pictures
+
+PIPE = "-"  # standard input or output
 
 
 @dataclass(frozen=True, slots=True)
@@ -36,13 +40,31 @@ def video_file(source: Path, pictures: Pictures | None, output: Path | None, con
         return
     from stabilize.video.pictures import write_pictures
 
-    place = pictures.pattern.absolute().parent
-    name = place.with_suffix(".mp4") if os.path.isdir(source) else place / f"{pictures.stem}.mp4"
+    name = base_name(source, pictures)
     near = (output or name).absolute().parent
-    with temporary_folder(near if os.access(near, os.W_OK) else None) as folder:
+    with file_errors(), temporary_folder(near if os.access(near, os.W_OK) else None) as folder:
         file = folder / f"{pictures.stem} {pictures.numbers[0]} to {pictures.numbers[-1]}.mov"
         write_pictures(pictures, config.decode.fps, file)
         yield Input(file, name, pictures)
+
+
+def base_name(source: Path, pictures: Pictures | None) -> Path:
+    """Return the path that default outputs are named after (`Input.name`). Raises InputError for a missing video."""
+    if pictures is None:
+        with file_errors():
+            local_file(source)
+        return source
+    place = pictures.pattern.absolute().parent
+    return place.with_suffix(".mp4") if os.path.isdir(source) else place / f"{pictures.stem}.mp4"
+
+
+def source_files(source: Path, pictures: Pictures | None, config: Config, gyro: Path | None = None) -> list[File]:
+    """Return all files that are read for a video, an image sequence or standard input."""
+    from stabilize.input_files import run_inputs
+
+    if pictures is not None:
+        return [*pictures.files, *run_inputs(None, config, gyro)]
+    return [STDIN if str(source) == PIPE else None, *run_inputs(source, config, gyro)]
 
 
 def find_sequence(sources: Sequence[Path]) -> Pictures | None:

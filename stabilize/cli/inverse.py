@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from localfiles import check_target
 from localfiles.terminal import say, say_json
 from stabilize.artifacts import fingerprint
 from stabilize.cli.inputs import Input
@@ -12,12 +11,11 @@ from stabilize.cli.options import Choices
 from stabilize.cli.progress import progress
 from stabilize.cli.saved import check_origin
 from stabilize.cli.summary import show_warnings
-from stabilize.errors import UsageError, file_errors
+from stabilize.errors import UsageError
 from stabilize.handover.inverse import render_inverse
 from stabilize.parallel import prepare_process
 from stabilize.path_file import load_path
 from stabilize.pipeline import used_video
-from stabilize.video.containers import output_suffix
 from stabilize.video.fields import with_interlacing
 from stabilize.video.probe import probe
 
@@ -25,7 +23,7 @@ USED = {"render.interpolation", "render.backend", "render.device"}  # of the set
 
 
 def shake_again(
-    edited: Input, file: Path, video: Path | None, output: Path | None, *, choices: Choices, quiet: bool, as_json: bool
+    edited: Input, file: Path, video: Path | None, target: Path, *, choices: Choices, quiet: bool, as_json: bool
 ) -> None:
     """Write the edited video with the shake that the path in `file` has removed from `video`."""
     if unused := sorted(name for name in choices.named - USED if name.startswith("render.")):
@@ -37,10 +35,6 @@ def shake_again(
     if video is not None:
         filmed = with_interlacing(probe(video), config.decode)
         check_origin(video, origin, file)
-    suffix = output_suffix(edited.name, config.encode.codec)
-    target = output or edited.name.with_name(f"{edited.name.stem}_shaken{suffix}")
-    with file_errors():
-        check_target(target, [one for one in (info.path, file, video) if one is not None], config.encode.overwrite)
     prepare_process()
     with progress(not (quiet or as_json)) as step:
         frames, warnings = render_inverse(info, path, target, config, filmed=filmed, progress=step)

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
+from localfiles.collisions import STDIN
 from localfiles.terminal import complain, say_json
 from stabilize.cli.commands import Json, Overwrite, Quiet
 from stabilize.cli.options import Choices, with_settings_options
@@ -94,6 +95,7 @@ def live(
     as_json: Json = False,
 ) -> None:
     """Stabilise video while it is filmed; each frame comes --look-ahead frames later. Ctrl-C ends it."""
+    from stabilize.input_files import run_inputs
     from stabilize.parallel import prepare_process
     from stabilize.streaming.feed import Feed
     from stabilize.streaming.relay import relay
@@ -107,7 +109,8 @@ def live(
         if as_json:
             raise UsageError("--json and the video would both go to standard output; add -o FILE")
     found = find_source(source, follow, patience_s, fps)
-    check_sink(output, found.path, config.encode.overwrite)
+    inputs = [STDIN if source == "-" else None, choices.file, *run_inputs(found.path, config)]
+    check_sink(output, inputs, config.encode.overwrite)
     prepare_process()
     stopped, report = threading.Event(), _Report(not (quiet or as_json))
     feed = Feed(found, patience_s, complain, lambda: stopped.is_set() or (output == STDOUT and _reader_has_gone()))

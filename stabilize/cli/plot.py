@@ -25,13 +25,13 @@ Page = Annotated[
 
 def plot(paths: Paths, output: Page = None, overwrite: Overwrite = False) -> None:
     """Show saved paths side by side: how the picture moves, and what each edge loses."""
-    from localfiles.writing import check_target, write_text
+    from localfiles.writing import check_files, write_text
     from stabilize.path_file import load_path
     from stabilize.path_page import path_page
 
     target = output or paths[0].with_suffix(".html")
     with file_errors():
-        check_target(target, paths, overwrite)
+        check_files(paths, [target], overwrite)
     loaded = {str(file): load_path(file)[0] for file in paths}
     with file_errors():
         write_text(target, path_page(loaded), paths, overwrite)

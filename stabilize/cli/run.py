@@ -13,12 +13,12 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from localfiles import check_target
+from localfiles import check_files
 from localfiles.leftovers import temporary_folder
 from localfiles.terminal import complain
 from stabilize.cli.commands import Gyro, Json, Mask, Output, Overwrite, Quiet, Scheduler, require_video
 from stabilize.cli.forecast import say_forecast
-from stabilize.cli.inputs import Input, describe, find_sequence, video_file, with_rate
+from stabilize.cli.inputs import PIPE, Input, base_name, describe, find_sequence, source_files, video_file, with_rate
 from stabilize.cli.options import Choices, parse_clock, with_settings_options
 from stabilize.cli.progress import duration
 from stabilize.errors import UsageError, file_errors
@@ -29,10 +29,10 @@ if TYPE_CHECKING:
     from stabilize.config import Config
     from stabilize.progress import StageProgress
     from stabilize.report import Report
+    from stabilize.video.pictures import Pictures
     from stabilize.video.probe import MediaInfo
 
 PREVIEW_S_MAX = 600
-PIPE = "-"  # standard input or output
 Inputs = Annotated[
     list[Path] | None,
     typer.Argument(
@@ -92,24 +92,23 @@ def run(
     as_json: Json = False,
 ) -> None:
     """Stabilise a video; audio, metadata and everything else in the file is kept."""
-    from stabilize.video.pictures import is_pattern
-
     config = choices.resolve()
     source = require_video(sources[0] if sources else None)
-    extras = Extras(preview, compare, mask, gyro, workers, scheduler, cached, quiet, as_json)
+    extras = Extras(preview, compare, mask, gyro, workers, scheduler, cached, quiet, as_json, choices.file)
     pictures = find_sequence(sources or [])
     config = with_rate(config, pictures)
     if pictures is None and (len(sources or ()) > 1 or os.path.isdir(source)):
         _steady_several(sources or [], output, config, extras)
         return
     _check_extras(config, extras)
+    target = _checked_target(source, pictures, output, config, extras)
     for line in () if pictures is None else describe(pictures, config, quiet):
         complain(line)
-    with _from_stdin(output) if str(source) == PIPE else video_file(source, pictures, output, config) as found:
-        if output is not None and (str(output) == PIPE or is_pattern(output)):
-            _frame_by_frame(found, output, config, extras)
+    with _from_stdin(target) if str(source) == PIPE else video_file(source, pictures, target, config) as found:
+        if _is_frame_by_frame(target):
+            _frame_by_frame(found, target, config, extras)
         else:
-            _steady_one(found, output, config, extras)
+            _steady_one(found, target, config, extras, replaces=output is None and preview is not None)
 
 
 @dataclass(frozen=True, slots=True)
@@ -125,6 +124,7 @@ class Extras:
     cached: bool
     quiet: bool
     as_json: bool
+    config_file: Path | None
 
 
 def _steady_several(sources: list[Path], output: Path | None, config: Config, extras: Extras) -> None:
@@ -134,9 +134,10 @@ def _steady_several(sources: list[Path], output: Path | None, config: Config, ex
         )
     if extras.workers > 1 or str(output) == PIPE:
         raise UsageError("--workers and `-o -` are of one video; several are done side by side, into a folder")
-    from stabilize.cli.batch import steady_clips
+    from stabilize.cli.batch import Request, steady_clips
 
-    steady_clips(sources, output, config, extras.quiet, extras.as_json, scheduler=extras.scheduler)
+    request = Request(sources, output, config, extras.config_file)
+    steady_clips(request, extras.quiet, extras.as_json, scheduler=extras.scheduler)
 
 
 def _check_extras(config: Config, extras: Extras) -> None:
@@ -150,36 +151,64 @@ def _check_extras(config: Config, extras: Extras) -> None:
         raise UsageError("--workers renders whole videos: leave --start, --end and --preview out")
 
 
-def _steady_one(source: Input, output: Path | None, config: Config, extras: Extras) -> None:
+def _is_frame_by_frame(target: Path) -> bool:
+    from stabilize.video.pictures import is_pattern
+
+    return str(target) == PIPE or is_pattern(target)
+
+
+def _checked_target(
+    source: Path, pictures: Pictures | None, output: Path | None, config: Config, extras: Extras
+) -> Path:
+    """Return the main output, after checking all files of the run. Raises UsageError, InputError, OutputError."""
+    from stabilize.streaming.sinks import check_sink
+    from stabilize.video.containers import container_of, default_output
+    from stabilize.video.pictures import is_pattern, sequence_outputs
+
+    if str(source) == PIPE and output is None:
+        raise UsageError("say where the video is to go: stabilize run - -o OUT, or `-o -` for a pipe")
+    name = source if str(source) == PIPE else base_name(source, pictures).absolute()
+    preview = name.with_name(f"{name.stem}_preview.mp4") if output is None and extras.preview is not None else None
+    target = output or preview or default_output(name, config.encode.codec)
+    has_more = any(value is not None for value in (extras.mask, extras.preview, extras.compare)) or extras.workers > 1
+    if has_more and _is_frame_by_frame(target):
+        raise UsageError(
+            "pipes and pictures take the video alone: leave --mask, --preview, --compare and --workers out"
+        )
+    inputs = [extras.config_file, *source_files(source, pictures, config, extras.gyro)]
+    if str(target) == PIPE:
+        check_sink(PIPE, inputs, config.encode.overwrite)
+        return target
+    if not is_pattern(target):
+        container_of(target)  # an unknown format is a usage error, whatever lies at that name
+    files = sequence_outputs(target, pictures.numbers[0] if pictures else 1) if is_pattern(target) else [target]
+    outputs = [*files, extras.mask, extras.compare]
+    with file_errors():
+        check_files(inputs, outputs, config.encode.overwrite, replaceable=[preview] if preview else [])
+    return target
+
+
+def _steady_one(source: Input, output: Path, config: Config, extras: Extras, *, replaces: bool) -> None:
+    """`replaces`: the output takes the place of the previous preview, once it is complete."""
+    from stabilize.batches.jobs import with_overwrite
     from stabilize.cli.plan import plan
     from stabilize.cli.progress import progress
     from stabilize.cli.summary import show_report
     from stabilize.rendering.side_by_side import check_side_by_side
-    from stabilize.video.containers import default_output
     from stabilize.video.fields import with_interlacing
     from stabilize.video.probe import probe
 
     info = with_interlacing(probe(source.file), config.decode)
-    replaces = extras.preview is not None and output is None  # the preview before, of other settings
-    if replaces:
-        output = source.name.absolute().with_name(f"{source.name.stem}_preview.mp4")
-    output = output or default_output(source.name.absolute(), config.encode.codec)
     target = plan(info, output, config).output.target  # refuses unsuitable settings before any work is done
-    with file_errors():
-        check_target(target, [info.path], replaces or config.encode.overwrite)
-        if extras.compare is not None:
-            check_target(extras.compare, [info.path, target], config.encode.overwrite)
     if extras.compare is not None:
         check_side_by_side(info, extras.compare, config.encode)
     prepare_process()
     if extras.preview is not None:
         config = _previewed(info, extras.preview, target, config, extras)
-    if replaces:
-        target.unlink(missing_ok=True)
     if not (extras.quiet or extras.as_json):
         say_forecast(info, config)
     with progress(not (extras.quiet or extras.as_json)) as step:
-        report = _steadied(info, target, config, step, extras)
+        report = _steadied(info, target, with_overwrite(config) if replaces else config, step, extras)
         if extras.compare is not None:
             _compare(info, target, extras.compare, config, step)
     show_report(report, extras.quiet, extras.as_json)
@@ -232,30 +261,26 @@ def _compare(info: MediaInfo, output: Path, target: Path, config: Config, step: 
 
 
 @contextmanager
-def _from_stdin(output: Path | None) -> Iterator[Input]:
+def _from_stdin(output: Path) -> Iterator[Input]:
     """A file with all of standard input: it is read twice, and a pipe can only be read once."""
-    if output is None:
-        raise UsageError("say where the video is to go: stabilize run - -o OUT, or `-o -` for a pipe")
+    from stabilize.video.mux import output_errors
+
     folder = None if str(output) == PIPE else output.absolute().parent
     with file_errors(), temporary_folder(folder) as place:
         file = place / "standard input"
-        with file.open("wb") as stream:
+        with output_errors(output), file.open("wb") as stream:
             shutil.copyfileobj(sys.stdin.buffer, stream, 1 << 20)
         yield Input(file, file)
 
 
 def _frame_by_frame(source: Input, output: Path, config: Config, extras: Extras) -> None:
     """Y4M to standard output, for ffmpeg and players, or numbered pictures."""
-    if any(value is not None for value in (extras.mask, extras.preview, extras.compare)) or extras.workers > 1:
-        raise UsageError(
-            "pipes and pictures take the video alone: leave --mask, --preview, --compare and --workers out"
-        )
     from stabilize.cli.progress import progress
     from stabilize.cli.summary import show_warnings
     from stabilize.kept_motions import measure_once
     from stabilize.pipeline import solve_video, used_video
     from stabilize.rendering.run import output_size, steady_frames
-    from stabilize.streaming.sinks import check_sink, open_sink
+    from stabilize.streaming.sinks import open_sink
     from stabilize.verdict import verdict
     from stabilize.video.even_times import EvenTimes, even_rate
     from stabilize.video.open_input import OpenInput
@@ -265,7 +290,6 @@ def _frame_by_frame(source: Input, output: Path, config: Config, extras: Extras)
     info = used_video(source.file, config)
     if str(output) == PIPE:
         pictures = None
-        check_sink(PIPE, None, config.encode.overwrite)
     else:
         numbers = source.pictures.numbers if source.pictures else ()
         pictures = PictureOutput(output, info.video, numbers, config.encode.overwrite)

@@ -11,10 +11,9 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 
 from localfiles.terminal import complain
-from localfiles.writing import check_target
 from stabilize.cli.help import Command, examples
 from stabilize.cli.training import Training, footage_of, loss_weights, run_training, with_training_options
-from stabilize.errors import InputError, UsageError, file_errors
+from stabilize.errors import InputError, UsageError
 
 if TYPE_CHECKING:
     from stabilize.nets.training.picture_examples import Draw
@@ -122,9 +121,6 @@ def _losses(training: Training, name: str, features: Path | None, teacher: str |
         defaults["rms"] = 1.0  # few large errors, a thing in the wrong place, are what is seen
     if features:
         defaults |= {"perceptual": 0.05, "gram": 0.05}  # then each is of the order of the first
-        with file_errors():
-            for target in filter(None, (training.output, training.history, training.curve)):
-                check_target(target, [features], overwrite=True)
     classifier = Classifier(features) if features else None
     return Losses(loss_weights(training, defaults), classifier, teacher_of(name, teacher) if teacher else None)
 

@@ -4,17 +4,20 @@ from __future__ import annotations
 
 import inspect
 import math
-from collections.abc import Callable, Mapping, Sequence
+import os
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import asdict, dataclass, fields, replace
 from functools import partial, wraps
 from html import escape
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated, get_type_hints
+from typing import TYPE_CHECKING, Annotated, Any, get_type_hints
 
 import typer
 
+from localfiles import ReadError, read_text
 from localfiles.terminal import complain, say, say_json
-from localfiles.writing import check_target, write_text
+from localfiles.writing import check_files, write_text
 from stabilize.cli.commands import Json, Overwrite, Quiet
 from stabilize.cli.progress import duration, progress
 from stabilize.errors import UsageError, file_errors
@@ -26,6 +29,7 @@ if TYPE_CHECKING:
     from stabilize.nets.training.task import Entry, Snapshot, Task
 
 ROUNDS = 1700
+LOG_BYTES_MAX = 1 << 26  # of --history and --curve
 _option = partial(typer.Option, show_default=False)
 Clips = Annotated[
     list[Path] | None, typer.Argument(metavar="CLIPS...", help="Videos, or folders of them.", show_default=False)
@@ -71,6 +75,7 @@ def with_training_options(command: Callable[..., None]) -> Callable[..., None]:
     def wrapper(**arguments: object) -> None:
         training = Training(**{field.name: arguments.pop(field.name) for field in fields(Training)})  # type: ignore[arg-type]
         _check(training)
+        _check_files(training, arguments)
         command(training=training, **arguments)
 
     own = [p for p in inspect.signature(command, eval_str=True).parameters.values() if p.name != "training"]
@@ -89,16 +94,45 @@ def _check(training: Training) -> None:
     for name, value in (("--minutes", training.minutes), ("--rate", training.rate)):
         if value is not None and not 0 < value < math.inf:
             raise UsageError(f"{name} {value:g}: give a number above 0")
-    _check_targets(training, [training.start] if training.start else [])
 
 
-def _check_targets(training: Training, inputs: Sequence[Path]) -> None:
-    targets = [file for file in (training.output, training.history, training.curve) if file]
-    if len({file.resolve() for file in targets}) < len(targets):
-        raise UsageError("--output, --history and --curve need a file each")
+def _check_files(training: Training, arguments: Mapping[str, Any]) -> None:
+    """Check all files of a training; `arguments` are the command's own."""
+    outputs = [file for file in (training.output, training.history, training.curve) if file]
+    # A data set can have a million files, and none of them is at risk unless an output exists.
+    inputs = [training.start, *_inputs(arguments)] if any(map(os.path.exists, outputs)) else [training.start]
+    resumed = [training.output, *_own_logs(training)] if training.resume and not training.overwrite else []
     with file_errors():
-        for file in targets:
-            check_target(file, inputs, training.overwrite or training.resume)
+        check_files(inputs, outputs, training.overwrite, resumed)
+
+
+def _inputs(arguments: Mapping[str, Any]) -> Iterator[Path]:
+    """Yield the files of all arguments that are paths, and the weights of a teacher."""
+    from stabilize.batches.footage import footage_files
+    from stabilize.gyroscope.folder import folder_log_files
+    from stabilize.nets.weights import stored_files
+
+    values = [one for value in arguments.values() for one in (value if isinstance(value, list) else [value])]
+    yield from footage_files(value for value in values if isinstance(value, Path))
+    yield from folder_log_files(arguments["logs"]) if arguments.get("logs") else ()
+    yield from stored_files() if arguments.get("teacher") else ()
+
+
+def _own_logs(training: Training) -> Iterator[Path]:
+    """Yield the files of --history and --curve if the training that is resumed wrote them."""
+    from stabilize.nets.training.saved import read_history
+
+    texts = {}
+    for file in filter(None, (training.history, training.curve)):
+        with suppress(ReadError):
+            texts[file] = read_text(file, LOG_BYTES_MAX, "training log")
+    if not texts:
+        return
+    network, log = read_history(training.output)
+    for file, text in texts.items():  # they may be older than the weights
+        is_table = text == _table(log[: text.count("\n") - 1])
+        if is_table or text.startswith(tuple(_page_head(network, line.round) for line in log)):
+            yield file
 
 
 def loss_weights(training: Training, defaults: Mapping[str, float]) -> dict[str, float]:
@@ -121,7 +155,6 @@ def footage_of(training: Training, clips: Sequence[Path], run: int, long_side_px
     """The shots of at least `run` frames in videos and folders. Raises InputError, UsageError."""
     from stabilize.batches.footage import read_footage
 
-    _check_targets(training, clips)
     with progress(training.shown, "clips") as step:
         return read_footage(clips, run, training.frames, long_side_px, warn=complain, progress=step)
 
@@ -191,6 +224,14 @@ def _table(log: Sequence[Entry]) -> str:
     return "".join(",".join(row) + "\n" for row in rows)
 
 
+def _title(network: str, rounds: int) -> str:
+    return escape(f"Training of {network}: {rounds} rounds")
+
+
+def _page_head(network: str, rounds: int) -> str:
+    return f'<!doctype html>\n<html lang="en"><meta charset="utf-8"><title>{_title(network, rounds)}</title>'
+
+
 def _page(task: Task, log: Sequence[Entry]) -> str:
     import numpy as np
 
@@ -199,9 +240,8 @@ def _page(task: Task, log: Sequence[Entry]) -> str:
     curves = {f"Held-out {task.figure_name}": [(line.seconds, line.held_out) for line in log]}
     for name in _loss_names(log):
         curves[f"Loss: {name}"] = [(line.seconds, line.losses[name]) for line in log if name in line.losses]
-    title = escape(f"Training of {task.name}: {log[-1].round} rounds")
-    parts = [f'<!doctype html>\n<html lang="en"><meta charset="utf-8"><title>{title}</title>']
-    parts.append(f"<style>{STYLE}</style>\n<h1>{title}</h1>")
+    rounds = log[-1].round
+    parts = [_page_head(task.name, rounds), f"<style>{STYLE}</style>\n<h1>{_title(task.name, rounds)}</h1>"]
     for index, (name, points) in enumerate(curves.items()):
         time_s, values = np.array(points).T
         parts.append(f"<h2>{escape(name)}</h2>{plot([(time_s, values, colour(index))])}")

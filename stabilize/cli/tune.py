@@ -12,12 +12,13 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
+from localfiles import check_distinct
 from localfiles.terminal import complain, say
 from stabilize.cli.commands import Gyro, Input, Output, require_video
 from stabilize.cli.inputs import with_rate
 from stabilize.cli.options import Choices, with_settings_options
 from stabilize.cli.signals import asking
-from stabilize.errors import UsageError
+from stabilize.errors import UsageError, file_errors
 from stabilize.parallel import prepare_process
 
 if TYPE_CHECKING:
@@ -45,6 +46,7 @@ def tune(
     if config.render.hyperlapse is not None:
         raise UsageError("the page shows all frames: give --hyperlapse to `stabilize run`")
     check_libraries()
+    from stabilize.input_files import run_inputs
     from stabilize.pipeline import used_video
     from stabilize.tuning.answers import Session
     from stabilize.tuning.app import page_app
@@ -53,6 +55,8 @@ def tune(
 
     info = used_video(source, config)
     target = output or default_output(info.path.absolute(), config.encode.codec)
+    with file_errors():  # the page asks before it replaces an existing output
+        check_distinct([choices.file, *run_inputs(info.path, config, gyro)], [target])
     prepare_process()
     with closing(Session(Clip(info, config, gyro), config, target.absolute())) as session:
         _show(lambda _: page_app(session), port, browser)

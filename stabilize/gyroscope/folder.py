@@ -11,7 +11,8 @@ from pathlib import Path
 from gyro.errors import GyroError
 from gyro.estimate import Place, VideoTurns, choose_places, find_places, video_turns
 from gyro.log import GyroLog
-from gyro.readers import read_log
+from gyro.readers import detect_format, read_log
+from gyro.readers.companions import log_files
 from stabilize.errors import InputError, StabilizeError
 from stabilize.gyroscope.match import motion_tracks
 from stabilize.motion.estimate import estimate_motion
@@ -114,18 +115,30 @@ def _recorded_s(info: MediaInfo) -> float | None:
         return None
 
 
+def folder_log_files(folder: Path) -> Iterator[Path]:
+    """Yield the files in and below a folder that are recognised as gyroscope logs, or are read together with one."""
+    for path in _files(folder):
+        try:
+            detect_format(path)
+        except GyroError:
+            continue
+        yield from log_files(path)
+
+
 def _logs(folder: Path) -> Iterator[GyroLog]:
     """All logs in a folder and below it; files that are none are passed over."""
+    for path in _files(folder):
+        try:
+            yield read_log(path)
+        except GyroError:
+            continue
+
+
+def _files(folder: Path) -> Iterator[Path]:
     for place, folders, names in os.walk(folder):
         folders.sort()
-        for name in sorted(names):
-            path = Path(place) / name
-            if name.startswith(".") or path.suffix.lower() in CONTAINERS:
-                continue
-            try:
-                yield read_log(path)
-            except GyroError:
-                continue
+        paths = (Path(place) / name for name in sorted(names) if not name.startswith("."))
+        yield from (path for path in paths if path.suffix.lower() not in CONTAINERS)
 
 
 def _of_video(

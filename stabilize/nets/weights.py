@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import hashlib
 import io
+import os
 import pickle
 import struct
 import zipfile
@@ -15,7 +16,7 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from localfiles import read_bytes, read_text, write_bytes, write_text
+from localfiles import check_files, read_bytes, read_text, write_bytes, write_text
 from stabilize.caches import cache_folder
 from stabilize.errors import InputError, OutputError, UsageError, file_errors
 from stabilize.nets.checkpoints import CHECKPOINTS, Checkpoint, Page, Trained, checkpoint, parts_of
@@ -57,7 +58,12 @@ def make_folder() -> Path:
 def find(entry: Checkpoint) -> Path | None:
     """Return the file of a checkpoint, None if it is not here."""
     file = folder() / f"{entry.name}.pth"
-    return file if file.is_file() else None
+    return file if os.path.isfile(file) else None  # Path.is_file raises where the folder cannot be read
+
+
+def stored_files() -> list[Path]:
+    """Return the files of all checkpoints that are here."""
+    return [file for file in map(find, CHECKPOINTS) if file is not None]
 
 
 def path_of(name: str) -> Path:
@@ -124,7 +130,8 @@ def store(entry: Checkpoint, file: Path, *, exact: bool) -> str | None:
         if exact and difference is not None:
             raise InputError(f"{entry.name}: not the published file, and not stored: {difference}")
         target = make_folder() / f"{entry.name}.pth"
-        write_bytes(target, data, [file], overwrite=True)
+        check_files([file], [target, _hash_file(target)], overwrite=True)
+        write_bytes(target, data, overwrite=True)
         line = f"{hashlib.sha256(data).hexdigest()}  {target.name}\n"  # as sha256sum writes and checks it
         write_text(_hash_file(target), line, overwrite=True)
     return difference

@@ -32,12 +32,10 @@ ROUNDING_PX = 0.01
 LOSSLESS = EncodeConfig(codec="h264", crf=0, preset="veryfast", pix_fmt="yuv444p")  # of any size, and widely read
 
 
-def check_mask(info: MediaInfo, mask: PathLike, output: PathLike, border: Border, overwrite: bool) -> None:
+def check_mask(info: MediaInfo, mask: PathLike, border: Border, overwrite: bool) -> None:
     """Raises UsageError and OutputError for masks that cannot be written, or would say nothing."""
     if border == "crop":
         raise UsageError("--mask needs an output that shows more than its frame: add --full-frame or --frame expand")
-    if os.path.realpath(mask) == os.path.realpath(output):
-        raise UsageError(f"{os.fspath(mask)}: is the output itself; choose another name for the mask")
     mask_writer(info, mask, (info.video.width, info.video.height), overwrite).dry_run()
 
 

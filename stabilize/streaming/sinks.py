@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
 from types import TracebackType
 from typing import Protocol, Self
 
-from localfiles import check_target
+from localfiles import check_files, collisions
 from localfiles.reading import PathLike
 from stabilize.errors import UsageError, file_errors
 from stabilize.settings import EncodeConfig
@@ -46,13 +46,14 @@ class Sink(Protocol):
     ) -> None: ...
 
 
-def check_sink(target: PathLike, source: Path | None, overwrite: bool) -> None:
+def check_sink(target: PathLike, inputs: Iterable[collisions.File], overwrite: bool) -> None:
     """Refuse an output that cannot be written, before anything is waited for. Raises OutputError and UsageError."""
-    if str(target) != STDOUT:
+    is_pipe = str(target) == STDOUT
+    if not is_pipe:
         container_of(target)
-        with file_errors():
-            check_target(target, [] if source is None else [source], overwrite)
-    elif os.isatty(1):
+    with file_errors():
+        check_files(inputs, [collisions.STDOUT if is_pipe else target], overwrite)
+    if is_pipe and os.isatty(1):
         raise UsageError("standard output is a terminal, which shows no video: add `| ffplay -`, or -o FILE")
 
 
@@ -63,14 +64,14 @@ def open_sink(
     size: tuple[int, int],
     header: Y4mHeader | None = None,
 ) -> Sink:
-    """Standard output for "-"; anything else is a file with all tracks of the source, which gets its name at the end.
+    """Standard output for "-"; anything else is a recording with all tracks of the source, kept whatever happens.
 
     `size` is that of the frames, `header` that of a Y4M source, which goes through. Raises like `Sink.write`, and
     UsageError for settings that do not fit.
     """
     if str(target) == STDOUT:
         return Y4mOutput(source, size, header)
-    return VideoWriter(source, target, config, size)
+    return VideoWriter(source, target, config, size, recording=True)
 
 
 class Y4mOutput:

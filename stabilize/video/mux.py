@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import errno
 import io
 import os
 from collections.abc import Iterable, Iterator
@@ -15,6 +14,8 @@ from typing import Any, Self
 import av
 
 from localfiles import check_target, pending_file
+from localfiles.errors import DISK_FULL
+from localfiles.recording import Recording
 from stabilize.errors import OutputError, file_errors
 from stabilize.video.encode import FrameEncoder, ordinary_scheduling
 from stabilize.video.matroska import set_pixel_aspect
@@ -33,6 +34,9 @@ class OutputFile:
     At the end of the context the file is completed and renamed; on an exception it is removed. The other tracks come
     from `source`. For an `OpenInput` they are passed on by its reader, which must reach the end of the file before the
     context ends. Raises `OutputError` if the file cannot be written.
+
+    A recording (`OutputPlan.is_recording`) gets its name with its first frames, and stays playable after an exception
+    or a kill.
     """
 
     def __init__(self, source: MediaInfo | OpenInput, plan: OutputPlan) -> None:
@@ -45,6 +49,7 @@ class OutputFile:
         self._notes = plan.warnings
         self._packets = 0
         self._copy: TrackCopy | None = None
+        self._recording: Recording | None = None
 
     @property
     def warnings(self) -> tuple[str, ...]:
@@ -61,9 +66,13 @@ class OutputFile:
 
     def __enter__(self) -> Self:
         with output_errors(self.target), file_errors(), ExitStack() as stack:
-            pending = pending_file(self.target, [self._plan.info.path], self._plan.overwrite)
-            self._pending = stack.enter_context(pending)
+            files = self.target, [self._plan.info.path], self._plan.overwrite
+            if self._plan.is_recording:
+                self._recording = stack.enter_context(Recording(*files))
+            self._pending = self._recording.path if self._recording else stack.enter_context(pending_file(*files))
             source, copy = self._open(stack, str(self._pending))
+            if self._recording:
+                self._recording.checkpoint()
             if self._plan.info.is_part:
                 ends_s = (float(self._plan.info.pace.filmed(end_s)) for end_s in part_times(self._plan.info))
                 copy.start(FileTracks(source.container, copy.indices, *ends_s))
@@ -80,7 +89,7 @@ class OutputFile:
         info, container = self._plan.info, self._plan.container
         shared = self._source if isinstance(self._source, OpenInput) else None
         source = shared or stack.enter_context(reopen(info))
-        self._output = stack.enter_context(open_output(file, info, container))
+        self._output = stack.enter_context(open_output(file, info, container, self._plan.is_recording))
         self.encoder = FrameEncoder(self._output, self._plan)
         if source.container is not None:
             copy_tags(self._output, self.encoder.stream, source.container, info, container)
@@ -95,22 +104,36 @@ class OutputFile:
         if kind is not None:  # of whoever uses this, such as one of reading
             self._stack.__exit__(kind, error, trace)
             return
-        with output_errors(self.target), file_errors():
+        with self._errors():
             self._stack.__exit__(None, None, None)
+
+    @contextmanager
+    def _errors(self) -> Iterator[None]:
+        try:
+            with output_errors(self.target), file_errors():
+                yield
+        except OutputError as error:
+            if self._recording and self._recording.is_kept:
+                raise OutputError(f"{error}; the recording up to that point is kept in this file") from error
+            raise
 
     def write(self, packets: Iterable[Any]) -> None:
         """Write video packets, in decoding order, and the packets of other tracks that belong before them."""
         assert self._copy is not None
         info = self._plan.info
-        with output_errors(self.target):
+        with self._errors():
             for packet in packets:
                 self._copy.copy_until(Fraction(info.pace.filmed(packet.dts * packet.time_base + info.origin_s)))
                 self._output.mux(packet)
                 self._packets += 1
+                if self._recording:
+                    self._recording.checkpoint()
 
     def _finish(
         self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
     ) -> None:
+        if self._recording:
+            self._recording.save_head()
         if kind is not None:
             return
         if not self._packets:
@@ -122,7 +145,8 @@ class OutputFile:
 
     def _complete(self) -> Iterator[str]:
         """Write what PyAV cannot pass to the muxer into the finished file. Yields what there is no room for."""
-        info, container, file = self._plan.info, self._plan.container, self._pending
+        info, container = self._plan.info, self._plan.container
+        file = self._recording.path if self._recording else self._pending
         aspect, light = info.video.sample_aspect_ratio, info.video.marks.ambient_light
         stereo = info.video.stereo
         of_display = aspect / Fraction(*stereo.counts) if stereo else aspect  # Matroska's display is that of one eye
@@ -144,6 +168,6 @@ def output_errors(target: Path) -> Iterator[None]:
     try:
         yield
     except (av.FFmpegError, OSError) as error:
-        is_full = getattr(error, "errno", None) in (errno.ENOSPC, errno.EDQUOT, errno.EFBIG)
+        is_full = getattr(error, "errno", None) in DISK_FULL
         reason = "the disk is full" if is_full else str(getattr(error, "strerror", None) or error).lower()
         raise OutputError(f"{target}: cannot be written ({reason})") from error

@@ -32,6 +32,7 @@ _ITUNES_KEYS = re.compile(
 _POSITION = re.compile("location(-[a-z]{3})?", re.IGNORECASE)
 _APPLE_POSITION = "com.apple.quicktime.location.ISO6709"
 
+FRAGMENT_MS = 500  # of a recording: the muxer holds back no more than this
 _AVI_RATE_MAX = Fraction(600)  # frames/s, limit of the AVI muxer; a damaged time base gives millions
 _TICK_RATE_MAX = 30_000_000  # ticks/s: muxers and encoders store durations of frames in 31 bits
 
@@ -60,12 +61,14 @@ def position_of(metadata: dict[str, str]) -> str | None:
 
 
 @contextmanager
-def open_output(file: Any, info: MediaInfo, container: Container) -> Iterator[Any]:
+def open_output(file: Any, info: MediaInfo, container: Container, recording: bool = False) -> Iterator[Any]:
     """Open an output container, in a named or open file, and close it at the end.
 
-    Errors of this final close are ignored; close it before to get them.
+    Errors of this final close are ignored; close it before to get them. A `recording` is playable while it is written.
     """
     options = _muxer_options(info, container)
+    if recording:
+        options |= _recording_options(container, options.get("movflags", ""))
     muxer = container.muxer
     output = av.open(file, "w", format=muxer, container_options=options, **METADATA_OPTIONS)
     try:
@@ -83,6 +86,17 @@ def _muxer_options(info: MediaInfo, container: Container) -> dict[str, str]:
         options |= {"video_track_timescale": str(scale), "movie_timescale": str(scale * max(1, 48000 // scale))}
         if not all(_ITUNES_KEYS.fullmatch(key) for key in clean_metadata(info.metadata)):
             options["movflags"] = "use_metadata_tags"
+    return options
+
+
+def _recording_options(container: Container, movflags: str) -> dict[str, str]:
+    """Return the muxer options with which a file is playable without its trailer."""
+    options = {"flush_packets": "1"}
+    if container.is_matroska:
+        options["cluster_time_limit"] = str(FRAGMENT_MS)
+    if container.muxer in ("mp4", "mov", "3gp"):
+        # Fragments while it is written; closing turns it into an ordinary file. delay_moov keeps the edit list.
+        options |= {"movflags": f"{movflags}+hybrid_fragmented+delay_moov", "frag_duration": str(FRAGMENT_MS * 1000)}
     return options
 
 

@@ -10,12 +10,11 @@ from typing import Any
 import cv2
 import numpy as np
 
-from localfiles import check_target
 from localfiles.writing import write_bytes
 from stabilize.errors import OutputError, UsageError, file_errors
 from stabilize.video.buffers import picture_of
 from stabilize.video.frame import Frame
-from stabilize.video.pictures import PLACEHOLDER, numbered_like
+from stabilize.video.pictures import numbered, numbered_like
 from stabilize.video.probe import VideoInfo
 
 DEEP_SUFFIXES = (".png", ".tif", ".tiff", ".jp2")  # of pictures with up to 16 bits
@@ -36,17 +35,11 @@ class PictureOutput:
         self._pattern, self._video, self._overwrite = pattern, video, overwrite
         self._numbers = chain(numbers, count(numbers[-1] + 1 if numbers else 1))
         self._is_deep = video.layout.bits > 8 and suffix in DEEP_SUFFIXES
-        with file_errors():
-            check_target(self._name(numbers[0] if numbers else 1), [], overwrite)
         existing = None if overwrite else numbered_like(pattern)
         if existing is not None:
             raise OutputError(
                 f"{existing.files[0]}: already exists: use --overwrite to replace it, or choose another name"
             )
-
-    def _name(self, number: int) -> Path:
-        name = PLACEHOLDER.sub(lambda found: found[0] % number, self._pattern.name)
-        return self._pattern.with_name(name)
 
     def write(self, frame: Frame) -> None:
         """Write the next picture. Raises OutputError."""
@@ -54,7 +47,7 @@ class PictureOutput:
         picture: Any = picture_of(frame, "bgr48le" if self._is_deep else "bgr24", colour.matrix, colour.range)
         upright = np.ascontiguousarray(np.rot90(picture, -self._video.rotation // 90))
         done, data = cv2.imencode(self._pattern.suffix, upright)
-        target = self._name(next(self._numbers))
+        target = numbered(self._pattern, next(self._numbers))
         if not done:
             raise OutputError(f"{target}: cannot be written as a picture")
         with file_errors():

@@ -99,6 +99,18 @@ def numbered_like(pattern: Path) -> Pictures | None:
     return _in_order(pattern, [(int(match[1]), file) for file, match in found.items()]) if found else None
 
 
+def numbered(pattern: Path, number: int) -> Path:
+    """Return the name of one image of a sequence."""
+    return pattern.with_name(PLACEHOLDER.sub(lambda found: found[0] % number, pattern.name))
+
+
+def sequence_outputs(pattern: Path, first: int = 1) -> list[Path]:
+    """Return the first file of an output sequence, and all existing files that later frames could replace."""
+    found = numbered_like(pattern) if os.access(pattern.parent, os.R_OK) else None
+    existing = () if found is None else zip(found.numbers, found.files, strict=True)
+    return [numbered(pattern, first), *(file for n, file in existing if n > first and file == numbered(pattern, n))]
+
+
 def _sequences(files: Iterable[Path]) -> list[Pictures]:
     """Numbered pictures by what else is in their names."""
     groups: dict[tuple[Path, str, str], list[tuple[int, Path]]] = {}

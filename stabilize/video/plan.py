@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
+import os
 from dataclasses import dataclass, replace
 from pathlib import Path
 
 from localfiles.reading import PathLike
 from stabilize.settings import EncodeConfig
 from stabilize.video.codecs import Encoding, choose_encoding
-from stabilize.video.containers import Container, container_of
+from stabilize.video.containers import Container, check_tracks, container_of
 from stabilize.video.losses import losses
 from stabilize.video.output_limits import check_output_size
 from stabilize.video.probe import MediaInfo
@@ -66,3 +67,20 @@ def plan_output(
         overwrite=config.overwrite,
         warnings=(*encoding.notes, *losses(info, container, encoding)),
     )
+
+
+def as_recording(plan: OutputPlan) -> OutputPlan:
+    """Return the plan for a live recording.
+
+    In a fragmented MP4, FFmpeg loses cover images, and moves subtitles or aborts. Those of a file are kept by writing
+    an ordinary MP4, since the file can be read again; those of a stream are left out.
+    """
+    container = plan.container
+    kept = [one.track for one in check_tracks(plan.info, container) if not one.is_lost]
+    if not container.is_quicktime or not any(track.kind == "subtitle" or track.is_cover for track in kept):
+        return replace(plan, is_recording=True)
+    if os.path.isfile(plan.info.path):
+        return plan
+    warning = "a recording in MP4 or QuickTime has no subtitles or cover image; record to .mkv to keep them"
+    without = replace(container, subtitle=frozenset(), text="", covers=False)
+    return replace(plan, container=without, warnings=(*plan.warnings, warning), is_recording=True)

@@ -12,7 +12,7 @@ from stabilize.settings import EncodeConfig
 from stabilize.video.frame import Frame
 from stabilize.video.mux import OutputFile, output_errors
 from stabilize.video.open_input import OpenInput
-from stabilize.video.plan import plan_output
+from stabilize.video.plan import as_recording, plan_output
 from stabilize.video.probe import MediaInfo, probe
 
 
@@ -22,8 +22,9 @@ class VideoWriter:
     At the end of the context the file is completed and renamed; on an exception it is removed. Frames have strictly
     increasing pts in the input's time base. `size` is their (width, height) in px, by default that of the input. Only
     one thread at a time may use a writer. The other tracks of an `OpenInput` are passed on by its reader, which must
-    reach the end of the file before the context ends; with `alone` there are none. Raises `UsageError` for settings
-    that do not fit, `OutputError` if the file cannot be written.
+    reach the end of the file before the context ends; with `alone` there are none. A `recording` is kept whatever
+    happens (`OutputFile`). Raises `UsageError` for settings that do not fit, `OutputError` if the file cannot be
+    written.
     """
 
     def __init__(
@@ -34,9 +35,11 @@ class VideoWriter:
         size: tuple[int, int] | None = None,
         *,
         alone: bool = False,
+        recording: bool = False,
     ) -> None:
         known = source if isinstance(source, OpenInput | MediaInfo) else probe(source)
         plan = plan_output(known.info if isinstance(known, OpenInput) else known, target, config, size)
+        plan = as_recording(plan) if recording else plan
         self.plan = replace(plan, container=plan.container.without_tracks()) if alone else plan
         self._file = OutputFile(known, self.plan)
 

@@ -35,12 +35,22 @@ def write_snapshot(file: Path, network: str, snapshot: Snapshot) -> None:
 def read_snapshot(file: Path, network: str) -> Snapshot:
     """A training to go on with. Raises InputError if the file holds none, or that of another network."""
     content = _content(file)
-    try:
-        training = msgspec.convert(content.get("training"), _Training)
-    except msgspec.ValidationError as error:
-        raise InputError(f"{file}: holds no training to resume; --from begins a new one with its weights") from error
+    training = _training(content, file)
     _check_network(content, file, network)
     return Snapshot(tensors_of(content), training.optimiser, training.log)
+
+
+def read_history(file: Path) -> tuple[str, tuple[Entry, ...]]:
+    """Return the network's name and the log of a training. Raises InputError if the file holds none."""
+    training = _training(_content(file), file)
+    return training.network, training.log
+
+
+def _training(content: dict[str, Any], file: Path) -> _Training:
+    try:
+        return msgspec.convert(content.get("training"), _Training)
+    except msgspec.ValidationError as error:
+        raise InputError(f"{file}: holds no training to resume; --from begins a new one with its weights") from error
 
 
 def read_weights(file: Path) -> Snapshot:

@@ -88,7 +88,7 @@ def test_the_output_stays_inside_the_frame_whatever_xu2018_says(clip: Path) -> N
         ("run --solver xu2018", 2, "`stabilize train path --net xu2018 -o FILE`"),
         ("train path -o a.pth", 2, "dvs learns from gyroscope logs"),
         ("train flow -o a.pth --minutes nan", 2, "above 0"),
-        ("train flow -o a.pth --curve a.pth", 2, "a file each"),
+        ("train flow -o a.pth --curve a.pth", 2, "different files"),
         ("train path --net yu2020 -o a.pth --from", 3, "is not a checkpoint"),
         ("export gmflow --clip", 2, "these can: pwc-small"),
         ("export pwc-small --int8 -o", 2, "--clip"),

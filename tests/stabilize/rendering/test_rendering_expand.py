@@ -128,9 +128,9 @@ def test_masks_are_a_video_with_the_times_and_the_rotation_of_the_output_alone(t
 
 @pytest.mark.parametrize(
     "border, name, reason",
-    [("crop", "mask.mkv", "--full-frame"), ("fill", "out.mkv", "another name"), ("fill", "mask.webm", ".mkv or .mp4")],
+    [("crop", "mask.mkv", "--full-frame"), ("fill", "mask.webm", ".mkv or .mp4")],
 )
 def test_masks_that_cannot_be_are_refused(border: Border, name: str, reason: str, tmp_path: Path) -> None:
     info = probe(clipmaker.write(tmp_path / "clip.mp4", frames=2))
     with pytest.raises(UsageError, match=reason):
-        check_mask(info, tmp_path / name, tmp_path / "out.mkv", border, overwrite=False)
+        check_mask(info, tmp_path / name, border, overwrite=False)

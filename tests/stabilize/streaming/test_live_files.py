@@ -41,7 +41,10 @@ CLIPS: dict[str, tuple[str, dict[str, Any]]] = {
 
 
 def _said(file: Path) -> MediaInfo:
-    return replace(probe(file), path=Path(), size_bytes=0)
+    info = probe(file)
+    # An MP4 recording has fragments until it is complete, and declares them by one more brand.
+    brands = info.metadata.get("compatible_brands", "").replace("iso6", "")
+    return replace(info, path=Path(), size_bytes=0, metadata=info.metadata | {"compatible_brands": brands})
 
 
 def _packets(file: Path) -> list[tuple[int, int | None, int | None]]:
