@@ -45,7 +45,8 @@ REQUIRED = (
     Prerequisite("an encoder in PyAV", r"has no encoder", "install PyAV from its wheel"),
     Prerequisite(
         "development environment",
-        r"could not import '(mkdocs|opentimelineio)|extra \[ui\]|Dask|not installed beside|virtual environment",
+        r"could not import '(mkdocs|opentimelineio|distributed|starlette|uvicorn)'|extra \[ui\]|Dask"
+        r"|not installed beside|virtual environment",
         "make install",
     ),
     Prerequisite("a git clone", r"needs the git clone", "run the tests in a clone"),
