@@ -35,12 +35,14 @@ def about(  # noqa: PLR0917
     choices: Mapping[str, str] | None = None,
     plugins: bool = False,
     suffix: str = "",
+    separator: str = "",
 ) -> Meta:
     """Describe a setting.
 
     `text`: one sentence. `option`: its command line option; without one it is set by `--set` or a file. `none`: what
     None means. `choices`: what each value means, in the order of the type. `plugins`: whether the name of a plug-in
-    will do, too (`stabilize.plugins`). `suffix`: that of files whose paths will do.
+    will do, too (`stabilize.plugins`). `suffix`: that of files whose paths will do. `separator`: makes the option
+    repeatable, and joins its values.
     """
     extra: dict[str, Any] = {
         "option": option,
@@ -49,7 +51,7 @@ def about(  # noqa: PLR0917
         "none": none,
         "choices": dict(choices or {}),
     }
-    extra |= {"plugins": plugins, "suffix": suffix}
+    extra |= {"plugins": plugins, "suffix": suffix, "separator": separator}
     shown = {"unit": unit, "none": none, "choices": dict(choices or {})}
     return Meta(description=text, extra=extra, extra_json_schema={k: v for k, v in shown.items() if v})
 

@@ -67,7 +67,8 @@ def _annotation(name: str) -> Any:
         return _option(bool, entry.extra["option"], entry.text, panel)
     literal = next((k for k in kinds(entry.hint) if typing.get_origin(k) is typing.Literal), None)
     if literal is None:
-        return _option(str, entry.extra["option"], text, panel, metavar=entry.extra["metavar"] or None)
+        kind = list[str] if entry.extra["separator"] else str
+        return _option(kind, entry.extra["option"], text, panel, metavar=entry.extra["metavar"] or None)
     names, suffix = typing.get_args(literal), entry.extra["suffix"]
     parser = partial(_name_or_file, names, suffix) if suffix else None
     return _option(
@@ -178,10 +179,10 @@ def _section(name: str) -> str:
     return name.partition(".")[0]
 
 
-def _with_option(config: Config, entry: Entry, text: str | bool) -> Config:
+def _with_option(config: Config, entry: Entry, text: str | bool | list[str]) -> Config:
     """Apply the value of an option; that of a flag is True. Raises UsageError with the name of the option."""
     option = entry.extra["option"]
-    value: Any = text
+    value: Any = entry.extra["separator"].join(text) if isinstance(text, list) else text
     if isinstance(text, str) and not any(str in (kind, *typing.get_args(kind)[:1]) for kind in kinds(entry.hint)):
         value = PARSERS.get(entry.name, _parse_value)(text)
     try:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 import cv2
 import numpy as np
@@ -38,6 +38,13 @@ class Corners:
     """(width, height) of the picture, pixels."""
     faint: bool = False
     """The picture had to be reduced, so that a pixel is known a quarter as well."""
+    hidden: NDArray[np.intp] = field(default_factory=lambda: np.zeros(0, np.intp))
+    """The cells that do not show the scene (`motion.masking`); they have no corner."""
+
+    @property
+    def visible_cells(self) -> int:
+        """Number of cells that show the scene, at least 1."""
+        return max(self.grid[0] * self.grid[1] - len(self.hidden), 1)
 
     @property
     def coarseness(self) -> int:
@@ -47,7 +54,7 @@ class Corners:
     @property
     def bare(self) -> bool:
         """Whether most of the picture has no texture: then its shades have to be looked at as well."""
-        return not self.faint and len(self.cell) <= BARE_SHARE_MAX * self.grid[0] * self.grid[1]
+        return not self.faint and len(self.cell) <= BARE_SHARE_MAX * self.visible_cells
 
 
 def cell_grid(height: int, width: int) -> tuple[int, int]:

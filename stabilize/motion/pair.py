@@ -126,7 +126,7 @@ def _fit_to(
     task: PairFit, found: Found, best: Hypothesis, rival: Hypothesis | None, coverage_min: float = COVERAGE_MIN
 ) -> FittedPair | None:
     """The motion of the matches that support `best`; None where they are few, or no camera moves so."""
-    cells = task.corners.grid[0] * task.corners.grid[1]
+    cells = task.corners.visible_cells
     if best.cells < coverage_min * cells:
         return None
     measured = _measure(found, best, task)
@@ -134,7 +134,7 @@ def _fit_to(
         return None
     model, H, local, residual = measured
     status = PairStatus.FAINT if found.coarseness > 1 else PairStatus.OK
-    motion = PairMotion(status, model, H, local, best.cells / cells, residual)
+    motion = PairMotion(status, model, H, local, min(best.cells / cells, 1.0), residual)
     grown = learn(task.belief, found, best, task.corners)
     dispute = None
     if rival is not None and not task.belief.is_assumed and not found.blurred:

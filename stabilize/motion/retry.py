@@ -54,7 +54,7 @@ def features(prev: Picture, next_: Picture, corners: Corners) -> Found:
     rows, cols = corners.grid
     cell = (a[:, 1] * rows / height).astype(np.intp) * cols + (a[:, 0] * cols / width).astype(np.intp)
     order = np.argsort(ratio)
-    order = order[ratio[order] < NEAREST_RATIO_MAX]
+    order = order[(ratio[order] < NEAREST_RATIO_MAX) & ~np.isin(cell[order], corners.hidden)]
     _, first = np.unique(cell[order], return_index=True)
     chosen = order[first]
     return Found(a[chosen], b[index[chosen]], np.ones(len(chosen), np.float32), cell[chosen], COARSENESS, blurred=True)

@@ -31,7 +31,7 @@ def shaded_cells(prev: Picture, next_: Picture, corners: Corners, motions: Seque
     level = float(np.median(next_.coarse - prev.coarse))  # exposure, and what the encoder does at a key frame
     target = next_.coarse - level
     differences = np.array([_differences(prev, target, H, corners.grid) for H in motions])
-    differences[:, corners.cell] = np.nan
+    differences[:, corners.cell] = differences[:, corners.hidden] = np.nan
     with np.errstate(invalid="ignore"):
         best, worst = differences.min(axis=0), differences.max(axis=0)
         telling = worst > TOLD_APART * best + TOLD_APART_LEVELS2

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from fractions import Fraction
 from functools import partial
 from itertools import islice, pairwise
@@ -16,19 +16,20 @@ from stabilize.core import FrameGeometry, PairMotion, PairStatus, UInt8, possibl
 from stabilize.motion.belief import first_belief
 from stabilize.motion.branches import BRANCH_LOOK_AHEAD_FRAMES, Branch, Branches
 from stabilize.motion.cuts import FLASH_FRAMES, CutFilter, thumbnail
-from stabilize.motion.features import Corners, corners
+from stabilize.motion.features import corners
+from stabilize.motion.masking import SceneFilter
 from stabilize.motion.matches import kept_matches
 from stabilize.motion.mesh import mesh_shape
 from stabilize.motion.models import median
 from stabilize.motion.observation import Followed, FrameMotion, Observation, PairMatches
 from stabilize.motion.outline import Outliner
+from stabilize.motion.overlays import OVERLAY_LOOK_AHEAD_FRAMES
 from stabilize.motion.pair import FittedPair, PairFit, failed, fit_pair, sharpness
 from stabilize.motion.retry import Search, opinions
 from stabilize.motion.sources import (
     SOURCES,
     Follow,
     MotionSource,
-    Picture,
     PicturePair,
     PointMatches,
     at_points,
@@ -38,6 +39,7 @@ from stabilize.motion.stand import Stand, advance, slow
 from stabilize.motion.stand_filter import STAND_LOOK_AHEAD_FRAMES, StandFilter
 from stabilize.motion.subject import SubjectFollower
 from stabilize.motion.tracker import ObjectTracker
+from stabilize.motion.view import View as View  # noqa: PLC0414 - one of this module's names, too
 from stabilize.nets.people import people_net
 from stabilize.settings import Device, MotionConfig
 
@@ -45,19 +47,6 @@ KEY_COVERAGE_MIN = 0.25  # a key frame serves while it explains this share of th
 USUAL_FRAMES = 60  # of which the median sharpness is the usual one
 Shown = tuple[int, UInt8]  # pts, and the picture in analysis size: gray (h, w) or RGB (h, w, 3)
 Keep = Callable[[float], bool]  # whether the matches of the pair that ends so many seconds after the first frame stay
-
-
-@dataclass(frozen=True, slots=True)
-class View:
-    """What is computed of one frame before the motion of any is known."""
-
-    pts: int
-    picture: Picture
-    corners: Corners
-    sharpness: float
-    thumbnail: UInt8
-    matches: PointMatches | None = None
-    """Where the corners of the view before are in this one, where that was looked for already."""
 
 
 def analysis_size(geometry: FrameGeometry, long_side: int) -> tuple[int, int]:
@@ -124,6 +113,9 @@ class MotionStream:
     ) -> None:
         shape = mesh_shape(geometry.half_extent)
         branches, cuts, stands = _look_aheads(look_ahead_max)
+        overlays = OVERLAY_LOOK_AHEAD_FRAMES if look_ahead_max is None else 0
+        self._scene = SceneFilter(geometry, picture_size(geometry, config), config, overlays)
+        self._last: View | None = None  # that was pushed
         self._pairs = _PairEstimator(geometry, config, branches)
         self._cuts = CutFilter(shape, cuts)
         self._stands = StandFilter(2 / max(picture_size(geometry, config)), stands)
@@ -137,7 +129,7 @@ class MotionStream:
     @property
     def look_ahead(self) -> int:
         """Frames that the motion of a frame may wait for."""
-        return self._pairs.look_ahead + self._cuts.look_ahead + self._stands.look_ahead
+        return self._scene.look_ahead + self._pairs.look_ahead + self._cuts.look_ahead + self._stands.look_ahead
 
     def push(self, view: View | Shown) -> list[FrameMotion]:
         """One more frame, prepared or as it is shown."""
@@ -147,12 +139,18 @@ class MotionStream:
             self._tracked.append(self._tracker.push(one.picture.gray, self._time_s(one.pts)))
         if self._outliner is not None:
             self._outliner.see(one.picture.gray)
-        return self._followed(self._decided(self._pairs.observe(one)))
+        if self._last is not None and one.matches is None:
+            one = replace(one, matches=self._pairs.matches(self._last, one))
+        self._last = one
+        return self._followed(self._observed(self._scene.push(one)))
 
     def finish(self) -> list[FrameMotion]:
         """The end of the video: all that was still open."""
-        last = self._decided(self._pairs.finish())
+        last = [*self._observed(self._scene.finish()), *self._decided(self._pairs.finish())]
         return self._followed([*last, *self._after_cuts(self._cuts.finish()), *self._stands.finish()])
+
+    def _observed(self, views: list[View]) -> list[FrameMotion]:
+        return [frame for view in views for frame in self._decided(self._pairs.observe(view))]
 
     def _decided(self, observations: list[Observation]) -> list[FrameMotion]:
         return [frame for one in observations for frame in self._after_cuts(self._cuts.push(one))]
@@ -218,9 +216,10 @@ class _PairEstimator:
             self._key = view
             self._branches.begin(first_belief(view.corners))
             return [Observation(FrameMotion(view.pts, view.sharpness, None), 1.0, view.thumbnail)]
-        neighbours = view.matches or self._matches(before, view)
+        neighbours = view.matches
+        assert neighbours is not None
         kept = kept_matches(before.picture, before.corners, neighbours, self._half_extent)
-        matches = neighbours if key is before else self._matches(key, view)
+        matches = neighbours if key is before else self.matches(key, view)
         fits = self._fits(key, view, matches)
         if key is not before and not _holds(fits[0].motion):  # too far from the key frame: from frame to frame
             key = self._key = before
@@ -257,7 +256,8 @@ class _PairEstimator:
         branch.observations.append(Observation(frame, fitted.tracked, view.thumbnail, index, covered))
         branch.corner_shares.append(fitted.corner_share)
 
-    def _matches(self, prev: View, next_: View) -> PointMatches:
+    def matches(self, prev: View, next_: View) -> PointMatches:
+        """Where the corners of one view are in another."""
         if self._follow is None:
             self._follow = self._source.open(self._config.device)
         pair = _pair(prev, next_)

@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
+from pathlib import Path
 from typing import Annotated, Literal
 
 from msgspec import Meta
 
 from localfiles.old_names import positional_fields
 from stabilize.schema import Settings, about
+from stabilize.settings.regions import SEPARATOR, parse_regions
 from stabilize.settings.values import DEVICES, Device, FlowName, Point, Text
 
 
@@ -72,6 +74,34 @@ class MotionConfig(Settings):
         bool, about("Measure against key frames instead of the previous frame: no drift, for a camera on a tripod.")
     ] = False
     flat: Annotated[bool, about("Treat a 360-degree video as the flat picture that is stored.", "--flat")] = False
+    overlays: Annotated[
+        Literal["auto", "off"],
+        about(
+            "Whether timestamps, logos, subtitles, a dashboard and other things fixed to the frame are detected.",
+            choices={"auto": "they are detected and not tracked", "off": "they are tracked like the scene"},
+        ),
+    ] = "auto"
+    ignore: Annotated[
+        Text | None,
+        about(
+            "Do not track this region: a rectangle X,Y,WIDTH,HEIGHT in pixels or percent, or a mask image that is "
+            "white there. Repeat the option, or separate several by ';'.",
+            "--ignore",
+            metavar="REGION",
+            none="none",
+            separator=SEPARATOR,
+        ),
+    ] = None
+    track_region: Annotated[
+        Text | None,
+        about(
+            "Track only this region, given as for --ignore.",
+            "--track-region",
+            metavar="REGION",
+            none="the whole frame",
+            separator=SEPARATOR,
+        ),
+    ] = None
     subject: Annotated[
         Point | None,
         about(
@@ -83,6 +113,16 @@ class MotionConfig(Settings):
             "whoever is filmed",
         ),
     ] = None
+
+    def __post_init__(self) -> None:
+        Settings.__post_init__(self)
+        _ = self.mask_images  # checks the syntax of the regions
+
+    @property
+    def mask_images(self) -> tuple[Path, ...]:
+        """The files that `ignore` and `track_region` name."""
+        regions = (*parse_regions(self.ignore, "ignore"), *parse_regions(self.track_region, "track_region"))
+        return tuple(region for region in regions if isinstance(region, Path))
 
     @property
     def subject_point(self) -> SubjectPoint | None:

@@ -24,6 +24,7 @@ from stabilize.video.mux import output_errors
 
 SUFFIXES = frozenset({".png", ".jpg", ".jpeg", ".tif", ".tiff", ".dpx", ".jp2"})
 DEMUXERS = "png_pipe,jpeg_pipe,tiff_pipe,dpx_pipe,j2k_pipe"
+DECODE_OPTIONS = {"format_whitelist": DEMUXERS, "max_pixels": str(MAX_PIXELS)}
 PICTURE_BYTES_MAX = 1 << 30
 DEFAULT_FPS = 25.0
 PLACEHOLDER = re.compile(r"%(0\d)?d")
@@ -157,9 +158,8 @@ def write_pictures(pictures: Pictures, fps: float | None, target: Path) -> None:
 
 def _add_stream(output: Any, data: bytes, file: Path) -> Any:
     """A video track for pictures like this one."""
-    options = {"format_whitelist": DEMUXERS, "max_pixels": str(MAX_PIXELS)}
     try:
-        with av.open(io.BytesIO(data), options=options) as container:
+        with av.open(io.BytesIO(data), options=DECODE_OPTIONS) as container:
             return output.add_stream_from_template(container.streams.video[0])
     except (av.FFmpegError, ValueError, IndexError) as error:
         raise InputError(f"{file}: not a picture that can be read; PNG, JPEG, TIFF, DPX and JPEG 2000 can") from error

@@ -1,0 +1,73 @@
+"""Remove the corners that do not belong to the scene: those on overlays, and those that the user excludes."""
+
+from __future__ import annotations
+
+from collections import deque
+from dataclasses import replace
+from functools import reduce
+
+import numpy as np
+
+from stabilize.core import Float32, FrameGeometry
+from stabilize.fields.coherence import BLOCK_PX
+from stabilize.motion.features import Corners
+from stabilize.motion.overlays import Mask, OverlayDetector
+from stabilize.motion.regions import excluded_blocks
+from stabilize.motion.sources import PointMatches
+from stabilize.motion.view import View
+from stabilize.settings import MotionConfig
+
+
+class SceneFilter:
+    """Passes views on with only the scene's corners and matches, `look_ahead` frames late.
+
+    The delay lets an overlay be masked from its first frame on. Raises like `regions.excluded_blocks`.
+    """
+
+    def __init__(self, geometry: FrameGeometry, size: tuple[int, int], config: MotionConfig, look_ahead: int) -> None:
+        detects = config.overlays == "auto"
+        self.look_ahead = look_ahead if detects else 0
+        self._detector = OverlayDetector(geometry.lies_on_its_side) if detects else None
+        self._excluded = excluded_blocks(geometry, size, config)
+        self._waiting: deque[tuple[View, Mask | None]] = deque()
+        self._before: Corners | None = None
+        self._kept: Mask | None = None  # which corners of the last view were passed on; None: all
+
+    def push(self, view: View) -> list[View]:
+        """The views that are decided now. Each view but the first must have its matches."""
+        overlay = self._detector and self._detector.push(view.picture.gray, self._before, view.matches)
+        self._before = view.corners
+        self._waiting.append((view, overlay))
+        return [self._next()] if len(self._waiting) > self.look_ahead else []
+
+    def finish(self) -> list[View]:
+        """The rest, at the end of the video."""
+        return [self._next() for _ in range(len(self._waiting))]
+
+    def _next(self) -> View:
+        masks = {id(mask): mask for mask in (self._excluded, *(mask for _, mask in self._waiting)) if mask is not None}
+        view, _ = self._waiting.popleft()
+        if self._kept is not None and view.matches is not None:
+            view = replace(view, matches=PointMatches(view.matches.points[self._kept], view.matches.weight[self._kept]))
+        hidden = [mask for mask in masks.values() if mask.any()]
+        if not hidden:
+            self._kept = None
+            return view
+        corners, self._kept = _outside(view.corners, reduce(np.logical_or, hidden))
+        return replace(view, corners=corners)
+
+
+def _outside(corners: Corners, blocks: Mask) -> tuple[Corners, Mask]:
+    """The corners outside the masked blocks, and which (k,) of them these are."""
+    kept = ~_at(blocks, corners.points)
+    rows, cols = corners.grid
+    centres = (np.indices((rows, cols))[::-1].reshape(2, -1).T + 0.5) * corners.size / (cols, rows)
+    hidden = _at(blocks, centres.astype(np.float32))
+    hidden[corners.cell] = ~kept
+    points, cell, strength = corners.points[kept], corners.cell[kept], corners.strength[kept]
+    return replace(corners, points=points, cell=cell, strength=strength, hidden=np.flatnonzero(hidden)), kept
+
+
+def _at(blocks: Mask, points_px: Float32) -> Mask:
+    col, row = np.minimum(points_px.astype(np.intp) // BLOCK_PX, np.array(blocks.shape[::-1]) - 1).T
+    return np.asarray(blocks[row, col])

@@ -1,0 +1,52 @@
+"""The syntax of `--ignore` and `--track-region`: rectangles and mask images, separated by semicolons."""
+
+from __future__ import annotations
+
+import re
+from dataclasses import dataclass
+from pathlib import Path
+
+from stabilize.schema import SettingError, brief
+
+SEPARATOR = ";"
+IMAGE_SUFFIXES = (".png", ".jpg", ".jpeg", ".tif", ".tiff")
+_LENGTH = r"\s*(\d{1,5}(?:\.\d{1,6})?\s?%?)\s*"
+_RECTANGLE = re.compile(",".join([_LENGTH] * 4), re.ASCII)
+
+
+@dataclass(frozen=True, slots=True)
+class Rectangle:
+    """A rectangle in the displayed frame."""
+
+    lengths: tuple[str, ...]
+    """Left, top, width and height as written: pixels, or percent of the frame's width or height."""
+
+    def __str__(self) -> str:
+        return ",".join(self.lengths)
+
+    def in_pixels(self, size: tuple[float, float]) -> tuple[float, ...]:
+        """Left, top, width and height in a frame of (width, height) px."""
+        return tuple(
+            float(text[:-1]) / 100 * side if text.endswith("%") else float(text)
+            for text, side in zip(self.lengths, size * 2, strict=True)
+        )
+
+
+def parse_regions(text: str | None, name: str) -> tuple[Rectangle | Path, ...]:
+    """The rectangles and mask images that the setting `name` lists. Raises SettingError."""
+    return tuple(_region(part.strip(), name) for part in (text or "").split(SEPARATOR) if part.strip())
+
+
+def _region(text: str, name: str) -> Rectangle | Path:
+    if text.lower().endswith(IMAGE_SUFFIXES):
+        return Path(text)
+    found = _RECTANGLE.fullmatch(text)
+    if found is None:
+        raise SettingError(
+            f"{name}: {brief(text)} is neither a rectangle X,Y,WIDTH,HEIGHT, such as 0,330,220,30 or 0,90%,100%,10%, "
+            f"nor a mask image (PNG, JPEG or TIFF); separate several by '{SEPARATOR}'"
+        )
+    rectangle = Rectangle(found.groups())
+    if not all(rectangle.in_pixels((1, 1))[2:]):
+        raise SettingError(f"{name}: the rectangle {rectangle} is empty; its last two numbers are width and height")
+    return rectangle
