@@ -10,10 +10,13 @@ from pathlib import Path
 
 from localfiles.reading import PathLike
 from stabilize.config import Config
+from stabilize.settings.regions import IMAGE_SUFFIXES, SEPARATOR, split_regions
 
-FILE_SETTINGS = {
+FILE_SETTINGS: dict[str, str | tuple[str, ...]] = {
     "gyro.lens": "",
     "motion.flow": ".onnx",
+    "motion.ignore": IMAGE_SUFFIXES,
+    "motion.track_region": IMAGE_SUFFIXES,
 }
 """Settings that name an input file, each with the suffix that tells a file from their other values ("": any value).
 
@@ -22,18 +25,29 @@ batch clips when it changes; in the section `motion`, also cached analyses.
 """
 
 
-def setting_files(config: Config) -> dict[str, Path]:
-    """Return the files that the settings name, by the full name of the setting."""
-    values = {name: attrgetter(name)(config) for name in FILE_SETTINGS}
-    return {name: Path(text) for name, text in values.items() if text and text.lower().endswith(FILE_SETTINGS[name])}
+def setting_files(config: Config, section: str = "") -> list[Path]:
+    """Return the files that the settings name, or those of one section."""
+    names = (name for name in FILE_SETTINGS if name.startswith(section))
+    return [Path(value) for name in names for value in _values(config, name) if _is_file(name, value)]
 
 
 def with_absolute_files(config: Config) -> Config:
     """Return the settings for a process that runs in another folder."""
-    for name, file in setting_files(config).items():
+    for name in FILE_SETTINGS:
         section, key = name.split(".")
-        config = replace(config, **{section: replace(getattr(config, section), **{key: os.path.abspath(file)})})
+        if values := [os.path.abspath(value) if _is_file(name, value) else value for value in _values(config, name)]:
+            config = replace(config, **{section: replace(getattr(config, section), **{key: SEPARATOR.join(values)})})
     return config
+
+
+def _values(config: Config, name: str) -> list[str]:
+    """The value of a setting; regions have several."""
+    text = attrgetter(name)(config)
+    return split_regions(text) if FILE_SETTINGS[name] is IMAGE_SUFFIXES else [text] if text else []
+
+
+def _is_file(name: str, value: str) -> bool:
+    return value.lower().endswith(FILE_SETTINGS[name])
 
 
 def clip_files(video: PathLike | None, config: Config, gyro: PathLike | None = None) -> Iterator[PathLike]:
@@ -45,7 +59,7 @@ def clip_files(video: PathLike | None, config: Config, gyro: PathLike | None = N
         yield video
     for log in (*([] if gyro is None else [gyro]), *([] if video is None else logs_beside(Path(video)))):
         yield from log_files(Path(log))
-    yield from setting_files(config).values()
+    yield from setting_files(config)
 
 
 def run_inputs(video: PathLike | None, config: Config, gyro: PathLike | None = None) -> list[PathLike]:

@@ -78,7 +78,7 @@ def _file(info: MediaInfo, config: Config, matches: bool) -> Path | None:
         return None
     try:
         source, status = fingerprint(info.path), info.path.stat()
-        named = [fingerprint(file) for name, file in setting_files(config).items() if name.startswith("motion.")]
+        named = [fingerprint(file) for file in setting_files(config, "motion")]
     except (InputError, OSError):  # a device, a pipe
         return None
     files = [file for file in CODE.rglob("*") if file.suffix in {".py", ".so", ".pyd"}]

@@ -13,6 +13,7 @@ from stabilize.core import Motion
 from stabilize.errors import MotionError, UsageError
 from stabilize.fields.smoothing import in_frames
 from stabilize.motion.estimate import estimate_motion
+from stabilize.motion.overlay_boxes import EXCERPT_FRAMES, Box, overlay_boxes
 from stabilize.motion.stream import picture_size
 from stabilize.parallel import prefetch
 from stabilize.path.keyframes import counted_from
@@ -25,6 +26,7 @@ from stabilize.video.probe import MediaInfo
 
 PLACES = 20  # where a long video is looked at
 PLACE_FRAMES = 5
+OVERLAY_PLACES = 3
 LOOK = MotionConfig(long_side=320, mesh=False)
 ANALYSIS_PX = 384  # long side of the frames, instead of 640
 LONG_SIDE_PX, RATE = 640, 30.0  # px and frames per second, in which shake is said
@@ -99,6 +101,13 @@ def proposed_preset(info: MediaInfo) -> tuple[str, str]:
     px = float(np.median(found))
     name = next(preset for preset, least_px in PRESET_SHAKES if px >= least_px)
     return name, f"the picture shakes by {px:.1f} px of {LONG_SIDE_PX} from frame to frame"
+
+
+def detected_overlays(info: MediaInfo) -> list[Box]:
+    """The overlays at a few places of a video; they are seen only where the camera moves."""
+    geometry = info.video.geometry
+    size = picture_size(geometry, MotionConfig())
+    return overlay_boxes(glimpses(info, OVERLAY_PLACES, EXCERPT_FRAMES, size), geometry)
 
 
 def _accelerations(motion: Motion) -> np.ndarray:

@@ -46,7 +46,7 @@ class Job:
 
         Raises InputError for a file that cannot be read.
         """
-        named = filter(os.path.isfile, setting_files(self.config).values())  # a missing one may not be needed
+        named = filter(os.path.isfile, setting_files(self.config))  # a missing one may not be needed
         files = [fingerprint(file).sha256 for file in (self.source, *self.logs(), *named)]
         encode = replace(self.config.encode, overwrite=False)
         facts = [__version__, to_toml(replace(self.config, encode=encode)), *files]

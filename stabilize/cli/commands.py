@@ -242,7 +242,7 @@ def info(
     from stabilize.cli import plan
     from stabilize.cli.text import say_table
     from stabilize.gyroscope.find import candidate_logs
-    from stabilize.preview import proposed_preset
+    from stabilize.preview import detected_overlays, proposed_preset
     from stabilize.video.containers import default_output
     from stabilize.video.fields import with_interlacing
     from stabilize.video.probe import probe
@@ -254,7 +254,7 @@ def info(
     found = next(candidate_logs(known.path, None, config.gyro, known.tracks) or iter(()), None)
     log = None if found is None or found.log is None else found.log.source
     planned = plan.plan(known, output or default_output(opened.name.absolute(), config.encode.codec), config)
-    run_plan = replace(planned, preset=proposed_preset(known), log=log)
+    run_plan = replace(planned, preset=proposed_preset(known), log=log, overlays=tuple(detected_overlays(known)))
     if as_json:
         say_json(plan.as_dict(run_plan))
     else:

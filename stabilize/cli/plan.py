@@ -36,6 +36,8 @@ class Plan:
     """The preset that suits the video, and why."""
     log: str | None = None
     """The gyroscope log that lies beside the video or inside it."""
+    overlays: tuple[tuple[int, int, int, int], ...] = ()
+    """Left, top, width and height of each detected overlay, in pixels of the displayed frame."""
 
 
 def plan(info: MediaInfo, target: Path | None, config: Config) -> Plan:
@@ -79,6 +81,7 @@ def as_dict(plan: Plan) -> dict[str, Any]:
             "options": encoding.options,
         },
         "gyro": plan.log,
+        "overlays": [dict(zip(("x", "y", "width", "height"), box, strict=True)) for box in plan.overlays],
         "preset": None if plan.preset is None else dict(zip(("name", "reason"), plan.preset, strict=True)),
         "warnings": list(output.warnings),
     }
@@ -102,9 +105,15 @@ def rows(plan: Plan) -> list[tuple[str, str]]:
         ("output", f"{output.target}{' (exists already)' if output.target.exists() else ''}"),
         ("written as", _encoding(output.encoding)),
         *([] if plan.log is None else [("gyroscope", plan.log)]),
+        *([("overlays", _overlays(plan))] if plan.overlays else []),
         *([] if plan.preset is None else [("preset", "{}: {}".format(*plan.preset))]),
         *(("warning", warning) for warning in output.warnings),
     ]
+
+
+def _overlays(plan: Plan) -> str:
+    boxes = "; ".join(",".join(map(str, box)) for box in plan.overlays)
+    return f"{boxes} (x,y,width,height): fixed to the frame, so not tracked"
 
 
 def _track_handling(of: TrackPlan, plan: Plan) -> str:

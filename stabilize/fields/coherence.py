@@ -1,8 +1,8 @@
 """Which parts of two frames show the same structure at the same place.
 
 The measure is the smaller eigenvalue of the cross structure tensor of both frames, relative to that of each frame with
-itself. It is 1 where a corner has stayed in place, and about 0 where it has moved by a few pixels, even along one of its
-edges. A translucent overlay lies in between. Brightness changes do not affect it, since it uses only gradients.
+itself. It is 1 where a corner has stayed in place, and about 0 where it has moved by a few pixels, even along one of
+its edges. A translucent overlay lies in between. Brightness changes do not affect it, since it uses only gradients.
 """
 
 from __future__ import annotations
@@ -15,6 +15,7 @@ import numpy as np
 from stabilize.core import Float32, UInt8
 
 BLOCK_PX = 8  # side of a block; the window around it is three blocks wide
+STRIDE = BLOCK_PX // 4  # 4 x 4 samples a block tell as much as all its pixels
 NOISE_FLOOR = 0.1  # eigenvalue of a plain surface, (gray levels / px)^2
 SOBEL_GAIN = 8
 
@@ -27,8 +28,9 @@ class Gradients:
 
     @cached_property
     def xy(self) -> tuple[Float32, Float32]:
-        """Derivatives along x and y, each (h, w), times SOBEL_GAIN."""
-        x, y = (np.asarray(one, np.float32) for one in cv2.spatialGradient(self._gray))
+        """Derivatives along x and y times SOBEL_GAIN, at every STRIDE-th pixel of the blocks."""
+        height, width = (BLOCK_PX * count for count in block_grid(self._gray.shape))
+        x, y = (one[:height:STRIDE, :width:STRIDE].astype(np.float32) for one in cv2.spatialGradient(self._gray))
         return x, y
 
     @cached_property
@@ -44,7 +46,7 @@ def block_grid(shape: tuple[int, ...]) -> tuple[int, int]:
 
 
 def coherence(one: Gradients, other: Gradients) -> Float32:
-    """(rows, cols) of blocks: near 1 where both frames have the same corners, 0 or below where they differ or are plain."""
+    """(rows, cols) of blocks: near 1 where both frames have the same corners, 0 or below where they have not."""
     (x1, y1), (x2, y2) = one.xy, other.xy
     mixed = np.asarray(cv2.addWeighted(x1 * y2, 0.5, y1 * x2, 0.5, 0), np.float32)
     shared = _smaller_eigenvalue(x1 * x2, mixed, y1 * y2)
@@ -57,6 +59,6 @@ def _smaller_eigenvalue(xx: Float32, xy: Float32, yy: Float32) -> Float32:
 
 
 def _pooled(values: Float32) -> Float32:
-    rows, cols = block_grid(values.shape)
-    means = cv2.resize(values[: rows * BLOCK_PX, : cols * BLOCK_PX], (cols, rows), interpolation=cv2.INTER_AREA)
-    return np.asarray(cv2.GaussianBlur(means, (3, 3), 0), np.float32)
+    for _ in range(2):  # OpenCV halves much faster than it divides by four
+        values = np.asarray(cv2.resize(values, None, fx=0.5, fy=0.5, interpolation=cv2.INTER_AREA), np.float32)
+    return np.asarray(cv2.GaussianBlur(values, (3, 3), 0), np.float32)

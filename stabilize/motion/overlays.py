@@ -3,16 +3,15 @@
 Whenever the scene has moved by a few pixels, the frame is compared with the one before that movement. Blocks that keep
 their structure in two such comparisons in a row are fixed to the frame.
 
-A tripod shot with a large moving object looks much the same, and there the fixed part is the background. So a fixed part
-counts as an overlay only if what moves is spread over the frame. If the fixed part is large enough to be a background,
-what moves must also reach both sides of the frame and shake as one, which clouds, water and traffic do not.
+A tripod shot with a large moving object looks much the same, and there the fixed part is the background. So a fixed
+part counts as an overlay only if what moves is spread over the frame. If it is large enough to be a background, what
+moves must also reach both sides of the frame and shake as one, which clouds, water and traffic do not.
 """
 
 from __future__ import annotations
 
 from collections import deque
 
-import cv2
 import numpy as np
 from numpy.typing import NDArray
 
@@ -30,6 +29,7 @@ MOVED_PX = 2.5  # by which a corner must move to lose its coherence
 COHERENCE_MIN = 0.25  # the moving scene stays below 0.15; text of 30 % opacity reaches 0.3 to 0.8
 MOVED_CELLS_MIN = 0.08  # fraction of the cells
 SPREAD_WIDTH, SPREAD_AREA = 0.8, 0.5  # of the frame: what moves spans one of them
+STRAYS = 0.03  # fraction of the moving cells, at each end, that do not count for their spread
 SMALL_AREA = 0.08  # of the frame; a smaller part is never chosen as the background (`choice.RIVAL_SHARE`)
 SIDE_CELLS, SIDE_CELLS_MIN = 2, 3  # width of a side of the frame; how many cells must move there
 SHAKE_PX = 0.25  # RMS acceleration per frame that tracking noise does not reach
@@ -95,7 +95,9 @@ def _is_spread(moved: Mask) -> bool:
     """Whether the cells (rows, cols) of the displayed frame are spread over it like a scene, not like an object."""
     if moved.mean() < MOVED_CELLS_MIN:
         return False
-    low, high = np.quantile(np.argwhere(moved), (0.03, 0.97), axis=0)
+    places = np.sort(np.argwhere(moved), axis=0)
+    strays = int(STRAYS * len(places))
+    low, high = places[strays], places[-1 - strays]
     height, width = (high - low + 1) / moved.shape
     return bool(width >= SPREAD_WIDTH or width * height >= SPREAD_AREA)
 
@@ -114,10 +116,3 @@ def _shakes_as_one(steps: Float32) -> bool:
             common.append(middle @ middle)
             apart.append(np.median(np.sum((known - middle) ** 2, axis=1)))
     return bool(common and np.mean(common) > max(SHAKE_PX**2, float(np.mean(apart))))
-
-
-def bounding_boxes(overlay: Mask) -> list[tuple[int, int, int, int]]:
-    """(left, top, width, height) in blocks of each group of neighbouring blocks, the largest first."""
-    joined = cv2.morphologyEx(overlay.astype(np.uint8), cv2.MORPH_CLOSE, np.ones((1, 3), np.uint8))
-    _, _, stats, _ = cv2.connectedComponentsWithStats(joined)
-    return [(x, y, w, h) for x, y, w, h, _ in sorted(stats[1:].tolist(), key=lambda row: -row[4])]

@@ -77,10 +77,11 @@ def _displayed_size(geometry: FrameGeometry) -> tuple[float, float]:
 def _block_centres(geometry: FrameGeometry, size: tuple[int, int]) -> Float:
     """(rows, cols, 2) in pixels of the displayed frame."""
     centres_px = (np.moveaxis(np.indices(block_grid(size[::-1]))[::-1], 0, -1) + 0.5) * BLOCK_PX
-    return displayed_px(geometry, (2 * centres_px / size - 1) * geometry.half_extent)
+    return displayed_px(geometry, centres_px / size)
 
 
-def displayed_px(geometry: FrameGeometry, points_unit: Float) -> Float:
-    """Points (..., 2) of the unit frame, in pixels of the displayed frame."""
+def displayed_px(geometry: FrameGeometry, fractions: Float) -> Float:
+    """Points (..., 2), as fractions of the analysed frame's width and height, in pixels of the displayed frame."""
+    points_unit = (2 * fractions - 1) * geometry.half_extent
     origin, *axes = (point_unit(geometry, SubjectPoint(x, y, 0)) for x, y in ((0, 0), (1, 0), (0, 1)))
     return np.asarray((points_unit - origin) @ np.linalg.inv(np.array(axes) - origin))

@@ -16,6 +16,7 @@ from stabilize.motion.faint import REDUCED
 from stabilize.motion.features import Corners
 from stabilize.motion.sources import Picture, PicturePair
 from stabilize.motion.sources.klt import klt
+from stabilize.motion.view import View
 
 NEAR_PX = 0.4  # a point that has moved less may be standing
 DRIFT_PX = 0.15  # common shift of the standing points from which on the camera has moved
@@ -45,10 +46,10 @@ class Stand:
     """Corners that stood at first."""
 
 
-def standing(stand: Stand, now: Picture, belief: Belief) -> int:
+def standing(stand: Stand, now: View, belief: Belief) -> int:
     """How many corners of the believed background lie in `now` where they lay; 0 where the camera may have moved."""
-    matches = klt(PicturePair(stand.picture, now, stand.corners.points))
-    ok = matches.weight > 0
+    matches = klt(PicturePair(stand.picture, now.picture, stand.corners.points))
+    ok = (matches.weight > 0) & ~np.isin(stand.corners.cell, now.corners.hidden)  # an overlay may be found later
     if ok.sum() < POINTS_MIN:
         return 0
     shift: Float32 = (matches.points - stand.corners.points)[ok]
@@ -61,7 +62,7 @@ def standing(stand: Stand, now: Picture, belief: Belief) -> int:
     return int(near.sum()) if drift_px < DRIFT_PX * stand.corners.coarseness else 0
 
 
-def advance(stand: Stand | None, fresh: Stand, now: Picture, belief: Belief, may_begin: bool) -> Stand | None:
+def advance(stand: Stand | None, fresh: Stand, now: View, belief: Belief, may_begin: bool) -> Stand | None:
     """The stand after one more frame: the running one, or one that begins at the previous frame (`fresh`), or none."""
     if stand and (may_begin or stand.run >= STAND_MIN_FRAMES):
         support = standing(stand, now, belief)

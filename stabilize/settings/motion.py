@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from pathlib import Path
 from typing import Annotated, Literal
 
 from msgspec import Meta
@@ -116,13 +115,8 @@ class MotionConfig(Settings):
 
     def __post_init__(self) -> None:
         Settings.__post_init__(self)
-        _ = self.mask_images  # checks the syntax of the regions
-
-    @property
-    def mask_images(self) -> tuple[Path, ...]:
-        """The files that `ignore` and `track_region` name."""
-        regions = (*parse_regions(self.ignore, "ignore"), *parse_regions(self.track_region, "track_region"))
-        return tuple(region for region in regions if isinstance(region, Path))
+        for name in ("ignore", "track_region"):
+            parse_regions(getattr(self, name), name)
 
     @property
     def subject_point(self) -> SubjectPoint | None:

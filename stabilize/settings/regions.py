@@ -34,7 +34,12 @@ class Rectangle:
 
 def parse_regions(text: str | None, name: str) -> tuple[Rectangle | Path, ...]:
     """The rectangles and mask images that the setting `name` lists. Raises SettingError."""
-    return tuple(_region(part.strip(), name) for part in (text or "").split(SEPARATOR) if part.strip())
+    return tuple(_region(part, name) for part in split_regions(text))
+
+
+def split_regions(text: str | None) -> list[str]:
+    """The regions of a setting, each as it is written."""
+    return [part.strip() for part in (text or "").split(SEPARATOR) if part.strip()]
 
 
 def _region(text: str, name: str) -> Rectangle | Path:
