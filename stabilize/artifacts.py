@@ -19,7 +19,7 @@ from localfiles.reading import PathLike
 from stabilize import __version__, spool
 from stabilize.archive import Archive, FileKind, Shape, read_archive, write_archive
 from stabilize.checks import require
-from stabilize.core import Float16, FrameGeometry, Motion, PairStatus, Subject, Timeline
+from stabilize.core import MATCH_PARTS, Float16, FrameGeometry, Motion, PairStatus, Subject, Timeline
 from stabilize.errors import InputError, file_errors
 from stabilize.fields.grid import node_positions, sample
 from stabilize.gyroscope.stretches import compared_stretches
@@ -28,7 +28,7 @@ from stabilize.motion.mesh import mesh_shape
 
 SAMPLE_BYTES = 1 << 20
 MATCHES_MAX = 1 << 24  # 240 per pair in 200 s at 340 frames/s
-MOTION_ARRAYS = tuple(f.name for f in fields(Motion) if f.name not in ("timeline", "geometry", "matches", "subject"))
+MOTION_ARRAYS = ("H_next_prev", "mesh", "status", "model", "coverage", "residual", "sharpness")
 MATCH_ARRAYS = tuple(f.name for f in fields(Matches))  # stored as matches_pair and so on
 SUBJECT_COLUMNS = {"step": (4,), "centre": (2,), "share": (), "weight": ()}  # stored as subject_step and so on
 OPENCV_PACKAGES = (
@@ -37,6 +37,7 @@ OPENCV_PACKAGES = (
     "opencv-contrib-python-headless",
     "opencv-contrib-python",
 )  # one of them is installed
+NO_MATCH_RESIDUAL = np.zeros((0, *MATCH_PARTS, 2), np.float16)
 SCHEMA_1_MESH = 10, 17  # rows and columns of nodes, whichever side of the frame is the longer
 
 
@@ -125,12 +126,17 @@ def _schema_4(archive: Archive) -> None:
     archive.add("subject_cover", _cover_array(None, mesh_shape(read_video_header(archive)[1].half_extent)))
 
 
+def _schema_5(archive: Archive) -> None:
+    """From schema 4, which had no residuals of the matches."""
+    archive.add("match_residual", NO_MATCH_RESIDUAL)
+
+
 MOTION = FileKind(
-    4,
+    5,
     "a motion saved by `stabilize analyse`",
     "analyse again",
     "H_next_prev",
-    {1: _schema_2, 2: _schema_3, 3: _schema_4},
+    {1: _schema_2, 2: _schema_3, 3: _schema_4, 4: _schema_5},
 )
 
 
@@ -145,6 +151,7 @@ def save_motion(
     arrays |= {f"matches_{name}": getattr(motion.matches, name) for name in MATCH_ARRAYS}
     arrays |= _subject_arrays(motion.subject)
     arrays["subject_cover"] = _cover_array(motion.subject, motion.mesh_shape)
+    arrays["match_residual"] = NO_MATCH_RESIDUAL if motion.match_residual is None else motion.match_residual
     header = video_header(motion.timeline, motion.geometry, source)
     write_archive(path, MOTION, header, {"pts": motion.timeline.pts} | arrays, overwrite)
 
@@ -156,7 +163,15 @@ def load_motion(path: PathLike) -> tuple[Motion, Fingerprint | None]:
         mesh = mesh_shape(geometry.half_extent)
         specs = _array_specs(len(timeline), mesh)
         matches, subject = _read_matches(archive), _read_subject(archive, len(timeline), mesh)
-        motion = Motion(timeline, geometry, **archive.arrays(specs), matches=matches, subject=subject)
+        residual = archive.array("match_residual", np.float16, (None, *MATCH_PARTS, 2), len(timeline))
+        motion = Motion(
+            timeline,
+            geometry,
+            **archive.arrays(specs),
+            matches=matches,
+            subject=subject,
+            match_residual=residual if len(residual) == len(timeline) - 1 else None,
+        )
     return motion, source
 
 

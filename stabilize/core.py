@@ -29,6 +29,7 @@ SIDE_PX_MAX = 1 << 16
 QUARTER_TURNS_DEG = (0, 90, 180, 270)
 ASPECT_MAX = 1e10  # more than any ratio of two numbers of 32 bits
 MESH_NODES_MAX = 64  # along either side
+MATCH_PARTS = (6, 8)  # rows and columns of the parts of a frame over which matches are spread evenly
 MESH_UNITS_MAX = 4.0  # twice the long side
 AREA_RATIO_MIN, AREA_RATIO_MAX = 1e-3, 1e3  # of a motion between two frames, anywhere in the frame
 SHIFT_UNITS_MAX = 16.0  # of a corner of the frame between two frames
@@ -37,6 +38,10 @@ SHIFT_UNITS_MAX = 16.0  # of a corner of the frame between two frames
 def _within(fields: Float16, limit: float) -> bool:
     """Whether all values are finite, and within the limit."""
     return all(bool((np.abs(fields[part]) <= limit).all()) for part in chunks(len(fields), fields))
+
+
+def _any_infinite(fields: Float16) -> bool:
+    return any(bool(np.isinf(fields[part]).any()) for part in chunks(len(fields), fields))
 
 
 def possible(H_next_prev: Float) -> NDArray[np.bool_]:
@@ -229,6 +234,9 @@ class Motion:
     """For synchronisation with a gyroscope log; of a long video only in part."""
     subject: Subject | None = None
     """None where there is none, or an old file does not say."""
+    match_residual: Float16 | None = field(default=None, kw_only=True)
+    """(n-1, *MATCH_PARTS, 2) units: in each part of the frame, the median of where the matches are less where H leads
+    them, foreground included; NaN where a part has none. Only the result check reads it. None in old files."""
 
     def __post_init__(self) -> None:
         frames = len(self.timeline)
@@ -245,6 +253,9 @@ class Motion:
         require(self.subject is None or len(self.subject.share) == frames, f"subject must be of {frames} frames")
         if self.subject is not None and self.subject.cover is not None:
             check_array(self.subject.cover, "cover", np.uint8, (frames, *(nodes - 1 for nodes in self.mesh_shape)))
+        if self.match_residual is not None:
+            check_array(self.match_residual, "match_residual", np.float16, (pairs, *MATCH_PARTS, 2))
+            require(not _any_infinite(self.match_residual), "match_residual must not be infinite")
         self._check_values()
 
     def _check_values(self) -> None:

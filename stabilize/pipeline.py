@@ -8,18 +8,17 @@ program (`cv2.setNumThreads(1)`, as in the command line).
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 from localfiles.reading import PathLike
 from stabilize import heap, spool
+from stabilize.advice import advice
 from stabilize.config import Config
 from stabilize.core import Motion, StablePath
 from stabilize.errors import UsageError
 from stabilize.fields.rotation import CameraRotation
-from stabilize.fuse import camera_path
-from stabilize.gyroscope.fields import horizon_notes, rotation_fields
+from stabilize.gyroscope.fields import horizon_notes
 from stabilize.gyroscope.find import candidate_logs
 from stabilize.gyroscope.stretches import compared_stretches
 from stabilize.motion.display import displayed, takes_rotation
@@ -28,19 +27,19 @@ from stabilize.motion.records import Heard
 from stabilize.motion.sources import SOURCES, further_sources
 from stabilize.motion.stream import picture_size
 from stabilize.motion.tracker import lost_notes
-from stabilize.online import frames_ahead, solve_online
+from stabilize.online import frames_ahead
 from stabilize.parallel import prefetch
-from stabilize.path.hyperlapse import hastened, solve_hyperlapse
 from stabilize.path.keyframes import values_at
 from stabilize.path.measure import SolvedPath, evidence
-from stabilize.path.solvers import FRAME_SOLVERS, ROTATION_SOLVERS, SOLVERS, finished
+from stabilize.path.residual import residual_motion
+from stabilize.path.solvers import ROTATION_SOLVERS
 from stabilize.path.subject import subject_shake
 from stabilize.preflight import check_output, protect_inputs
 from stabilize.progress import StageProgress
 from stabilize.rendering.run import render_video
-from stabilize.rendering.size import shaped
 from stabilize.report import Report
 from stabilize.solution import Solution, timed
+from stabilize.solving import checked_path
 from stabilize.video.fields import with_interlacing
 from stabilize.video.marks import check_flat
 from stabilize.video.open_input import OpenInput, reopen
@@ -132,34 +131,13 @@ def solve(
 ) -> SolvedPath:
     """Compute the smooth path for a motion, with the rotation of a gyroscope log (`rotation_of`) if there is one.
 
-    Only the solvers "stabnet" and "xu2018" need the `video`.
+    Where the subject, the log or the mesh would cause a jerk that the input does not have, it is left out, and the
+    path's notes say so. Only the solvers "stabnet" and "xu2018" need the `video`.
 
     Raises SolveError if no path fits the crop, UsageError if the solver needs a log that covers more of the video, or
     an unknown lens is to be corrected, GyroError if the lens profile of the settings is needed and cannot be read.
     """
-    config = config or Config()
-    config = replace(config, path=shaped(config.held_path, config.render, motion.geometry))
-    solver_progress = (lambda done, total: progress("solve", done, total)) if progress else None
-    rotation, fields, correction = _camera_rotation(motion, config, gyro), None, None
-    if gyro is not None:
-        from stabilize.gyroscope.agreement import without_needless_shutter  # imported late: most videos have no log
-
-        fields = without_needless_shutter(motion, rotation_fields(gyro, motion.mesh_shape), config.fuse)
-    if config.path.lens_correction > 0:
-        from stabilize.gyroscope.corrected import correct_frames  # imported late: most runs do not need it
-
-        motion, fields, correction = correct_frames(motion, fields, config.gyro, config.path.lens_correction)
-    if (times := config.render.hyperlapse) is not None:
-        camera = camera_path(motion, hastened(config.fuse, times), fields)
-        return finished(solve_hyperlapse(camera, times, config.path, solver_progress), correction, config.path)
-    if config.path.solver == "online":
-        return replace(solve_online(motion, config, fields, solver_progress), correction=correction)
-    camera = camera_path(motion, config.fuse, fields)
-    if config.path.solver in FRAME_SOLVERS:
-        from stabilize.path.learned_mesh import solve_by_frames  # imported late: like above
-
-        return finished(solve_by_frames(camera, video, config.path, solver_progress), correction, config.path)
-    return SOLVERS[config.path.solver](camera, rotation, correction, config.path, solver_progress)
+    return checked_path(motion, gyro, config or Config(), progress, video)
 
 
 def _require_lens(config: Config) -> None:
@@ -168,17 +146,6 @@ def _require_lens(config: Config) -> None:
         from stabilize.gyroscope.corrected import NO_LENS
 
         raise UsageError(NO_LENS)
-
-
-def _camera_rotation(motion: Motion, config: Config, gyro: CameraRotation | None) -> CameraRotation | None:
-    """For a solver that works on rotations: of the log, and of the picture where no log tells it."""
-    if config.path.solver not in ROTATION_SOLVERS:
-        return gyro
-    from stabilize.gyroscope.picture import rotation_from_picture, with_picture  # imported late: like above
-
-    if gyro is None:
-        return rotation_from_picture(motion, config.gyro, config.fuse)
-    return with_picture(motion, gyro, config.fuse)
 
 
 def rotation_of(
@@ -365,7 +332,10 @@ def solve_with(
         path = solve(motion, config, progress, rotation, video)
     max_crop = values_at(config.path.max_crop, path.timeline.time_s)
     support = 1.0 if rotation is not None else motion.support
-    facts = evidence(path, max_crop, motion.unmeasured, rotation is not None, notes, support, subject_shake(path))
+    residual = None if config.render.hyperlapse else residual_motion(motion, path)
+    notes += () if residual is None else advice(motion, rotation, config, path, residual)
+    subject = subject_shake(path)
+    facts = evidence(path, max_crop, motion.unmeasured, rotation is not None, notes, support, subject, residual)
     return Solution(path, facts, seconds)
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import dataclass
 from fractions import Fraction
 from math import floor
@@ -14,6 +15,7 @@ from stabilize.checks import require
 ROUNDING_TICKS = 1e-3  # by which a time in seconds may differ from the pts that it was computed from
 PTS_RANGE_MAX = 1 << 62  # so that differences of two fit in 64 bits
 TIME_BASE_MAX = 1 << 31  # of its numerator and denominator, as in every container
+RANGES_LISTED = 5  # in a message
 DEFAULT_INTERVAL_S = 1 / 30  # of a single frame, or a damaged clock
 INTERVAL_S_MIN = 1e-4  # a clock with more than 10,000 frames per second is damaged
 INTERVAL_RATIOS = 1e-4, 1e4  # of an interval to the median one
@@ -48,6 +50,12 @@ class Timeline:
     def time_at(self, index: int) -> float:
         """`time_s` of one frame."""
         return float((self.pts[index] - self.pts[0]) * float(self.time_base))
+
+    def describe(self, parts: Sequence[slice]) -> str:
+        """The times of some ranges of frames, for a message: "1.00 to 2.50 s, from 4.00 to 4.20 s, and 3 more"."""
+        listed, more = parts[:RANGES_LISTED], len(parts) - RANGES_LISTED
+        times = [f"{self.time_at(part.start):.2f} to {self.time_at(part.stop - 1):.2f} s" for part in listed]
+        return ", from ".join(times) + (f", and {more} more" if more > 0 else "")
 
     def nearest(self, pts: int) -> int:
         """The frame whose time is nearest to a pts."""

@@ -83,12 +83,16 @@ def _zoom(breathing: float, speed: float) -> str:
     return f"zoom {how} (--zoom static keeps it constant)"
 
 
+def larger_max_crop(limit: float) -> float:
+    """The crop limit to try after this one."""
+    return round(min(max(MAX_CROP_FACTOR * limit, MAX_CROP_LEAST), MAX_CROP_MOST), 2)
+
+
 def _advice(figures: Report | Evidence) -> list[str]:
     """The crop limit to try next, where most of the frames are at the present one."""
     limit, share = figures.crop_limit, figures.at_crop_limit
     if _was_steady(figures) or share < AT_LIMIT_MIN or limit >= MAX_CROP_MOST:
         return []
-    more = min(max(MAX_CROP_FACTOR * limit, MAX_CROP_LEAST), MAX_CROP_MOST)
     where = "all frames" if share > 0.995 else f"{100 * share:.0f} % of the frames"
     reached = f"the crop limit of {100 * limit:.0f} % of the width is reached in {where}"
-    return [f"{reached}: --max-crop {more:.2g} would be steadier"]
+    return [f"{reached}: --max-crop {larger_max_crop(limit):.2g} would be steadier"]

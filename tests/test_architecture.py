@@ -21,7 +21,7 @@ LAYERS = [
     {"fields", "video", "nets"},
     {"motion", "path", "rendering", "fuse", "gyroscope", "gyro_lens"},
     {"archive", "artifacts", "path_file", "path_page", "config", "report", "solution", "verdict", "input_files"},
-    {"pipeline", "online", "kept_motions", "preview", "preflight"},
+    {"pipeline", "solving", "advice", "online", "kept_motions", "preview", "preflight"},
     {"batches", "streaming", "tuning", "handover"},
     {"cli", "__main__"},
 ]

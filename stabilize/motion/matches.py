@@ -5,14 +5,14 @@ from __future__ import annotations
 import numpy as np
 from numpy.typing import NDArray
 
-from stabilize.core import Float32
+from stabilize.core import MATCH_PARTS, Float, Float16, Float32
 from stabilize.motion.features import Corners
 from stabilize.motion.hypotheses import WEIGHT_MIN
+from stabilize.motion.models import transfer
 from stabilize.motion.observation import PairMatches
 from stabilize.motion.sources import Picture, PointMatches
 
 KEPT_MAX = 240  # matches of a pair
-PARTS = (6, 8)  # rows and columns of the picture, each with an equal share of them
 
 
 def kept_matches(
@@ -33,8 +33,25 @@ def kept_matches(
 
 def _strongest(points: Float32, strength: Float32, size: tuple[int, int]) -> NDArray[np.intp]:
     """Indices, ascending, of the strongest points of every part of a picture of this (width, height)."""
-    row, col = (points[:, axis] * count / size[axis] for axis, count in ((1, PARTS[0]), (0, PARTS[1])))
-    part = row.astype(np.intp) * PARTS[1] + col.astype(np.intp)
+    part = _part(points * np.array(MATCH_PARTS[::-1], np.float32) / np.array(size, np.float32))
     order = np.lexsort((-strength, part))
     rank = np.arange(len(order)) - np.searchsorted(part[order], part[order])
-    return np.sort(order[rank < KEPT_MAX // (PARTS[0] * PARTS[1])])
+    return np.sort(order[rank < KEPT_MAX // (MATCH_PARTS[0] * MATCH_PARTS[1])])
+
+
+def median_residuals(matches: PairMatches, H_next_prev: Float, half_extent: tuple[float, float]) -> Float16:
+    """`Motion.match_residual` of one pair."""
+    prev = matches.prev_unit.astype(np.float64)
+    part = _part((prev / half_extent + 1) / 2 * MATCH_PARTS[::-1])
+    count = np.bincount(part, minlength=MATCH_PARTS[0] * MATCH_PARTS[1])
+    middle = (np.cumsum(count) - (count + 1) // 2)[count > 0]
+    medians = np.full((len(count), 2), np.nan, np.float16)
+    for axis, residual in enumerate((matches.next_unit - transfer(H_next_prev, prev)).T):
+        medians[count > 0, axis] = residual[np.lexsort((residual, part))[middle]]
+    return medians.reshape(*MATCH_PARTS, 2)
+
+
+def _part(points: Float | Float32) -> NDArray[np.intp]:
+    """The index, row by row, of the part that each point (k, 2) is in; the points are in units of parts."""
+    col, row = np.minimum(points.astype(np.intp), (MATCH_PARTS[1] - 1, MATCH_PARTS[0] - 1)).T
+    return np.asarray(row * MATCH_PARTS[1] + col)

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 
 import numpy as np
 
-from stabilize.core import Float, Float32, PairMotion, UInt8
+from stabilize.core import Float, Float16, Float32, PairMotion, UInt8
 
 
 @dataclass(frozen=True, slots=True)
@@ -52,6 +52,8 @@ class FrameMotion:
     matches: PairMatches | None = None
     """None where none are kept."""
     followed: Followed = NOTHING
+    match_residual: Float16 | None = None
+    """That of `Motion`, once the frame's motion is final."""
 
 
 @dataclass(frozen=True, slots=True)

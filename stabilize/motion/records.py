@@ -10,7 +10,7 @@ import numpy as np
 from numpy.typing import DTypeLike, NDArray
 
 from stabilize import spool
-from stabilize.core import FrameGeometry, Motion, Subject, Timeline, UInt8, shots_of
+from stabilize.core import MATCH_PARTS, FrameGeometry, Motion, Subject, Timeline, UInt8, shots_of
 from stabilize.errors import MotionError
 from stabilize.matches import Matches
 from stabilize.motion.mesh import mesh_shape
@@ -38,6 +38,7 @@ MATCH = np.dtype(
         ("weight", np.float32),
     ]
 )
+NO_MATCHES = np.full((*MATCH_PARTS, 2), np.nan, np.float16)
 MATCH_ROWS = 1 << 16  # that are taken from the file at a time
 
 
@@ -51,6 +52,7 @@ class Records:
         self._pairs = np.zeros(spool.CHUNK_FRAMES, PAIR)
         self._mesh = _Rows((*mesh_shape(geometry.half_extent), 2), np.float16, spool.CHUNK_FRAMES)
         self._cover = _Rows(_cells(geometry), np.uint8, spool.CHUNK_FRAMES)
+        self._match_residual = _Rows((*MATCH_PARTS, 2), np.float16, spool.CHUNK_FRAMES)
         self._matches = _Rows((), MATCH, MATCH_ROWS)
 
     def __len__(self) -> int:
@@ -69,6 +71,7 @@ class Records:
         self._pairs[pair] = (*fit, _followed_row(frame))
         self._mesh.add(motion.mesh[None])
         self._cover.add(_covers([frame], self._geometry))
+        self._match_residual.add((NO_MATCHES if frame.match_residual is None else frame.match_residual)[None])
         if frame.matches is not None:
             self._matches.add(_rows(pair, frame))
 
@@ -84,6 +87,7 @@ class Records:
             geometry=self._geometry,
             **{name: pairs[name] for name in ("H_next_prev", "status", "model", "coverage", "residual")},
             mesh=self._mesh.array,
+            match_residual=self._match_residual.array,
             sharpness=np.array(self._sharpness, np.float32),
             matches=Matches(**{name: matches[name] for name in MATCH.names or ()}),
             subject=subject_of(

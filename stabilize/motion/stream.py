@@ -18,7 +18,7 @@ from stabilize.motion.branches import BRANCH_LOOK_AHEAD_FRAMES, Branch, Branches
 from stabilize.motion.cuts import FLASH_FRAMES, CutFilter, thumbnail
 from stabilize.motion.features import corners
 from stabilize.motion.masking import SceneFilter
-from stabilize.motion.matches import kept_matches
+from stabilize.motion.matches import kept_matches, median_residuals
 from stabilize.motion.mesh import mesh_shape
 from stabilize.motion.models import median
 from stabilize.motion.observation import Followed, FrameMotion, Observation, PairMatches
@@ -124,6 +124,7 @@ class MotionStream:
         self._tracked: deque[Followed] = deque()  # in frames whose motion is not final
         net = people_net() if look_ahead_max is None else None  # live video has no time for it
         self._outliner = None if net is None else Outliner(net, geometry.rotation)
+        self._half_extent = geometry.half_extent
         self._keep, self._time_base, self._first_pts = keep, time_base, first_pts
 
     @property
@@ -165,7 +166,14 @@ class MotionStream:
             followed = [replace(frame, followed=self._tracked.popleft()) for frame in frames]
         if self._outliner is not None:
             followed = [self._outliner.outlined(frame) for frame in followed]
-        return [frame if self._keeps(frame.pts) else replace(frame, matches=None) for frame in followed]
+        return [self._summarised(frame) for frame in followed]
+
+    def _summarised(self, frame: FrameMotion) -> FrameMotion:
+        """The frame with the residuals of its matches, and without the matches themselves unless they are kept."""
+        if frame.motion is None or frame.matches is None:
+            return frame
+        residual = median_residuals(frame.matches, frame.motion.H_next_prev, self._half_extent)
+        return replace(frame, match_residual=residual, matches=frame.matches if self._keeps(frame.pts) else None)
 
     def _keeps(self, pts: int) -> bool:
         return self._keep is not None and self._keep(self._time_s(pts))
@@ -281,7 +289,7 @@ class _PairEstimator:
     def _advance(self, stand: Stand | None, key: View, view: View, fitted: FittedPair) -> Stand | None:
         fresh = Stand(self._index - 1, key.picture, key.corners)
         may_begin = slow(fitted.motion, 2 / max(view.picture.gray.shape))
-        return advance(stand, fresh, view.picture, fitted.belief, may_begin)
+        return advance(stand, fresh, view, fitted.belief, may_begin)
 
     def _since_last(self, motion: PairMotion) -> PairMotion:
         """Motion from the previous frame, where both were measured against the same key frame."""

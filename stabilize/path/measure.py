@@ -1,6 +1,7 @@
-"""How shaky a path is, computed from its poses alone, and what a report says of it.
+"""How shaky a path is, and what a report says of it.
 
-Results are judged on pixels by the package `metrics`.
+The shake in a report is that of the measured image motion (`path.residual`); the path's own poses stand in where that
+is not known. Results are measured on pixels by the package `metrics`.
 """
 
 from __future__ import annotations
@@ -14,6 +15,7 @@ import numpy as np
 from stabilize.core import Float, StablePath
 from stabilize.fields.similarity import Complex, compose, inverse
 from stabilize.fields.smoothing import KERNEL_SIGMAS, gaussian_mean, in_frames
+from stabilize.path.residual import Residual
 from stabilize.path.sweeps import between_sweeps
 from stabilize.settings import Border
 
@@ -118,6 +120,7 @@ def evidence(  # noqa: PLR0917
     notes: tuple[str, ...],
     support: float = 1.0,
     subject: tuple[Shake, Shake] | None = None,
+    residual: Residual | None = None,
 ) -> Evidence:
     """What a report says of a solved path.
 
@@ -125,7 +128,7 @@ def evidence(  # noqa: PLR0917
     stages. `subject` is its shake in the input and in the output.
     """
     filled, cropped = path.filled, path.border == "crop"
-    before, after = shake(path)
+    before, after = shake(path, residual)
     return Evidence(
         unmeasured=unmeasured,
         gyro_used=gyro_used,
@@ -172,10 +175,15 @@ def crop_speed(path: SolvedPath) -> float:
     return 100 * float(np.median(steps)) / path.timeline.interval_s if len(steps) else 0.0
 
 
-def shake(path: SolvedPath) -> tuple[Shake, Shake]:
+def shake(path: SolvedPath, residual: Residual | None = None) -> tuple[Shake, Shake]:
     """Of the input and of the output, each as its own frames show it: a crop enlarges what shake is left."""
-    parts = steadied_parts(path)
-    before, after = (_shake(poses, path, parts) for poses in path.poses())
+    parts, steps = steadied_parts(path), np.array([_steps(poses) for poses in path.poses()])
+    if residual is not None:
+        measured = np.array([residual.step_before, residual.step_after])
+        steps = np.where(np.isfinite(measured).all(axis=(0, 2))[:, None], measured, steps)
+    before, after = (
+        shake_of_steps([one[part.start : part.stop - 1] for part in parts], path.timeline.interval_s) for one in steps
+    )
     return before, after
 
 
@@ -198,10 +206,6 @@ def steadied_parts(path: SolvedPath) -> list[slice]:
 def _steps(poses: Complex) -> Complex:
     """Steps (n-1, 2) between poses (n, 2)."""
     return compose(inverse(poses[1:]), poses[:-1])
-
-
-def _shake(poses: Complex, path: StablePath, parts: list[slice]) -> Shake:
-    return shake_of_steps([_steps(poses[part]) for part in parts], path.timeline.interval_s)
 
 
 def shake_of_steps(parts: list[Complex], interval_s: float) -> Shake:

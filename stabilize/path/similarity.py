@@ -126,14 +126,21 @@ class SimilarityPath:
         Raises ValueError for a frame of another shot.
         """
         rectified = place(output_nodes(self.geometry, self.margin), to_real(self._pose(source, time_s)[None]))
-        wobble = self.camera.wobble[source : source + 1]
-        source_units = (rectified + sample(wobble, rectified, self.geometry.half_extent))[0]
-        if self.correction is not None:
-            source_units = on_frame(self.correction.to_frame(source_units))
-        field = warp_field(source_units, self.geometry, self.margin)
+        field = warp_field(self._filmed(slice(source, source + 1), rectified)[0], self.geometry, self.margin)
         if source % spool.CHUNK_FRAMES == 0:
             spool.release(self.camera.wobble)
         return field
+
+    def source_points(self, frames: slice, points: Float) -> Float:
+        """Where points (k, 2) of some output frames come from (m, k, 2) in their own source frames; units."""
+        source = self._filmed(frames, place(points, self.crop_pose[frames]))
+        spool.release(self.camera.wobble)
+        return source
+
+    def _filmed(self, frames: slice, rectified: Float) -> Float:
+        """Where points (m, k, 2) of rectified frames are in the real ones."""
+        points = rectified + sample(self.camera.wobble[frames], rectified, self.geometry.half_extent)
+        return points if self.correction is None else on_frame(self.correction.to_frame(points))
 
     def _pose(self, source: int, time_s: float) -> Complex:
         """The pose (2,) of the output at a time in rectified frame `source`.

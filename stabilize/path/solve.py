@@ -29,7 +29,6 @@ AS_FILMED_RATIO = 1.15  # of the input's acceleration: above, in the solution, t
 ROUNDING_UNITS = 1e-12  # of the step of a camera that stands still
 SHORT_S = 0.5  # of a shot with little to steady
 TOO_FAST = "the camera moves further than the {} can follow there; a larger {} may help"
-SHOTS_LISTED = 5  # whose times a note lists
 
 
 @dataclass(frozen=True, slots=True)
@@ -106,24 +105,15 @@ def _unsolved_notes(camera: CameraPath, unsolved: dict[tuple[int, int], SolveErr
     frames_of_reason: dict[str, list[slice]] = {}
     for ends, error in unsolved.items():
         frames_of_reason.setdefault(str(error), []).append(slice(*ends))
-    return tuple(
-        f"left as filmed, from {_times(camera, frames)}: {reason}" for reason, frames in frames_of_reason.items()
-    )
+    times = camera.timeline.describe
+    return tuple(f"left as filmed, from {times(frames)}: {reason}" for reason, frames in frames_of_reason.items())
 
 
 def _unsteadied_notes(camera: CameraPath, as_filmed: Float, cropped: bool) -> tuple[str, ...]:
     """The times in which the input's own path is shown, by its share (n,) in the solved shots."""
     unsteadied = stretches(as_filmed > 0.5)
     reason = TOO_FAST.format(*(("crop", "--max-crop") if cropped else ("fill", "--max-fill")))
-    return (f"could not steady {_times(camera, unsteadied)}: {reason}",) if unsteadied else ()
-
-
-def _times(camera: CameraPath, parts: list[slice]) -> str:
-    """The first and last times of the first parts, for a note."""
-    time_s = camera.timeline.time_s
-    times = [f"{time_s[part.start]:.2f} to {time_s[part.stop - 1]:.2f} s" for part in parts[:SHOTS_LISTED]]
-    more = len(parts) - SHOTS_LISTED
-    return ", from ".join(times) + (f", and {more} more" if more > 0 else "")
+    return (f"could not steady {camera.timeline.describe(unsteadied)}: {reason}",) if unsteadied else ()
 
 
 def _solve_shot(data: SolverInput, shot: slice) -> _SolvedShot:

@@ -1,0 +1,114 @@
+"""The motion that is left in the output: the final warp fields applied to the measured image motion.
+
+A solver's own poses cannot show that a subject, a gyro log or the mesh has led it astray. This module uses only what
+the renderer gets, and what was tracked in the frames.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+import numpy as np
+
+from stabilize import spool
+from stabilize.core import Float, Motion, PairStatus, StablePath
+from stabilize.fields.grid import node_positions, sample
+from stabilize.fields.similarity import Complex, nearest_similarity
+from stabilize.path.similarity import SimilarityPath
+
+PROBES = (6, 8)  # rows and columns of the output points that are followed
+PROBES_MIN = 8  # with a measurement, for a frame to be judged
+COVERAGE_MIN = 0.1  # of the frame, below which a pair's motion is too uncertain to contradict the path
+
+
+@dataclass(frozen=True, slots=True)
+class Residual:
+    """The motion in n frames of the input and of the output. NaN wherever nothing was measured."""
+
+    jerk_before: Float
+    """(n,) median length of the second difference of the points that the output shows, in the input; units."""
+    jerk_after: Float
+    """(n,) the same in the output, in units of the input: the crop's enlargement does not count."""
+    step_before: Complex
+    """(n-1, 2) the similarity by which the background moves in the input."""
+    step_after: Complex
+    """(n-1, 2) the same in the output."""
+
+
+def residual_motion(motion: Motion, path: StablePath) -> Residual:
+    """Follow the measured motion through a path that has the same frames."""
+    frames = len(motion.timeline)
+    jerks, steps = np.full((2, frames), np.nan), np.full((2, frames - 1, 2), np.nan, complex)
+    spooled = (motion.mesh,) if motion.match_residual is None else (motion.mesh, motion.match_residual)
+    for chunk in spool.chunks(frames - 1, *spooled):
+        pairs = slice(max(chunk.start - 1, 0), chunk.stop)  # a jerk needs the pair before, too
+        output, source = _probes(path, slice(pairs.start, pairs.stop + 1))
+        jerks[:, pairs.start + 1 : pairs.stop] = _jerks(motion, pairs, source)
+        steps[:, pairs] = _steps(motion, pairs, output, source)
+    steps[:, (motion.status != PairStatus.OK) | (motion.coverage < COVERAGE_MIN)] = np.nan
+    return Residual(*jerks, *steps)
+
+
+def _probes(path: StablePath, frames: slice) -> tuple[Float, Float]:
+    """Points (k, 2) spread over the output, and where they come from (m, k, 2) in some frames; units."""
+    geometry = path.geometry
+    spread = node_positions(*PROBES, (1 - 1 / PROBES[1], 1 - 1 / PROBES[0])).reshape(-1, 2)
+    output = spread * geometry.half_extent * (1 + 2 * np.array(path.margin) / (geometry.width, geometry.height))
+    if isinstance(path, SimilarityPath):  # the same as below, without building every field
+        return output, path.source_points(frames, output)
+    fields = (path.field(index, path.timeline.time_at(index)) for index in range(frames.start, frames.stop))
+    source_px = np.concatenate([sample(field.source_px[None], spread[None], (1, 1)) for field in fields])
+    return output, geometry.to_unit(source_px)
+
+
+def _jerks(motion: Motion, pairs: slice, source: Float) -> Float:
+    """(2, m-1) of the input and the output, at the frames between m pairs."""
+    arrived = _tracked(motion, pairs, source[:-1])
+    departed = source[1:-1] - _tracked(motion, slice(pairs.start, pairs.stop - 1), source[1:-1])
+    before = arrived[1:] - source[1:-1] + departed
+    after = np.diff(arrived - source[1:], axis=0)
+    lengths = np.linalg.norm([before, after], axis=-1)
+    lengths[:, np.isnan(lengths).any(axis=0)] = np.nan
+    count = np.isfinite(lengths).sum(axis=-1, keepdims=True)
+    median = np.take_along_axis(np.sort(lengths, axis=-1), count // 2 % lengths.shape[-1], axis=-1)
+    return np.where(count >= PROBES_MIN, median, np.nan)[..., 0]
+
+
+def _tracked(motion: Motion, pairs: slice, points: Float) -> Float:
+    """Where points (m, k, 2) are in the next frames, by the matches around them; NaN where there are none.
+
+    A motion without the residuals of its matches is taken at its word.
+    """
+    extent = np.array(motion.geometry.half_extent)
+    if motion.match_residual is None:
+        arrived = _modelled(motion, pairs, points)
+    else:
+        residual = motion.match_residual[pairs]
+        cells = np.array(residual.shape[2:0:-1])
+        col, row = np.moveaxis(((points / extent + 1) / 2 * cells).astype(np.intp).clip(0, cells - 1), -1, 0)
+        arrived = _transferred(motion.H_next_prev[pairs], points) + residual[np.arange(len(points))[:, None], row, col]
+    known = (np.abs(points) <= extent).all(axis=-1) & (motion.status[pairs] == PairStatus.OK)[:, None]
+    return np.where(known[..., None], arrived, np.nan)
+
+
+def _steps(motion: Motion, pairs: slice, output: Float, source: Float) -> Complex:
+    """(2, m, 2) of the input and the output."""
+    frame = node_positions(*motion.mesh_shape, motion.geometry.half_extent).reshape(-1, 2)
+    nodes = np.broadcast_to(frame, (len(source) - 1, *frame.shape))
+    before = nearest_similarity(_modelled(motion, pairs, nodes), frame)[0]
+    zoom = nearest_similarity(source[1:], output)[0][:, :1]
+    left = (_modelled(motion, pairs, source[:-1]) - source[1:]) @ np.array([1, 1j]) / zoom
+    after = nearest_similarity(output + np.stack([left.real, left.imag], axis=-1), output)[0]
+    return np.array([before, after])
+
+
+def _modelled(motion: Motion, pairs: slice, points: Float) -> Float:
+    """Where points (m, k, 2) of the background are in the next frames."""
+    return _transferred(motion.H_next_prev[pairs], points) + sample(
+        motion.mesh[pairs], points, motion.geometry.half_extent
+    )
+
+
+def _transferred(H_next_prev: Float, points: Float) -> Float:
+    image = points @ H_next_prev[:, :, :2].transpose(0, 2, 1) + H_next_prev[:, None, :, 2]
+    return np.asarray(image[..., :2] / image[..., 2:])

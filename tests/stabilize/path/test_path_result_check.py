@@ -1,0 +1,144 @@
+"""The result check, on motions whose true image motion is known and whose other sources are wrong on purpose."""
+
+from dataclasses import replace
+from fractions import Fraction
+
+import numpy as np
+import pytest
+
+from stabilize.artifacts import load_motion, save_motion
+from stabilize.config import Config, with_settings
+from stabilize.core import MATCH_PARTS, FrameGeometry, Motion, MotionModel, Subject, Timeline
+from stabilize.fields.rotation import BANDS, CameraRotation
+from stabilize.path.residual import residual_motion
+from stabilize.pipeline import solve, solve_with
+from stabilize.solving import solved_path
+
+FRAMES, FAULT, PX = 90, 45, 1 / 320
+GEOMETRY = FrameGeometry(640, 360)
+SHIFT = np.diff(np.random.default_rng(0).normal(0, PX, (FRAMES, 2)), axis=0)
+
+
+def motion_of(shift=SHIFT, **changes):
+    H = np.tile(np.eye(3), (FRAMES - 1, 1, 1))
+    H[:, :2, 2] = shift
+    motion = Motion(
+        Timeline(np.arange(FRAMES), Fraction(1, 30)),
+        GEOMETRY,
+        H,
+        np.zeros((FRAMES - 1, 10, 17, 2), np.float16),
+        np.zeros(FRAMES - 1, np.uint8),
+        np.full(FRAMES - 1, MotionModel.TRANSLATION, np.uint8),
+        np.ones(FRAMES - 1, np.float32),
+        np.zeros(FRAMES - 1, np.float32),
+        match_residual=np.zeros((FRAMES - 1, *MATCH_PARTS, 2), np.float16),
+    )
+    return replace(motion, **changes)
+
+
+def true_jerk_px(path, shift=SHIFT):
+    """The worst second difference of where the output's centre is in the scene."""
+    centres = np.array([path.field(i, i / 30).source_px[9, 16] for i in range(FRAMES)])
+    in_scene = centres - np.vstack([[0, 0], np.cumsum(shift, axis=0)]) / PX
+    return np.linalg.norm(np.diff(in_scene, 2, axis=0), axis=1).max()
+
+
+def wrong_mesh():
+    mesh = motion_of().mesh
+    mesh[FAULT, ..., 0] = 20 * PX
+    return motion_of(mesh=mesh), None
+
+
+class Lens:
+    focal = 2.0
+
+    def rays(self, points):
+        rays = np.concatenate([points, np.full((*points.shape[:-1], 1), self.focal)], axis=-1)
+        return rays / np.linalg.norm(rays, axis=-1, keepdims=True)
+
+    def points(self, rays):
+        return self.focal * rays[..., :2] / rays[..., 2:]
+
+
+def wrong_gyro():
+    orientation = np.zeros((FRAMES, 3))
+    orientation[FAULT:, 1] = 40 * PX / Lens.focal
+    lines = np.zeros((FRAMES, BANDS, 3)), np.zeros((FRAMES, BANDS, 2))
+    known = np.ones(FRAMES, bool)
+    return motion_of(), CameraRotation(orientation, *lines, False, known, False, GEOMETRY.half_extent, Lens())
+
+
+@pytest.mark.parametrize(("fault", "name"), [(wrong_mesh, "the mesh correction"), (wrong_gyro, "the gyro log")])
+def test_a_source_that_causes_a_jerk_is_left_out_there(fault, name):
+    motion, rotation = fault()
+    assert true_jerk_px(solved_path(motion, rotation, Config())) > 10
+    solution = solve_with(motion, rotation, Config())
+    assert true_jerk_px(solution.path) < 1
+    [note] = solution.evidence.notes
+    start_s, _, end_s = note.removeprefix(f"{name} was left out from ").split()[:3]
+    assert 1.2 < float(start_s) < FAULT / 30 < float(end_s) < 1.8
+
+
+def test_a_jump_of_the_subject_does_not_reach_the_output():
+    step = np.column_stack([np.ones(FRAMES - 1), np.zeros(FRAMES - 1), SHIFT])
+    step[FAULT, 2] += 40 * PX
+    subject = Subject(step, np.zeros((FRAMES, 2)), np.full(FRAMES, 0.3), np.ones(FRAMES - 1))
+    path = solve(motion_of(subject=subject), with_settings(Config(), ["path.steady=subject"]))
+    assert true_jerk_px(path) <= np.linalg.norm(np.diff(SHIFT, axis=0), axis=1).max() / PX + 1
+
+
+def test_a_good_path_is_left_as_it_is():
+    path = solve(motion_of())
+    assert not path.notes
+    assert np.array_equal(path.crop_pose, solved_path(motion_of(), None, Config()).crop_pose)
+
+
+def test_the_residual_is_that_of_the_warp_fields():
+    """For any kind of path."""
+    motion, _ = wrong_mesh()
+    path = solved_path(motion, None, Config())
+
+    class OnlyFields:
+        geometry, margin, timeline, field = path.geometry, path.margin, path.timeline, path.field
+
+    direct, by_fields = residual_motion(motion, path), residual_motion(motion, OnlyFields)
+    assert np.nanmax(direct.jerk_after) / PX == pytest.approx(true_jerk_px(path), rel=0.02)
+    assert direct.jerk_before[1:-1] == pytest.approx(np.linalg.norm(np.diff(SHIFT, axis=0), axis=1))
+    assert by_fields.jerk_after == pytest.approx(direct.jerk_after, abs=0.01 * PX, nan_ok=True)
+
+
+def test_the_summary_is_of_the_image_motion_and_not_of_the_solver():
+    """A log that shakes while the image stands still: the solver removes a shake that is not there."""
+    _, rotation = wrong_gyro()
+    orientation = np.zeros((FRAMES, 3))
+    orientation[:, 1] = 0.03 * np.sin(np.arange(FRAMES))
+    config = with_settings(Config(), ["path.solver=online"])  # which is never repaired
+    evidence = solve_with(motion_of(0 * SHIFT), replace(rotation, orientation=orientation), config).evidence
+    assert evidence.shake_before.shift_percent == 0
+    assert evidence.shake_after.shift_percent > 0.1
+
+
+def test_advice_names_the_time_and_an_option_that_helps():
+    shift = SHIFT / 4
+    shift[30:60, 0] += 28 * PX * np.cos(0.9 * np.arange(30))
+    config = with_settings(Config(), ["path.max_crop=0.02"])
+    solution = solve_with(motion_of(shift), None, config)
+    [note] = (note for note in solution.evidence.notes if "still shakes" in note)
+    start_s, _, end_s = note.split(" from ")[1].split()[:3]
+    assert float(start_s) < 1.1 < 1.9 < float(end_s)
+    assert "--max-crop 0.1 " in note
+    better = solve(motion_of(shift), with_settings(config, ["path.max_crop=0.1"]))
+    assert true_jerk_px(better, shift) < 0.75 * true_jerk_px(solution.path, shift)
+
+
+def test_advice_where_the_steady_layer_was_tracked():
+    residual = np.broadcast_to(5 * SHIFT[:, None, None], (FRAMES - 1, *MATCH_PARTS, 2)).astype(np.float16)
+    [note] = solve_with(motion_of(0 * SHIFT, match_residual=residual), None, Config()).evidence.notes
+    assert "--track-region" in note
+
+
+def test_the_residuals_of_the_matches_are_saved(tmp_path):
+    residual = motion_of().match_residual
+    residual[3], residual[4] = np.nan, 0.25
+    save_motion(motion_of(match_residual=residual), tmp_path / "motion.npz")
+    assert np.array_equal(load_motion(tmp_path / "motion.npz")[0].match_residual, residual, equal_nan=True)
