@@ -193,7 +193,7 @@ def steps_of(path: Path) -> Steps:
             rows.append(_step(motion(previous, picture), picture.shape))
         previous = picture
     table = np.array(rows, float).reshape(-1, 5)
-    return Steps(table[:, :2], table[:, 2], table[:, 3], table[:, 4].astype(bool), _rate(path))
+    return Steps(table[:, :2], table[:, 2], table[:, 3], table[:, 4].astype(bool), frame_rate(path))
 
 
 def _step(fit: Fit | None, shape: tuple[int, ...]) -> tuple[float, float, float, float, bool]:
@@ -205,7 +205,7 @@ def _step(fit: Fit | None, shape: tuple[int, ...]) -> tuple[float, float, float,
     return float(shift[0]), float(shift[1]), float(np.degrees(np.angle(turned))), float(np.log(abs(turned))), True
 
 
-def _rate(path: Path) -> float:
+def frame_rate(path: Path) -> float:
     """Frames a second on average: time stamps of damaged or old files are no better than that."""
     with av.open(str(path)) as container:
         stream = container.streams.video[0]

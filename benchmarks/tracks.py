@@ -15,12 +15,13 @@ from typing import Any
 import cv2
 import numpy as np
 
-from .judge import FORWARD_BACKWARD_PX, MIN_INLIERS, Float, Gray, frames, spread_corners
+from .judge import FORWARD_BACKWARD_PX, MIN_INLIERS, SMOOTH_S, Float, Gray, frames, smooth, spread_corners
 
 Region = tuple[float, float, float, float]
 """Left, top, right and bottom, as fractions of the frame's width and height."""
 WHOLE_FRAME: Region = (0.0, 0.0, 1.0, 1.0)
 CORNERS_PER_CELL = 2
+UNKNOWN = np.full(3, np.nan)
 # OpenCV tracks a window of 16 px twice as fast as one of 21.
 LUCAS_KANADE: dict[str, Any] = {"winSize": (16, 16), "maxLevel": 4, "criteria": (3, 10, 0.02)}
 
@@ -31,6 +32,14 @@ class Acceleration:
 
     per_frame_px: Float
     """(n,); NaN at both ends and where too few corners could be tracked."""
+    step_px: Float
+    """(n, 2) median displacement of the corners to the next frame; NaN in the same frames."""
+
+    def jitter_px(self, fps: float) -> float:
+        """RMS distance of the path of the steps from its Gaussian mean over 0.5 s; unknown steps are interpolated."""
+        index, known = np.arange(len(self.step_px)), np.isfinite(self.per_frame_px)
+        path = np.column_stack([np.interp(index, index[known], axis[known]).cumsum() for axis in self.step_px.T])
+        return float(np.sqrt(np.mean(np.sum((path - smooth(path, SMOOTH_S * fps)) ** 2, axis=1))))
 
     @property
     def mean_px(self) -> float:
@@ -50,13 +59,17 @@ class Acceleration:
 
 def track_acceleration(video: Path, region: Region = WHOLE_FRAME) -> Acceleration:
     """Measure a video, using only the corners inside `region`."""
-    inner = [
-        np.median(np.linalg.norm(tracks[0] - 2 * tracks[1] + tracks[2], axis=1))
-        if tracks.shape[1] >= MIN_INLIERS
-        else np.nan
-        for tracks in three_frame_tracks(cropped(frame, region) for frame in frames(video))
-    ]
-    return Acceleration(np.array([np.nan, *inner, np.nan]))
+    inner = map(_medians, three_frame_tracks(cropped(frame, region) for frame in frames(video)))
+    rows = np.array([UNKNOWN, *inner, UNKNOWN])
+    return Acceleration(rows[:, 0], rows[:, 1:])
+
+
+def _medians(tracks: Float) -> Float:
+    """Length of the second difference, and step (x, y)."""
+    if tracks.shape[1] < MIN_INLIERS:
+        return UNKNOWN
+    lengths = np.linalg.norm(tracks[0] - 2 * tracks[1] + tracks[2], axis=1)
+    return np.asarray(np.median(np.column_stack([lengths, tracks[2] - tracks[1]]), axis=0))
 
 
 def cropped(frame: Gray, region: Region) -> Gray:

@@ -1,0 +1,36 @@
+"""The cases of the quality gate. After adding one, run `python -m benchmarks.gate --update --cases NAME`."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from .scenes import OVERLAYS, Scene, bars, timelapse
+from .tracks import WHOLE_FRAME, Region
+
+
+@dataclass(frozen=True, slots=True)
+class Case:
+    """A run whose output is measured."""
+
+    scene: Scene
+    options: tuple[str, ...] = ()
+    """Of `stabilize run`."""
+    region: Region = WHOLE_FRAME
+    """The part of the output that is measured: where it shows the scene."""
+
+
+CLEAN = "brickpath citywalk corridor courtyard cup dog dusk fpv hippo plain_wall plaza rover sculpture selfie snowboard"
+CASES: dict[str, Case] = {
+    **{clip: Case(Scene(clip)) for clip in CLEAN.split()},
+    "static_box": Case(Scene("static_box", 30)),
+    "timestamp": Case(Scene("plaza", edit=OVERLAYS["timestamp"])),
+    "subtitles": Case(Scene("hippo", edit=OVERLAYS["subtitles"])),
+    "watermark": Case(Scene("citywalk", edit=OVERLAYS["watermark"])),
+    "osd": Case(Scene("corridor", edit=OVERLAYS["osd"])),
+    "dashboard": Case(Scene("plaza", edit=OVERLAYS["dashboard"]), region=(0, 0, 1, 0.75)),
+    "pillarbox": Case(Scene("sculpture", edit=bars((202, 360), (640, 360)))),
+    "letterbox": Case(Scene("sculpture", edit=bars((640, 360), (640, 480)))),
+    "timelapse": Case(Scene("plaza", frames=75, edit=timelapse()), ("--tripod",), (0, 0.7, 1, 1)),
+    "selfie_vertical": Case(Scene("selfie"), ("--aspect", "9:16")),
+    "courtyard_subject": Case(Scene("courtyard", 30), ("--subject", "319,180@2.002")),
+}
