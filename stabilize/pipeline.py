@@ -34,7 +34,7 @@ from stabilize.path.measure import SolvedPath, evidence
 from stabilize.path.residual import residual_motion
 from stabilize.path.solvers import ROTATION_SOLVERS
 from stabilize.path.subject import subject_shake
-from stabilize.preflight import check_output, protect_inputs
+from stabilize.preflight import check_output, planned_output, protect_inputs
 from stabilize.progress import StageProgress
 from stabilize.rendering.run import render_video
 from stabilize.report import Report
@@ -244,6 +244,7 @@ def solve_video(
     """Analyse and solve, like `stabilize_video`: what `rendering.run.steady_frames` yields pictures of."""
     config = config or Config()
     info = used_video(source, config)
+    planned_output(info, config)
     with reopen(info) as video:
         return info, _solved(video, config, progress, gyro, analysis)
 

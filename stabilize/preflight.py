@@ -16,6 +16,7 @@ from stabilize.rendering.run import check_networks
 from stabilize.rendering.size import planned_size
 from stabilize.settings import Border
 from stabilize.video.open_input import OpenInput
+from stabilize.video.output_limits import check_output_length
 from stabilize.video.probe import MediaInfo
 from stabilize.video.retimed import retimed
 from stabilize.video.writer import VideoWriter
@@ -29,9 +30,16 @@ def protect_inputs(
         check_distinct(run_inputs(info.path, config, gyro), [target, mask])
 
 
+def planned_output(info: MediaInfo, config: Config) -> tuple[tuple[int, int], MediaInfo]:
+    """Return the output's size and clock for the used part of a video. Raises UsageError past their limits."""
+    shown = retimed(info, config.render)
+    check_output_length(shown, info.video.frames, info.duration_s)
+    return planned_size(info.video, config.path, config.render), shown
+
+
 def check_output(video: OpenInput, target: PathLike, config: Config, mask: PathLike | None, border: Border) -> None:
     """Refuse outputs that cannot be written and a backend that is not installed."""
-    size, shown = planned_size(video.info.video, config.path, config.render), retimed(video.info, config.render)
+    size, shown = planned_output(video.info, config)
     VideoWriter(replace(video, info=shown), target, config.encode, size).dry_run()
     if mask is not None:
         check_mask(video.info, mask, border, config.encode.overwrite)

@@ -50,8 +50,9 @@ def lasting(seconds):
         ([*SLOWEST, "--fps", "1000", "--end", "0.2"], "per input frame"),
     ],
 )
-def test_run_refuses(tmp_path, capsys, options, message):
-    assert run(["run", str(CLIP), "-o", str(tmp_path / "out.mp4"), *options]) == 2
+@pytest.mark.parametrize("output", ["out.mp4", "f%04d.png"])
+def test_run_refuses(tmp_path, capsys, options, message, output):
+    assert run(["run", str(CLIP), "-o", str(tmp_path / output), *options]) == 2
     assert message in capsys.readouterr().err
     assert list(tmp_path.iterdir()) == []
 
@@ -63,6 +64,14 @@ def test_run_refuses(tmp_path, capsys, options, message):
 def test_the_library_refuses(tmp_path, settings):
     with pytest.raises(UsageError, match="the limit is"):
         stabilize.stabilize_video(CLIP, tmp_path / "out.mp4", with_settings(Config(), settings))
+
+
+@pytest.mark.usefixtures("no_decoding")
+@pytest.mark.parametrize("output", ["out.mp4", "f%04d.png"])
+def test_the_length_of_the_used_part_is_checked_before_the_analysis(tmp_path, capsys, monkeypatch, output):
+    monkeypatch.setattr("stabilize.video.output_limits.FRAMES_MAX", 500)
+    assert run(["run", str(CLIP), "-o", str(tmp_path / output), "--slow", "10", "--end", "2"]) == 2
+    assert "would have 600 frames" in capsys.readouterr().err
 
 
 def test_the_size_limit_is_that_of_inputs():
