@@ -120,7 +120,8 @@ def test_every_command_is_tested_or_known_to_write_nothing():
 def test_every_setting_that_names_a_file_is_known_as_an_input():
     from stabilize.input_files import FILE_SETTINGS
 
-    named = {one.name for one in entries() if one.extra["suffix"] or one.extra["metavar"].startswith(("FILE", "REGION"))}
+    files = "FILE", "REGION"
+    named = {one.name for one in entries() if one.extra["suffix"] or one.extra["metavar"].startswith(files)}
     assert named == FILE_SETTINGS.keys()
 
 

@@ -125,7 +125,8 @@ def test_advice_names_the_time_and_an_option_that_helps():
     solution = solve_with(motion_of(shift), None, config)
     [note] = (note for note in solution.evidence.notes if "still shakes" in note)
     start_s, _, end_s = note.split(" from ")[1].split()[:3]
-    assert float(start_s) < 1.1 < 1.9 < float(end_s)
+    assert 0.5 < float(start_s) < 1.1
+    assert 1.9 < float(end_s) < 2.5
     assert "--max-crop 0.1 " in note
     better = solve(motion_of(shift), with_settings(config, ["path.max_crop=0.1"]))
     assert true_jerk_px(better, shift) < 0.75 * true_jerk_px(solution.path, shift)
