@@ -10,7 +10,7 @@ from stabilize.config import Config, with_settings
 
 SOURCE, OUTPUT, GYRO = "source", "output", "gyro"  # the columns that name files
 # A column of this form is meant as a setting, so a typing error in it is refused and not ignored.
-_SETTING = re.compile(r"[a-z_]{2,}(\.[a-z_]\w*)+", re.ASCII)
+_SETTING = re.compile(r"[a-z_]{2,}\.[a-z_].*")
 _DECIMAL_COMMA = re.compile(r"\A([+-]?\d+),(\d+)\Z")
 # Spreadsheets write Booleans in capitals, in the user's language.
 _BOOLEANS = dict.fromkeys(("true", "wahr", "vrai", "verdadero", "vero", "verdadeiro", "waar"), "true")

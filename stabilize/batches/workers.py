@@ -82,7 +82,8 @@ def cluster_executor(scheduler: str, count: int | None) -> Iterator[Executor]:
         from distributed import Client, KilledWorker, LocalCluster
     except ImportError as error:
         raise ClusterError("a scheduler needs Dask: pip install 'stabilize-video[cluster]'") from error
-    logging.getLogger("distributed").setLevel(logging.CRITICAL)  # what it logs of a lost scheduler is said by our error
+    for name in ("distributed", "distributed.client"):  # what they log of a lost scheduler is said by our error
+        logging.getLogger(name).setLevel(logging.CRITICAL)
     with dask.config.set({"distributed.scheduler.allowed-failures": LOST_WORKERS_MAX}), ExitStack() as stack:
         address: Any = scheduler
         if scheduler == LOCAL:

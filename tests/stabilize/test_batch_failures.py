@@ -15,6 +15,7 @@ from stabilize.batches.logs import list_of_logs
 from stabilize.batches.workers import _with_whole_paths
 from stabilize.cli.boundary import run
 from stabilize.config import Config, with_settings
+from stabilize.errors import UsageError
 from stabilize.gyroscope.folder import FoundLog
 from tests.stabilize.cli.result import ROOT
 from tests.stabilize.video import clipmaker
@@ -37,6 +38,12 @@ def test_other_columns_are_ignored_with_one_note(tmp_path, capsys):
     ]
     assert run(["batch", str(listing), "-o", str(tmp_path / "out")]) == 7  # the clips are missing
     assert capsys.readouterr().err.count("ignored columns: no., remarks") == 1
+
+
+def test_a_setting_written_in_words_is_not_ignored(tmp_path):
+    (tmp_path / "list.csv").write_text("Source,Path.Smoothness S\na.mp4,2\n")
+    with pytest.raises(UsageError, match=r"did you mean path\.smoothness_s"):
+        find_jobs([tmp_path / "list.csv"], tmp_path / "out", Config())
 
 
 @pytest.mark.parametrize("name", ["=1+1.mp4", "+a.mp4", "-a.mp4", "@a.mp4", " =a.mp4", "a;=1+1.mp4", 'a,"b".mp4'])
