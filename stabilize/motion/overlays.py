@@ -73,7 +73,7 @@ class OverlayDetector:
     def _update(self, coherent: Mask, steps: Float32, moved: Mask) -> None:
         fixed, self._candidates = coherent & self._candidates, coherent
         area = float(fixed.mean())
-        if area > self._area_max and _reaches_both_sides(moved) and _shakes_as_one(steps[:, moved]):
+        if area > self._area_max and _reaches_both_sides(moved) and _shakes_as_one(_against_rest(steps, moved)):
             self._area_max = area + SMALL_AREA  # it stays an overlay when the camera calms down
         self._overlay = fixed if area <= self._area_max else fixed & self._overlay
 
@@ -104,6 +104,19 @@ def _is_spread(moved: Mask) -> bool:
 
 def _reaches_both_sides(moved: Mask) -> bool:
     return bool(min(moved[:, :SIDE_CELLS].sum(), moved[:, -SIDE_CELLS:].sum()) >= SIDE_CELLS_MIN)
+
+
+def _against_rest(steps: Float32, moved: Mask) -> Float32:
+    """The steps (m, k, 2) of the cells that have moved, less the median step of the others.
+
+    Under drifting clouds a camera may shake and return to its place. The ground shakes along; an overlay does not.
+    """
+    relative = steps[:, moved]
+    for of_moved, of_rest in zip(relative, steps[:, ~moved], strict=True):
+        known = of_rest[np.isfinite(of_rest[:, 0])]
+        if len(known) >= SMALL_AREA * moved.size:
+            of_moved -= np.median(known, axis=0)
+    return relative
 
 
 def _shakes_as_one(steps: Float32) -> bool:
