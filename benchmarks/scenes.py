@@ -165,6 +165,45 @@ def timelapse() -> Edit:
     return edit
 
 
+def drifting_layer(fraction: float, drift_px: float, *, on_top: bool = True, shake_px: float = 6.0) -> Edit:
+    """Like `timelapse`, with clouds or water over a fraction of the height that drift by any distance a frame.
+
+    The camera is at `shake_px * timelapse_shake(index)`. The scene is 40 px narrower and 30 px lower than the clip.
+    """
+    noise = np.random.default_rng(2).integers(60, 200, (30, 80, 1), np.uint8).repeat(3, axis=2)
+    ground: list[Image] = []
+
+    def shifted(image: Image, by: NDArray[np.float64], size: tuple[int, int]) -> Image:
+        flags = cv2.INTER_CUBIC | cv2.WARP_INVERSE_MAP
+        return np.asarray(cv2.warpAffine(image, np.c_[np.eye(2), by], size, None, flags, cv2.BORDER_WRAP), np.uint8)
+
+    def edit(image: Image, index: int) -> Image:
+        height, width = image.shape[:2]
+        if index == 0:
+            ground[:] = [image, np.asarray(cv2.resize(noise, (1000, height), interpolation=cv2.INTER_CUBIC), np.uint8)]
+        view, rows = ground[0].copy(), 15 + round(fraction * (height - 30))
+        layer = slice(0, rows) if on_top else slice(height - rows, height)
+        view[layer] = shifted(ground[1], np.array([drift_px * index, 0]), (width, rows))
+        return shifted(view, np.array([20, 15]) + shake_px * timelapse_shake(index), (width - 40, height - 30))
+
+    return edit
+
+
+def timelapse_shake(index: int) -> NDArray[np.float64]:
+    """Position (2,) of a time-lapse camera in a frame, -1 to 1."""
+    return np.sin(np.array([1, 1.7]) * index**2)
+
+
+def lowered(first: int, speed: float) -> Edit:
+    """From a frame on, the camera tilts down by `speed` frame heights a frame; a mirror image comes into view."""
+
+    def edit(image: Image, index: int) -> Image:
+        shift = np.array([[1, 0, 0], [0, 1, -speed * len(image) * max(index - first, 0)]])
+        return np.asarray(cv2.warpAffine(image, shift, image.shape[1::-1], borderMode=cv2.BORDER_REFLECT), np.uint8)
+
+    return edit
+
+
 OVERLAYS: dict[str, Edit] = {
     "timestamp": timestamp,
     "subtitles": subtitles,

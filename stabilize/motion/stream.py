@@ -16,6 +16,7 @@ from stabilize.core import FrameGeometry, PairMotion, PairStatus, UInt8, possibl
 from stabilize.motion.belief import first_belief
 from stabilize.motion.branches import BRANCH_LOOK_AHEAD_FRAMES, Branch, Branches
 from stabilize.motion.cuts import FLASH_FRAMES, CutFilter, thumbnail
+from stabilize.motion.drift import DRIFT_LOOK_AHEAD_FRAMES, DriftFilter
 from stabilize.motion.features import corners
 from stabilize.motion.masking import SceneFilter
 from stabilize.motion.matches import kept_matches, median_residuals
@@ -44,6 +45,7 @@ from stabilize.nets.people import people_net
 from stabilize.settings import Device, MotionConfig
 
 KEY_COVERAGE_MIN = 0.25  # a key frame serves while it explains this share of the picture
+KEY_HIDDEN_MAX = 0.25  # and while at most this fraction of its corners is hidden
 USUAL_FRAMES = 60  # of which the median sharpness is the usual one
 Shown = tuple[int, UInt8]  # pts, and the picture in analysis size: gray (h, w) or RGB (h, w, 3)
 Keep = Callable[[float], bool]  # whether the matches of the pair that ends so many seconds after the first frame stay
@@ -115,6 +117,8 @@ class MotionStream:
         branches, cuts, stands = _look_aheads(look_ahead_max)
         overlays = OVERLAY_LOOK_AHEAD_FRAMES if look_ahead_max is None else 0
         self._scene = SceneFilter(geometry, picture_size(geometry, config), config, overlays)
+        drifts = DRIFT_LOOK_AHEAD_FRAMES if look_ahead_max is None else 0
+        self._drift = DriftFilter(drifts) if config.reference else None
         self._last: View | None = None  # that was pushed
         self._pairs = _PairEstimator(geometry, config, branches)
         self._cuts = CutFilter(shape, cuts)
@@ -130,7 +134,8 @@ class MotionStream:
     @property
     def look_ahead(self) -> int:
         """Frames that the motion of a frame may wait for."""
-        return self._scene.look_ahead + self._pairs.look_ahead + self._cuts.look_ahead + self._stands.look_ahead
+        masks = self._scene.look_ahead + (self._drift.look_ahead if self._drift else 0)
+        return masks + self._pairs.look_ahead + self._cuts.look_ahead + self._stands.look_ahead
 
     def push(self, view: View | Shown) -> list[FrameMotion]:
         """One more frame, prepared or as it is shown."""
@@ -143,12 +148,16 @@ class MotionStream:
         if self._last is not None and one.matches is None:
             one = replace(one, matches=self._pairs.matches(self._last, one))
         self._last = one
-        return self._followed(self._observed(self._scene.push(one)))
+        return self._followed(self._observed(self._on_ground(self._scene.push(one))))
 
     def finish(self) -> list[FrameMotion]:
         """The end of the video: all that was still open."""
-        last = [*self._observed(self._scene.finish()), *self._decided(self._pairs.finish())]
+        views = self._on_ground(self._scene.finish()) + (self._drift.finish() if self._drift else [])
+        last = [*self._observed(views), *self._decided(self._pairs.finish())]
         return self._followed([*last, *self._after_cuts(self._cuts.finish()), *self._stands.finish()])
+
+    def _on_ground(self, views: list[View]) -> list[View]:
+        return [one for view in views for one in self._drift.push(view)] if self._drift else views
 
     def _observed(self, views: list[View]) -> list[FrameMotion]:
         return [frame for view in views for frame in self._decided(self._pairs.observe(view))]
@@ -186,6 +195,11 @@ class MotionStream:
 def _holds(since_key: PairMotion) -> bool:
     """Whether enough of the picture still agrees on how it moved since the key frame."""
     return since_key.measured and since_key.coverage >= KEY_COVERAGE_MIN
+
+
+def _is_outdated(key: View, view: View) -> bool:
+    """Whether many corners of the key frame lie in cells that have been hidden since."""
+    return bool(np.isin(key.corners.cell, view.corners.hidden).sum() > KEY_HIDDEN_MAX * len(key.corners.cell))
 
 
 def _look_aheads(most: int | None) -> tuple[int, int, int]:
@@ -229,7 +243,7 @@ class _PairEstimator:
         kept = kept_matches(before.picture, before.corners, neighbours, self._half_extent)
         matches = neighbours if key is before else self.matches(key, view)
         fits = self._fits(key, view, matches)
-        if key is not before and not _holds(fits[0].motion):  # too far from the key frame: from frame to frame
+        if key is not before and (not _holds(fits[0].motion) or _is_outdated(key, before)):  # from frame to frame
             key = self._key = before
             self._since_key = None
             fits = self._fits(key, view, neighbours)

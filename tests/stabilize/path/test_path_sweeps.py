@@ -75,3 +75,32 @@ def test_a_sweep_ends_with_its_shot():
     followed = without_sweeps(camera, np.ones(len(step)))
     assert np.abs(followed.step - step)[: FRAMES - 1].max() > 0.05
     np.testing.assert_array_equal(followed.step[FRAMES:], step[FRAMES:])
+
+
+CALM_HAND = 0.4 * HAND
+
+
+def steps_of(place: np.ndarray) -> np.ndarray:
+    return np.column_stack([np.ones(len(place) - 1), np.zeros(len(place) - 1), place[:-1] - place[1:]])
+
+
+@pytest.mark.parametrize(("way", "power", "order"), [(0.6, 2, 1), (1.5, 1, 1), (0.75, 1, -1)])
+def test_a_run_out_leaves_the_crop_as_if_the_shot_ended_before_it(way, power, order):
+    """At speeds below those of a sweep, and between them; in reverse order, the camera is raised at the start."""
+    place = CALM_HAND + np.outer(moved(FRAMES - MOMENT, way * ALONG**power), [0, 1])
+    whole, trimmed = (
+        solve_path(camera_of(steps_of(part[::order])), PathConfig()).crop_pose[::order][: 3 * FPS]
+        for part in (place, place[: FRAMES - MOMENT - 3])
+    )
+    assert np.abs(whole[:, 0] - trimmed[:, 0]).max() < 0.01
+    assert np.std(whole[:, 2:] - trimmed[:, 2:], axis=0).max() < UNSEEN[1] / 2
+
+
+@pytest.mark.parametrize(
+    "pan",
+    [np.arange(FRAMES) * 0.04, moved(FRAMES - 60, np.linspace(0, 2, 60)), moved(60, 0.6 * ALONG)],
+    ids=["throughout", "for the last two seconds", "in the middle"],
+)
+def test_a_pan_is_no_run_out(pan):
+    step = steps_of(CALM_HAND + np.outer(pan, [1, 0]))
+    np.testing.assert_array_equal(without_sweeps(camera_of(step), np.ones(len(step))).step, step)
