@@ -37,7 +37,7 @@ SPAN_MIN = 0.7  # of the frame's width or height that the ground reaches across;
 DRIFT_MIN_PX = 1.0  # against the ground, over the window
 SPREAD_TOLERANCE = 0.03  # fraction of the differences between all trends that does not divide a layer
 PARALLAX = 0.25  # fraction of the camera's own travel that perspective, the lens and parallax may add to that
-NOISE_PX = 0.06  # of a match
+NOISE_PX = 0.09  # of a match
 RIGID = 0.01  # fraction of the drift by which the ground's cells may move apart, beyond their noise
 WANDER_MAX = 0.15  # RMS distance from a straight, uniform path, as a fraction of the drift
 TREND_PER_WANDER = 4.0  # RMS trend of a random walk over the RMS of its slow distance from that trend
@@ -185,13 +185,14 @@ def _trends(window: Sequence[CellFlow], coarseness: int, least: float) -> _Trend
     trend = len(window) * (velocity + mean_turn * (place - centre) + mean_shift)
     spread_px = np.quantile(np.abs(trend - trend.mean()), 0.9)
     wander_px = np.sqrt(np.mean(np.abs(_about_line(np.cumsum(own, axis=0))) ** 2, axis=0))
+    noise_px = TREND_PER_WANDER * np.median(wander_px)
     prev, next_ = (np.column_stack([z.real, z.imag]).astype(np.float32) for z in (place, place + trend))
     return _Trends(
         Found(prev, next_, np.ones(len(cell), np.float32), cell, coarseness),
         wander_px,
         np.sqrt(strength[:, cell].sum(axis=0) / measured.sum(axis=0)),
         float(np.hypot(TREND_PER_WANDER * np.sqrt(np.mean(slow**2)), DRIFT_MIN_PX / 2)),
-        float(max(DRIFT_MIN_PX * coarseness, SPREAD_TOLERANCE * spread_px, TREND_PER_WANDER * np.median(wander_px))),
+        float(max(DRIFT_MIN_PX * coarseness, SPREAD_TOLERANCE * spread_px, 2 * noise_px)),
     )
 
 

@@ -42,7 +42,7 @@ def next_poses(camera: CameraPath, shown: Float, count: int, config: PathConfig,
     longer = _going_on(camera, beyond)
     frames = known + beyond
     expected = np.concatenate([expected, np.tile(expected[-1:], (frames - len(expected), 1, 1))])
-    data = solver_input(longer, config)
+    data = solver_input(longer, config, whole_shots=False)
     room = _room(data, expected[:, 0])
     poses = solve(_problem(data, room, shown, expected, known), TOLERANCE)[:known]
     soon = slice(first, first + count)

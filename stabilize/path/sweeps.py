@@ -29,25 +29,29 @@ SMOOTH_S = 0.15  # standard deviation of the Gaussian that tells a sweep's smoot
 USUAL_S = 4.0  # at an end of a shot, over which the camera's usual velocity and the spread about it are measured
 USUAL_MEDIANS = 2.0  # of that spread: 94 % of the speeds of Gaussian shake are lower
 RUN_OUT_UNITS = 0.1, 0.2  # distance beyond the usual speed's at which none and all of a run-out is let through
-RUN_OUT_S = 1.0, 1.5  # durations at which all and none of it is: a longer one is a pan
+RUN_OUT_S = 1.0, 1.2  # durations at which all and none of it is: a longer one is a pan
+RETURN_S = 0.3  # a camera that is back within this time was only bumped
 ONSET_S = 0.05  # standard deviation of the Gaussian that rounds off the start of a run-out
 
 
-def without_sweeps(camera: CameraPath, intervals: Float) -> CameraPath:
-    """The camera path without its sweeps, over `intervals` (n-1,) in units of the median."""
+def without_sweeps(camera: CameraPath, intervals: Float, *, whole_shots: bool = True) -> CameraPath:
+    """The camera path without its sweeps, over `intervals` (n-1,) in units of the median.
+
+    Only `whole_shots` have run-outs: the ends of a window of live video are not the ends of a shot.
+    """
     step, interval_s = camera.step.copy(), camera.timeline.interval_s
     for shot in camera.shots:
         pairs = slice(shot.start, max(shot.stop - 1, shot.start))
-        step[pairs] = _without_sweeps(camera.step[pairs], intervals[pairs], interval_s)
+        step[pairs] = _without_sweeps(camera.step[pairs], intervals[pairs], interval_s, whole_shots)
     return replace(camera, step=step)
 
 
-def _without_sweeps(step: Float, intervals: Float, interval_s: float) -> Float:
+def _without_sweeps(step: Float, intervals: Float, interval_s: float, is_whole: bool) -> Float:
     """The steps (m, 4) of one shot."""
     time_s = intervals[:, None] * interval_s
     turn = to_complex(step)[:, 0]
     speed = np.column_stack([step[:, 2:], np.angle(turn)]) / time_s
-    run_outs = _run_out(speed, interval_s) + _run_out(speed[::-1], interval_s)[::-1]
+    run_outs = _run_out(speed, interval_s) + _run_out(speed[::-1], interval_s)[::-1] if is_whole else 0.0
     swept = (run_outs + _swept(speed - run_outs, interval_s)) * time_s
     if not swept.any():
         return step
@@ -83,7 +87,9 @@ def _run_out(speed: Float, interval_s: float) -> Float:
     unusual = last - np.median(last, axis=0)
     usual_speed = USUAL_MEDIANS * np.median(np.linalg.norm(unusual, axis=1))
     duration_s = np.arange(1, len(last) + 1) * interval_s
-    beyond = np.linalg.norm(np.cumsum(unusual, axis=0), axis=1) * interval_s - usual_speed * duration_s
+    distance = np.linalg.norm(np.cumsum(unusual, axis=0), axis=1) * interval_s
+    lasting = -running_maximum(-distance, round(in_frames(RETURN_S, interval_s)) + 1, before=0)
+    beyond = lasting - usual_speed * duration_s
     first = int(beyond.argmax())
     share = _rise(beyond[first], *RUN_OUT_UNITS) * (1 - _rise(duration_s[first], *RUN_OUT_S))
     run_out[::-1][: first + 1] = share * unusual[: first + 1]

@@ -9,6 +9,7 @@ zoom as a variable.
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
+from functools import partial
 
 import numpy as np
 
@@ -74,13 +75,14 @@ class SolverInput:
         return values_at(self.config.max_crop, self.time_s[frames])
 
 
-def solver_input(camera: CameraPath, config: PathConfig) -> SolverInput:
-    """The input of the solver for all shots of a video."""
+def solver_input(camera: CameraPath, config: PathConfig, *, whole_shots: bool = True) -> SolverInput:
+    """The input of the solver for all shots of a video or, if not `whole_shots`, for a window of live video."""
     timeline = camera.timeline
     intervals = capture_intervals(camera)
-    steadied = without_sweeps(with_subject(camera, config), intervals)
+    followed = partial(without_sweeps, intervals=intervals, whole_shots=whole_shots)
+    steadied = followed(with_subject(camera, config))
     window = window_margin(camera.geometry, config.width_over_height)
-    background = without_sweeps(camera, intervals) if camera.subject is not None and config.steady == "auto" else None
+    background = followed(camera) if camera.subject is not None and config.steady == "auto" else None
     return SolverInput(steadied, config, timeline.time_s, intervals, timeline.interval_s, window, background=background)
 
 

@@ -78,6 +78,7 @@ def test_a_sweep_ends_with_its_shot():
 
 
 CALM_HAND = 0.4 * HAND
+BUMP = moved(FRAMES - 8, np.array([0.2, 0.4, 0.2, 0]))
 
 
 def steps_of(place: np.ndarray) -> np.ndarray:
@@ -98,9 +99,16 @@ def test_a_run_out_leaves_the_crop_as_if_the_shot_ended_before_it(way, power, or
 
 @pytest.mark.parametrize(
     "pan",
-    [np.arange(FRAMES) * 0.04, moved(FRAMES - 60, np.linspace(0, 2, 60)), moved(60, 0.6 * ALONG)],
-    ids=["throughout", "for the last two seconds", "in the middle"],
+    [np.arange(FRAMES) * 0.04, moved(FRAMES - 60, np.linspace(0, 2, 60)), moved(60, 0.6 * ALONG), BUMP],
+    ids=["throughout", "for the last two seconds", "in the middle", "a bump"],
 )
 def test_a_pan_is_no_run_out(pan):
     step = steps_of(CALM_HAND + np.outer(pan, [1, 0]))
     np.testing.assert_array_equal(without_sweeps(camera_of(step), np.ones(len(step))).step, step)
+
+
+def test_the_end_of_a_live_window_is_no_run_out():
+    step = steps_of(CALM_HAND + np.outer(moved(FRAMES - MOMENT, 0.6 * ALONG), [1, 0]))
+    whole, live = (without_sweeps(camera_of(step), np.ones(len(step)), whole_shots=w).step for w in (True, False))
+    assert np.abs(whole - step).max() > 0.02
+    np.testing.assert_array_equal(live, step)
