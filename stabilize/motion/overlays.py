@@ -36,9 +36,13 @@ SHAKE_PX = 0.25  # RMS acceleration per frame that tracking noise does not reach
 
 
 class OverlayDetector:
-    """Finds overlays in a video, one frame after the other. `lies_on_its_side`: players show its rows as columns."""
+    """Finds overlays in a video, one frame after the other. `lies_on_its_side`: players show its rows as columns.
 
-    def __init__(self, lies_on_its_side: bool) -> None:
+    With `small_only`, for a camera that is meant to stand still, a large part that keeps its place is the ground.
+    """
+
+    def __init__(self, lies_on_its_side: bool, small_only: bool = False) -> None:
+        self._small_only = small_only
         self._lies_on_its_side = lies_on_its_side
         self._reference: Gradients | None = None
         self._steps: deque[Float32] = deque()  # (cells, 2) of each pair since the reference, px; NaN: not tracked
@@ -73,7 +77,8 @@ class OverlayDetector:
     def _update(self, coherent: Mask, steps: Float32, moved: Mask) -> None:
         fixed, self._candidates = coherent & self._candidates, coherent
         area = float(fixed.mean())
-        if area > self._area_max and _reaches_both_sides(moved) and _shakes_as_one(_against_rest(steps, moved)):
+        grows = area > self._area_max and not self._small_only
+        if grows and _reaches_both_sides(moved) and _shakes_as_one(_against_rest(steps, moved)):
             self._area_max = area + SMALL_AREA  # it stays an overlay when the camera calms down
         self._overlay = fixed if area <= self._area_max else fixed & self._overlay
 
