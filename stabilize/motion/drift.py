@@ -33,11 +33,11 @@ MEASURED_MIN = 0.4  # fraction of the window's pairs in which a cell needs a mat
 FIT_SCALES_PX = 8.0, 2.0, 0.5  # of the robust weights, from one round of the split to the next
 LAYERS_MAX = 6  # clouds in perspective make several
 LAYER_MIN = 0.06  # fraction of the cells
-SPAN_MIN = 0.7  # of the frame's width or height that the ground reaches across; a tracked subject does not
+SPAN_MIN = 0.6  # of the frame's width or height that the ground reaches across; a tracked subject does not
 DRIFT_MIN_PX = 1.0  # against the ground, over the window
 SPREAD_TOLERANCE = 0.03  # fraction of the differences between all trends that does not divide a layer
 PARALLAX = 0.25  # fraction of the camera's own travel that perspective, the lens and parallax may add to that
-NOISE_PX = 0.09  # of a match
+NOISE_PX, BIAS_PX = 0.07, 0.007  # errors of a cell's matches: those that average out, and those that do not
 RIGID = 0.01  # fraction of the drift by which the ground's cells may move apart, beyond their noise
 WANDER_MAX = 0.15  # RMS distance from a straight, uniform path, as a fraction of the drift
 TREND_PER_WANDER = 4.0  # RMS trend of a random walk over the RMS of its slow distance from that trend
@@ -144,7 +144,7 @@ def drifting_cells(window: Sequence[CellFlow], corners: Corners) -> Mask | None:
     around them; None where no large part does.
     """
     least = max(LAYER_MIN * corners.visible_cells, POINTS_MIN)
-    trends = _trends(window, corners.coarseness, least) if len(window) >= WINDOW_PAIRS_MIN else None
+    trends = _trends(window, corners, least) if len(window) >= WINDOW_PAIRS_MIN else None
     if trends is None:
         return None
     found = trends.found
@@ -157,7 +157,7 @@ def drifting_cells(window: Sequence[CellFlow], corners: Corners) -> Mask | None:
     drifts = (drift_px > least_px) & (trends.wander_px < WANDER_MAX * drift_px)
     if drifts.sum() < least or trend_px > TRAVEL_SIGMAS * trends.sigma_px:
         return None
-    noise_px = NOISE_PX * found.coarseness * np.sqrt(len(window))
+    noise_px = found.coarseness * max(NOISE_PX * np.sqrt(len(window)), BIAS_PX * len(window))
     if np.median(drift_px[ground]) > noise_px + RIGID * np.median(drift_px[drifts]):
         return None  # one slice of a scene in depth that the camera moves through
     to_ground, to_drift = (_distance_cells(found.cell[cells], corners.grid) for cells in (ground, drifts))
@@ -165,7 +165,7 @@ def drifting_cells(window: Sequence[CellFlow], corners: Corners) -> Mask | None:
     return hidden if np.count_nonzero(~hidden[found.cell[ground]]) >= least / 2 else None
 
 
-def _trends(window: Sequence[CellFlow], coarseness: int, least: float) -> _Trends | None:
+def _trends(window: Sequence[CellFlow], corners: Corners, least: float) -> _Trends | None:
     """None where fewer than `least` cells have enough matches."""
     strength = np.array([pair.strength for pair in window])
     cell = np.flatnonzero((strength > 0).mean(axis=0) >= MEASURED_MIN)
@@ -182,17 +182,17 @@ def _trends(window: Sequence[CellFlow], coarseness: int, least: float) -> _Trend
     # With parabolic weights, the mean of the steps is the slope of the least-squares line through the path.
     weight = np.arange(1, len(window) + 1) * np.arange(len(window), 0, -1)
     mean_turn, mean_shift = (np.average(steps, weights=weight) for steps in (turn, shift))
-    trend = len(window) * (velocity + mean_turn * (place - centre) + mean_shift)
+    trend = len(window) * (_local_median(velocity, cell, corners.grid) + mean_turn * (place - centre) + mean_shift)
     spread_px = np.quantile(np.abs(trend - trend.mean()), 0.9)
     wander_px = np.sqrt(np.mean(np.abs(_about_line(np.cumsum(own, axis=0))) ** 2, axis=0))
     noise_px = TREND_PER_WANDER * np.median(wander_px)
     prev, next_ = (np.column_stack([z.real, z.imag]).astype(np.float32) for z in (place, place + trend))
     return _Trends(
-        Found(prev, next_, np.ones(len(cell), np.float32), cell, coarseness),
+        Found(prev, next_, np.ones(len(cell), np.float32), cell, corners.coarseness),
         wander_px,
         np.sqrt(strength[:, cell].sum(axis=0) / measured.sum(axis=0)),
         float(np.hypot(TREND_PER_WANDER * np.sqrt(np.mean(slow**2)), DRIFT_MIN_PX / 2)),
-        float(max(DRIFT_MIN_PX * coarseness, SPREAD_TOLERANCE * spread_px, 2 * noise_px)),
+        float(max(DRIFT_MIN_PX * corners.coarseness, SPREAD_TOLERANCE * spread_px, 2 * noise_px)),
     )
 
 
@@ -209,6 +209,15 @@ def _split(point: Complex, flow: Complex, measured: Mask) -> tuple[Complex, Comp
         velocity = (weight * own).sum(axis=0) / weight.sum(axis=0)
         weight = measured * robust_weight(np.abs(own - velocity), scale_px) + 1e-9
     return turn, shift, (weight * own).sum(axis=0) / weight.sum(axis=0)
+
+
+def _local_median(values: Complex, cell: Index, grid: tuple[int, int]) -> Complex:
+    """Of the values (k,) of some cells, over each cell and its eight neighbours. It keeps the horizon sharp."""
+    padded = np.full((2, grid[0] + 2, grid[1] + 2), np.nan)
+    row, col = np.divmod(cell, grid[1])
+    padded[:, row + 1, col + 1] = values.real, values.imag
+    x, y = np.nanmedian([padded[:, row + down, col + right] for down in range(3) for right in range(3)], axis=0)
+    return np.asarray(x + 1j * y)
 
 
 def _about_line(paths: Complex) -> Complex:
