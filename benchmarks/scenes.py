@@ -191,7 +191,7 @@ def drifting_layer(fraction: float, drift_px: float, *, on_top: bool = True, sha
 
 def timelapse_shake(index: int) -> NDArray[np.float64]:
     """Position (2,) of a time-lapse camera in a frame, -1 to 1."""
-    return np.sin(np.array([1, 1.7]) * index**2)
+    return np.asarray(np.sin(np.array([1, 1.7]) * index**2), np.float64)
 
 
 def lowered(first: int, speed: float) -> Edit:
