@@ -117,10 +117,10 @@ def _against_rest(steps: Float32, moved: Mask) -> Float32:
     Under drifting clouds a camera may shake and return to its place. The ground shakes along; an overlay does not.
     """
     relative = steps[:, moved]
-    for of_moved, of_rest in zip(relative, steps[:, ~moved], strict=True):
+    for pair, of_rest in enumerate(steps[:, ~moved]):
         known = of_rest[np.isfinite(of_rest[:, 0])]
         if len(known) >= SMALL_AREA * moved.size:
-            of_moved -= np.median(known, axis=0)
+            relative[pair] -= np.median(known, axis=0)
     return relative
 
 
