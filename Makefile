@@ -4,7 +4,7 @@ STAMP := .venv/.installed
 # setuptools frames a warning that folders here are named like the packages: they are the packages.
 QUIET := PYTHONWARNINGS='ignore:Editable installation'
 
-.PHONY: install install-nets test-weights run test test-slow test-by-hand lint types check samples settings site gallery clean
+.PHONY: install install-nets test-weights run test test-slow test-by-hand gate lint types check samples settings site gallery clean
 
 $(STAMP): pyproject.toml constraints.txt setup.py $(wildcard stabilize/kernels/*.[ch])
 	test -x $(PY) || python3 -m venv .venv
@@ -34,6 +34,9 @@ test-slow: $(STAMP)  ## what the default suite leaves out, but for what is teste
 
 test-by-hand: $(STAMP)  ## what takes minutes, after a change of what it tests
 	$(PY) -m pytest -m by_hand -n auto --dist worksteal
+
+gate: $(STAMP)  ## the quality gate: the default run on real clips, against the committed baseline
+	$(PY) -m benchmarks.gate
 
 lint: $(STAMP)
 	$(PY) -m ruff check .

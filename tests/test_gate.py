@@ -1,0 +1,49 @@
+"""The quality gate's metrics on frames with a known motion, and its verdicts."""
+
+import json
+
+import cv2
+import numpy as np
+import pytest
+
+from benchmarks import tracks
+from benchmarks.gate import BASELINE, TOLERANCES_MIN, regressions, tolerances
+from benchmarks.gate_cases import CASES
+
+
+def measured(monkeypatch, offsets):
+    world = cv2.resize(np.random.default_rng(0).integers(0, 255, (30, 50), np.uint8), None, fx=8, fy=8)
+    monkeypatch.setattr(tracks, "frames", lambda _: (world[:, x : x + 320] for x in offsets))
+    return tracks.track_acceleration(None)
+
+
+def test_a_pan_has_no_acceleration_and_no_jitter(monkeypatch):
+    found = measured(monkeypatch, range(0, 36, 3))
+    assert found.worst_px < 0.05
+    assert found.jitter_px(5) < 0.05
+
+
+def test_a_jump_of_20_px_in_one_frame_is_a_jerk_of_40(monkeypatch):
+    found = measured(monkeypatch, [0, 0, 0, 20, 0, 0, 0])
+    assert found.per_frame_px[1:-1] == pytest.approx([0, 20, 40, 20, 0], abs=0.1)
+    assert (found.worst_px, found.mean_px) == pytest.approx((40, 16), abs=0.1)
+
+
+@pytest.mark.parametrize(
+    ("jitter", "view", "worse"),
+    [(2.05, 0.795, []), (1.0, 0.9, []), (2.2, 0.8, ["jitter"]), (2.0, 0.78, ["view"]), (np.nan, 0.8, ["jitter"])],
+)
+def test_only_what_is_worse_or_unmeasured_fails(jitter, view, worse):
+    lines = regressions({"jitter": jitter, "view": view}, {"jitter": [2.0, 0.1], "view": [0.8, 0.01]})
+    assert [line.split()[0] for line in lines] == worse
+
+
+def test_a_tolerance_is_twice_the_noise_or_its_minimum():
+    results = dict.fromkeys(TOLERANCES_MIN, 1.0)
+    allowed = tolerances(results, [results | {"jitter": 0.7}, results | {"jitter": 1.1}])
+    assert (allowed["jitter"], allowed["acceleration"]) == pytest.approx((0.6, 0.05))
+
+
+def test_every_case_has_a_baseline_of_every_metric():
+    baseline = json.loads(BASELINE.read_text())
+    assert {name: tuple(metrics) for name, metrics in baseline.items()} == dict.fromkeys(CASES, tuple(TOLERANCES_MIN))
