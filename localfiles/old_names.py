@@ -175,7 +175,9 @@ def positional_fields(latest: str, *earlier: str) -> Callable[[type[T]], type[T]
         signature = inspect.signature(create)
         rest = dict(signature.parameters)
         first = [rest.pop(name).replace(kind=inspect.Parameter.POSITIONAL_OR_KEYWORD) for name in ("self", *orders[0])]
-        initialise.__signature__ = signature.replace(parameters=[*first, *rest.values()])  # type: ignore[attr-defined]
+        # Not validated: an optional field may stand before a required one.
+        signature = inspect.Signature([*first, *rest.values()], __validate_parameters__=False)
+        initialise.__signature__ = signature  # type: ignore[attr-defined]
         kind.__init__ = initialise  # type: ignore[assignment, method-assign]
         kind.__match_args__ = orders[0]  # type: ignore[attr-defined, misc]
         return kind

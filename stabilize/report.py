@@ -4,11 +4,19 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
+from localfiles.old_names import positional_fields
 from stabilize.path.measure import Shake
 from stabilize.settings import Border
 
 
-@dataclass(frozen=True, slots=True)
+@positional_fields(
+    "source target mask frames shots margin unmeasured gyro_used crop_kept least_crop_kept shake_before shake_after "
+    "crop_breathing crop_limit at_crop_limit border filled most_filled seconds warnings support subject_before "
+    "subject_after crop_speed",
+    "source target frames shots unmeasured gyro_used crop_kept least_crop_kept shake_before shake_after seconds "
+    "warnings",
+)
+@dataclass(frozen=True, slots=True, kw_only=True)
 class Report:
     """What a run did."""
 
@@ -16,13 +24,13 @@ class Report:
     """Path of the input."""
     target: str
     """Path of the output."""
-    mask: str | None
+    mask: str | None = None
     """Path of the masks; None: not written."""
     frames: int
     """Frames of the output."""
     shots: int
     """Shots, separated by cuts."""
-    margin: tuple[int, int]
+    margin: tuple[int, int] = (0, 0)
     """(x, y) px by which the output is larger than the frame, at each side."""
     unmeasured: int
     """Pairs of frames within a shot without measured motion."""
@@ -36,17 +44,17 @@ class Report:
     """Shake of the input."""
     shake_after: Shake
     """Shake of the output."""
-    crop_breathing: float
+    crop_breathing: float = 0.0
     """RMS of the crop's log scale about its own Gaussian smooth (sigma 0.5 s), percent."""
-    crop_limit: float
+    crop_limit: float = 0.0
     """The largest share of the width that might have been cropped of any frame."""
-    at_crop_limit: float
+    at_crop_limit: float = 0.0
     """Share of the frames that are cropped as far as they might be."""
-    border: Border
+    border: Border = "crop"
     """What the output shows beyond the frame; with any but "crop" nothing is cropped, and the crop has no limit."""
-    filled: float
+    filled: float = 0.0
     """Mean share of the output's area that its own frame does not show."""
-    most_filled: float
+    most_filled: float = 0.0
     """Highest such share of any frame."""
     seconds: dict[str, float]
     """Duration of each stage."""

@@ -27,14 +27,15 @@ HEADLINES = ("shake", "subject_shake", "roll", "breathing", "visible", "sharpnes
 HEADLINES_ALONE = ("stability", "shake", "subject_shake", "roll", "breathing", "wobble")
 
 
-def report_page(*judgements: Judgement) -> str:
+def report_page(*judgements: Judgement, judgement: Judgement | None = None) -> str:
     """Return an HTML document for `robust` judgements: of one video, or of several that were made of one input.
 
-    Reads the judged videos again to embed small copies.
+    Reads the judged videos again to embed small copies. `judgement` is a single one, given by keyword.
     """
+    judgements += () if judgement is None else (judgement,)
     _check(judgements)
     ref = judgements[0].ref
-    moments = [worst_moments(judgement) for judgement in judgements]
+    moments = [worst_moments(one) for one in judgements]
     outs = [embed(one.out, tuple(m.t_s for m in found)) for one, found in zip(judgements, moments, strict=True)]
     style, script, page = (_asset(f) for f in ("style.css", "app.js", "template.html"))
     headlines = HEADLINES if ref else HEADLINES_ALONE

@@ -11,6 +11,8 @@ from gyro.estimate import SyncSettings
 from gyro.lens import simple_lens
 from localfiles.old_names import OldNameWarning, positional_fields
 from stabilize.config import Config, to_toml
+from stabilize.path.measure import Shake
+from stabilize.report import Report
 from stabilize.settings import AxisStrength, MotionConfig, PathConfig, RenderConfig
 
 HALF = AxisStrength(0.5, 0.5, 0.5)
@@ -82,3 +84,10 @@ def test_to_toml_takes_a_section_and_its_prefix_as_in_the_first_release():
     written = tomllib.loads("[path]\n" + to_toml(section, "path"))
     assert written == {"path": tomllib.loads(to_toml(Config(path=section)))["path"]}
     assert tomllib.loads(to_toml(section)) == written["path"]
+
+
+def test_a_report_takes_the_fields_of_the_first_release():
+    shake = Shake(1.0, 0.5)
+    with pytest.warns(OldNameWarning):
+        report = Report("in.mp4", "out.mp4", 90, 2, 0, False, 0.8, 0.7, shake, shake, {}, ("late",))
+    assert (report.frames, report.shots, report.mask, report.warnings) == (90, 2, None, ("late",))

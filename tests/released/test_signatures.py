@@ -16,11 +16,9 @@ from tests.released.test_released import GONE, SAVED, VERSIONS
 
 # These orders are told from today's by their values: see test_positional_orders.py and test_old_names.py.
 EARLIER_ORDERS = {
-    "ee707d0": {"MotionConfig", "PathConfig", "SyncSettings", "solve"},
+    "ee707d0": {"MotionConfig", "PathConfig", "SyncSettings", "solve", "Report", "report_page"},
     "ba5d727": {"PathConfig", "RenderConfig", "SyncSettings"},
 }
-# Broken by the second release. Report is a result, whose attributes all remain; report_page works by position.
-BROKEN = {"ee707d0": {"Report", "report_page"}}
 
 
 def recorded(version):
@@ -69,7 +67,7 @@ def test_every_released_signature_still_fits(version):
     found = {}
     for place, old in recorded(version).items():
         name = place.partition(":")[2]
-        if name in GONE | BROKEN.get(version, set()):
+        if name in GONE:
             continue
         value = resolve(place)
         faults = breaks(old, parameters(value), aliases(value))
