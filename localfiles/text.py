@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import unicodedata
+
 # First characters of spreadsheet formulas (OWASP: CSV injection), full-width ones included.
 FORMULA_STARTS = tuple("=+-@＝＋－＠")
 _MARKDOWN = frozenset("\\|`*_[]<>~@&$#!")
@@ -9,11 +11,16 @@ _LINK_PREFIXES = {"://": "\\://", "www.": "www\\."}  # GitHub turns them into li
 
 
 def clean(text: object) -> str:
-    """Return one line in which control characters are cell as escapes.
+    """Return one line in which control characters are shown as escapes.
 
     These include terminal sequences, line breaks, text direction marks and invalid bytes.
     """
-    return "".join(c if c.isprintable() else c.encode("unicode_escape").decode() for c in str(text))
+    return "".join(c if _is_harmless(c) else c.encode("unicode_escape").decode() for c in str(text))
+
+
+def _is_harmless(character: str) -> bool:
+    """Python calls all spaces but ASCII's unprintable; macOS puts U+202F into the names of screen recordings."""
+    return character.isprintable() or unicodedata.category(character) == "Zs"
 
 
 def csv_text(text: object) -> str:

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import hashlib
 import io
+import lzma
 import os
 import pickle
 import struct
@@ -31,7 +32,7 @@ MAX_BYTES = 1 << 30  # of a checkpoint, and of an archive that holds one; the la
 FOLDER_VARIABLE = "STABILIZE_WEIGHTS"
 _HASH_LINE_BYTES = 1024
 _CHECKPOINT_STARTS = (b"PK\x03\x04", b"\x80")  # a zip archive, and before PyTorch 1.6 a pickle
-_ZIP_ERRORS = (zipfile.BadZipFile, zlib.error, EOFError, NotImplementedError, RuntimeError, ValueError, OSError)
+_ZIP_ERRORS = (zipfile.BadZipFile, zlib.error, lzma.LZMAError, EOFError, RuntimeError, ValueError, OSError)
 # What torch raises on files that are no checkpoints, and on pickles that would call a function.
 PICKLE_ERRORS = (
     *(pickle.UnpicklingError, struct.error, RuntimeError, ValueError, EOFError, LookupError, TypeError),

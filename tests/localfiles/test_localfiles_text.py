@@ -93,3 +93,7 @@ def test_markup_becomes_text(text):
 )
 def test_urls_do_not_become_links_on_github(text):
     assert text not in markdown_text(text) and table([text]) == [text]
+
+
+def test_unusual_spaces_stay_as_they_are():
+    assert clean("Recording at 9.41\u202fAM\u00a0.mov") == "Recording at 9.41\u202fAM\u00a0.mov"
