@@ -33,6 +33,7 @@ LIKELY = 0.5  # belief from which on a cell is background rather than not
 FOREGROUND = 0.25  # mean belief up to which a group is foreground, and says nothing of the camera
 SHADED_SHIFT_MAX_PX = 10.0  # of a motion that shades speak of: in a fast one sky hardly moves, and is no wall
 SPAN_SHARE = 0.8  # of the frame's width, from which on a group is the scene, whatever plain cells say: snow seems still
+MOVING_PX = 1.5  # matches that move further count as one group there: parallax splits a scene among several motions
 RIVAL_SHARE, RIVAL_PX = 0.1, 1.5  # of the cells, and distance from the best motion, from which on another is its rival
 Shading = Callable[[list[Float]], Mask]  # which cells (m, rows * cols) without a match agree with each of m motions
 
@@ -103,15 +104,16 @@ def _may_stand(candidates: list[Hypothesis], found: Found, belief: Belief) -> bo
     return (
         belief.shift_px <= SHADED_SHIFT_MAX_PX
         and all(shift_px(h.H_px, found.prev) <= SHADED_SHIFT_MAX_PX for h in candidates)
-        and not any(_spans_frame(h, found, belief.cells.shape[1]) for h in candidates[1:])
+        and not any(_spans_frame(h.support, found, belief.cells.shape[1]) for h in candidates[1:])
+        and not _spans_frame(np.linalg.norm(found.next - found.prev, axis=1) > MOVING_PX, found, belief.cells.shape[1])
     )
 
 
-def _spans_frame(hypothesis: Hypothesis, found: Found, cols: int) -> bool:
-    """Whether what agrees reaches from one side of the frame to the other: no object before a plain wall does."""
-    if hypothesis.support.sum() < POINTS_MIN:
+def _spans_frame(matches: Mask, found: Found, cols: int) -> bool:
+    """Whether some matches (k,) reach from one side of the frame to the other: no object before a plain wall does."""
+    if matches.sum() < POINTS_MIN:
         return False
-    first, last = np.quantile(found.cell[hypothesis.support] % cols, (0.05, 0.95))
+    first, last = np.quantile(found.cell[matches] % cols, (0.05, 0.95))
     return bool(last - first + 1 > SPAN_SHARE * cols)
 
 
