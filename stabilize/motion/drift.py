@@ -11,7 +11,7 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 
 import cv2
 import numpy as np
@@ -23,7 +23,7 @@ from stabilize.motion.features import Corners
 from stabilize.motion.hypotheses import POINTS_MIN, WEIGHT_MIN, Found, Index, Mask, distances_px
 from stabilize.motion.models import robust_weight
 from stabilize.motion.sources import PointMatches
-from stabilize.motion.view import View
+from stabilize.motion.view import CellHider, View
 
 DRIFT_LOOK_AHEAD_FRAMES = 150
 WINDOW_PAIRS, WINDOW_PAIRS_MIN = 2 * DRIFT_LOOK_AHEAD_FRAMES, 10
@@ -77,7 +77,7 @@ class DriftFilter:
         self._undecided = 0  # pairs since the last decision
         self._before: Corners | None = None
         self._drifting: Mask | None = None
-        self._kept: Mask | None = None  # which corners of the last view were passed on; None: all
+        self._hider = CellHider()
 
     def push(self, view: View) -> list[View]:
         """The views that are decided now. Each view but the first must have its matches."""
@@ -110,17 +110,7 @@ class DriftFilter:
         self._drifting, self._undecided = drifting_cells(self._window, self._waiting[0].corners), 0
 
     def _next(self) -> View:
-        view = self._waiting.popleft()
-        if self._kept is not None and view.matches is not None:
-            view = replace(view, matches=PointMatches(view.matches.points[self._kept], view.matches.weight[self._kept]))
-        if self._drifting is None:
-            self._kept = None
-            return view
-        at = view.corners
-        kept = self._kept = ~self._drifting[at.cell]
-        hidden = np.union1d(at.hidden, np.flatnonzero(self._drifting))
-        at = replace(at, points=at.points[kept], cell=at.cell[kept], strength=at.strength[kept], hidden=hidden)
-        return replace(view, corners=at)
+        return self._hider.hide(self._waiting.popleft(), self._drifting)
 
 
 @dataclass(frozen=True, slots=True)

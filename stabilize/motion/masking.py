@@ -3,18 +3,16 @@
 from __future__ import annotations
 
 from collections import deque
-from dataclasses import replace
 from functools import reduce
 
 import numpy as np
 
-from stabilize.core import Float32, FrameGeometry
+from stabilize.core import FrameGeometry
 from stabilize.fields.coherence import BLOCK_PX
 from stabilize.motion.features import Corners
 from stabilize.motion.overlays import Mask, OverlayDetector
 from stabilize.motion.regions import excluded_blocks
-from stabilize.motion.sources import PointMatches
-from stabilize.motion.view import View
+from stabilize.motion.view import CellHider, View
 from stabilize.settings import MotionConfig
 
 
@@ -31,7 +29,7 @@ class SceneFilter:
         self._excluded = excluded_blocks(geometry, size, config)
         self._waiting: deque[tuple[View, Mask | None]] = deque()
         self._before: Corners | None = None
-        self._kept: Mask | None = None  # which corners of the last view were passed on; None: all
+        self._hider = CellHider()
 
     def push(self, view: View) -> list[View]:
         """The views that are decided now. Each view but the first must have its matches."""
@@ -47,27 +45,14 @@ class SceneFilter:
     def _next(self) -> View:
         masks = {id(mask): mask for mask in (self._excluded, *(mask for _, mask in self._waiting)) if mask is not None}
         view, _ = self._waiting.popleft()
-        if self._kept is not None and view.matches is not None:
-            view = replace(view, matches=PointMatches(view.matches.points[self._kept], view.matches.weight[self._kept]))
         hidden = [mask for mask in masks.values() if mask.any()]
-        if not hidden:
-            self._kept = None
-            return view
-        corners, self._kept = _outside(view.corners, reduce(np.logical_or, hidden))
-        return replace(view, corners=corners)
+        return self._hider.hide(view, _cells_in(view.corners, reduce(np.logical_or, hidden)) if hidden else None)
 
 
-def _outside(corners: Corners, blocks: Mask) -> tuple[Corners, Mask]:
-    """The corners outside the masked blocks, and which (k,) of them these are."""
-    kept = ~_at(blocks, corners.points)
+def _cells_in(corners: Corners, blocks: Mask) -> Mask:
+    """The cells (rows * cols,) whose corner, or else whose centre, lies in one of the blocks."""
     rows, cols = corners.grid
-    centres = (np.indices((rows, cols))[::-1].reshape(2, -1).T + 0.5) * corners.size / (cols, rows)
-    hidden = _at(blocks, centres.astype(np.float32))
-    hidden[corners.cell] = ~kept
-    points, cell, strength = corners.points[kept], corners.cell[kept], corners.strength[kept]
-    return replace(corners, points=points, cell=cell, strength=strength, hidden=np.flatnonzero(hidden)), kept
-
-
-def _at(blocks: Mask, points_px: Float32) -> Mask:
+    points_px = (np.indices((rows, cols))[::-1].reshape(2, -1).T + 0.5) * corners.size / (cols, rows)
+    points_px[corners.cell] = corners.points
     col, row = np.minimum(points_px.astype(np.intp) // BLOCK_PX, np.array(blocks.shape[::-1]) - 1).T
     return np.asarray(blocks[row, col])

@@ -12,6 +12,7 @@ from __future__ import annotations
 
 from collections import deque
 
+import cv2
 import numpy as np
 from numpy.typing import NDArray
 
@@ -67,7 +68,8 @@ class OverlayDetector:
         steps = steps.swapaxes(1, 2) if self._lies_on_its_side else steps
         moved, current = _moved(steps), Gradients(gray)
         if _is_spread(moved):
-            self._update(coherence(self._reference, current) > COHERENCE_MIN, steps, moved)
+            coherent = coherence(self._reference, current) > COHERENCE_MIN
+            self._update(coherent & ~_amid(moved.T if self._lies_on_its_side else moved, coherent.shape), steps, moved)
         elif len(self._steps) < BASELINE_FRAMES_MAX:
             return self._overlay
         self._reference = current
@@ -94,6 +96,12 @@ def _moved(steps: Float32) -> Mask:
     """Which cells (rows, cols) were tracked in at least half of the pairs (m, rows, cols, 2), and have moved."""
     tracked = np.isfinite(steps[..., 0]).mean(axis=0) >= 0.5
     return np.asarray(tracked & (np.linalg.norm(np.nansum(steps, axis=0), axis=-1) > MOVED_PX))
+
+
+def _amid(moved: Mask, blocks: tuple[int, ...]) -> Mask:
+    """The blocks in and around which all cells have moved. Soft clouds keep their coherence for several pixels."""
+    inner = cv2.erode(moved.astype(np.uint8), np.ones((3, 3), np.uint8))
+    return np.asarray(cv2.resize(inner, blocks[::-1], interpolation=cv2.INTER_NEAREST_EXACT) > 0)
 
 
 def _is_spread(moved: Mask) -> bool:
