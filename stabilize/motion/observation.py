@@ -35,6 +35,8 @@ class Followed:
     """Trust in the step, 0 to 1."""
     cover: UInt8 | None = None
     """How much of each cell of the mesh shows it, 0 to 255; None: its outline is not known."""
+    confirmed: bool = True
+    """Whether it is known to be a subject; if so, it was one for as long as it has had a share without a break."""
 
 
 NOTHING = Followed(np.array([1.0, 0, 0, 0]), np.zeros(2), 0.0, 0.0)

@@ -18,7 +18,13 @@ from stabilize.motion.observation import FrameMotion
 from stabilize.motion.subject import subject_of
 
 FOLLOWED = np.dtype(
-    [("step", np.float64, (4,)), ("centre", np.float64, (2,)), ("share", np.float64), ("weight", np.float64)]
+    [
+        ("step", np.float64, (4,)),
+        ("centre", np.float64, (2,)),
+        ("share", np.float64),
+        ("weight", np.float64),
+        ("confirmed", np.bool_),
+    ]
 )
 PAIR = np.dtype(
     [

@@ -2,8 +2,8 @@
 
 Two motions are held against each other in every pair: the camera's, and that of a group of points which is followed
 from frame to frame. Cells of the picture that move with the group gain belief, and take it along as the group moves.
-What only passes - people, cars, trees, the ground that a walker leaves behind - has left the picture before it gains
-much.
+The believed region is a candidate until `motion.candidate` confirms it; then it counts from where it first appeared.
+Matches that stand still in the frame while the camera moves (text, dirt, the sensor's pattern) belong to neither.
 """
 
 from __future__ import annotations
@@ -17,23 +17,26 @@ from numpy.typing import NDArray
 
 from stabilize import spool
 from stabilize.core import Float, Float32, PairStatus, Subject, Timeline, UInt8
-from stabilize.fields.smoothing import gaussian_mean, in_frames, running_maximum
+from stabilize.fields.smoothing import gaussian_mean, in_frames, running_maximum, stretch_maximum
 from stabilize.fields.subject import moved_by
+from stabilize.motion.candidate import Candidate, Sighting
 from stabilize.motion.mesh import mesh_shape
 from stabilize.motion.models import errors, robust_weight, similarity
-from stabilize.motion.observation import Followed, FrameMotion, PairMatches
+from stabilize.motion.observation import NOTHING, Followed, FrameMotion, PairMatches
 
 NOISE_UNITS = 0.002  # distance below which a match does not tell one motion from another: 0.6 px of 640
 APART_UNITS = 0.006  # distance from the camera's motion from which on a match surely has another
+FIXED_UNITS = 0.00125  # shift below which a match stands still in the frame: 0.4 px of 640
 GROUP_UNITS = 0.015, 0.006  # distance from the group's motion at which a match counts for a quarter, fit by fit
 SCALES = 0.8, 1.25  # of the group from frame to frame; others come from matches that agree on nothing
 LEARN_S = 0.5  # in which a cell that clearly moves with the group gains most of its belief
-STAY_S = 1.0  # in which a place in the picture, past which it may move, gains most of it, too
-STAYS = 0.25, 0.45  # mean belief in the group's places from which on it stays in part, and wholly
 FORGET_S = 4.0  # in which it loses it while nothing speaks for either motion
 FIRST = 0.1  # weight of what moves apart and is not yet believed: the largest group in the middle is followed first
-BELIEVED = 0.3, 0.6  # belief from which on a cell belongs to the subject in part, and wholly
-COVERED = 0.1, 0.4  # the same for its outline, which had better be too wide
+CANDIDATE = 0.15  # belief from which a cell is part of a candidate
+PART_MIN = 0.3  # fraction of the largest connected part's belief, from which another one belongs to the candidate
+BELIEVED = 0.4, 0.75  # fractions of the best cell's belief from which a cell belongs to the subject in part, and wholly
+BEST_MIN = 0.7  # belief that the best cell is taken to have at least; limbs and thin shapes reach less
+COVERED = 0.1, 0.4  # the same, as beliefs, for its outline, which had better be too wide
 SHARE_MIN = 0.01, 0.03  # of the picture: a group below is none, and is one from the other on
 MATCHES_MIN = 12
 RECOGNISED_S = 1.2  # after which a subject is known: it was there before
@@ -44,10 +47,12 @@ FADE_S = 0.2  # standard deviation of the share's smoothing: it fades in and out
 class SubjectFollower:
     """Adds to each frame what is followed in it."""
 
-    def __init__(self, half_extent: tuple[float, float], time_base: Fraction) -> None:
+    def __init__(self, half_extent: tuple[float, float], time_base: Fraction, rotation: int | None = 0) -> None:
         rows, cols = mesh_shape(half_extent)
         self._cells = np.zeros((rows - 1, cols - 1))  # belief, 0 to 1, that each shows the subject
-        self._stays = np.zeros((rows - 1, cols - 1))  # its mean over the last second, in the same place of the picture
+        self._region = np.zeros(self._cells.shape, bool)  # the cells of the candidate
+        self._candidate = Candidate()
+        self._lies_on_its_side = (rotation or 0) % 180 != 0
         self._time_base = float(time_base)
         self._pts: int | None = None
         self._extent = np.array(half_extent)
@@ -63,32 +68,42 @@ class SubjectFollower:
         if before is None or motion is None:
             return frame
         if motion.status == PairStatus.CUT:
-            self._cells[:] = self._stays[:] = 0
-        if not motion.measured or matches is None or len(matches.weight) < MATCHES_MIN:
-            return replace(frame, followed=self._followed(np.eye(3), 0.0))
-        H_group, trust = self._advance(motion.H_next_prev, matches, (frame.pts - before) * self._time_base)
-        return replace(frame, followed=self._followed(H_group, trust))
+            self._cells[:], self._region[:] = 0, False
+        if not motion.measured or matches is None:
+            return replace(frame, followed=self._followed(NOTHING.step, 0.0))
+        followed = self._advance(motion.H_next_prev, matches, (frame.pts - before) * self._time_base)
+        return replace(frame, followed=followed)
 
-    def _advance(self, H_next_prev: Float, matches: PairMatches, interval_s: float) -> tuple[Float, float]:
-        """Learn from a pair; the group's motion, and trust in it, 0 to 1."""
+    def _advance(self, H_next_prev: Float, matches: PairMatches, interval_s: float) -> Followed:
+        """Learn from a pair."""
         prev, next_ = matches.prev_unit.astype(np.float64), matches.next_unit.astype(np.float64)
+        from_camera, moved = errors(H_next_prev, prev, next_), np.hypot(*(next_ - prev).T)
+        weight = matches.weight * ((moved >= FIXED_UNITS) | (from_camera <= 2 * moved))
+        if np.count_nonzero(weight) < MATCHES_MIN:
+            return self._followed(NOTHING.step, 0.0)
         cell = self._cell_of(prev)
-        from_camera = errors(H_next_prev, prev, next_)
         apart = 1 - 1 / (1 + (from_camera / APART_UNITS) ** 4)  # small parallax is everywhere, and outweighs a person
         inner = 1 - np.abs(prev / self._extent).max(axis=1).clip(0, 1) ** 2
         belief = self._cells.ravel()[cell]
-        H_group = _group_motion(prev, next_, matches.weight * (belief**3 + FIRST * apart * inner) + 1e-9)
+        H_group = _group_motion(prev, next_, weight * (belief**3 + FIRST * apart * inner) + 1e-9)
         if not SCALES[0] < np.hypot(*H_group[:2, 0]) < SCALES[1]:
-            return np.eye(3), 0.0
+            return self._followed(NOTHING.step, 0.0)
         from_group = errors(H_group, prev, next_)
-        self._learn(cell, _evidence(from_camera, from_group), matches.weight, interval_s)
+        self._learn(cell, _evidence(from_camera, from_group), weight, interval_s)
         size = self._cells.shape[::-1]
         H_cells = self._T_cells_unit @ H_group @ self._T_unit_cells
         self._cells = np.asarray(cv2.warpPerspective(self._cells, H_cells, size, flags=cv2.INTER_LINEAR), np.float64)
-        self._stays += (1 - np.exp(-interval_s / STAY_S)) * (self._cells - self._stays)
-        belonging = matches.weight * belief
+        belonging = weight * belief
         agreeing = belonging[from_group < GROUP_UNITS[-1]].sum()
-        return H_group, min(float(agreeing / max(belonging.sum(), 1.0)), 1.0)  # rounding may differ between the sums
+        trust = min(float(agreeing / max(belonging.sum(), 1.0)), 1.0)  # rounding may differ between the sums
+        step = np.array([H_group[0, 0], H_group[1, 0], H_group[0, 2], H_group[1, 2]])
+        before, self._region = self._region, _region(self._cells)
+        if not (before & self._region).any():  # another candidate, or none: a frame without a share parts the two
+            self._candidate = Candidate()
+            return replace(NOTHING, step=step, weight=trust)
+        follows = self._region.ravel()[cell] & (from_camera > APART_UNITS) & (from_group < from_camera / 2)
+        self._candidate.add(self._sighting(step, float(weight @ follows)), interval_s)
+        return self._followed(step, trust)
 
     def _cell_of(self, points: Float) -> NDArray[np.intp]:
         rows, cols = self._cells.shape
@@ -104,15 +119,37 @@ class SubjectFollower:
         self._cells += (1 - np.exp(-interval_s / LEARN_S)) * mean * towards
         self._cells *= np.exp(-interval_s / FORGET_S)
 
-    def _followed(self, H_group: Float, trust: float) -> Followed:
-        belonging = _ramp(self._cells, BELIEVED)
-        total, step = belonging.sum(), np.array([H_group[0, 0], H_group[1, 0], H_group[0, 2], H_group[1, 2]])
-        if not total:
-            return Followed(step, np.zeros(2), 0.0, trust)
-        middle = np.array([(belonging * self._x).sum() / total, (belonging * self._y).sum() / total, 1])
-        share = total / belonging.size * _ramp((belonging * self._stays).sum() / total, STAYS)
-        cover = np.rint(255 * _ramp(self._cells, COVERED)).astype(np.uint8)
-        return Followed(step, (self._T_unit_cells @ middle)[:2], float(share), trust, cover)
+    def _sighting(self, step: Float, support: float) -> Sighting:
+        belief = self._cells * self._region
+        outline = _ramp(belief, COVERED)
+        heights = outline.sum(axis=1 if self._lies_on_its_side else 0)
+        side = max(heights[0], heights[-1]) / heights.max()
+        shift = moved_by(step[None], self._centre(belief)[None])[0]
+        return Sighting(outline.mean(), belief.max(), side, support, shift, np.log(np.hypot(*step[:2])))
+
+    def _centre(self, weight: Float) -> Float:
+        """The weighted mean (2,) of the cells, units."""
+        total = weight.sum()
+        return np.asarray(self._T_unit_cells[:2] @ [np.vdot(weight, self._x), np.vdot(weight, self._y), total] / total)
+
+    def _followed(self, step: Float, trust: float) -> Followed:
+        if self._candidate.rejected or not self._region.any():
+            return replace(NOTHING, step=step, weight=trust)
+        belief = self._cells * cv2.dilate(self._region.astype(np.uint8), np.ones((3, 3), np.uint8))
+        belonging = _ramp(belief / max(belief.max(), BEST_MIN), BELIEVED)
+        cover = np.rint(255 * _ramp(belief, COVERED)).astype(np.uint8)
+        share = float(np.clip(belonging.mean(), SHARE_MIN[0] / 2, self._candidate.area_max))  # 0 would be a break
+        return Followed(step, self._centre(belonging + 1e-3 * belief), share, trust, cover, self._candidate.confirmed)
+
+
+def _region(belief: Float) -> NDArray[np.bool_]:
+    """The cells of the most believed connected part, and of others that come near it."""
+    count, labels = cv2.connectedComponents((belief > CANDIDATE).astype(np.uint8), connectivity=4)
+    if count <= 2:
+        return np.asarray(labels > 0)
+    mass = np.bincount(np.asarray(labels, np.intp).ravel(), belief.ravel())
+    mass[0] = 0
+    return np.asarray((mass >= PART_MIN * mass.max())[labels])
 
 
 def _ramp(values: Float, ends: tuple[float, float]) -> Float:
@@ -145,17 +182,18 @@ def subject_of(
     followed: NDArray[np.void], covers: UInt8, timeline: Timeline, shots: list[slice], half_extent: tuple[float, float]
 ) -> Subject | None:
     """What was followed through a video, by the fields of `Followed` and its cover of each pair (n-1,): known from
-    where it began, and faded in and out. None where there is nothing.
+    where it began, and faded in and out. Only stretches that are confirmed somewhere count; None where there is none.
     """
     frames = len(timeline)
     share, centre = np.zeros(frames), np.zeros((frames, 2))
     lead = round(in_frames(RECOGNISED_S, timeline.interval_s)) + 1
     for shot in shots:
         one = followed[shot.start : max(shot.stop - 1, shot.start)]
-        known = np.flatnonzero(one["share"])
-        if not len(known):
+        if not (one["confirmed"] & (one["share"] > 0)).any():
             continue
-        found = one["share"] * _ramp(one["share"], SHARE_MIN)
+        is_subject = stretch_maximum(one["confirmed"].astype(np.float64), one["share"] > 0)
+        known = np.flatnonzero(is_subject)
+        found = is_subject * one["share"] * _ramp(one["share"], SHARE_MIN)
         sooner = running_maximum(np.append(found[:1], found), lead, before=0)
         share[shot] = gaussian_mean(sooner, in_frames(FADE_S, timeline.interval_s)).clip(0, 1)
         for axis in (0, 1):

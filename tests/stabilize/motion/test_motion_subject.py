@@ -13,6 +13,7 @@ import pytest
 from samples import CLIPS
 from samples.truth import truth
 from stabilize.core import FrameGeometry, Motion, MotionModel, PairMotion, PairStatus, Subject
+from stabilize.motion.candidate import Candidate, Sighting
 from stabilize.motion.estimate import estimate_motion
 from stabilize.motion.mesh import flat_mesh
 from stabilize.motion.observation import FrameMotion, PairMatches
@@ -89,7 +90,7 @@ def test_who_holds_the_camera_is_followed_from_the_first_frame(seed: int, share:
 
 def test_the_outline_goes_with_the_subject_from_the_first_frame() -> None:
     def front(t: float) -> np.ndarray:
-        return np.array([0, 0.3 * np.exp(-5 * t), 0])
+        return np.array([0, 0.3 * np.exp(-5 * t), 0]) + shaken(4, 0.02)(t)
 
     cover = subject(filmed(shaken(1, 0.2), front, 0.35, seconds=2)).cover
     assert cover is not None
@@ -119,6 +120,46 @@ def test_what_passes_is_no_subject(seconds_in_view: float) -> None:
     speed = 2 * (1 + 0.3) / seconds_in_view
     motion = filmed(shaken(1, 0.1), lambda t: np.array([0, speed * (t - 2), 0]), 0.3)
     assert motion.subject is None or motion.subject.share.max() < 0.02
+
+
+@pytest.mark.parametrize("radius", [0.15, 0.5])
+def test_what_is_fixed_to_the_frame_is_no_subject(radius: float) -> None:
+    assert filmed(shaken(1, 0.1), lambda _: np.zeros(3), radius, seconds=2).subject is None
+
+
+def test_what_lies_along_the_side_of_the_frame_is_no_subject() -> None:
+    """Such as a wall that the camera passes closely."""
+    wall = shaken(3, 0.03)
+    assert filmed(shaken(1, 0.1), lambda t: wall(t) + np.array([0, 1, 0]), 0.5, seconds=2).subject is None
+
+
+def test_a_small_subject_counts_from_the_first_frame() -> None:
+    found = subject(filmed(shaken(1, 0.1), shaken(3, 0.03), 0.28, seconds=2.5))
+    assert found.share.min() > 0.03
+
+
+CLEAR = Sighting(area=0.1, belief=0.7, side=0.0, support=30.0, shift=0j, growth=0.0)
+
+
+def watched(*stretches: tuple[float, Sighting]) -> Candidate:
+    candidate = Candidate()
+    for seconds, seen in stretches:
+        for _ in range(round(seconds * RATE)):
+            candidate.add(seen, 1 / RATE)
+    return candidate
+
+
+@pytest.mark.parametrize(
+    "lacking", [{"area": 0.02}, {"belief": 0.2}, {"support": 4}, {"side": 0.9}, {"shift": 0.02j}, {"growth": 0.015}]
+)
+def test_a_candidate_needs_every_kind_of_evidence(lacking: dict) -> None:
+    assert not watched((5, replace(CLEAR, **lacking))).confirmed
+
+
+def test_a_subject_is_confirmed_after_a_second_and_may_then_pause_but_not_stream_past() -> None:
+    assert not watched((0.9, CLEAR)).confirmed and watched((1.4, CLEAR)).confirmed
+    assert watched((2, CLEAR), (5, replace(CLEAR, support=0, belief=0.2))).confirmed
+    assert watched((2, CLEAR), (3, replace(CLEAR, shift=0.03j))).rejected
 
 
 def test_without_anything_in_front_there_is_none() -> None:
