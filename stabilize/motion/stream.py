@@ -123,7 +123,7 @@ class MotionStream:
         self._pairs = _PairEstimator(geometry, config, branches)
         self._cuts = CutFilter(shape, cuts)
         self._stands = StandFilter(2 / max(picture_size(geometry, config)), stands)
-        self._subject = SubjectFollower(geometry.half_extent, time_base)
+        self._subject = SubjectFollower(geometry.half_extent, time_base, geometry.rotation)
         self._tracker = None if config.subject_point is None else ObjectTracker(geometry, config.subject_point)
         self._tracked: deque[Followed] = deque()  # in frames whose motion is not final
         net = people_net() if look_ahead_max is None else None  # live video has no time for it
