@@ -40,6 +40,8 @@ class Term:
     """(m, 4) for (a, b, x, y), all positive."""
     squared: bool = False
     """Half the squares count, instead of the absolute values."""
+    floor: float = 0.0
+    """The part of its absolute values that no poses avoid; the solver's relative tolerance does not count it."""
 
     def residual(self, poses: Float) -> Float:
         """(m, 4) of poses (n, k, 4)."""
@@ -327,7 +329,7 @@ def _advance(s: _State, d: _Direction, primal: float, dual: float) -> _State:
 
 def _objective(system: _System, poses: Float, gradient: Float) -> float:
     """At poses (n, k, 4), with the gradient of the squares there."""
-    absolutes = (float(np.sum(term.weight * np.abs(term.residual(poses)))) for term in system.absolutes)
+    absolutes = (float(np.sum(term.weight * np.abs(term.residual(poses)))) - term.floor for term in system.absolutes)
     return system.squares.value(poses, gradient) + sum(absolutes)
 
 
