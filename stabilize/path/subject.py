@@ -3,7 +3,8 @@
 The shake that a viewer sees is that of both, each times how much of the picture it is. High-passes are linear, so the
 path that leaves the least squares of the two is the one that steadies a mean of both motions: the solver stays as is.
 But neither may come out shakier than it was filmed: before a still camera a person's own motion is no shake, and the
-picture does not follow it.
+picture does not follow it. A small subject has little say, however calm it is. And whatever is followed, also on
+request, adds no jerk to the background that the input lacks (`path.jerk`).
 """
 
 from __future__ import annotations
@@ -16,6 +17,7 @@ from stabilize.core import CameraPath, Float, Subject
 from stabilize.fields.similarity import Complex, inverse, to_complex, to_real
 from stabilize.fields.smoothing import gaussian_mean, in_frames, running_maximum
 from stabilize.fields.subject import moved_by
+from stabilize.path.jerk import allowed_acceleration, limit_acceleration
 from stabilize.path.measure import SHAKE_SIGMA_S, Shake, SolvedPath, from_smooth, running_sum, shake_of_steps
 from stabilize.path.similarity import SimilarityPath
 from stabilize.path.sweeps import stretches
@@ -23,6 +25,7 @@ from stabilize.settings import PathConfig
 
 WINDOW_S = 1.0  # standard deviation of the window over which the shake of both is compared
 LEFT_MAX = 0.8  # of the shake of either as filmed: the most that steadying the other may leave, as a crop enlarges it
+FULL_SAY = 0.2  # fraction of the frame from which a subject may decide alone; below, its bound falls with the square
 FADE_S = 0.5  # in which a subject comes and goes
 UNSEEN_UNITS = 1e-6
 
@@ -44,6 +47,9 @@ def with_subject(camera: CameraPath, config: PathConfig) -> CameraPath:
         if config.steady == "auto":
             share = _share(background[:, 1], own, apart, subject.share[pairs], interval_s)
         step[pairs] = _held(background, apart, subject.centre[pairs], present[pairs] * share)
+        limit = allowed_acceleration(background[:, 1], interval_s)
+        shift = background[:, 1] + limit_acceleration(to_complex(step[pairs])[:, 1] - background[:, 1], limit)
+        step[pairs, 2], step[pairs, 3] = shift.real, shift.imag
     return replace(camera, step=step)
 
 
@@ -97,14 +103,16 @@ def _share(background: Complex, own: Complex, apart: Complex, area: Float, inter
     """How much (m,) of the way from the background's motion to the subject's is steadied, for an `area` (m,) of the
     picture that is the subject's: the least squares of both shakes times their areas, but neither shakier than filmed.
 
-    There is always such a share: the shake between the two is at most the sum of theirs.
+    There is always such a share: the shake between the two is at most the sum of theirs. But it is bounded by
+    the subject's size: a few calm cells must not keep the shake of all others in.
     """
     of_background, of_subject, between = (_shake(shift, interval_s) for shift in (background, own, apart))
     between = np.maximum(between, UNSEEN_UNITS)
     even = of_background / np.maximum(of_background + of_subject, UNSEEN_UNITS)
     least = np.minimum(1 - LEFT_MAX * of_subject / between, even)
     most = np.maximum(LEFT_MAX * of_background / between, even)
-    return np.asarray((area**2 / (area**2 + (1 - area) ** 2)).clip(least, most).clip(0, 1))
+    bound = np.minimum(area / FULL_SAY, 1) ** 2
+    return np.asarray((area**2 / (area**2 + (1 - area) ** 2)).clip(least, most).clip(0, bound))
 
 
 def _shake(shift: Complex, interval_s: float) -> Float:

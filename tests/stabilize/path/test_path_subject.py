@@ -51,6 +51,7 @@ def left(camera: CameraPath, **settings: Any) -> tuple[float, float]:
 
 
 HAND, WALK = sway(0.05, 1.1), sway(0.04, 1.7, 1.0)
+STROLL = sway(0.04, 0.8, 1.0)  # calm enough to be followed without a jerk that HAND lacks
 
 
 def test_without_a_share_the_path_is_that_of_the_background_alone() -> None:
@@ -80,12 +81,37 @@ def test_before_a_still_camera_the_picture_does_not_follow() -> None:
 
 
 def test_the_subject_alone_is_held_if_that_is_asked_for() -> None:
-    background, person = left(filmed(HAND, WALK, 0.1), steady="subject")
+    background, person = left(filmed(HAND, STROLL, 0.1), steady="subject")
     assert person < 0.1 < background
 
 
+def background_jerk_px(camera: CameraPath, pose: np.ndarray | None = None) -> float:
+    """The largest acceleration of the background in the input, or behind crop poses, in source pixels of 640."""
+    shift = camera.step[:, 2:] - (0 if pose is None else np.diff(pose[:, 2:], axis=0))
+    return 320 * float(np.linalg.norm(np.diff(shift, axis=0), axis=1).max())
+
+
+def test_a_small_calm_subject_does_not_keep_the_shake_in() -> None:
+    assert left(filmed(HAND, 0.02 * WALK, 0.03))[0] < 0.1
+
+
+def test_the_bounce_of_a_walking_person_stays_out_of_the_background() -> None:
+    camera = filmed(0.2 * HAND, 0.2 * HAND + 0.5 * WALK, 0.06)
+    auto, alone = (solve_path(camera, PathConfig(steady=steady)).crop_pose for steady in ("auto", "background"))
+    assert np.std(auto[:, 2:] - alone[:, 2:], axis=0).max() < 0.1 * np.std(0.5 * WALK, axis=0).max()
+
+
+@pytest.mark.parametrize("settings", [{}, {"aspect": "9:16"}, {"center": True}])
+@pytest.mark.parametrize("shake", [0.0, 0.5])
+def test_a_jump_of_the_subject_is_no_jerk_of_the_background(settings: dict, shake: float) -> None:
+    camera = filmed(shake * HAND, shake * HAND + np.outer(TIME_S > 2.5, (0.25, 0)), 0.05)
+    pose = solve_path(camera, PathConfig(steady="subject", **settings)).crop_pose
+    assert background_jerk_px(camera, pose) <= background_jerk_px(camera) + 1
+    assert pose[85, 2] - pose[65, 2] > 0.03
+
+
 def test_what_is_chased_is_held_while_the_background_comes_nearer() -> None:
-    camera = filmed(HAND, WALK + np.outer(TIME_S - 2.5, (0.2, 0)), 0.1)
+    camera = filmed(HAND, STROLL + np.outer(TIME_S - 2.5, (0.2, 0)), 0.1)
     camera.step[:, 0] = 1.03 + 0.02 * np.sin(4 * TIME_S[1:])
     assert left(camera, steady="subject")[1] < 0.15
 
