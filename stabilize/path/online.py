@@ -16,6 +16,7 @@ from stabilize.core import CameraPath, Float, Subject, Timeline
 from stabilize.fields.smoothing import in_frames, running_maximum
 from stabilize.path.balance import Balance, with_calm
 from stabilize.path.crop import IDENTITY, half_span, margins
+from stabilize.path.framing import within_reach
 from stabilize.path.interior_point import Problem, Term, solve
 from stabilize.path.problem import SAFETY_UNITS, crop_problem, within_max_crop
 from stabilize.path.shrink import shrink_into_frame
@@ -43,6 +44,8 @@ def next_poses(camera: CameraPath, shown: Float, count: int, config: PathConfig,
     frames = known + beyond
     expected = np.concatenate([expected, np.tile(expected[-1:], (frames - len(expected), 1, 1))])
     data = solver_input(longer, config, whole_shots=False)
+    if data.framing is not None:
+        data = replace(data, framing=within_reach(data.framing, shown, longer.step, data.interval_s))
     room = _room(data, expected[:, 0])
     poses = solve(_problem(data, room, shown, expected, known), TOLERANCE)[:known]
     soon = slice(first, first + count)
@@ -74,7 +77,9 @@ def _staying(subject: Subject, step: Float) -> Subject:
     """The subject in some more frames, in which it moves as the camera does, by its `step` (m, 4)."""
     last = {name: getattr(subject, name)[-1:] for name in ("centre", "share", "weight")}
     more = {name: np.repeat(value, len(step), axis=0) for name, value in last.items()} | {"step": step}
-    return Subject(**{name: np.concatenate([getattr(subject, name), value]) for name, value in more.items()})
+    longer = {name: np.concatenate([getattr(subject, name), value]) for name, value in more.items()}
+    cover = None if subject.cover is None else np.pad(subject.cover, ((0, len(step)), (0, 0), (0, 0)), "edge")
+    return Subject(**longer, cover=cover)
 
 
 def _mean_step(camera: CameraPath) -> Float:

@@ -1,8 +1,8 @@
 """The crop problem, as every solver of crop poses sets it: for some frames of one shot, the best poses of the crop and
 of its smooth path.
 
-The objective is in `path.terms`, less a reward for the width that is kept. The constraints are hard: the corners of the
-crop stay in the room that it has, and its scale above the smallest that is allowed.
+The objective is in `path.terms` and `path.framing`, less a reward for the width that is kept. The constraints are hard:
+the corners of the crop stay in the room that it has, and its scale above the smallest that is allowed.
 """
 
 from __future__ import annotations
@@ -13,6 +13,7 @@ from stabilize.core import Float
 from stabilize.errors import SolveError
 from stabilize.path.balance import Balance
 from stabilize.path.crop import IDENTITY, corner_rows, output_span
+from stabilize.path.framing import framing_terms
 from stabilize.path.interior_point import Problem, Term
 from stabilize.path.shrink import LESS_WOBBLE
 from stabilize.path.terms import SolverInput, objective_terms
@@ -49,6 +50,8 @@ def crop_problem(  # noqa: PLR0917
     cost[:, 0] = -balance.view
     start = IDENTITY * scale_min[:, None] * (1 + SCALE_ROOM / 2)
     terms = objective_terms(data, frames, balance.shake, balance.zoom, balance.roll)
+    if data.framing is not None:
+        terms += framing_terms(data.framing, frames, data.camera.geometry, balance.view)
     return Problem((*terms, *further), cost, rows, limit, start)
 
 

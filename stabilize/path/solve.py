@@ -85,6 +85,7 @@ def _gains_nothing(data: SolverInput, shot: slice, pose: Float) -> bool:
     """Whether a shot is so short that what the crop enlarges is more than what it steadies."""
     intervals = data.intervals[shot.start : shot.stop - 1]
     short = intervals.sum() * data.interval_s < SHORT_S and data.config.horizon_deg is None
+    short = short and not data.follows(shot).any()
     return bool(short and shakes_more(data.camera, shot, pose, intervals, data.interval_s))
 
 
@@ -119,13 +120,14 @@ def _unsteadied_notes(camera: CameraPath, as_filmed: Float, cropped: bool) -> tu
 def _solve_shot(data: SolverInput, shot: slice) -> _SolvedShot:
     """The shot's path; with a level horizon it stands, however much shake it enlarges."""
     frames = shot.stop - shot.start
-    if not (_has_motion(data.camera, shot) or _is_placed(data)):
+    if not (_has_motion(data.camera, shot) or _is_placed(data, shot)):
         return _SolvedShot(np.tile(IDENTITY, (frames, 1)), np.zeros(frames))
     pose = solve_shot(data, shot)
     may_help = data.config.output_border != "crop" or bool(data.max_crop(shot).any())
     if data.config.horizon_deg is None and may_help:
         intervals = data.intervals[shot.start : shot.stop - 1]
         shakier = shake_ratios(data.camera, shot, pose, intervals, data.interval_s)[0] > AS_FILMED_RATIO
+        shakier &= ~data.follows(shot)
         if shakier.any():
             return _as_filmed_where(data, shot, pose, faded(shakier, data.interval_s))
     return _SolvedShot(pose, np.zeros(frames))
@@ -142,10 +144,9 @@ def _as_filmed_where(data: SolverInput, shot: slice, pose: Float, share: Float) 
     return _SolvedShot(shrink_into_frame(camera, shot, mixed, window=data.window), share)
 
 
-def _is_placed(data: SolverInput) -> bool:
+def _is_placed(data: SolverInput, shot: slice) -> bool:
     """Whether the crop has somewhere to be, even if the camera stands still."""
-    framed = data.camera.subject is not None and (any(data.window) or data.config.center)
-    return framed or (data.config.horizon_deg is not None and data.camera.level is not None)
+    return bool(data.follows(shot).any()) or (data.config.horizon_deg is not None and data.camera.level is not None)
 
 
 def _has_motion(camera: CameraPath, shot: slice) -> bool:

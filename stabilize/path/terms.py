@@ -12,6 +12,7 @@ from dataclasses import dataclass, replace
 from functools import partial
 
 import numpy as np
+from numpy.typing import NDArray
 
 from stabilize.core import CameraPath, Float, FrameGeometry
 from stabilize.fields.similarity import Complex, to_complex, to_real
@@ -19,6 +20,7 @@ from stabilize.fields.warp import Margin, window_margin
 from stabilize.path.capture_time import capture_intervals
 from stabilize.path.crop import half_span
 from stabilize.path.differences import Difference, Tap, between_paths, differences
+from stabilize.path.framing import Framing, framing_of
 from stabilize.path.interior_point import Term
 from stabilize.path.keyframes import values_at
 from stabilize.path.subject import with_subject
@@ -41,8 +43,6 @@ DRIFT_HORIZON_MAX_S = 1.0  # a shot of twice as long shows its swings, however s
 DRIFT_UNITS = 0.1  # from the first frame to the last, beyond which it is a pan: holding it takes 5 % of the width
 # Per frame and radian of lean: more than any crop that levels it costs, so that only the frame's edge stops it.
 HORIZON_WEIGHT = 10.0
-FRAMING_CURVATURE = 5.0  # of the distance of a window from where it is to be, in half widths and half heights
-FRAMED_SHARE = 0.05  # of the picture, from which on a subject is what the window is drawn to
 TARGET_WEIGHT = 2.0  # of the distance from a target: twice what following it costs of the view: only the edge stops it
 TRIPOD_WEIGHT = 3.3  # of the first difference in tripod mode, for a time of one frame
 WEIGHT_MIN = 1e-6  # the solver needs weights above 0
@@ -69,10 +69,16 @@ class SolverInput:
     """(n, 4) poses that the crop is drawn to, whatever its scale."""
     background: CameraPath | None = None
     """Like `camera`, of the background alone, where that is held together with a subject."""
+    framing: Framing | None = None
+    """Where the window has to be, with `aspect` or `center`."""
 
     def max_crop(self, frames: slice) -> Float:
         """The share of the width (n,) that may be cropped from each frame."""
         return values_at(self.config.max_crop, self.time_s[frames])
+
+    def follows(self, frames: slice) -> NDArray[np.bool_]:
+        """In which frames (n,) the window goes with a subject, even where the background then moves more."""
+        return np.zeros(frames.stop - frames.start, bool) if self.framing is None else self.framing.presence[frames] > 0
 
 
 def solver_input(camera: CameraPath, config: PathConfig, *, whole_shots: bool = True) -> SolverInput:
@@ -83,7 +89,9 @@ def solver_input(camera: CameraPath, config: PathConfig, *, whole_shots: bool = 
     steadied = followed(with_subject(camera, config))
     window = window_margin(camera.geometry, config.width_over_height)
     background = followed(camera) if camera.subject is not None and config.steady == "auto" else None
-    return SolverInput(steadied, config, timeline.time_s, intervals, timeline.interval_s, window, background=background)
+    times = timeline.time_s, intervals, timeline.interval_s
+    framing = framing_of(camera, config, window)
+    return SolverInput(steadied, config, *times, window, background=background, framing=framing)
 
 
 def objective_terms(data: SolverInput, frames: slice, shake: Float, zoom: Float, roll: Float) -> tuple[Term, ...]:
@@ -119,8 +127,6 @@ def objective_terms(data: SolverInput, frames: slice, shake: Float, zoom: Float,
         terms.append(Term(of_path[0], np.tile(TRIPOD_WEIGHT * horizon_frames[:-1, None], (1, 4))))
     if config.horizon_deg is not None and camera.level is not None:
         terms += _horizon_terms(camera.level[frames], np.radians(values_at(config.horizon_deg, time_s)))
-    if any(data.window) or config.center:
-        terms.append(_framing_term(camera, frames))
     if data.target is not None:
         terms.append(_target_term(data.target[frames], half_span(camera.geometry)))
     return tuple(terms)
@@ -178,16 +184,6 @@ def _target_term(target: Float, span: Float) -> Term:
     offset = np.stack([np.zeros_like(back), -back * shift], axis=1)
     weight = np.maximum(TARGET_WEIGHT / span.min() * PATH, WEIGHT_MIN)
     return Term(Difference(back[None], offset, (Tap(0),)), np.tile(weight, (len(target), 1)))
-
-
-def _framing_term(camera: CameraPath, frames: slice) -> Term:
-    """A window with room to spare, or one that `center` asks for, is drawn to the subject, or else to the middle."""
-    target = np.zeros((frames.stop - frames.start, 4))
-    if camera.subject is not None:
-        share = camera.subject.share[frames, None]
-        target[:, 2:] = camera.subject.centre[frames] * (share / FRAMED_SHARE).clip(0, 1)
-    weight = np.array([WEIGHT_MIN, WEIGHT_MIN, *FRAMING_CURVATURE / half_span(camera.geometry) ** 2])
-    return towards(target, np.tile(weight, (len(target), 1)))
 
 
 def towards(target: Float, curvature: Float) -> Term:
