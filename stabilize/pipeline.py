@@ -29,6 +29,7 @@ from stabilize.motion.stream import picture_size
 from stabilize.motion.tracker import lost_notes
 from stabilize.online import frames_ahead
 from stabilize.parallel import prefetch
+from stabilize.path.framing import center_notes
 from stabilize.path.keyframes import values_at
 from stabilize.path.measure import SolvedPath, evidence
 from stabilize.path.residual import residual_motion
@@ -331,6 +332,7 @@ def solve_with(
         notes += (NO_SUBJECT,) if unused else lost_notes(motion, config.motion.subject_point)
     with timed(seconds, "solve"):
         path = solve(motion, config, progress, rotation, video)
+    notes += center_notes(path, config.path)
     max_crop = values_at(config.path.max_crop, path.timeline.time_s)
     support = 1.0 if rotation is not None else motion.support
     residual = None if config.render.hyperlapse else residual_motion(motion, path)
