@@ -33,9 +33,10 @@ LEARN_S = 0.5  # in which a cell that clearly moves with the group gains most of
 FORGET_S = 4.0  # in which it loses it while nothing speaks for either motion
 FIRST = 0.1  # weight of what moves apart and is not yet believed: the largest group in the middle is followed first
 CANDIDATE = 0.15  # belief from which a cell is part of a candidate
+CELLS_MIN = 4  # of a candidate
 PART_MIN = 0.3  # fraction of the largest connected part's belief, from which another one belongs to the candidate
 BELIEVED = 0.4, 0.75  # fractions of the best cell's belief from which a cell belongs to the subject in part, and wholly
-BEST_MIN = 0.7  # belief that the best cell is taken to have at least; limbs and thin shapes reach less
+BEST_MIN = 0.75  # belief that the best cell is taken to have at least; limbs and thin shapes reach less
 COVERED = 0.1, 0.4  # the same, as beliefs, for its outline, which had better be too wide
 SHARE_MIN = 0.01, 0.03  # of the picture: a group below is none, and is one from the other on
 MATCHES_MIN = 12
@@ -59,7 +60,8 @@ class SubjectFollower:
         scale = np.array([cols - 1, rows - 1]) / 2 / self._extent
         self._T_cells_unit = np.array([[scale[0], 0, cols / 2 - 1], [0, scale[1], rows / 2 - 1], [0, 0, 1]])
         self._T_unit_cells = np.linalg.inv(self._T_cells_unit)
-        self._y, self._x = np.mgrid[: rows - 1, : cols - 1]
+        y, x = np.mgrid[: rows - 1, : cols - 1].reshape(2, -1)
+        self._places = self._T_unit_cells[:2] @ [x, y, np.ones(len(x))]  # (2, cells) units
 
     def push(self, frame: FrameMotion) -> FrameMotion:
         """The frame with what is followed; frames come in their order."""
@@ -124,13 +126,13 @@ class SubjectFollower:
         outline = _ramp(belief, COVERED)
         heights = outline.sum(axis=1 if self._lies_on_its_side else 0)
         side = max(heights[0], heights[-1]) / heights.max()
-        shift = moved_by(step[None], self._centre(belief)[None])[0]
-        return Sighting(outline.mean(), belief.max(), side, support, shift, np.log(np.hypot(*step[:2])))
+        turn = complex(*step[:2])
+        shift = (turn - 1) * complex(*self._centre(belief)) + complex(*step[2:])
+        return Sighting(outline.mean(), belief.max(), side, support, shift, np.log(abs(turn)))
 
     def _centre(self, weight: Float) -> Float:
         """The weighted mean (2,) of the cells, units."""
-        total = weight.sum()
-        return np.asarray(self._T_unit_cells[:2] @ [np.vdot(weight, self._x), np.vdot(weight, self._y), total] / total)
+        return np.asarray(self._places @ weight.ravel() / weight.sum())
 
     def _followed(self, step: Float, trust: float) -> Followed:
         if self._candidate.rejected or not self._region.any():
@@ -144,9 +146,12 @@ class SubjectFollower:
 
 def _region(belief: Float) -> NDArray[np.bool_]:
     """The cells of the most believed connected part, and of others that come near it."""
-    count, labels = cv2.connectedComponents((belief > CANDIDATE).astype(np.uint8), connectivity=4)
-    if count <= 2:
-        return np.asarray(labels > 0)
+    believed = belief > CANDIDATE
+    if np.count_nonzero(believed) < CELLS_MIN:
+        return np.zeros_like(believed)
+    count, labels = cv2.connectedComponents(believed.view(np.uint8), connectivity=4)
+    if count == 2:
+        return believed
     mass = np.bincount(np.asarray(labels, np.intp).ravel(), belief.ravel())
     mass[0] = 0
     return np.asarray((mass >= PART_MIN * mass.max())[labels])
@@ -154,7 +159,7 @@ def _region(belief: Float) -> NDArray[np.bool_]:
 
 def _ramp(values: Float, ends: tuple[float, float]) -> Float:
     """0 below the first end, 1 above the second."""
-    return np.asarray(((values - ends[0]) / (ends[1] - ends[0])).clip(0, 1))
+    return np.interp(values, ends, (0, 1))
 
 
 def _group_motion(prev: Float, next_: Float, weight: Float) -> Float:
