@@ -332,7 +332,7 @@ def solve_with(
         notes += (NO_SUBJECT,) if unused else lost_notes(motion, config.motion.subject_point)
     with timed(seconds, "solve"):
         path = solve(motion, config, progress, rotation, video)
-    notes += center_notes(path, config.path)
+    notes += center_notes(path, config.path, config.render.hyperlapse is not None)
     max_crop = values_at(config.path.max_crop, path.timeline.time_s)
     support = 1.0 if rotation is not None else motion.support
     residual = None if config.render.hyperlapse else residual_motion(motion, path)

@@ -30,7 +30,7 @@ from stabilize.settings import PathConfig
 HELD_S = 2.0  # before and after a subject is seen, in which the window stays with it: it may only have paused
 FADE_S = 0.5  # standard deviation of the way between the subject and the centre of the frame
 HEAD_S, SIZE_S = 0.7, 0.5  # standard deviations of the mean of the silhouette's position, and of its size
-PADDING_UNITS = 0.04  # around the head, where the window has room for it
+PADDING_UNITS = 0.06  # around the head, where the window has room for it
 SLACK_MIN_UNITS = 0.01  # of the corridor to each side: within it, the window ignores the noise of the head's position
 CENTRED_UNITS = 0.25  # how far from the centre a window without a subject may go: an eighth of the long side
 EDGE_UNITS = 0.015  # beyond the frame's edge that a corridor may lie: enough to press the window against it
@@ -77,11 +77,12 @@ def framing_of(camera: CameraPath, config: PathConfig, window: Margin) -> Framin
         if subject is None or not subject.share[shot].any():
             continue
         presence[shot] = _presence(subject.share[shot], interval_s)
-        there = presence[shot, None]
-        centred[shot] = there * subject.centre[shot].clip(-room[shot], room[shot])
+        there, step = presence[shot, None], camera.step[shot.start : shot.stop - 1]
+        if config.center:
+            centred[shot] = _without_jerks(there * subject.centre[shot].clip(-room[shot], room[shot]), step, interval_s)
         if any(window):
             head, around, needed = _around_head(camera, subject, shot, config, window)
-            middle[shot] = _without_jerks(there * head, camera.step[shot.start : shot.stop - 1], interval_s)
+            middle[shot] = _without_jerks(there * head, step, interval_s)
             slack[shot], scale[shot] = there * around + (1 - there) * usual, presence[shot] * needed
     return Framing(middle, slack, scale, presence, centred if config.center else None)
 
@@ -140,11 +141,11 @@ def within_reach(framing: Framing, shown: Float, step: Float, interval_s: float)
     In live video a subject is found at once, however far from the window. `step` (n-1, 4) is the background's.
     """
     count = len(shown)
-    if not count or count == len(framing.slack):
+    if not 0 < count < len(framing.slack) or len(step) < 2:
         return framing
     away = shown[:, 2:] - framing.middle[:count]
     distance, speed = away[-1], away[-1] - away[max(count - 2, 0)]
-    allowed = allowed_acceleration(to_complex(step)[:, 1], interval_s)[max(count - 2, 0) :].min(initial=1.0) / 2
+    allowed = allowed_acceleration(to_complex(step)[:, 1], interval_s)[max(count - 2, 0)] / 2
     # A critically damped approach, at the highest rate whose acceleration is allowed.
     rate = allowed / (np.abs(speed) + np.sqrt(speed**2 + allowed * np.abs(distance)) + allowed)
     later = np.arange(1, len(framing.slack) - count + 1)[:, None]
@@ -163,11 +164,12 @@ def framing_terms(framing: Framing, frames: slice, geometry: FrameGeometry, view
         weight = np.tile([SCALE_WEIGHT, WEIGHT_MIN, CORRIDOR_WEIGHT, CORRIDOR_WEIGHT], (count, 1)) / 2
         # |pose - low| + |pose - high| is constant between the two.
         terms += [Term(_from(end), weight, floor=float(np.sum(weight * (high - low))) / 2) for end in (low, high)]
-    if framing.centred is None:
         curvature = np.tile([WEIGHT_MIN, WEIGHT_MIN, *PULL_CURVATURE / span**2], (count, 1))
-        return (*terms, Term(_from(np.column_stack([nothing, nothing, middle])), curvature, squared=True))
-    pull = np.outer(CENTER_WEIGHT / span.min() * np.maximum(view, 1) * framing.presence[frames], [0, 0, 1, 1])
-    return (*terms, Term(_from(np.column_stack([nothing, nothing, framing.centred[frames]])), pull + WEIGHT_MIN))
+        terms.append(Term(_from(np.column_stack([nothing, nothing, middle])), curvature, squared=True))
+    if framing.centred is not None:
+        pull = np.outer(CENTER_WEIGHT / span.min() * np.maximum(view, 1) * framing.presence[frames], [0, 0, 1, 1])
+        terms.append(Term(_from(np.column_stack([nothing, nothing, framing.centred[frames]])), pull + WEIGHT_MIN))
+    return tuple(terms)
 
 
 def _from(pose: Float) -> Difference:
@@ -175,10 +177,12 @@ def _from(pose: Float) -> Difference:
     return Difference(np.ones((1, len(pose)), complex), -to_complex(pose), (Tap(0),))
 
 
-def center_notes(path: SolvedPath, config: PathConfig) -> tuple[str, ...]:
+def center_notes(path: SolvedPath, config: PathConfig, hyperlapse: bool = False) -> tuple[str, ...]:
     """Why `center` cannot put the subject in the middle, and which option helps; nothing where it can."""
     if not config.center or not isinstance(path, SimilarityPath):
         return ()
+    if hyperlapse:
+        return ("--center has no effect: a hyperlapse holds the background",)
     camera, subject = path.camera, path.camera.subject
     window = min(path.margin[0], 0), min(path.margin[1], 0)
     if subject is None or not subject.share.any():

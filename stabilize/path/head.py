@@ -22,7 +22,7 @@ UNKNOWN_HALF_UNITS = 0.08  # half size of a subject without a silhouette
 def head_boxes(subject: Subject, geometry: FrameGeometry, shot: slice) -> tuple[Float, Float]:
     """Centre (n, 2) and half size (n, 2) of the head in each frame of a shot, units of the stored frame.
 
-    Frames without a silhouette are interpolated; if none has one, the subject's centre stands for the head.
+    In frames without a silhouette it keeps its place relative to the subject's centre; if none has one, it is there.
     """
     frames = shot.stop - shot.start
     boxes = np.full((frames, 4), np.nan)
@@ -38,10 +38,10 @@ def head_boxes(subject: Subject, geometry: FrameGeometry, shot: slice) -> tuple[
     if not len(known):
         return subject.centre[shot], np.full((frames, 2), UNKNOWN_HALF_UNITS)
     extent = geometry.half_extent[::-1] if turns % 2 else geometry.half_extent
-    boxes = np.column_stack([np.interp(np.arange(frames), known, column[known]) for column in boxes.T])
-    stored = (boxes * np.tile(extent, 2)).view(np.complex128) * (-1j) ** turns
-    centre, half = np.split(stored.view(np.float64), 2, axis=1)
-    return centre, np.abs(half)
+    stored = ((boxes[known] * np.tile(extent, 2)).view(np.complex128) * (-1j) ** turns).view(np.float64)
+    stored[:, :2] -= subject.centre[shot][known]
+    boxes = np.column_stack([np.interp(np.arange(frames), known, column) for column in stored.T])
+    return subject.centre[shot] + boxes[:, :2], np.abs(boxes[:, 2:])
 
 
 def _one_silhouette(cover: UInt8, before: Float) -> Float:

@@ -17,7 +17,7 @@ from stabilize.fields.smoothing import in_frames, running_maximum
 AROUND_S = 0.5  # before and after a frame, in which the input's largest acceleration is looked for
 OF_INPUT = 0.8  # fraction of it that may be added: the rest is left for shake that the crop cannot remove
 UNSEEN_UNITS = 0.002  # per frame squared, allowed even where the camera stands still: 0.64 px of 640
-SHARED_PAIRS = 15  # over which the demands of the axes are compared
+SHARED_PAIRS = 25  # over which the demands of the axes are compared
 DEMAND_MIN = 0.3  # fraction of the limit that an axis is taken to ask for at least
 ITERATIONS_MAX, TOLERANCE = 80, 1e-4  # of the mean complementarity, in squares of the limit
 CENTRING, STEP_SHARE = 0.15, 0.95  # fractions of the gap that a step aims at, and of its way to the nearest bound

@@ -40,7 +40,7 @@ def next_poses(camera: CameraPath, shown: Float, count: int, config: PathConfig,
     """
     known, first = len(camera.timeline), len(shown)
     beyond = max(0, first + round(in_frames(HORIZON_S, camera.timeline.interval_s)) + 1 - known)
-    longer = _going_on(camera, beyond)
+    longer = _going_on(camera, beyond, config.aspect is not None)
     frames = known + beyond
     expected = np.concatenate([expected, np.tile(expected[-1:], (frames - len(expected), 1, 1))])
     data = solver_input(longer, config, whole_shots=False)
@@ -55,7 +55,7 @@ def next_poses(camera: CameraPath, shown: Float, count: int, config: PathConfig,
     return poses
 
 
-def _going_on(camera: CameraPath, frames: int) -> CameraPath:
+def _going_on(camera: CameraPath, frames: int, reframed: bool = False) -> CameraPath:
     """The camera path with some more frames, in which the camera turns and shifts at its recent mean speed."""
     timeline, last = camera.timeline, len(camera.timeline) - 1
     ticks = max(1, round(timeline.interval_s / float(timeline.time_base)))
@@ -69,14 +69,19 @@ def _going_on(camera: CameraPath, frames: int) -> CameraPath:
         spool.resized(camera.wobble, last + 1 + frames),
         (slice(0, last + 1 + frames),),
         level,
-        None if camera.subject is None else _staying(camera.subject, step),
+        None if camera.subject is None else _staying(camera.subject, step, reframed),
     )
 
 
-def _staying(subject: Subject, step: Float) -> Subject:
-    """The subject in some more frames, in which it moves as the camera does, by its `step` (m, 4)."""
+def _staying(subject: Subject, step: Float, reframed: bool) -> Subject:
+    """The subject in some more frames, in which it moves as the camera does, by its `step` (m, 4).
+
+    Where it is `reframed`, those steps count as not measured: the window expects it to keep its place in the frame.
+    """
     last = {name: getattr(subject, name)[-1:] for name in ("centre", "share", "weight")}
     more = {name: np.repeat(value, len(step), axis=0) for name, value in last.items()} | {"step": step}
+    if reframed:
+        more["weight"] = np.zeros(len(step))
     longer = {name: np.concatenate([getattr(subject, name), value]) for name, value in more.items()}
     cover = None if subject.cover is None else np.pad(subject.cover, ((0, len(step)), (0, 0), (0, 0)), "edge")
     return Subject(**longer, cover=cover)
