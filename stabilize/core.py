@@ -15,6 +15,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from stabilize.checks import check_array, check_shots, require
+from stabilize.geometry import FrameGeometry as FrameGeometry  # noqa: PLC0414 - one of this module's names, too
 from stabilize.matches import Matches, no_matches
 from stabilize.settings import Border
 from stabilize.spool import chunks
@@ -25,9 +26,6 @@ Float32 = NDArray[np.float32]
 Float16 = NDArray[np.float16]  # fields of small displacements, one per frame: 11 bits are enough for them
 Int = NDArray[np.int64]
 UInt8 = NDArray[np.uint8]
-SIDE_PX_MAX = 1 << 16
-QUARTER_TURNS_DEG = (0, 90, 180, 270)
-ASPECT_MAX = 1e10  # more than any ratio of two numbers of 32 bits
 MESH_NODES_MAX = 64  # along either side
 MATCH_PARTS = (6, 8)  # rows and columns of the parts of a frame over which matches are spread evenly
 MESH_UNITS_MAX = 4.0  # twice the long side
@@ -57,63 +55,6 @@ def possible(H_next_prev: Float) -> NDArray[np.bool_]:
         area_ratio = det[:, None] / image[:, 2] ** 3  # determinant of the Jacobian at each corner
     unfolded = (area_ratio > AREA_RATIO_MIN) & (area_ratio < AREA_RATIO_MAX) & (image[:, 2] > 0)
     return np.asarray(unfolded.all(axis=1) & (moved < SHIFT_UNITS_MAX))
-
-
-@dataclass(frozen=True, slots=True)
-class FrameGeometry:
-    """The stored picture and its unit frame: origin at the centre, square units, 1 = half the long side."""
-
-    width: int
-    """Stored pixels."""
-    height: int
-    """Stored pixels."""
-    pixel_aspect: float = 1.0
-    """Width of a pixel in pixel heights."""
-    rotation: int | None = 0
-    """Degrees clockwise by which players rotate the picture; None where an old file does not say."""
-
-    def __post_init__(self) -> None:
-        for name in ("width", "height"):
-            side = getattr(self, name)
-            fits = isinstance(side, int) and 0 < side <= SIDE_PX_MAX
-            require(fits, f"{name} must be a whole number of pixels, 1 to {SIDE_PX_MAX}")
-        require(isinstance(self.pixel_aspect, int | float), "pixel_aspect must be a number")
-        require(1 / ASPECT_MAX <= self.pixel_aspect <= ASPECT_MAX, "pixel_aspect must be positive and finite")
-        valid = self.rotation is None or (isinstance(self.rotation, int) and self.rotation in QUARTER_TURNS_DEG)
-        require(valid, f"rotation must be one of {', '.join(map(str, QUARTER_TURNS_DEG))} degrees")
-
-    @property
-    def lies_on_its_side(self) -> bool:
-        """Whether players show the stored picture's rows as columns."""
-        return (self.rotation or 0) % 180 != 0
-
-    @property
-    def half_long_px(self) -> float:
-        """Half the long side, in square pixels (stored rows)."""
-        return max(self.width * self.pixel_aspect, self.height) / 2
-
-    @property
-    def half_extent(self) -> tuple[float, float]:
-        """Half width and half height in units, from pixel edge to pixel edge; the larger is 1."""
-        return self.width * self.pixel_aspect / 2 / self.half_long_px, self.height / 2 / self.half_long_px
-
-    def to_unit(self, xy_px: Float) -> Float:
-        """Stored pixel coordinates (..., 2) to the unit frame."""
-        centre = np.array([(self.width - 1) / 2, (self.height - 1) / 2])
-        return np.asarray((xy_px - centre) * np.array([self.pixel_aspect, 1.0]) / self.half_long_px)
-
-    def to_px(self, xy_unit: Float) -> Float:
-        """Unit frame (..., 2) to stored pixel coordinates."""
-        centre = np.array([(self.width - 1) / 2, (self.height - 1) / 2])
-        return np.asarray(xy_unit * self.half_long_px / np.array([self.pixel_aspect, 1.0]) + centre)
-
-    @property
-    def T_px_unit(self) -> Float:
-        """The affine map unit -> stored pixels as a 3x3 matrix."""
-        half = self.half_long_px
-        return np.array(
-            [[half / self.pixel_aspect, 0, (self.width - 1) / 2], [0, half, (self.height - 1) / 2], [0, 0, 1.0]]
-        )
 
 
 class PairStatus(IntEnum):

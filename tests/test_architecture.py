@@ -16,7 +16,7 @@ import stabilize
 
 ROOT = Path(__file__).parents[1]
 LAYERS = [
-    {"errors", "checks", "matches", "timeline", "core", "parallel", "progress", "spool", "heap"}
+    {"errors", "checks", "matches", "timeline", "geometry", "core", "parallel", "progress", "spool", "heap"}
     | {"schema", "settings", "caches", "plugins", "kernels"},
     {"fields", "video", "nets"},
     {"motion", "path", "rendering", "fuse", "gyroscope", "gyro_lens"},

@@ -32,7 +32,9 @@ class SourceFrame:
     time_s: float
     """When that is shown, in seconds since the first."""
     frame: Frame
-    """Its pixels."""
+    """Its pixels; only the active area, if it has bars."""
+    whole: Frame | None = None
+    """The decoded frame with its bars; None if it has none."""
 
     @cached_property
     def overview(self) -> Float32:
@@ -55,7 +57,7 @@ class SourceFrame:
 
 def check_video(info: MediaInfo, path: StablePath) -> None:
     """Raises MotionError where a path was plainly made for another video."""
-    made, video = path.geometry, info.video
+    made, video = path.geometry.whole, info.video
     if (made.width, made.height) != (video.width, video.height):
         raise MotionError(
             f"{info.path}: is {video.width}x{video.height}, the motion was measured on {made.width}x{made.height}; "

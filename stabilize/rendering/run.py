@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Generator, Iterable, Iterator, Sequence
 from contextlib import ExitStack, closing
-from dataclasses import replace
+from dataclasses import dataclass, replace
 
 from localfiles.reading import PathLike
 from stabilize.core import StablePath
@@ -12,19 +12,21 @@ from stabilize.errors import MotionError
 from stabilize.parallel import cores, map_in_order, prefetch
 from stabilize.progress import FrameProgress
 from stabilize.rendering.backends import Warp, open_backend
+from stabilize.rendering.bars import ActiveAreas, Framing, framing_of, inside_bars, padded_mask
 from stabilize.rendering.between import check_between, with_between
 from stabilize.rendering.compose import COMPOSERS, Composer
 from stabilize.rendering.deblur import deblurred
 from stabilize.rendering.doubles import without_doubles
-from stabilize.rendering.mask import mask_writer, with_masks
+from stabilize.rendering.mask import OWN, mask_writer, with_masks
 from stabilize.rendering.matching import Matching, SourceFrame, check_video
 from stabilize.rendering.network_fill import check_fill_net, with_network
 from stabilize.rendering.restore import check_restore, restored
 from stabilize.rendering.schedule import Schedule, Slot, as_filmed, at_even_times, at_own_times, one_after_another
-from stabilize.rendering.size import kept_size, scaled_geometry, scaled_size, window_size
+from stabilize.rendering.size import keeps_bars, kept_size, scaled_geometry, scaled_size, shown_part, window_size
 from stabilize.rendering.stereo import both_eyes, check_eyes, restored_together
 from stabilize.rendering.window import Window, frames_ahead, windows
 from stabilize.settings import Border, EncodeConfig, RenderConfig
+from stabilize.video.active_area import aligned, within
 from stabilize.video.buffers import crop_frame, new_frame
 from stabilize.video.frame import Frame
 from stabilize.video.open_input import reopen
@@ -60,11 +62,12 @@ def render_video(
     """
     measured = _as_measured(info, path, config)
     info, notes = measured, () if measured is info else (ONE_PICTURE,)
-    size, path, form = _scaled(info, path, config)
+    scaled = _scaled(info, path, config)
+    size, path, form, framing = scaled.size, scaled.path, scaled.form, scaled.framing
     warp = open_backend(config, info.video.colour.chroma_location)
     stereo = info.video.stereo
     masks: list[dict[int, Frame]] = [] if mask is None else [{}, {}] if stereo else [{}]
-    composer = _composer(info, path, config, masks)
+    composer = _composer(info, path, config, framing, masks)
     shown = retimed(info, config)
     with ExitStack() as stack:
         source = stack.enter_context(reopen(info))
@@ -73,13 +76,14 @@ def render_video(
         of_masks = None if mask is None else stack.enter_context(mask_writer(shown, mask, coded_size, overwrite))
         reading = read_frames(source, form=form)
         with prefetch(reading, FRAMES_AHEAD) as frames:
-            matching, sources = _sources(frames, info, path, config)
+            matching, sources = _sources(frames, info, path, config, framing)
             made = output_frames(sources, path, warp, composer, _schedule(info, path, config), size=size)
             with closing(made):
                 for done, frame in enumerate(made, start=1):
                     writer.write(frame)
                     if of_masks is not None:
                         eyes = [one.pop(frame.pts) for one in masks]
+                        eyes = eyes if framing is None else [padded_mask(eyes[0], framing.output_bars, OWN)]
                         of_masks.write(crop_frame(stereo.joined(eyes) if stereo else eyes[0], coded_size))
                     if progress:
                         progress(done)
@@ -89,10 +93,11 @@ def render_video(
 def steady_frames(info: MediaInfo, path: StablePath, config: RenderConfig) -> Iterator[Frame]:
     """The frames that `render_video` would encode. Raises like it."""
     info = _as_measured(info, path, config)
-    size, path, form = _scaled(info, path, config)
-    warp, composer = open_backend(config, info.video.colour.chroma_location), _composer(info, path, config)
+    scaled = _scaled(info, path, config)
+    size, path, form, framing = scaled.size, scaled.path, scaled.form, scaled.framing
+    warp, composer = open_backend(config, info.video.colour.chroma_location), _composer(info, path, config, framing)
     with read_frames(info, form=form) as reading:
-        _, sources = _sources(reading, info, path, config)
+        _, sources = _sources(reading, info, path, config, framing)
         yield from output_frames(sources, path, warp, composer, _schedule(info, path, config), size=size)
 
 
@@ -104,8 +109,9 @@ def render_part(
     `plan` is that of the whole output. Raises like `render_video`.
     """
     info, pts = plan.info, path.timeline.pts
-    size, path, form = _scaled(info, path, config)
-    warp, composer = open_backend(config, info.video.colour.chroma_location), _composer(info, path, config)
+    scaled = _scaled(info, path, config)
+    size, path, form, framing = scaled.size, scaled.path, scaled.form, scaled.framing
+    warp, composer = open_backend(config, info.video.colour.chroma_location), _composer(info, path, config, framing)
     # Those around the part are needed for its first and last frames.
     first = max(part.start - composer.before, 0)
     beyond = min(part.stop + frames_ahead(composer.after), len(pts) - 1)
@@ -115,16 +121,16 @@ def render_part(
         int(pts[first]) if first else info.span.start, info.span.stop if stop is None else int(pts[beyond]) + 1
     )
     with read_frames(info, around, form) as reading, SegmentWriter(segment, plan) as writer:
-        sources = Matching(reading, path.timeline, str(info.path))
+        matching, sources = _sources(reading, info, path, config, framing)
         schedule = _schedule(info, path, config)
         for frame in output_frames(sources, path, warp, composer, schedule, own, size):
             writer.write(frame)
-        return (*reading.report.warnings, *sources.warnings)
+        return (*reading.report.warnings, *matching.warnings)
 
 
 def _as_measured(info: MediaInfo, path: StablePath, config: RenderConfig) -> MediaInfo:
     """The video that a path is of: without its eyes, if it is of whole frames. Raises MotionError for another one's."""
-    video, made = info.video, path.geometry
+    video, made = info.video, path.geometry.whole
     if video.stereo and (made.width, made.height) == (video.width, video.height):
         info = replace(info, video=replace(video, stereo=None))
     times = video.time_base / path.timeline.time_base
@@ -132,18 +138,21 @@ def _as_measured(info: MediaInfo, path: StablePath, config: RenderConfig) -> Med
         raise MotionError(f"the path was not solved for --hyperlapse {config.hyperlapse}: render with --motion instead")
     shown = replace(one_eye(info.video), time_base=video.time_base / (config.hyperlapse or 1))
     check_video(replace(info, video=shown), path)
+    if aligned(bars := path.geometry.bars, (made.width, made.height), video.layout) != bars:
+        raise MotionError(f"{info.path}: the saved active area does not fit its pixel format; analyse it again")
     return info
 
 
 def _sources(
-    frames: Iterable[Frame], info: MediaInfo, path: StablePath, config: RenderConfig
-) -> tuple[Matching, Iterable[SourceFrame]]:
+    frames: Iterable[Frame], info: MediaInfo, path: StablePath, config: RenderConfig, framing: Framing | None
+) -> tuple[Matching | ActiveAreas, Iterable[SourceFrame]]:
     """What places frames on the path, and those that the output is made of."""
     timeline = path.timeline
     if config.hyperlapse is not None:
         frames = (frame for frame in frames if timeline.pts[timeline.nearest(frame.pts)] == frame.pts)
     matching = Matching(frames, timeline, str(info.path))
-    return matching, without_doubles(matching, path.shots) if config.has_new_pictures else matching
+    sources = matching if framing is None else ActiveAreas(matching, framing)
+    return sources, without_doubles(sources, path.shots) if config.has_new_pictures else sources
 
 
 def _schedule(info: MediaInfo, path: StablePath, config: RenderConfig) -> Schedule:
@@ -162,7 +171,11 @@ def check_networks(config: RenderConfig, border: Border, video: VideoInfo) -> No
 
 
 def _composer(
-    info: MediaInfo, path: StablePath, config: RenderConfig, masks: Sequence[dict[int, Frame]] = ()
+    info: MediaInfo,
+    path: StablePath,
+    config: RenderConfig,
+    framing: Framing | None,
+    masks: Sequence[dict[int, Frame]] = (),
 ) -> Composer:
     """Of whole frames. It leaves the masks of each eye in `masks`, if there are any."""
     check_eyes(config, info.video)
@@ -171,7 +184,7 @@ def _composer(
     eyes = [_of_one_eye(path, alone) for _ in range(2 if stereo else 1)]  # each remembers things of its own frames
     eyes = list(map(with_masks, eyes, masks)) or eyes
     if stereo is None:
-        return eyes[0]
+        return eyes[0] if framing is None else inside_bars(eyes[0], framing)
     composer = both_eyes(eyes, stereo)
     return restored_together(composer, stereo, config.device) if together else composer
 
@@ -188,24 +201,39 @@ def _of_one_eye(path: StablePath, config: RenderConfig) -> Composer:
 
 def output_size(info: MediaInfo, path: StablePath, config: RenderConfig) -> tuple[int, int]:
     """(width, height) of the output."""
-    return _scaled(info, path, config)[0]
+    return _scaled(info, path, config).size
 
 
-def _scaled(
-    info: MediaInfo, path: StablePath, config: RenderConfig
-) -> tuple[tuple[int, int], StablePath, FrameFormat | None]:
-    """The size of the output, the path for frames of that scale, and their format, None for that of the video."""
-    video, stereo = one_eye(info.video), info.video.stereo
+@dataclass(frozen=True, slots=True)
+class _Scaled:
+    """How frames get to the size of the output."""
+
+    size: tuple[int, int]
+    """(width, height) of the output."""
+    path: StablePath
+    """For frames of that scale."""
+    form: FrameFormat | None = None
+    """In which frames are read; None: that of the video."""
+    framing: Framing | None = None
+    """How their active area is cropped and scaled; None: they have no bars."""
+
+
+def _scaled(info: MediaInfo, path: StablePath, config: RenderConfig) -> _Scaled:
+    geometry, stereo = path.geometry, info.video.stereo
+    with_bars = keeps_bars(geometry, config) and not any(path.margin)
+    video = shown_part(within(info, geometry.bars).video, with_bars)
     window = path.margin if min(path.margin) < 0 else (0, 0)
     size, shown = scaled_size(video, config, window), window_size(video, config, window)
-    form = None
-    if size != (video.width, video.height):
-        path, form = path.resized(scaled_geometry(path.geometry, size)), (*packed_size(size, stereo), video.layout)
+    framing = framing_of(geometry, video.layout, size, with_bars) if geometry.bars else None
+    area_size, form = size if framing is None else framing.area_size, None
+    if area_size != (geometry.width, geometry.height):
+        path = path.resized(scaled_geometry(geometry, area_size))
+        form = (*packed_size(size, stereo), video.layout) if framing is None else None
     if config.no_enlarge and path.border == "crop":
         shown = kept_size(shown, float(path.width_share.min()))
     elif not any(window):
         shown = _with_margin(size, path)
-    return packed_size(shown, stereo), path, form
+    return _Scaled(packed_size(shown, stereo), path, form, framing)
 
 
 def _with_margin(size: tuple[int, int], path: StablePath) -> tuple[int, int]:

@@ -7,9 +7,12 @@ from dataclasses import replace
 import numpy as np
 
 from localfiles.reading import PathLike
+from stabilize.geometry import NO_BARS
 from stabilize.parallel import prefetch
 from stabilize.progress import FrameProgress
+from stabilize.rendering.size import resized
 from stabilize.settings import EncodeConfig
+from stabilize.video.active_area import active_part
 from stabilize.video.buffers import new_frame
 from stabilize.video.colour import FULL_RANGE
 from stabilize.video.frame import Frame
@@ -39,7 +42,7 @@ def write_side_by_side(  # noqa: PLR0917
     """Write a video with the input at the left and the output, which was made of it, at the right. Sound is kept.
 
     `size` is that of the input's picture in the output, which may have a margin around it; by default all of it. A
-    larger one is made to fit.
+    larger one is made to fit. If `info` has bars, only its active area is shown.
     Raises OutputError.
     """
     made = probe(output)
@@ -48,15 +51,17 @@ def write_side_by_side(  # noqa: PLR0917
     inner = half if size is None else _within(half, size)
     both = (half[0] * (1 + axis), half[1] * (2 - axis))
     black = 0 if video.colour.range == FULL_RANGE else 16 << video.layout.bits - 8
+    bars = info.video.bars or NO_BARS
+    read_size = (info.video.width, info.video.height) if bars else inner
     with (
         VideoWriter(made, target, _of_any_size(encode), both) as writer,
-        prefetch(read_frames(info, form=(*inner, video.layout)), FRAMES_AHEAD) as before,
+        prefetch(read_frames(info, form=(*read_size, video.layout)), FRAMES_AHEAD) as before,
         prefetch(read_frames(made, form=(*half, video.layout)), FRAMES_AHEAD) as after,
     ):
         for done, (left, right) in enumerate(zip(before, after, strict=False), start=1):
             out = new_frame(right.layout, *both, right.pts, right.duration)
             places = (0, half[axis == 0]) if video.rotation in INPUT_FIRST else (half[axis == 0], 0)
-            for frame, place in zip((left, right), places, strict=True):
+            for frame, place in zip((resized(active_part(left, bars), inner), right), places, strict=True):
                 _put(frame, out, half, (place * axis, place * (1 - axis)), black)
             writer.write(out)
             if progress:
@@ -85,6 +90,6 @@ def _put(frame: Frame, out: Frame, half: Size, corner: Size, black: int) -> None
         part = plane[y : y + height, x : x + width]
         rows, cols = picture.shape[:2]
         top, left = (height - rows) // 2, (width - cols) // 2
-        if top or left:
+        if part.shape != picture.shape:
             part[:] = black if index == 0 or layout.is_alpha else 1 << out.layout.bits - 1
         np.copyto(part[top : top + rows, left : left + cols], picture)

@@ -7,10 +7,12 @@ import re
 from dataclasses import replace
 
 import cv2
+import numpy as np
 
 from stabilize.core import FrameGeometry
 from stabilize.errors import UsageError
 from stabilize.fields.warp import Margin, window_margin
+from stabilize.geometry import NO_BARS
 from stabilize.settings import PathConfig, RenderConfig
 from stabilize.video.frame import Frame
 from stabilize.video.output_limits import check_output_size
@@ -28,15 +30,45 @@ def shaped(path: PathConfig, config: RenderConfig, geometry: FrameGeometry) -> P
     width, height = _sides(config)
     if path.aspect is not None or not (width and height):
         return path
+    geometry = geometry.whole if keeps_bars(reframed(geometry, path), config) else geometry
     own_width, own_height = geometry.half_extent[::-1] if geometry.lies_on_its_side else geometry.half_extent
     stretch = width / height * own_height / own_width
     is_same = max(stretch, 1 / stretch) <= 1 + DISTORTION_MAX
     return path if is_same else replace(path, aspect=f"{width}:{height}")
 
 
+def reframed(geometry: FrameGeometry, path: PathConfig) -> FrameGeometry:
+    """Return the geometry for a path with these `shaped` settings: an output of another shape has no bars."""
+    if geometry.bars and (path.aspect is not None or path.frame == "expand"):
+        return replace(geometry, bars=replace(geometry.bars, kept=False))
+    return geometry
+
+
+def keeps_bars(geometry: FrameGeometry, config: RenderConfig) -> bool:
+    """Return whether the output of a path with this geometry has bars."""
+    return bool(geometry.bars) and geometry.bars.kept and not (config.remove_bars or config.no_enlarge)
+
+
+def plans_bars(video: VideoInfo, path: PathConfig, config: RenderConfig) -> bool:
+    """Return whether the output will have bars, before its path is known."""
+    return keeps_bars(reframed(video.geometry, shaped(path, config, video.geometry)), config)
+
+
+def shown_part(video: VideoInfo, with_bars: bool) -> VideoInfo:
+    """Return the video to which output sizes refer: one eye, and of that the whole frame or the active area."""
+    eye = one_eye(video)
+    shown = eye.geometry.whole if with_bars else eye.geometry
+    return replace(eye, width=shown.width, height=shown.height, bars=NO_BARS)
+
+
+def planned_part(video: VideoInfo, path: PathConfig, config: RenderConfig) -> VideoInfo:
+    """Return `shown_part` before the path is known."""
+    return shown_part(video, plans_bars(video, path, config))
+
+
 def planned_size(video: VideoInfo, path: PathConfig, config: RenderConfig) -> tuple[int, int]:
     """(width, height) in stored px of the output, before its path is known. Raises like `scaled_size`."""
-    eye = one_eye(video)
+    eye = planned_part(video, path, config)
     size = packed_size(window_size(eye, config, planned_window(eye, path, config)), video.stereo)
     check_output_size(size)
     return size
@@ -132,7 +164,9 @@ def resized(frame: Frame, size: tuple[int, int]) -> Frame:
         return frame
     kernel = cv2.INTER_AREA if size[0] < frame.size[0] else cv2.INTER_CUBIC
     shapes = (frame.layout.plane_shape(i, *size) for i in range(len(frame.planes)))
-    planes = (
+    planes = tuple(
         cv2.resize(plane, shape[1::-1], interpolation=kernel) for plane, shape in zip(frame.planes, shapes, strict=True)
     )
-    return Frame(frame.pts, frame.layout, tuple(planes), frame.duration)
+    if frame.layout.bits > 8:  # the cubic kernel overshoots
+        planes = tuple(np.minimum(plane, frame.layout.max_value) for plane in planes)
+    return replace(frame, planes=planes)  # its buffer still tells the range of the levels

@@ -154,6 +154,9 @@ class RenderConfig(Settings):
         bool,
         about("Make the output as large as what the crop keeps of the frames: nothing is scaled up.", "--no-enlarge"),
     ] = False
+    remove_bars: Annotated[
+        bool, about("Write only the active area, without the black bars around it.", "--remove-bars")
+    ] = False
     deblur: Annotated[
         bool, about("Give frames that shake has blurred the detail of sharp ones before and after.", "--deblur")
     ] = False

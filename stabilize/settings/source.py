@@ -9,6 +9,7 @@ from msgspec import Meta
 
 from localfiles.old_names import positional_fields
 from stabilize.schema import Settings, about
+from stabilize.settings.values import ActiveArea
 
 
 @dataclass(frozen=True, slots=True)
@@ -76,5 +77,14 @@ class DecodeConfig(Settings):
                 "full": "each is shown as it is stored",
                 "half": "each is stretched to the size of the frame",
             },
+        ),
+    ] = "auto"
+    active_area: Annotated[
+        ActiveArea,
+        about(
+            "The part of the frame inside black bars, which is stabilised: auto detects it, off uses the whole frame, "
+            "and X,Y,WIDTH,HEIGHT gives it in pixels of the displayed frame.",
+            "--active-area",
+            metavar="AREA",
         ),
     ] = "auto"

@@ -21,6 +21,9 @@ Point: TypeAlias = Annotated[
         examples=["640,200", "640,200@1.5"],
     ),
 ]
+ActiveArea: TypeAlias = Annotated[
+    str, Meta(pattern=r"^(auto|off|[0-9]{1,5}(,[0-9]{1,5}){3})$", examples=["auto", "off", "240,0,1440,1080"])
+]
 Second: TypeAlias = Annotated[float, Meta(ge=0, le=1e9)]
 Share: TypeAlias = Annotated[float, Meta(ge=0, le=1)]
 Smoothness: TypeAlias = Annotated[float, Meta(gt=0, le=60)]

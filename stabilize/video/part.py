@@ -14,6 +14,7 @@ import av
 
 from stabilize.core import UInt8
 from stabilize.errors import UsageError
+from stabilize.geometry import NO_BARS, Bars
 from stabilize.settings import PartConfig
 from stabilize.video.buffers import convert_decoded, frame_layout, plane_views
 from stabilize.video.probe import MediaInfo
@@ -64,7 +65,7 @@ def glimpses(
                 shown = container.decode(stream)
             earliest = at_s / video.time_base if is_short else last + 1
             found = islice((frame for frame in _valid(shown) if frame.pts * ticks >= earliest), frames)
-            pictures = [(frame.pts * ticks, _gray(frame, size)) for frame in found]
+            pictures = [(frame.pts * ticks, gray_of(frame, size, video.bars or NO_BARS)) for frame in found]
             if pictures:
                 times = sorted(pts for pts, _ in pictures)  # some files have them in disorder
                 last = times[-1]
@@ -78,11 +79,13 @@ def _valid(frames: Iterator[Any]) -> Iterator[Any]:
         yield from (frame for frame in frames if frame.pts is not None)
 
 
-def _gray(frame: Any, size: tuple[int, int]) -> UInt8:
+def gray_of(frame: Any, size: tuple[int, int], bars: Bars = NO_BARS) -> UInt8:
+    """Return the 8-bit luma of the active area of one of PyAV's frames, resized to (width, height)."""
     layout = frame_layout(frame)
     if frame.format.name != layout.name:
         frame = convert_decoded(frame, frame.width, frame.height, layout)
-    return to_gray8(plane_views(frame, layout)[0], layout, size)
+    area = plane_views(frame, layout)[0][bars.slices((frame.width, frame.height))]
+    return to_gray8(area if area.size else plane_views(frame, layout)[0], layout, size)  # the size may have changed
 
 
 def _ticks(time_s: float, time_base: Fraction) -> int:

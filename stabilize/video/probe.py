@@ -20,6 +20,7 @@ from av.sidedata.sidedata import Type as SideData
 from localfiles.reading import PathLike
 from stabilize.core import FrameGeometry
 from stabilize.errors import InputError
+from stabilize.geometry import Bars
 from stabilize.settings import Pitch
 from stabilize.video.buffers import BT709, frame_layout
 from stabilize.video.colour import FULL_RANGE, LIMITED_RANGE, Colour
@@ -124,11 +125,14 @@ class VideoInfo:
     """What else the file says of its pictures."""
     stereo: Packing | None = None
     """How two eyes lie in its frames; None: they are one picture, or that is not decided (`video.stereo`)."""
+    bars: Bars | None = None
+    """What lies around the active area; None: not decided (`video.active_area`), and whole frames are used."""
 
     @property
     def geometry(self) -> FrameGeometry:
-        """Size, pixel aspect and rotation."""
-        return FrameGeometry(self.width, self.height, float(self.sample_aspect_ratio), self.rotation)
+        """Size, pixel aspect and rotation of the active area, which is what motion and path are of."""
+        whole = FrameGeometry(self.width, self.height, float(self.sample_aspect_ratio), self.rotation)
+        return whole.inside(self.bars) if self.bars else whole
 
 
 @dataclass(frozen=True, slots=True)

@@ -14,11 +14,13 @@ from types import TracebackType
 from typing import Any, Generic, Self, TypeVar
 
 import av
+import cv2
 import numpy as np
 
 from localfiles.reading import PathLike
 from stabilize.core import UInt8
 from stabilize.errors import InputError
+from stabilize.geometry import NO_BARS, Bars
 from stabilize.video.buffers import convert_decoded, frame_layout, plane_views
 from stabilize.video.completeness import DecodeRecord, Missing
 from stabilize.video.frame import Frame, PixelLayout, Plane
@@ -344,12 +346,13 @@ def read_frames(source: Source, span: Span = WHOLE, form: FrameFormat | None = N
 def read_luma(source: Source, size: tuple[int, int], span: Span = WHOLE) -> FrameReader[tuple[int, UInt8]]:
     """Read (pts, gray (h, w) uint8) of the same frames, resized to `size` (width, height) in px by area averaging.
 
-    Limited range is not expanded. Raises `InputError`.
+    Only the active area is read. Limited range is not expanded. Raises `InputError`.
     """
+    bars = _bars_of(source)
 
     def reduce(pts: int, frame: Any) -> tuple[int, UInt8]:
         layout = frame_layout(frame)
-        return pts, to_gray8(plane_views(frame, layout)[0], layout, size)
+        return pts, to_gray8(plane_views(frame, layout)[0][bars.slices((frame.width, frame.height))], layout, size)
 
     # No deblocking of B-frames without dependents: no loss of accuracy at a third of the size, saves 5 to 10 % of
     # decoding time.
@@ -357,13 +360,22 @@ def read_luma(source: Source, size: tuple[int, int], span: Span = WHOLE) -> Fram
 
 
 def read_rgb(source: Source, size: tuple[int, int], span: Span = WHOLE) -> FrameReader[tuple[int, UInt8]]:
-    """Read (pts, RGB (h, w, 3) uint8) of the same frames, resized to `size` (width, height) in px by area averaging."""
+    """Read (pts, RGB (h, w, 3) uint8) of the active area, resized to `size` (width, height) in px by area averaging."""
+    bars = _bars_of(source)
 
     def reduce(pts: int, frame: Any) -> tuple[int, UInt8]:
+        if bars:  # cropped before it is scaled, so that no black is mixed in
+            area = frame.to_ndarray(format="rgb24")[bars.slices((frame.width, frame.height))]
+            return pts, np.asarray(cv2.resize(area, size, interpolation=cv2.INTER_AREA), np.uint8)
         small = frame.reformat(*size, "rgb24", interpolation="AREA")
         return pts, np.asarray(small.to_ndarray(), np.uint8)
 
     return FrameReader(source, reduce, {"skip_loop_filter": "noref"}, span)
+
+
+def _bars_of(source: Source) -> Bars:
+    info = source.info if isinstance(source, OpenInput) else source
+    return (info.video.bars if isinstance(info, MediaInfo) else None) or NO_BARS
 
 
 def to_gray8(luma: Plane, layout: PixelLayout, size: tuple[int, int]) -> UInt8:

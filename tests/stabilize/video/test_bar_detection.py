@@ -1,0 +1,102 @@
+"""Black bars are found to the pixel, and dark scenes are not taken for bars."""
+
+import cv2
+import numpy as np
+import pytest
+
+from stabilize.geometry import Bars, FrameGeometry
+from stabilize.video.bar_detection import detect_bars
+
+WIDTH, HEIGHT = 320, 180
+
+
+def scene(seed):
+    noise = cv2.GaussianBlur(np.random.default_rng(seed).normal(size=(HEIGHT, WIDTH)), (0, 0), 6)
+    return 130 + 25 * noise / noise.std()
+
+
+def barred(sides, black=16, count=6):
+    left, top, right, bottom = sides
+    frames = np.full((count, HEIGHT, WIDTH), float(black))
+    area = np.s_[top : HEIGHT - bottom, left : WIDTH - right]
+    for seed, frame in enumerate(frames):
+        frame[area] = scene(seed)[area]
+    return frames
+
+
+def detected(frames):
+    return detect_bars(np.rint(frame).clip(0, 255).astype(np.uint8) for frame in frames)
+
+
+@pytest.mark.parametrize("sides", [(0, 22, 0, 22), (40, 0, 40, 0), (109, 0, 110, 0), (120, 50, 121, 51), (5, 1, 9, 3)])
+@pytest.mark.parametrize(("black", "noise"), [(0, 0), (16, 0), (16, 5), (30, 2)])
+def test_bars_are_found_to_the_pixel(sides, black, noise):
+    frames = barred(sides, black)
+    found = detected(frames + np.random.default_rng(0).normal(0, noise, frames.shape))
+    assert tuple(np.subtract(found.sides, found.rim)) == sides
+    assert max(found.rim) <= (2 if noise else 0)
+
+
+def test_a_soft_edge_lies_outside_the_area():
+    frames = [cv2.GaussianBlur(frame, (0, 0), 1) for frame in barred((40, 0, 40, 0))]
+    found = detected(frames)
+    assert 41 <= found.sides[0] == found.sides[2] <= 43
+    assert found.sides[0] - found.rim[0] in (39, 40)
+
+
+def test_subtitles_and_a_logo_may_lie_in_a_bar():
+    frames = barred((0, 36, 0, 36)).astype(np.uint8)
+    for frame in frames:
+        cv2.putText(frame, "A subtitle across the whole bar", (15, 168), cv2.FONT_HERSHEY_SIMPLEX, 0.6, 235, 2)
+        frame[6:26, 270:310] = 200
+    assert detected(frames).sides == (0, 36, 0, 36)
+
+
+def test_bars_are_found_through_a_fade_and_beside_a_black_sky():
+    frames = 16 + (barred((0, 20, 0, 20)) - 16) * np.linspace(0, 1, 6)[:, None, None]
+    for number, frame in enumerate(frames):
+        frame[: 50 + 7 * number] = 16
+    assert detected(frames).sides == (0, 20, 0, 20)
+
+
+def skyline(number):
+    frame, roofs = scene(number), 60 + 25 * np.sin(np.arange(WIDTH) // 16 * 2.0)
+    return np.where(np.arange(HEIGHT)[:, None] < roofs, 16, frame)
+
+
+def moving_wall(number):
+    return np.where(np.arange(WIDTH) < 60 + 4 * number, 16, scene(number))
+
+
+def shadow(number):
+    return 16 + (scene(number) - 16) * np.clip((np.arange(WIDTH) - 40) / 60, 0, 1)
+
+
+def fade(number):
+    return 16 + (scene(number) - 16) * number / 20
+
+
+def bars_at_first(number):
+    return barred((40, 0, 40, 0))[number] if number < 5 else scene(number)
+
+
+@pytest.mark.parametrize("frame", [skyline, moving_wall, shadow, fade, bars_at_first, lambda _: scene(0) * 0 + 16])
+def test_darkness_is_not_a_bar(frame):
+    assert not detected(map(frame, range(6)))
+
+
+def test_one_frame_without_bars_ends_the_search():
+    frames = iter([scene(seed) for seed in range(3)])
+    assert not detected(frames)
+    assert len(list(frames)) == 2
+
+
+@pytest.mark.parametrize("rotation", [0, 90, 180, 270])
+def test_displayed_pixels_map_to_the_unit_frame_of_the_area(rotation):
+    geometry = FrameGeometry(WIDTH, HEIGHT, rotation=rotation).inside(Bars((40, 10, 20, 4)))
+    stored = np.zeros((HEIGHT, WIDTH))
+    stored[10:-4, 40:-20], stored[33, 70] = 1, 2
+    displayed = np.rot90(stored, -rotation // 90)
+    unit = geometry.displayed_to_unit(np.argwhere(displayed == 2)[0, ::-1])
+    np.testing.assert_allclose(geometry.to_px(unit), (70 - 40, 33 - 10))
+    assert geometry.active_area == cv2.boundingRect(displayed.astype(np.uint8).copy())
