@@ -22,6 +22,7 @@ from stabilize.checks import require
 from stabilize.core import MATCH_PARTS, Float16, FrameGeometry, Motion, PairStatus, Subject, Timeline
 from stabilize.errors import InputError, file_errors
 from stabilize.fields.grid import node_positions, sample
+from stabilize.geometry import NO_BARS, Bars
 from stabilize.gyroscope.stretches import compared_stretches
 from stabilize.matches import COORDINATE_UNITS_MAX, Matches
 from stabilize.motion.mesh import mesh_shape
@@ -127,7 +128,7 @@ def _schema_4(archive: Archive) -> None:
 
 
 def _schema_5(archive: Archive) -> None:
-    """From schema 4, which had no residuals of the matches."""
+    """From schema 4, which had no residuals of the matches, and no bars (`_parse_geometry` supplies them)."""
     archive.add("match_residual", NO_MATCH_RESIDUAL)
 
 
@@ -191,7 +192,7 @@ def read_video_header(archive: Archive) -> tuple[Timeline, FrameGeometry, Finger
     pts = archive.array("pts", np.int64, (None,))
     require(len(pts) > 0, "it has no frames")
     timeline = Timeline(pts, _parse_time_base(header["time_base"]))
-    return timeline, FrameGeometry(**header["geometry"]), _parse_source(header["source"])
+    return timeline, _parse_geometry(header["geometry"]), _parse_source(header["source"])
 
 
 def _array_specs(frames: int, mesh: tuple[int, int]) -> dict[str, tuple[type, Shape]]:
@@ -237,6 +238,13 @@ def _read_subject(archive: Archive, frames: int, mesh: tuple[int, int]) -> Subje
     }
     cover = archive.array("subject_cover", np.uint8, (None, mesh[0] - 1, mesh[1] - 1), frames)
     return Subject(**arrays, cover=cover if len(cover) else None) if len(arrays["share"]) else None
+
+
+def _parse_geometry(values: Any) -> FrameGeometry:
+    """Files before schema 5 have no bars: they are of whole frames."""
+    values = {"bars": asdict(NO_BARS), **values}
+    bars = values.pop("bars")
+    return FrameGeometry(**values, bars=Bars(tuple(bars["sides"]), tuple(bars["rim"]), bars["kept"]))
 
 
 def _parse_time_base(text: object) -> Fraction:

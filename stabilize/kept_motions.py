@@ -85,7 +85,7 @@ def _file(info: MediaInfo, config: Config, matches: bool) -> Path | None:
     code = sorted((file.relative_to(CODE).as_posix(), file.stat().st_mtime_ns) for file in files)
     code += [(library.__name__, library.__version__) for library in LIBRARIES]
     # The fingerprint knows only both ends of a file: another one may have the same.
-    pictures = info.span, info.video.interlacing, info.video.stereo
+    pictures = info.span, info.video.interlacing, info.video.stereo, info.video.geometry
     content = (source, os.path.realpath(info.path), status.st_mtime_ns, pictures)
     means = __version__, code, kernels.USED, people_net() is not None
     facts = (*content, config.motion, named, motion_look_ahead(config), matches, means)

@@ -25,11 +25,12 @@ from stabilize.path.rotation import RotationPath
 from stabilize.path.similarity import SimilarityPath
 
 PATH = FileKind(
-    4,
+    5,
     "a path saved by `stabilize solve`",
     "solve again",
     "shot_stops",
-    {3: lambda _: None},  # it has one array more, `weight`, which nothing needs
+    # Schema 3 has one array more, `weight`, which nothing needs; schema 4 has no bars (`read_video_header`).
+    {3: lambda _: None, 4: lambda _: None},
 )
 NOTES_BYTES_MAX, NOTE_CHARACTERS_MAX = 1 << 15, 1000  # so that they fit into the header, and are readable
 Arrays = dict[str, NDArray[Any]]
