@@ -67,18 +67,15 @@ class ObjectTracker:
 
 def point_unit(geometry: FrameGeometry, point: SubjectPoint) -> Float:
     """Where a point (2,) of the picture as a player shows it is in the stored one, units."""
-    half = np.array(geometry.half_extent[::-1] if geometry.lies_on_its_side else geometry.half_extent)
-    shown = (np.array([point.x_px, point.y_px]) + 0.5) / geometry.half_long_px - half
-    turned = complex(*shown) * np.exp(-1j * np.radians(geometry.rotation or 0))
-    return np.array([turned.real, turned.imag])
+    return geometry.displayed_to_unit(np.array([point.x_px, point.y_px]))
 
 
 def check_point(geometry: FrameGeometry, point: SubjectPoint) -> None:
     """Raises UsageError where the point lies outside the picture."""
     if (np.abs(point_unit(geometry, point)) > geometry.half_extent).any():
-        width, height = (2 * geometry.half_long_px * side for side in geometry.half_extent)
-        shown = (height, width) if geometry.lies_on_its_side else (width, height)
-        place = f"{point.x_px:g},{point.y_px:g}"
+        shown, place = geometry.displayed_size, f"{point.x_px:g},{point.y_px:g}"
+        if point.x_px < shown[0] and point.y_px < shown[1] and geometry.bars:
+            raise UsageError(f"--subject {place} lies in a black bar: choose another point, or add --active-area off")
         raise UsageError(f"--subject {place} lies outside the picture, which is {shown[0]:.0f}x{shown[1]:.0f}")
 
 
