@@ -41,6 +41,7 @@ from stabilize.rendering.run import render_video
 from stabilize.report import Report
 from stabilize.solution import Solution, timed
 from stabilize.solving import checked_path
+from stabilize.video.active_area import area_notes, check_area, with_bars
 from stabilize.video.fields import with_interlacing
 from stabilize.video.marks import check_flat
 from stabilize.video.open_input import OpenInput, reopen
@@ -76,7 +77,12 @@ def analyse(source: Source, config: Config | None = None, progress: StageProgres
 def used_video(source: Source, config: Config) -> MediaInfo:
     """What is in a video, the part of it that is used, and how its pictures are read. Raises InputError, UsageError."""
     info = source if isinstance(source, MediaInfo) else probe(source)
-    return part_of(with_stereo(with_interlacing(info, config.decode), config.decode), config.part)
+    return part_of(decided(info, config), config.part)
+
+
+def decided(info: MediaInfo, config: Config) -> MediaInfo:
+    """Return the whole video with its interlacing, stereo layout and active area decided. Raises UsageError."""
+    return with_bars(with_stereo(with_interlacing(info, config.decode), config.decode), config.decode, config.part)
 
 
 def measure(
@@ -195,6 +201,7 @@ def render(
     config = config or Config()
     info = used_video(source, config)
     protect_inputs(info, target, config, mask)
+    check_area(info, path.geometry, config.decode)
     shown = retimed(info, config.render)
     total = len(path.timeline) if shown is info else shown.video.frames
     frame_progress = (lambda done: progress("render", min(done, total), total)) if progress else None
@@ -333,6 +340,7 @@ def solve_with(
     with timed(seconds, "solve"):
         path = solve(motion, config, progress, rotation, video)
     notes += center_notes(path, config.path, config.render.hyperlapse is not None)
+    notes += area_notes(path.geometry)
     max_crop = values_at(config.path.max_crop, path.timeline.time_s)
     support = 1.0 if rotation is not None else motion.support
     residual = None if config.render.hyperlapse else residual_motion(motion, path)

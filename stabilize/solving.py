@@ -15,7 +15,7 @@ from stabilize.path.measure import SolvedPath
 from stabilize.path.repair import Sources, repaired_path
 from stabilize.path.solvers import FRAME_SOLVERS, ROTATION_SOLVERS, SOLVERS, finished
 from stabilize.progress import StageProgress
-from stabilize.rendering.size import shaped
+from stabilize.rendering.size import reframed, shaped
 from stabilize.video.probe import MediaInfo
 
 # The online solver must not use later frames, and a network's result is to be seen as it is.
@@ -50,6 +50,8 @@ def solved_path(
 ) -> SolvedPath:
     """Solve the path once, without the check."""
     config = replace(config, path=shaped(config.held_path, config.render, motion.geometry))
+    if motion.geometry.bars:
+        motion = replace(motion, geometry=reframed(motion.geometry, config.path))
     solver_progress = (lambda done, total: progress("solve", done, total)) if progress else None
     rotation, fields, correction = _camera_rotation(motion, config, gyro), None, None
     if gyro is not None:

@@ -199,7 +199,6 @@ def render(
     from stabilize.cli.progress import progress
     from stabilize.cli.summary import show_report
     from stabilize.video.containers import container_of, default_output, output_suffix
-    from stabilize.video.fields import with_interlacing
     from stabilize.video.probe import probe
 
     pictures = find_sequence([source])
@@ -217,7 +216,7 @@ def render(
         shake_again(opened, path, video, output, choices=choices, quiet=quiet, as_json=as_json)
         return
     config = with_rate(config, opened.pictures)
-    info = with_interlacing(probe(opened.file), config.decode)
+    info = pipeline.decided(probe(opened.file), config)
     solution = None if path is None else saved.solution_of(path, info.path)
     target = plan(info, output, config).output.target
     prepare_process()
@@ -243,6 +242,7 @@ def info(
     from stabilize.cli.text import say_table
     from stabilize.gyroscope.find import candidate_logs
     from stabilize.preview import detected_overlays, proposed_preset
+    from stabilize.video.active_area import within
     from stabilize.video.containers import default_output
     from stabilize.video.fields import with_interlacing
     from stabilize.video.probe import probe
@@ -254,6 +254,7 @@ def info(
     found = next(candidate_logs(known.path, None, config.gyro, known.tracks) or iter(()), None)
     log = None if found is None or found.log is None else found.log.source
     planned = plan.plan(known, output or default_output(opened.name.absolute(), config.encode.codec), config)
+    known = within(known, planned.info.video.geometry.bars)
     run_plan = replace(planned, preset=proposed_preset(known), log=log, overlays=tuple(detected_overlays(known)))
     if as_json:
         say_json(plan.as_dict(run_plan))

@@ -46,7 +46,7 @@ Trf = Annotated[
 ]
 
 
-@with_settings_options("part", "motion", "gyro", "fuse", "path")
+@with_settings_options("part", "decode.active_area", "motion", "gyro", "fuse", "path")
 def handover(
     source: Input = None,
     *,

@@ -81,7 +81,7 @@ def _line(passed: Passed) -> str:
     return f"{passed.frames} frames, {fps:.1f} fps, {passed.dropped} dropped, {latency}"
 
 
-@with_settings_options("motion", "path", "render", "encode", defaults=QUICK, hidden=POSSIBLE)
+@with_settings_options("decode.active_area", "motion", "path", "render", "encode", defaults=QUICK, hidden=POSSIBLE)
 def live(
     source: SourceName,
     *,

@@ -246,10 +246,11 @@ def with_settings_options(
 ) -> Callable[[Callable[..., None]], Callable[..., None]]:
     """Decorate a command: it gets the options of these sections of the config, and their values as `choices`.
 
+    A section may also be the name of a single setting.
     `defaults` are `KEY=VALUE` of settings that are others for this command; its help does not show the options of those
     that are `hidden`.
     """
-    names = [name for name, entry in options().items() if _section(entry.name) in sections]
+    names = [name for name, entry in options().items() if {_section(entry.name), entry.name} & {*sections}]
 
     def decorate(command: Callable[..., None]) -> Callable[..., None]:
         @wraps(command)

@@ -8,8 +8,10 @@ from pathlib import Path
 from typing import Any
 
 from stabilize.config import Config
+from stabilize.geometry import turned_sides
 from stabilize.rendering.size import planned_size
 from stabilize.rendering.stereo import check_eyes
+from stabilize.video.active_area import area_text, with_bars
 from stabilize.video.codecs import Encoding
 from stabilize.video.containers import TrackPlan, check_tracks, default_output, is_regenerated
 from stabilize.video.plan import OutputPlan, plan_output
@@ -43,7 +45,7 @@ class Plan:
 def plan(info: MediaInfo, target: Path | None, config: Config) -> Plan:
     """Plan the output. Raises UsageError for settings that the video or the container does not allow."""
     target = target or default_output(info.path, config.encode.codec)
-    info = with_stereo(info, config.decode)
+    info = with_bars(with_stereo(info, config.decode), config.decode, config.part)
     check_eyes(config.render, info.video)
     size = planned_size(info.video, config.path, config.render)
     output = plan_output(retimed(info, config.render), target, config.encode, size)
@@ -63,6 +65,7 @@ def as_dict(plan: Plan) -> dict[str, Any]:
         "size_bytes": info.size_bytes,
         "duration_s": info.duration_s,
         "video": _plain(asdict(info.video) | {"layout": info.video.layout.name}),
+        "active_area": _active_area(info.video),
         "tracks": [
             _plain(asdict(of.track)) | {"kept": not of.is_lost, "reason": of.reason or "", "converted_to": of.codec}
             for of in plan.tracks
@@ -100,6 +103,7 @@ def rows(plan: Plan) -> list[tuple[str, str]]:
         ("container", f"{info.container}, {_size(info.size_bytes)}, {info.duration_s:.2f} s"),
         ("video", _video(info)),
         ("colour", _colour(info)),
+        *([("black bars", _bars(info.video))] if info.video.bars else []),
         *(("chapter", f"{c.start_s:.2f} to {c.end_s:.2f} s {c.title}".rstrip()) for c in info.chapters),
         *((f"track {of.track.index}", f"{_track(of.track)}: {_track_handling(of, plan)}") for of in plan.tracks),
         ("output", f"{output.target}{' (exists already)' if output.target.exists() else ''}"),
@@ -137,6 +141,16 @@ def _video(info: MediaInfo) -> str:
         f"3-D ({video.stereo.name}{', squeezed' * video.stereo.squeezed})" if video.stereo else "",
     ]
     return ", ".join(filter(None, facts))
+
+
+def _active_area(video: VideoInfo) -> dict[str, int] | None:
+    return dict(zip(("x", "y", "width", "height"), video.geometry.active_area, strict=True)) if video.bars else None
+
+
+def _bars(video: VideoInfo) -> str:
+    widths_px = turned_sides(video.geometry.bars.sides, video.rotation)
+    sides = zip(("left", "top", "right", "bottom"), widths_px, strict=True)
+    return f"{', '.join(f'{name} {px} px' for name, px in sides if px)}; active area {area_text(video.geometry)}"
 
 
 def _shown(video: VideoInfo) -> str:

@@ -194,11 +194,11 @@ def _steady_one(source: Input, output: Path, config: Config, extras: Extras, *, 
     from stabilize.cli.plan import plan
     from stabilize.cli.progress import progress
     from stabilize.cli.summary import show_report
+    from stabilize.pipeline import decided
     from stabilize.rendering.side_by_side import check_side_by_side
-    from stabilize.video.fields import with_interlacing
     from stabilize.video.probe import probe
 
-    info = with_interlacing(probe(source.file), config.decode)
+    info = decided(probe(source.file), config)
     target = plan(info, output, config).output.target  # refuses unsuitable settings before any work is done
     if extras.compare is not None:
         check_side_by_side(info, extras.compare, config.encode)
@@ -249,15 +249,18 @@ def _steadied(info: MediaInfo, target: Path, config: Config, step: StageProgress
 
 
 def _compare(info: MediaInfo, output: Path, target: Path, config: Config, step: StageProgress | None) -> None:
+    from stabilize.geometry import NO_BARS
     from stabilize.rendering.side_by_side import write_side_by_side
-    from stabilize.rendering.size import planned_window, scaled_size
+    from stabilize.rendering.size import planned_window, plans_bars, scaled_size, shown_part
+    from stabilize.video.active_area import within
     from stabilize.video.part import part_of
 
-    used = part_of(info, config.part)
-    frames = used.video.frames
-    window = planned_window(info.video, config.path, config.render)
+    with_bars = plans_bars(info.video, config.path, config.render)
+    used = part_of(within(info, NO_BARS) if with_bars else info, config.part)
+    frames, shown = used.video.frames, shown_part(replace(info.video, stereo=None), with_bars)
+    window = planned_window(shown, config.path, config.render)
     report = (lambda done: step("compare", min(done, frames), frames)) if step else None
-    write_side_by_side(used, output, target, config.encode, scaled_size(info.video, config.render, window), report)
+    write_side_by_side(used, output, target, config.encode, scaled_size(shown, config.render, window), report)
 
 
 @contextmanager
@@ -300,6 +303,7 @@ def _frame_by_frame(source: Input, output: Path, config: Config, extras: Extras)
         info, solution = solve_video(info, config, step, extras.gyro, measure_once if extras.cached else None)
     if not extras.quiet:
         complain(f"stabilize: {verdict(solution.evidence, len(solution.path.timeline))}")
+    show_warnings(solution.evidence.notes)
     frames = steady_frames(info, solution.path, config.render)
     if pictures is not None:
         for frame in frames:

@@ -8,7 +8,7 @@ from functools import cached_property
 from pathlib import Path
 
 from stabilize.config import Config
-from stabilize.core import Motion, Timeline
+from stabilize.core import FrameGeometry, Motion, Timeline
 from stabilize.errors import UsageError
 from stabilize.gyroscope.find import candidate_logs
 from stabilize.gyroscope.match import Comparison, compare_logs
@@ -19,6 +19,7 @@ from stabilize.path.measure import SolvedPath
 from stabilize.pipeline import solve_with
 from stabilize.progress import StageProgress
 from stabilize.rendering.matching import check_video
+from stabilize.video.active_area import area_notes, area_text, check_area
 from stabilize.video.probe import MediaInfo
 
 
@@ -44,7 +45,17 @@ class Footage:
             raise UsageError(f"{self.info.path}: is read as two eyes, which no file for editors holds: use `run`")
         if self.config.render.hyperlapse is not None:
             raise UsageError("no file for editors holds a hyperlapse: leave render.hyperlapse out, or use `run`")
+        check_area(self.info, self.geometry, self.config.decode)
+        if self.geometry.bars:
+            area = area_text(self.geometry)
+            self.notes += (f"the result is the area {area} without the black bars (--active-area changes it)",)
         self._logs = candidate_logs(self.info.path, self.gyro, self.config.gyro, self.info.tracks)
+
+    @property
+    def geometry(self) -> FrameGeometry:
+        """Of the active area; a saved file has its own."""
+        saved = self.saved_path if self.saved_path is not None else self.saved_motion
+        return self.info.video.geometry if saved is None else saved.geometry
 
     @cached_property
     def motion(self) -> Motion:
@@ -67,7 +78,8 @@ class Footage:
             return self.saved_path
         rotation, notes = rotation_by(self.motion, self.comparison, self.config.gyro.nudge_ms)
         solution = solve_with(self.motion, rotation, self.config, self.progress, self.info)
-        self.notes += (*notes, *solution.evidence.notes)
+        of_renders = area_notes(solution.path.geometry)
+        self.notes += (*notes, *(note for note in solution.evidence.notes if note not in of_renders))
         check_video(self.info, solution.path)  # a saved motion may be of one eye, or of fields
         return solution.path
 

@@ -95,6 +95,12 @@ def check_wanted(wanted: Wanted, video: Path) -> None:
 
 def hand_over(footage: Footage, wanted: Wanted) -> list[Written]:
     """Write what `check_wanted` has passed. Raises like it, and like the stages."""
+    whole_frames = [target for target in wanted.targets if target.suffix.lower() in (".trf", *GYROFLOW)]
+    if whole_frames and footage.geometry.bars:
+        raise UsageError(
+            f"{whole_frames[0]}: vid.stab and Gyroflow move whole frames, and the video has black bars: "
+            "crop them first, or analyse with --active-area off"
+        )
     if footage.info.video.variable_rate:
         footage.notes += (UNEVEN,)
     return [_write_target(footage, target, wanted) for target in wanted.targets]

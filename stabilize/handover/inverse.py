@@ -12,13 +12,16 @@ import numpy as np
 from stabilize.config import Config
 from stabilize.core import StablePath, WarpField
 from stabilize.errors import InputError, MotionError, UsageError
+from stabilize.geometry import NO_BARS, Bars, FrameGeometry, turned_sides
 from stabilize.handover import maps
 from stabilize.parallel import cores, map_in_order
 from stabilize.progress import StageProgress
 from stabilize.rendering.backends import open_backend
+from stabilize.rendering.bars import scaled_bars
 from stabilize.rendering.borders import black, with_border
 from stabilize.rendering.run import MAX_WORKERS
 from stabilize.rendering.size import DISTORTION_MAX
+from stabilize.video.active_area import active_part, aligned
 from stabilize.video.buffers import new_frame, plane_views
 from stabilize.video.colour import FULL_RANGE, LIMITED_RANGE
 from stabilize.video.frame import Frame
@@ -49,13 +52,16 @@ def render_inverse(
     """
     if with_stereo(edited, config.decode).video.stereo is not None:
         raise UsageError(f"{edited.path}: is 3-D, and --inverse takes one picture: export one eye of the edit")
-    _check_shape(edited, path)
+    bars = _bars_of_edit(edited, path)
+    if not bars:
+        _check_shape(edited, path)
     video, total = edited.video, len(path.timeline)
     size = maps.turned_size(maps.filmed_size(path), video.rotation)
     warp = open_backend(config.render, video.colour.chroma_location)
 
     def shaken(numbered: tuple[int, Frame, Frame | None]) -> Frame:
         index, frame, below = numbered
+        frame = active_part(frame, bars)
         back = maps.inverse_map(maps.steady_map(path, index))
         field = maps.stored_field(back, frame.size, video.rotation, video.rotation)
         out = new_frame(frame.layout, *size, frame.pts, frame.duration)
@@ -80,6 +86,22 @@ def render_inverse(
                 progress("render", writer.frames, total)
     fewer = f"it has {writer.frames} frames of the path's {total}, which were taken to be the first ones"
     return writer.frames, (*reading.report.warnings, *writer.warnings, *([fewer] if writer.frames < total else []))
+
+
+def _bars_of_edit(edited: MediaInfo, path: StablePath) -> Bars:
+    """Return the bars of the path's video in the edit, if that has the shape of its whole frames."""
+    video, geometry, size = edited.video, path.geometry, (edited.video.width, edited.video.height)
+    if not (geometry.bars and geometry.bars.kept):
+        return NO_BARS
+    width, height = maps.turned_size(size, video.rotation)
+    shapes = maps.filmed_size(path), maps.steady_size(path)
+    with_bars, without = (abs(width * down / (height * across) - 1) for across, down in shapes)
+    if with_bars > min(without, DISTORTION_MAX):
+        return NO_BARS
+    turn_deg = (geometry.rotation or 0) - video.rotation
+    bars = Bars(turned_sides(geometry.bars.sides, turn_deg))
+    stored = FrameGeometry(*maps.turned_size(maps.filmed_size(path), video.rotation)).inside(bars)
+    return aligned(scaled_bars(stored, size, video.layout), size, video.layout)
 
 
 def _check_shape(edited: MediaInfo, path: StablePath) -> None:

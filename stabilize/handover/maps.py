@@ -24,12 +24,13 @@ def turned_size(size: Size, rotation_deg: int | None) -> Size:
 
 
 def filmed_size(path: StablePath) -> Size:
-    """Of the input as a player shows it, in stored pixels."""
-    return turned_size((path.geometry.width, path.geometry.height), path.geometry.rotation)
+    """Of the input as a player shows it, in stored pixels, with its black bars."""
+    whole = path.geometry.whole
+    return turned_size((whole.width, whole.height), whole.rotation)
 
 
 def steady_size(path: StablePath) -> Size:
-    """The same of the output."""
+    """The same of the output, which has no bars: no map of a whole picture can hold them still."""
     geometry, (x, y) = path.geometry, path.margin
     return turned_size((geometry.width + 2 * x, geometry.height + 2 * y), geometry.rotation)
 
@@ -41,8 +42,9 @@ def identity_map(rows: int, cols: int) -> Float:
 
 def steady_map(path: StablePath, frame: int) -> Float:
     """Where the steady picture is in the filmed one."""
-    geometry, rotation_deg = path.geometry, path.geometry.rotation or 0
+    geometry, rotation_deg = path.geometry.whole, path.geometry.rotation or 0
     source_px = path.field(frame, path.timeline.time_at(frame)).source_px.astype(np.float64)
+    source_px += path.geometry.bars.sides[:2]
     return _turned((source_px + 0.5) / (geometry.width, geometry.height), rotation_deg, rotation_deg)
 
 

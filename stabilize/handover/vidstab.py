@@ -66,7 +66,7 @@ def load_trf(file: Path, info: MediaInfo, progress: StageProgress | None = None)
     """
     if info.video.stereo is not None:
         raise MotionError(f"{file}: is of both eyes as one picture: measure the motion with `stabilize analyse`")
-    found, geometry = trf.read_trf(file), info.video.geometry
+    found, geometry = trf.read_trf(file), info.video.geometry.whole
     times = _frame_times(info, progress)
     frames = max(found, default=0) if isinstance(found, dict) else len(found)
     if frames != len(times):

@@ -22,6 +22,7 @@ from stabilize.path.similarity import SimilarityPath
 from stabilize.path.target import solve_towards
 from stabilize.progress import SolverProgress
 from stabilize.settings import PathConfig
+from stabilize.video.active_area import within
 from stabilize.video.probe import MediaInfo
 from stabilize.video.reader import read_luma
 
@@ -94,7 +95,7 @@ def solve_by_frames(
         raise UsageError(f"the solver '{config.solver}' knows no 3-D video: choose another one, or add --stereo off")
     require_torch(f"the solver '{config.solver}'")
     size, poses_of = {"stabnet": _stabnet, "xu2018": _xu2018}[config.solver](camera.geometry.half_extent)
-    with read_luma(video, size) as reader:
+    with read_luma(within(video, camera.geometry.bars), size) as reader:
         pictures = one_for_each(reader, camera.timeline)
 
         def shown(frames: slice) -> Iterator[UInt8]:

@@ -12,20 +12,24 @@ from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
 from fractions import Fraction
 from itertools import chain, groupby
+from typing import NamedTuple
 
 import numpy as np
 
 from stabilize.config import Config
 from stabilize.core import Float, FrameGeometry, Timeline, UInt8
 from stabilize.errors import UsageError
+from stabilize.geometry import Bars
 from stabilize.motion.sources import SOURCES
 from stabilize.motion.stream import MotionStream, View, follow_views, picture_size, prepare_view
 from stabilize.online import OnlinePath, SteadyFrame, frames_ahead
 from stabilize.parallel import prefetch
 from stabilize.path.similarity import SimilarityPath
 from stabilize.rendering.backends import Warp, open_backend
-from stabilize.rendering.size import resized, scaled_geometry
+from stabilize.rendering.bars import Framing, framing_of
+from stabilize.rendering.size import keeps_bars, reframed, scaled_geometry
 from stabilize.streaming.turns import Turns
+from stabilize.video.active_area import active_part, given_bars
 from stabilize.video.frame import Frame
 from stabilize.video.reader import to_gray8
 from stabilize.video.y4m import plain_frame
@@ -35,6 +39,15 @@ Gray = Callable[[Frame, tuple[int, int]], UInt8]
 """gray(frame, (width, height)): its gray levels, resized."""
 TurnOf = Callable[[int], Float | None]
 """turn_of(pts): the rotation vector (3,) of the camera since the frame before, radians, in its axes; None: unknown."""
+
+
+class _Waiting(NamedTuple):
+    """A frame that waits for its path."""
+
+    area: Frame
+    """Its active area, in the size in which it will be shown."""
+    whole: Frame | None
+    """All of it, if its bars are kept."""
 
 
 def luma(frame: Frame, size: tuple[int, int]) -> UInt8:
@@ -52,6 +65,7 @@ def steady_frames(
     rotation: int = 0,
     size: tuple[int, int] | None = None,
     output_size: tuple[int, int] | None = None,
+    bars: Bars | None = None,
     gray: Gray = luma,
     turn_of: TurnOf | None = None,
 ) -> Iterator[Frame]:
@@ -59,7 +73,8 @@ def steady_frames(
 
     Their times must increase. `rotation` is that of players; with `size` (width, height), in px, all come out in that
     one, or in `output_size` where they show a window of it alone. `turn_of` is what a gyroscope says; it needs
-    `config.gyro.focal_px`. Raises UsageError for settings that the online solver does not have.
+    `config.gyro.focal_px`. `bars` are by default those of `config.decode.active_area`; where they are removed, `size`
+    is that of the active area. Raises UsageError for settings that the online solver does not have.
     """
     warp, source = open_backend(config.render, siting), SOURCES[config.motion.flow]
     if source.needs.pixels != "gray":
@@ -68,10 +83,15 @@ def steady_frames(
     rest = iter(frames)
     first = next(rest, None)
     for (own_size, _), part in groupby(() if first is None else chain([first], rest), _numbered(time_base)):
-        geometry = FrameGeometry(*own_size, pixel_aspect, rotation)
-        shown = geometry if size is None else scaled_geometry(geometry, size)
-        waiting: deque[Frame] = deque()  # for a stage further on; the first appends to it, the third takes them out
-        views = _views(part, gray, picture_size(geometry, config.motion), waiting, (shown.width, shown.height))
+        assert first is not None
+        whole = FrameGeometry(*own_size, pixel_aspect, rotation)
+        geometry = whole.inside(given_bars(config.decode, whole, first.layout) if bars is None else bars)
+        with_bars = keeps_bars(reframed(geometry, config.path), config.render)
+        scaled = size or (own_size if with_bars else (geometry.width, geometry.height))
+        framing = framing_of(geometry, first.layout, scaled, with_bars)
+        shown = geometry if size is None else scaled_geometry(geometry, framing.area_size)
+        waiting: deque[_Waiting] = deque()  # the first stage appends to it, the third takes them out
+        views = _views(part, gray, picture_size(geometry, config.motion), waiting, framing)
         start = Timeline(np.array([first.pts if first else 0], np.int64), time_base)
         with (
             prefetch(views, 1, wait=False) as prepared,
@@ -80,7 +100,7 @@ def steady_frames(
         ):
             for frame, steady in decided:
                 path = steady.path(shown, time_base, config.path.width_over_height)
-                yield _rendered(frame, path, output_size or frame.size, warp)
+                yield _rendered(frame, path, output_size or scaled, warp, framing)
 
 
 def _numbered(time_base: Fraction) -> Callable[[Frame], tuple[tuple[int, int], int]]:
@@ -98,22 +118,22 @@ def _numbered(time_base: Fraction) -> Callable[[Frame], tuple[tuple[int, int], i
 
 
 def _views(
-    frames: Iterable[Frame], gray: Gray, size: tuple[int, int], waiting: deque[Frame], shown: tuple[int, int]
+    frames: Iterable[Frame], gray: Gray, size: tuple[int, int], waiting: deque[_Waiting], framing: Framing
 ) -> Iterator[View]:
     """Small pictures of frames; the frames themselves wait in the size in which they will be shown."""
     for frame in frames:
-        waiting.append(resized(frame, shown))
-        yield prepare_view((frame.pts, gray(frame, size)))
+        waiting.append(_Waiting(framing.area(frame), frame if framing.output_bars else None))
+        yield prepare_view((frame.pts, gray(active_part(frame, framing.input_bars), size)))
 
 
 def _decided(  # noqa: PLR0917
     views: Iterable[View],
-    waiting: deque[Frame],
+    waiting: deque[_Waiting],
     geometry: FrameGeometry,
     start: Timeline,
     config: Config,
     turn_of: TurnOf | None,
-) -> Iterator[tuple[Frame, SteadyFrame]]:
+) -> Iterator[tuple[_Waiting, SteadyFrame]]:
     """Frames and how they are shown; `start` is the time of the very first, from which key frames count."""
     time_base = start.time_base
     look_ahead, ahead = frames_ahead(config), 0
@@ -135,7 +155,10 @@ def _decided(  # noqa: PLR0917
         yield waiting.popleft(), path.next()
 
 
-def _rendered(frame: Frame, path: SimilarityPath, size: tuple[int, int], warp: Warp) -> Frame:
+def _rendered(waiting: _Waiting, path: SimilarityPath, size: tuple[int, int], warp: Warp, framing: Framing) -> Frame:
+    frame = waiting.area
     out = plain_frame(frame.layout, *size, frame.pts)
-    warp(frame, path.field(0, 0.0), out)
+    warp(frame, path.field(0, 0.0), active_part(out, framing.output_bars))
+    if waiting.whole is not None:
+        framing.surround(waiting.whole, out)
     return replace(out, duration=frame.duration)

@@ -13,10 +13,11 @@ from pathlib import Path
 from localfiles.reading import PathLike
 from stabilize.config import Config
 from stabilize.errors import OutputError, UsageError
-from stabilize.rendering.size import planned_window, scaled_size, shaped, window_size
+from stabilize.rendering.size import planned_part, planned_window, scaled_size, shaped, window_size
 from stabilize.streaming.feed import Feed
 from stabilize.streaming.frames import steady_frames
 from stabilize.streaming.sinks import STDOUT, open_sink
+from stabilize.video.active_area import area_notes, with_bars
 from stabilize.video.marks import check_flat
 
 LAST_BYTES = 32 << 20  # of the disk, which the last frames and the index of a long recording need
@@ -56,11 +57,17 @@ def relay(feed: Feed, target: PathLike, config: Config, report: Callable[[Passed
     if config.render.has_own_times:
         raise UsageError("live video keeps its times: leave --slow, --speed and --output-fps out")
     opened, start_s = feed.open(), time.monotonic()
-    info, video = opened.input.info, opened.input.info.video
+    info = opened.input.info
+    # Bars are detected only in a complete file: the first frames of a stream say too little about the later ones.
+    is_given = config.decode.active_area != "auto"
+    info = with_bars(info, config.decode, config.part) if is_given or info.size_bytes else info
+    video, geometry = planned_part(info.video, config.path, config.render), info.video.geometry
+    if config.render.remove_bars and not (is_given or info.size_bytes):
+        raise UsageError("--remove-bars: bars are not detected in a stream; give --active-area X,Y,WIDTH,HEIGHT")
     if not config.motion.flat:
         check_flat(info.path, video.marks)
     window = planned_window(video, config.path, config.render)
-    config = replace(config, path=shaped(config.held_path, config.render, video.geometry))
+    config = replace(config, path=shaped(config.held_path, config.render, geometry))
     output_size = window_size(video, config.render, window)
     steady = steady_frames(
         feed,
@@ -71,6 +78,7 @@ def relay(feed: Feed, target: PathLike, config: Config, report: Callable[[Passed
         rotation=video.rotation,
         size=scaled_size(video, config.render, window),
         output_size=output_size,
+        bars=geometry.bars,
     )
     passed = Passed()
     stopped: BaseException | None = None
@@ -91,7 +99,7 @@ def relay(feed: Feed, target: PathLike, config: Config, report: Callable[[Passed
             if not passed.frames:
                 raise
             stopped = error
-    report(replace(passed, warnings=(*opened.warnings(), *output.warnings)))
+    report(replace(passed, warnings=(*area_notes(geometry), *opened.warnings(), *output.warnings)))
     if stopped is not None:
         raise stopped
 

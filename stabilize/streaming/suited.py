@@ -36,6 +36,8 @@ def check_suited(config: Config, named: Collection[str] = ()) -> None:
     """Raise UsageError for a setting that would have no effect. Defaults are no wish, unless they are `named`."""
     defaults = {entry.name: entry.default for entry in entries()}
     for entry in entries(config):
+        if entry.name == "decode.active_area":
+            continue
         key = entry.name if entry.name in POSSIBLE else entry.name.partition(".")[0]
         possible, reason = POSSIBLE.get(key, ((entry.default,), ""))
         wished = entry.name in named or entry.default != defaults[entry.name]

@@ -12,8 +12,10 @@ import cv2
 
 from stabilize.core import UInt8
 from stabilize.errors import InputError
+from stabilize.geometry import NO_BARS
 from stabilize.motion.stream import analysis_size
 from stabilize.parallel import prefetch
+from stabilize.video.active_area import within
 from stabilize.video.packing import packed_size
 from stabilize.video.probe import MediaInfo
 from stabilize.video.reader import read_rgb
@@ -41,6 +43,7 @@ class Pictures:
     """The frames of a video around the last one that was asked for. Several threads may ask at once."""
 
     def __init__(self, info: MediaInfo) -> None:
+        info = within(info, NO_BARS)  # the page shows whole frames, to which the coordinates of settings refer
         self.size = analysis_size(one_eye(info.video).geometry, LONG_SIDE_PX)
         """(width, height) in square px."""
         self._info = info

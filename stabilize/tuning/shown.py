@@ -61,9 +61,10 @@ def fields(path: StablePath, first: int, count: int) -> bytes:
     """Where the nodes of the output are in the frames from `first` on: (frames, rows, cols, 2) float32, as shares of
     the width and the height of the stored picture, from edge to edge.
     """
-    time_s, size = path.timeline.time_s, np.array([path.geometry.width, path.geometry.height])
+    time_s, whole = path.timeline.time_s, path.geometry.whole
+    size, offset = np.array([whole.width, whole.height]), np.array(path.geometry.bars.sides[:2], np.float32)
     frames = range(first, min(first + min(count, FIELDS_MAX), len(time_s)))
-    found = [(path.field(frame, float(time_s[frame])).source_px + 0.5) / size for frame in frames]
+    found = [(path.field(frame, float(time_s[frame])).source_px + offset + 0.5) / size for frame in frames]
     return np.array(found, np.float32).tobytes()
 
 

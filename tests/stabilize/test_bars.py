@@ -1,0 +1,211 @@
+"""A clip with black bars comes out as the same clip without them, inside bars that stay as they are."""
+
+import json
+from dataclasses import replace
+
+import av
+import cv2
+import numpy as np
+import pytest
+
+import stabilize
+from stabilize import pipeline
+from stabilize.artifacts import load_motion, save_motion
+from stabilize.cli import plan
+from stabilize.config import Config, with_settings
+from stabilize.errors import UsageError
+from stabilize.geometry import Bars
+from stabilize.handover.footage import Footage
+from stabilize.handover.formats import Wanted, hand_over
+from stabilize.handover.inverse import render_inverse
+from stabilize.handover.maps import steady_map
+from stabilize.path_file import load_path, save_path
+from stabilize.rendering.run import output_size, steady_frames
+from stabilize.rendering.size import planned_size
+from stabilize.video.probe import probe
+from stabilize.video.reader import read_frames
+
+WIDTH, HEIGHT, FRAMES = 160, 120, 12
+SIDES = (40, 8, 24, 16)
+AREA = np.s_[8:-16, 40:-24]
+
+
+def configured(*settings):
+    return with_settings(Config(), ["encode.crf=0", "encode.preset=ultrafast", *settings])
+
+
+def slow(*settings):
+    return pytest.param(settings, marks=pytest.mark.slow)
+
+
+def shaky():
+    rng = np.random.default_rng(1)
+    world = cv2.GaussianBlur(rng.normal(size=(HEIGHT + 20, WIDTH + 20)), (0, 0), 1.5)
+    world = (150 + 25 * world / world.std()).clip(90, 235).astype(np.uint8)
+    return [world[y : y + HEIGHT, x : x + WIDTH] for x, y in rng.integers(7, 13, (FRAMES, 2))]
+
+
+def padded(luma, sides=SIDES):
+    return np.pad(luma, (sides[1::2], sides[0::2]), constant_values=16)
+
+
+def write(file, lumas):
+    with av.open(file, "w") as container:
+        height, width = lumas[0].shape
+        stream = container.add_stream("libx264", 25, {"qp": "0", "preset": "ultrafast"}, width=width, height=height)
+        for luma in lumas:
+            planes = np.vstack([luma, np.full((height // 2, width), 128, np.uint8)])
+            container.mux(stream.encode(av.VideoFrame.from_ndarray(planes, "yuv420p")))
+        container.mux(stream.encode())
+    return file
+
+
+def lumas(frames):
+    return np.array([frame.planes[0] for frame in frames])
+
+
+@pytest.fixture(scope="module")
+def clips(tmp_path_factory):
+    folder, frames = tmp_path_factory.mktemp("bars"), [padded(luma) for luma in shaky()]
+    for number, frame in enumerate(frames):
+        frame[-10:-4, 60 + number : 90] = 235  # a subtitle
+    return write(folder / "plain.mp4", shaky()), write(folder / "bars.mp4", frames)
+
+
+@pytest.fixture(scope="module")
+def motions(clips):
+    return [pipeline.analyse(clip) for clip in clips]
+
+
+def rendered(clip, motion, config):
+    info, path = pipeline.used_video(clip, config), pipeline.solve(motion, config)
+    return lumas(steady_frames(info, path, config.render))
+
+
+@pytest.mark.parametrize(
+    "settings", [(), ("path.border=black",), ("path.solver=online",), slow("path.border=fill"), slow("render.slow=2")]
+)
+def test_the_area_is_as_without_bars_and_the_bars_are_as_in_the_input(clips, motions, settings):
+    plain, barred = (rendered(*one, configured(*settings)) for one in zip(clips, motions, strict=True))
+    np.testing.assert_array_equal(barred[:, *AREA], plain)
+    given, barred = lumas(read_frames(clips[1])), barred[:: len(barred) // FRAMES]
+    assert not np.array_equal(barred, given)
+    barred[:, *AREA] = given[:, *AREA]
+    np.testing.assert_array_equal(barred, given)
+
+
+@pytest.mark.parametrize(
+    "settings",
+    [
+        ("render.remove_bars=true",),
+        ("render.remove_bars=true", "render.no_enlarge=true"),
+        ("path.aspect=9:16",),
+        ("path.aspect=4:3",),
+        slow("path.frame=expand"),
+    ],
+)
+def test_without_its_bars_the_output_is_that_of_the_plain_clip(clips, motions, settings):
+    plain, barred = (rendered(*one, configured(*settings)) for one in zip(clips, motions, strict=True))
+    np.testing.assert_array_equal(barred, plain)
+
+
+@pytest.mark.parametrize(
+    ("settings", "size", "black_columns"),
+    [
+        (("render.scale=0.5",), (112, 72), 32),
+        (("render.size=448x288",), (448, 288), 128),
+        (("render.size=80x", "render.remove_bars=true"), (80, 60), 0),
+        (("render.size=90x160",), (90, 160), 0),
+    ],
+)
+def test_scaling_leaks_no_black(clips, motions, settings, size, black_columns):
+    config = configured(*settings)
+    frames, video = rendered(clips[1], motions[1], config), pipeline.used_video(clips[1], config).video
+    assert frames.shape[:0:-1] == size == planned_size(video, config.path, config.render)
+    middle = frames[:, size[1] // 4 : size[1] // 2]
+    is_black = middle < 70
+    assert (is_black == is_black[0, 0]).all()
+    assert is_black[0, 0].sum() == black_columns
+
+
+def test_an_odd_edge_stays_where_it_is_and_nothing_shakes_beside_it(tmp_path):
+    clip = write(tmp_path / "odd.mp4", [padded(luma, (21, 0, 19, 0)) for luma in shaky()])
+    motion = pipeline.analyse(clip)
+    assert motion.geometry.bars == Bars((22, 0, 20, 0), (1, 0, 1, 0))
+    frames = rendered(clip, motion, configured())
+    assert (frames[..., :21] == 16).all()
+    assert (frames[..., -19:] == 16).all()
+    np.testing.assert_array_equal(frames[..., [21, -20]], frames[..., [22, -21]])
+
+
+def test_saved_files_do_not_depend_on_the_detector(clips, motions, tmp_path):
+    info, config = pipeline.used_video(clips[1], Config()), configured("path.aspect=4:3")
+    save_motion(motions[1], tmp_path / "motion.npz")
+    solution = pipeline.solve_motion(load_motion(tmp_path / "motion.npz")[0], config)
+    save_path(solution.path, solution.evidence, tmp_path / "path.npz")
+    path = load_path(tmp_path / "path.npz")[0]
+    assert path.geometry.active_area == (40, 8, WIDTH, HEIGHT)
+    assert output_size(probe(clips[1]), path, Config().render) == (WIDTH, HEIGHT)
+    whole = pipeline.solve(pipeline.analyse(clips[1], configured("decode.active_area=off")))
+    frames = (lumas(steady_frames(one, whole, Config().render)) for one in (info, probe(clips[1])))
+    np.testing.assert_array_equal(*frames)
+    with pytest.raises(UsageError, match="measured on the area 40,8,160,120"):
+        pipeline.render(clips[1], path, tmp_path / "out.mp4", configured("decode.active_area=off"))
+
+
+def test_the_area_by_hand(clips):
+    geometry = pipeline.used_video(clips[0], configured("decode.active_area=10,20,100,80")).video.geometry
+    assert geometry.bars == Bars((10, 20, 50, 20))
+    with pytest.raises(UsageError, match="inside the frame, which is 160x120"):
+        pipeline.used_video(clips[0], configured("decode.active_area=100,0,100,80"))
+
+
+def test_info_and_the_report_name_the_area_and_the_mask_covers_the_bars(clips, tmp_path):
+    planned = plan.plan(probe(clips[1]), tmp_path / "out.mp4", Config())
+    assert json.loads(json.dumps(plan.as_dict(planned)))["active_area"] == {
+        "x": 40,
+        "y": 8,
+        "width": 160,
+        "height": 120,
+    }
+    assert "active area 40,8,160,120" in dict(plan.rows(planned))["black bars"]
+    config, mask = configured("path.border=black"), tmp_path / "mask.mkv"
+    report = pipeline.stabilize_video(clips[1], tmp_path / "out.mp4", config, mask=mask)
+    assert any("40,8,160,120" in warning for warning in report.warnings)
+    masks = lumas(read_frames(mask))
+    assert masks[:, *AREA].min() == 0
+    masks[:, *AREA] = 255
+    assert (masks == 255).all()
+
+
+def test_an_image_in_the_bars_between_the_samples_is_reported(tmp_path):
+    frames = [padded(luma) for luma in shaky()]
+    for frame in frames[5:8]:
+        frame[:, :40] = 120
+    report = pipeline.stabilize_video(write(tmp_path / "in.mp4", frames), tmp_path / "out.mp4", configured())
+    assert any("between 0.2 and 0.3 s the image extends into the black bars" in note for note in report.warnings)
+
+
+def test_live_arrays_with_an_area_by_hand():
+    plain = np.array(list(stabilize.live(shaky(), look_ahead=3)))
+    config = configured("decode.active_area=40,8,160,120")
+    barred = list(stabilize.live(map(padded, shaky()), config, look_ahead=3))
+    np.testing.assert_array_equal(barred, [padded(frame) for frame in plain])
+
+
+def test_handover_refers_to_the_whole_input_frame(clips, motions, tmp_path):
+    plain, barred = (steady_map(pipeline.solve(motion), 3) for motion in motions)
+    np.testing.assert_allclose(barred * (224, 144), plain * (WIDTH, HEIGHT) + SIDES[:2], atol=1e-6)
+    footage = Footage(pipeline.used_video(clips[1], Config()), Config(), saved_motion=motions[1])
+    with pytest.raises(UsageError, match="--active-area off"):
+        hand_over(footage, Wanted([tmp_path / "out.trf"], [], False, False, None))
+
+
+@pytest.mark.parametrize("remove_bars", [False, True])
+def test_the_inverse_restores_the_input(clips, motions, tmp_path, remove_bars):
+    config, path = configured(), pipeline.solve(motions[1])
+    config = replace(config, render=replace(config.render, remove_bars=remove_bars))
+    pipeline.render(clips[1], path, tmp_path / "out.mp4", config)
+    render_inverse(probe(tmp_path / "out.mp4"), path, tmp_path / "back.mp4", config, filmed=probe(clips[1]))
+    back, given = (lumas(read_frames(file)).astype(int) for file in (tmp_path / "back.mp4", clips[1]))
+    assert np.abs(back - given).mean() < 1
