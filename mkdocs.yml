@@ -29,6 +29,7 @@ nav:
       - People in front: people.md
       - Slow motion and hyperlapse: slow-motion.md
       - 3-D video: stereo.md
+      - Black bars and overlays: overlays.md
       - Questions and answers: faq.md
       - Python: python.md
   - How it works: how-it-works.md
