@@ -28,7 +28,7 @@ def excluded_blocks(geometry: FrameGeometry, size: tuple[int, int], config: Moti
     """
     if config.ignore is None and config.track_region is None:
         return None
-    shown, scale = _displayed_size(geometry), max(size) / (2 * geometry.half_long_px)
+    shown, scale = geometry.displayed_size, max(size) / (2 * geometry.half_long_px)
     excluded = _drawn(config.ignore, "--ignore", shown, scale)
     if config.track_region is not None:
         excluded |= 1 - _drawn(config.track_region, "--track-region", shown, scale)
@@ -67,11 +67,6 @@ def _image(file: Path, option: str, shown: tuple[float, float], size: tuple[int,
     if not selected.any():
         raise UsageError(f"{option} {file}: the mask selects nothing; paint the region white")
     return (cv2.resize(selected.astype(np.uint8) * 255, size, interpolation=cv2.INTER_AREA) > 0).astype(np.uint8)
-
-
-def _displayed_size(geometry: FrameGeometry) -> tuple[float, float]:
-    width, height = geometry.width * geometry.pixel_aspect, geometry.height
-    return (height, width) if geometry.lies_on_its_side else (width, height)
 
 
 def _block_centres(geometry: FrameGeometry, size: tuple[int, int]) -> Float:

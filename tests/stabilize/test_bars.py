@@ -19,6 +19,7 @@ from stabilize.handover.footage import Footage
 from stabilize.handover.formats import Wanted, hand_over
 from stabilize.handover.inverse import render_inverse
 from stabilize.handover.maps import steady_map
+from stabilize.motion.regions import excluded_blocks
 from stabilize.path_file import load_path, save_path
 from stabilize.rendering.run import output_size, steady_frames
 from stabilize.rendering.size import planned_size
@@ -209,3 +210,12 @@ def test_the_inverse_restores_the_input(clips, motions, tmp_path, remove_bars):
     render_inverse(probe(tmp_path / "out.mp4"), path, tmp_path / "back.mp4", config, filmed=probe(clips[1]))
     back, given = (lumas(read_frames(file)).astype(int) for file in (tmp_path / "back.mp4", clips[1]))
     assert np.abs(back - given).mean() < 1
+
+
+def test_ignored_regions_refer_to_the_whole_frame(motions):
+    plain, barred = (
+        excluded_blocks(motion.geometry, (WIDTH, HEIGHT), configured(f'motion.ignore="{region}"').motion)
+        for motion, region in zip(motions, ("101,73,48,32", "141,81,48,32"), strict=True)
+    )
+    assert plain.any()
+    np.testing.assert_array_equal(barred, plain)
