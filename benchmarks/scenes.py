@@ -129,7 +129,7 @@ def dirt(image: Image, _: int) -> Image:
     """Dark, soft spots on the lens."""
     rng, shade = np.random.default_rng(1), np.zeros(image.shape[:2], np.uint8)
     for x, y, radius in rng.random((40, 3)):
-        cv2.circle(shade, (int(x * shade.shape[1]), int(y * shade.shape[0])), int(2 + 7 * radius), 170, -1)
+        cv2.circle(shade, (int(x * image.shape[1]), int(y * image.shape[0])), int(2 + 7 * radius), 170, -1)
     return np.asarray(image * (1 - cv2.GaussianBlur(shade, (0, 0), 1.5)[..., None] / 255), np.uint8)
 
 

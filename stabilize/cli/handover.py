@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import asdict
+from dataclasses import asdict, replace
 from enum import StrEnum
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
@@ -70,10 +70,12 @@ def handover(
     from stabilize.cli.progress import progress
     from stabilize.cli.summary import show_warnings
     from stabilize.handover.footage import Footage
-    from stabilize.handover.formats import Wanted, check_wanted, hand_over
+    from stabilize.handover.formats import Wanted, check_wanted, hand_over, whole_frame_targets
     from stabilize.input_files import run_inputs
     from stabilize.pipeline import used_video
 
+    if whole_frame_targets(output) and config.decode.active_area == "auto" and motion is None and path is None:
+        config = replace(config, decode=replace(config.decode, active_area="off"))
     info = used_video(source, config)
     named = [Path(file) for file in (motion, path, choices.file, *run_inputs(source, config, gyro)) if file]
     wanted = Wanted(output, named, overwrite, inverse, trf)

@@ -50,7 +50,7 @@ def coherence(one: Gradients, other: Gradients) -> Float32:
     (x1, y1), (x2, y2) = one.xy, other.xy
     mixed = np.asarray(cv2.addWeighted(x1 * y2, 0.5, y1 * x2, 0.5, 0), np.float32)
     shared = _smaller_eigenvalue(x1 * x2, mixed, y1 * y2)
-    return shared / (np.maximum(one.cornerness, other.cornerness) + np.float32(NOISE_FLOOR))
+    return np.asarray(shared / (np.maximum(one.cornerness, other.cornerness) + NOISE_FLOOR), np.float32)
 
 
 def _smaller_eigenvalue(xx: Float32, xy: Float32, yy: Float32) -> Float32:

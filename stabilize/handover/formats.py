@@ -93,9 +93,14 @@ def check_wanted(wanted: Wanted, video: Path) -> None:
     _check(names, wanted)
 
 
+def whole_frame_targets(targets: Sequence[Path]) -> list[Path]:
+    """The targets for programs that move whole frames, black bars included."""
+    return [target for target in targets if target.suffix.lower() in (".trf", *GYROFLOW)]
+
+
 def hand_over(footage: Footage, wanted: Wanted) -> list[Written]:
     """Write what `check_wanted` has passed. Raises like it, and like the stages."""
-    whole_frames = [target for target in wanted.targets if target.suffix.lower() in (".trf", *GYROFLOW)]
+    whole_frames = whole_frame_targets(wanted.targets)
     if whole_frames and footage.geometry.bars:
         raise UsageError(
             f"{whole_frames[0]}: vid.stab and Gyroflow move whole frames, and the video has black bars: "

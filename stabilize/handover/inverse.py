@@ -9,9 +9,10 @@ from pathlib import Path
 
 import numpy as np
 
+from localfiles import check_distinct
 from stabilize.config import Config
 from stabilize.core import StablePath, WarpField
-from stabilize.errors import InputError, MotionError, UsageError
+from stabilize.errors import InputError, MotionError, UsageError, file_errors
 from stabilize.geometry import NO_BARS, Bars, FrameGeometry, turned_sides
 from stabilize.handover import maps
 from stabilize.parallel import cores, map_in_order
@@ -52,6 +53,8 @@ def render_inverse(
     """
     if with_stereo(edited, config.decode).video.stereo is not None:
         raise UsageError(f"{edited.path}: is 3-D, and --inverse takes one picture: export one eye of the edit")
+    with file_errors():
+        check_distinct([edited.path, None if filmed is None else filmed.path], [target])
     bars = _bars_of_edit(edited, path)
     if not bars:
         _check_shape(edited, path)

@@ -33,7 +33,7 @@ class SceneFilter:
 
     def push(self, view: View) -> list[View]:
         """The views that are decided now. Each view but the first must have its matches."""
-        overlay = self._detector and self._detector.push(view.picture.gray, self._before, view.matches)
+        overlay = None if self._detector is None else self._detector.push(view.picture.gray, self._before, view.matches)
         self._before = view.corners
         self._waiting.append((view, overlay))
         return [self._next()] if len(self._waiting) > self.look_ahead else []

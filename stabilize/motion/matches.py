@@ -33,7 +33,7 @@ def kept_matches(
 
 def _strongest(points: Float32, strength: Float32, size: tuple[int, int]) -> NDArray[np.intp]:
     """Indices, ascending, of the strongest points of every part of a picture of this (width, height)."""
-    part = _part(points * np.array(MATCH_PARTS[::-1], np.float32) / np.array(size, np.float32))
+    part = _part(np.asarray(points * MATCH_PARTS[::-1] / size, np.float64))
     order = np.lexsort((-strength, part))
     rank = np.arange(len(order)) - np.searchsorted(part[order], part[order])
     return np.sort(order[rank < KEPT_MAX // (MATCH_PARTS[0] * MATCH_PARTS[1])])
@@ -51,7 +51,7 @@ def median_residuals(matches: PairMatches, H_next_prev: Float, half_extent: tupl
     return medians.reshape(*MATCH_PARTS, 2)
 
 
-def _part(points: Float | Float32) -> NDArray[np.intp]:
+def _part(points: Float) -> NDArray[np.intp]:
     """The index, row by row, of the part that each point (k, 2) is in; the points are in units of parts."""
     col, row = np.minimum(points.astype(np.intp), (MATCH_PARTS[1] - 1, MATCH_PARTS[0] - 1)).T
     return np.asarray(row * MATCH_PARTS[1] + col)

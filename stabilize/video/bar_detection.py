@@ -59,7 +59,7 @@ class _Lines:
     def edges(self) -> list[int]:
         """Return the lines at which a straight edge leads from black into the image."""
         rising = np.flatnonzero(self.is_black[:-1] & ~self.is_black[1:]) + 1
-        return [int(line) for line in rising if line + self.soft_px < len(self.above) and self._is_straight(line)]
+        return [line for line in rising.tolist() if line + self.soft_px < len(self.above) and self._is_straight(line)]
 
     def _is_straight(self, line: int) -> bool:
         outside, inside = self.above[max(line - 2, 0)], self.above[line + self.soft_px]

@@ -22,7 +22,7 @@ def read_mask_image(file: Path) -> NDArray[np.bool_]:
     with file_errors():
         data = read_bytes(file, PICTURE_BYTES_MAX, "mask image")
     try:
-        with av.open(io.BytesIO(data), options=DECODE_OPTIONS) as container:
+        with av.open(io.BytesIO(data), "r", options=DECODE_OPTIONS) as container:
             rgba = next(container.decode(video=0)).to_ndarray(format="rgba")
     except (av.FFmpegError, ValueError, IndexError, StopIteration) as error:
         raise InputError(f"{file}: not a mask image that can be read; save it as PNG") from error
