@@ -71,7 +71,7 @@ def _from(config: Config, start_s: float, seconds: float) -> Config:
         at_s = round(point.time_s - start_s, 3)
         if not 0 <= at_s < seconds:
             raise UsageError(f"--subject is chosen at {point.time_s:g} s, outside the preview: give --preview no time")
-        motion = replace(motion, subject=f"{point.x_px:g},{point.y_px:g}@{abs(at_s):g}")
+        motion = replace(motion, subject=f"{str(motion.subject).partition('@')[0]}@{abs(at_s):g}")
     path, render = counted_from(config.path, start_s), counted_from(config.render, start_s)
     return replace(config, motion=motion, path=path, render=render)
 

@@ -18,10 +18,12 @@ class SubjectPoint:
     """Where an object is at some time."""
 
     x_px: float
-    """Of the picture as a player shows it."""
+    """In the displayed frame; the centre of the box, if there is one."""
     y_px: float
     time_s: float
     """Since the first frame."""
+    size_px: tuple[float, float] | None = None
+    """Width and height of a box around the object; None for a point."""
 
 
 @positional_fields("long_side flow device mesh reference flat subject", "long_side flow mesh reference")
@@ -104,11 +106,11 @@ class MotionConfig(Settings):
     subject: Annotated[
         Point | None,
         about(
-            "An object that is followed and held steady: a point on it, in the picture as a player shows it, and the "
-            "time in seconds, from which on it is held.",
+            "Track an object through its shot and hold it steady: a point on it, or a box around it (left, top, width, "
+            "height), in the displayed frame, and the time at which it is there, in seconds or as MM:SS.",
             "--subject",
             "px",
-            "X,Y[@TIME]",
+            "X,Y[,W,H][@TIME]",
             "whoever is filmed",
         ),
     ] = None
@@ -120,12 +122,16 @@ class MotionConfig(Settings):
 
     @property
     def subject_point(self) -> SubjectPoint | None:
-        """The point that `subject` names."""
+        """The point or box that `subject` names."""
         if self.subject is None:
             return None
-        place, _, time_s = self.subject.partition("@")
-        x_px, y_px = map(float, place.split(","))
-        return SubjectPoint(x_px, y_px, float(time_s or 0))
+        place, _, clock = self.subject.partition("@")
+        time_s = sum(float(part or 0) * 60.0**power for power, part in enumerate(reversed(clock.split(":"))))
+        x_px, y_px, *size = map(float, place.split(","))
+        if not size:
+            return SubjectPoint(x_px, y_px, time_s)
+        width, height = size
+        return SubjectPoint(x_px + (width - 1) / 2, y_px + (height - 1) / 2, time_s, (width, height))
 
     @property
     def is_undivided(self) -> bool:

@@ -14,11 +14,13 @@ Text: TypeAlias = Annotated[
 Aspect: TypeAlias = Annotated[
     str, Meta(pattern=r"^[1-9]\d{0,4}(\.\d{1,4})?:[1-9]\d{0,4}(\.\d{1,4})?$", examples=["9:16", "2.39:1"])
 ]
+_PLACE, _SIDE = r"\d{1,5}(\.\d{1,4})?", r"[1-9]\d{0,4}(\.\d{1,4})?"
+_TIME = r"\d{1,6}(:[0-5]?\d){0,2}(\.\d{1,6})?"
 Point: TypeAlias = Annotated[
     str,
     Meta(
-        pattern=r"^\d{1,5}(\.\d{1,4})?,\d{1,5}(\.\d{1,4})?(@\d{1,6}(\.\d{1,6})?)?$",
-        examples=["640,200", "640,200@1.5"],
+        pattern=rf"^{_PLACE},{_PLACE}(,{_SIDE},{_SIDE})?(@{_TIME})?$",
+        examples=["640,200", "640,200@1.5", "600,160,80,120@1:23.5"],
     ),
 ]
 ActiveArea: TypeAlias = Annotated[

@@ -28,5 +28,6 @@ def test_the_subject_is_chosen_in_its_own_frame():
     config = previewed(None, "motion.subject=160,90@2.3")
     assert config.part.start_s == pytest.approx(2.3) and config.motion.subject == "160,90@0"
     assert previewed(3, "motion.subject=160,90@2.5").motion.subject == "160,90@0.5"
+    assert previewed(3, "motion.subject=150,80,20,30@0:02.5").motion.subject == "150,80,20,30@0.5"
     with pytest.raises(UsageError, match="outside the preview"):
         previewed(6, "motion.subject=160,90@2.5")

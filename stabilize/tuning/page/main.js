@@ -171,7 +171,7 @@ function changed() {
   }
   const held = controls.get("motion.subject");
   byId("let-go").hidden = !held;
-  byId("subject-text").textContent = held ? `What is at ${held.split("@")[0]} is held steady from ${held.split("@")[1] ?? 0} s on.`
+  byId("subject-text").textContent = held ? `What is at ${held.split("@")[0]} at time ${held.split("@")[1] ?? 0} is held steady throughout its shot.`
     : "Click on something in the filmed picture to hold it steady; or go there by Tab, aim with Shift and the arrows, and press Enter.";
   changes += 1;
   clearTimeout(resting);

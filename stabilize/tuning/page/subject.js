@@ -3,6 +3,12 @@
 const STEP = 0.02, WAYS = { ArrowLeft: [-1, 0], ArrowRight: [1, 0], ArrowUp: [0, -1], ArrowDown: [0, 1] };
 const MARKED_S = 0.1; // before and after the moment at which the subject was chosen
 
+// The setting "x,y[,w,h][@time]" as its numbers: `place` has two or four, and the time may be a clock's.
+function parseSubject(setting) {
+  const [place, clock = "0"] = setting.split("@");
+  return { place: place.split(",").map(Number), seconds: clock.split(":").reduce((sum, part) => 60 * sum + Number(part), 0) };
+}
+
 export class Subject {
   #canvas; #size; #aim = [0.5, 0.5];
 
@@ -27,19 +33,21 @@ export class Subject {
     for (const name of ["focus", "blur"]) canvas.addEventListener(name, moved);
   }
 
-  // `held`: the setting, "x,y@seconds" or null.
+  // `held`: the setting, or null.
   draw(held, seconds) {
     if (this.#canvas.matches(":focus-visible")) this.#ring(this.#aim, "#fff");
     if (!held) return;
-    const [x, y, since = 0] = held.split(/[,@]/).map(Number);
-    if (Math.abs(seconds - since) < MARKED_S) this.#ring([x / this.#size[0], y / this.#size[1]], "#ffd60a");
+    const chosen = parseSubject(held), [x, y, ...box] = chosen.place.map((px, i) => px / this.#size[i % 2]);
+    if (Math.abs(seconds - chosen.seconds) < MARKED_S) this.#ring([x, y], "#ffd60a", box);
   }
 
-  #ring([across, down], colour) {
+  // With a `box`, its width and height, a rectangle whose upper left corner is at the place.
+  #ring([across, down], colour, box = []) {
     const { width, height } = this.#canvas, context = this.#canvas.getContext("2d"), radius = Math.max(width, height) / 40;
     context.resetTransform();
     context.beginPath();
-    context.arc(across * width, down * height, radius, 0, 2 * Math.PI);
+    if (box.length) context.rect(across * width, down * height, box[0] * width, box[1] * height);
+    else context.arc(across * width, down * height, radius, 0, 2 * Math.PI);
     for (const [strokeStyle, lineWidth] of [["#000", radius / 3], [colour, radius / 6]]) Object.assign(context, { strokeStyle, lineWidth }).stroke();
   }
 }
