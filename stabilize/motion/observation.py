@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from dataclasses import dataclass
 
 import numpy as np
@@ -37,6 +38,8 @@ class Followed:
     """How much of each cell of the mesh shows it, 0 to 255; None: its outline is not known."""
     confirmed: bool = True
     """Whether it is known to be a subject; if so, it was one for as long as it has had a share without a break."""
+    backwards: Iterable[Followed] = ()
+    """Replaces what was followed in this frame and in those before it, latest first; computed as it is read, once."""
 
 
 NOTHING = Followed(np.array([1.0, 0, 0, 0]), np.zeros(2), 0.0, 0.0)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
+from dataclasses import replace
 from fractions import Fraction
 from typing import Any
 
@@ -75,6 +76,8 @@ class Records:
             self._pairs.resize(2 * pair, refcheck=False)  # in place: memory that is not yet used costs nothing
         fit = motion.status, motion.model, motion.coverage, motion.residual, motion.H_next_prev
         self._pairs[pair] = (*fit, _followed_row(frame))
+        for earlier, followed in zip(range(pair, -1, -1), frame.followed.backwards, strict=False):
+            self._pairs["followed"][earlier] = _followed_row(replace(frame, followed=followed))
         self._mesh.add(motion.mesh[None])
         self._cover.add(_covers([frame], self._geometry))
         self._match_residual.add((NO_MATCHES if frame.match_residual is None else frame.match_residual)[None])
