@@ -9,7 +9,7 @@ from operator import itemgetter
 from typing import TypeVar
 
 from stabilize.core import FrameGeometry, Motion
-from stabilize.motion.eyes import of_both_eyes
+from stabilize.motion.eyes import of_both_eyes, with_left_subject
 from stabilize.motion.observation import FrameMotion
 from stabilize.motion.parts import in_parts
 from stabilize.motion.records import Heard, collect
@@ -56,7 +56,8 @@ def estimate_motion(
     followed = [_views(eye, config) for eye in _apart(halves)]
     with prefetch(zip(*followed, strict=True), AHEAD_FRAMES) as pairs:
         left, right = _apart(pairs)
-        frames = map(of_both_eyes, measured(_counted(left, progress)), measured(right))
+        join = of_both_eyes if config.subject is None else with_left_subject
+        frames = map(join, measured(_counted(left, progress)), measured(right))
         return collect(frames, geometry, time_base, heard)
 
 

@@ -26,6 +26,11 @@ def of_both_eyes(left: FrameMotion, right: FrameMotion) -> FrameMotion:
     return replace(left, motion=replace(better, H_next_prev=H, mesh=mesh, model=max(better.model, worse.model)))
 
 
+def with_left_subject(left: FrameMotion, right: FrameMotion) -> FrameMotion:
+    """Like `of_both_eyes`, for `--subject`: it is chosen in the left eye, and the right shows something else there."""
+    return replace(of_both_eyes(left, right), followed=left.followed)
+
+
 def _merit(motion: PairMotion) -> tuple[bool, bool, bool, float]:
     """A cut is one where neither eye finds a motion."""
     return motion.status == PairStatus.OK, motion.measured, motion.status == PairStatus.CUT, motion.coverage

@@ -22,7 +22,7 @@ from stabilize.motion.masking import SceneFilter
 from stabilize.motion.matches import kept_matches, median_residuals
 from stabilize.motion.mesh import mesh_shape
 from stabilize.motion.models import median
-from stabilize.motion.observation import Followed, FrameMotion, Observation, PairMatches
+from stabilize.motion.observation import FrameMotion, Observation, PairMatches
 from stabilize.motion.outline import Outliner
 from stabilize.motion.overlays import OVERLAY_LOOK_AHEAD_FRAMES
 from stabilize.motion.pair import FittedPair, PairFit, failed, fit_pair, sharpness
@@ -124,8 +124,9 @@ class MotionStream:
         self._cuts = CutFilter(shape, cuts)
         self._stands = StandFilter(2 / max(picture_size(geometry, config)), stands)
         self._subject = SubjectFollower(geometry.half_extent, time_base, geometry.rotation)
-        self._tracker = None if config.subject_point is None else ObjectTracker(geometry, config.subject_point)
-        self._tracked: deque[Followed] = deque()  # in frames whose motion is not final
+        point = config.subject_point
+        self._tracker = None if point is None else ObjectTracker(geometry, point, backwards=look_ahead_max is None)
+        self._untracked: deque[UInt8] = deque()  # frames whose motion is not final
         net = people_net() if look_ahead_max is None else None  # live video has no time for it
         self._outliner = None if net is None else Outliner(net, geometry.rotation)
         self._half_extent = geometry.half_extent
@@ -142,7 +143,7 @@ class MotionStream:
         one = view if isinstance(view, View) else prepare_view(view)
         self._first_pts = one.pts if self._first_pts is None else self._first_pts
         if self._tracker is not None:
-            self._tracked.append(self._tracker.push(one.picture.gray, self._time_s(one.pts)))
+            self._untracked.append(one.picture.gray)
         if self._outliner is not None:
             self._outliner.see(one.picture.gray)
         if self._last is not None and one.matches is None:
@@ -172,7 +173,8 @@ class MotionStream:
         if self._tracker is None:
             followed = [self._subject.push(frame) for frame in frames]
         else:
-            followed = [replace(frame, followed=self._tracked.popleft()) for frame in frames]
+            tracked = (self._tracker.push(self._untracked.popleft(), self._time_s(f.pts), f.motion) for f in frames)
+            followed = [replace(frame, followed=one) for frame, one in zip(frames, tracked, strict=True)]
         if self._outliner is not None:
             followed = [self._outliner.outlined(frame) for frame in followed]
         return [self._summarised(frame) for frame in followed]

@@ -1,68 +1,97 @@
-"""An object that the user points at: the part of the picture around it is found again in every frame.
+"""The object that `--subject` names, tracked forwards and backwards from that frame to the ends of its shot.
 
-It is compared with what the object has looked like lately, by structure and contrast. That memory is renewed slowly, so
-that the background, which moves behind the object, fades from it, and a turning object does not. While nothing looks
-like the object, it is lost: nothing is learnt then, and it is looked for everywhere.
+The tracker runs after the camera's motion is final, so it knows the cuts and how the background moved. The frames
+before the chosen one wait in temporary files (`frame_stack.py`); `box_track.py` does the tracking.
 """
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from dataclasses import replace
 
-import cv2
 import numpy as np
 
-from stabilize.core import Float, Float32, FrameGeometry, Motion, UInt8
+from stabilize.core import Float, FrameGeometry, Motion, PairMotion, PairStatus, UInt8
 from stabilize.errors import UsageError
+from stabilize.motion.box_track import BoxTrack, Fix
+from stabilize.motion.frame_stack import FrameStack
 from stabilize.motion.observation import NOTHING, Followed
-from stabilize.motion.subject import RECOGNISED_S
 from stabilize.settings import SubjectPoint
 
-PATCH_UNITS = 0.1  # width and height of what is compared: more of it, and a small car is lost to the road behind it
-PATCH_PX_MIN = 24  # fewer pixels look alike everywhere
-REACH_UNITS = 0.2  # from frame to frame, in each direction: a hand that shakes, and what flies past it
-HELD, FOUND = 0.5, 0.7  # correlation from which on it is still the object, and from which on it is so again
-RENEWED_S = 0.3  # in which most of what is remembered is renewed
-TOLD_S = RECOGNISED_S  # for which a subject is out of sight before the path returns to the background
-MIDDLE = 0.2  # standard deviation of the weight of what is compared, in its widths: the object is in the middle
-VARIANCE_MIN = 1.0  # gray levels squared: less is noise
-SHARE_MIN = 0.05  # of the picture, at which a subject counts in full, however small it is
+PATCH_UNITS = 0.1  # side of the box around a point: with a larger one, a small car is lost to the road behind it
+PATCH_GROWTHS = 1.0, 1.5, 2.25  # of that side, tried in turn where the point is on a plain area or an edge
+PATCH_PX_MIN, BOX_PX_MIN = 24, 12  # fewer pixels look alike everywhere; a box is known to hold only the object
+SHARE_MIN = 0.05  # of the frame: later stages take a smaller subject for a doubtful one, but this one was asked for
+TIME_TOLERANCE_S = 1e-6  # of rounding, where the time is exactly that of a frame
+REPORTED_S = 0.3  # shortest stretch without a measured step that the user is told of
+RANGES_MAX = 8  # in one warning
 
 
 class ObjectTracker:
-    """Follows what is at a point of a video of this geometry. Raises UsageError where that lies outside the picture."""
+    """Tracks what is at a point or in a box of a video of this geometry; only forwards without `backwards`.
 
-    def __init__(self, geometry: FrameGeometry, point: SubjectPoint) -> None:
+    Raises UsageError if that lies outside the frame.
+    """
+
+    def __init__(self, geometry: FrameGeometry, point: SubjectPoint, backwards: bool = False) -> None:
         check_point(geometry, point)
-        self._at_unit = point_unit(geometry, point)
-        self._begin_s = point.time_s
-        width, height = geometry.half_extent
-        self._share = max(PATCH_UNITS**2 / (4 * width * height), SHARE_MIN)
-        self._memory: Float32 | None = None
+        self._geometry, self._point = geometry, point
+        self._earlier = FrameStack() if backwards else None
+        self._track: BoxTrack | None = None
+        self._has_begun = False
         self._time_s = 0.0
-        self._is_held = False
+        self._T_px_unit = np.eye(3)
 
-    def push(self, gray: UInt8, time_s: float) -> Followed:
-        """What is followed in the next frame, a picture of any size, at a time since the first one."""
-        if time_s < self._begin_s:
+    def push(self, gray: UInt8, time_s: float, motion: PairMotion | None = None) -> Followed:
+        """The object in the next frame, of any size, at a time since the first; `motion` is the camera's into it."""
+        interval_s, self._time_s = time_s - self._time_s, time_s
+        scale, (x, y) = max(gray.shape) / 2, (np.array(gray.shape[::-1]) - 1) / 2
+        self._T_px_unit = np.array([[scale, 0, x], [0, scale, y], [0, 0, 1]])
+        H_next_prev = None
+        if motion is not None and motion.measured:
+            H_next_prev = self._T_px_unit @ motion.H_next_prev @ np.linalg.inv(self._T_px_unit)
+        if motion is not None and motion.status == PairStatus.CUT:
+            self._track, self._earlier = None, self._earlier and FrameStack()
+        if self._has_begun:
+            return self._in_units(self._track.advance(gray, interval_s, H_next_prev)) if self._track else NOTHING
+        into = np.append(interval_s, np.zeros(9) if H_next_prev is None else H_next_prev)
+        if time_s < self._point.time_s - TIME_TOLERANCE_S:
+            if self._earlier is not None:
+                self._earlier.push(gray, into)
             return NOTHING
-        scale = max(gray.shape) / 2  # px per unit
-        side = 2 * round(max(PATCH_UNITS * scale, PATCH_PX_MIN) / 2) + 1
-        middle = (np.array(gray.shape[::-1]) - 1) / 2
-        before, interval_s, self._time_s = self._at_unit, time_s - self._time_s, time_s
-        if self._memory is None:
-            self._memory = _patch(gray, before * scale + middle, side)
-            self._is_held = True
-            return Followed(NOTHING.step, before, self._share, 0.0)
-        reach = round(REACH_UNITS * scale) if self._is_held else max(gray.shape)
-        at, score = _found(gray, self._memory, before * scale + middle, reach)
-        was_held, self._is_held = self._is_held, score > (HELD if self._is_held else FOUND)
-        if not self._is_held:
-            return replace(NOTHING, centre=before)
-        self._at_unit = (at - middle) / scale
-        self._memory += (1 - np.exp(-interval_s / RENEWED_S)) * (_patch(gray, at, side) - self._memory)
-        step = np.array([1.0, 0, *(self._at_unit - before)]) if was_held else NOTHING.step
-        return Followed(step, self._at_unit, self._share, float(was_held))
+        self._has_begun, self._track = True, self._new_track(gray)
+        first, earlier, self._earlier = self._in_units(self._track.fix), self._earlier, None
+        return first if earlier is None else replace(first, backwards=self._backwards(gray, into, earlier))
+
+    def _new_track(self, gray: UInt8) -> BoxTrack:
+        scale, point = self._T_px_unit[0, 0], self._point
+        centre = point_unit(self._geometry, point)
+        at = centre * scale + self._T_px_unit[:2, 2]
+        if point.size_px is None:
+            side = max(PATCH_UNITS * scale, PATCH_PX_MIN)
+            tracks = [BoxTrack(gray, at, np.full(2, growth * side)) for growth in PATCH_GROWTHS]
+            return next((track for track in tracks if track.is_distinct), tracks[0])
+        corner = replace(point, x_px=point.x_px + point.size_px[0] / 2, y_px=point.y_px + point.size_px[1] / 2)
+        size = 2 * scale * np.abs(point_unit(self._geometry, corner) - centre)
+        return BoxTrack(gray, at, np.maximum(np.minimum(size, gray.shape[::-1]), BOX_PX_MIN))
+
+    def _backwards(self, gray: UInt8, into: Float, earlier: FrameStack) -> Iterator[Followed]:
+        """The object in the chosen frame and in those before it. `into` holds the interval and the camera's motion,
+        zeros if not measured, that lead into a frame.
+        """
+        track = self._new_track(gray)
+        later = track.fix
+        for frame, into_frame in earlier.drain():
+            H_next_prev = into[1:].reshape(3, 3)
+            fix = track.advance(frame, into[0], np.linalg.inv(H_next_prev) if H_next_prev.any() else None)
+            yield self._in_units(replace(later, step=-fix.step, weight=fix.weight))
+            later, into = fix, into_frame
+
+    def _in_units(self, fix: Fix) -> Followed:
+        scale, (width, height) = self._T_px_unit[0, 0], self._geometry.half_extent
+        share = float(np.clip(fix.area / scale**2 / (4 * width * height), SHARE_MIN, 1)) if fix.area else 0.0
+        centre = (fix.at - self._T_px_unit[:2, 2]) / scale
+        return Followed(np.array([1.0, 0, *fix.step / scale]), centre, share, fix.weight)
 
 
 def point_unit(geometry: FrameGeometry, point: SubjectPoint) -> Float:
@@ -80,64 +109,28 @@ def check_point(geometry: FrameGeometry, point: SubjectPoint) -> None:
 
 
 def lost_notes(motion: Motion, point: SubjectPoint) -> tuple[str, ...]:
-    """When the object could not be followed, for the user."""
+    """Warnings that name the times at which the object was not tracked."""
     time_s, subject = motion.timeline.time_s, motion.subject
-    if subject is None or time_s[-1] < point.time_s:
+    chosen = int(np.searchsorted(time_s, point.time_s - TIME_TOLERANCE_S))
+    if chosen == len(time_s):
         return (f"--subject: nothing was followed, for the video ends before {point.time_s:g} s",)
-    is_lost = (subject.weight == 0) & (time_s[:-1] >= point.time_s)
-    gaps = np.ma.clump_unmasked(np.ma.array(is_lost, mask=~is_lost))  # type: ignore[no-untyped-call]
-    times = [(time_s[gap.start], time_s[gap.stop]) for gap in gaps]
-    told = ", ".join(f"{start:.1f} to {stop:.1f} s" for start, stop in times if stop - start > TOLD_S)
-    return (f"the subject was out of sight, and the background was held instead: {told}",) if told else ()
-
-
-def _patch(gray: UInt8, at: Float, side: int) -> Float32:
-    """The square around a point, between pixels."""
-    x, y = map(float, at)
-    return np.asarray(cv2.getRectSubPix(gray, (side, side), (x, y), patchType=cv2.CV_32F), np.float32)
-
-
-def _found(gray: UInt8, memory: Float32, near: Float, reach: int) -> tuple[Float, float]:
-    """Where (2,) the picture within `reach` px of a point is most like the memory, and how much, up to 1."""
-    half = len(memory) // 2
-    centre = np.rint(near).astype(int)
-    size = np.array(gray.shape[::-1])
-    low, high = (centre - reach).clip(0, size - 1), (centre + reach).clip(0, size - 1) + 1
-    around = cv2.copyMakeBorder(gray, half, half, half, half, cv2.BORDER_REPLICATE)
-    part = around[low[1] : high[1] + 2 * half, low[0] : high[0] + 2 * half]
-    scores = _likeness(part.astype(np.float32), memory)
-    y, x = np.unravel_index(int(scores.argmax()), scores.shape)
-    return low + np.array([x, y]) + _peak(scores, int(x), int(y)), float(scores[y, x])
-
-
-def _likeness(picture: Float32, memory: Float32) -> Float32:
-    """How much each square of a picture is like the memory, by what is near its middle: twice the covariance over the
-    sum of both variances (the last two factors of SSIM, Wang et al. 2004), 1 where they are the same.
-
-    Unlike a correlation it tells the object from a faint cloud of its shape.
-    """
-    side = len(memory)
-    half, line = side // 2, cv2.getGaussianKernel(side, side * MIDDLE, cv2.CV_32F)
-    weight = line @ line.T
-
-    def mean(values: Float32) -> Float32:
-        return np.asarray(cv2.sepFilter2D(values, -1, line, line)[half:-half, half:-half])
-
-    picture = picture - picture.mean()  # for the precision of the squares
-    contrast = memory - (weight * memory).sum()
-    covariance = cv2.matchTemplate(picture, weight * contrast, cv2.TM_CCORR)
-    variance = mean(picture**2) - mean(picture) ** 2 + (weight * contrast**2).sum()
-    return np.asarray(2 * covariance / np.maximum(variance, VARIANCE_MIN))
-
-
-def _peak(scores: Float32, x: int, y: int) -> Float:
-    """How far (2,) the top of a parabola through the highest score and its neighbours is from it."""
-
-    def offset(line: Float32, at: int) -> float:
-        if not 0 < at < len(line) - 1:
-            return 0.0
-        before, here, after = map(float, line[at - 1 : at + 2])
-        bend = before - 2 * here + after
-        return 0.5 * (before - after) / bend if bend < 0 else 0.0
-
-    return np.array([offset(scores[y], x), offset(scores[:, x], y)]).clip(-0.5, 0.5)
+    if subject is None or not subject.weight.any():
+        return (
+            f"--subject: nothing could be tracked there at {point.time_s:g} s, so the background was held instead; "
+            "choose a place with more detail, or give a box around the object: X,Y,W,H@TIME",
+        )
+    shot = next(shot for shot in motion.shots if chosen < shot.stop)
+    times, notes = time_s[shot], []
+    is_doubtful = np.concatenate([[False], subject.weight[shot.start : shot.stop - 1] == 0, [False]])
+    gaps = [gap for gap in times[np.flatnonzero(np.diff(is_doubtful))].reshape(-1, 2) if gap[1] - gap[0] > REPORTED_S]
+    if gaps:
+        longest = sorted(sorted(map(tuple, gaps), key=lambda gap: gap[0] - gap[1])[:RANGES_MAX])
+        ranges = ", ".join(f"{start:.1f} to {stop:.1f} s" for start, stop in longest)
+        more = f", and in {len(gaps) - RANGES_MAX} shorter stretches" if len(gaps) > RANGES_MAX else ""
+        notes.append(
+            f"--subject was out of sight or could not be tracked reliably from {ranges}{more}; "
+            "the path follows the background there"
+        )
+    if len(motion.shots) > 1:
+        notes.append(f"--subject is held only in its own shot, from {times[0]:.1f} to {times[-1]:.1f} s")
+    return tuple(notes)
