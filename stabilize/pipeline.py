@@ -336,7 +336,8 @@ def solve_with(
     notes = horizon_notes(config.path, rotation)
     if config.motion.subject_point is not None:
         unused = config.path.solver in ROTATION_SOLVERS or config.render.hyperlapse is not None
-        notes += (NO_SUBJECT,) if unused else lost_notes(motion, config.motion.subject_point)
+        backwards = motion_look_ahead(config) is None
+        notes += (NO_SUBJECT,) if unused else lost_notes(motion, config.motion.subject_point, backwards)
     with timed(seconds, "solve"):
         path = solve(motion, config, progress, rotation, video)
     notes += center_notes(path, config.path, config.render.hyperlapse is not None)

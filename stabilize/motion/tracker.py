@@ -108,8 +108,8 @@ def check_point(geometry: FrameGeometry, point: SubjectPoint) -> None:
         raise UsageError(f"--subject {place} lies outside the picture, which is {shown[0]:.0f}x{shown[1]:.0f}")
 
 
-def lost_notes(motion: Motion, point: SubjectPoint) -> tuple[str, ...]:
-    """Warnings that name the times at which the object was not tracked."""
+def lost_notes(motion: Motion, point: SubjectPoint, backwards: bool = True) -> tuple[str, ...]:
+    """Warnings that name the times at which the object was not tracked; without `backwards`, only later ones."""
     time_s, subject = motion.timeline.time_s, motion.subject
     chosen = int(np.searchsorted(time_s, point.time_s - TIME_TOLERANCE_S))
     if chosen == len(time_s):
@@ -120,6 +120,7 @@ def lost_notes(motion: Motion, point: SubjectPoint) -> tuple[str, ...]:
             "choose a place with more detail, or give a box around the object: X,Y,W,H@TIME",
         )
     shot = next(shot for shot in motion.shots if chosen < shot.stop)
+    shot = shot if backwards else slice(chosen, shot.stop)
     times, notes = time_s[shot], []
     is_doubtful = np.concatenate([[False], subject.weight[shot.start : shot.stop - 1] == 0, [False]])
     gaps = [gap for gap in times[np.flatnonzero(np.diff(is_doubtful))].reshape(-1, 2) if gap[1] - gap[0] > REPORTED_S]

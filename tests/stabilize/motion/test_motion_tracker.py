@@ -137,9 +137,10 @@ def test_it_is_tracked_backwards_too(frame: int) -> None:
 
 
 def test_the_online_solver_knows_nothing_before_the_click() -> None:
-    pictures = ((i, drawn(i)) for i in range(12))
-    subject = estimate_motion(pictures, GEOMETRY, Fraction(1, RATE), clicked(6), look_ahead_max=2).subject
-    assert not subject.weight[:6].any() and subject.weight[6:].all()
+    pictures = ((i, drawn(i)) for i in range(16))
+    motion = estimate_motion(pictures, GEOMETRY, Fraction(1, RATE), clicked(12), look_ahead_max=2)
+    assert not motion.subject.weight[:12].any() and motion.subject.weight[12:].all()
+    assert lost_notes(motion, clicked(12).subject_point, backwards=False) == ()
 
 
 def test_in_stereo_it_is_the_left_eye_that_counts() -> None:
