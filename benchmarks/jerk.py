@@ -107,7 +107,7 @@ def output_jerks(tracks: Sequence[Float], path: StablePath) -> tuple[Float, Floa
 def clicks(videos: Sequence[Path], count: int, seed: int) -> Iterator[tuple[Path, tuple[str, ...]]]:
     """Random places and times, each in another video for as long as there are others."""
     rng = np.random.default_rng(seed)
-    for index in np.resize(rng.permutation(len(videos)), count):
+    for index in np.resize(rng.permutation(len(videos)), count).tolist():
         info = probe(videos[index])
         width, height = turned_size((info.video.width, info.video.height), info.video.rotation)
         x, y, time_s = rng.random(3) * (width, height, 0.95 * duration_s(info))

@@ -83,7 +83,8 @@ class ObjectTracker:
         later = track.fix
         for frame, into_frame in earlier.drain():
             H_next_prev = into[1:].reshape(3, 3)
-            fix = track.advance(frame, into[0], np.linalg.inv(H_next_prev) if H_next_prev.any() else None)
+            H_prev_next = np.asarray(np.linalg.inv(H_next_prev), np.float64) if H_next_prev.any() else None
+            fix = track.advance(frame, into[0], H_prev_next)
             yield self._in_units(replace(later, step=-fix.step, weight=fix.weight))
             later, into = fix, into_frame
 
@@ -103,6 +104,7 @@ def check_point(geometry: FrameGeometry, point: SubjectPoint) -> None:
     """Raises UsageError where the point lies outside the picture."""
     if (np.abs(point_unit(geometry, point)) > geometry.half_extent).any():
         shown, place = geometry.displayed_size, f"{point.x_px:g},{point.y_px:g}"
+        place += "" if point.size_px is None else " (the centre of the box)"
         if point.x_px < shown[0] and point.y_px < shown[1] and geometry.bars:
             raise UsageError(f"--subject {place} lies in a black bar: choose another point, or add --active-area off")
         raise UsageError(f"--subject {place} lies outside the picture, which is {shown[0]:.0f}x{shown[1]:.0f}")
