@@ -124,7 +124,8 @@ def measure(video: Path, settings: tuple[str, ...], motion: Motion | None = None
         with TemporaryDirectory() as folder:
             render(video, path, Path(folder) / "out.mp4", config)
             on_pixels = track_acceleration(Path(folder) / "out.mp4").per_frame_px
-        rendered_px = float(np.nanmax(on_pixels / zoom)) * max(steady_size(path)) / max(filmed_size(path))
+            written = probe(Path(folder) / "out.mp4").video
+        rendered_px = float(np.nanmax(on_pixels / zoom)) * max(written.width, written.height) / max(filmed_size(path))
     worst = float(np.nanmax(jerks(tracks))), float(np.nanmax(after)), int(np.nanargmax(after))
     return Result(video.name, settings, *worst, rendered_px, solution.evidence.notes)
 
