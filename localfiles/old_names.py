@@ -175,8 +175,9 @@ def positional_fields(latest: str, *earlier: str) -> Callable[[type[T]], type[T]
         signature = inspect.signature(create)
         rest = dict(signature.parameters)
         first = [rest.pop(name).replace(kind=inspect.Parameter.POSITIONAL_OR_KEYWORD) for name in ("self", *orders[0])]
-        # Not validated: an optional field may stand before a required one.
-        signature = inspect.Signature([*first, *rest.values()], __validate_parameters__=False)
+        required = max((index for index, one in enumerate(first) if one.default is one.empty), default=0)
+        first[:required] = [one.replace(default=one.empty) for one in first[:required]]  # Python allows no gap
+        signature = signature.replace(parameters=[*first, *rest.values()])
         initialise.__signature__ = signature  # type: ignore[attr-defined]
         kind.__init__ = initialise  # type: ignore[assignment, method-assign]
         kind.__match_args__ = orders[0]  # type: ignore[attr-defined, misc]

@@ -29,7 +29,7 @@ ALLOWED = {  # (file, what it calls): why that reaches no path of a user
     ("stabilize/video/segments.py", "stack.enter_context(pending).open"): "a pending file",
     ("stabilize/nets/download.py", "opener.open"): "a file on the web, to be read",
     ("stabilize/nets/download.py", "part.open"): "what came of a download, in our own folder for weights",
-    ("stabilize/pipeline.py", "VideoWriter"): "ours, which writes into a pending file",
+    ("stabilize/preflight.py", "VideoWriter"): "ours, which writes into a pending file",
     ("stabilize/rendering/run.py", "VideoWriter"): "the same",
     ("stabilize/rendering/side_by_side.py", "VideoWriter"): "the same",
     ("stabilize/handover/inverse.py", "VideoWriter"): "the same",

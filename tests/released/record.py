@@ -65,7 +65,7 @@ def parameters(function: Any) -> str:
         p.replace(annotation=p.empty, default=p.empty if p.default is p.empty else ...)
         for p in inspect.signature(function).parameters.values()
     ]
-    return str(inspect.Signature(bare, __validate_parameters__=False))[1:-1].replace("=Ellipsis", "=").replace(",", "")
+    return str(inspect.Signature(bare))[1:-1].replace("=Ellipsis", "=").replace(",", "")
 
 
 def options(command: Any = None, name: str = "stabilize") -> Iterator[tuple[str, set[str]]]:

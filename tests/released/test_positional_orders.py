@@ -91,3 +91,5 @@ def test_a_report_takes_the_fields_of_the_first_release():
     with pytest.warns(OldNameWarning):
         report = Report("in.mp4", "out.mp4", 90, 2, 0, False, 0.8, 0.7, shake, shake, {}, ("late",))
     assert (report.frames, report.shots, report.mask, report.warnings) == (90, 2, None, ("late",))
+    names = "source target frames shots unmeasured gyro_used crop_kept least_crop_kept shake_before shake_after seconds"
+    assert Report(**{name: getattr(report, name) for name in names.split()}, warnings=("late",)) == report

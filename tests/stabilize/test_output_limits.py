@@ -25,11 +25,11 @@ SLOWEST = ["--slow", "100", "--speed", "0.01"]
 
 
 @pytest.fixture
-def no_decoding(monkeypatch):
+def no_analysis(monkeypatch):
     def fail(*_, **__):
-        pytest.fail("frames were read before the refusal")
+        pytest.fail("the analysis began before the refusal")
 
-    monkeypatch.setattr("stabilize.video.reader.FrameReader.__next__", fail)
+    monkeypatch.setattr("stabilize.pipeline.estimate_motion", fail)
 
 
 def lasting(seconds):
@@ -37,7 +37,7 @@ def lasting(seconds):
     return replace(info, duration_s=seconds, video=replace(info.video, average_rate=Fraction(30), frames=30 * seconds))
 
 
-@pytest.mark.usefixtures("no_decoding")
+@pytest.mark.usefixtures("no_analysis")
 @pytest.mark.parametrize(
     "options, message",
     [
@@ -57,7 +57,7 @@ def test_run_refuses(tmp_path, capsys, options, message, output):
     assert list(tmp_path.iterdir()) == []
 
 
-@pytest.mark.usefixtures("no_decoding")
+@pytest.mark.usefixtures("no_analysis")
 @pytest.mark.parametrize(
     "settings", [["render.size=16384x"], ["render.slow=100", "render.speed=0.01", "render.fps=99"]]
 )
@@ -66,7 +66,7 @@ def test_the_library_refuses(tmp_path, settings):
         stabilize.stabilize_video(CLIP, tmp_path / "out.mp4", with_settings(Config(), settings))
 
 
-@pytest.mark.usefixtures("no_decoding")
+@pytest.mark.usefixtures("no_analysis")
 @pytest.mark.parametrize("output", ["out.mp4", "f%04d.png"])
 def test_the_length_of_the_used_part_is_checked_before_the_analysis(tmp_path, capsys, monkeypatch, output):
     monkeypatch.setattr("stabilize.video.output_limits.FRAMES_MAX", 500)

@@ -59,6 +59,7 @@ def test_every_setting_has_a_control_or_is_left_to_the_command_line() -> None:
     assert left == {
         "part.start_s",
         "part.end_s",
+        "decode.active_area",
         "decode.deinterlace",
         "decode.fps",
         "decode.stereo",
