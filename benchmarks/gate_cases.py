@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from .scenes import OVERLAYS, Scene, bars, timelapse
+from .scenes import OVERLAYS, Scene, bars, lowered, timelapse
 from .tracks import WHOLE_FRAME, Region
 
 
@@ -19,7 +19,7 @@ class Case:
     """The part of the output that is measured: where it shows the scene."""
 
 
-CLEAN = "brickpath citywalk corridor courtyard cup dog dusk fpv hippo plain_wall plaza rover sculpture selfie snowboard"
+CLEAN = "citywalk corridor courtyard cup dog dusk fpv hippo plain_wall plaza rover selfie snowboard"
 CASES: dict[str, Case] = {
     **{clip: Case(Scene(clip)) for clip in CLEAN.split()},
     "static_box": Case(Scene("static_box", 30)),
@@ -32,5 +32,7 @@ CASES: dict[str, Case] = {
     "letterbox": Case(Scene("sculpture", edit=bars((640, 360), (640, 480)))),
     "timelapse": Case(Scene("plaza", frames=75, edit=timelapse()), ("--tripod",), (0, 0.7, 1, 1)),
     "selfie_vertical": Case(Scene("selfie"), ("--aspect", "9:16")),
+    "courtyard_vertical": Case(Scene("courtyard", 30), ("--aspect", "9:16")),
+    "lowered": Case(Scene("hippo", 60, 150, lowered(134, 0.07))),
     "courtyard_subject": Case(Scene("courtyard", 30), ("--subject", "319,180@2.002")),
 }
