@@ -73,6 +73,7 @@ def clip_facts(session: Session, asked: Mapping[str, Any]) -> dict[str, Any]:
         "timeBase": float(video.time_base),
         "origin": info.origin,
         "controls": form.controls(session.config),
+        "masks": form.mask_names(session.config),
         "presets": form.presets(),
         "target": page_text(session.target.name),
         "settingsFile": page_text(_settings_file(session).name),

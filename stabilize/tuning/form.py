@@ -14,7 +14,8 @@ from typing import Any, cast
 from stabilize.config import PRESETS, Config, Entry, entries, json_schema, nested, toml_value, updated, with_preset
 from stabilize.errors import UsageError
 from stabilize.schema import brief
-from stabilize.tuning.text import shell_command
+from stabilize.settings.regions import IMAGE_SUFFIXES, SEPARATOR, split_regions
+from stabilize.tuning.text import page_text, shell_command
 from stabilize.video.containers import default_output
 
 FIRST = (
@@ -32,6 +33,8 @@ FIRST = (
 """Those that matter most, in the page's order."""
 # Which frames there are, and files of this machine, are chosen on the command line alone.
 FIXED_SECTIONS, FIXED = ("part", "decode"), ("gyro.lens", "render.hyperlapse", "encode.overwrite")
+REGIONS = ("motion.ignore", "motion.track_region")
+"""The page sees and changes only their rectangles; mask images of the command line stay."""
 
 
 def controls(config: Config) -> list[dict[str, Any]]:
@@ -39,6 +42,12 @@ def controls(config: Config) -> list[dict[str, Any]]:
     found = {entry.name: entry for entry in _changeable(config)}
     order = [*FIRST, *(name for name in found if name not in FIRST)]
     return [_control(found[name]) for name in order]
+
+
+def mask_names(config: Config) -> dict[str, list[str]]:
+    """The file names of the mask images of each of the REGIONS."""
+    masks = {entry.name: _regions(entry.default, masks=True) for entry in entries(config) if entry.name in REGIONS}
+    return {name: [page_text(Path(file).name) for file in files] for name, files in masks.items()}
 
 
 def presets() -> list[dict[str, Any]]:
@@ -61,7 +70,8 @@ def changed(config: Config, values: Mapping[str, Any]) -> Config:
         choices = known[name].extra["choices"]
         if choices and value is not None and value != known[name].default and value not in list(choices):
             raise UsageError(f"{name} must be one of {', '.join(choices)}, not {brief(value)}")  # and no plug-in
-        config = cast(Config, updated(config, nested(name, value)))
+        whole = _with_masks(known[name], value) if name in REGIONS else value
+        config = cast(Config, updated(config, nested(name, whole)))
     return config
 
 
@@ -88,8 +98,24 @@ def _changeable(config: Config) -> Iterator[Entry]:
             yield entry
 
 
+def _regions(text: str | None, *, masks: bool) -> list[str]:
+    """The mask images of a setting, or its other regions."""
+    return [part for part in split_regions(text) if part.lower().endswith(IMAGE_SUFFIXES) == masks]
+
+
+def _with_masks(entry: Entry, rectangles: Any) -> str | None:
+    """The mask images of a setting, and the rectangles from the page. Raises UsageError if those name a file."""
+    if not isinstance(rectangles, str | None) or _regions(rectangles, masks=True):
+        raise UsageError(
+            f"{entry.name}: the page takes only rectangles X,Y,WIDTH,HEIGHT, not {brief(rectangles)}; "
+            f"give a mask image to `stabilize tune {entry.extra['option']}`"
+        )
+    return SEPARATOR.join([*_regions(entry.default, masks=True), *split_regions(rectangles)]) or None
+
+
 def _control(entry: Entry) -> dict[str, Any]:
-    return {"name": entry.name, "value": entry.default, "option": entry.extra["option"], **_described(entry.name)}
+    value = (SEPARATOR.join(_regions(entry.default, masks=False)) or None) if entry.name in REGIONS else entry.default
+    return {"name": entry.name, "value": value, "option": entry.extra["option"], **_described(entry.name)}
 
 
 def _described(name: str) -> dict[str, Any]:

@@ -6,6 +6,7 @@ import { Log } from "./log.js";
 import { Path } from "./path.js";
 import { Pictures } from "./pictures.js";
 import { Previews } from "./previews.js";
+import { Regions } from "./regions.js";
 import { ask, oneAtATime } from "./server.js";
 import { Steady } from "./steady.js";
 import { Subject } from "./subject.js";
@@ -62,6 +63,7 @@ function draw() {
   const shown = [draft, path].find((one) => one?.has(frame)), field = shown?.field(frame);
   if (shown && !field) return false;
   filmed.draw(bitmap, field, shown?.facts.nodes, clip.rotation);
+  regions.draw();
   subject.draw(controls.get("motion.subject"), secondsOf(frame));
   if (field) steady?.draw(bitmap, field, shown.facts);
   byId("steady").classList.toggle("unknown", !shown);
@@ -173,6 +175,8 @@ function changed() {
   byId("let-go").hidden = !held;
   byId("subject-text").textContent = held ? `What is at ${held.split("@")[0]} at time ${held.split("@")[1] ?? 0} is held steady throughout its shot.`
     : "Click on something in the filmed picture to hold it steady; or go there by Tab, aim with Shift and the arrows, and press Enter.";
+  regions.list();
+  draw();
   changes += 1;
   clearTimeout(resting);
   if (path?.facts.frames >= DRAFT_FRAMES_MIN) solveDraft(); else solve();
@@ -246,6 +250,7 @@ byId("copy").addEventListener("click", () => navigator.clipboard.writeText(byId(
 
 // ---- controls -------------------------------------------------------------------------------------------------------
 const controls = new Controls(byId("controls"), clip.controls, changed, () => secondsOf(frame));
+const regions = new Regions(byId("filmed"), byId("regions"), clip, controls, draw);
 byId("presets").append(...clip.presets.map((one) => button(one.name, `${one.name}: ${one.text}`, () => controls.set(one.values))));
 byId("presets").append(button("▶ preview all", "Preview all presets", () => document.querySelector("input[value=presets]").click()));
 for (const name of ["input", "change"]) byId("nudge").addEventListener(name, compareLog);

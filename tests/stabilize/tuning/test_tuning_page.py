@@ -6,6 +6,7 @@ import base64
 import re
 import subprocess
 import sys
+import tomllib
 from collections.abc import Iterator
 from itertools import islice
 from pathlib import Path
@@ -202,6 +203,36 @@ def test_mouse_and_keys_point_at_the_subject_of_an_upright_clip(browser: Chromiu
         says(browser, "#verdict", "subject")
         browser.drag("#let-go", MIDDLE)
         browser.wait("!command.textContent.includes('--subject')")
+        assert complaints(browser) == []
+        browser.call("Page.navigate", url="about:blank")
+
+
+def test_regions_are_drawn_typed_and_removed_on_an_upright_clip(browser: Chromium, clip: Path, tmp_path: Path) -> None:
+    def tint(x: int, y: int) -> int:
+        png = base64.b64decode(browser.run("filmed.toDataURL()").partition(",")[2])
+        red, green, _ = np.asarray(cv2.imdecode(np.frombuffer(png, np.uint8), cv2.IMREAD_COLOR_RGB))[y, x].tolist()
+        return red - green
+
+    with serving(copy_start(clip, tmp_path / "upright.mp4", FRAMES, 90)) as served:
+        open_page(browser, served)
+        wide = browser.run("filmed.clientWidth / filmed.clientHeight") / (180 / 320)  # it has black bars at its sides
+        plain = tint(100, 240)
+        browser.drag("#filmed", (0.5 + 60 / 180 / wide, 280 / 320), MIDDLE, (0.01, 200 / 320))  # beyond the frame
+        assert "--subject" not in says(browser, "#command", "--ignore 0,200,150,80")
+        assert tint(100, 240) > plain + 30
+        change(browser, "region-kind", "motion.track_region", "change")
+        browser.run("region.focus()")
+        browser.call("Input.insertText", text="0, 0, 100%, 90%")
+        browser.key("Enter", "Enter", 13, "\r")
+        says(browser, "#command", "--track-region 0,0,100%,90%")
+        browser.run("document.querySelector('#save button').click()")
+        says(browser, "#saved", "is written")
+        saved = tomllib.loads((tmp_path / "upright.toml").read_text())["motion"]
+        assert (saved["ignore"], saved["track_region"]) == ("0,200,150,80", "0,0,100%,90%")
+        browser.drag("#regions .keys button", MIDDLE)
+        browser.wait("!command.textContent.includes('--ignore')")
+        browser.drag("#filmed", MIDDLE)
+        assert "--track-region" in says(browser, "#command", "--subject")
         assert complaints(browser) == []
         browser.call("Page.navigate", url="about:blank")
 
