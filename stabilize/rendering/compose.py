@@ -29,6 +29,8 @@ class Composer:
     """How many frames before the source frame it needs; at the start of a shot it gets fewer."""
     after: int = 0
     """How many after it; at the end of a shot it gets fewer."""
+    warnings: Callable[[], tuple[str, ...]] = tuple
+    """Returns the warnings about the frames that it has filled so far."""
 
 
 @dataclass(frozen=True, slots=True)

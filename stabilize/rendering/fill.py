@@ -76,7 +76,7 @@ def fill(window: Window, slot: Slot, path: StablePath, out: Frame, warp: Warp) -
     in_front = [] if people is None else _candidates_of_people(people, field, neighbours)
     if people is None or not in_front:
         known = _lay_neighbours(Layer(own, neighbours, 1 - own.seen), own_share, out, warp)
-        _fill_rest(out, known, 1 - known, warp)
+        fill_rest(out, known, 1 - known, warp)
     else:
         known = _fill_apart(*_layers(people, field, own, in_front, neighbours), own_share, out, warp)
     return np.dstack([own_share, known])
@@ -110,6 +110,7 @@ def _candidates_of_people(people: People, field: WarpField, neighbours: Sequence
 
 
 def _masked(one: Candidate, mask: Float32) -> Candidate:
+    mask = mask if one.mask is None else mask * one.mask
     return replace(one, seen=place(one.source, one.field, one.seen.shape, mask).seen, mask=mask)
 
 
@@ -133,9 +134,9 @@ def _fill_apart(front: Layer, back: Layer, own_share: Float32, out: Frame, warp:
     person = at_nodes(front.own.mask, front.own)
     shown = person * own_share + known - own_share
     guessed = (1 - known) * np.asarray(cv2.GaussianBlur(person * _may_go_on(front), (0, 0), GUESS_NODES), np.float32)
-    _fill_rest(out, shown, guessed / np.maximum(known + guessed, 1e-6), warp)
+    fill_rest(out, shown, guessed / np.maximum(known + guessed, 1e-6), warp)
     covered = _lay_neighbours(back, known + guessed, out, warp)
-    _fill_rest(out, (covered - guessed - shown).clip(0, 1), 1 - covered, warp)
+    fill_rest(out, (covered - guessed - shown).clip(0, 1), 1 - covered, warp)
     return np.asarray((covered - guessed).clip(0, 1), np.float32)
 
 
@@ -160,10 +161,9 @@ def candidates(window: Window, slot: Slot, path: StablePath, own: Place) -> list
     for step in _steps(window.centre.index):
         if 0 <= window.position + step < len(window.frames):
             source = window.frames[window.position + step]
-            field = path.field(source.index, slot.time_s)
-            out.append(
-                Candidate(source, field, place(source, field, (rows, cols)).seen, np.exp(-abs(step) / NEAR_FRAMES))
-            )
+            field, mask = path.field(source.index, slot.time_s), window.scene_mask(source)
+            seen = place(source, field, (rows, cols), mask).seen
+            out.append(Candidate(source, field, seen, np.exp(-abs(step) / NEAR_FRAMES), mask))
     return out
 
 
@@ -184,7 +184,7 @@ def most_useful(neighbours: Sequence[Candidate], missing: Float32, least: float)
     return max(useful, key=lambda pair: pair[0].nearness * pair[1])[0] if useful else None
 
 
-def _fill_rest(out: Frame, known: Float32, share: Float32, warp: Warp) -> None:
+def fill_rest(out: Frame, known: Float32, share: Float32, warp: Warp) -> None:
     """Spread what is `known` (rows, cols), 0 to 1, over a `share` of each node of the picture, in place."""
     rows, cols = known.shape
     planes = []

@@ -4,10 +4,11 @@ from __future__ import annotations
 
 from bisect import bisect_right
 from collections import deque
-from collections.abc import Iterable, Iterator, Sequence
-from dataclasses import dataclass
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from dataclasses import dataclass, field
 from itertools import islice
 
+from stabilize.core import Float32
 from stabilize.rendering.matching import SourceFrame
 
 
@@ -21,6 +22,8 @@ class Window:
     """Of the frame itself among them."""
     following: SourceFrame | None
     """The next frame, of whatever shot; None after the last."""
+    scene_mask: Callable[[SourceFrame], Float32 | None] = field(default=lambda source: None)
+    """1 where the overview of a frame may fill other frames, 0 at its overlays; None: everywhere."""
 
     @property
     def centre(self) -> SourceFrame:

@@ -177,6 +177,14 @@ class RenderConfig(Settings):
             "none",
         ),
     ] = None
+    pin_overlays: Annotated[
+        bool,
+        about(
+            "Keep burnt-in text, logos and dashboards at their place in the frame, and fill the scene behind them "
+            "from neighbouring frames.",
+            "--pin-overlays",
+        ),
+    ] = False
 
     @property
     def has_own_times(self) -> bool:
