@@ -12,8 +12,9 @@ from stabilize.input_files import run_inputs
 from stabilize.path.solvers import check_solver
 from stabilize.rendering.backends import open_backend
 from stabilize.rendering.mask import check_mask
+from stabilize.rendering.pin import check_pinning
 from stabilize.rendering.run import check_networks
-from stabilize.rendering.size import planned_size
+from stabilize.rendering.size import planned_size, planned_window
 from stabilize.settings import Border
 from stabilize.video.open_input import OpenInput
 from stabilize.video.output_limits import check_output_length
@@ -32,6 +33,8 @@ def protect_inputs(
 
 def planned_output(info: MediaInfo, config: Config) -> tuple[tuple[int, int], MediaInfo]:
     """Return the output's size and clock for the used part of a video. Raises UsageError past their limits."""
+    reshaped = config.path.frame == "expand" or any(planned_window(info.video, config.path, config.render))
+    check_pinning(config.render, info.video, reshaped)
     shown = retimed(info, config.render)
     check_output_length(shown, info.video.frames, info.duration_s)
     return planned_size(info.video, config.path, config.render), shown

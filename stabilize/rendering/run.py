@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Generator, Iterable, Iterator, Sequence
 from contextlib import ExitStack, closing
 from dataclasses import dataclass, replace
+from functools import partial
 
 from localfiles.reading import PathLike
 from stabilize.core import StablePath
@@ -20,6 +21,7 @@ from stabilize.rendering.doubles import without_doubles
 from stabilize.rendering.mask import OWN, mask_writer, with_masks
 from stabilize.rendering.matching import Matching, SourceFrame, check_video
 from stabilize.rendering.network_fill import check_fill_net, with_network
+from stabilize.rendering.pin import check_pinning, with_pinned_overlays
 from stabilize.rendering.restore import check_restore, restored
 from stabilize.rendering.schedule import Schedule, Slot, as_filmed, at_even_times, at_own_times, one_after_another
 from stabilize.rendering.size import keeps_bars, kept_size, scaled_geometry, scaled_size, shown_part, window_size
@@ -87,7 +89,7 @@ def render_video(
                         of_masks.write(crop_frame(stereo.joined(eyes) if stereo else eyes[0], coded_size))
                     if progress:
                         progress(done)
-    return (*reading.report.warnings, *notes, *matching.warnings, *writer.warnings)
+    return (*reading.report.warnings, *notes, *matching.warnings, *composer.warnings(), *writer.warnings)
 
 
 def steady_frames(info: MediaInfo, path: StablePath, config: RenderConfig) -> Iterator[Frame]:
@@ -125,7 +127,7 @@ def render_part(
         schedule = _schedule(info, path, config)
         for frame in output_frames(sources, path, warp, composer, schedule, own, size):
             writer.write(frame)
-        return (*reading.report.warnings, *matching.warnings)
+        return (*reading.report.warnings, *matching.warnings, *composer.warnings())
 
 
 def _as_measured(info: MediaInfo, path: StablePath, config: RenderConfig) -> MediaInfo:
@@ -155,6 +157,16 @@ def _sources(
     return sources, without_doubles(sources, path.shots) if config.has_new_pictures else sources
 
 
+def _read_again(  # noqa: PLR0917
+    info: MediaInfo, path: StablePath, config: RenderConfig, framing: Framing | None, first: int, last: int
+) -> Generator[SourceFrame]:
+    """The frames from one index to another, as the composer gets them, from a decoder of their own."""
+    pts, size = path.timeline.pts, (path.geometry.width, path.geometry.height)
+    form = None if framing or size == (info.video.width, info.video.height) else (*size, info.video.layout)
+    with read_frames(info, Span(int(pts[first]) if first else info.span.start, int(pts[last]) + 1), form) as reading:
+        yield from _sources(reading, info, path, config, framing)[1]
+
+
 def _schedule(info: MediaInfo, path: StablePath, config: RenderConfig) -> Schedule:
     if not config.has_own_times:
         return as_filmed
@@ -182,6 +194,9 @@ def _composer(
     stereo, together = info.video.stereo, config.restore == "nafssr"
     alone = replace(config, restore=None) if together else config
     eyes = [_of_one_eye(path, alone) for _ in range(2 if stereo else 1)]  # each remembers things of its own frames
+    if config.pin_overlays:
+        check_pinning(config, info.video, any(path.margin))
+        eyes = [with_pinned_overlays(eyes[0], path, partial(_read_again, info, path, config, framing))]
     eyes = list(map(with_masks, eyes, masks)) or eyes
     if stereo is None:
         return eyes[0] if framing is None else inside_bars(eyes[0], framing)

@@ -21,6 +21,7 @@ POSSIBLE: dict[str, tuple[tuple[Any, ...], str]] = {
     "path.lens_correction": ((0,), "the lens is shown as it is"),
     "path.horizon_deg": ((None,), NO_LOG),
     "render.deblur": ((False,), "the sharp frames after a blurred one come too late"),
+    "render.pin_overlays": ((False,), "the frames that show the scene behind an overlay come too late"),
     "render.restore": ((None,), "the frames after one come too late"),
     "render.fill_net": ((None,), CROPPED),
     "render.no_enlarge": ((False,), "how much will be cropped is not known yet"),
