@@ -58,7 +58,8 @@ def with_pinned_overlays(composer: Composer, path: StablePath, read: ReadFrames)
         if matte is None:
             return None
         hidden = grown(matte, FRINGE_PX).astype(np.float32)
-        return (cv2.resize(hidden, source.overview.shape[::-1], interpolation=cv2.INTER_AREA) == 0).astype(np.float32)
+        small = cv2.resize(hidden, source.overview.shape[::-1], interpolation=cv2.INTER_AREA)
+        return np.asarray(small == 0, np.float32)
 
     def fill(window: Window, slot: Slot, path: StablePath, out: Frame, warp: Warp) -> Float32 | None:
         window = replace(window, scene_mask=scene_mask)
@@ -102,6 +103,7 @@ def _erase(  # noqa: PLR0917
     nodes = np.argwhere((known < 1) & (covered < 1))
     if not len(nodes):
         return
+    fill_rest(out, known, 1 - known, warp)  # or specks of the overlay would remain where two neighbours meet
     rows, cols = nodes[:: -(-len(nodes) // SAMPLES)].T
     own = place(centre, field, node_grid(out.size), window.scene_mask(centre))
     own_luma, neighbours = luma(own), candidates(window, slot, path, own)
@@ -111,7 +113,7 @@ def _erase(  # noqa: PLR0917
     }
     for _ in range(LAYERS_MAX):
         missing = 1 - known[rows, cols]
-        useful = {one: new for one, seen in shown.items() if (new := float((missing * seen).mean())) >= NEW_SHARE_MIN}
+        useful = {one: gain for one, seen in shown.items() if (gain := float((missing * seen).mean())) >= NEW_SHARE_MIN}
         if not useful:
             break
         best = max(useful, key=lambda one: one.nearness * useful[one])
@@ -120,7 +122,7 @@ def _erase(  # noqa: PLR0917
         seen = _shows_scene(mattes.of(best.source), size, on_grid(laid.source_px, grid))
         new = (1 - known) * wanted * seen * on_grid(fit[..., None], grid)[..., 0]
         known = known + new
-        lay(best.source.frame, laid.source_px, new / np.maximum(known, 1e-6), out, warp)
+        lay(best.source.frame, laid.source_px, np.asarray(new / np.maximum(known, 1e-6), np.float32), out, warp)
     fill_rest(out, known, 1 - known, warp)
 
 
