@@ -7,8 +7,10 @@ from pathlib import Path
 from typing import Any
 
 from localfiles import check_target, write_text
+from localfiles.reading import PathLike
 from stabilize.config import Config, to_toml
 from stabilize.errors import UsageError, file_errors
+from stabilize.input_files import run_inputs
 from stabilize.schema import brief
 from stabilize.tuning import form, shown
 from stabilize.tuning.clip import Clip
@@ -29,6 +31,11 @@ class Session:
         self.clip, self.config, self.target, self.put_back = clip, config, target, put_back
         self.pictures = Pictures(clip.info)
         self.rendering: Rendering | None = None
+
+    @property
+    def inputs(self) -> list[PathLike]:
+        """The files that a name typed on the page must not replace."""
+        return run_inputs(self.clip.info.path, self.config, self.clip.gyro)
 
     @property
     def is_writing(self) -> bool:
@@ -134,7 +141,7 @@ def render(session: Session, asked: Mapping[str, Any]) -> dict[str, Any]:
     config, target = session.config_of(asked), session.file_of(asked, session.target)
     overwrite = asked.get("replace") is True
     with file_errors():
-        check_target(target, [session.clip.info.path], overwrite)
+        check_target(target, session.inputs, overwrite)
     if session.rendering is not None and session.is_writing:
         raise UsageError(f"{session.rendering.target.name} is being written: wait for it, or stop it")
     config = form.replacing(config) if overwrite else config
@@ -156,7 +163,7 @@ def save(session: Session, asked: Mapping[str, Any]) -> dict[str, Any]:
         raise UsageError(f"{file.name}: settings are written as .toml")
     text, replace = to_toml(session.config_of(asked)), asked.get("replace") is True
     with file_errors():
-        write_text(file, text, [session.clip.info.path], overwrite=replace)
+        write_text(file, text, session.inputs, overwrite=replace)
     return {"file": page_text(file)}
 
 

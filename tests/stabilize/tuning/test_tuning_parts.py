@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import shlex
 import threading
+from contextlib import closing
 from pathlib import Path
 from typing import Any
 
@@ -20,8 +21,10 @@ from stabilize.cli.options import Choices
 from stabilize.config import Config, entries
 from stabilize.core import Motion
 from stabilize.errors import InputError, UsageError
-from stabilize.tuning import form, pictures
+from stabilize.tuning import answers, form, pictures
 from stabilize.tuning.analysis import Analysis
+from stabilize.tuning.answers import Session
+from stabilize.tuning.clip import Clip
 from stabilize.tuning.excerpt import solve_excerpt
 from stabilize.video.probe import probe
 from tests.stabilize.tuning.conftest import FRAMES, SIZE
@@ -149,3 +152,13 @@ def test_a_damaged_list_of_tuned_clips_is_named_and_kept(tmp_path: Path, text: s
     with pytest.raises(UsageError, match=r"stabilize-tuned\.json"):
         put_back(tmp_path, tmp_path / "b.mp4", {})
     assert (tmp_path / "stabilize-tuned.json").read_text() == text
+
+
+def test_a_name_typed_on_the_page_cannot_replace_the_gyro_log(clip, tmp_path):
+    log = tmp_path / "log.toml"
+    log.write_text("t,gx,gy,gz\n")
+    with closing(Session(Clip(probe(clip), Config(), log), Config(), tmp_path / "out.mp4")) as session:
+        for write in (answers.save, answers.render):
+            with pytest.raises(UsageError, match="is the input"):
+                write(session, {"name": log.name, "replace": True})
+    assert log.read_text() == "t,gx,gy,gz\n"
