@@ -23,12 +23,11 @@ from stabilize.motion.features import Corners
 from stabilize.motion.hypotheses import POINTS_MIN, WEIGHT_MIN, Found, Index, Mask, distances_px
 from stabilize.motion.models import robust_weight
 from stabilize.motion.sources import PointMatches
-from stabilize.motion.view import CellHider, View
+from stabilize.motion.view import CellHider, View, is_another_view
 
 DRIFT_LOOK_AHEAD_FRAMES = 150
 WINDOW_PAIRS, WINDOW_PAIRS_MIN = 2 * DRIFT_LOOK_AHEAD_FRAMES, 10
 UPDATE_PAIRS = 30  # between two decisions
-TRACKED_MIN = 0.15  # fraction of the corners; with fewer matches the view has changed, and the window starts again
 MEASURED_MIN = 0.4  # fraction of the window's pairs in which a cell needs a match
 FIT_SCALES_PX = 8.0, 2.0, 0.5  # of the robust weights, from one round of the split to the next
 LAYERS_MAX = 6  # clouds in perspective make several
@@ -83,11 +82,10 @@ class DriftFilter:
         """The views that are decided now. Each view but the first must have its matches."""
         decided = []
         if self._before is not None and view.matches is not None:
-            pair = CellFlow.of(self._before, view.matches)
-            if np.count_nonzero(pair.strength) < max(TRACKED_MIN * len(self._before.cell), POINTS_MIN):
+            if is_another_view(view.matches):
                 decided = self.finish()
             else:
-                self._window.append(pair)
+                self._window.append(CellFlow.of(self._before, view.matches))
                 self._undecided += 1
         self._before = view.corners
         self._waiting.append(view)

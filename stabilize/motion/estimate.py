@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
+from dataclasses import replace
 from fractions import Fraction
 from itertools import takewhile, tee
 from operator import itemgetter
@@ -43,9 +44,9 @@ def estimate_motion(
     Raises MotionError where there are none, or their times cannot be used.
     """
 
-    def measured(views: Iterable[View]) -> Iterator[FrameMotion]:
+    def measured(views: Iterable[View], of_eye: MotionConfig = config) -> Iterator[FrameMotion]:
         if config.is_undivided:
-            return _final(MotionStream(geometry, time_base, config, keep, look_ahead_max=look_ahead_max), views)
+            return _final(MotionStream(geometry, time_base, of_eye, keep, look_ahead_max=look_ahead_max), views)
         begin = _streams(geometry, time_base, config, keep, look_ahead_max)
         return (frame for _, frame in in_parts(views, begin, time_base))
 
@@ -57,7 +58,7 @@ def estimate_motion(
     with prefetch(zip(*followed, strict=True), AHEAD_FRAMES) as pairs:
         left, right = _apart(pairs)
         join = of_both_eyes if config.subject is None else with_left_subject
-        frames = map(join, measured(_counted(left, progress)), measured(right))
+        frames = map(join, measured(_counted(left, progress)), measured(right, replace(config, subject=None)))
         return collect(frames, geometry, time_base, heard)
 
 

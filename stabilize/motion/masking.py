@@ -12,7 +12,7 @@ from stabilize.fields.coherence import BLOCK_PX
 from stabilize.motion.features import Corners
 from stabilize.motion.overlays import Mask, OverlayDetector
 from stabilize.motion.regions import excluded_blocks
-from stabilize.motion.view import CellHider, View
+from stabilize.motion.view import CellHider, View, is_another_view
 from stabilize.settings import MotionConfig
 
 
@@ -27,26 +27,32 @@ class SceneFilter:
         self.look_ahead = look_ahead if detects else 0
         self._detector = OverlayDetector(geometry.lies_on_its_side, config.reference) if detects else None
         self._excluded = excluded_blocks(geometry, size, config)
-        self._waiting: deque[tuple[View, Mask | None]] = deque()
+        self._waiting: deque[tuple[View, Mask]] = deque()
         self._before: Corners | None = None
-        self._hider = CellHider()
+        self._regions, self._overlays = CellHider(), CellHider()
 
     def push(self, view: View) -> list[View]:
         """The views that are decided now. Each view but the first must have its matches."""
-        overlay = None if self._detector is None else self._detector.push(view.picture.gray, self._before, view.matches)
-        self._before = view.corners
-        self._waiting.append((view, overlay))
-        return [self._next()] if len(self._waiting) > self.look_ahead else []
+        if self._excluded is not None:  # first, so that what the user excludes cannot make the rest an overlay
+            view = self._regions.hide(view, _cells_in(view.corners, self._excluded))
+        if self._detector is None:
+            return [view]
+        before, self._before = self._before, view.corners
+        if before is not None and view.matches is not None and is_another_view(view.matches):
+            decided, before = self.finish(), None  # the overlays of one shot say nothing of the next
+        else:
+            decided = []
+        self._waiting.append((view, self._detector.push(view.picture.gray, before, view.matches)))
+        return [*decided, self._next()] if len(self._waiting) > self.look_ahead else decided
 
     def finish(self) -> list[View]:
-        """The rest, at the end of the video."""
+        """The rest, at the end of the video or of a shot."""
         return [self._next() for _ in range(len(self._waiting))]
 
     def _next(self) -> View:
-        masks = {id(mask): mask for mask in (self._excluded, *(mask for _, mask in self._waiting)) if mask is not None}
+        masks = [mask for mask in {id(mask): mask for _, mask in self._waiting}.values() if mask.any()]
         view, _ = self._waiting.popleft()
-        hidden = [mask for mask in masks.values() if mask.any()]
-        return self._hider.hide(view, _cells_in(view.corners, reduce(np.logical_or, hidden)) if hidden else None)
+        return self._overlays.hide(view, _cells_in(view.corners, reduce(np.logical_or, masks)) if masks else None)
 
 
 def _cells_in(corners: Corners, blocks: Mask) -> Mask:

@@ -49,17 +49,18 @@ class OverlayDetector:
         self._steps: deque[Float32] = deque()  # (cells, 2) of each pair since the reference, px; NaN: not tracked
         self._candidates: Mask = np.zeros((0, 0), bool)  # fixed in the last comparison
         self._overlay: Mask = np.zeros((0, 0), bool)
-        self._area_max = SMALL_AREA
+        self._confirmed: Mask = np.zeros((0, 0), bool)  # by the scene's shake: they stay when the camera calms down
 
     def push(self, gray: UInt8, before: Corners | None, matches: PointMatches | None) -> Mask:
         """The blocks (rows, cols) of `fields.coherence` that are overlay, as far as this frame and earlier ones show.
 
-        `matches` are where the corners of the frame `before` are in this one; both are None for the first frame. The
+        `matches` are where the corners of the frame `before` are in this one. Without either, a new shot begins. The
         result is the same object for as long as it does not change.
         """
         if before is None or matches is None or self._reference is None:
             self._reference = Gradients(gray)
-            self._candidates = self._overlay = np.zeros(block_grid(gray.shape), bool)
+            self._candidates = self._overlay = self._confirmed = np.zeros(block_grid(gray.shape), bool)
+            self._steps.clear()
             return self._overlay
         self._steps.append(_cell_steps(before, matches))
         if len(self._steps) % TEST_FRAMES:
@@ -67,22 +68,23 @@ class OverlayDetector:
         steps = np.array(self._steps).reshape(len(self._steps), *before.grid, 2)
         steps = steps.swapaxes(1, 2) if self._lies_on_its_side else steps
         moved, current = _moved(steps), Gradients(gray)
-        if _is_spread(moved):
-            coherent = coherence(self._reference, current) > COHERENCE_MIN
-            self._update(coherent & ~_amid(moved.T if self._lies_on_its_side else moved, coherent.shape), steps, moved)
-        elif len(self._steps) < BASELINE_FRAMES_MAX:
+        is_spread = _is_spread(moved)
+        if not is_spread and len(self._steps) < BASELINE_FRAMES_MAX:
             return self._overlay
+        coherent = coherence(self._reference, current) > COHERENCE_MIN
+        self._overlay, self._confirmed = self._overlay & coherent, self._confirmed & coherent
+        if is_spread:
+            self._update(coherent & ~_amid(moved.T if self._lies_on_its_side else moved, coherent.shape), steps, moved)
         self._reference = current
         self._steps.clear()
         return self._overlay
 
     def _update(self, coherent: Mask, steps: Float32, moved: Mask) -> None:
         fixed, self._candidates = coherent & self._candidates, coherent
-        area = float(fixed.mean())
-        grows = area > self._area_max and not self._small_only
-        if grows and _reaches_both_sides(moved) and _shakes_as_one(_against_rest(steps, moved)):
-            self._area_max = area + SMALL_AREA  # it stays an overlay when the camera calms down
-        self._overlay = fixed if area <= self._area_max else fixed & self._overlay
+        if (fixed & ~self._confirmed).mean() <= SMALL_AREA:
+            self._overlay = fixed
+        elif not self._small_only and _reaches_both_sides(moved) and _shakes_as_one(_against_rest(steps, moved)):
+            self._overlay = self._confirmed = fixed
 
 
 def _cell_steps(before: Corners, matches: PointMatches) -> Float32:

@@ -11,8 +11,7 @@ from stabilize.core import Float, FrameGeometry, UInt8
 from stabilize.errors import UsageError
 from stabilize.fields.coherence import BLOCK_PX, block_grid
 from stabilize.motion.overlays import Mask
-from stabilize.motion.tracker import point_unit
-from stabilize.settings import MotionConfig, SubjectPoint
+from stabilize.settings import MotionConfig
 from stabilize.settings.regions import Rectangle, parse_regions
 from stabilize.video.mask_image import read_mask_image
 
@@ -78,5 +77,5 @@ def _block_centres(geometry: FrameGeometry, size: tuple[int, int]) -> Float:
 def displayed_px(geometry: FrameGeometry, fractions: Float) -> Float:
     """Points (..., 2), as fractions of the analysed frame's width and height, in pixels of the displayed frame."""
     points_unit = (2 * fractions - 1) * geometry.half_extent
-    origin, *axes = (point_unit(geometry, SubjectPoint(x, y, 0)) for x, y in ((0, 0), (1, 0), (0, 1)))
+    origin, *axes = geometry.displayed_to_unit(np.array([[0.0, 0], [1, 0], [0, 1]]))
     return np.asarray((points_unit - origin) @ np.linalg.inv(np.array(axes) - origin))

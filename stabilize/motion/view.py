@@ -9,7 +9,10 @@ from numpy.typing import NDArray
 
 from stabilize.core import UInt8
 from stabilize.motion.features import Corners
+from stabilize.motion.hypotheses import POINTS_MIN, WEIGHT_MIN
 from stabilize.motion.sources import Picture, PointMatches
+
+TRACKED_MIN = 0.15  # fraction of the corners
 
 
 @dataclass(frozen=True, slots=True)
@@ -23,6 +26,11 @@ class View:
     thumbnail: UInt8
     matches: PointMatches | None = None
     """Where the corners of the view before are in this one, where that was looked for already."""
+
+
+def is_another_view(matches: PointMatches) -> bool:
+    """Whether so few corners of the frame before were found that this one may show something else."""
+    return bool(np.count_nonzero(matches.weight >= WEIGHT_MIN) < max(TRACKED_MIN * len(matches.weight), POINTS_MIN))
 
 
 class CellHider:

@@ -157,3 +157,20 @@ def test_unusable_mask_images_are_refused(tmp_path):
     file.write_text("not an image")
     with pytest.raises(InputError, match="not a mask image"):
         blocks(ignore=str(file))
+
+
+@pytest.mark.parametrize("dashboard_first", [True, False])
+def test_a_dashboard_in_one_shot_does_not_hide_the_ground_of_another(dashboard_first):
+    dashboard = layered(SHAKY, STILL, np.s_[130:])
+    tripod = [frame[:, ::-1].copy() for frame in layered(STILL - 30, 2 * DRIFTING // 3, np.s_[:110])]
+    steps = measured(dashboard + tripod if dashboard_first else tripod + dashboard).H_next_prev
+    alone = measured(tripod).H_next_prev[:, 0, 2].sum()
+    ours = steps[FRAMES:] if dashboard_first else steps[: FRAMES - 1]
+    assert abs(ours[:, 0, 2].sum()) * WIDTH / 2 < abs(alone) * WIDTH / 2 + 3
+
+
+@pytest.mark.parametrize("settings", [{"track_region": "0,65%,100%,35%"}, {"ignore": "0,0,100%,65%"}])
+def test_what_the_user_selects_is_no_overlay(settings):
+    motion = measured(layered(SHAKY, STILL, np.s_[130:]), **settings)
+    assert motion.measured.all()
+    assert errors_px(motion.H_next_prev, STILL).max() < 0.1
