@@ -60,6 +60,12 @@ class Config:
     decode: DecodeConfig = field(default_factory=DecodeConfig)
 
     @property
+    def effective_decode(self) -> DecodeConfig:
+        """The decode settings, without bar detection if a lens profile is given: that describes the whole frame."""
+        detects = self.gyro.lens is not None and self.decode.active_area == "auto"
+        return replace(self.decode, active_area="off") if detects else self.decode
+
+    @property
     def held_path(self) -> PathConfig:
         """Settings of the path: what the user points at is held alone, unless they say otherwise."""
         is_pointed_at = self.motion.subject is not None and self.path.steady == "auto"

@@ -82,7 +82,8 @@ def used_video(source: Source, config: Config) -> MediaInfo:
 
 def decided(info: MediaInfo, config: Config) -> MediaInfo:
     """Return the whole video with its interlacing, stereo layout and active area decided. Raises UsageError."""
-    return with_bars(with_stereo(with_interlacing(info, config.decode), config.decode), config.decode, config.part)
+    decode = config.effective_decode
+    return with_bars(with_stereo(with_interlacing(info, decode), decode), decode, config.part)
 
 
 def measure(
@@ -201,7 +202,7 @@ def render(
     config = config or Config()
     info = used_video(source, config)
     protect_inputs(info, target, config, mask)
-    check_area(info, path.geometry, config.decode)
+    check_area(info, path.geometry, config.decode, config.render.remove_bars)
     shown = retimed(info, config.render)
     total = len(path.timeline) if shown is info else shown.video.frames
     frame_progress = (lambda done: progress("render", min(done, total), total)) if progress else None
@@ -340,12 +341,12 @@ def solve_with(
         notes += (NO_SUBJECT,) if unused else lost_notes(motion, config.motion.subject_point, backwards)
     with timed(seconds, "solve"):
         path = solve(motion, config, progress, rotation, video)
+        residual = None if config.render.hyperlapse else residual_motion(motion, path)
+        notes += () if residual is None else advice(motion, rotation, config, path, residual)
     notes += center_notes(path, config.path, config.render.hyperlapse is not None)
-    notes += area_notes(path.geometry)
+    notes += () if config.render.remove_bars else area_notes(path.geometry)
     max_crop = values_at(config.path.max_crop, path.timeline.time_s)
     support = 1.0 if rotation is not None else motion.support
-    residual = None if config.render.hyperlapse else residual_motion(motion, path)
-    notes += () if residual is None else advice(motion, rotation, config, path, residual)
     subject = subject_shake(path)
     facts = evidence(path, max_crop, motion.unmeasured, rotation is not None, notes, support, subject, residual)
     return Solution(path, facts, seconds)

@@ -9,6 +9,8 @@ from typing import Any
 
 from stabilize.config import Config
 from stabilize.geometry import turned_sides
+from stabilize.motion.regions import excluded_blocks
+from stabilize.motion.stream import picture_size
 from stabilize.rendering.size import planned_size
 from stabilize.rendering.stereo import check_eyes
 from stabilize.video.active_area import area_text, with_bars
@@ -17,7 +19,7 @@ from stabilize.video.containers import TrackPlan, check_tracks, default_output, 
 from stabilize.video.plan import OutputPlan, plan_output
 from stabilize.video.probe import MediaInfo, Track, VideoInfo
 from stabilize.video.retimed import retimed
-from stabilize.video.stereo import with_stereo
+from stabilize.video.stereo import one_eye, with_stereo
 
 LARGER = "the output will be larger than that, by as much as the path needs to show all frames whole"
 
@@ -45,7 +47,9 @@ class Plan:
 def plan(info: MediaInfo, target: Path | None, config: Config) -> Plan:
     """Plan the output. Raises UsageError for settings that the video or the container does not allow."""
     target = target or default_output(info.path, config.encode.codec)
-    info = with_bars(with_stereo(info, config.decode), config.decode, config.part)
+    info = with_bars(with_stereo(info, config.decode), config.effective_decode, config.part)
+    eye = one_eye(info.video).geometry
+    excluded_blocks(eye, picture_size(eye, config.motion), config.motion)  # refuses regions that do not fit
     check_eyes(config.render, info.video)
     size = planned_size(info.video, config.path, config.render)
     output = plan_output(retimed(info, config.render), target, config.encode, size)

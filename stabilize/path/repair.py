@@ -27,6 +27,7 @@ Mask = NDArray[np.bool_]
 JERK_UNITS = 1 / 320  # by which the output must exceed the input: 1 px at a long side of 640
 NEARBY_S = 0.25  # before and after a frame: a jerk of the input in this time hides one of the output
 STRETCH_S = 0.2  # before and after a jerk, in which a suspect is left out
+ROUNDS = 2  # solves without a suspect: in all stretches, then in those where that helped
 REPAIRED = 0.5  # fraction of the excess jerk that may remain
 
 
@@ -62,7 +63,9 @@ def repaired_path(sources: Sources, path: SolvedPath, solve: Callable[[Sources],
         if leave_out is _without_mesh:  # spares a solve wherever it is too small to be the cause
             parts = [part for part in parts if _mesh_jerk(sources.motion, part) >= best.excess[part].max()]
         with suppress(SolveError):
-            while parts:
+            for _ in range(ROUNDS):
+                if not parts:
+                    break
                 fewer = leave_out(best.sources, _frames_of(parts, len(timeline)))
                 trial = checked(fewer, solve(fewer))
                 helped = [part for part in parts if trial.excess[part].sum() <= REPAIRED * best.excess[part].sum()]

@@ -27,7 +27,7 @@ WIDE_BAR_PX, LIT_FRACTION = 16, 0.6  # a narrower bar may be mostly rim, and sub
 
 
 @dataclass(frozen=True, slots=True)
-class Framing:
+class BarLayout:
     """Where the active area is in the input and in the output."""
 
     input_bars: Bars
@@ -65,7 +65,7 @@ class ActiveAreas:
     Detection sees only a sample of the frames, so this notes when the image spreads into bars that were black.
     """
 
-    def __init__(self, decoded: Matching, framing: Framing) -> None:
+    def __init__(self, decoded: Matching, framing: BarLayout) -> None:
         self._decoded, self._framing = decoded, framing
         self._was_black = False
         self._lit_s: list[float] = []  # the first and the last time
@@ -103,10 +103,10 @@ def _limits(area: slice, rim: tuple[int, ...], length: int, shift: int) -> tuple
     return -(-(area.start - rim[0]) >> shift), area.start >> shift, stop, max(end, stop)
 
 
-def framing_of(geometry: FrameGeometry, layout: PixelLayout, size: Size, keeps_bars: bool) -> Framing:
+def bar_layout(geometry: FrameGeometry, layout: PixelLayout, size: Size, keeps_bars: bool) -> BarLayout:
     """Return the framing for frames that are scaled to `size`: whole frames if the bars are kept, else their area."""
     bars = scaled_bars(geometry, size, layout) if keeps_bars else NO_BARS
-    return Framing(geometry.bars, bars.inner_size(size), bars)
+    return BarLayout(geometry.bars, bars.inner_size(size), bars)
 
 
 def scaled_bars(geometry: FrameGeometry, size: Size, layout: PixelLayout) -> Bars:
@@ -122,7 +122,7 @@ def scaled_bars(geometry: FrameGeometry, size: Size, layout: PixelLayout) -> Bar
     return scaled if min(scaled.inner_size(size)) > 0 else NO_BARS
 
 
-def inside_bars(composer: Composer, framing: Framing) -> Composer:
+def inside_bars(composer: Composer, framing: BarLayout) -> Composer:
     """Return a composer of whole frames from one of the active area. Its sources are those of `ActiveAreas`."""
 
     def fill(window: Window, slot: Slot, path: StablePath, out: Frame, warp: Warp) -> None:

@@ -13,7 +13,7 @@ from stabilize.errors import MotionError
 from stabilize.parallel import cores, map_in_order, prefetch
 from stabilize.progress import FrameProgress
 from stabilize.rendering.backends import Warp, open_backend
-from stabilize.rendering.bars import ActiveAreas, Framing, framing_of, inside_bars, padded_mask
+from stabilize.rendering.bars import ActiveAreas, BarLayout, bar_layout, inside_bars, padded_mask
 from stabilize.rendering.between import check_between, with_between
 from stabilize.rendering.compose import COMPOSERS, Composer
 from stabilize.rendering.deblur import deblurred
@@ -146,7 +146,7 @@ def _as_measured(info: MediaInfo, path: StablePath, config: RenderConfig) -> Med
 
 
 def _sources(
-    frames: Iterable[Frame], info: MediaInfo, path: StablePath, config: RenderConfig, framing: Framing | None
+    frames: Iterable[Frame], info: MediaInfo, path: StablePath, config: RenderConfig, framing: BarLayout | None
 ) -> tuple[Matching | ActiveAreas, Iterable[SourceFrame]]:
     """What places frames on the path, and those that the output is made of."""
     timeline = path.timeline
@@ -158,7 +158,7 @@ def _sources(
 
 
 def _read_again(  # noqa: PLR0917
-    info: MediaInfo, path: StablePath, config: RenderConfig, framing: Framing | None, first: int, last: int
+    info: MediaInfo, path: StablePath, config: RenderConfig, framing: BarLayout | None, first: int, last: int
 ) -> Generator[SourceFrame]:
     """The frames from one index to another, as the composer gets them, from a decoder of their own."""
     pts, size = path.timeline.pts, (path.geometry.width, path.geometry.height)
@@ -186,7 +186,7 @@ def _composer(
     info: MediaInfo,
     path: StablePath,
     config: RenderConfig,
-    framing: Framing | None,
+    framing: BarLayout | None,
     masks: Sequence[dict[int, Frame]] = (),
 ) -> Composer:
     """Of whole frames. It leaves the masks of each eye in `masks`, if there are any."""
@@ -229,7 +229,7 @@ class _Scaled:
     """For frames of that scale."""
     form: FrameFormat | None = None
     """In which frames are read; None: that of the video."""
-    framing: Framing | None = None
+    framing: BarLayout | None = None
     """How their active area is cropped and scaled; None: they have no bars."""
 
 
@@ -239,7 +239,7 @@ def _scaled(info: MediaInfo, path: StablePath, config: RenderConfig) -> _Scaled:
     video = shown_part(within(info, geometry.bars).video, with_bars)
     window = path.margin if min(path.margin) < 0 else (0, 0)
     size, shown = scaled_size(video, config, window), window_size(video, config, window)
-    framing = framing_of(geometry, video.layout, size, with_bars) if geometry.bars else None
+    framing = bar_layout(geometry, video.layout, size, with_bars) if geometry.bars else None
     area_size, form = size if framing is None else framing.area_size, None
     if area_size != (geometry.width, geometry.height):
         path = path.resized(scaled_geometry(geometry, area_size))

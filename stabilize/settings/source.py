@@ -83,7 +83,7 @@ class DecodeConfig(Settings):
         ActiveArea,
         about(
             "The part of the frame inside black bars, which is stabilised: auto detects it, off uses the whole frame, "
-            "and X,Y,WIDTH,HEIGHT gives it in pixels of the displayed frame.",
+            "and X,Y,WIDTH,HEIGHT gives it in stored pixels, after the display rotation.",
             "--active-area",
             metavar="AREA",
         ),

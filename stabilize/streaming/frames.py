@@ -26,7 +26,7 @@ from stabilize.online import OnlinePath, SteadyFrame, frames_ahead
 from stabilize.parallel import prefetch
 from stabilize.path.similarity import SimilarityPath
 from stabilize.rendering.backends import Warp, open_backend
-from stabilize.rendering.bars import Framing, framing_of
+from stabilize.rendering.bars import BarLayout, bar_layout
 from stabilize.rendering.size import keeps_bars, reframed, scaled_geometry
 from stabilize.streaming.turns import Turns
 from stabilize.video.active_area import active_part, given_bars
@@ -88,7 +88,7 @@ def steady_frames(
         geometry = whole.inside(given_bars(config.decode, whole, first.layout) if bars is None else bars)
         with_bars = keeps_bars(reframed(geometry, config.path), config.render)
         scaled = size or (own_size if with_bars else (geometry.width, geometry.height))
-        framing = framing_of(geometry, first.layout, scaled, with_bars)
+        framing = bar_layout(geometry, first.layout, scaled, with_bars)
         shown = geometry if size is None else scaled_geometry(geometry, framing.area_size)
         waiting: deque[_Waiting] = deque()  # the first stage appends to it, the third takes them out
         views = _views(part, gray, picture_size(geometry, config.motion), waiting, framing)
@@ -118,7 +118,7 @@ def _numbered(time_base: Fraction) -> Callable[[Frame], tuple[tuple[int, int], i
 
 
 def _views(
-    frames: Iterable[Frame], gray: Gray, size: tuple[int, int], waiting: deque[_Waiting], framing: Framing
+    frames: Iterable[Frame], gray: Gray, size: tuple[int, int], waiting: deque[_Waiting], framing: BarLayout
 ) -> Iterator[View]:
     """Small pictures of frames; the frames themselves wait in the size in which they will be shown."""
     for frame in frames:
@@ -155,7 +155,7 @@ def _decided(  # noqa: PLR0917
         yield waiting.popleft(), path.next()
 
 
-def _rendered(waiting: _Waiting, path: SimilarityPath, size: tuple[int, int], warp: Warp, framing: Framing) -> Frame:
+def _rendered(waiting: _Waiting, path: SimilarityPath, size: tuple[int, int], warp: Warp, framing: BarLayout) -> Frame:
     frame = waiting.area
     out = plain_frame(frame.layout, *size, frame.pts)
     warp(frame, path.field(0, 0.0), active_part(out, framing.output_bars))

@@ -60,7 +60,7 @@ def relay(feed: Feed, target: PathLike, config: Config, report: Callable[[Passed
     info = opened.input.info
     # Bars are detected only in a complete file: the first frames of a stream say too little about the later ones.
     is_given = config.decode.active_area != "auto"
-    info = with_bars(info, config.decode, config.part) if is_given or info.size_bytes else info
+    info = with_bars(info, config.effective_decode, config.part) if is_given or info.size_bytes else info
     video, geometry = planned_part(info.video, config.path, config.render), info.video.geometry
     if config.render.remove_bars and not (is_given or info.size_bytes):
         raise UsageError("--remove-bars: bars are not detected in a stream; give --active-area X,Y,WIDTH,HEIGHT")

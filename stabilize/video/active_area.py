@@ -66,8 +66,10 @@ def given_bars(config: DecodeConfig, whole: FrameGeometry, layout: PixelLayout) 
     return aligned(Bars(sides), (whole.width, whole.height), layout)
 
 
-def check_area(info: MediaInfo, measured: FrameGeometry, config: DecodeConfig) -> None:
-    """Raise UsageError if the settings name another active area than a saved motion or path has."""
+def check_area(info: MediaInfo, measured: FrameGeometry, config: DecodeConfig, remove_bars: bool = False) -> None:
+    """Raise UsageError if the settings need another active area than a saved motion or path has."""
+    if remove_bars and info.video.geometry.bars and not measured.bars:
+        raise UsageError("--remove-bars: the motion was measured on whole frames; analyse the video again")
     if config.active_area != "auto" and info.video.geometry.bars.sides != measured.bars.sides:
         area = f"the area {area_text(measured)}" if measured.bars else "whole frames"
         raise UsageError(

@@ -219,3 +219,14 @@ def test_ignored_regions_refer_to_the_whole_frame(motions):
     )
     assert plain.any()
     np.testing.assert_array_equal(barred, plain)
+
+
+def test_bars_are_not_removed_by_a_path_of_whole_frames(clips, tmp_path):
+    path = pipeline.solve(pipeline.analyse(clips[1], configured("decode.active_area=off")))
+    with pytest.raises(UsageError, match="measured on whole frames"):
+        pipeline.render(clips[1], path, tmp_path / "out.mp4", configured("render.remove_bars=true"))
+
+
+def test_a_lens_profile_is_of_the_whole_frame(clips):
+    assert pipeline.used_video(clips[1], Config()).video.geometry.bars
+    assert not pipeline.used_video(clips[1], configured("gyro.lens=lens.json")).video.geometry.bars
