@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import hashlib
 import os
+import re
 from contextlib import suppress
 from pathlib import Path
 
@@ -32,6 +33,7 @@ from stabilize.video.probe import MediaInfo
 
 FOLDER_VARIABLE = "STABILIZE_MOTIONS"
 BYTES_MAX = 1 << 30  # of all files; those that were not used for longest go first
+OWN_NAME = re.compile(r"[0-9a-f]{32}\.npz")  # the folder may also hold files of the user
 KNOWN = ("klt", "dis")  # flows that depend on nothing but this program
 CODE = Path(__file__).parent
 LIBRARIES = (av, cv2, np, scipy)
@@ -96,7 +98,8 @@ def _keep(motion: Motion, file: Path) -> None:
     file.parent.mkdir(parents=True, exist_ok=True)
     save_motion(motion, file)
     total = 0
-    for other in sorted(file.parent.glob("*.npz"), key=lambda one: one.stat().st_mtime, reverse=True):
+    own = (other for other in file.parent.iterdir() if OWN_NAME.fullmatch(other.name))
+    for other in sorted(own, key=lambda one: one.stat().st_mtime, reverse=True):
         total += other.stat().st_size
         if total > BYTES_MAX and other != file:
             other.unlink()

@@ -80,3 +80,13 @@ def test_a_file_that_appears_meanwhile_is_not_replaced(
         assert run(solve) == 4 and path.read_text() == "of another program"
         assert run([*solve, "--overwrite"]) == 0 and len(load_path(path)[0].timeline) == 12
     assert sorted(file.suffix for file in tmp_path.iterdir()) == [".mp4", ".npz", ".npz"]
+
+
+def test_the_cache_counts_and_evicts_only_its_own_files(tmp_path, monkeypatch):
+    monkeypatch.setattr(kept_motions, "save_motion", lambda _, file: file.write_bytes(b"12"))
+    monkeypatch.setattr(kept_motions, "BYTES_MAX", 4)
+    (tmp_path / "mine.npz").write_bytes(bytes(100))
+    for digit in "abc":
+        kept_motions._keep(None, tmp_path / f"{digit * 32}.npz")
+    assert (tmp_path / "mine.npz").exists() and (tmp_path / f"{'c' * 32}.npz").exists()
+    assert len(list(tmp_path.glob("*.npz"))) == 3
