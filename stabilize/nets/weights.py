@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import hashlib
 import io
+import itertools
 import lzma
 import os
 import pickle
@@ -119,6 +120,7 @@ def by_hand(entry: Checkpoint, origin: Page | Trained) -> str:
 def store(entry: Checkpoint, file: Path, *, exact: bool) -> str | None:
     """Copy a checkpoint into the folder, out of its archive if `file` is that. Replaces an earlier one.
 
+    Earlier weights that are not the published ones may be trained, and are kept (`backups`).
     Returns how it differs from the published one, None if it does not. With `exact` that is an InputError, and nothing
     is stored. Raises InputError and OutputError for files that cannot be read and written.
     """
@@ -132,10 +134,26 @@ def store(entry: Checkpoint, file: Path, *, exact: bool) -> str | None:
             raise InputError(f"{entry.name}: not the published file, and not stored: {difference}")
         target = make_folder() / f"{entry.name}.pth"
         check_files([file], [target, _hash_file(target)], overwrite=True)
+        _back_up(entry, target, data)
         write_bytes(target, data, overwrite=True)
         line = f"{hashlib.sha256(data).hexdigest()}  {target.name}\n"  # as sha256sum writes and checks it
         write_text(_hash_file(target), line, overwrite=True)
     return difference
+
+
+def backups(entry: Checkpoint) -> set[Path]:
+    """Return the files in which `store` has kept earlier weights of a checkpoint."""
+    return set(folder().glob(f"{entry.name}.backup*.pth")) if os.path.isdir(folder()) else set()
+
+
+def _back_up(entry: Checkpoint, file: Path, replacement: bytes) -> None:
+    """Copy a stored checkpoint to an unused name, unless replacing it loses nothing."""
+    if not file.is_file() or (data := read_bytes(file, MAX_BYTES, "checkpoint")) == replacement:
+        return
+    if (entry.sha256 or entry.git_blob) and entry.difference(data) is None:  # can be fetched again
+        return
+    names = (file.with_name(f"{file.stem}.backup{number}.pth") for number in itertools.count(1))
+    write_bytes(next(name for name in names if not os.path.lexists(name)), data)
 
 
 def _unpacked(entry: Checkpoint, file: Path, data: bytes) -> bytes:

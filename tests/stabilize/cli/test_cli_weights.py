@@ -62,3 +62,13 @@ def test_what_cannot_be_done_says_what_to_do(cli, home, words, code, message):
     done = cli("weights", *words)
     assert done.code == code and message in done.err and done.out == ""
     assert not home.exists() or not any(home.iterdir())
+
+
+def test_replaced_trained_weights_are_kept(cli, home, own):
+    name = "dvs"  # is published, but also what `train path` makes
+    for content in (b"\x80 one", b"\x80 one", b"\x80 two", b"\x80 three"):
+        own.write_bytes(content)
+        done = cli("weights", "import", name, own)
+    assert done.code == 0 and f"kept as {home / name}.backup2.pth" in done.err
+    stored = {file.name.removeprefix(name): file.read_bytes()[2:] for file in home.glob("*.pth")}
+    assert stored == {".backup1.pth": b"one", ".backup2.pth": b"two", ".pth": b"three"}
