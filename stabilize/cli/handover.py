@@ -9,12 +9,11 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from localfiles import check_distinct
 from localfiles.terminal import say, say_json
 from stabilize.cli import saved
 from stabilize.cli.commands import Gyro, Input, Json, MotionInput, Overwrite, PathInput, Quiet, require_video
 from stabilize.cli.options import Choices, with_settings_options
-from stabilize.errors import UsageError, file_errors
+from stabilize.errors import UsageError
 from stabilize.parallel import prepare_process
 
 if TYPE_CHECKING:
@@ -80,8 +79,6 @@ def handover(
     named = [Path(file) for file in (motion, path, choices.file, *run_inputs(source, config, gyro)) if file]
     wanted = Wanted(output, named, overwrite, inverse, trf)
     check_wanted(wanted, info.path)
-    with file_errors():
-        check_distinct(named, [file for target in output for file in _files_of(target)])
     prepare_process()
     with progress(not (quiet or as_json)) as step:
         loaded = None if motion is None else saved.motion_of(motion, info, config, step)
@@ -95,17 +92,6 @@ def handover(
     for one in () if quiet else written:
         _show(one)
     show_warnings(warnings)
-
-
-def _files_of(target: Path) -> list[Path]:
-    """Return the files that writing a target may create or replace, as far as they are known before the analysis."""
-    from stabilize.handover.stmap import ENCODERS
-    from stabilize.video.pictures import sequence_outputs
-
-    suffix = target.suffix.lower()
-    if suffix in ENCODERS:
-        return sequence_outputs(target)
-    return [target, target.with_suffix(".gyroflow.gcsv")] if suffix == ".gyroflow" else [target]
 
 
 def _show(one: Written) -> None:

@@ -8,12 +8,12 @@ from pathlib import Path
 from typing import Literal
 
 from gyro.readers import SIDE_FILES
-from localfiles import check_target, write_bytes
+from localfiles import check_distinct, check_target, write_bytes
 from stabilize.errors import UsageError, file_errors
 from stabilize.handover import otio, stmap, tables, tracking, trf, vidstab
 from stabilize.handover.footage import Footage
 from stabilize.handover.gyroflow import gyroflow_files
-from stabilize.video.pictures import PLACEHOLDER
+from stabilize.video.pictures import PLACEHOLDER, sequence_outputs
 
 
 @dataclass(frozen=True, slots=True)
@@ -83,14 +83,20 @@ def check_wanted(wanted: Wanted, video: Path) -> None:
         raise UsageError("--trf has no effect here: add -o FILE.trf")
     if ".otio" in suffixes:
         otio.check_library()
-    if len({name.absolute() for name in names}) < len(names):
-        raise UsageError("two outputs have the same name: give each once")
+    with file_errors():
+        check_distinct(wanted.inputs, names)
     logs = {f"{video.stem}{ending}".lower() for ending in SIDE_FILES}
     for name in names:
         if name.name.lower() in logs and name.parent.resolve() == video.parent.resolve():
             other = f"{video.stem}_steady{name.suffix}"
             raise UsageError(f"{name}: is where the video's gyroscope log is looked for: choose a name like {other}")
-    _check(names, wanted)
+    # Which later STmaps are written, and so must not exist, is known only with the frames.
+    later = {name for target in wanted.targets if _is_stmap(target) for name in _first_names(target)[1:]}
+    _check((name for name in names if name not in later), wanted)
+
+
+def _is_stmap(target: Path) -> bool:
+    return target.suffix.lower() in stmap.ENCODERS
 
 
 def whole_frame_targets(targets: Sequence[Path]) -> list[Path]:
@@ -112,7 +118,7 @@ def hand_over(footage: Footage, wanted: Wanted) -> list[Written]:
 
 
 def _first_names(target: Path) -> list[Path]:
-    """The files of a target that are known before the video is read."""
+    """The files that a target may create or replace, as far as they are known before the video is read."""
     suffix = target.suffix.lower()
     if suffix not in SUFFIXES:
         raise UsageError(f"{target}: the end of the name says what is written: {', '.join(SUFFIXES)}")
@@ -120,7 +126,7 @@ def _first_names(target: Path) -> list[Path]:
         return [target.with_suffix(".gyroflow.gcsv"), target] if suffix == ".gyroflow" else [target]
     if len(PLACEHOLDER.findall(target.name)) != 1:
         raise UsageError(f"{target}: each frame has an STmap of its own: give a name like stmap.%04d{suffix}")
-    return [stmap.numbered(target, 1)]
+    return sequence_outputs(target)
 
 
 def _write_target(footage: Footage, target: Path, wanted: Wanted) -> Written:

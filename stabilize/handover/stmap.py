@@ -16,15 +16,10 @@ from stabilize.errors import OutputError
 from stabilize.handover.footage import Footage
 from stabilize.handover.maps import at_pixels, filmed_size, inverse_map, steady_map, steady_size
 from stabilize.parallel import cores, map_in_order
-from stabilize.video.pictures import PLACEHOLDER
+from stabilize.video.pictures import numbered
 
 WORKERS_MAX = 4  # each holds several pictures of floats
 PNG_MAX = 0xFFFF
-
-
-def numbered(pattern: Path, number: int) -> Path:
-    """The name of one of several pictures."""
-    return pattern.with_name(PLACEHOLDER.sub(lambda found: found[0] % number, pattern.name))
 
 
 def stmap_names(footage: Footage, pattern: Path) -> list[Path]:

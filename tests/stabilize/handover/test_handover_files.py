@@ -208,7 +208,7 @@ def test_the_log_for_gyroflow_turns_as_the_picture_does(handheld: Path, tmp_path
         ("--trf text", 2, "no effect"),
         ("--set decode.stereo=sbs", 2, "two eyes"),
         ("--set render.hyperlapse=4", 2, "hyperlapse"),
-        ("-o a.nk", 2, "same name"),
+        ("-o a.nk", 2, "two outputs would both be written"),
         ("-o clip.csv -y", 2, "log is looked for"),
         ("-o mine.py", 4, "already exists"),
         ("-o no/%d.png", 4, "folder does not exist"),
