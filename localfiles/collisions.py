@@ -34,7 +34,7 @@ def check_distinct(inputs: Iterable[File], outputs: Iterable[File]) -> None:
     """
     written: dict[_Place, list[PathLike | int]] = {}
     for output in (file for file in outputs if file is not None):
-        for place in set(_places(output)):
+        for place in set(places_of(output)):
             if (other := _same_among(written.get(place, ()), output, place)) is not None:
                 raise SameFileError(
                     f"{_name(output)}: two outputs would both be written to this file{_alias(other, output)}; "
@@ -42,15 +42,15 @@ def check_distinct(inputs: Iterable[File], outputs: Iterable[File]) -> None:
                 )
             written.setdefault(place, []).append(output)
     for source in (file for file in inputs if file is not None):
-        for place in _places(source):
+        for place in places_of(source):
             if (other := _same_among(written.get(place, ()), source, place)) is not None:
                 raise SameFileError(
                     f"{_name(other)}: is the input itself{_alias(source, other)}; choose another name for the output"
                 )
 
 
-def _places(file: PathLike | int) -> Iterator[_Place]:
-    """Yield nothing for a name that no file can have, and for a stream that is not a file."""
+def places_of(file: PathLike | int) -> Iterator[_Place]:
+    """Yield what identifies a file under any name; nothing for an impossible name or a stream that is not a file."""
     try:
         if isinstance(file, int):
             status = os.fstat(file)

@@ -6,7 +6,8 @@ import re
 
 from localfiles import text_encoding
 
-# First columns of what `gyro export`, `metrics --csv` and `score` write. A new table needs its own here.
+# First columns of what `gyro export`, `metrics --csv`, `score` and `train --history` write.
+# A new table needs its own here.
 _FIRST_COLUMNS = (
     ("t_s", "qw"),
     ("t_s", "x_out_px"),
@@ -15,6 +16,7 @@ _FIRST_COLUMNS = (
     ("method", "category"),
     ("method", "clips"),
     ("method", "over"),
+    ("round", "seconds"),
 )
 _LIST_COLUMNS = {"source", "output", "gyro"}  # of a list for `batch`; its others are settings, as path.smoothness_s
 

@@ -57,14 +57,20 @@ class _Running:
     """Memory that it needs."""
 
 
-def check_jobs(jobs: Sequence[Job], folder: Path, inputs: Iterable[File] = ()) -> None:
+def check_jobs(jobs: Sequence[Job], folder: Path, inputs: Iterable[File] = (), logs: Path | None = None) -> None:
     """Raise UsageError if an output of a batch is another output, an input of any of its clips, or one of `inputs`.
 
+    The gyroscope logs in the folder `logs` are inputs, too.
     An output that exists or cannot be written is not refused here: it fails only its own clip.
     """
     read = [*inputs, *stored_files(), *(file for job in jobs for file in clip_files(job.source, job.config, job.gyro))]
+    written = [*(job.target for job in jobs), *(folder / name for name in (LEDGER, PAGE, TUNED))]
+    if logs is not None:
+        from stabilize.gyroscope.folder import logs_at_risk
+
+        read += logs_at_risk(logs, written)
     with file_errors():
-        check_distinct(read, [*(job.target for job in jobs), *(folder / name for name in (LEDGER, PAGE, TUNED))])
+        check_distinct(read, written)
 
 
 def batch(
@@ -76,7 +82,7 @@ def batch(
     memory_max_bytes: int | None = None,
     scheduler: str | None = None,
 ) -> Iterator[Result]:
-    """Steady all clips, each in a process of its own, and yield the results as they come.
+    """Stabilise all clips, each in a process of its own, and yield the results as they come.
 
     The ledger in `folder` remembers them: what is done is not done again, also after the batch was killed. At the end a
     page there shows them all. The largest files come first, so that no long one is left for the end. A clip that fails
@@ -157,7 +163,8 @@ def _heard(event: Event, ledger: Ledger, running: Running, progress: ClipProgres
             progress(event[0], *event[1])
         return None
     if event.cancelled():
-        raise ClusterError("the scheduler has gone; run the same command again, and what is done will be kept")
+        advice = "run the same command again, and what is done will be kept"
+        raise ClusterError(f"the connection to the scheduler was lost; {advice}")
     one, error = running.pop(event), event.exception()
     # A worker that was lost too often, or one that has another version
     ended = event.result() if error is None else Ended("failed", None, f"{one.job.source}: {error}")

@@ -82,7 +82,7 @@ def cluster_executor(scheduler: str, count: int | None) -> Iterator[Executor]:
         from distributed import Client, KilledWorker, LocalCluster
     except ImportError as error:
         raise ClusterError("a scheduler needs Dask: pip install 'stabilize-video[cluster]'") from error
-    for name in ("distributed", "distributed.client"):  # what they log of a lost scheduler is said by our error
+    for name in ("distributed", "distributed.client"):  # our error message replaces their log output
         logging.getLogger(name).setLevel(logging.CRITICAL)
     with dask.config.set({"distributed.scheduler.allowed-failures": LOST_WORKERS_MAX}), ExitStack() as stack:
         address: Any = scheduler
@@ -101,7 +101,8 @@ def cluster_executor(scheduler: str, count: int | None) -> Iterator[Executor]:
             # Dask cancels the pending tasks, and refuses new ones with errors of several types.
             is_lost = isinstance(error, CancelledError) or client.status != "running"
             if is_lost and not isinstance(error, StabilizeError):
-                raise ClusterError(f"{scheduler}: the scheduler has gone; run the same command again") from error
+                message = "the connection to the scheduler was lost; run the same command again"
+                raise ClusterError(f"{scheduler}: {message}") from error
             raise
 
 

@@ -127,7 +127,7 @@ def batch(
 
 
 def steady_clips(request: Request, quiet: bool, as_json: bool, **limits: Any) -> None:
-    """Steady all clips into a folder, show the results, and raise BatchError where any failed."""
+    """Stabilise all clips into a folder, show the results, and raise BatchError where any failed."""
     _steady(_job_finder(request)(), _folder(request.output), quiet, as_json, request.logs, **limits)
 
 
@@ -148,22 +148,18 @@ def _job_finder(request: Request) -> Callable[[], list[Job]]:
     from stabilize.batches.run import check_jobs
 
     folder, inputs = _folder(request.output), [*request.sources, request.config_file]
-    if request.logs is not None:
-        from stabilize.gyroscope.folder import folder_log_files
-
-        inputs += folder_log_files(request.logs)
     note = cache(lambda text: complain(f"note: {text}"))
 
     def find() -> list[Job]:
         jobs = find_jobs(request.sources, folder, request.config, note=note)
-        check_jobs(jobs, folder, inputs)
+        check_jobs(jobs, folder, inputs, request.logs)
         return jobs
 
     return find
 
 
 def _tune_clips(request: Request, quiet: bool, *, port: int, browser: bool, **limits: Any) -> None:
-    """Steady all clips, serve their page, and steady those again that were tuned there."""
+    """Stabilise all clips, serve their page, and steady those again that were tuned there."""
     from stabilize.batches.jobs import with_tuned
 
     folder = _folder(request.output)

@@ -125,11 +125,11 @@ def match(
     from stabilize.batches.logs import list_of_logs
     from stabilize.cli.progress import progress
     from stabilize.config import Config
-    from stabilize.gyroscope.folder import find_folder_logs, folder_log_files
+    from stabilize.gyroscope.folder import find_folder_logs, logs_at_risk
 
     videos = [job.source for job in clips(sources, Path(), Config())]
     if output is not None:
-        logs.check_output(output, [*sources, *videos, *folder_log_files(folder)], overwrite)
+        logs.check_output(output, [*sources, *videos, *logs_at_risk(folder, [output])], overwrite)
     with progress(not as_json, "videos") as step:
         found = find_folder_logs(videos, folder, step and (lambda done: step("compare", done, len(videos))))
     if output is not None:

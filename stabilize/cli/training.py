@@ -100,21 +100,21 @@ def _check_files(training: Training, arguments: Mapping[str, Any]) -> None:
     """Check all files of a training; `arguments` are the command's own."""
     outputs = [file for file in (training.output, training.history, training.curve) if file]
     # A data set can have a million files, and none of them is at risk unless an output exists.
-    inputs = [training.start, *_inputs(arguments)] if any(map(os.path.exists, outputs)) else [training.start]
+    inputs = [training.start, *_inputs(arguments, outputs)] if any(map(os.path.exists, outputs)) else [training.start]
     resumed = [training.output, *_own_logs(training)] if training.resume and not training.overwrite else []
     with file_errors():
         check_files(inputs, outputs, training.overwrite, resumed)
 
 
-def _inputs(arguments: Mapping[str, Any]) -> Iterator[Path]:
+def _inputs(arguments: Mapping[str, Any], outputs: list[Path]) -> Iterator[Path]:
     """Yield the files of all arguments that are paths, and the weights of a teacher."""
     from stabilize.batches.footage import footage_files
-    from stabilize.gyroscope.folder import folder_log_files
+    from stabilize.gyroscope.folder import logs_at_risk
     from stabilize.nets.weights import stored_files
 
     values = [one for value in arguments.values() for one in (value if isinstance(value, list) else [value])]
     yield from footage_files(value for value in values if isinstance(value, Path))
-    yield from folder_log_files(arguments["logs"]) if arguments.get("logs") else ()
+    yield from logs_at_risk(arguments["logs"], outputs) if arguments.get("logs") else ()
     yield from stored_files() if arguments.get("teacher") else ()
 
 

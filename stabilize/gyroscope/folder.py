@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 from pathlib import Path
@@ -11,8 +11,9 @@ from pathlib import Path
 from gyro.errors import GyroError
 from gyro.estimate import Place, VideoTurns, choose_places, find_places, video_turns
 from gyro.log import GyroLog
-from gyro.readers import detect_format, read_log
+from gyro.readers import read_log
 from gyro.readers.companions import log_files
+from localfiles.collisions import places_of
 from stabilize.errors import InputError, StabilizeError
 from stabilize.gyroscope.match import motion_tracks
 from stabilize.motion.estimate import estimate_motion
@@ -115,14 +116,24 @@ def _recorded_s(info: MediaInfo) -> float | None:
         return None
 
 
-def folder_log_files(folder: Path) -> Iterator[Path]:
-    """Yield the files in and below a folder that are recognised as gyroscope logs, or are read together with one."""
-    for path in _files(folder):
-        try:
-            detect_format(path)
-        except GyroError:
-            continue
-        yield from log_files(path)
+def logs_at_risk(folder: Path, outputs: Iterable[Path]) -> Iterator[Path]:
+    """Yield the files of those gyroscope logs in and below a folder that one of `outputs` would replace.
+
+    Only reading tells a log from other text with numbers. That is slow, so only the files that collide are read.
+    """
+    existing = {place for output in outputs if os.path.exists(output) for place in places_of(output)}
+    for path in _files(folder) if existing else ():
+        files = list(log_files(path))
+        if any(place in existing for file in files for place in places_of(file)) and _is_log(path):
+            yield from files
+
+
+def _is_log(path: Path) -> bool:
+    try:
+        read_log(path)
+    except GyroError:
+        return False
+    return True
 
 
 def _logs(folder: Path) -> Iterator[GyroLog]:

@@ -124,7 +124,7 @@ def test_a_scheduler_that_disappears_ends_the_batch_which_can_go_on(
     results = batch(find_jobs([card], out, Config()), out, scheduler=cluster.address)
     next(results)
     cluster.scheduler.send_signal(signal.SIGKILL)
-    with pytest.raises(ClusterError, match="the scheduler has gone"):
+    with pytest.raises(ClusterError, match="the connection to the scheduler was lost"):
         list(results)
     for _ in range(300):  # its workers end, and their clips with them
         if all(worker.poll() is not None for worker in cluster.workers) and not list(out.rglob("*.part")):
