@@ -254,6 +254,11 @@ def with_preset(config: Config, name: str) -> Config:
     return typing.cast(Config, updated(config, PRESETS[name].changes))
 
 
+def with_overwrite(config: Config) -> Config:
+    """Return the same settings, with permission to replace an existing output."""
+    return replace(config, encode=replace(config.encode, overwrite=True))
+
+
 def to_toml(config: Config | Settings, prefix: str = "") -> str:
     """All settings as TOML. `load_config` reads the same settings back.
 

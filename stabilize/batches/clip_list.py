@@ -2,15 +2,18 @@
 
 from __future__ import annotations
 
+import difflib
 import re
 from collections.abc import Iterable
 
 from localfiles.lists import Row
-from stabilize.config import Config, with_settings
+from stabilize.config import MAX_NAME_CHARACTERS, Config, entries, with_settings
+from stabilize.errors import UsageError
 
 SOURCE, OUTPUT, GYRO = "source", "output", "gyro"  # the columns that name files
 # A column of this form is meant as a setting, so a typing error in it is refused and not ignored.
 _SETTING = re.compile(r"[a-z_]{2,}\.[a-z_].*")
+_SIMILAR = 0.75  # difflib's ratio from which a column is a misspelt one of those
 _DECIMAL_COMMA = re.compile(r"\A([+-]?\d+),(\d+)\Z")
 # Spreadsheets write Booleans in capitals, in the user's language.
 _BOOLEANS = dict.fromkeys(("true", "wahr", "vrai", "verdadero", "vero", "verdadeiro", "waar"), "true")
@@ -24,9 +27,30 @@ def row_config(row: Row, config: Config) -> Config:
 
 
 def ignored_columns(rows: Iterable[Row]) -> list[str]:
-    """Return the names of the columns that have values, but are neither files nor settings."""
+    """Return the names of the columns that have values, but are neither files nor settings.
+
+    Raises UsageError for a column that was probably meant as one: ignoring it would silently give other results.
+    """
     names = dict.fromkeys(name for row in rows for name in row.cells)
-    return [name for name in names if name not in (SOURCE, OUTPUT, GYRO) and not _SETTING.fullmatch(name)]
+    ignored = [name for name in names if name not in (SOURCE, OUTPUT, GYRO) and not _SETTING.fullmatch(name)]
+    for name in ignored:
+        if meant := " or ".join(f"`{header}`" for header in _headers_like(name)):
+            raise UsageError(f"unknown column `{name}`: name it {meant}, or give it an unrelated name to ignore it")
+    return ignored
+
+
+def _headers_like(name: str) -> list[str]:
+    """Return the settings that have this flag or short name, or else the file column with a similar name."""
+    if len(name) > MAX_NAME_CHARACTERS:
+        return []
+    word = _words(name)
+    by_flag = [one.name for one in entries() if word in map(_words, filter(None, one.extra["option"].split("/")))]
+    by_name = [one.name for one in entries() if word == _words(one.name.rpartition(".")[2])]
+    return by_flag or by_name or difflib.get_close_matches(word, (SOURCE, OUTPUT, GYRO), 1, _SIMILAR)
+
+
+def _words(name: str) -> str:
+    return re.sub(r"[-_ ]+", " ", name).strip()
 
 
 def _as_toml(cell: str) -> str:

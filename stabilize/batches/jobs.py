@@ -15,7 +15,7 @@ from stabilize import __version__
 from stabilize.artifacts import fingerprint
 from stabilize.batches.clip_list import GYRO, OUTPUT, SOURCE, ignored_columns, row_config
 from stabilize.batches.tuned import output_name, read_tuned, with_values
-from stabilize.config import Config, to_toml
+from stabilize.config import Config, to_toml, with_overwrite
 from stabilize.errors import InputError, UsageError, file_errors
 from stabilize.input_files import setting_files
 from stabilize.video.containers import CONTAINERS, output_suffix
@@ -62,11 +62,6 @@ class Job:
 def replacing(job: Job) -> Job:
     """The same job, which may replace the file at its target."""
     return replace(job, config=with_overwrite(job.config))
-
-
-def with_overwrite(config: Config) -> Config:
-    """Return the same settings, with permission to replace an existing output."""
-    return replace(config, encode=replace(config.encode, overwrite=True))
 
 
 def find_jobs(sources: Sequence[Path], folder: Path, config: Config, *, note: Note | None = None) -> list[Job]:
@@ -156,7 +151,11 @@ def _listed(path: Path, folder: Path, config: Config, home: Path | None, note: N
         rows = read_list(path, LIST_BYTES_MAX, "list of clips", [SOURCE])
     if rows is None:
         raise UsageError(f"{path}: a line above the clips must name the columns, one of them `{SOURCE}`")
-    if note and (ignored := ignored_columns(rows)):
+    try:
+        ignored = ignored_columns(rows)
+    except UsageError as error:
+        raise UsageError(f"{path}: {error}") from error
+    if note and ignored:
         known = f"{SOURCE}, {OUTPUT}, {GYRO}, and settings by their full names, such as path.smoothness_s"
         note(f"{path}: ignored columns: {', '.join(ignored)} (a list can have {known})")
     for row in rows:

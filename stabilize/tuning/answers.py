@@ -8,7 +8,7 @@ from typing import Any
 
 from localfiles import check_target, write_text
 from localfiles.reading import PathLike
-from stabilize.config import Config, to_toml
+from stabilize.config import Config, to_toml, with_overwrite
 from stabilize.errors import UsageError, file_errors
 from stabilize.input_files import run_inputs
 from stabilize.schema import brief
@@ -144,7 +144,7 @@ def render(session: Session, asked: Mapping[str, Any]) -> dict[str, Any]:
         check_target(target, session.inputs, overwrite)
     if session.rendering is not None and session.is_writing:
         raise UsageError(f"{session.rendering.target.name} is being written: wait for it, or stop it")
-    config = form.replacing(config) if overwrite else config
+    config = with_overwrite(config) if overwrite else config
     session.rendering = Rendering(session.clip, config, target)
     return state(session, asked)
 

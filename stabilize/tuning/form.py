@@ -11,7 +11,18 @@ from functools import cache
 from pathlib import Path
 from typing import Any, cast
 
-from stabilize.config import PRESETS, Config, Entry, entries, json_schema, nested, toml_value, updated, with_preset
+from stabilize.config import (
+    PRESETS,
+    Config,
+    Entry,
+    entries,
+    json_schema,
+    nested,
+    toml_value,
+    updated,
+    with_overwrite,
+    with_preset,
+)
 from stabilize.errors import UsageError
 from stabilize.schema import brief
 from stabilize.settings.regions import IMAGE_SUFFIXES, SEPARATOR, split_regions
@@ -75,9 +86,7 @@ def changed(config: Config, values: Mapping[str, Any]) -> Config:
     return config
 
 
-def replacing(config: Config) -> Config:
-    """The same settings, which may replace an existing output."""
-    return cast(Config, updated(config, {"encode": {"overwrite": True}}))
+replacing = with_overwrite  # its released name
 
 
 def command(source: Path, config: Config, gyro: Path | None, output: Path) -> str:

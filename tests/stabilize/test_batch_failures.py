@@ -113,5 +113,22 @@ def test_a_run_that_loses_its_scheduler_ends_with_exit_code_8(when, tmp_path, mo
     monkeypatch.setattr(distributed, "Client", LostClient)
     clip = clipmaker.write(tmp_path / "a.mp4")
     assert run(["run", str(clip), "--workers", "2", "--scheduler", "head", "-q"]) == 8
-    assert "the scheduler has gone" in capsys.readouterr().err
+    assert "the connection to the scheduler was lost" in capsys.readouterr().err
     assert list(tmp_path.iterdir()) == [clip]
+
+
+@pytest.mark.parametrize(
+    ("column", "header"),
+    [
+        ("Smoothness", "path.smoothness_s"),
+        ("smoothness_s", "path.smoothness_s"),
+        ("max_crop", "path.max_crop"),
+        ("--max-crop", "path.max_crop"),
+        ("ouput", "output"),
+        ("gryo", "gyro"),
+    ],
+)
+def test_a_column_that_is_meant_as_a_setting_or_file_is_refused(column, header, tmp_path):
+    (tmp_path / "list.csv").write_text(f"source,{column}\na.mp4,1\n")
+    with pytest.raises(UsageError, match=f"list.csv: unknown column .* name it `{header}`"):
+        find_jobs([tmp_path / "list.csv"], tmp_path / "out", Config())
