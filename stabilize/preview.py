@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from contextlib import suppress
 from dataclasses import replace
 
@@ -10,7 +11,7 @@ import numpy as np
 from localfiles.reading import PathLike
 from stabilize.config import Config
 from stabilize.core import Motion
-from stabilize.errors import MotionError, UsageError
+from stabilize.errors import MotionError, StabilizeError, UsageError
 from stabilize.fields.smoothing import in_frames
 from stabilize.motion.estimate import estimate_motion
 from stabilize.motion.overlay_boxes import EXCERPT_FRAMES, Box, overlay_boxes
@@ -21,8 +22,9 @@ from stabilize.path.measure import from_smooth
 from stabilize.pipeline import duration_s
 from stabilize.settings import MotionConfig, PartConfig
 from stabilize.video.containers import container_of
+from stabilize.video.output import PREVIEW_KEY
 from stabilize.video.part import glimpses
-from stabilize.video.probe import MediaInfo
+from stabilize.video.probe import MediaInfo, probe
 
 PLACES = 20  # where a long video is looked at
 PLACE_FRAMES = 5
@@ -62,6 +64,14 @@ def preview_config(  # noqa: PLR0917
         render=replace(config.render, scale=scale, interpolation="bilinear"),
         encode=replace(config.encode, codec="h264", preset="veryfast") if is_free else config.encode,
     )
+
+
+def is_preview(file: PathLike) -> bool:
+    """Whether a file is tagged as a preview, and so may be replaced by the next one."""
+    try:
+        return os.path.isfile(file) and PREVIEW_KEY in probe(file).metadata
+    except StabilizeError:
+        return False
 
 
 def _from(config: Config, start_s: float, seconds: float) -> Config:

@@ -172,9 +172,7 @@ def _checked_target(
     target = output or preview or default_output(name, config.encode.codec)
     has_more = any(value is not None for value in (extras.mask, extras.preview, extras.compare)) or extras.workers > 1
     if has_more and _is_frame_by_frame(target):
-        raise UsageError(
-            "pipes and pictures take the video alone: leave --mask, --preview, --compare and --workers out"
-        )
+        raise UsageError("--mask, --preview, --compare and --workers cannot be used with a pipe or an image sequence")
     inputs = [extras.config_file, *source_files(source, pictures, config, extras.gyro)]
     if str(target) == PIPE:
         check_sink(PIPE, inputs, config.encode.overwrite)
@@ -184,16 +182,24 @@ def _checked_target(
     files = sequence_outputs(target, pictures.numbers[0] if pictures else 1) if is_pattern(target) else [target]
     outputs = [*files, extras.mask, extras.compare]
     with file_errors():
-        check_files(inputs, outputs, config.encode.overwrite, replaceable=[preview] if preview else [])
+        check_files(inputs, outputs, config.encode.overwrite, replaceable=[target] if _is_replaceable(preview) else [])
     return target
 
 
+def _is_replaceable(preview: Path | None) -> bool:
+    if preview is None:
+        return False
+    from stabilize.preview import is_preview
+
+    return is_preview(preview)
+
+
 def _steady_one(source: Input, output: Path, config: Config, extras: Extras, *, replaces: bool) -> None:
-    """`replaces`: the output takes the place of the previous preview, once it is complete."""
-    from stabilize.batches.jobs import with_overwrite
+    """`replaces`: the output is tagged as a preview, and replaces a file with that tag once it is complete."""
     from stabilize.cli.plan import plan
     from stabilize.cli.progress import progress
     from stabilize.cli.summary import show_report
+    from stabilize.config import with_overwrite
     from stabilize.pipeline import decided
     from stabilize.rendering.side_by_side import check_side_by_side
     from stabilize.video.probe import probe
@@ -207,8 +213,9 @@ def _steady_one(source: Input, output: Path, config: Config, extras: Extras, *, 
         config = _previewed(info, extras.preview, target, config, extras)
     if not (extras.quiet or extras.as_json):
         say_forecast(info, config)
+    written = with_overwrite(config) if replaces and _is_replaceable(target) else config
     with progress(not (extras.quiet or extras.as_json)) as step:
-        report = _steadied(info, target, with_overwrite(config) if replaces else config, step, extras)
+        report = _steadied(replace(info, is_previewed=replaces), target, written, step, extras)
         if extras.compare is not None:
             _compare(info, target, extras.compare, config, step)
     show_report(report, extras.quiet, extras.as_json)

@@ -6,7 +6,7 @@ import time
 from collections import deque
 from collections.abc import Iterator
 from contextlib import suppress
-from itertools import chain
+from itertools import chain, islice
 from typing import Any
 
 import av
@@ -37,6 +37,14 @@ class LivePackets:
             size += packet.size
             if size > FIRST_BYTES_MAX:
                 return
+
+    def late_tracks(self, indices: set[int], packets_max: int) -> set[int]:
+        """Return those of the tracks that have no packet among the first ones. Reads only until all have one."""
+        late = indices - {packet.stream_index for packet in self._again}
+        more = islice(self.look_ahead(), packets_max)
+        while late and (packet := next(more, None)) is not None:
+            late.discard(packet.stream_index)
+        return late
 
     def demux(self, streams: Any = None) -> Iterator[Any]:
         """All packets of these streams, or of all."""

@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 import re
 from collections.abc import Callable, Iterator
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from fractions import Fraction
 from functools import partial
 from pathlib import Path
@@ -28,6 +28,7 @@ from stabilize.video.source import pick_video
 from stabilize.video.tracks import PassedTracks
 from stabilize.video.y4m import MAGIC, Y4mHeader, read_header, read_y4m
 
+AUDIO_WAIT_PACKETS = 60  # one or two seconds of video; audio that has not begun by then is late
 STDIN = "-"
 LOGIN = re.compile(r"//[^/@]*@")  # of an address; a password has no place in messages
 # FFmpeg's input devices, as in v4l2:/dev/video0, and what they need. A camera of a Mac refuses the default rate.
@@ -161,6 +162,8 @@ def _stream(open_container: Callable[[], Any], name: str, breaks_off: bool = Fal
         stream = pick_video(container, name)
         packets = LivePackets(container, name, breaks_off)
         info = as_flagged(describe(container, stream, name, first_frame(packets, stream, name)))
+        late = packets.late_tracks({track.index for track in info.tracks if track.kind == "audio"}, AUDIO_WAIT_PACKETS)
+        info = replace(info, tracks=tuple(replace(track, is_late=track.index in late) for track in info.tracks))
     except BaseException:
         container.close()  # or it could not be opened again
         raise

@@ -89,8 +89,12 @@ class OutputFile:
         info, container = self._plan.info, self._plan.container
         shared = self._source if isinstance(self._source, OpenInput) else None
         source = shared or stack.enter_context(reopen(info))
-        self._output = stack.enter_context(open_output(file, info, container, self._plan.is_recording))
+        is_late = self._plan.has_late_audio
+        output = open_output(file, info, container, self._plan.is_recording, late_audio=is_late)
+        self._output = stack.enter_context(output)
         self.encoder = FrameEncoder(self._output, self._plan)
+        if is_late and container.is_quicktime:  # without an edit list, B-frames would delay the video against the audio
+            self.encoder.stream.codec_context.max_b_frames = 0
         if source.container is not None:
             copy_tags(self._output, self.encoder.stream, source.container, info, container)
         self._copy = TrackCopy(source.container, self._output, info, container)

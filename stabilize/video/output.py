@@ -22,6 +22,7 @@ from stabilize.video.recorded import moved_tags
 # Prefixes of keys that describe the input's encoding.
 _ENCODING_KEYS = ("BPS", "DURATION", "NUMBER_OF_", "_STATISTICS_", "ENCODER", "encoder", "ALPHA_MODE", "alpha_mode")
 _STEREO_KEYS = ("stereo_mode", "STEREO_MODE")  # written where they still hold
+PREVIEW_KEY = "stabilize_preview"  # never copied: what is made from a preview is the user's own file
 _BRAND_KEYS = ("major_brand", "minor_version", "compatible_brands")  # the muxer writes its own
 # Keys that the MP4 muxer writes as iTunes metadata, which players read. Others need QuickTime's free-form keys.
 _ITUNES_KEYS = re.compile(
@@ -43,7 +44,7 @@ def clean_metadata(metadata: dict[str, str]) -> dict[str, str]:
     A QuickTime file can hold its creation time twice, in its header and as a free-form key. FFmpeg 9 reads it as
     "time;time", which it cannot parse when writing.
     """
-    left_out = (*_ENCODING_KEYS, *_STEREO_KEYS, *_BRAND_KEYS)
+    left_out = (*_ENCODING_KEYS, *_STEREO_KEYS, *_BRAND_KEYS, PREVIEW_KEY)
     cleaned = {key: value for key, value in metadata.items() if not key.startswith(left_out)}
     if "creation_time" in cleaned:
         cleaned["creation_time"] = cleaned["creation_time"].split(";")[0]
@@ -61,14 +62,17 @@ def position_of(metadata: dict[str, str]) -> str | None:
 
 
 @contextmanager
-def open_output(file: Any, info: MediaInfo, container: Container, recording: bool = False) -> Iterator[Any]:
+def open_output(
+    file: Any, info: MediaInfo, container: Container, recording: bool = False, *, late_audio: bool = False
+) -> Iterator[Any]:
     """Open an output container, in a named or open file, and close it at the end.
 
-    Errors of this final close are ignored; close it before to get them. A `recording` is playable while it is written.
+    Errors of this final close are ignored; close it before to get them. A `recording` is playable while it is written;
+    with `late_audio` also before every track has a packet.
     """
     options = _muxer_options(info, container)
     if recording:
-        options |= _recording_options(container, options.get("movflags", ""))
+        options |= _recording_options(container, options.get("movflags", ""), late_audio)
     muxer = container.muxer
     output = av.open(file, "w", format=muxer, container_options=options, **METADATA_OPTIONS)
     try:
@@ -84,19 +88,25 @@ def _muxer_options(info: MediaInfo, container: Container) -> dict[str, str]:
         scale = output_time_base(info.video, container).denominator
         # Edit lists are in movie_timescale: with a multiple of the track's, the start of the video is exact.
         options |= {"video_track_timescale": str(scale), "movie_timescale": str(scale * max(1, 48000 // scale))}
-        if not all(_ITUNES_KEYS.fullmatch(key) for key in clean_metadata(info.metadata)):
+        if info.is_previewed or not all(_ITUNES_KEYS.fullmatch(key) for key in clean_metadata(info.metadata)):
             options["movflags"] = "use_metadata_tags"
     return options
 
 
-def _recording_options(container: Container, movflags: str) -> dict[str, str]:
+def _recording_options(container: Container, movflags: str, late_audio: bool) -> dict[str, str]:
     """Return the muxer options with which a file is playable without its trailer."""
     options = {"flush_packets": "1"}
+    if late_audio:
+        options["max_interleave_delta"] = str(FRAGMENT_MS * 1000)  # by default 10 s of video wait for the audio
     if container.is_matroska:
         options["cluster_time_limit"] = str(FRAGMENT_MS)
     if container.muxer in ("mp4", "mov", "3gp"):
-        # Fragments while it is written; closing turns it into an ordinary file. delay_moov keeps the edit list.
-        options |= {"movflags": f"{movflags}+hybrid_fragmented+delay_moov", "frag_duration": str(FRAGMENT_MS * 1000)}
+        # Fragments while it is written; closing turns it into an ordinary file. delay_moov gives them an edit list, but
+        # writes nothing until every track has a packet. Without it, frag_discont keeps each track's start time in the
+        # fragments, and the edit list comes with closing.
+        header = "empty_moov+frag_discont" if late_audio else "delay_moov"
+        options |= {"movflags": f"{movflags}+hybrid_fragmented+{header}", "frag_duration": str(FRAGMENT_MS * 1000)}
+        options |= {"use_editlist": "1"} if late_audio else {}
     return options
 
 
@@ -143,6 +153,8 @@ def copy_tags(output: Any, stream: Any, source: Any, info: MediaInfo, container:
     stream.disposition = original.disposition
     for target, tags in ((stream, original.metadata), (output, source.metadata)):
         target.metadata.update(tags_of(tags, info))
+    if info.is_previewed:
+        output.metadata[PREVIEW_KEY] = "1"
     if reel := next((s.metadata["reel_name"] for s in source.streams if "reel_name" in s.metadata), None):
         stream.metadata["reel_name"] = reel  # the muxer writes it with the timecode, from which editors find a clip
     timecode = stream.metadata.get("timecode")

@@ -15,6 +15,9 @@ from stabilize.video.output_limits import check_output_size
 from stabilize.video.probe import MediaInfo
 from stabilize.video.stereo import with_mark
 
+LATE_S = 1.0  # after the first frame, from which a recording does not wait for audio
+_DESCRIBED_BY_PACKETS = {"ac3", "eac3", "truehd"}  # their MP4 header is made from the first packet
+
 
 @dataclass(frozen=True, slots=True)
 class OutputPlan:
@@ -36,6 +39,8 @@ class OutputPlan:
     """What is lost or converted, except other tracks."""
     is_recording: bool = False
     """Whether the source cannot be read again, so that the file must be playable at all times and is never removed."""
+    has_late_audio: bool = False
+    """Whether a recording is written without waiting for the first packet of every track."""
 
 
 def _on_ticks(info: MediaInfo) -> MediaInfo:
@@ -78,9 +83,22 @@ def as_recording(plan: OutputPlan) -> OutputPlan:
     container = plan.container
     kept = [one.track for one in check_tracks(plan.info, container) if not one.is_lost]
     if not container.is_quicktime or not any(track.kind == "subtitle" or track.is_cover for track in kept):
-        return replace(plan, is_recording=True)
+        return _with_late_audio(replace(plan, is_recording=True))
     if os.path.isfile(plan.info.path):
         return plan
     warning = "a recording in MP4 or QuickTime has no subtitles or cover image; record to .mkv to keep them"
     without = replace(container, subtitle=frozenset(), text="", covers=False)
-    return replace(plan, container=without, warnings=(*plan.warnings, warning), is_recording=True)
+    return _with_late_audio(replace(plan, container=without, warnings=(*plan.warnings, warning), is_recording=True))
+
+
+def _with_late_audio(plan: OutputPlan) -> OutputPlan:
+    """Return the plan of a recording that does not wait for audio that begins late, where its header allows that."""
+    info = plan.info
+    audio = [one for one in check_tracks(info, plan.container) if one.track.kind == "audio" and not one.is_lost]
+    if not any(one.track.is_late or one.track.start_s > info.video.start_s + LATE_S for one in audio):
+        return plan
+    codecs = {one.codec or one.track.codec for one in audio}
+    if plan.container.is_quicktime and (codecs & _DESCRIBED_BY_PACKETS or info.container == "mpegts"):
+        warning = "the audio begins late, and until then a kill loses this recording; record to .mkv to be safe"
+        return replace(plan, warnings=(*plan.warnings, warning))
+    return replace(plan, has_late_audio=True)

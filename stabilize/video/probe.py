@@ -63,6 +63,8 @@ class Track:
     """Length of each packet of sound in s; 0: any."""
     is_lossless: bool = False
     """Whether it is sound without any loss, by its codec."""
+    is_late: bool = False
+    """Whether it is audio of a stream that had no packet at the beginning, so that `start_s` is unknown."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -162,6 +164,8 @@ class MediaInfo:
 
     skipped_s: Fraction = Fraction(0)
     """How much of the file lies before the part that is used, in s."""
+    is_previewed: bool = field(default=False, kw_only=True)
+    """Whether the output is tagged as a preview, which the next one may replace."""
     pace: Pace = AS_FILMED
     """From the clock of the file to that of all other times here (`video.retimed`)."""
     pitch: Pitch = "keep"

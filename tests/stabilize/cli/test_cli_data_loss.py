@@ -13,6 +13,7 @@ from stabilize.cli import app
 from stabilize.cli.boundary import run
 from stabilize.config import Config, entries, with_settings
 from stabilize.errors import OutputError, UsageError
+from stabilize.preview import is_preview
 from tests.stabilize.video import clipmaker
 
 LOG = "t,gx,gy,gz\n" + "".join(f"{i / 100},{0.1 * (i % 7)},{0.05 * (i % 5)},0.02\n" for i in range(200))
@@ -199,7 +200,8 @@ def test_the_library_keeps_its_inputs(home, content):
 
 def test_a_preview_is_replaced_only_by_a_complete_one(clip, cli, monkeypatch):
     preview, words = clip.with_name("clip_preview.mp4"), ["run", clip, "--preview", "0.3@0", *QUICK]
-    preview.write_bytes(b"the first preview")
+    assert cli(*words, "--crf", "40").code == 0
+    first = preview.read_bytes()
 
     def fail(*_):
         raise OutputError("the disk is full")
@@ -207,9 +209,19 @@ def test_a_preview_is_replaced_only_by_a_complete_one(clip, cli, monkeypatch):
     with monkeypatch.context() as patch:
         patch.setattr("stabilize.video.writer.VideoWriter.write", fail)
         assert cli(*words).code == 4
-    assert preview.read_bytes() == b"the first preview"
+    assert preview.read_bytes() == first
     assert cli(*words).code == 0
-    assert len(clipmaker.decoded(preview)) > 1
+    assert preview.read_bytes() != first and len(clipmaker.decoded(preview)) > 1
+
+
+def test_a_preview_replaces_no_other_video_of_its_name(clip, cli):
+    preview, words = clip.with_name("clip_preview.mp4"), ["run", clip, "--preview", "0.3@0", *QUICK]
+    shutil.copy(clip, preview)
+    result = cli(*words)
+    assert result.code == 4 and "already exists" in result.err and preview.read_bytes() == clip.read_bytes()
+    assert cli(*words, "-y").code == 0
+    assert cli("run", preview, "-o", clip.with_name("mine.mp4"), *QUICK).code == 0
+    assert is_preview(preview) and not is_preview(clip.with_name("mine.mp4"))
 
 
 def test_resuming_replaces_only_the_logs_of_that_training(tmp_path, cli, monkeypatch):
@@ -240,3 +252,17 @@ def test_a_cache_folder_that_cannot_be_read_is_not_used(clip, cli, monkeypatch):
         monkeypatch.setenv(name, str(unreadable))
     assert cli("run", clip, *QUICK).code == 0
     assert len(clipmaker.decoded(clip.with_name("clip_stabilized.mp4"))) == 12
+
+
+def test_earlier_outputs_in_a_folder_of_logs_are_no_inputs(home):
+    from gyro.readers import detect_format
+    from stabilize.batches.jobs import LEDGER
+    from stabilize.batches.run import check_jobs
+    from stabilize.gyroscope.folder import logs_at_risk
+
+    Path("out", LEDGER).write_text('{"source": "c.mp4", "size": [96, 64, 12, 25, 1, 2]}\n')
+    assert detect_format(Path("out", LEDGER))
+    check_jobs([], Path("out"), logs=Path())
+    Path("logs/history.csv").write_text(LOG.replace("t,gx,gy,gz", "round,seconds,held_out,total"))
+    outputs = [Path("out", LEDGER), Path("logs/history.csv"), Path("logs/y.csv")]
+    assert list(logs_at_risk(Path(), outputs)) == [Path("logs/y.csv")]

@@ -1,6 +1,8 @@
 """A live recording cannot be made again: it survives a full disk, a kill, and later runs into its folder."""
 
 import errno
+import os
+import shutil
 import subprocess
 import sys
 import time
@@ -80,3 +82,40 @@ def test_an_mp4_recording_of_a_stream_says_that_it_has_no_subtitles(tmp_path):
     done = subprocess.run([*LIVE, "-o", target], cwd=ROOT, input=stream, capture_output=True, check=True)
     assert b"record to .mkv" in done.stderr
     assert _frames(target) == 12
+
+
+def _starts_s(file):
+    with av.open(str(file)) as container:
+        packets = [packet for packet in container.demux() if packet.size]
+        times = [[float(p.pts * p.time_base) for p in packets if p.stream_index == index] for index in (0, 1)]
+    return [min(of_track, default=None) for of_track in times]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("suffix", [".mkv", ".mp4"])
+def test_a_recording_is_playable_and_in_sync_with_audio_that_begins_late(suffix, tmp_path, monkeypatch):
+    whole, stream = clipmaker.write(tmp_path / "whole.mkv", frames=125, audio=[{}]), tmp_path / "late.mkv"
+    with av.open(str(whole)) as source, av.open(str(stream), "w") as late:
+        tracks = [late.add_stream_from_template(track) for track in source.streams]
+        for packet in source.demux():
+            if packet.size and (packet.stream_index == 0 or packet.pts >= 3000):
+                packet.stream = tracks[packet.stream_index]
+                late.mux(packet)
+    target, write, killed = tmp_path / f"rec{suffix}", mux.OutputFile.write, {}
+
+    def write_and_copy(self, packets):
+        write(self, packets)
+        if self._packets in (60, 102):  # what a kill would leave
+            killed[self._packets] = shutil.copy(target, tmp_path / f"killed{self._packets}{suffix}")
+
+    monkeypatch.setattr(mux.OutputFile, "write", write_and_copy)
+    with stream.open() as piped, os.fdopen(os.dup(0)) as stdin:
+        os.dup2(piped.fileno(), 0)
+        try:
+            assert run(["live", "-", "-o", str(target), *QUICK, "--encoder-preset", "veryfast"]) == 0
+        finally:
+            os.dup2(stdin.fileno(), 0)
+    assert _frames(killed[60]) >= 25 and _frames(target) == 125
+    video_s, audio_s = _starts_s(stream)
+    for file in (killed[102], target):
+        assert _starts_s(file) == pytest.approx([0, audio_s - video_s], abs=0.002)
