@@ -97,7 +97,7 @@ class OutputFile:
             self.encoder.stream.codec_context.max_b_frames = 0
         if source.container is not None:
             copy_tags(self._output, self.encoder.stream, source.container, info, container)
-        self._copy = TrackCopy(source.container, self._output, info, container)
+        self._copy = TrackCopy(source.container, self._output, info, container, self._plan.is_recording)
         with ordinary_scheduling():
             self._output.start_encoding()
         return source, self._copy

@@ -28,7 +28,9 @@ class TrackCopy:
     Create it before the header of the output is written, then call `start` with the source of the packets.
     """
 
-    def __init__(self, source: Any, output: Any, info: MediaInfo, container: Container) -> None:
+    def __init__(
+        self, source: Any, output: Any, info: MediaInfo, container: Container, recording: bool = False
+    ) -> None:
         self.warnings: list[str] = []
         self._output = output
         self._info = info
@@ -37,6 +39,8 @@ class TrackCopy:
         from_matroska = info.container.startswith("matroska") and container.sound_times
         self._keep_negative = container.negative_times or from_matroska
         self._keeps_priming = container.negative_times or container.is_matroska  # of new sound
+        self._is_fragmented = recording and container.is_quicktime
+        self._adts: dict[int, Any] = {}
         self._failed_packets: dict[int, int] = {}
         self._targets: dict[int, Any] = {}
         self._packets: TrackPackets | None = None
@@ -71,6 +75,9 @@ class TrackCopy:
         except (av.FFmpegError, ValueError) as error:
             self.warnings.append(f"{_describe(track)} is left out: {error}")
             return
+        if self._is_fragmented and track.codec == "aac" and not stream.codec_context.extradata:
+            # AAC of a transport stream: FFmpeg inserts this filter by itself only for an ordinary MP4.
+            self._adts[stream.index] = av.BitStreamFilterContext("aac_adtstoasc", stream)
         self._add_tags(target, stream)
 
     def _add_tags(self, target: Any, stream: Any) -> None:
@@ -139,6 +146,10 @@ class TrackCopy:
             return  # end of a text: the muxer writes its own
         try:
             written = self._texts[index].convert(packet) if index in self._texts else packet
+            if index in self._adts:
+                time_base = packet.time_base
+                (written,) = self._adts[index].filter(packet)
+                written.time_base = time_base
             if written is not None:
                 written.stream = self._targets[index]
                 self._output.mux(written)

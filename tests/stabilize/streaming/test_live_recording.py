@@ -119,3 +119,13 @@ def test_a_recording_is_playable_and_in_sync_with_audio_that_begins_late(suffix,
     video_s, audio_s = _starts_s(stream)
     for file in (killed[102], target):
         assert _starts_s(file) == pytest.approx([0, audio_s - video_s], abs=0.002)
+
+
+def test_the_aac_of_a_transport_stream_is_recorded_to_mp4(tmp_path):
+    clip, target = clipmaker.write(tmp_path / "in.ts", audio=[{}]), tmp_path / "rec.mp4"
+    assert run(["live", str(clip), "-o", str(target), *QUICK]) == 0
+    with av.open(str(target)) as container:
+        assert sum(frame.samples for frame in container.decode(audio=0)) >= 0.4 * 48000
+    video_s, audio_s = _starts_s(clip)
+    recorded_s = _starts_s(target)
+    assert recorded_s[1] - recorded_s[0] == pytest.approx(audio_s - video_s, abs=0.002)
