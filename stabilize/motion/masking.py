@@ -25,7 +25,7 @@ class SceneFilter:
     def __init__(self, geometry: FrameGeometry, size: tuple[int, int], config: MotionConfig, look_ahead: int) -> None:
         detects = config.overlays == "auto"
         self.look_ahead = look_ahead if detects else 0
-        self._detector = OverlayDetector(geometry.lies_on_its_side, config.reference) if detects else None
+        self._detector = OverlayDetector(geometry.lies_on_its_side) if detects else None
         self._excluded = excluded_blocks(geometry, size, config)
         self._waiting: deque[tuple[View, Mask]] = deque()
         self._before: Corners | None = None

@@ -37,13 +37,9 @@ SHAKE_PX = 0.25  # RMS acceleration per frame that tracking noise does not reach
 
 
 class OverlayDetector:
-    """Finds overlays in a video, one frame after the other. `lies_on_its_side`: players show its rows as columns.
+    """Finds overlays in a video, one frame after the other. `lies_on_its_side`: players show its rows as columns."""
 
-    With `small_only`, for a camera that is meant to stand still, a large part that keeps its place is the ground.
-    """
-
-    def __init__(self, lies_on_its_side: bool, small_only: bool = False) -> None:
-        self._small_only = small_only
+    def __init__(self, lies_on_its_side: bool) -> None:
         self._lies_on_its_side = lies_on_its_side
         self._reference: Gradients | None = None
         self._steps: deque[Float32] = deque()  # (cells, 2) of each pair since the reference, px; NaN: not tracked
@@ -83,7 +79,7 @@ class OverlayDetector:
         fixed, self._candidates = coherent & self._candidates, coherent
         if (fixed & ~self._confirmed).mean() <= SMALL_AREA:
             self._overlay = fixed
-        elif not self._small_only and _reaches_both_sides(moved) and _shakes_as_one(_against_rest(steps, moved)):
+        elif _reaches_both_sides(moved) and _shakes_as_one(_against_rest(steps, moved)):
             self._overlay = self._confirmed = fixed
 
 
