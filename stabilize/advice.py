@@ -31,12 +31,19 @@ UNTRACKED_FRACTION = 0.5  # of the pairs in the window
 APART_FRACTION = 0.25  # of the frame's jerk, below which the background's is of another layer
 DURATION_S_MIN = 0.5
 HELPS = 0.75  # an option must reduce the jerk to this fraction
+LITTLE_TO_TRACK = (
+    "--ignore and --track-region leave too little detail to track in most frames: leave a larger part of the scene "
+    "(in a mask image, white is what the option selects)"
+)
 
 
 def advice(
     motion: Motion, rotation: CameraRotation | None, config: Config, path: SolvedPath, residual: Residual
 ) -> tuple[str, ...]:
     """Warnings about the stretches that still shake, or in which the camera could not be tracked."""
+    has_regions = config.motion.ignore is not None or config.motion.track_region is not None
+    if has_regions and motion.unmeasured > UNTRACKED_FRACTION * len(motion.status):
+        return (LITTLE_TO_TRACK,)
     if not may_solve_again(config) or config.path.strength != AxisStrength():
         return ()
     timeline, notes = motion.timeline, []

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import replace
 
@@ -21,6 +22,7 @@ from stabilize.path.keyframes import counted_from
 from stabilize.path.measure import from_smooth
 from stabilize.pipeline import duration_s
 from stabilize.settings import MotionConfig, PartConfig
+from stabilize.settings.regions import SEPARATOR
 from stabilize.video.containers import container_of
 from stabilize.video.output import PREVIEW_KEY
 from stabilize.video.part import glimpses
@@ -28,7 +30,7 @@ from stabilize.video.probe import MediaInfo, probe
 
 PLACES = 20  # where a long video is looked at
 PLACE_FRAMES = 5
-OVERLAY_PLACES = 3
+OVERLAY_PLACES, OVERLAYS_MAX = 3, 30
 LOOK = MotionConfig(long_side=320, mesh=False)
 ANALYSIS_PX = 384  # long side of the frames, instead of 640
 LONG_SIDE_PX, RATE = 640, 30.0  # px and frames per second, in which shake is said
@@ -86,26 +88,28 @@ def _from(config: Config, start_s: float, seconds: float) -> Config:
     return replace(config, motion=motion, path=path, render=render)
 
 
-def shakes(info: MediaInfo, places: int = PLACES) -> list[tuple[float, float]]:
+def shakes(info: MediaInfo, places: int = PLACES, overlays: Sequence[Box] = ()) -> list[tuple[float, float]]:
     """How much the camera shakes at some places of a video, and when that is.
 
     The shake is the median acceleration of the picture, px of 640 per frame at 30 frames a second, so that pans do not
     count; the time is in seconds since the start of the video.
     """
     video, found = info.video, []
+    # An excerpt is too short to detect overlays in.
+    look = replace(LOOK, ignore=SEPARATOR.join(",".join(map(str, box)) for box in overlays[:OVERLAYS_MAX]) or None)
     with prefetch(glimpses(info, places, PLACE_FRAMES, picture_size(video.geometry, LOOK)), 1) as seen:
         for frames in seen:
-            with suppress(MotionError):
-                motion = estimate_motion(frames, video.geometry, video.time_base, LOOK)
+            with suppress(MotionError, UsageError):  # the overlays may leave too little
+                motion = estimate_motion(frames, video.geometry, video.time_base, look)
                 at_s = float((int(motion.timeline.pts[0]) - info.origin) * video.time_base)
                 px = LONG_SIDE_PX / 2 * float(np.median(_accelerations(motion)))
                 found.append((px * (float(video.average_rate) / RATE) ** 2, at_s))
     return found
 
 
-def proposed_preset(info: MediaInfo) -> tuple[str, str]:
+def proposed_preset(info: MediaInfo, overlays: Sequence[Box] = ()) -> tuple[str, str]:
     """The preset that suits a video, and why."""
-    found = [px for px, _ in shakes(info, PLACES // 2)]
+    found = [px for px, _ in shakes(info, PLACES // 2, overlays)]
     if not found:
         return "handheld", "nothing could be told of its motion"
     px = float(np.median(found))

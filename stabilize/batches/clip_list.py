@@ -5,10 +5,12 @@ from __future__ import annotations
 import difflib
 import re
 from collections.abc import Iterable
+from pathlib import Path
 
 from localfiles.lists import Row
 from stabilize.config import MAX_NAME_CHARACTERS, Config, entries, with_settings
 from stabilize.errors import UsageError
+from stabilize.settings.regions import regions_in
 
 SOURCE, OUTPUT, GYRO = "source", "output", "gyro"  # the columns that name files
 # A column of this form is meant as a setting, so a typing error in it is refused and not ignored.
@@ -23,6 +25,9 @@ _BOOLEANS |= dict.fromkeys(("false", "falsch", "faux", "falso", "onwaar"), "fals
 def row_config(row: Row, config: Config) -> Config:
     """Return `config` with the settings of a row. Raises UsageError for unknown settings and invalid values."""
     cells = {name: cell for name, cell in row.cells.items() if _SETTING.fullmatch(name)}
+    folder = Path(row.path).parent
+    for name in cells.keys() & {"motion.ignore", "motion.track_region"}:
+        cells[name] = regions_in(folder, cells[name])
     return with_settings(config, [f"{name}={_as_toml(cell)}" for name, cell in cells.items()])
 
 

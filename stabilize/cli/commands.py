@@ -255,7 +255,8 @@ def info(
     log = None if found is None or found.log is None else found.log.source
     planned = plan.plan(known, output or default_output(opened.name.absolute(), config.encode.codec), config)
     known = within(known, planned.info.video.geometry.bars)
-    run_plan = replace(planned, preset=proposed_preset(known), log=log, overlays=tuple(detected_overlays(known)))
+    overlays = tuple(detected_overlays(known))
+    run_plan = replace(planned, preset=proposed_preset(known, overlays), log=log, overlays=overlays)
     if as_json:
         say_json(plan.as_dict(run_plan))
     else:

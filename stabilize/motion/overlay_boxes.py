@@ -36,7 +36,7 @@ def overlay_boxes(excerpts: Iterable[list[Shown]], geometry: FrameGeometry) -> l
     boxes = []
     for left, top, width, height, _ in (row for row in stats if row[4] >= BLOCKS_MIN):
         corners = displayed_px(geometry, np.array([[left, top], [left + width, top + height]]) * BLOCK_PX / size)
-        (x0, y0), (x1, y1) = np.rint(np.sort(corners + 0.5, axis=0)).astype(int).tolist()
+        (x0, y0), (x1, y1) = np.rint(np.sort(corners + 0.5, axis=0).clip(0)).astype(int).tolist()
         boxes.append((x0, y0, x1 - x0, y1 - y0))
     return boxes
 

@@ -23,6 +23,7 @@ PATCH_GROWTHS = 1.0, 1.5, 2.25  # of that side, tried in turn where the point is
 PATCH_PX_MIN, BOX_PX_MIN = 24, 12  # fewer pixels look alike everywhere; a box is known to hold only the object
 SHARE_MIN = 0.05  # of the frame: later stages take a smaller subject for a doubtful one, but this one was asked for
 TIME_TOLERANCE_S = 1e-6  # of rounding, where the time is exactly that of a frame
+FROM_START = " (the time counts from --start)"
 REPORTED_S = 0.3  # shortest stretch without a measured step that the user is told of
 RANGES_MAX = 8  # in one warning
 
@@ -115,7 +116,7 @@ def lost_notes(motion: Motion, point: SubjectPoint, backwards: bool = True) -> t
     time_s, subject = motion.timeline.time_s, motion.subject
     chosen = int(np.searchsorted(time_s, point.time_s - TIME_TOLERANCE_S))
     if chosen == len(time_s):
-        return (f"--subject: nothing was followed, for the video ends before {point.time_s:g} s",)
+        return (f"--subject: nothing was followed, for the video ends before {point.time_s:g} s{FROM_START}",)
     if subject is None or not subject.weight.any():
         return (
             f"--subject: nothing could be tracked there at {point.time_s:g} s, so the background was held instead; "

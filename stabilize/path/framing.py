@@ -45,6 +45,8 @@ WEIGHT_MIN = 1e-6  # the solver needs weights above 0
 CENTER_ROOM = 0.75  # fraction of the crop's room that `center` may use: the rest is left to stabilise with
 OFF_CENTRE_UNITS, OFF_CENTRE_FRAMES = 0.1, 0.25  # a subject that stays further off, in this fraction, gets a note
 MAX_CROP_ADVISED, MAX_FILL = 0.6, 0.5  # the most that a note suggests
+NARROW_MARGIN = 0.2  # of the frame, at each side of a window, from which on it may miss what is filmed
+STAYS_CENTRAL = "no subject was found, so the window stays near the centre: --subject chooses what it follows"
 NO_SUBJECT = "--center has no effect, because no subject was found: point at one with --subject X,Y@TIME"
 
 
@@ -178,9 +180,13 @@ def _from(pose: Float) -> Difference:
 
 
 def center_notes(path: SolvedPath, config: PathConfig, hyperlapse: bool = False) -> tuple[str, ...]:
-    """Why `center` cannot put the subject in the middle, and which option helps; nothing where it can."""
-    if not config.center or not isinstance(path, SimilarityPath):
+    """Why the subject is not in the middle, or a narrow window has none to follow, and which option helps."""
+    if not isinstance(path, SimilarityPath):
         return ()
+    if not config.center:
+        is_narrow = min(np.divide(path.margin, (path.geometry.width, path.geometry.height))) < -NARROW_MARGIN
+        is_blind = path.camera.subject is None and config.steady != "background" and not hyperlapse
+        return (STAYS_CENTRAL,) if is_narrow and is_blind else ()
     if hyperlapse:
         return ("--center has no effect: a hyperlapse holds the background",)
     camera, subject = path.camera, path.camera.subject

@@ -25,6 +25,12 @@ from stabilize.video.frame import Frame, PixelLayout
 Size = tuple[int, int]  # (width, height) in px
 WIDE_BAR_PX, LIT_FRACTION = 16, 0.6  # a narrower bar may be mostly rim, and subtitles cover less of one
 
+TEXT_LEVEL_MIN, TEXT_PX_MIN = 128, 3  # ringing at the edge of a bar stays far darker
+SPLIT_TEXT = (
+    "text or a logo crosses the edge of a black bar, and is split there: "
+    "--pin-overlays keeps it in place, --active-area off moves it with the frame"
+)
+
 
 @dataclass(frozen=True, slots=True)
 class BarLayout:
@@ -65,8 +71,9 @@ class ActiveAreas:
     Detection sees only a sample of the frames, so this notes when the image spreads into bars that were black.
     """
 
-    def __init__(self, decoded: Matching, framing: BarLayout) -> None:
-        self._decoded, self._framing = decoded, framing
+    def __init__(self, decoded: Matching, framing: BarLayout, pins_overlays: bool = False) -> None:
+        self._decoded, self._framing, self._pins_overlays = decoded, framing, pins_overlays
+        self._splits_text = False
         self._was_black = False
         self._lit_s: list[float] = []  # the first and the last time
 
@@ -74,17 +81,19 @@ class ActiveAreas:
         for source in self._decoded:
             if not _is_lit(source.frame, self._framing.input_bars):
                 self._was_black = True
+                self._splits_text = self._splits_text or _is_crossed(source.frame, self._framing.input_bars)
             elif self._was_black:
                 self._lit_s[1:] = [source.time_s]
             yield replace(source, frame=self._framing.area(source.frame), whole=source.frame)
 
     @property
     def warnings(self) -> tuple[str, ...]:
+        warnings = (*self._decoded.warnings, *[SPLIT_TEXT] * (self._splits_text and not self._pins_overlays))
         if not self._lit_s:
-            return self._decoded.warnings
+            return warnings
         when = f"between {self._lit_s[0]:.1f} and {self._lit_s[-1]:.1f} s"
         lit = f"{when} the image extends into the black bars, where it is not stabilised: try --active-area off"
-        return *self._decoded.warnings, lit
+        return *warnings, lit
 
 
 def _is_lit(frame: Frame, bars: Bars) -> bool:
@@ -94,6 +103,19 @@ def _is_lit(frame: Frame, bars: Bars) -> bool:
     black = BLACK_MAX * frame.layout.max_value / 255
     wide = (part[::WIDE_BAR_PX, ::WIDE_BAR_PX] for part in parts if min(part.shape) >= WIDE_BAR_PX)
     return any(np.count_nonzero(part > black) > LIT_FRACTION * part.size for part in wide)
+
+
+def _is_crossed(frame: Frame, bars: Bars) -> bool:
+    """Return whether something bright, such as text, lies on the innermost line of a wide bar."""
+    luma, (rows, cols), (left, top, right, bottom) = frame.planes[0], bars.slices(frame.size), bars.rim
+    parts = (
+        luma[: rows.start - top][::-1],
+        luma[rows.stop + bottom :],
+        luma.T[: cols.start - left][::-1],
+        luma.T[cols.stop + right :],
+    )
+    bright = TEXT_LEVEL_MIN * frame.layout.max_value / 255
+    return any(np.count_nonzero(part[0] > bright) >= TEXT_PX_MIN for part in parts if len(part) >= WIDE_BAR_PX)
 
 
 def _limits(area: slice, rim: tuple[int, ...], length: int, shift: int) -> tuple[int, int, int, int]:

@@ -153,7 +153,7 @@ def _sources(
     if config.hyperlapse is not None:
         frames = (frame for frame in frames if timeline.pts[timeline.nearest(frame.pts)] == frame.pts)
     matching = Matching(frames, timeline, str(info.path))
-    sources = matching if framing is None else ActiveAreas(matching, framing)
+    sources = matching if framing is None else ActiveAreas(matching, framing, config.pin_overlays)
     return sources, without_doubles(sources, path.shots) if config.has_new_pictures else sources
 
 

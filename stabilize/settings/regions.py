@@ -42,6 +42,12 @@ def split_regions(text: str | None) -> list[str]:
     return [part.strip() for part in (text or "").split(SEPARATOR) if part.strip()]
 
 
+def regions_in(folder: Path, text: str) -> str:
+    """The same regions, with the names of mask images taken as relative to a folder."""
+    parts = split_regions(text)
+    return SEPARATOR.join(str(folder / part) if part.lower().endswith(IMAGE_SUFFIXES) else part for part in parts)
+
+
 def _region(text: str, name: str) -> Rectangle | Path:
     if text.lower().endswith(IMAGE_SUFFIXES):
         return Path(text)
@@ -54,4 +60,6 @@ def _region(text: str, name: str) -> Rectangle | Path:
     rectangle = Rectangle(found.groups())
     if not all(rectangle.in_pixels((1, 1))[2:]):
         raise SettingError(f"{name}: the rectangle {rectangle} is empty; its last two numbers are width and height")
+    if all(not length.endswith("%") and float(length) <= 1 for length in rectangle.lengths):
+        raise SettingError(f"{name}: the rectangle {rectangle} is in pixels; for fractions use percent: 0,80%,100%,20%")
     return rectangle

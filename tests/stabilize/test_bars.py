@@ -21,6 +21,7 @@ from stabilize.handover.inverse import render_inverse
 from stabilize.handover.maps import steady_map
 from stabilize.motion.regions import excluded_blocks
 from stabilize.path_file import load_path, save_path
+from stabilize.rendering.bars import SPLIT_TEXT
 from stabilize.rendering.run import output_size, steady_frames
 from stabilize.rendering.size import planned_size
 from stabilize.video.probe import probe
@@ -230,3 +231,12 @@ def test_bars_are_not_removed_by_a_path_of_whole_frames(clips, tmp_path):
 def test_a_lens_profile_is_of_the_whole_frame(clips):
     assert pipeline.used_video(clips[1], Config()).video.geometry.bars
     assert not pipeline.used_video(clips[1], configured("gyro.lens=lens.json")).video.geometry.bars
+
+
+def test_text_across_the_edge_of_a_bar_gives_a_warning(clips, motions, tmp_path):
+    path, lumas = pipeline.solve(motions[1]), [padded(frame) for frame in shaky()]
+    for luma in lumas:
+        cv2.putText(luma, "TV7", (SIDES[0] - 14, 60), 0, 0.6, 235, 2)
+    write(tmp_path / "text.mp4", lumas)
+    assert SPLIT_TEXT in pipeline.render(tmp_path / "text.mp4", path, tmp_path / "a.mkv")
+    assert SPLIT_TEXT not in pipeline.render(clips[1], path, tmp_path / "b.mkv")

@@ -1,17 +1,22 @@
 """What is fixed to the frame is neither background nor subject. The frames are cut from one image at known offsets."""
 
 from fractions import Fraction
+from pathlib import Path
 
 import cv2
 import numpy as np
 import pytest
 
+from localfiles.lists import Row
+from stabilize.batches.clip_list import row_config
+from stabilize.config import Config
 from stabilize.core import FrameGeometry
 from stabilize.errors import InputError, UsageError
 from stabilize.motion.estimate import estimate_motion
 from stabilize.motion.overlay_boxes import overlay_boxes
 from stabilize.motion.regions import excluded_blocks
 from stabilize.motion.stream import MotionStream
+from stabilize.pipeline import solve_with
 from stabilize.settings import MotionConfig
 from tests.stabilize.motion.test_motion_background import textured
 
@@ -60,6 +65,10 @@ def test_text_is_no_subject_and_does_not_bend_the_mesh(opacity):
     assert motion.subject is None
     assert errors_px(motion.H_next_prev, SHAKY).max() < 0.1
     assert np.abs(motion.mesh).max(axis=(1, 2, 3)).mean() * WIDTH / 2 < 0.3
+
+
+def test_a_dashboard_is_not_the_background_in_tripod_mode():
+    assert errors_px(measured(layered(SHAKY, STILL, np.s_[130:]), reference=True).H_next_prev, SHAKY).max() < 0.2
 
 
 def test_a_dashboard_is_not_the_background_from_the_first_frame_on():
@@ -138,6 +147,7 @@ def test_a_mask_image_equals_its_rectangle(tmp_path, kind):
     [
         ({"ignore": "1,2,3"}, "neither a rectangle X,Y,WIDTH,HEIGHT"),
         ({"ignore": "1,2,0,4"}, "is empty"),
+        ({"ignore": "0,0.8,1,0.2"}, "use percent"),
         ({"ignore": "400,0,10,10"}, "outside the frame, which is 320x200"),
         ({"ignore": "0,0,100%,100%"}, "left to track"),
         ({"track_region": "0,0,20,20"}, "give a larger --track-region"),
@@ -174,3 +184,18 @@ def test_what_the_user_selects_is_no_overlay(settings):
     motion = measured(layered(SHAKY, STILL, np.s_[130:]), **settings)
     assert motion.measured.all()
     assert errors_px(motion.H_next_prev, STILL).max() < 0.1
+
+
+def test_a_mask_in_a_batch_list_lies_beside_the_list():
+    row = Row("card/list.csv", 2, {"motion.ignore": "mask.png; 0,0,10,10"}, False)
+    assert row_config(row, Config()).motion.ignore == f"{Path('card/mask.png')};0,0,10,10"
+
+
+def test_a_region_without_detail_is_named_as_the_cause():
+    frames = layered(SHAKY, STILL, np.s_[:0])[:8]
+    for frame in frames:
+        frame[100:] = 128
+    config = Config(motion=MotionConfig(track_region="0,60%,100%,40%"))
+    motion = estimate_motion(enumerate(frames), GEOMETRY, TIME_BASE, config.motion)
+    [note] = solve_with(motion, None, config).evidence.notes
+    assert "too little detail to track" in note
