@@ -20,6 +20,7 @@ from stabilize.motion.stand import Stand, step
 BRANCH_LOOK_AHEAD_FRAMES = 45
 EVEN_UNITS = 1 / 640  # acceleration below which no path is smoother than another: half a pixel of 640
 CORNERS_MIN = 0.05  # share of the corners below which fewer make no difference
+MEASURED_WEIGHT = 2.0  # a layer that is lost in half of the pairs must be four times as smooth
 
 
 @dataclass(slots=True)
@@ -85,11 +86,14 @@ def likelier(branches: list[Branch], before: Float | None) -> Branch:
 
 def log_odds(branch: Branch, before: Float | None) -> float:
     """Up to a constant. Background holds the corners of the frame, where an object seldom reaches all four; and a hand
-    moves a camera more smoothly than it would move if it went along with an object.
+    moves a camera more smoothly than it would move if it went along with an object. Background can also be measured
+    in every pair; the still pattern that a sensor or an encoder leaves on a plain wall comes and goes.
     """
+    motions = [one.frame.motion for one in branch.observations]
+    measured = (1 + sum(motion is not None and motion.measured for motion in motions)) / (1 + len(motions))
     corners = max(float(np.mean(branch.corner_shares)), CORNERS_MIN)
     roughness = np.hypot(EVEN_UNITS, _acceleration(branch, before))
-    return float(np.log(corners) - np.log(roughness))
+    return float(np.log(corners) - np.log(roughness) + MEASURED_WEIGHT * np.log(measured))
 
 
 def _acceleration(branch: Branch, before: Float | None) -> float:
