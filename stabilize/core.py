@@ -194,6 +194,9 @@ class Motion:
         require(self.subject is None or len(self.subject.share) == frames, f"subject must be of {frames} frames")
         if self.subject is not None and self.subject.cover is not None:
             check_array(self.subject.cover, "cover", np.uint8, (frames, *(nodes - 1 for nodes in self.mesh_shape)))
+        if self.match_residual is not None and len(self.match_residual) != pairs:
+            # A program that predates this field has cut the other arrays with `dataclasses.replace`.
+            object.__setattr__(self, "match_residual", None)
         if self.match_residual is not None:
             check_array(self.match_residual, "match_residual", np.float16, (pairs, *MATCH_PARTS, 2))
             require(not _any_infinite(self.match_residual), "match_residual must not be infinite")
