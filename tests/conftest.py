@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import signal
 from collections.abc import Iterator
 
 import pytest
@@ -13,6 +14,9 @@ pytest_plugins = ["pytester", "tests.prerequisites"]
 settings.register_profile("seeded", derandomize=True, deadline=None)  # --hypothesis-profile default draws anew
 settings.load_profile("seeded")
 os.environ["STABILIZE_MOTIONS"] = ""  # an analysis of an earlier run would hide what the code does now
+if signal.getsignal(signal.SIGINT) == signal.SIG_IGN:
+    # A shell starts background jobs so, and the commands that tests stop with Ctrl-C would inherit it.
+    signal.signal(signal.SIGINT, signal.default_int_handler)
 
 
 @pytest.fixture(autouse=True)

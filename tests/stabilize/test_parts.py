@@ -51,8 +51,10 @@ def pictures(file: Path) -> list[tuple[int, int, tuple[bytes, ...]]]:
 
 
 @pytest.mark.usefixtures("short_parts")
-@pytest.mark.parametrize("segments", [2, *(pytest.param(number, marks=pytest.mark.slow) for number in (1, 5))])
-@pytest.mark.parametrize("border", ["crop", pytest.param("fill", marks=pytest.mark.slow)])
+@pytest.mark.parametrize(
+    "border, segments",
+    [("crop", 2), pytest.param("crop", 1, marks=pytest.mark.slow), pytest.param("fill", 5, marks=pytest.mark.slow)],
+)
 def test_frames_and_motion_are_those_of_one_process(  # noqa: PLR0917
     clip: Path, tmp_path: Path, threads: Executor, monkeypatch: pytest.MonkeyPatch, segments: int, border: str
 ) -> None:

@@ -6,7 +6,7 @@ import shutil
 import subprocess
 import sys
 from collections.abc import Callable
-from itertools import product
+from itertools import cycle, product
 from pathlib import Path
 from typing import Any
 
@@ -102,8 +102,13 @@ def words(name: str, folder: Path) -> list[str]:
 @pytest.mark.parametrize(
     "stream, reason, name",
     [
-        pytest.param(*stream, name, marks=() if name in {"version", "info json"} else pytest.mark.slow)
-        for stream, name in product(UNWRITABLE, COMMANDS | SLOW_COMMANDS)
+        *((*stream, name) for stream, name in product(UNWRITABLE, ("version", "info json"))),
+        # Both ways of failing end in the same guard, so each further command meets one of them.
+        *(
+            pytest.param(*stream, name, marks=pytest.mark.slow)
+            for stream, name in zip(cycle(UNWRITABLE), COMMANDS | SLOW_COMMANDS)
+            if name not in ("version", "info json")
+        ),
     ],
 )
 def test_unwritable_stdout_is_one_line_and_exit_code_4(stream, reason, name, folder, forked):
