@@ -105,8 +105,9 @@ def test_the_page_shows_what_render_writes(browser: Chromium, turned: Served) ->
     assert shown.shape == written.shape == (*SIZE[::-1], 3)
     assert np.abs(shown.astype(float) - written).mean() < 4
     grays = [cv2.cvtColor(one, cv2.COLOR_RGB2GRAY).astype(np.float32) for one in (shown, written)]
-    shift_px, _ = cv2.phaseCorrelate(grays[0], grays[1], cv2.createHanningWindow(SIZE, cv2.CV_32F))
-    assert np.linalg.norm(shift_px) < 0.05
+    # Phase correlation is itself off by about 0.05 px on JPEG frames.
+    _, warp = cv2.findTransformECC(*grays, np.eye(2, 3, dtype=np.float32), cv2.MOTION_TRANSLATION)
+    assert np.linalg.norm(warp[:, 2]) < 0.05
 
 
 def test_a_slider_solves_again(browser: Chromium, served: Served) -> None:
