@@ -29,7 +29,7 @@ Baseline = dict[str, dict[str, list[float]]]
 """By case and metric: the value and its tolerance."""
 
 BASELINE = Path(__file__).with_name("gate_baseline.json")
-ENCODER = Encoder("veryfast", 18)
+ENCODER = Encoder("ultrafast", 0)  # lossless, so that the same code always gives the same result
 INPUT_CRF, NOISE_CRFS = 16, (15, 17)
 NOISE_FACTOR = 2.0  # times the largest change that re-encoding the input causes
 VIEW_EVERY = 15  # frames

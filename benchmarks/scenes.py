@@ -37,7 +37,8 @@ class Scene:
         """Encode the scene, upright and with the clip's own timestamps."""
         with av.open(str(clip_file(self.clip))) as source, av.open(str(target), "w") as output:
             video = source.streams.video[0]
-            options = {"preset": "veryfast", "crf": str(crf), "threads": "1"}
+            # Without cpu-independent, x264's AVX-512 code gives other results from run to run.
+            options = {"preset": "veryfast", "crf": str(crf), "threads": "1", "x264-params": "cpu-independent=1"}
             stream: Any = output.add_stream("libx264", video.average_rate, options)
             stream.time_base = stream.codec_context.time_base = video.time_base
             for index, (pts, image) in enumerate(self._images(source.decode(video))):
