@@ -54,7 +54,8 @@ def box_flow(prev: UInt8, next_: UInt8, centre: Float, size: Float, guess: Float
     back, is_back, _ = cv2.calcOpticalFlowPyrLK(second, first, there, np.empty_like(points), **LUCAS_KANADE)
     both = np.array([points + origin, there + origin + offset])
     is_inside = ((both >= 0) & (both < prev.shape[::-1])).all(axis=(0, 2))
-    is_good = is_inside & (is_found & is_back).ravel().astype(bool) & (np.hypot(*(back - points).T) < ROUND_TRIP_MAX_PX)
+    is_tracked = np.logical_and(is_found, is_back).ravel()
+    is_good = is_inside & is_tracked & (np.hypot(*(back - points).T) < ROUND_TRIP_MAX_PX)
     if is_good.sum() < CORNERS_MIN:
         return None
     weight = np.exp(-0.5 * (((both[0] - centre) / (MIDDLE * size)) ** 2).sum(axis=1))
