@@ -35,7 +35,7 @@ from stabilize.rendering.run import output_frames, steady_frames
 from stabilize.rendering.schedule import Slot
 from stabilize.settings import Between, PartConfig, RenderConfig
 from stabilize.video.frame import Frame
-from stabilize.video.layouts import LAYOUTS
+from stabilize.video.pixel_formats import LAYOUTS
 from stabilize.video.probe import probe
 
 from . import held_out

@@ -13,8 +13,8 @@ from stabilize.rendering.compose import COMPOSERS, Composer
 from stabilize.rendering.matching import Matching
 from stabilize.rendering.run import output_frames
 from stabilize.settings import RenderConfig
+from stabilize.video.decode.reader import read_frames
 from stabilize.video.probe import probe
-from stabilize.video.reader import read_frames
 
 from .held_out import Scene, UInt8, beyond, source_map
 

@@ -25,7 +25,7 @@ from stabilize.errors import StabilizeError
 from stabilize.motion.features import corners
 from stabilize.motion.sources import NETWORKS, PicturePair, prepare
 from stabilize.motion.sources.klt import klt
-from stabilize.nets.exported import ExportedFlow
+from stabilize.nets.onnx_runtime import ExportedFlow
 
 from .peers import ROOT, machine
 
@@ -73,7 +73,7 @@ def network(name: str) -> Flow:
     from stabilize.nets.devices import torch_for
 
     torch_for("a network").set_num_threads(1)
-    from stabilize.nets.estimator import FlowEstimator
+    from stabilize.nets.flow.estimator import FlowEstimator
 
     estimator = FlowEstimator(name, "cpu")
     return lambda a, b: estimator(a, b)[0]

@@ -31,9 +31,9 @@ import numpy as np
 from rich.console import Console
 from rich.table import Table
 
-from stabilize.artifacts import load_motion
 from stabilize.path.similarity import SimilarityPath
-from stabilize.path_file import load_path
+from stabilize.storage.motion_file import load_motion
+from stabilize.storage.path_file import load_path
 
 from . import judge
 from .flow_clips import GENERATED, NAMES, output_steps, path_errors, write

@@ -45,7 +45,7 @@ def both_ways(method: str) -> tuple[BothWays, bool]:
     import torch
 
     from stabilize.errors import UsageError
-    from stabilize.nets.estimator import FlowEstimator
+    from stabilize.nets.flow.estimator import FlowEstimator
 
     torch.set_num_threads(1)
     try:
@@ -59,9 +59,9 @@ def untrained(method: str) -> BothWays:
     import torch
     from torch.nn import functional
 
-    from stabilize.nets.estimator import FlowNetwork
-    from stabilize.nets.pwc import Pwc
-    from stabilize.nets.raft import LARGE, Raft
+    from stabilize.nets.flow.estimator import FlowNetwork
+    from stabilize.nets.flow.pwc import Pwc
+    from stabilize.nets.flow.raft import LARGE, Raft
 
     network: FlowNetwork = Pwc().eval() if method == "pwc" else Raft(LARGE).eval()
 

@@ -21,7 +21,7 @@ from localfiles.writing import write_bytes, write_text
 from samples import CLIPS as GENERATED
 from samples import write_clip
 from stabilize import analyse, solve
-from stabilize.path_page import plot
+from stabilize.reporting.path_plot import plot
 
 ROOT = Path(__file__).parents[1]
 CLIPS, IMAGES, PAGE = ROOT / "samples" / "clips", ROOT / "docs" / "images", ROOT / "docs" / "gallery.md"

@@ -28,10 +28,10 @@ from rich.console import Console
 from rich.table import Table
 from scipy.ndimage import gaussian_filter1d
 
-from stabilize.artifacts import load_motion
 from stabilize.core import field_nodes
 from stabilize.path.similarity import SimilarityPath
-from stabilize.path_file import load_path
+from stabilize.storage.motion_file import load_motion
+from stabilize.storage.path_file import load_path
 
 from .hard_scene import CLIPS, FPS, HEIGHT, WIDTH, Clip, Complex, Float, write
 from .peers import ROOT, WORK, PeerError, machine

@@ -14,9 +14,9 @@ import numpy as np
 from rich.console import Console
 from scipy.signal import butter, sosfilt
 
-from stabilize import spool
 from stabilize.core import CameraPath, Float16, FrameGeometry, Timeline
 from stabilize.path.solve import solve_path
+from stabilize.runtime import spool
 from stabilize.settings import PathConfig
 
 from .peers import machine

@@ -16,11 +16,9 @@ import numpy as np
 import torch
 from torch import Tensor
 
-from stabilize.nets.dvs import TURNS, TurnNet
-from stabilize.nets.training.cameras import camera_maker
-from stabilize.nets.training.task import Plan
-from stabilize.nets.training.trainer import train
-from stabilize.nets.training.turns import (
+from stabilize.nets.path.dvs import TURNS, TurnNet
+from stabilize.training.cameras import camera_maker
+from stabilize.training.dvs import (
     FLOW_NUMBERS,
     LOSS_WEIGHTS,
     RECORDING_STEPS,
@@ -31,6 +29,8 @@ from stabilize.nets.training.turns import (
     toured,
     turn_task,
 )
+from stabilize.training.task import Plan
+from stabilize.training.trainer import train
 
 CAMERAS, SEED = 128, 12345  # to judge by
 SETTLED_STEPS = 50  # that do not count

@@ -52,7 +52,8 @@ RUNS: dict[str, Run] = {
 
 def built(name: str) -> Any:
     """A network whose weights mean nothing."""
-    from stabilize.nets import dvs, gmflow, multigrid, pwc, pwc_small, raft, xu2018, yu2020
+    from stabilize.nets.flow import gmflow, multigrid, pwc, pwc_small, raft
+    from stabilize.nets.path import dvs, xu2018, yu2020
     from tests.stabilize.nets.formula import weights_by_formula
     from tests.stabilize.nets.test_zoo import CASES, ZOO
 

@@ -24,10 +24,10 @@ from rich.console import Console
 from rich.table import Table
 
 from stabilize import Config, analyse, solve
-from stabilize.artifacts import load_motion, save_motion
 from stabilize.config import with_preset, with_settings
 from stabilize.core import Motion
 from stabilize.path.similarity import SimilarityPath
+from stabilize.storage.motion_file import load_motion, save_motion
 
 from . import pareto
 from .measured import SMOOTHINGS, Score, is_kept, kept, score_together, vidstab_name

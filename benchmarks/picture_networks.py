@@ -31,10 +31,11 @@ from samples.spec import Shutter
 from stabilize import Config
 from stabilize.core import FrameGeometry, StablePath
 from stabilize.errors import UsageError
-from stabilize.nets import difrint, edvr, film, flavr, fusta, nafssr, rife, rrin, superslomo
-from stabilize.nets.neighbours import plainly_filled
-from stabilize.nets.pictures import KINDS, PictureNetwork
-from stabilize.nets.training.picture_tasks import STUDENTS, untrained
+from stabilize.nets.fill import difrint, fusta
+from stabilize.nets.fill.neighbours import plainly_filled
+from stabilize.nets.frame_network import KINDS, PictureNetwork
+from stabilize.nets.interpolation import film, flavr, rife, rrin, superslomo
+from stabilize.nets.restoration import edvr, nafssr
 from stabilize.nets.weights import require_weights
 from stabilize.rendering.backends import open_backend
 from stabilize.rendering.compose import COMPOSERS, Composer
@@ -43,8 +44,9 @@ from stabilize.rendering.network_fill import completed, from_layers, with_networ
 from stabilize.rendering.restore import restored
 from stabilize.rendering.run import output_frames
 from stabilize.settings import RenderConfig
+from stabilize.training.frame_tasks import STUDENTS, untrained
+from stabilize.video.decode.reader import read_frames
 from stabilize.video.probe import probe
-from stabilize.video.reader import read_frames
 from stabilize.video.span import Span
 
 from . import between, crossing

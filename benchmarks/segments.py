@@ -19,13 +19,13 @@ from tempfile import TemporaryDirectory
 import numpy as np
 
 from stabilize import Config
-from stabilize.batches.parts import stabilize_in_parts
 from stabilize.batches.workers import process_executor
 from stabilize.config import with_settings
 from stabilize.core import Float
 from stabilize.pipeline import stabilize_video
+from stabilize.pipeline.parts import stabilize_in_parts
+from stabilize.video.decode.reader import read_frames
 from stabilize.video.probe import probe
-from stabilize.video.reader import read_frames
 
 from .peers import CLIPS
 

@@ -29,10 +29,10 @@ from stabilize.core import FrameGeometry, Motion, MotionModel, PairStatus, Timel
 from stabilize.errors import UsageError
 from stabilize.motion.mesh import mesh_shape
 from stabilize.nets import weights
-from stabilize.nets.checkpoints import checkpoint
+from stabilize.nets.weights.checkpoints import checkpoint
 from stabilize.path.measure import SolvedPath
 from stabilize.path.solvers import FRAME_SOLVERS, NETWORKS, check_solver
-from stabilize.path_page import acceleration_px, path_page
+from stabilize.reporting.path_plot import acceleration_px, path_page
 from stabilize.video.probe import probe
 
 from .paths import motion_of

@@ -20,12 +20,12 @@ import numpy as np
 from stabilize import pipeline
 from stabilize.config import Config, with_settings
 from stabilize.motion.stream import picture_size
-from stabilize.parallel import prepare_process
 from stabilize.rendering.run import steady_frames
-from stabilize.video.open_input import reopen
+from stabilize.runtime.parallel import prepare_process
+from stabilize.video.decode.open_input import reopen
+from stabilize.video.decode.reader import read_frames, read_luma
+from stabilize.video.encode.writer import VideoWriter
 from stabilize.video.probe import MediaInfo
-from stabilize.video.reader import read_frames, read_luma
-from stabilize.video.writer import VideoWriter
 
 from .peers import WORK
 

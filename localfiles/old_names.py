@@ -9,56 +9,23 @@ from __future__ import annotations
 import inspect
 import sys
 import warnings
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
-from dataclasses import dataclass
 from functools import wraps
+from importlib import import_module
+from importlib.machinery import ModuleSpec
+from types import ModuleType
 from typing import Any, ParamSpec, TypeVar
+
+from localfiles.aliases import OLD_MODULES, OLD_NAMES
 
 P = ParamSpec("P")
 T = TypeVar("T")
-PACKAGES = {"stabilize", "gyro", "metrics", "localfiles", "dataclasses"}  # whose lines nobody can change who is warned
+PACKAGES = {"stabilize", "gyro", "metrics", "localfiles", "dataclasses", "importlib"}  # a warning skips their frames
 
 
 class OldNameWarning(DeprecationWarning):
     """A name of an earlier version was used."""
-
-
-@dataclass(frozen=True, slots=True)
-class Today:
-    """What stands for an old name."""
-
-    name: str
-    """Today's name in the same place."""
-    remark: str = ""
-    """What has changed, for the warning, where that is more than the name."""
-
-
-OLD_NAMES: Mapping[str, Mapping[str, Today]] = {
-    "stabilize.config": {"WarpConfig": Today("RenderConfig")},
-    "stabilize.config.Config": {"warp": Today("render")},
-    "stabilize.settings.path.FuseConfig": {
-        "doubt": Today("unused_doubt", "has no effect any more: all measured steps count alike"),
-    },
-    "stabilize.settings.path.PathConfig": {
-        "loss": Today("unused_loss", "has no effect any more: shake always counts by its squares"),
-    },
-    "stabilize.pipeline.solve": {
-        "rotation": Today("", "is no longer needed: the motion has the rotation that players apply"),
-    },
-    "metrics.model.Judgement": {"says": Today("notes")},
-    "metrics.model.Judgement.scores": {
-        "shake_walk": Today("vibration_walk"),
-        "shake_jitter": Today("vibration_tremor"),
-    },
-    "gyro.lens": {"refocused": Today("refocus_lens"), "resized": Today("resize_lens")},
-    "gyro.lens.calibrate.Calibration": {"views_seen": Today("views_total")},
-    "gyro.estimate": {"known_settings": Today("prior_settings"), "without_shift": Today("remove_lens_shift")},
-    "gyro.estimate.integrate.OrientationTrack": {"known": Today("covers")},
-    "gyro.estimate.result.self_calibrated_lens": {"prior_std": Today("width")},
-    "gyro.estimate.result.SyncResult": {"held": Today("unobservable")},
-}
-"""A module, a class, or a group of names -> old name -> what stands for it."""
 
 
 def name_today(owner: type | str, name: str, shown: str = "") -> str | None:
@@ -67,7 +34,7 @@ def name_today(owner: type | str, name: str, shown: str = "") -> str | None:
     today = OLD_NAMES.get(group, {}).get(name)
     if today is None:
         return None
-    remark = today.remark or f"is now called {today.name}"
+    remark = today.remark or f"is now called {today.name.replace(':', '.')}"
     warnings.warn(f"{shown or name} {remark}", OldNameWarning, stacklevel=_level_of_caller())
     return today.name
 
@@ -101,9 +68,28 @@ def keep_old_names(module: str) -> None:
         today = name_today(module, name)
         if today is None:
             raise AttributeError(f"module {module!r} has no attribute {name!r}", name=name, obj=sys.modules[module])
-        return getattr(sys.modules[module], today)
+        home, _, attribute = today.rpartition(":")
+        return getattr(import_module(home or module), attribute)
 
     sys.modules[module].__getattr__ = get  # type: ignore[method-assign]
+
+
+def moved_module_spec(name: str) -> ModuleSpec | None:
+    """Return the import spec of a released module that has moved, or None for any other name."""
+    return ModuleSpec(name, _MovedModuleLoader()) if name in OLD_MODULES else None  # type: ignore[arg-type]
+
+
+class _MovedModuleLoader:
+    """Make an old import path yield the current module itself, so that both paths share classes and state."""
+
+    def create_module(self, spec: ModuleSpec) -> None:
+        return None
+
+    def exec_module(self, module: ModuleType) -> None:
+        old, current = module.__name__, OLD_MODULES[module.__name__]
+        warnings.warn(f"{old} is now called {current}", OldNameWarning, stacklevel=_level_of_caller())
+        sys.modules[old] = import_module(current)  # the import system returns what it finds here afterwards
+        keep_old_names(current)
 
 
 def takes_old_names(kind: type[T]) -> type[T]:
@@ -190,5 +176,6 @@ def _level_of_caller() -> int:
     """The `stacklevel`, for the function that calls this one, of the nearest line outside of the packages."""
     frame, level = sys._getframe(1), 1
     while frame.f_back is not None and frame.f_globals.get("__name__", "").partition(".")[0] in PACKAGES:
-        frame, level = frame.f_back, level + 1
+        level += "importlib._bootstrap" not in frame.f_code.co_filename  # `warnings` does not count these frames
+        frame = frame.f_back
     return level

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Annotated, Any
 import typer
 
 from localfiles import check_files, write_text
-from localfiles.old_names import OLD_NAMES
+from localfiles.aliases import OLD_NAMES
 from localfiles.terminal import complain, say, say_json
 from metrics.errors import UsageError, file_errors
 

@@ -10,8 +10,11 @@ first of these names that is used.
 
 from __future__ import annotations
 
+import sys
+
 TYPE_CHECKING = False  # `typing` itself is slow to load, and until the program catches signals every moment counts
 if TYPE_CHECKING:
+    from importlib.machinery import ModuleSpec
     from typing import Any
 
     from stabilize.batches.jobs import Job, find_jobs
@@ -19,7 +22,7 @@ if TYPE_CHECKING:
     from stabilize.config import Config
     from stabilize.path.measure import kept, shake
     from stabilize.pipeline import analyse, render, rotation_of, solve, stabilize_video
-    from stabilize.report import Report
+    from stabilize.reporting.report import Report
     from stabilize.streaming.arrays import live, steady_frames
 
 __version__ = "0.2.0"
@@ -43,7 +46,7 @@ __all__ = [
 _WHERE = {
     "Config": "stabilize.config",
     "Job": "stabilize.batches.jobs",
-    "Report": "stabilize.report",
+    "Report": "stabilize.reporting.report",
     "analyse": "stabilize.pipeline",
     "batch": "stabilize.batches.run",
     "find_jobs": "stabilize.batches.jobs",
@@ -70,3 +73,18 @@ def __getattr__(name: str) -> Any:
 def __dir__() -> list[str]:
     """What is public, loaded or not: `help` shows it."""
     return sorted(__all__)
+
+
+class _MovedModules:
+    """Find released modules that have moved. As the last finder, it is asked only for what does not exist."""
+
+    @staticmethod
+    def find_spec(name: str, path: object = None, target: object = None) -> ModuleSpec | None:
+        if not name.startswith("stabilize."):
+            return None
+        from localfiles.old_names import moved_module_spec
+
+        return moved_module_spec(name)
+
+
+sys.meta_path.append(_MovedModules())

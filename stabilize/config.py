@@ -21,7 +21,6 @@ import msgspec
 from localfiles import ReadError, read_text
 from localfiles.old_names import keep_old_names, name_today, positional_fields, takes_old_names
 from stabilize.errors import UsageError
-from stabilize.schema import Settings, brief, checked, description, hints, is_described, requirement
 from stabilize.settings import (
     DecodeConfig,
     EncodeConfig,
@@ -32,6 +31,7 @@ from stabilize.settings import (
     PathConfig,
     RenderConfig,
 )
+from stabilize.settings.schema import Settings, brief, checked, description, hints, is_described, requirement
 
 MAX_TOML_BYTES = 1 << 20
 # The parser's time grows with the square of a dotted key's length. Long enough for any path of a file.

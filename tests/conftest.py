@@ -10,7 +10,7 @@ from collections.abc import Iterator
 import pytest
 from hypothesis import settings
 
-from stabilize import heap
+from stabilize.runtime import heap
 
 pytest_plugins = ["pytester", "tests.prerequisites"]
 
@@ -40,7 +40,7 @@ def pytest_collection():
 @pytest.fixture(autouse=True)
 def ordinary_process() -> Iterator[None]:
     """A test that encodes AV1 by itself does not make a real-time process of those after it."""
-    from stabilize.video.encode import ordinary_scheduling
+    from stabilize.video.encode.encoder import ordinary_scheduling
 
     with ordinary_scheduling():
         yield

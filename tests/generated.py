@@ -55,7 +55,7 @@ def generated_frames(spec: ClipSpec) -> Iterator[tuple[float, np.ndarray]]:
 def motion_of(clip: Path) -> Motion:
     """What `analyse` measures of a clip by default, for tests of what comes after it."""
     from stabilize import analyse
-    from stabilize.artifacts import load_motion, save_motion
+    from stabilize.storage.motion_file import load_motion, save_motion
 
     content = hashlib.sha256(clip.read_bytes()).hexdigest()
     return load_motion(_kept("stabilize", content, ".npz", lambda path: save_motion(analyse(clip), path)))[0]

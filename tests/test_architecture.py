@@ -1,8 +1,4 @@
-"""The import arrows of the design hold, whichever way a module is imported.
-
-errors, core, parallel, progress, spool, settings <- fields, video, nets <- motion, path, rendering, fuse, gyroscope
-<- archive, artifacts, path_file, config <- pipeline <- batches, streaming, tuning <- cli.
-"""
+"""The import arrows of the design hold, whichever way a module is imported."""
 
 from __future__ import annotations
 
@@ -17,20 +13,19 @@ import stabilize
 
 ROOT = Path(__file__).parents[1]
 LAYERS = [
-    {"errors", "checks", "matches", "timeline", "geometry", "core", "parallel", "progress", "spool", "heap"}
-    | {"schema", "settings", "caches", "plugins", "kernels"},
+    {"errors", "core", "settings", "runtime", "kernels"},
     {"fields", "video", "nets"},
-    {"motion", "path", "rendering", "fuse", "gyroscope", "gyro_lens"},
-    {"archive", "artifacts", "path_file", "path_page", "config", "report", "solution", "verdict", "input_files"},
-    {"pipeline", "solving", "advice", "online", "kept_motions", "preview", "preflight"},
-    {"batches", "streaming", "tuning", "handover"},
+    {"motion", "path", "rendering", "gyroscope"},
+    {"config", "storage", "reporting"},
+    {"pipeline"},
+    {"batches", "streaming", "tuning", "handover", "training"},
     {"cli", "__main__"},
 ]
 RANK = {name: rank for rank, layer in enumerate(LAYERS) for name in layer}
 APART = {"motion", "path", "rendering"}
 IMPORTERS = {"import_module", "__import__"}  # functions that import by name
 COMPUTED = "?"  # a module whose name is not written where it is imported
-MAY_COMPUTE = {"__init__", "cli"}  # they load late, from tables of their own
+MAY_COMPUTE = {"__init__", "cli", "old_names"}  # they load late, from tables of their own
 Package = tuple[str, ...]
 
 
@@ -152,7 +147,7 @@ def test_packages_stand_alone(package: str, forbidden: tuple[str, ...]) -> None:
 @pytest.mark.parametrize("package", ["stabilize", "gyro", "metrics"])
 def test_torch_is_never_imported_at_the_top_of_a_module(package: str) -> None:
     for file in _files(package):
-        if "nets" in file.parts:
+        if {"nets", "training"} & {*file.parts}:
             continue
         eager = {name.split(".")[0] for name, at_import in _imports_of(file) if at_import}
         assert not eager & {"torch", "kornia"}, f"{file.relative_to(ROOT)} imports torch at import time"

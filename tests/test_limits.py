@@ -10,20 +10,20 @@ UNIT_BYTES = {"KiB": 1 << 10, "MiB": 1 << 20}
 CONSTANTS = {
     "input or output frame: width or height": "localfiles.videos.MAX_SIDE",
     "input or output frame: area": "localfiles.videos.MAX_PIXELS",
-    "input image: file size": "stabilize.video.pictures.PICTURE_BYTES_MAX",
-    "retimed output: length": "stabilize.video.output_limits.FRAMES_MAX",
-    "retimed output: duration": "stabilize.video.output_limits.HOURS_MAX",
-    "retimed output: frames per input frame, on average": "stabilize.video.output_limits.FRAMES_PER_INPUT_FRAME_MAX",
+    "input image: file size": "stabilize.video.image_sequence.PICTURE_BYTES_MAX",
+    "retimed output: length": "stabilize.video.encode.limits.FRAMES_MAX",
+    "retimed output: duration": "stabilize.video.encode.limits.HOURS_MAX",
+    "retimed output: frames per input frame, on average": "stabilize.video.encode.limits.FRAMES_PER_INPUT_FRAME_MAX",
     "preview: duration": "stabilize.cli.run.PREVIEW_S_MAX",
     "live input: data before the first frame": "stabilize.streaming.packets.FIRST_BYTES_MAX",
-    "motion or path file: length": "stabilize.archive.FRAMES_MAX",
-    "motion file: point matches": "stabilize.artifacts.MATCHES_MAX",
+    "motion or path file: length": "stabilize.storage.archive.FRAMES_MAX",
+    "motion file: point matches": "stabilize.storage.motion_file.MATCHES_MAX",
     "`.trf` file: file size": "stabilize.handover.trf.BYTES_MAX",
     "`.trf` file: line length": "stabilize.handover.trf.LINE_CHARACTERS_MAX",
     "settings file: file size": "stabilize.config.MAX_TOML_BYTES",
     "settings file or `--set`: line length": "stabilize.config.MAX_LINE_CHARACTERS",
     "setting: text length": "stabilize.settings.MAX_TEXT_CHARACTERS",
-    "setting: key frames": "stabilize.schema.MAX_KEY_FRAMES",
+    "setting: key frames": "stabilize.settings.schema.MAX_KEY_FRAMES",
     "batch list: file size": "stabilize.batches.jobs.LIST_BYTES_MAX",
     "tuned settings of a batch: file size": "stabilize.batches.tuned.BYTES_MAX",
     "request to `tune`: body size": "stabilize.tuning.app.BODY_BYTES_MAX",
@@ -51,7 +51,7 @@ CONSTANTS = {
     "calibration image: file size": "gyro.lens.calibrate.MAX_IMAGE_BYTES",
     "calibration image: area": "gyro.lens.calibrate.MAX_PIXELS",
     "weights or ONNX network: file size": "stabilize.nets.weights.MAX_BYTES",
-    "list of training images: file size": "stabilize.nets.training.picture_sets.LIST_BYTES_MAX",
+    "list of training images: file size": "stabilize.training.datasets.LIST_BYTES_MAX",
     "dataset manifest: file size": "metrics.dataset.layout.MAX_MANIFEST_BYTES",
     "metrics report: outputs compared": "metrics.report.page.OUTPUTS_MAX",
 }
@@ -73,7 +73,7 @@ def test_every_row_has_a_constant():
 @pytest.mark.parametrize("row", CONSTANTS)
 def test_a_stated_limit_is_that_of_the_code(row):
     module, _, name = CONSTANTS[row].rpartition(".")
-    if module.startswith("stabilize.nets.training"):
+    if module.startswith("stabilize.training"):
         pytest.importorskip("torch")
     if module.startswith("stabilize.tuning"):
         pytest.importorskip("starlette", reason="needs the extra [ui]")

@@ -12,13 +12,13 @@ from pathlib import Path
 from gyro.readers import logs_beside
 from localfiles.lists import Row, read_list
 from stabilize import __version__
-from stabilize.artifacts import fingerprint
 from stabilize.batches.clip_list import GYRO, OUTPUT, SOURCE, ignored_columns, row_config
 from stabilize.batches.tuned import output_name, read_tuned, with_values
 from stabilize.config import Config, to_toml, with_overwrite
 from stabilize.errors import InputError, UsageError, file_errors
-from stabilize.input_files import setting_files
-from stabilize.video.containers import CONTAINERS, output_suffix
+from stabilize.storage.input_files import setting_files
+from stabilize.storage.motion_file import fingerprint
+from stabilize.video.encode.containers import CONTAINERS, output_suffix
 
 LEDGER = "stabilize-batch.jsonl"  # in the folder of a batch's results
 VIDEO_SUFFIXES = frozenset({*CONTAINERS, ".mpg", ".mpeg", ".wmv", ".insv"})  # of files that are taken from a folder

@@ -11,7 +11,7 @@ from localfiles.text import csv_path
 from stabilize.batches.clip_list import GYRO, SOURCE
 from stabilize.batches.jobs import Job
 from stabilize.gyroscope.folder import FoundLog, find_folder_logs
-from stabilize.progress import FrameProgress
+from stabilize.runtime.progress import FrameProgress
 
 
 def with_logs(jobs: Sequence[Job], logs: Path, progress: FrameProgress | None = None) -> list[Job]:

@@ -20,10 +20,10 @@ from stabilize.batches.tuned import TUNED
 from stabilize.batches.worker import Ended, Progress
 from stabilize.batches.workers import Workers, cluster, processes
 from stabilize.errors import ClusterError, StabilizeError, file_errors
-from stabilize.input_files import clip_files
 from stabilize.nets.weights import stored_files
-from stabilize.report import Report
-from stabilize.verdict import verdict
+from stabilize.reporting.report import Report
+from stabilize.reporting.summary import verdict
+from stabilize.storage.input_files import clip_files
 
 PAGE = "stabilize-batch.html"
 ClipProgress = Callable[[Job, str, int, int], None]

@@ -22,8 +22,8 @@ from typing import BinaryIO, Literal, NamedTuple
 from localfiles.leftovers import remove_abandoned
 from localfiles.processes import start_python
 from stabilize.batches.jobs import Job
-from stabilize.parallel import prepare_process
-from stabilize.report import Report
+from stabilize.reporting.report import Report
+from stabilize.runtime.parallel import prepare_process
 
 PROGRESS_INTERVAL_S = 0.2
 STOP_INTERVAL_S = 0.2  # at which a clip's owner is asked whether it is still wanted

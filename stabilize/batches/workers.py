@@ -20,8 +20,8 @@ from localfiles.processes import process_pool
 from stabilize.batches.jobs import Job, replacing
 from stabilize.batches.worker import Ended, Progress, steadied
 from stabilize.errors import ClusterError, StabilizeError
-from stabilize.input_files import with_absolute_files
-from stabilize.parallel import prepare_process, usable_cores
+from stabilize.runtime.parallel import prepare_process, usable_cores
+from stabilize.storage.input_files import with_absolute_files
 
 CORES_PER_CLIP = 2  # a single clip keeps so many busy most of the time
 CLUSTER_CLIPS_MAX = 100_000  # handed to a scheduler at a time

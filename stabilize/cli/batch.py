@@ -186,7 +186,7 @@ def _with_logs(jobs: list[Job], logs: Path | None, shown: bool) -> list[Job]:
 
 def _folder(output: Path | None) -> Path:
     """Where the results go. Raises UsageError for what is plainly meant as the name of one video."""
-    from stabilize.video.containers import CONTAINERS
+    from stabilize.video.encode.containers import CONTAINERS
 
     if output is not None and output.suffix.lower() in CONTAINERS and not output.is_dir():
         raise UsageError(

@@ -14,7 +14,7 @@ from stabilize.cli.forecast import say_forecast
 from stabilize.cli.inputs import base_name, find_sequence, source_files, video_file, with_rate
 from stabilize.cli.options import Choices, with_settings_options
 from stabilize.errors import UsageError, file_errors
-from stabilize.parallel import prepare_process
+from stabilize.runtime.parallel import prepare_process
 
 # The library is imported inside the functions, so that --help is fast.
 
@@ -113,10 +113,11 @@ def analyse(
     with file_errors():
         check_files([choices.file, *source_files(source, pictures, config)], [target], overwrite)
     opened = context.with_resource(video_file(source, pictures, output, config))
-    from stabilize import pipeline, spool
-    from stabilize.artifacts import fingerprint, save_motion
+    from stabilize import pipeline
     from stabilize.cli.progress import progress
     from stabilize.cli.summary import show_motion
+    from stabilize.runtime import spool
+    from stabilize.storage.motion_file import fingerprint, save_motion
 
     info = pipeline.used_video(opened.file, config)  # first, because it refuses pipes: hashing one would wait forever
     origin = fingerprint(info.path)
@@ -143,12 +144,13 @@ def solve(
     config = choices.resolve()
     if motion is None:
         raise UsageError("the motion file is missing (MOTION): the output of `stabilize analyse`")
-    from stabilize import pipeline, spool
-    from stabilize.artifacts import fingerprint, load_motion
+    from stabilize import pipeline
     from stabilize.cli.progress import progress
     from stabilize.cli.summary import show_path
-    from stabilize.input_files import run_inputs
-    from stabilize.path_file import save_path
+    from stabilize.runtime import spool
+    from stabilize.storage.input_files import run_inputs
+    from stabilize.storage.motion_file import fingerprint, load_motion
+    from stabilize.storage.path_file import save_path
 
     if not saved.is_trf(motion):
         loaded, origin = load_motion(motion)
@@ -198,7 +200,7 @@ def render(
     from stabilize.cli.plan import plan
     from stabilize.cli.progress import progress
     from stabilize.cli.summary import show_report
-    from stabilize.video.containers import container_of, default_output, output_suffix
+    from stabilize.video.encode.containers import container_of, default_output, output_suffix
     from stabilize.video.probe import probe
 
     pictures = find_sequence([source])
@@ -241,10 +243,10 @@ def info(
     from stabilize.cli import plan
     from stabilize.cli.text import say_table
     from stabilize.gyroscope.find import candidate_logs
-    from stabilize.preview import detected_overlays, proposed_preset
-    from stabilize.video.active_area import within
-    from stabilize.video.containers import default_output
-    from stabilize.video.fields import with_interlacing
+    from stabilize.pipeline.preview import detected_overlays, proposed_preset
+    from stabilize.video.decode.active_area import within
+    from stabilize.video.decode.interlace_detection import with_interlacing
+    from stabilize.video.encode.containers import default_output
     from stabilize.video.probe import probe
 
     prepare_process()

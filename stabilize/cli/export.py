@@ -19,7 +19,7 @@ from stabilize.nets.devices import require_package
 if TYPE_CHECKING:
     from stabilize.core import Float32
     from stabilize.nets.export import Comparison, Exportable
-    from stabilize.nets.training.footage import Shots
+    from stabilize.training.shots import Shots
 
 FLOWS = ("pwc-small", "raft-small", "raft", "pwc")
 PICTURES = ("rife", "film", "sttn", "nafssr", "ovs", "fusta-small", "difrint-small")
@@ -51,8 +51,8 @@ def export(
 ) -> None:
     """Write a network as an ONNX file, which runs without PyTorch."""
     _check(net, int8, clip)
-    from stabilize.batches.footage import footage_files
     from stabilize.nets.weights import stored_files
+    from stabilize.training.clip_loader import footage_files
 
     target = output or Path(f"{net}.onnx")
     if target.suffix.lower() != ".onnx":
@@ -87,8 +87,8 @@ def _check(net: str, int8: bool, clip: Path | None) -> None:
 
 def _exported(net: str, int8: bool, clip: Path | None, shown: bool) -> tuple[bytes, Comparison]:
     """The file, and how it does on other frames than those of its calibration."""
-    from stabilize.batches.footage import read_footage
     from stabilize.nets.export import compare, exportable, pattern, to_int8, to_onnx
+    from stabilize.training.clip_loader import read_footage
 
     network = exportable(net)
     footage = read_footage([clip], network.frames, CLIP_FRAMES, max(COMPARED_PX), warn=complain) if clip else None
@@ -109,9 +109,9 @@ def _examples(network: Exportable, shots: Shots, count: int, size: tuple[int, in
     """Each (1, n, c, h, w). Networks that fill take more channels than colours."""
     import numpy as np
 
-    from stabilize.nets.exported import padded_side
-    from stabilize.nets.training.footage import draw_frames
+    from stabilize.nets.onnx_runtime import padded_side
     from stabilize.rendering.neighbour_flow import with_flow
+    from stabilize.training.shots import draw_frames
 
     rng, examples = np.random.default_rng(0), []
     height, width = (padded_side(side, network.multiple) for side in size)

@@ -22,7 +22,7 @@ def say_forecast(info: MediaInfo, config: Config) -> None:
     from stabilize.pipeline import used_video
     from stabilize.rendering.forecast import network_costs
     from stabilize.rendering.size import planned_size
-    from stabilize.video.retimed import retimed
+    from stabilize.video.retiming import retimed
 
     used = used_video(info, config)
     size = planned_size(used.video, config.path, render)

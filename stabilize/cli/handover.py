@@ -14,7 +14,7 @@ from stabilize.cli import saved
 from stabilize.cli.commands import Gyro, Input, Json, MotionInput, Overwrite, PathInput, Quiet, require_video
 from stabilize.cli.options import Choices, with_settings_options
 from stabilize.errors import UsageError
-from stabilize.parallel import prepare_process
+from stabilize.runtime.parallel import prepare_process
 
 if TYPE_CHECKING:
     from stabilize.handover.formats import Written
@@ -70,8 +70,8 @@ def handover(
     from stabilize.cli.summary import show_warnings
     from stabilize.handover.footage import Footage
     from stabilize.handover.formats import Wanted, check_wanted, hand_over, whole_frame_targets
-    from stabilize.input_files import run_inputs
     from stabilize.pipeline import used_video
+    from stabilize.storage.input_files import run_inputs
 
     if whole_frame_targets(output) and config.decode.active_area == "auto" and motion is None and path is None:
         config = replace(config, decode=replace(config.decode, active_area="off"))

@@ -16,7 +16,7 @@ from stabilize.errors import UsageError, file_errors
 
 if TYPE_CHECKING:
     from stabilize.config import Config
-    from stabilize.video.pictures import Pictures
+    from stabilize.video.image_sequence import Pictures
 
 PIPE = "-"  # standard input or output
 
@@ -38,7 +38,7 @@ def video_file(source: Path, pictures: Pictures | None, output: Path | None, con
     if pictures is None:
         yield Input(source, source)
         return
-    from stabilize.video.pictures import write_pictures
+    from stabilize.video.image_sequence import write_pictures
 
     name = base_name(source, pictures)
     near = (output or name).absolute().parent
@@ -60,7 +60,7 @@ def base_name(source: Path, pictures: Pictures | None) -> Path:
 
 def source_files(source: Path, pictures: Pictures | None, config: Config, gyro: Path | None = None) -> list[File]:
     """Return all files that are read for a video, an image sequence or standard input."""
-    from stabilize.input_files import run_inputs
+    from stabilize.storage.input_files import run_inputs
 
     if pictures is not None:
         return [*pictures.files, *run_inputs(None, config, gyro)]
@@ -69,7 +69,7 @@ def source_files(source: Path, pictures: Pictures | None, config: Config, gyro: 
 
 def find_sequence(sources: Sequence[Path]) -> Pictures | None:
     """The numbered pictures that are meant; None for videos, and for a folder with any below it."""
-    from stabilize.video.pictures import find_pictures
+    from stabilize.video.image_sequence import find_pictures
 
     return None if _is_folder_of_videos(sources) else find_pictures(sources)
 
@@ -95,7 +95,7 @@ def _is_folder_of_videos(sources: Sequence[Path]) -> bool:
 
 def describe(pictures: Pictures, config: Config, quiet: bool) -> Iterator[str]:
     """What is read, for the user; with `quiet` only what is missing."""
-    from stabilize.video.pictures import DEFAULT_FPS
+    from stabilize.video.image_sequence import DEFAULT_FPS
 
     fps = config.decode.fps
     other = "; --fps sets another rate" if fps is None else ""

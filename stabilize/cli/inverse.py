@@ -5,7 +5,6 @@ from __future__ import annotations
 from pathlib import Path
 
 from localfiles.terminal import say, say_json
-from stabilize.artifacts import fingerprint
 from stabilize.cli.inputs import Input
 from stabilize.cli.options import Choices
 from stabilize.cli.progress import progress
@@ -13,10 +12,11 @@ from stabilize.cli.saved import check_origin
 from stabilize.cli.summary import show_warnings
 from stabilize.errors import UsageError
 from stabilize.handover.inverse import render_inverse
-from stabilize.parallel import prepare_process
-from stabilize.path_file import load_path
 from stabilize.pipeline import used_video
-from stabilize.video.fields import with_interlacing
+from stabilize.runtime.parallel import prepare_process
+from stabilize.storage.motion_file import fingerprint
+from stabilize.storage.path_file import load_path
+from stabilize.video.decode.interlace_detection import with_interlacing
 from stabilize.video.probe import probe
 
 USED = {"render.interpolation", "render.backend", "render.device"}  # of the settings of rendering

@@ -17,7 +17,7 @@ from stabilize.cli.options import Choices, with_settings_options
 from stabilize.cli.signals import Interrupted, asking
 from stabilize.cli.summary import show_warnings
 from stabilize.errors import UsageError
-from stabilize.streaming.suited import POSSIBLE, check_suited
+from stabilize.pipeline.rules import POSSIBLE, check_suited
 
 if TYPE_CHECKING:
     from stabilize.streaming.relay import Passed
@@ -95,8 +95,8 @@ def live(
     as_json: Json = False,
 ) -> None:
     """Stabilise video while it is filmed; each frame comes --look-ahead frames later. Ctrl-C ends it."""
-    from stabilize.input_files import run_inputs
-    from stabilize.parallel import prepare_process
+    from stabilize.runtime.parallel import prepare_process
+    from stabilize.storage.input_files import run_inputs
     from stabilize.streaming.feed import Feed
     from stabilize.streaming.relay import relay
     from stabilize.streaming.sinks import check_sink

@@ -30,7 +30,7 @@ from stabilize.config import (
     with_settings,
 )
 from stabilize.errors import UsageError
-from stabilize.schema import kinds
+from stabilize.settings.schema import kinds
 
 PANELS = {
     "motion": "Motion and path",

@@ -8,18 +8,18 @@ from pathlib import Path
 from typing import Any
 
 from stabilize.config import Config
-from stabilize.geometry import turned_sides
+from stabilize.core.geometry import turned_sides
 from stabilize.motion.regions import excluded_blocks
 from stabilize.motion.stream import picture_size
 from stabilize.rendering.size import planned_size
 from stabilize.rendering.stereo import check_eyes
-from stabilize.video.active_area import area_text, with_bars
-from stabilize.video.codecs import Encoding
-from stabilize.video.containers import TrackPlan, check_tracks, default_output, is_regenerated
-from stabilize.video.plan import OutputPlan, plan_output
+from stabilize.video.decode.active_area import area_text, with_bars
+from stabilize.video.encode.codecs import Encoding
+from stabilize.video.encode.containers import TrackPlan, check_tracks, default_output, is_regenerated
+from stabilize.video.encode.plan import OutputPlan, plan_output
+from stabilize.video.metadata.stereo import one_eye, with_stereo
 from stabilize.video.probe import MediaInfo, Track, VideoInfo
-from stabilize.video.retimed import retimed
-from stabilize.video.stereo import one_eye, with_stereo
+from stabilize.video.retiming import retimed
 
 LARGER = "the output will be larger than that, by as much as the path needs to show all frames whole"
 

@@ -26,8 +26,8 @@ Page = Annotated[
 def plot(paths: Paths, output: Page = None, overwrite: Overwrite = False) -> None:
     """Show saved paths side by side: how the picture moves, and what each edge loses."""
     from localfiles.writing import check_files, write_text
-    from stabilize.path_file import load_path
-    from stabilize.path_page import path_page
+    from stabilize.reporting.path_plot import path_page
+    from stabilize.storage.path_file import load_path
 
     target = output or paths[0].with_suffix(".html")
     with file_errors():

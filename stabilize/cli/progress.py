@@ -14,7 +14,7 @@ from localfiles.terminal import complain
 if TYPE_CHECKING:
     from rich.progress import TaskID
 
-    from stabilize.progress import StageProgress
+    from stabilize.runtime.progress import StageProgress
 
 LINE_INTERVAL_S = 5.0
 

@@ -22,14 +22,14 @@ from stabilize.cli.inputs import PIPE, Input, base_name, describe, find_sequence
 from stabilize.cli.options import Choices, parse_clock, with_settings_options
 from stabilize.cli.progress import duration
 from stabilize.errors import UsageError, file_errors
-from stabilize.parallel import prepare_process
+from stabilize.runtime.parallel import prepare_process
 from stabilize.settings import PartConfig
 
 if TYPE_CHECKING:
     from stabilize.config import Config
-    from stabilize.progress import StageProgress
-    from stabilize.report import Report
-    from stabilize.video.pictures import Pictures
+    from stabilize.reporting.report import Report
+    from stabilize.runtime.progress import StageProgress
+    from stabilize.video.image_sequence import Pictures
     from stabilize.video.probe import MediaInfo
 
 PREVIEW_S_MAX = 600
@@ -152,7 +152,7 @@ def _check_extras(config: Config, extras: Extras) -> None:
 
 
 def _is_frame_by_frame(target: Path) -> bool:
-    from stabilize.video.pictures import is_pattern
+    from stabilize.video.image_sequence import is_pattern
 
     return str(target) == PIPE or is_pattern(target)
 
@@ -162,8 +162,8 @@ def _checked_target(
 ) -> Path:
     """Return the main output, after checking all files of the run. Raises UsageError, InputError, OutputError."""
     from stabilize.streaming.sinks import check_sink
-    from stabilize.video.containers import container_of, default_output
-    from stabilize.video.pictures import is_pattern, sequence_outputs
+    from stabilize.video.encode.containers import container_of, default_output
+    from stabilize.video.image_sequence import is_pattern, sequence_outputs
 
     if str(source) == PIPE and output is None:
         raise UsageError("say where the video is to go: stabilize run - -o OUT, or `-o -` for a pipe")
@@ -189,7 +189,7 @@ def _checked_target(
 def _is_replaceable(preview: Path | None) -> bool:
     if preview is None:
         return False
-    from stabilize.preview import is_preview
+    from stabilize.pipeline.preview import is_preview
 
     return is_preview(preview)
 
@@ -223,8 +223,8 @@ def _steady_one(source: Input, output: Path, config: Config, extras: Extras, *, 
 
 def _previewed(info: MediaInfo, text: str, target: Path, config: Config, extras: Extras) -> Config:
     """The settings of a preview."""
-    from stabilize.kept_motions import kept_motion
-    from stabilize.preview import preview_config
+    from stabilize.pipeline.motion_cache import kept_motion
+    from stabilize.pipeline.preview import preview_config
 
     seconds, _, at = text.partition("@")
     length_s, at_s = parse_clock(seconds), parse_clock(at) if at else None
@@ -240,13 +240,13 @@ def _previewed(info: MediaInfo, text: str, target: Path, config: Config, extras:
 
 def _steadied(info: MediaInfo, target: Path, config: Config, step: StageProgress | None, extras: Extras) -> Report:
     if extras.workers == 1:
-        from stabilize.kept_motions import measure_once
         from stabilize.pipeline import stabilize_video
+        from stabilize.pipeline.motion_cache import measure_once
 
         analysis = measure_once if extras.cached else None
         return stabilize_video(info, target, config, step, extras.gyro, mask=extras.mask, analysis=analysis)
-    from stabilize.batches.parts import stabilize_in_parts
     from stabilize.batches.workers import cluster_executor, process_executor
+    from stabilize.pipeline.parts import stabilize_in_parts
 
     count, scheduler = extras.workers, extras.scheduler
     with process_executor(count) if scheduler is None else cluster_executor(scheduler, count) as executor:
@@ -256,11 +256,11 @@ def _steadied(info: MediaInfo, target: Path, config: Config, step: StageProgress
 
 
 def _compare(info: MediaInfo, output: Path, target: Path, config: Config, step: StageProgress | None) -> None:
-    from stabilize.geometry import NO_BARS
+    from stabilize.core.geometry import NO_BARS
     from stabilize.rendering.side_by_side import write_side_by_side
     from stabilize.rendering.size import planned_window, plans_bars, scaled_size, shown_part
-    from stabilize.video.active_area import within
-    from stabilize.video.part import part_of
+    from stabilize.video.decode.active_area import within
+    from stabilize.video.decode.trim import part_of
 
     with_bars = plans_bars(info.video, config.path, config.render)
     used = part_of(within(info, NO_BARS) if with_bars else info, config.part)
@@ -273,7 +273,7 @@ def _compare(info: MediaInfo, output: Path, target: Path, config: Config, step: 
 @contextmanager
 def _from_stdin(output: Path) -> Iterator[Input]:
     """A file with all of standard input: it is read twice, and a pipe can only be read once."""
-    from stabilize.video.mux import output_errors
+    from stabilize.video.encode.mux import output_errors
 
     folder = None if str(output) == PIPE else output.absolute().parent
     with file_errors(), temporary_folder(folder) as place:
@@ -287,15 +287,15 @@ def _frame_by_frame(source: Input, output: Path, config: Config, extras: Extras)
     """Y4M to standard output, for ffmpeg and players, or numbered pictures."""
     from stabilize.cli.progress import progress
     from stabilize.cli.summary import show_warnings
-    from stabilize.kept_motions import measure_once
     from stabilize.pipeline import solve_video, used_video
+    from stabilize.pipeline.motion_cache import measure_once
     from stabilize.rendering.run import output_size, steady_frames
+    from stabilize.reporting.summary import verdict
     from stabilize.streaming.sinks import open_sink
-    from stabilize.verdict import verdict
-    from stabilize.video.even_times import EvenTimes, even_rate
-    from stabilize.video.open_input import OpenInput
-    from stabilize.video.picture_output import PictureOutput
-    from stabilize.video.retimed import retimed
+    from stabilize.video.decode.open_input import OpenInput
+    from stabilize.video.encode.constant_rate import EvenTimes, even_rate
+    from stabilize.video.encode.sequence_writer import PictureOutput
+    from stabilize.video.retiming import retimed
 
     info = used_video(source.file, config)
     if str(output) == PIPE:

@@ -9,12 +9,12 @@ from stabilize.errors import MotionError, UsageError
 
 # The library is imported inside the functions, so that --help is fast.
 if TYPE_CHECKING:
-    from stabilize.artifacts import Fingerprint
     from stabilize.cli.options import Choices
     from stabilize.config import Config
     from stabilize.core import Motion
-    from stabilize.progress import StageProgress
-    from stabilize.solution import Solution
+    from stabilize.reporting.solution import Solution
+    from stabilize.runtime.progress import StageProgress
+    from stabilize.storage.motion_file import Fingerprint
     from stabilize.video.probe import MediaInfo
 
 
@@ -25,8 +25,8 @@ def is_trf(file: Path) -> bool:
 
 def motion_of(file: Path, video: MediaInfo, config: Config, progress: StageProgress | None = None) -> Motion:
     """Load a motion, ours or vid.stab's. Raises MotionError if it belongs to another video."""
-    from stabilize.artifacts import load_motion
     from stabilize.motion.display import displayed
+    from stabilize.storage.motion_file import load_motion
 
     if is_trf(file):
         from stabilize.handover.vidstab import load_trf
@@ -40,8 +40,8 @@ def motion_of(file: Path, video: MediaInfo, config: Config, progress: StageProgr
 
 def solution_of(file: Path, video: Path) -> Solution:
     """Load a path. Raises MotionError if it belongs to another video."""
-    from stabilize.path_file import load_path
-    from stabilize.solution import Solution
+    from stabilize.reporting.solution import Solution
+    from stabilize.storage.path_file import load_path
 
     if is_trf(file):
         raise UsageError(f"{file}: vid.stab's file is a motion, not a path: give it as --motion")
@@ -52,7 +52,7 @@ def solution_of(file: Path, video: Path) -> Solution:
 
 def check_origin(video: Path, origin: Fingerprint | None, file: Path) -> None:
     """Raises MotionError if a file was made of another video."""
-    from stabilize.artifacts import fingerprint
+    from stabilize.storage.motion_file import fingerprint
 
     if origin is not None and origin != fingerprint(video):
         raise MotionError(

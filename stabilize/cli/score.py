@@ -23,7 +23,7 @@ def score(
     """Score many clips and several methods. An interrupted run resumes where it stopped."""
     from metrics.dataset.run import processes
     from stabilize.batches.workers import cluster_executor
-    from stabilize.parallel import usable_cores
+    from stabilize.runtime.parallel import usable_cores
 
     count = jobs or usable_cores()
     workers = processes(count) if scheduler is None else lambda _: cluster_executor(scheduler, count)

@@ -8,13 +8,13 @@ from typing import TYPE_CHECKING, Any
 
 from localfiles.terminal import complain, say_json
 from stabilize.cli.text import say_table
-from stabilize.verdict import verdict
+from stabilize.reporting.summary import verdict
 
 if TYPE_CHECKING:
     from stabilize.core import Motion
     from stabilize.path.measure import Evidence
-    from stabilize.report import Report
-    from stabilize.solution import Solution
+    from stabilize.reporting.report import Report
+    from stabilize.reporting.solution import Solution
 
 
 def show_report(report: Report, quiet: bool, as_json: bool) -> None:

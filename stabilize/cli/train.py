@@ -14,7 +14,7 @@ from stabilize.cli.training import Clips, Training, footage_of, loss_weights, ru
 from stabilize.errors import UsageError
 
 if TYPE_CHECKING:
-    from stabilize.nets.training.task import Task
+    from stabilize.training.task import Task
 
 app = typer.Typer(
     cls=Group, no_args_is_help=True, context_settings=HELP_NAMES, help="Train networks on your own recordings."
@@ -43,7 +43,7 @@ PathNet = Annotated[Literal["dvs", "xu2018", "yu2020"], typer.Option("--net", he
 @with_training_options
 def flow(training: Training, clips: Clips = None, net: FlowNet = "pwc-small") -> None:
     """Train a network of optical flow: on generated scenes, and on your clips."""
-    from stabilize.nets.training.flow import LOSS_WEIGHTS, flow_task
+    from stabilize.training.flow import LOSS_WEIGHTS, flow_task
 
     weights = loss_weights(training, LOSS_WEIGHTS)
     footage = footage_of(training, clips, 2) if clips else None
@@ -54,8 +54,8 @@ def flow(training: Training, clips: Clips = None, net: FlowNet = "pwc-small") ->
 @with_training_options
 def homography(training: Training, clips: Clips = None) -> None:
     """Train the network of `--flow multigrid`: a homography, and a mesh around it."""
-    from stabilize.nets.multigrid import LONG_SIDE_PX
-    from stabilize.nets.training.meshes import LOSS_WEIGHTS, mesh_task
+    from stabilize.nets.flow.multigrid import LONG_SIDE_PX
+    from stabilize.training.meshes import LOSS_WEIGHTS, mesh_task
 
     weights = loss_weights(training, LOSS_WEIGHTS)
     footage = footage_of(training, clips, 2, LONG_SIDE_PX) if clips else None
@@ -83,8 +83,8 @@ def path(training: Training, clips: Clips = None, net: PathNet = "dvs", logs: Lo
 
 def _dvs(training: Training, logs: Path | None) -> Task:
     from stabilize.gyroscope.recordings import recorded_turns
-    from stabilize.nets.training.cameras import STEP_S, camera_maker
-    from stabilize.nets.training.turns import LOSS_WEIGHTS, RECORDING_STEPS, turn_task
+    from stabilize.training.cameras import STEP_S, camera_maker
+    from stabilize.training.dvs import LOSS_WEIGHTS, RECORDING_STEPS, turn_task
 
     weights = loss_weights(training, LOSS_WEIGHTS)
     recordings = [] if logs is None else recorded_turns(logs, STEP_S, RECORDING_STEPS, complain)
@@ -92,16 +92,16 @@ def _dvs(training: Training, logs: Path | None) -> Task:
 
 
 def _xu2018(training: Training, clips: list[Path] | None) -> Task:
-    from stabilize.nets.training.steady_frames import LOSS_WEIGHTS, steady_task
-    from stabilize.nets.xu2018 import LONG_SIDE_PX
+    from stabilize.nets.path.xu2018 import LONG_SIDE_PX
+    from stabilize.training.xu2018 import LOSS_WEIGHTS, steady_task
 
     weights = loss_weights(training, LOSS_WEIGHTS)
     return steady_task(footage_of(training, clips, 1, LONG_SIDE_PX) if clips else None, weights)
 
 
 def _yu2020(training: Training, clips: list[Path] | None) -> Task:
-    from stabilize.nets.training.warp_fields import FLOW_SIDE_PX, LOSS_WEIGHTS, warp_task
-    from stabilize.nets.yu2020 import WINDOW
+    from stabilize.nets.path.yu2020 import WINDOW
+    from stabilize.training.yu2020 import FLOW_SIDE_PX, LOSS_WEIGHTS, warp_task
 
     weights = loss_weights(training, LOSS_WEIGHTS)
     return warp_task(footage_of(training, clips, WINDOW + 1, 2 * FLOW_SIDE_PX) if clips else None, weights)

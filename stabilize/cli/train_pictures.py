@@ -16,9 +16,9 @@ from stabilize.cli.training import Training, footage_of, loss_weights, run_train
 from stabilize.errors import InputError, UsageError
 
 if TYPE_CHECKING:
-    from stabilize.nets.training.picture_examples import Draw
-    from stabilize.nets.training.picture_sets import PictureSet
-    from stabilize.nets.training.picture_tasks import Losses
+    from stabilize.training.datasets import PictureSet
+    from stabilize.training.frame_examples import Draw
+    from stabilize.training.frame_tasks import Losses
 
 FRAMES_MIN = 3  # of a scene
 NEIGHBOURS = 3  # of a frame in an example to fill, at most
@@ -87,7 +87,7 @@ def _command(job: str) -> Callable[..., None]:
         features: Features = None,
         teacher: Teacher = None,
     ) -> None:
-        from stabilize.nets.training.picture_tasks import picture_task, untrained
+        from stabilize.training.frame_tasks import picture_task, untrained
 
         name = net or names[0]
         if name not in names:
@@ -103,7 +103,7 @@ def _command(job: str) -> Callable[..., None]:
 
 
 def _check_sizes(name: str, width: int | None, patch: int | None) -> None:
-    from stabilize.nets.pictures import KINDS
+    from stabilize.nets.frame_network import KINDS
 
     sizes = ("--width", width, WIDTH_MULTIPLE), ("--patch", patch, max(PATCH_MULTIPLE, KINDS[name].multiple))
     for option, size, multiple in sizes:
@@ -112,9 +112,9 @@ def _check_sizes(name: str, width: int | None, patch: int | None) -> None:
 
 
 def _losses(training: Training, name: str, features: Path | None, teacher: str | None) -> Losses:
-    from stabilize.nets.pictures import KINDS
-    from stabilize.nets.training.perceptual import Classifier
-    from stabilize.nets.training.picture_tasks import LOSSES, Losses, teacher_of
+    from stabilize.nets.frame_network import KINDS
+    from stabilize.training.frame_tasks import LOSSES, Losses, teacher_of
+    from stabilize.training.perceptual import Classifier
 
     defaults = dict.fromkeys(LOSSES, 0.0) | {"charbonnier": 1.0, "distillation": 1.0 if teacher else 0.0}
     if KINDS[name].job == "fill":
@@ -127,7 +127,7 @@ def _losses(training: Training, name: str, features: Path | None, teacher: str |
 
 def _scenes(training: Training, data: list[Path], stereo: bool) -> PictureSet:
     """Of all sets and clips together."""
-    from stabilize.nets.training.picture_sets import PictureSet, Scene, picture_set
+    from stabilize.training.datasets import PictureSet, Scene, picture_set
 
     found = {source: picture_set(source) for source in data}
     for source, one in found.items():
@@ -154,9 +154,9 @@ def _check_set(source: Path, found: PictureSet | None, stereo: bool) -> None:
 
 
 def _draw(name: str) -> Draw:
-    from stabilize.nets.pictures import KINDS
-    from stabilize.nets.training.picture_examples import between_example, fill_example, restore_example, stereo_example
+    from stabilize.nets.frame_network import KINDS
     from stabilize.rendering.neighbour_flow import with_flow
+    from stabilize.training.frame_examples import between_example, fill_example, restore_example, stereo_example
 
     kind = KINDS[name]
     if kind.job == "fill":

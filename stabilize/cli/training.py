@@ -25,8 +25,8 @@ from stabilize.nets.devices import launched_as, require_torch
 from stabilize.settings import Device
 
 if TYPE_CHECKING:
-    from stabilize.nets.training.footage import Footage
-    from stabilize.nets.training.task import Entry, Snapshot, Task
+    from stabilize.training.shots import Footage
+    from stabilize.training.task import Entry, Snapshot, Task
 
 ROUNDS = 1700
 LOG_BYTES_MAX = 1 << 26  # of --history and --curve
@@ -108,9 +108,9 @@ def _check_files(training: Training, arguments: Mapping[str, Any]) -> None:
 
 def _inputs(arguments: Mapping[str, Any], outputs: list[Path]) -> Iterator[Path]:
     """Yield the files of all arguments that are paths, and the weights of a teacher."""
-    from stabilize.batches.footage import footage_files
     from stabilize.gyroscope.folder import logs_at_risk
     from stabilize.nets.weights import stored_files
+    from stabilize.training.clip_loader import footage_files
 
     values = [one for value in arguments.values() for one in (value if isinstance(value, list) else [value])]
     yield from footage_files(value for value in values if isinstance(value, Path))
@@ -120,7 +120,7 @@ def _inputs(arguments: Mapping[str, Any], outputs: list[Path]) -> Iterator[Path]
 
 def _own_logs(training: Training) -> Iterator[Path]:
     """Yield the files of --history and --curve if the training that is resumed wrote them."""
-    from stabilize.nets.training.saved import read_history
+    from stabilize.training.checkpoint_file import read_history
 
     texts = {}
     for file in filter(None, (training.history, training.curve)):
@@ -153,7 +153,7 @@ def _weight(text: str, names: list[str]) -> tuple[str, float]:
 
 def footage_of(training: Training, clips: Sequence[Path], run: int, long_side_px: int = 640) -> Footage:
     """The shots of at least `run` frames in videos and folders. Raises InputError, UsageError."""
-    from stabilize.batches.footage import read_footage
+    from stabilize.training.clip_loader import read_footage
 
     with progress(training.shown, "clips") as step:
         return read_footage(clips, run, training.frames, long_side_px, warn=complain, progress=step)
@@ -161,8 +161,8 @@ def footage_of(training: Training, clips: Sequence[Path], run: int, long_side_px
 
 def run_training(training: Training, task: Task, use: str) -> None:
     """Train, write and report. `use` is the options of `stabilize run` that reach the network."""
-    from stabilize.nets.training.task import Plan
-    from stabilize.nets.training.trainer import train
+    from stabilize.training.task import Plan
+    from stabilize.training.trainer import train
 
     rounds = training.rounds or (None if training.minutes else ROUNDS)
     limit_s = training.minutes and 60 * training.minutes
@@ -179,7 +179,7 @@ def run_training(training: Training, task: Task, use: str) -> None:
 
 
 def _start(training: Training, task: Task) -> Snapshot | None:
-    from stabilize.nets.training.saved import read_snapshot, read_weights
+    from stabilize.training.checkpoint_file import read_snapshot, read_weights
 
     if training.resume:
         return read_snapshot(training.output, task.name)
@@ -199,7 +199,7 @@ def _report(training: Training, task: Task, log: Sequence[Entry], use: str) -> N
 
 
 def _write(training: Training, task: Task, snapshot: Snapshot) -> None:
-    from stabilize.nets.training.saved import write_snapshot
+    from stabilize.training.checkpoint_file import write_snapshot
 
     if launched_as().rank:
         return
@@ -235,7 +235,7 @@ def _page_head(network: str, rounds: int) -> str:
 def _page(task: Task, log: Sequence[Entry]) -> str:
     import numpy as np
 
-    from stabilize.path_page import STYLE, colour, plot
+    from stabilize.reporting.path_plot import STYLE, colour, plot
 
     curves = {f"Held-out {task.figure_name}": [(line.seconds, line.held_out) for line in log]}
     for name in _loss_names(log):

@@ -19,7 +19,7 @@ from stabilize.cli.inputs import with_rate
 from stabilize.cli.options import Choices, with_settings_options
 from stabilize.cli.signals import asking
 from stabilize.errors import UsageError, file_errors
-from stabilize.parallel import prepare_process
+from stabilize.runtime.parallel import prepare_process
 
 if TYPE_CHECKING:
     from stabilize.batches.jobs import Job
@@ -46,12 +46,12 @@ def tune(
     if config.render.hyperlapse is not None:
         raise UsageError("the page shows all frames: give --hyperlapse to `stabilize run`")
     check_libraries()
-    from stabilize.input_files import run_inputs
     from stabilize.pipeline import used_video
+    from stabilize.storage.input_files import run_inputs
     from stabilize.tuning.answers import Session
     from stabilize.tuning.app import page_app
     from stabilize.tuning.clip import Clip
-    from stabilize.video.containers import default_output
+    from stabilize.video.encode.containers import default_output
 
     info = used_video(source, config)
     target = output or default_output(info.path.absolute(), config.encode.codec)

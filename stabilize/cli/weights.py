@@ -17,8 +17,8 @@ from stabilize.cli.progress import progress
 from stabilize.cli.text import say_table
 from stabilize.errors import InputError
 from stabilize.nets import weights
-from stabilize.nets.checkpoints import CHECKPOINTS, Checkpoint, Package, Trained, checkpoint
 from stabilize.nets.devices import require_torch
+from stabilize.nets.weights.checkpoints import CHECKPOINTS, Checkpoint, Package, Trained, checkpoint
 
 KB = 1000
 Name = Annotated[str, typer.Argument(metavar="NAME", help="As in `stabilize weights list`.", show_default=False)]
@@ -66,7 +66,7 @@ def fetch(
     quiet: Quiet = False,
 ) -> None:
     """Download weights from where they are published. A broken download goes on where it stopped."""
-    from stabilize.nets.download import fetch as fetch_weights
+    from stabilize.nets.weights.download import fetch as fetch_weights
 
     entry = checkpoint(name)
     if not quiet and (accept_licence or entry.commercial):
@@ -96,7 +96,7 @@ def import_weights(
     entry = checkpoint(name)
     if isinstance(entry.origin, Trained):  # no hash tells a wrong file, and what it would replace cannot be fetched
         require_torch(f"the network {entry.network}")
-        from stabilize.nets.training.saved import check_trained
+        from stabilize.training.checkpoint_file import check_trained
 
         check_trained(file, entry.name)
     with _noting_backups(entry):

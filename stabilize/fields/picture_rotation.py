@@ -10,13 +10,13 @@ from __future__ import annotations
 import numpy as np
 from numpy.typing import NDArray
 
-from stabilize import spool
 from stabilize.core import Float, Float16, Motion
 from stabilize.fields.grid import node_positions
 from stabilize.fields.picture_motion import bridge_gaps, picture_motion
 from stabilize.fields.rotation import BANDS, CameraRotation, UnitLens, nearest_rotations
 from stabilize.fields.smoothing import in_frames
 from stabilize.fields.wobble import LOCAL_UNITS_MAX, accumulate_wobble, limit_wobble
+from stabilize.runtime import spool
 from stabilize.settings import FuseConfig
 
 ROUNDS = 5  # of reweighting

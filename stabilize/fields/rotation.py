@@ -12,10 +12,10 @@ from typing import Any, Protocol
 import numpy as np
 from numpy.typing import NDArray
 
-from stabilize import spool
-from stabilize.checks import check_array
 from stabilize.core import Float, Float16, check_mesh
+from stabilize.core.checks import check_array
 from stabilize.fields.grid import sample
+from stabilize.runtime import spool
 
 BANDS = 17  # times within the readout at which the rotation is stored; linear in between
 MIDDLE_BAND = BANDS // 2

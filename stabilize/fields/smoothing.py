@@ -9,8 +9,8 @@ import numpy as np
 from numpy.lib.stride_tricks import sliding_window_view
 from numpy.typing import NDArray
 
-from stabilize import spool
 from stabilize.core import Float
+from stabilize.runtime import spool
 
 KERNEL_SIGMAS = 3.0  # standard deviations from the middle of the kernel to its end
 SIGMA_FRAMES_MAX = 2000.0  # memory and time grow with it

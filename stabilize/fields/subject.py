@@ -9,12 +9,12 @@ from __future__ import annotations
 
 import numpy as np
 
-from stabilize import spool
 from stabilize.core import Float, Float16, Subject, UInt8
 from stabilize.fields.grid import node_positions
 from stabilize.fields.similarity import Complex, to_complex
 from stabilize.fields.smoothing import KERNEL_SIGMAS, gaussian_mean, in_frames
 from stabilize.fields.wobble import neighbourhoods
+from stabilize.runtime import spool
 
 WINDOW_S = 1.0  # standard deviation of the window in which the shake of both is compared
 QUICK_S, SLOW_S = 0.07, 0.3  # the same of the smoothing that takes out tremor, and swings too

@@ -6,9 +6,9 @@ from collections.abc import Iterator
 
 import numpy as np
 
-from stabilize import spool
 from stabilize.core import Float, Float16, Float32
 from stabilize.fields.smoothing import KERNEL_SIGMAS, gaussian_mean
+from stabilize.runtime import spool
 
 LOCAL_UNITS_MAX = 20.0  # of a pair, far above what `limit_wobble` leaves; float16 holds its sum over the longest window
 

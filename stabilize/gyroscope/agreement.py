@@ -12,7 +12,6 @@ from dataclasses import replace
 
 import numpy as np
 
-from stabilize import spool
 from stabilize.core import Float, Motion
 from stabilize.fields.grid import node_positions
 from stabilize.fields.picture_motion import picture_motion
@@ -22,6 +21,7 @@ from stabilize.gyroscope.blend import pair_fields
 from stabilize.gyroscope.fields import rotation_fields
 from stabilize.gyroscope.uncertainty import PX, image_error
 from stabilize.path.sweeps import stretches
+from stabilize.runtime import spool
 
 NOISE_SIGMAS = 4.0  # of the image's error, within which an acceleration is no evidence
 UNSEEN_UNITS = 0.4 * PX  # an error of the log that is too small to hold against it, such as a sensor's vibration

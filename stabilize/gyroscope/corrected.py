@@ -6,7 +6,6 @@ from dataclasses import replace
 
 import numpy as np
 
-from stabilize import spool
 from stabilize.core import MESH_UNITS_MAX, Float, FrameGeometry, Motion
 from stabilize.errors import UsageError
 from stabilize.fields.grid import node_positions, sample
@@ -15,6 +14,7 @@ from stabilize.fields.rotation import UnitLens
 from stabilize.gyroscope.fields import RotationFields
 from stabilize.gyroscope.picture import lens_of_settings
 from stabilize.path.lens_correction import LensCorrection, correct_lens
+from stabilize.runtime import spool
 from stabilize.settings import GyroConfig
 
 CHUNK_FRAMES = 256  # whose points are in memory at once

@@ -7,6 +7,7 @@ from dataclasses import dataclass, replace
 import numpy as np
 from numpy.typing import NDArray
 
+from localfiles.old_names import keep_old_names
 from stabilize.core import Float
 from stabilize.fields.grid import node_positions
 from stabilize.fields.rotation import CameraRotation, UnitLens
@@ -111,3 +112,6 @@ def _filled(displacement: Float) -> Float:
         return displacement
     count, total = there.sum(axis=1, keepdims=True), np.where(there, displacement, 0).sum(axis=1, keepdims=True)
     return np.where(there, displacement, np.where(count > 0, total / np.maximum(count, 1), OUT_OF_SIGHT_UNITS))
+
+
+keep_old_names(__name__)

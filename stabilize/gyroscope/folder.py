@@ -19,11 +19,11 @@ from stabilize.errors import InputError, StabilizeError
 from stabilize.gyroscope.match import motion_tracks
 from stabilize.motion.estimate import estimate_motion
 from stabilize.motion.stream import picture_size
-from stabilize.progress import FrameProgress
+from stabilize.runtime.progress import FrameProgress
 from stabilize.settings import MotionConfig
-from stabilize.video.containers import CONTAINERS
+from stabilize.video.decode.reader import read_luma
+from stabilize.video.encode.containers import CONTAINERS
 from stabilize.video.probe import MediaInfo, probe
-from stabilize.video.reader import read_luma
 from stabilize.video.span import Span
 
 PART_S = 15.0  # of the beginning and the end of a video that are compared

@@ -24,13 +24,13 @@ from gyro.estimate.problem import log_during
 from gyro.lens import Lens, refocus_lens
 from gyro.log import GyroLog
 from gyro.readers import Candidate
-from stabilize import spool
 from stabilize.core import Float, Float32, FrameGeometry, Motion
 from stabilize.fields.grid import node_positions
 from stabilize.fields.picture_motion import picture_motion
 from stabilize.fields.similarity import nearest_similarity
 from stabilize.gyroscope.stretches import END_S
 from stabilize.gyroscope.uncertainty import misleading_pairs
+from stabilize.runtime import spool
 from stabilize.settings import GyroConfig
 
 LOG_MARGIN_S = 60.0  # of a long log before and after the video, over which the direction of gravity settles

@@ -7,7 +7,6 @@ from dataclasses import replace
 import numpy as np
 
 from gyro.lens import load_lens, refocus_lens, resize_lens, simple_lens
-from stabilize import spool
 from stabilize.core import Float, FrameGeometry, Motion, MotionModel, PairStatus
 from stabilize.fields.picture_rotation import accumulated, picture_rotation
 from stabilize.fields.rotation import CameraRotation
@@ -15,6 +14,7 @@ from stabilize.fields.self_calibration import FocalEstimate, estimate_focal
 from stabilize.fields.smoothing import gaussian_mean, in_frames
 from stabilize.gyroscope.fields import rotation_fields
 from stabilize.gyroscope.lens import UnitFrameLens
+from stabilize.runtime import spool
 from stabilize.settings import FuseConfig, GyroConfig
 
 UP = np.array([0.0, 0.0, 1.0])

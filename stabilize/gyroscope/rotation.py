@@ -6,12 +6,12 @@ import numpy as np
 from numpy.typing import NDArray
 from scipy.spatial.transform import Rotation
 
-from stabilize import spool
 from stabilize.core import Float, Motion
 from stabilize.fields.rotation import BANDS, LENS_SHIFT_UNITS_MAX, CameraRotation
 from stabilize.gyroscope.horizon import with_horizon_error
 from stabilize.gyroscope.lens import UnitFrameLens
 from stabilize.gyroscope.match import SyncedGyro
+from stabilize.runtime import spool
 
 SHIFT_GAP_MAX_S = 0.1  # from a frame to the nearest sample of the lens shift
 CHUNK_FRAMES = 512  # whose lines are in memory at once

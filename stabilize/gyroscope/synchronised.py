@@ -11,7 +11,7 @@ from stabilize.fields.rotation import CameraRotation
 from stabilize.gyroscope.agreement import confirmed
 from stabilize.gyroscope.match import Comparison, compare_logs, synced_gyro
 from stabilize.gyroscope.rotation import camera_rotation
-from stabilize.progress import StageProgress
+from stabilize.runtime.progress import StageProgress
 from stabilize.settings import GyroConfig
 
 

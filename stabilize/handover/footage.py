@@ -14,12 +14,12 @@ from stabilize.gyroscope.find import candidate_logs
 from stabilize.gyroscope.match import Comparison, compare_logs
 from stabilize.gyroscope.synchronised import rotation_by
 from stabilize.handover.placement import Placement, place
-from stabilize.kept_motions import measure_once
 from stabilize.path.measure import SolvedPath
 from stabilize.pipeline import solve_with
-from stabilize.progress import StageProgress
+from stabilize.pipeline.motion_cache import measure_once
 from stabilize.rendering.matching import check_video
-from stabilize.video.active_area import area_notes, area_text, check_area
+from stabilize.runtime.progress import StageProgress
+from stabilize.video.decode.active_area import area_notes, area_text, check_area
 from stabilize.video.probe import MediaInfo
 
 

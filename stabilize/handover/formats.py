@@ -13,7 +13,7 @@ from stabilize.errors import UsageError, file_errors
 from stabilize.handover import otio, stmap, tables, tracking, trf, vidstab
 from stabilize.handover.footage import Footage
 from stabilize.handover.gyroflow import gyroflow_files
-from stabilize.video.pictures import PLACEHOLDER, sequence_outputs
+from stabilize.video.image_sequence import PLACEHOLDER, sequence_outputs
 
 
 @dataclass(frozen=True, slots=True)

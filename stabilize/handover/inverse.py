@@ -12,26 +12,26 @@ import numpy as np
 from localfiles import check_distinct
 from stabilize.config import Config
 from stabilize.core import StablePath, WarpField
+from stabilize.core.geometry import NO_BARS, Bars, FrameGeometry, turned_sides
 from stabilize.errors import InputError, MotionError, UsageError, file_errors
-from stabilize.geometry import NO_BARS, Bars, FrameGeometry, turned_sides
 from stabilize.handover import maps
-from stabilize.parallel import cores, map_in_order
-from stabilize.progress import StageProgress
 from stabilize.rendering.backends import open_backend
 from stabilize.rendering.bars import scaled_bars
 from stabilize.rendering.borders import black, with_border
 from stabilize.rendering.run import MAX_WORKERS
 from stabilize.rendering.size import DISTORTION_MAX
-from stabilize.video.active_area import active_part, aligned
+from stabilize.runtime.parallel import cores, map_in_order
+from stabilize.runtime.progress import StageProgress
 from stabilize.video.buffers import new_frame, plane_views
-from stabilize.video.colour import FULL_RANGE, LIMITED_RANGE
+from stabilize.video.decode.active_area import active_part, aligned
+from stabilize.video.decode.open_input import reopen
+from stabilize.video.decode.reader import read_frames
+from stabilize.video.encode.writer import VideoWriter
 from stabilize.video.frame import Frame
-from stabilize.video.open_input import reopen
+from stabilize.video.metadata.colour import FULL_RANGE, LIMITED_RANGE
+from stabilize.video.metadata.stereo import with_stereo
 from stabilize.video.probe import MediaInfo, VideoInfo
-from stabilize.video.reader import read_frames
 from stabilize.video.span import Span
-from stabilize.video.stereo import with_stereo
-from stabilize.video.writer import VideoWriter
 
 MATRICES = {1: "ITU709", 5: "ITU601", 6: "ITU601"}  # by AVColorSpace: those that editors convert between
 FEATHER_PX = 4  # over which the edited picture fades into the filmed one: as far as its edge disturbs interpolation

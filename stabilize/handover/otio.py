@@ -13,8 +13,8 @@ from stabilize.errors import UsageError
 from stabilize.handover.footage import Footage
 from stabilize.handover.placement import Placement
 from stabilize.handover.tables import listed
+from stabilize.video.decode.container import open_container
 from stabilize.video.probe import MediaInfo
-from stabilize.video.source import open_container
 
 
 def check_library() -> None:

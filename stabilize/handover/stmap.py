@@ -15,8 +15,8 @@ from stabilize.core import Float32
 from stabilize.errors import OutputError
 from stabilize.handover.footage import Footage
 from stabilize.handover.maps import at_pixels, filmed_size, inverse_map, steady_map, steady_size
-from stabilize.parallel import cores, map_in_order
-from stabilize.video.pictures import numbered
+from stabilize.runtime.parallel import cores, map_in_order
+from stabilize.video.image_sequence import numbered
 
 WORKERS_MAX = 4  # each holds several pictures of floats
 PNG_MAX = 0xFFFF

@@ -10,7 +10,7 @@ from numpy.typing import NDArray
 
 from stabilize.handover.footage import Footage
 from stabilize.handover.placement import CORNER_NAMES
-from stabilize.path_page import scene_motion
+from stabilize.reporting.path_plot import scene_motion
 
 VERSION = 1
 DIGITS = 6  # after the point

@@ -21,9 +21,9 @@ from stabilize.motion import models
 from stabilize.motion.mesh import flat_mesh, mesh_shape
 from stabilize.motion.observation import FrameMotion
 from stabilize.motion.records import Records
-from stabilize.progress import StageProgress
+from stabilize.runtime.progress import StageProgress
+from stabilize.video.decode.reader import read_frames
 from stabilize.video.probe import MediaInfo
-from stabilize.video.reader import read_frames
 from stabilize.video.span import WHOLE
 
 FIELDS, FIELDS_SHARE = (9, 16), 0.85  # rows and columns that are written, over so much of the picture

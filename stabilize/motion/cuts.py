@@ -16,7 +16,7 @@ from stabilize.core import Float32, PairStatus, UInt8
 from stabilize.motion.mesh import Shape
 from stabilize.motion.observation import Observation
 from stabilize.motion.pair import failed
-from stabilize.video.shrink import shrunk
+from stabilize.video.decode.downscale import shrunk
 
 THUMBNAIL_PX = (64, 36)  # width, height
 SAME_CORRELATION = 0.55  # from which two thumbnails show the same scene

@@ -16,10 +16,10 @@ from stabilize.motion.parts import in_parts
 from stabilize.motion.records import Heard, collect
 from stabilize.motion.sources import SOURCES
 from stabilize.motion.stream import Keep, MotionStream, Shown, View, follow_views, prepare_view
-from stabilize.parallel import prefetch
-from stabilize.progress import FrameProgress
+from stabilize.runtime.parallel import prefetch
+from stabilize.runtime.progress import FrameProgress
 from stabilize.settings import MotionConfig
-from stabilize.video.packing import Packing
+from stabilize.video.stereo_packing import Packing
 
 T = TypeVar("T")
 AHEAD_FRAMES = 16  # prepared before they are needed: a pair that is tried again takes as long as so many

@@ -8,8 +8,8 @@ from collections.abc import Iterator
 import cv2
 import numpy as np
 
-from stabilize import spool
 from stabilize.core import Float, UInt8
+from stabilize.runtime import spool
 
 JPEG_QUALITY = 92  # about a sixth of the raw size, with errors below those of the video's own codec
 BLOCK_BYTES = 1 << 25

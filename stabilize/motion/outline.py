@@ -11,7 +11,7 @@ import numpy as np
 from stabilize.core import Float32, UInt8
 from stabilize.motion.observation import FrameMotion
 from stabilize.motion.subject import SHARE_MIN
-from stabilize.nets.people import SIZE, PeopleNet
+from stabilize.nets.person_segmentation import SIZE, PeopleNet
 
 PERSON_MOVES = 0.25  # share of a person that moves as the subject does, from which on he belongs to it
 SUBJECT_SHOWN = 0.5  # share of the subject that is people, below which it is something else

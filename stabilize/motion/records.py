@@ -10,13 +10,13 @@ from typing import Any
 import numpy as np
 from numpy.typing import DTypeLike, NDArray
 
-from stabilize import spool
 from stabilize.core import MATCH_PARTS, FrameGeometry, Motion, Subject, Timeline, UInt8, shots_of
+from stabilize.core.matches import Matches
 from stabilize.errors import MotionError
-from stabilize.matches import Matches
 from stabilize.motion.mesh import mesh_shape
 from stabilize.motion.observation import FrameMotion
 from stabilize.motion.subject import subject_of
+from stabilize.runtime import spool
 
 FOLLOWED = np.dtype(
     [

@@ -13,7 +13,7 @@ from stabilize.fields.coherence import BLOCK_PX, block_grid
 from stabilize.motion.overlays import Mask
 from stabilize.settings import MotionConfig
 from stabilize.settings.regions import Rectangle, parse_regions
-from stabilize.video.mask_image import read_mask_image
+from stabilize.video.decode.mask_image import read_mask_image
 
 MARGIN_PX = 10  # of the analysed frame: half a tracking window and half a block
 VISIBLE_MIN = 0.02  # fraction of the frame that must be left to track

@@ -41,7 +41,7 @@ from stabilize.motion.stand_filter import STAND_LOOK_AHEAD_FRAMES, StandFilter
 from stabilize.motion.subject import SubjectFollower
 from stabilize.motion.tracker import ObjectTracker
 from stabilize.motion.view import View as View  # noqa: PLC0414 - one of this module's names, too
-from stabilize.nets.people import people_net
+from stabilize.nets.person_segmentation import people_net
 from stabilize.settings import Device, MotionConfig
 
 KEY_COVERAGE_MIN = 0.25  # a key frame serves while it explains this share of the picture

@@ -15,7 +15,6 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
-from stabilize import spool
 from stabilize.core import Float, Float32, PairStatus, Subject, Timeline, UInt8
 from stabilize.fields.smoothing import gaussian_mean, in_frames, running_maximum, stretch_maximum
 from stabilize.fields.subject import moved_by
@@ -23,6 +22,7 @@ from stabilize.motion.candidate import Candidate, Sighting
 from stabilize.motion.mesh import mesh_shape
 from stabilize.motion.models import errors, robust_weight, similarity
 from stabilize.motion.observation import NOTHING, Followed, FrameMotion, PairMatches
+from stabilize.runtime import spool
 
 NOISE_UNITS = 0.002  # distance below which a match does not tell one motion from another: 0.6 px of 640
 APART_UNITS = 0.006  # distance from the camera's motion from which on a match surely has another

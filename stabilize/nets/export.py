@@ -21,10 +21,10 @@ from torch import Tensor, nn
 from localfiles.leftovers import temporary_folder
 from stabilize.core import Float32
 from stabilize.errors import OutputError
-from stabilize.nets.estimator import FlowNetwork, flow_network
-from stabilize.nets.exported import Exported, padded_side
-from stabilize.nets.pictures import KINDS, picture_network
-from stabilize.nets.training.rounding import HEAD_CHANNELS_MAX
+from stabilize.nets.flow.estimator import FlowNetwork, flow_network
+from stabilize.nets.frame_network import KINDS, picture_network
+from stabilize.nets.onnx_runtime import Exported, padded_side
+from stabilize.nets.quantisation import HEAD_CHANNELS_MAX
 
 OPSET = 20  # the first that samples volumes
 TRACED_PX, TRIED_PX = (128, 192), (192, 320)  # height, width

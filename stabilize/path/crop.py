@@ -11,10 +11,10 @@ from dataclasses import replace
 
 import numpy as np
 
-from stabilize import spool
 from stabilize.core import CameraPath, Float, FrameGeometry
 from stabilize.fields.grid import sample
 from stabilize.fields.warp import Margin
+from stabilize.runtime import spool
 
 IDENTITY = np.array([1.0, 0.0, 0.0, 0.0])  # the pose that shows the whole rectified frame
 SIDES = ("right", "bottom", "left", "top")

@@ -9,13 +9,13 @@ from dataclasses import replace
 
 import numpy as np
 
-from stabilize import spool
 from stabilize.core import Float
 from stabilize.fields.grid import sample
 from stabilize.fields.similarity import inverse, to_complex
 from stabilize.fields.warp import ALIGNED_PX
 from stabilize.path.crop import CHUNK_FRAMES, border_points
 from stabilize.path.similarity import SimilarityPath, largest_margin
+from stabilize.runtime import spool
 
 
 def expanded(path: SimilarityPath) -> SimilarityPath:

@@ -8,8 +8,8 @@ from __future__ import annotations
 import cv2
 import numpy as np
 
-from stabilize import spool
 from stabilize.core import Float, FrameGeometry, Subject, UInt8
+from stabilize.runtime import spool
 
 SHOWN = 0.5  # of the best cell's cover, from which a cell is inside the silhouette
 HEIGHT_IN_WIDTHS = 1.0  # of the part of a head that no shoulder reaches into

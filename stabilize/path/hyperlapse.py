@@ -15,17 +15,17 @@ from itertools import accumulate, pairwise, starmap
 
 import numpy as np
 
-from stabilize import spool
 from stabilize.core import CameraPath, Float, Int, Timeline
+from stabilize.core.timeline import TIME_BASE_MAX
 from stabilize.errors import SolveError, UsageError
 from stabilize.fields.similarity import compose, to_complex, to_real
 from stabilize.fields.smoothing import in_frames
 from stabilize.path.measure import from_smooth, running_sum
 from stabilize.path.similarity import SimilarityPath
 from stabilize.path.solve import solve_path
-from stabilize.progress import SolverProgress
+from stabilize.runtime import spool
+from stabilize.runtime.progress import SolverProgress
 from stabilize.settings import FuseConfig, PathConfig
-from stabilize.timeline import TIME_BASE_MAX
 
 # Why these values: docs/decisions.md.
 REACH_STEPS, REACH_FRAMES_MAX = 8, 64  # from a step to the frames that may stand for it

@@ -8,8 +8,8 @@ from typing import Any, TypeVar
 import numpy as np
 
 from stabilize.core import Float
-from stabilize.schema import KeyFrames
 from stabilize.settings import AxisStrength, PathConfig, RenderConfig
+from stabilize.settings.schema import KeyFrames
 
 Keyed = TypeVar("Keyed", PathConfig, RenderConfig, AxisStrength)
 

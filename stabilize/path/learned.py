@@ -24,7 +24,7 @@ from stabilize.fields.similarity import to_complex
 from stabilize.path.dvs_compat import turns_by_frame
 from stabilize.path.rotation import RotationPath
 from stabilize.path.rotation_solver import NO_ROTATION, solve_rotation
-from stabilize.progress import SolverProgress
+from stabilize.runtime.progress import SolverProgress
 from stabilize.settings import PathConfig
 
 STEP_S = 0.04  # between the orientations that the network is told
@@ -47,7 +47,7 @@ def solve_dvs(
     from stabilize.nets.devices import require_torch
 
     require_torch(f"the solver '{config.solver}'")
-    from stabilize.nets.dvs import Dvs
+    from stabilize.nets.path.dvs import Dvs
     from stabilize.nets.weights import load, weights_for
 
     name = weights_for("dvs")

@@ -20,11 +20,11 @@ from stabilize.nets.devices import require_torch
 from stabilize.path.crop import IDENTITY
 from stabilize.path.similarity import SimilarityPath
 from stabilize.path.target import solve_towards
-from stabilize.progress import SolverProgress
+from stabilize.runtime.progress import SolverProgress
 from stabilize.settings import PathConfig
-from stabilize.video.active_area import within
+from stabilize.video.decode.active_area import within
+from stabilize.video.decode.reader import read_luma
 from stabilize.video.probe import MediaInfo
-from stabilize.video.reader import read_luma
 
 LONG_SIDE_VERTICES = 40  # 16 px apart at 640 px, as the smoother was taught it
 KEPT = slice(None, None, 4)  # vertices that are smoothed: a similarity needs no more
@@ -37,7 +37,7 @@ def solve_dut(camera: CameraPath, config: PathConfig, progress: SolverProgress |
     require_torch("the solver 'dut'")
     import torch
 
-    from stabilize.nets.dut import smoother
+    from stabilize.nets.path.dut import smoother
     from stabilize.nets.weights import load, weights_for
 
     network = smoother(load(weights_for("dut-smoother")))
@@ -63,8 +63,8 @@ def solve_yu2020(camera: CameraPath, config: PathConfig, progress: SolverProgres
     require_torch("the solver 'yu2020'")
     import torch
 
+    from stabilize.nets.path.yu2020 import NODES, WINDOW, yu2020
     from stabilize.nets.weights import load, weights_for
-    from stabilize.nets.yu2020 import NODES, WINDOW, yu2020
 
     network, nodes = yu2020(load(weights_for("yu2020"))), node_positions(NODES, NODES, camera.geometry.half_extent)
     places = nodes[..., 0] + 1j * nodes[..., 1]
@@ -111,7 +111,7 @@ def solve_by_frames(
 def _stabnet(half_extent: tuple[float, float]) -> Viewer:
     import torch
 
-    from stabilize.nets.stabnet import SIZE, VERTICES, stabnet
+    from stabilize.nets.path.stabnet import SIZE, VERTICES, stabnet
     from stabilize.nets.weights import load, weights_for
 
     network, nodes = stabnet(load(weights_for("stabnet"))), node_positions(VERTICES, VERTICES, half_extent)
@@ -127,8 +127,8 @@ def _stabnet(half_extent: tuple[float, float]) -> Viewer:
 def _xu2018(half_extent: tuple[float, float]) -> Viewer:
     import torch
 
+    from stabilize.nets.path.xu2018 import LONG_SIDE_PX, MULTIPLE_PX, xu2018
     from stabilize.nets.weights import load, weights_for
-    from stabilize.nets.xu2018 import LONG_SIDE_PX, MULTIPLE_PX, xu2018
 
     network = xu2018(load(weights_for("xu2018")))
     width, height = (MULTIPLE_PX * max(round(LONG_SIDE_PX * side / MULTIPLE_PX), 2) for side in half_extent)

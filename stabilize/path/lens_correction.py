@@ -14,8 +14,8 @@ from dataclasses import dataclass, field
 
 import numpy as np
 
-from stabilize.checks import require
 from stabilize.core import Float, FrameGeometry
+from stabilize.core.checks import require
 from stabilize.errors import SolveError
 from stabilize.fields.rotation import UnitLens
 from stabilize.path.crop import border_points, half_span

@@ -11,7 +11,6 @@ from dataclasses import replace
 
 import numpy as np
 
-from stabilize import spool
 from stabilize.core import CameraPath, Float, Subject, Timeline
 from stabilize.fields.smoothing import in_frames, running_maximum
 from stabilize.path.balance import Balance, with_calm
@@ -21,6 +20,7 @@ from stabilize.path.interior_point import Problem, Term, solve
 from stabilize.path.problem import SAFETY_UNITS, crop_problem, within_max_crop
 from stabilize.path.shrink import shrink_into_frame
 from stabilize.path.terms import SolverInput, solver_input, towards
+from stabilize.runtime import spool
 from stabilize.settings import PathConfig
 
 HORIZON_S = 0.5  # that is solved for beyond the next frame, known or not; twice as much costs time and changes nothing

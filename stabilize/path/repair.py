@@ -14,7 +14,6 @@ from typing import Any, cast
 import numpy as np
 from numpy.typing import NDArray
 
-from stabilize import spool
 from stabilize.core import Float, Motion
 from stabilize.errors import SolveError
 from stabilize.fields.rotation import CameraRotation
@@ -22,6 +21,7 @@ from stabilize.fields.smoothing import in_frames, running_maximum
 from stabilize.path.measure import SolvedPath
 from stabilize.path.residual import Residual, residual_motion
 from stabilize.path.sweeps import stretches
+from stabilize.runtime import spool
 
 Mask = NDArray[np.bool_]
 JERK_UNITS = 1 / 320  # by which the output must exceed the input: 1 px at a long side of 640

@@ -10,12 +10,12 @@ from dataclasses import dataclass
 
 import numpy as np
 
-from stabilize import spool
 from stabilize.core import Float, Motion, PairStatus, StablePath
 from stabilize.fields.grid import node_positions, sample
 from stabilize.fields.picture_motion import moved_points, transferred
 from stabilize.fields.similarity import Complex, nearest_similarity
 from stabilize.path.similarity import SimilarityPath
+from stabilize.runtime import spool
 
 PROBES = (6, 8)  # rows and columns of the output points that are followed
 PROBES_MIN = 8  # with a measurement, for a frame to be judged

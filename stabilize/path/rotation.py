@@ -7,9 +7,8 @@ from dataclasses import dataclass, replace
 import numpy as np
 from scipy.spatial.transform import Rotation
 
-from stabilize import spool
-from stabilize.checks import check_array, check_shots
 from stabilize.core import Float, FrameGeometry, Timeline, WarpField
+from stabilize.core.checks import check_array, check_shots
 from stabilize.fields.rotation import ROTVEC_RAD_MAX, CameraRotation, rotate_rays
 from stabilize.fields.similarity import Complex
 from stabilize.fields.warp import on_frame, output_nodes, warp_field
@@ -17,6 +16,7 @@ from stabilize.path.crop import edge_crop, edge_middles
 from stabilize.path.lens_correction import LensCorrection
 from stabilize.path.neighbours import frames_around
 from stabilize.path.similarity import poses_along
+from stabilize.runtime import spool
 from stabilize.settings import Border
 
 ZOOM_MAX = 100.0

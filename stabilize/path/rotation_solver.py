@@ -24,7 +24,7 @@ from stabilize.path.crop import border_points, half_span
 from stabilize.path.keyframes import values_at
 from stabilize.path.lens_correction import LensCorrection, correct_lens
 from stabilize.path.rotation import RotationPath
-from stabilize.progress import SolverProgress
+from stabilize.runtime.progress import SolverProgress
 from stabilize.settings import AxisStrength, PathConfig
 
 SAFETY_UNITS = 2e-3  # kept free at each side: the field between the points that are checked

@@ -7,17 +7,17 @@ from typing import get_args
 
 import numpy as np
 
-from stabilize import spool
-from stabilize.checks import check_array
 from stabilize.core import SHIFT_UNITS_MAX, CameraPath, Float, FrameGeometry, Timeline, WarpField
+from stabilize.core.checks import check_array
 from stabilize.fields.grid import sample
 from stabilize.fields.similarity import Complex, compose, inverse, to_complex, to_real
 from stabilize.fields.warp import on_frame, output_nodes, warp_field
 from stabilize.path.crop import beyond_share, edge_crop, edge_middles, place
 from stabilize.path.lens_correction import LensCorrection
 from stabilize.path.neighbours import frames_around
-from stabilize.schema import brief
+from stabilize.runtime import spool
 from stabilize.settings import Border
+from stabilize.settings.schema import brief
 
 
 def largest_margin(geometry: FrameGeometry) -> tuple[int, int]:

@@ -10,7 +10,6 @@ from dataclasses import dataclass, replace
 
 import numpy as np
 
-from stabilize import spool
 from stabilize.core import CameraPath, Float, Float16
 from stabilize.errors import SolveError
 from stabilize.path.balance import faded
@@ -22,7 +21,8 @@ from stabilize.path.similarity import SimilarityPath
 from stabilize.path.sweeps import stretches
 from stabilize.path.terms import SolverInput, solver_input
 from stabilize.path.windows import solve_shot
-from stabilize.progress import SolverProgress
+from stabilize.runtime import spool
+from stabilize.runtime.progress import SolverProgress
 from stabilize.settings import PathConfig
 
 AS_FILMED_RATIO = 1.15  # of the input's acceleration: above, in the solution, the input's own path is shown

@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import replace
 
-from stabilize import spool
 from stabilize.core import CameraPath
 from stabilize.fields.rotation import CameraRotation
 from stabilize.path.expand import expanded
@@ -13,8 +12,9 @@ from stabilize.path.lens_correction import LensCorrection
 from stabilize.path.measure import SolvedPath
 from stabilize.path.similarity import SimilarityPath
 from stabilize.path.solve import solve_path
-from stabilize.plugins import Registry
-from stabilize.progress import SolverProgress
+from stabilize.runtime import spool
+from stabilize.runtime.plugins import Registry
+from stabilize.runtime.progress import SolverProgress
 from stabilize.settings import PathConfig, SolverName
 
 Solver = Callable[

@@ -14,7 +14,7 @@ from stabilize.path.shrink import shrink_into_frame
 from stabilize.path.similarity import SimilarityPath
 from stabilize.path.terms import scaled, solver_input, stored_strength
 from stabilize.path.windows import solve_shot
-from stabilize.progress import SolverProgress
+from stabilize.runtime.progress import SolverProgress
 from stabilize.settings import AxisStrength, PathConfig
 
 Target = Callable[[slice], Float]

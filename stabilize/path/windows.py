@@ -11,9 +11,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import numpy as np
 
-from stabilize import heap
 from stabilize.core import Float
-from stabilize.parallel import cores
 from stabilize.path.balance import Balance, after_solution, with_calm
 from stabilize.path.crop import half_span, margins
 from stabilize.path.full_frame import at_full_scale, solve_full_frame
@@ -21,6 +19,8 @@ from stabilize.path.interior_point import Term, solve
 from stabilize.path.problem import SAFETY_UNITS, crop_problem, within_max_crop
 from stabilize.path.shrink import shrink_into_frame
 from stabilize.path.terms import SolverInput, drift_terms, zoom_limit_terms
+from stabilize.runtime import heap
+from stabilize.runtime.parallel import cores
 
 WINDOW_FRAMES = 3000  # solved at once: larger falls out of the cache, and costs more iterations
 OVERLAP_FRAMES = 300  # over which two windows are blended

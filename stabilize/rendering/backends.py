@@ -6,9 +6,9 @@ from collections.abc import Callable
 
 from stabilize.core import WarpField
 from stabilize.errors import UsageError
-from stabilize.plugins import Registry
 from stabilize.rendering.planes import CpuWarp
 from stabilize.rendering.torch_planes import TorchWarp, cuda_warp
+from stabilize.runtime.plugins import Registry
 from stabilize.settings import RenderConfig
 from stabilize.video.frame import Frame
 

@@ -11,15 +11,15 @@ from dataclasses import dataclass, replace
 import numpy as np
 
 from stabilize.core import StablePath
-from stabilize.geometry import NO_BARS, Bars, FrameGeometry
+from stabilize.core.geometry import NO_BARS, Bars, FrameGeometry
 from stabilize.rendering.backends import Warp
 from stabilize.rendering.compose import Composer
 from stabilize.rendering.matching import Matching, SourceFrame
 from stabilize.rendering.schedule import Slot
 from stabilize.rendering.size import resized
 from stabilize.rendering.window import Window
-from stabilize.video.active_area import active_part, aligned
-from stabilize.video.bar_detection import BLACK_MAX
+from stabilize.video.decode.active_area import active_part, aligned
+from stabilize.video.decode.bar_detection import BLACK_MAX
 from stabilize.video.frame import Frame, PixelLayout
 
 Size = tuple[int, int]  # (width, height) in px

@@ -15,7 +15,6 @@ import numpy as np
 from stabilize.core import Float32, StablePath, UInt8, WarpField
 from stabilize.errors import UsageError
 from stabilize.nets.weights import require_network
-from stabilize.parallel import Shared
 from stabilize.rendering.backends import Warp
 from stabilize.rendering.compose import Composer, with_fields
 from stabilize.rendering.layers import on_grid, place
@@ -28,6 +27,7 @@ from stabilize.rendering.schedule import Slot
 from stabilize.rendering.shown import levels
 from stabilize.rendering.tiles import at_pixels, mix
 from stabilize.rendering.window import Window
+from stabilize.runtime.parallel import Shared
 from stabilize.settings import Between, Device, RenderConfig
 from stabilize.video.buffers import new_frame
 from stabilize.video.frame import Frame
@@ -133,7 +133,7 @@ def _read_at(moving: Float32, places_px: Float32, size: tuple[int, int]) -> tupl
 
 def _by_network(name: Between, device: Device) -> tuple[Make, int]:
     """A network makes the picture, of frames as they lie over the output: so many on either side."""
-    from stabilize.nets.interpolator import FrameInterpolator  # imported late: it needs PyTorch
+    from stabilize.nets.interpolation.interpolator import FrameInterpolator  # imported late: it needs PyTorch
 
     interpolate, alone = FrameInterpolator(name, device), Lock()  # one frame at a time: each takes all cores
 

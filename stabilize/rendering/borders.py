@@ -13,8 +13,8 @@ import numpy as np
 from numpy.typing import NDArray
 
 from stabilize.core import WarpField
-from stabilize.video.colour import FULL_RANGE
 from stabilize.video.frame import Frame, Plane
+from stabilize.video.metadata.colour import FULL_RANGE
 
 KERNEL_PX = 4  # that interpolation reads around a place
 ALIGNED_PX = 4  # the added width is a multiple, so that chroma keeps its siting

@@ -39,9 +39,9 @@ def network_costs(config: RenderConfig, size: tuple[int, int], ratio: float) -> 
 def _cost(name: str, size: tuple[int, int], time: float, device: Device) -> Cost:
     require_network(name, device)
     from stabilize.nets.cost import Cost, seconds_of
-    from stabilize.nets.estimator import FlowEstimator
-    from stabilize.nets.exported import SIDE_MIN_PX
-    from stabilize.nets.pictures import picture_network
+    from stabilize.nets.flow.estimator import FlowEstimator
+    from stabilize.nets.frame_network import picture_network
+    from stabilize.nets.onnx_runtime import SIDE_MIN_PX
 
     network = picture_network(name, device)
     cost = network.cost(size, time)

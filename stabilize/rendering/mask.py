@@ -19,12 +19,12 @@ from stabilize.rendering.schedule import Slot
 from stabilize.rendering.tiles import at_pixels
 from stabilize.rendering.window import Window
 from stabilize.settings import Border, EncodeConfig
-from stabilize.video.colour import FULL_RANGE, Colour
-from stabilize.video.containers import container_of
+from stabilize.video.encode.containers import container_of
+from stabilize.video.encode.writer import VideoWriter
 from stabilize.video.frame import Frame
-from stabilize.video.layouts import LAYOUTS
+from stabilize.video.metadata.colour import FULL_RANGE, Colour
+from stabilize.video.pixel_formats import LAYOUTS
 from stabilize.video.probe import MediaInfo
-from stabilize.video.writer import VideoWriter
 
 OWN, NEIGHBOURS, MADE_UP = 255, 128, 0  # levels of a mask
 SHARE_MIN = 0.9  # of a pixel, that the frame itself or all frames must give: where they fade out, it is made up

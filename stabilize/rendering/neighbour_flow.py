@@ -1,4 +1,4 @@
-"""Frames that the path has brought into one view, with the flow that is left between them: see `nets.neighbours`."""
+"""Frames warped into one view, with the residual flow between them: see `nets.fill.neighbours`."""
 
 from __future__ import annotations
 

@@ -122,7 +122,7 @@ def from_layers(network: Callable[[Float32], Float32], neighbours: int, view: Vi
 
 
 def _small(name: FillNet, device: Device) -> Complete:
-    from stabilize.nets.pictures import picture_network
+    from stabilize.nets.frame_network import picture_network
 
     network = picture_network(name, device)
     return partial(from_layers, network, network.kind.frames - 1)
@@ -133,7 +133,7 @@ def _difrint(device: Device) -> Complete:
 
     Where they show nothing, the output without a network stands in, as do earlier results in the authors' iterations.
     """
-    from stabilize.nets.pictures import picture_network
+    from stabilize.nets.frame_network import picture_network
 
     network = picture_network("difrint", device)
 
@@ -151,8 +151,8 @@ def _difrint(device: Device) -> Complete:
 
 def _fusta(device: Device) -> Complete:
     """Fused from frames around, which flow brings to the frame itself, and the path to the output."""
-    from stabilize.nets.estimator import FlowEstimator
-    from stabilize.nets.fusta import fusta
+    from stabilize.nets.fill.fusta import fusta
+    from stabilize.nets.flow.estimator import FlowEstimator
 
     network, flow = fusta(load(weights_for("fusta"))).to(device_of(device)), FlowEstimator("raft", device)
 

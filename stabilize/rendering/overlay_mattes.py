@@ -18,9 +18,9 @@ import numpy as np
 
 from stabilize.core import Float32, StablePath, UInt8
 from stabilize.fields.coherence import BLOCK_PX
-from stabilize.parallel import Shared
 from stabilize.rendering.matching import SourceFrame
 from stabilize.rendering.overlay_shapes import Edges, Shape, find_shapes, matte_size, without_faint
+from stabilize.runtime.parallel import Shared
 
 ReadFrames = Callable[[int, int], Generator[SourceFrame]]
 """read(first, last): the frames with these indices and those between, as the composer gets them."""

@@ -11,7 +11,7 @@ import cv2
 import numpy as np
 
 from stabilize.core import Float32, UInt8, WarpField
-from stabilize.nets.people import PeopleNet, people_net
+from stabilize.nets.person_segmentation import PeopleNet, people_net
 from stabilize.rendering.layers import FLOW_MAX_NODES
 from stabilize.rendering.matching import SourceFrame
 from stabilize.rendering.rgb import as_rgb, levels_of

@@ -10,8 +10,6 @@ from functools import partial
 from localfiles.reading import PathLike
 from stabilize.core import StablePath
 from stabilize.errors import MotionError
-from stabilize.parallel import cores, map_in_order, prefetch
-from stabilize.progress import FrameProgress
 from stabilize.rendering.backends import Warp, open_backend
 from stabilize.rendering.bars import ActiveAreas, BarLayout, bar_layout, inside_bars, padded_mask
 from stabilize.rendering.between import check_between, with_between
@@ -27,20 +25,22 @@ from stabilize.rendering.schedule import Schedule, Slot, as_filmed, at_even_time
 from stabilize.rendering.size import keeps_bars, kept_size, scaled_geometry, scaled_size, shown_part, window_size
 from stabilize.rendering.stereo import both_eyes, check_eyes, restored_together
 from stabilize.rendering.window import Window, frames_ahead, windows
+from stabilize.runtime.parallel import cores, map_in_order, prefetch
+from stabilize.runtime.progress import FrameProgress
 from stabilize.settings import Border, EncodeConfig, RenderConfig
-from stabilize.video.active_area import aligned, within
 from stabilize.video.buffers import crop_frame, new_frame
+from stabilize.video.decode.active_area import aligned, within
+from stabilize.video.decode.open_input import reopen
+from stabilize.video.decode.reader import FrameFormat, read_frames
+from stabilize.video.encode.plan import OutputPlan
+from stabilize.video.encode.segments import SegmentWriter
+from stabilize.video.encode.writer import VideoWriter
 from stabilize.video.frame import Frame
-from stabilize.video.open_input import reopen
-from stabilize.video.packing import packed_size
-from stabilize.video.plan import OutputPlan
+from stabilize.video.metadata.stereo import one_eye
 from stabilize.video.probe import MediaInfo, VideoInfo
-from stabilize.video.reader import FrameFormat, read_frames
-from stabilize.video.retimed import retimed
-from stabilize.video.segments import SegmentWriter
+from stabilize.video.retiming import retimed
 from stabilize.video.span import WHOLE, Span
-from stabilize.video.stereo import one_eye
-from stabilize.video.writer import VideoWriter
+from stabilize.video.stereo_packing import packed_size
 
 MAX_WORKERS = 4  # threads that compose: each holds an output frame and its window
 FRAMES_AHEAD = 1  # decoded before they are needed: the threads that compose are ahead of the encoder as it is

@@ -10,9 +10,9 @@ from math import ceil
 
 from stabilize.core import Timeline
 from stabilize.rendering.matching import SourceFrame
-from stabilize.video.output_limits import check_output_length
-from stabilize.video.pace import Time
+from stabilize.video.encode.limits import check_output_length
 from stabilize.video.probe import MediaInfo
+from stabilize.video.speed import Time
 
 
 @dataclass(frozen=True, slots=True)
@@ -39,7 +39,7 @@ def as_filmed(source: SourceFrame, following: SourceFrame | None) -> tuple[Slot,
 
 @dataclass(frozen=True, slots=True)
 class _Clock:
-    """The times of an output (`video.retimed`), in its time base, since the first frame of a timeline."""
+    """The times of an output (`video.retiming`), in its time base, since the first frame of a timeline."""
 
     shown: MediaInfo
     timeline: Timeline
@@ -82,7 +82,7 @@ class _Clock:
 
 
 def at_even_times(shown: MediaInfo, timeline: Timeline) -> Schedule:
-    """Frames at the constant rate of an output (`video.retimed`), from the first frame of the path's timeline on."""
+    """Frames at the constant rate of an output (`video.retiming`), from the first frame of the path's timeline on."""
     clock = _Clock(shown, timeline)
     step = clock.step
 

@@ -7,19 +7,19 @@ from dataclasses import replace
 import numpy as np
 
 from localfiles.reading import PathLike
-from stabilize.geometry import NO_BARS
-from stabilize.parallel import prefetch
-from stabilize.progress import FrameProgress
+from stabilize.core.geometry import NO_BARS
 from stabilize.rendering.size import resized
+from stabilize.runtime.parallel import prefetch
+from stabilize.runtime.progress import FrameProgress
 from stabilize.settings import EncodeConfig
-from stabilize.video.active_area import active_part
 from stabilize.video.buffers import new_frame
-from stabilize.video.colour import FULL_RANGE
+from stabilize.video.decode.active_area import active_part
+from stabilize.video.decode.reader import read_frames
+from stabilize.video.encode.plan import plan_output
+from stabilize.video.encode.writer import VideoWriter
 from stabilize.video.frame import Frame
-from stabilize.video.plan import plan_output
+from stabilize.video.metadata.colour import FULL_RANGE
 from stabilize.video.probe import MediaInfo, probe
-from stabilize.video.reader import read_frames
-from stabilize.video.writer import VideoWriter
 
 FRAMES_AHEAD = 4  # decoded of each before they are needed
 INPUT_FIRST = (0, 270)  # rotations by a player at which the first of the stored pictures is shown at the left

@@ -10,15 +10,15 @@ import cv2
 import numpy as np
 
 from stabilize.core import FrameGeometry
+from stabilize.core.geometry import NO_BARS
 from stabilize.errors import UsageError
 from stabilize.fields.warp import Margin, window_margin
-from stabilize.geometry import NO_BARS
 from stabilize.settings import PathConfig, RenderConfig
+from stabilize.video.encode.limits import check_output_size
 from stabilize.video.frame import Frame
-from stabilize.video.output_limits import check_output_size
-from stabilize.video.packing import packed_size
+from stabilize.video.metadata.stereo import one_eye
 from stabilize.video.probe import VideoInfo
-from stabilize.video.stereo import one_eye
+from stabilize.video.stereo_packing import packed_size
 
 SIZE_PATTERN = re.compile(r"(\d{1,5})?x(\d{1,5})?")
 EVEN_PX, ROUNDING_PX = 2, 1e-6  # every pixel format and encoder takes even sizes

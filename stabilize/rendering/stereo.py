@@ -17,7 +17,6 @@ import numpy as np
 from stabilize.core import Float32, StablePath, WarpField
 from stabilize.errors import UsageError
 from stabilize.fields.flow import dense_flow, forward_backward_error
-from stabilize.parallel import THREADS_MAX, Shared
 from stabilize.rendering.backends import Warp
 from stabilize.rendering.compose import Composer, with_fields
 from stabilize.rendering.layers import node_grid, on_grid
@@ -29,10 +28,11 @@ from stabilize.rendering.schedule import Slot
 from stabilize.rendering.shown import levels
 from stabilize.rendering.spread import spread
 from stabilize.rendering.window import Window
+from stabilize.runtime.parallel import THREADS_MAX, Shared
 from stabilize.settings import Device, RenderConfig
 from stabilize.video.frame import Frame
-from stabilize.video.packing import Packing
 from stabilize.video.probe import VideoInfo
+from stabilize.video.stereo_packing import Packing
 
 DISPARITY_PX = 320  # long side of the pictures in which it is found, at most
 AGREED_PX = 1.0  # there, between a pixel and where it ends by way of the other eye: with more it is hidden from that
@@ -98,7 +98,7 @@ def check_eyes(config: RenderConfig, video: VideoInfo) -> None:
 
 def restored_together(composer: Composer, packing: Packing, device: Device) -> Composer:
     """The same composer of whole frames; NAFSSR restores each eye by what the other one shows."""
-    from stabilize.nets.pictures import picture_network  # imported late: it needs PyTorch
+    from stabilize.nets.frame_network import picture_network  # imported late: it needs PyTorch
 
     network, alone = picture_network("nafssr", device), Lock()  # one frame at a time: each takes all cores
 

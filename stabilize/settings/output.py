@@ -8,7 +8,7 @@ from typing import Annotated
 from msgspec import Meta
 
 from localfiles.old_names import positional_fields
-from stabilize.schema import Settings, about
+from stabilize.settings.schema import Settings, about
 from stabilize.settings.values import (
     DEVICES,
     BackendName,

@@ -9,7 +9,7 @@ from msgspec import Meta
 
 from localfiles.old_names import positional_fields, takes_old_names
 from stabilize.errors import UsageError
-from stabilize.schema import Settings, about
+from stabilize.settings.schema import Settings, about
 from stabilize.settings.values import (
     Aspect,
     Border,

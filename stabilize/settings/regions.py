@@ -6,7 +6,7 @@ import re
 from dataclasses import dataclass
 from pathlib import Path
 
-from stabilize.schema import SettingError, brief
+from stabilize.settings.schema import SettingError, brief
 
 SEPARATOR = ";"
 IMAGE_SUFFIXES = (".png", ".jpg", ".jpeg", ".tif", ".tiff")

@@ -21,7 +21,7 @@ from stabilize.streaming.frames import steady_frames as steady_stream
 from stabilize.video.buffers import picture_of
 from stabilize.video.frame import Frame, PixelLayout, PlaneLayout
 from stabilize.video.probe import MediaInfo, probe
-from stabilize.video.retimed import retimed
+from stabilize.video.retiming import retimed
 
 LAYOUTS = {channels: PixelLayout(f"array{channels}", 8, (PlaneLayout(0, 0, channels),)) for channels in (1, 3)}
 FORMATS = {"rgb": "rgb24", "bgr": "bgr24", "gray": "gray"}

@@ -18,20 +18,20 @@ import numpy as np
 
 from stabilize.config import Config
 from stabilize.core import Float, FrameGeometry, Timeline, UInt8
+from stabilize.core.geometry import Bars
 from stabilize.errors import UsageError
-from stabilize.geometry import Bars
 from stabilize.motion.sources import SOURCES
 from stabilize.motion.stream import MotionStream, View, follow_views, picture_size, prepare_view
-from stabilize.online import OnlinePath, SteadyFrame, frames_ahead
-from stabilize.parallel import prefetch
 from stabilize.path.similarity import SimilarityPath
+from stabilize.pipeline.online import OnlinePath, SteadyFrame, frames_ahead
 from stabilize.rendering.backends import Warp, open_backend
 from stabilize.rendering.bars import BarLayout, bar_layout
 from stabilize.rendering.size import keeps_bars, reframed, scaled_geometry
+from stabilize.runtime.parallel import prefetch
 from stabilize.streaming.turns import Turns
-from stabilize.video.active_area import active_part, given_bars
+from stabilize.video.decode.active_area import active_part, given_bars
+from stabilize.video.decode.reader import to_gray8
 from stabilize.video.frame import Frame
-from stabilize.video.reader import to_gray8
 from stabilize.video.y4m import plain_frame
 
 PAUSE_S = 1.0  # between two frames, after which the camera may be anywhere

@@ -17,8 +17,8 @@ from stabilize.rendering.size import planned_part, planned_window, scaled_size, 
 from stabilize.streaming.feed import Feed
 from stabilize.streaming.frames import steady_frames
 from stabilize.streaming.sinks import STDOUT, open_sink
-from stabilize.video.active_area import area_notes, with_bars
-from stabilize.video.marks import check_flat
+from stabilize.video.decode.active_area import area_notes, with_bars
+from stabilize.video.metadata.side_data import check_flat
 
 LAST_BYTES = 32 << 20  # of the disk, which the last frames and the index of a long recording need
 

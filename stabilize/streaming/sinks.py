@@ -14,14 +14,14 @@ from localfiles.reading import PathLike
 from stabilize.errors import UsageError, file_errors
 from stabilize.settings import EncodeConfig
 from stabilize.video.buffers import convert_for_encoder, plane_views
-from stabilize.video.colour import FULL_RANGE
-from stabilize.video.containers import container_of
+from stabilize.video.decode.open_input import OpenInput
+from stabilize.video.encode.containers import container_of
+from stabilize.video.encode.mux import output_errors
+from stabilize.video.encode.writer import VideoWriter
 from stabilize.video.frame import Frame
-from stabilize.video.layouts import LAYOUTS
-from stabilize.video.mux import output_errors
-from stabilize.video.open_input import OpenInput
+from stabilize.video.metadata.colour import FULL_RANGE
+from stabilize.video.pixel_formats import LAYOUTS
 from stabilize.video.probe import MediaInfo
-from stabilize.video.writer import VideoWriter
 from stabilize.video.y4m import Y4mHeader, header_of, nearest_format, resized_header, write_all, write_frame
 
 STDOUT = "-"

@@ -18,13 +18,13 @@ from stabilize.errors import InputError, UsageError, file_errors
 from stabilize.settings import DecodeConfig
 from stabilize.streaming.newest import SilenceError
 from stabilize.streaming.packets import LivePackets, first_frame
-from stabilize.video.colour import Colour
-from stabilize.video.fields import as_flagged, with_interlacing
+from stabilize.video.decode.container import pick_video
+from stabilize.video.decode.interlace_detection import as_flagged, with_interlacing
+from stabilize.video.decode.open_input import OpenInput
+from stabilize.video.decode.reader import read_frames
 from stabilize.video.frame import Frame
-from stabilize.video.open_input import OpenInput
+from stabilize.video.metadata.colour import Colour
 from stabilize.video.probe import MediaInfo, VideoInfo, describe, probe
-from stabilize.video.reader import read_frames
-from stabilize.video.source import pick_video
 from stabilize.video.tracks import PassedTracks
 from stabilize.video.y4m import MAGIC, Y4mHeader, read_header, read_y4m
 

@@ -15,9 +15,9 @@ from stabilize.core import Motion
 from stabilize.errors import StabilizeError
 from stabilize.fields.rotation import CameraRotation
 from stabilize.gyroscope.find import candidate_logs
-from stabilize.kept_motions import measure_once
 from stabilize.motion.records import Records
 from stabilize.pipeline import measure
+from stabilize.pipeline.motion_cache import measure_once
 from stabilize.video.probe import MediaInfo
 
 if TYPE_CHECKING:

@@ -10,15 +10,15 @@ from localfiles import check_target, write_text
 from localfiles.reading import PathLike
 from stabilize.config import Config, to_toml, with_overwrite
 from stabilize.errors import UsageError, file_errors
-from stabilize.input_files import run_inputs
-from stabilize.schema import brief
+from stabilize.settings.schema import brief
+from stabilize.storage.input_files import run_inputs
 from stabilize.tuning import form, shown
 from stabilize.tuning.clip import Clip
 from stabilize.tuning.excerpt import SHOWN_S
 from stabilize.tuning.pictures import Pictures
 from stabilize.tuning.rendering import Rendering
 from stabilize.tuning.text import page_text
-from stabilize.video.stereo import one_eye
+from stabilize.video.metadata.stereo import one_eye
 
 PutBack = Callable[[Mapping[str, Any]], None]
 """Gives changed settings, by their full names, to the batch that a clip is of."""

@@ -13,7 +13,7 @@ from stabilize.config import Config
 from stabilize.errors import MotionError, UsageError
 from stabilize.path.measure import SolvedPath
 from stabilize.pipeline import motion_look_ahead, solve_with
-from stabilize.solution import Solution
+from stabilize.reporting.solution import Solution
 from stabilize.tuning.analysis import Analysis, Known
 from stabilize.tuning.excerpt import frames_around, solve_excerpt
 from stabilize.video.probe import MediaInfo

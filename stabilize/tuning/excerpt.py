@@ -9,8 +9,8 @@ import numpy as np
 
 from stabilize.config import Config, entries, nested, updated
 from stabilize.core import Motion, Timeline
+from stabilize.core.matches import no_matches
 from stabilize.fields.rotation import CameraRotation
-from stabilize.matches import no_matches
 from stabilize.path.keyframes import values_at
 from stabilize.path.measure import SolvedPath
 from stabilize.pipeline import solve

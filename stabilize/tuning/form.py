@@ -24,10 +24,10 @@ from stabilize.config import (
     with_preset,
 )
 from stabilize.errors import UsageError
-from stabilize.schema import brief
 from stabilize.settings.regions import IMAGE_SUFFIXES, SEPARATOR, split_regions
+from stabilize.settings.schema import brief
 from stabilize.tuning.text import page_text, shell_command
-from stabilize.video.containers import default_output
+from stabilize.video.encode.containers import default_output
 
 FIRST = (
     "path.smoothness_s",

@@ -11,16 +11,16 @@ from threading import Lock
 import cv2
 
 from stabilize.core import UInt8
+from stabilize.core.geometry import NO_BARS
 from stabilize.errors import InputError
-from stabilize.geometry import NO_BARS
 from stabilize.motion.stream import analysis_size
-from stabilize.parallel import prefetch
-from stabilize.video.active_area import within
-from stabilize.video.packing import packed_size
+from stabilize.runtime.parallel import prefetch
+from stabilize.video.decode.active_area import within
+from stabilize.video.decode.reader import read_rgb
+from stabilize.video.metadata.stereo import one_eye
 from stabilize.video.probe import MediaInfo
-from stabilize.video.reader import read_rgb
 from stabilize.video.span import Span
-from stabilize.video.stereo import one_eye
+from stabilize.video.stereo_packing import packed_size
 
 LONG_SIDE_PX = 720
 QUALITY = 82  # of the JPEG pictures, 0 to 100

@@ -10,10 +10,10 @@ from localfiles import LocalFileError
 from stabilize.config import Config
 from stabilize.errors import MotionError, StabilizeError
 from stabilize.pipeline import stabilize_path
+from stabilize.reporting.summary import verdict
 from stabilize.tuning.analysis import INTERNAL_ERROR, Stage, Stopped
 from stabilize.tuning.clip import Clip
 from stabilize.tuning.text import page_text
-from stabilize.verdict import verdict
 
 
 class Rendering:

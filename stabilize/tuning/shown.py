@@ -9,9 +9,9 @@ import numpy as np
 from stabilize.core import Float, Motion, PairStatus, StablePath
 from stabilize.path.measure import SolvedPath, kept, shake_along, steadied_parts
 from stabilize.path.sweeps import stretches
-from stabilize.solution import Solution
+from stabilize.reporting.solution import Solution
+from stabilize.reporting.summary import STEADY_SHIFT_PERCENT, verdict
 from stabilize.tuning.text import page_text
-from stabilize.verdict import STEADY_SHIFT_PERCENT, verdict
 
 FIELDS_MAX = 128  # that are asked for at once
 DIGITS = 4  # after the point

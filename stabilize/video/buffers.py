@@ -9,7 +9,7 @@ import av
 import numpy as np
 
 from stabilize.video.frame import Frame, PixelLayout, Plane
-from stabilize.video.layouts import LAYOUTS, native_layout
+from stabilize.video.pixel_formats import LAYOUTS, native_layout
 
 BT709 = 1  # AVColorSpace
 

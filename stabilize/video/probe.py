@@ -19,20 +19,20 @@ from av.sidedata.sidedata import Type as SideData
 
 from localfiles.reading import PathLike
 from stabilize.core import FrameGeometry
+from stabilize.core.geometry import Bars
 from stabilize.errors import InputError
-from stabilize.geometry import Bars
 from stabilize.settings import Pitch
 from stabilize.video.buffers import BT709, frame_layout
-from stabilize.video.colour import FULL_RANGE, LIMITED_RANGE, Colour
-from stabilize.video.description import StreamDescription, describe_streams
+from stabilize.video.decode.container import check_size, decoder_of, is_cover, open_container, pick_video
+from stabilize.video.decode.deinterlace import Interlacing
+from stabilize.video.decode.timestamps import nominal_step
 from stabilize.video.frame import PixelLayout
-from stabilize.video.interlacing import Interlacing
-from stabilize.video.marks import UNMARKED, Hdr, Marks, hdr_of, marks_of, side_data_of
-from stabilize.video.pace import AS_FILMED, Pace
-from stabilize.video.packing import Packing
-from stabilize.video.source import check_size, decoder_of, is_cover, open_container, pick_video
+from stabilize.video.metadata.colour import FULL_RANGE, LIMITED_RANGE, Colour
+from stabilize.video.metadata.description import StreamDescription, describe_streams
+from stabilize.video.metadata.side_data import UNMARKED, Hdr, Marks, hdr_of, marks_of, side_data_of
 from stabilize.video.span import WHOLE, Span
-from stabilize.video.timestamps import nominal_step
+from stabilize.video.speed import AS_FILMED, Pace
+from stabilize.video.stereo_packing import Packing
 
 _SAMPLE_PACKETS = 240  # enough to tell whether the frame rate varies
 _SAMPLE_BYTES_MAX = 32 << 20
@@ -122,13 +122,13 @@ class VideoInfo:
     closed_captions: bool
     """Whether the bitstream holds closed captions."""
     interlacing: Interlacing | None = None
-    """What becomes of its fields; None: not decided (`video.fields`), and frames are read as they are."""
+    """How it is deinterlaced; None: not decided (`decode.interlace_detection`), and frames are read as they are."""
     marks: Marks = UNMARKED
     """What else the file says of its pictures."""
     stereo: Packing | None = None
-    """How two eyes lie in its frames; None: they are one picture, or that is not decided (`video.stereo`)."""
+    """How two eyes lie in its frames; None: they are one picture, or that is not decided (`video.metadata.stereo`)."""
     bars: Bars | None = None
-    """What lies around the active area; None: not decided (`video.active_area`), and whole frames are used."""
+    """What lies around the active area; None: not decided (`video.decode.active_area`), and whole frames are used."""
 
     @property
     def geometry(self) -> FrameGeometry:
@@ -158,7 +158,7 @@ class MediaInfo:
     metadata: dict[str, str]
     """Metadata of the container."""
     span: Span = WHOLE
-    """The frames that are used (`video.part`); duration and number of frames are of these."""
+    """The frames that are used (`video.decode.trim`); duration and number of frames are of these."""
     origin: int = 0
     """The time that is 0 in the output, in the time base of the video: where the clock of the file or part begins."""
 
@@ -167,7 +167,7 @@ class MediaInfo:
     is_previewed: bool = field(default=False, kw_only=True)
     """Whether the output is tagged as a preview, which the next one may replace."""
     pace: Pace = AS_FILMED
-    """From the clock of the file to that of all other times here (`video.retimed`)."""
+    """From the clock of the file to that of all other times here (`video.retiming`)."""
     pitch: Pitch = "keep"
     """What becomes of sound at that pace."""
 

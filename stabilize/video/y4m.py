@@ -19,9 +19,9 @@ from av.codec.codec import find_best_pix_fmt_of_list
 from localfiles.videos import MAX_PIXELS, MAX_SIDE
 from stabilize.core import FrameGeometry
 from stabilize.errors import InputError
-from stabilize.video.colour import FULL_RANGE, LIMITED_RANGE
 from stabilize.video.frame import Frame, PixelLayout, Plane
-from stabilize.video.layouts import LAYOUTS
+from stabilize.video.metadata.colour import FULL_RANGE, LIMITED_RANGE
+from stabilize.video.pixel_formats import LAYOUTS
 from stabilize.video.probe import VideoInfo
 
 MAGIC = b"YUV4MPEG2"

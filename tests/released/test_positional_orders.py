@@ -12,7 +12,7 @@ from gyro.lens import simple_lens
 from localfiles.old_names import OldNameWarning, positional_fields
 from stabilize.config import Config, to_toml
 from stabilize.path.measure import Shake
-from stabilize.report import Report
+from stabilize.reporting.report import Report
 from stabilize.settings import AxisStrength, MotionConfig, PathConfig, RenderConfig
 
 HALF = AxisStrength(0.5, 0.5, 0.5)

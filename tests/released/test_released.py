@@ -17,14 +17,15 @@ import numpy as np
 import pytest
 
 import stabilize
-from localfiles.old_names import OLD_NAMES, OldNameWarning
-from stabilize.archive import Archive, FileKind, read_archive, write_archive
-from stabilize.artifacts import MOTION, load_motion
+from localfiles.aliases import OLD_NAMES
+from localfiles.old_names import OldNameWarning
 from stabilize.config import PRESETS, Config, load_config, with_settings
 from stabilize.core import FrameGeometry
 from stabilize.errors import MotionError
 from stabilize.motion.mesh import mesh_shape
-from stabilize.path_file import PATH, load_path
+from stabilize.storage.archive import Archive, FileKind, read_archive, write_archive
+from stabilize.storage.motion_file import MOTION, load_motion
+from stabilize.storage.path_file import PATH, load_path
 from tests.released import record
 from tests.short_clips import SMALL, TWO_SECONDS, write_small
 

@@ -8,9 +8,10 @@ from itertools import takewhile
 import pytest
 
 from gyro.estimate import SyncSettings, self_calibrated_lens
-from localfiles.old_names import OLD_NAMES, OldNameWarning
+from localfiles.aliases import OLD_NAMES
+from localfiles.old_names import OldNameWarning
 from stabilize.config import Config
-from stabilize.schema import Settings
+from stabilize.settings.schema import Settings
 from tests.released.record import parameters
 from tests.released.test_released import GONE, SAVED, VERSIONS
 

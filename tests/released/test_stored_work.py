@@ -9,11 +9,11 @@ import pytest
 
 import stabilize
 from metrics.dataset import state
-from stabilize.artifacts import load_motion
 from stabilize.batches.ledger import open_ledger
 from stabilize.batches.page import page
 from stabilize.cli.boundary import run
 from stabilize.config import Config
+from stabilize.storage.motion_file import load_motion
 from tests.released.test_released import SAVED, saved
 
 WEIGHTS = saved("*/pwc-small.pth")
@@ -85,8 +85,8 @@ def test_scoring_continues_in_its_folder_without_overwrite():
 @pytest.mark.parametrize("file", WEIGHTS)
 def test_trained_weights_fill_their_network(file):
     torch = pytest.importorskip("torch")
-    from stabilize.nets.pwc_small import PwcSmall
-    from stabilize.nets.training.saved import read_snapshot
+    from stabilize.nets.flow.pwc_small import PwcSmall
+    from stabilize.training.checkpoint_file import read_snapshot
 
     stored, snapshot, network = torch.load(file, weights_only=True), read_snapshot(file, "pwc-small"), PwcSmall()
     network.load_state_dict(snapshot.weights)
@@ -99,7 +99,7 @@ def test_trained_weights_fill_their_network(file):
 @pytest.mark.parametrize("file", WEIGHTS)
 def test_a_training_resumes(file, tmp_path):
     pytest.importorskip("torch")
-    from stabilize.nets.training.saved import read_history
+    from stabilize.training.checkpoint_file import read_history
 
     copy = shutil.copy(file, tmp_path / file.name)
     assert run(["train", "flow", "-o", str(copy), "--resume", "--rounds", "3", "-q"]) == 0

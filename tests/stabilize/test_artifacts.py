@@ -17,11 +17,11 @@ import numpy as np
 import pytest
 
 from stabilize import solve
-from stabilize.artifacts import MATCH_ARRAYS, MOTION, SUBJECT_COLUMNS, fingerprint, load_motion, save_motion
 from stabilize.core import FrameGeometry, Motion, MotionModel, PairStatus, Subject, Timeline
+from stabilize.core.matches import Matches
 from stabilize.errors import InputError, MotionError, SolveError
-from stabilize.matches import Matches
 from stabilize.path.similarity import SimilarityPath
+from stabilize.storage.motion_file import MATCH_ARRAYS, MOTION, SUBJECT_COLUMNS, fingerprint, load_motion, save_motion
 
 HOSTILE = Path(__file__).parents[3] / "shared" / "data" / "hostile"
 HOSTILE_MOTIONS = ["H_next_prev_zeros", "deepjson", "encrypted", "flip2", "geo_width_nan", "geo_width_st"]

@@ -10,22 +10,22 @@ import pytest
 
 import stabilize
 from stabilize import pipeline
-from stabilize.artifacts import load_motion, save_motion
 from stabilize.cli import plan
 from stabilize.config import Config, with_settings
+from stabilize.core.geometry import Bars
 from stabilize.errors import UsageError
-from stabilize.geometry import Bars
 from stabilize.handover.footage import Footage
 from stabilize.handover.formats import Wanted, hand_over
 from stabilize.handover.inverse import render_inverse
 from stabilize.handover.maps import steady_map
 from stabilize.motion.regions import excluded_blocks
-from stabilize.path_file import load_path, save_path
 from stabilize.rendering.bars import SPLIT_TEXT
 from stabilize.rendering.run import output_size, steady_frames
 from stabilize.rendering.size import planned_size
+from stabilize.storage.motion_file import load_motion, save_motion
+from stabilize.storage.path_file import load_path, save_path
+from stabilize.video.decode.reader import read_frames
 from stabilize.video.probe import probe
-from stabilize.video.reader import read_frames
 
 WIDTH, HEIGHT, FRAMES = 160, 120, 12
 SIDES = (40, 8, 24, 16)

@@ -22,8 +22,8 @@ from stabilize.config import (
     with_settings,
 )
 from stabilize.errors import UsageError
-from stabilize.schema import description
 from stabilize.settings import EncodeConfig, PathConfig
+from stabilize.settings.schema import description
 
 SHARED = Path(__file__).parents[3] / "shared" / "data"
 

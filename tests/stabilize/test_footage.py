@@ -9,9 +9,9 @@ import cv2
 import numpy as np
 import pytest
 
-from stabilize.batches.footage import read_footage
 from stabilize.errors import InputError
-from stabilize.nets.training.footage import draw_frames
+from stabilize.training.clip_loader import read_footage
+from stabilize.training.shots import draw_frames
 
 
 def write_shots(target: Path, *lengths: int) -> Path:

@@ -9,13 +9,13 @@ import numpy as np
 import pytest
 from scipy.spatial.transform import Rotation
 
-from stabilize import spool
 from stabilize.core import CameraPath, FrameGeometry, Motion, MotionModel, PairStatus, Timeline
 from stabilize.fields.grid import node_positions
 from stabilize.fields.rotation import BANDS, CameraRotation
 from stabilize.fields.smoothing import SIGMA_FRAMES_MAX, gaussian_mean, in_frames
-from stabilize.fuse import camera_path
 from stabilize.gyroscope.fields import RotationFields, rotation_fields
+from stabilize.gyroscope.fuse import camera_path
+from stabilize.runtime import spool
 from stabilize.settings import FuseConfig
 
 FRAMES, ROWS, COLS = 90, 10, 17

@@ -8,7 +8,7 @@ from fractions import Fraction
 import numpy as np
 
 from stabilize.core import FrameGeometry, Motion, MotionModel, PairStatus, Timeline
-from stabilize.fuse import camera_path
+from stabilize.gyroscope.fuse import camera_path
 from stabilize.settings import FuseConfig
 
 PAIRS, COVERED = 60, slice(28, 36)

@@ -7,10 +7,10 @@ from dataclasses import replace
 import numpy as np
 import pytest
 
-from stabilize import spool
 from stabilize.core import Motion, Subject
-from stabilize.fuse import camera_path
+from stabilize.gyroscope.fuse import camera_path
 from stabilize.path.solve import solve_path
+from stabilize.runtime import spool
 from stabilize.settings import FuseConfig, PathConfig
 from tests.stabilize.test_fuse import GEOMETRY, motion
 

@@ -16,12 +16,12 @@ import samples
 from gyro.readers import Candidate, read_log
 from samples.spec import FrameDefects
 from stabilize.core import FrameGeometry, Motion, MotionModel, PairStatus, Timeline
-from stabilize.fuse import camera_path
+from stabilize.core.matches import Matches
 from stabilize.gyroscope.agreement import confirmed
 from stabilize.gyroscope.fields import rotation_fields
+from stabilize.gyroscope.fuse import camera_path
 from stabilize.gyroscope.match import compare_logs
 from stabilize.gyroscope.synchronised import rotation_by
-from stabilize.matches import Matches
 from stabilize.settings import FuseConfig, GyroConfig
 
 GYRO = samples.Gyro(offset_s=0.4, axes="yXZ", noise_deg_s_rthz=0.01, accel=False)

@@ -14,9 +14,9 @@ from gyro.readers import read_log
 from stabilize import analyse
 from stabilize.config import Config
 from stabilize.core import FrameGeometry, Motion
+from stabilize.core.matches import Matches, no_matches
 from stabilize.gyroscope.match import covers_video, motion_tracks
 from stabilize.gyroscope.stretches import compared_stretches
-from stabilize.matches import Matches, no_matches
 from stabilize.pipeline import measure, rotation_of
 from stabilize.settings import MotionConfig
 from stabilize.video.probe import probe
@@ -73,7 +73,7 @@ def test_matches_of_low_weight_are_left_out(motion: Motion) -> None:
 
 @pytest.mark.slow
 def test_nothing_is_decoded_to_match_a_log(walked: Motion, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("stabilize.video.reader.FrameReader._read", lambda *_: pytest.fail("decoded"))
+    monkeypatch.setattr("stabilize.video.decode.reader.FrameReader._read", lambda *_: pytest.fail("decoded"))
     fields, notes = rotation_of(CLIPS / "walk.mp4", walked)
     assert fields is not None and notes == ()
 

@@ -17,9 +17,9 @@ from stabilize.motion.sources import PicturePair, prepare
 from stabilize.motion.sources.klt import klt
 from stabilize.rendering.planes import CpuWarp
 from stabilize.settings import RenderConfig
+from stabilize.video.decode.downscale import shrunk
 from stabilize.video.frame import Frame
-from stabilize.video.layouts import LAYOUTS
-from stabilize.video.shrink import shrunk
+from stabilize.video.pixel_formats import LAYOUTS
 
 CPU = Path("/proc/cpuinfo")
 LACKS_AVX2 = CPU.exists() and " avx2" not in CPU.read_text()

@@ -17,8 +17,8 @@ import pytest
 import stabilize
 from stabilize.cli import boundary
 from stabilize.config import Config, with_settings
+from stabilize.video.decode.reader import read_frames
 from stabilize.video.probe import probe
-from stabilize.video.reader import read_frames
 
 SIZE = (160, 96)
 

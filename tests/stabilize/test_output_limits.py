@@ -15,10 +15,10 @@ from stabilize.errors import UsageError
 from stabilize.rendering.schedule import at_even_times
 from stabilize.rendering.size import planned_size
 from stabilize.settings import PathConfig, RenderConfig
-from stabilize.video.output_limits import FRAMES_MAX, check_output_length
-from stabilize.video.plan import plan_output
+from stabilize.video.encode.limits import FRAMES_MAX, check_output_length
+from stabilize.video.encode.plan import plan_output
 from stabilize.video.probe import probe
-from stabilize.video.retimed import retimed
+from stabilize.video.retiming import retimed
 
 CLIP = Path(__file__).parents[2] / "samples" / "clips" / "walk.mp4"
 SLOWEST = ["--slow", "100", "--speed", "0.01"]
@@ -69,7 +69,7 @@ def test_the_library_refuses(tmp_path, settings):
 @pytest.mark.usefixtures("no_analysis")
 @pytest.mark.parametrize("output", ["out.mp4", "f%04d.png"])
 def test_the_length_of_the_used_part_is_checked_before_the_analysis(tmp_path, capsys, monkeypatch, output):
-    monkeypatch.setattr("stabilize.video.output_limits.FRAMES_MAX", 500)
+    monkeypatch.setattr("stabilize.video.encode.limits.FRAMES_MAX", 500)
     assert run(["run", str(CLIP), "-o", str(tmp_path / output), "--slow", "10", "--end", "2"]) == 2
     assert "would have 600 frames" in capsys.readouterr().err
 

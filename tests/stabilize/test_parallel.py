@@ -8,7 +8,7 @@ from functools import partial
 
 import pytest
 
-from stabilize.parallel import Shared
+from stabilize.runtime.parallel import Shared
 
 
 def test_what_several_threads_need_is_computed_once() -> None:

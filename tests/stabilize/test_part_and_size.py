@@ -17,15 +17,15 @@ from stabilize import Config, stabilize_video
 from stabilize.cli.boundary import run_process
 from stabilize.config import with_settings
 from stabilize.errors import UsageError
-from stabilize.kept_motions import FOLDER_VARIABLE, kept_motion, measure_once
-from stabilize.preview import preview_config, proposed_preset
+from stabilize.pipeline.motion_cache import FOLDER_VARIABLE, kept_motion, measure_once
+from stabilize.pipeline.preview import preview_config, proposed_preset
 from stabilize.rendering.side_by_side import write_side_by_side
 from stabilize.rendering.size import scaled_size
 from stabilize.settings import PartConfig
 from stabilize.video.buffers import frame_layout, plane_views
-from stabilize.video.part import part_of
+from stabilize.video.decode.reader import read_frames
+from stabilize.video.decode.trim import part_of
 from stabilize.video.probe import probe
-from stabilize.video.reader import read_frames
 from tests.generated import generated_clip
 from tests.stabilize.video import clipmaker
 from tests.stabilize.video.clipmaker import number_of
@@ -195,7 +195,7 @@ def test_an_analysis_is_kept_for_the_next_run(tmp_path: Path, monkeypatch: pytes
         calls.append(words)
         return measure(*words)
 
-    monkeypatch.setattr("stabilize.kept_motions.measure", counted)
+    monkeypatch.setattr("stabilize.pipeline.motion_cache.measure", counted)
     first, _ = measure_once(info, config)
     again, _ = measure_once(info, config)
     assert len(calls) == 1
@@ -214,7 +214,7 @@ def test_another_file_with_the_same_ends_has_a_motion_of_its_own(
 ) -> None:
     """The fingerprint of a file knows its first and last MiB only."""
     monkeypatch.setenv(FOLDER_VARIABLE, str(tmp_path / "motions"))
-    monkeypatch.setattr("stabilize.kept_motions.fingerprint", lambda path: "the same")
+    monkeypatch.setattr("stabilize.pipeline.motion_cache.fingerprint", lambda path: "the same")
     first, other = (tmp_path / name for name in ("first.mp4", "other.mp4"))
     for file in (first, other):
         file.write_bytes(CLIP.read_bytes())

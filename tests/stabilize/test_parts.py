@@ -13,14 +13,13 @@ import pytest
 
 import samples
 from stabilize import Config, motion
-from stabilize.batches import parts
-from stabilize.batches.parts import stabilize_in_parts
 from stabilize.config import with_settings
 from stabilize.errors import OutputError
 from stabilize.motion.estimate import estimate_motion
-from stabilize.pipeline import analyse, stabilize_video
+from stabilize.pipeline import analyse, parts, stabilize_video
+from stabilize.pipeline.parts import stabilize_in_parts
+from stabilize.video.decode.reader import read_frames
 from stabilize.video.probe import probe
-from stabilize.video.reader import read_frames
 from tests.generated import generated_frames
 from tests.short_clips import write_small
 

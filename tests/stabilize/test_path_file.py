@@ -14,7 +14,6 @@ import numpy as np
 import pytest
 
 from gyro.lens import Lens
-from stabilize.artifacts import Fingerprint, save_motion
 from stabilize.core import CameraPath, FrameGeometry, Timeline
 from stabilize.errors import MotionError
 from stabilize.fields.rotation import BANDS, CameraRotation
@@ -23,7 +22,8 @@ from stabilize.path.lens_correction import LensCorrection
 from stabilize.path.measure import Evidence, Shake, SolvedPath
 from stabilize.path.rotation import RotationPath
 from stabilize.path.similarity import SimilarityPath
-from stabilize.path_file import load_path, save_path
+from stabilize.storage.motion_file import Fingerprint, save_motion
+from stabilize.storage.path_file import load_path, save_path
 
 FRAMES = 6
 SOURCE = Fingerprint(12, "ab" * 32)

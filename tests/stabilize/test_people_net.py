@@ -10,8 +10,8 @@ import pytest
 
 from stabilize.errors import InputError
 from stabilize.nets import weights
-from stabilize.nets.checkpoints import checkpoint
-from stabilize.nets.people import people_net
+from stabilize.nets.person_segmentation import people_net
+from stabilize.nets.weights.checkpoints import checkpoint
 
 SELFIE = Path(__file__).parents[3] / "shared" / "data" / "clips" / "selfie.mp4"
 # Not the default folder: weights there change the analysis in every other test.

@@ -21,16 +21,17 @@ import numpy as np
 import pytest
 
 from gyro.errors import LogError
-from stabilize import Config, render, rotation_of, solve, spool, stabilize_video
-from stabilize.artifacts import load_motion, save_motion
+from stabilize import Config, render, rotation_of, solve, stabilize_video
 from stabilize.config import with_settings
 from stabilize.core import Motion, Timeline
+from stabilize.core.matches import no_matches
 from stabilize.errors import InputError, MotionError, OutputError, UsageError
-from stabilize.matches import no_matches
-from stabilize.parallel import prefetch
 from stabilize.path import solvers
 from stabilize.path.similarity import SimilarityPath
 from stabilize.path.solve import solve_path
+from stabilize.runtime import spool
+from stabilize.runtime.parallel import prefetch
+from stabilize.storage.motion_file import load_motion, save_motion
 
 CLIP = Path(__file__).parents[2] / "samples" / "clips" / "handheld.mp4"
 BRIEF = with_settings(Config(), ["part.end_s=0.5", "gyro.use=off"])

@@ -8,7 +8,7 @@ import pytest
 
 from stabilize.config import Config, with_settings
 from stabilize.errors import UsageError
-from stabilize.preview import preview_config
+from stabilize.pipeline.preview import preview_config
 from stabilize.video.probe import probe
 
 CLIP = Path(__file__).parents[2] / "samples" / "clips" / "walk.mp4"

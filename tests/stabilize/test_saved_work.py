@@ -11,12 +11,13 @@ from typing import Any
 
 import pytest
 
-from stabilize import kept_motions, pipeline
-from stabilize.archive import read_archive
-from stabilize.artifacts import MOTION, load_motion
+from stabilize import pipeline
 from stabilize.cli.boundary import run
 from stabilize.config import Config
-from stabilize.path_file import load_path
+from stabilize.pipeline import motion_cache as kept_motions
+from stabilize.storage.archive import read_archive
+from stabilize.storage.motion_file import MOTION, load_motion
+from stabilize.storage.path_file import load_path
 from stabilize.video.probe import probe
 from tests.released.clip import write_clip
 
@@ -41,7 +42,7 @@ def test_a_kept_motion_is_of_the_code_that_would_measure_it(
         other.setattr("cv2.__version__", "5.9.9")
         assert kept_motions.kept_motion(info, Config()) is None
     assert kept_motions.kept_motion(info, Config()) is not None
-    os.utime(tmp_path / "code" / "video" / "reader.py", (1, 1))  # an earlier one is another one, too
+    os.utime(tmp_path / "code" / "video" / "decode" / "reader.py", (1, 1))  # an earlier one is another one, too
     assert kept_motions.kept_motion(info, Config()) is None
 
 

@@ -10,7 +10,7 @@ from typing import Any
 import numpy as np
 import pytest
 
-from stabilize import spool
+from stabilize.runtime import spool
 
 VALUES = np.random.default_rng(0).normal(size=(5000, 40)).astype(np.float32)
 

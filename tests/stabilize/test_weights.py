@@ -22,8 +22,8 @@ import pytest
 
 from stabilize.errors import InputError, OutputError, UsageError
 from stabilize.nets import weights
-from stabilize.nets.checkpoints import CHECKPOINTS, Address, Checkpoint, Page, Trained, checkpoint
-from stabilize.nets.download import BrokenTransferError, fetch
+from stabilize.nets.weights.checkpoints import CHECKPOINTS, Address, Checkpoint, Page, Trained, checkpoint
+from stabilize.nets.weights.download import BrokenTransferError, fetch
 from tests.stabilize.weights_server import FileServer, serving
 
 CONTENT = b"\x80" + np.random.default_rng(12).bytes(299_999)  # begins as a checkpoint does

@@ -8,8 +8,8 @@ from pathlib import Path
 import pytest
 
 from stabilize.errors import InputError
-from stabilize.nets.checkpoints import Package, checkpoint
-from stabilize.nets.download import fetch
+from stabilize.nets.weights.checkpoints import Package, checkpoint
+from stabilize.nets.weights.download import fetch
 
 ENTRY = checkpoint("gmflow")
 

@@ -23,7 +23,7 @@ from stabilize.motion.sources.dis import DIS
 from stabilize.motion.sources.klt import KLT
 from stabilize.motion.sources.network import exported_network, network
 from stabilize.motion.sources.picture import Picture, prepare
-from stabilize.plugins import Registry
+from stabilize.runtime.plugins import Registry
 from stabilize.settings import Device, FlowName
 
 NETWORKS = (

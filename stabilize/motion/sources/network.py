@@ -34,7 +34,7 @@ def network(name: str, reduction: int = 1) -> MotionSource:
 
     def open_on(device: Device) -> Follow:
         check(device)
-        from stabilize.nets.estimator import FlowEstimator
+        from stabilize.nets.flow.estimator import FlowEstimator
 
         estimator = FlowEstimator(name, device)
         return lambda pairs: [_field(estimator, pair, reduction) for pair in pairs]
@@ -46,7 +46,7 @@ def exported_network(file: Path) -> MotionSource:
     """The source that asks a file of `stabilize export`, on the CPU. Opening it raises InputError and UsageError."""
 
     def open_on(_: Device) -> Follow:
-        from stabilize.nets.exported import ExportedFlow
+        from stabilize.nets.onnx_runtime import ExportedFlow
 
         estimator = ExportedFlow(file)
         return lambda pairs: [_field(estimator, pair, 1) for pair in pairs]

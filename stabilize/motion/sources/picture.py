@@ -8,7 +8,7 @@ import cv2
 import numpy as np
 
 from stabilize.core import Float, Float32, UInt8
-from stabilize.video.shrink import shrunk
+from stabilize.video.decode.downscale import shrunk
 
 COARSE = 4  # factor of the picture on which a large common shift is looked for
 COARSE_MIN_PX = 8  # side of that picture

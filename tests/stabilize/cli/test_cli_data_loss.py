@@ -13,7 +13,7 @@ from stabilize.cli import app
 from stabilize.cli.boundary import run
 from stabilize.config import Config, entries, with_settings
 from stabilize.errors import OutputError, UsageError
-from stabilize.preview import is_preview
+from stabilize.pipeline.preview import is_preview
 from tests.stabilize.video import clipmaker
 
 LOG = "t,gx,gy,gz\n" + "".join(f"{i / 100},{0.1 * (i % 7)},{0.05 * (i % 5)},0.02\n" for i in range(200))
@@ -119,7 +119,7 @@ def test_every_command_is_tested_or_known_to_write_nothing():
 
 
 def test_every_setting_that_names_a_file_is_known_as_an_input():
-    from stabilize.input_files import FILE_SETTINGS
+    from stabilize.storage.input_files import FILE_SETTINGS
 
     files = "FILE", "REGION"
     named = {one.name for one in entries() if one.extra["suffix"] or one.extra["metavar"].startswith(files)}
@@ -180,7 +180,7 @@ def test_the_file_behind_standard_input_is_an_input(command, clip, process):
 
 
 def test_the_library_keeps_its_inputs(home, content):
-    from stabilize.path_file import load_path
+    from stabilize.storage.path_file import load_path
 
     os.link("a.csv", "log.mkv")
     before, config = content(home), with_settings(Config(), ["encode.overwrite=true", "path.border=black"])
@@ -207,7 +207,7 @@ def test_a_preview_is_replaced_only_by_a_complete_one(clip, cli, monkeypatch):
         raise OutputError("the disk is full")
 
     with monkeypatch.context() as patch:
-        patch.setattr("stabilize.video.writer.VideoWriter.write", fail)
+        patch.setattr("stabilize.video.encode.writer.VideoWriter.write", fail)
         assert cli(*words).code == 4
     assert preview.read_bytes() == first
     assert cli(*words).code == 0
@@ -227,7 +227,7 @@ def test_a_preview_replaces_no_other_video_of_its_name(clip, cli):
 def test_resuming_replaces_only_the_logs_of_that_training(tmp_path, cli, monkeypatch):
     torch = pytest.importorskip("torch")
     from stabilize.cli import train, training
-    from stabilize.nets.training.task import Entry, Snapshot
+    from stabilize.training.task import Entry, Snapshot
 
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr(train, "_dvs", lambda *_: None)

@@ -7,7 +7,7 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from stabilize.video.reader import read_frames
+from stabilize.video.decode.reader import read_frames
 from tests.stabilize.video import clipmaker, interlaced
 
 

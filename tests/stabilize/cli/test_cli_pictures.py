@@ -10,9 +10,9 @@ import cv2
 import numpy as np
 import pytest
 
-from stabilize.video.pictures import exact_rate, find_pictures
+from stabilize.video.decode.reader import read_frames
+from stabilize.video.image_sequence import exact_rate, find_pictures
 from stabilize.video.probe import probe
-from stabilize.video.reader import read_frames
 from tests.stabilize.video.clipmaker import number_of, picture
 
 SIZE = (96, 64)

@@ -9,7 +9,7 @@ import pytest
 
 from stabilize.cli.boundary import run_process
 from stabilize.path.measure import SolvedPath
-from stabilize.path_file import load_path, save_path
+from stabilize.storage.path_file import load_path, save_path
 from tests.stabilize.test_path_file import EVIDENCE, rotation_path, similarity_path
 
 
@@ -52,7 +52,7 @@ def test_trained_weights_can_be_imported(tmp_path: Path, monkeypatch: pytest.Mon
     assert run_process(["train", "path", "-o", target, "--rounds", "1", "--loss", "smooth=0.5", "-q"]) == 0
     assert run_process(["weights", "import", "dvs", target]) == 0
     assert run_process(["weights", "import", "sttn", target]) == 3 and not list(tmp_path.glob("weights/sttn*"))
-    from stabilize.nets.dvs import Dvs
+    from stabilize.nets.path.dvs import Dvs
     from stabilize.nets.weights import load
 
     assert np.linalg.norm(Dvs(load("dvs"), None)(np.tile([0.0, 0, 0, 1], 23), lambda: np.zeros(0))) == pytest.approx(1)

@@ -84,7 +84,7 @@ def test_quiet_prints_nothing(clip, forked):
     ],
 )
 def test_the_default_output_is_beside_the_input_in_a_container_that_can_hold_the_codec(name, codec, suffix):
-    from stabilize.video.containers import default_output
+    from stabilize.video.encode.containers import default_output
 
     assert default_output(Path("/x") / name, codec) == Path(f"/x/a_stabilized{suffix}")
 

@@ -12,8 +12,8 @@ from stabilize import config
 from stabilize.cli.options import Choices
 from stabilize.motion.sources import SOURCES
 from stabilize.rendering.sampling import SAMPLERS
-from stabilize.schema import kinds
-from stabilize.video.codecs import ENCODERS
+from stabilize.settings.schema import kinds
+from stabilize.video.encode.codecs import ENCODERS
 from tests.stabilize.cli.result import CommandResult
 
 OPTIONS = [

@@ -108,7 +108,7 @@ def test_contradictions_are_refused(clip, cli, options):
 @pytest.mark.slow
 def test_flavr_makes_the_pictures_of_a_ramp(tmp_path, monkeypatch, cli):
     torch = pytest.importorskip("torch")
-    from stabilize.nets.flavr import Flavr
+    from stabilize.nets.interpolation.flavr import Flavr
 
     monkeypatch.setenv("STABILIZE_WEIGHTS", str(tmp_path / "weights"))
     source, target = write(tmp_path / "in.mp4", frames=3, size=(52, 36)), tmp_path / "out.mp4"

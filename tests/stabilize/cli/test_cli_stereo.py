@@ -13,8 +13,8 @@ from benchmarks.stereo import Pair, errors_px, eyes_of, steps_px, write_pair
 from stabilize.core import FrameGeometry
 from stabilize.motion.estimate import estimate_motion
 from stabilize.settings import MotionConfig
-from stabilize.video.packing import Packing
 from stabilize.video.probe import probe
+from stabilize.video.stereo_packing import Packing
 from tests.stabilize.nets.formula import weights_by_formula
 from tests.stabilize.video.clipmaker import write
 
@@ -112,7 +112,7 @@ def test_other_options_are_of_each_eye(tmp_path, monkeypatch, cli, options, size
 def test_what_nafssr_makes_of_each_eye_is_shown_to_that_eye(tmp_path, monkeypatch, cli):
     """With weights that add a tenth of white to the picture."""
     torch = pytest.importorskip("torch")
-    from stabilize.nets.nafssr import Nafssr
+    from stabilize.nets.restoration.nafssr import Nafssr
 
     monkeypatch.setenv("STABILIZE_WEIGHTS", str(tmp_path / "weights"))
     pair = Pair(size=(160, 90), frames=2)

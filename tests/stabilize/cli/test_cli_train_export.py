@@ -13,11 +13,11 @@ import numpy as np
 import pytest
 
 from stabilize import Config, analyse, solve
-from stabilize.artifacts import load_motion
 from stabilize.cli.boundary import run_process
 from stabilize.cli.export import FLOWS, PICTURES
 from stabilize.config import with_settings
-from stabilize.path_page import acceleration_px
+from stabilize.reporting.path_plot import acceleration_px
+from stabilize.storage.motion_file import load_motion
 from stabilize.video.probe import probe
 from tests.short_clips import write_small
 
@@ -41,7 +41,7 @@ def clip(tmp_path_factory: pytest.TempPathFactory) -> Path:
 def with_onnx(monkeypatch: pytest.MonkeyPatch) -> None:
     for package in ("onnx", "onnxruntime"):
         pytest.importorskip(package)
-    monkeypatch.setattr("stabilize.nets.exported.usable_cores", lambda: 1)  # idle threads would spin
+    monkeypatch.setattr("stabilize.nets.onnx_runtime.usable_cores", lambda: 1)  # idle threads would spin
 
 
 def run(line: str, *more: object) -> int:
@@ -71,7 +71,7 @@ def test_a_resumed_training_gives_a_solver_that_steadies(clip: Path, capfd: pyte
 
 @pytest.mark.slow
 def test_the_output_stays_inside_the_frame_whatever_xu2018_says(clip: Path) -> None:
-    from stabilize.nets.xu2018 import Xu2018
+    from stabilize.nets.path.xu2018 import Xu2018
 
     torch.manual_seed(0)
     wild = Xu2018()
@@ -127,10 +127,10 @@ def test_a_flow_in_int8_finds_the_motion_without_pytorch(clip: Path, monkeypatch
 @pytest.mark.usefixtures("with_onnx")
 @pytest.mark.parametrize("name", [name for name in FLOWS + PICTURES if name not in ("raft-small", "rife")])
 def test_an_exported_network_says_the_same_at_another_size(name: str) -> None:
-    from stabilize.nets import pwc, pwc_small, raft
-    from stabilize.nets.checkpoints import CHECKPOINTS
     from stabilize.nets.export import compare, exportable, pattern, to_onnx
-    from stabilize.nets.training.picture_tasks import untrained
+    from stabilize.nets.flow import pwc, pwc_small, raft
+    from stabilize.nets.weights.checkpoints import CHECKPOINTS
+    from stabilize.training.frame_tasks import untrained
 
     torch.manual_seed(0)
     flows: dict[str, Any] = {"pwc-small": pwc_small.PwcSmall, "pwc": pwc.Pwc, "raft": lambda: raft.Raft(raft.LARGE)}

@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from stabilize.path.measure import Evidence, Shake
-from stabilize.verdict import verdict
+from stabilize.reporting.summary import verdict
 
 FRAMES = 301
 EVIDENCE = Evidence(

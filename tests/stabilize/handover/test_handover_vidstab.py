@@ -9,9 +9,9 @@ import cv2
 import numpy as np
 import pytest
 
-from stabilize.artifacts import load_motion
 from stabilize.errors import MotionError
 from stabilize.handover.vidstab import load_trf
+from stabilize.storage.motion_file import load_motion
 from stabilize.video.probe import probe
 from tests.stabilize.handover.conftest import FRAMES, Case, Cases, distance_px, luma, program, stabilize
 

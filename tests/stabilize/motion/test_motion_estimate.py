@@ -20,8 +20,8 @@ from stabilize.motion.estimate import estimate_motion
 from stabilize.motion.mesh import least_stretch
 from stabilize.motion.sources import NETWORKS, SOURCES
 from stabilize.motion.stream import analysis_size
-from stabilize.nets.checkpoints import checkpoint
 from stabilize.nets.weights import store
+from stabilize.nets.weights.checkpoints import checkpoint
 from stabilize.settings import MotionConfig
 from tests.generated import generated_frames
 

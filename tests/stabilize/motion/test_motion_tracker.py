@@ -22,7 +22,7 @@ from stabilize.motion.pair import failed
 from stabilize.motion.tracker import ObjectTracker, check_point, lost_notes, point_unit
 from stabilize.pipeline import solve
 from stabilize.settings import MotionConfig, SubjectPoint
-from stabilize.video.packing import Packing
+from stabilize.video.stereo_packing import Packing
 from tests.generated import generated_frames
 
 WIDTH, HEIGHT, RATE = 240, 136, 30

@@ -6,7 +6,7 @@ import pytest
 
 torch = pytest.importorskip("torch")
 
-from stabilize.nets import dut  # noqa: E402
+from stabilize.nets.path import dut  # noqa: E402
 
 
 def test_a_long_path_is_smoothed_in_parts_as_in_one(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -25,8 +25,8 @@ from stabilize.path.rotation import RotationPath
 
 torch = pytest.importorskip("torch")
 
-from stabilize.nets.dvs import Dvs, FlowCode, TurnNet  # noqa: E402
-from stabilize.nets.loaded import loaded  # noqa: E402
+from stabilize.nets.path.dvs import Dvs, FlowCode, TurnNet  # noqa: E402
+from stabilize.nets.weights.state_dict import loaded  # noqa: E402
 from stabilize.path.dvs_compat import turns_by_frame  # noqa: E402
 from stabilize.path.learned import picture_flow  # noqa: E402
 from tests.stabilize.nets.formula import weights_by_formula  # noqa: E402
@@ -151,8 +151,8 @@ def test_flow_of_a_camera_path_is_that_of_the_picture() -> None:
 
 @pytest.fixture
 def weights(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
-    from stabilize.nets.checkpoints import checkpoint
     from stabilize.nets.weights import store
+    from stabilize.nets.weights.checkpoints import checkpoint
 
     monkeypatch.setenv("STABILIZE_WEIGHTS", str(tmp_path / "weights"))
     torch.save({"state_dict": by_formula("state_dict"), "unet": by_formula("unet"), "epoch": 1}, tmp_path / "dvs.pth")

@@ -12,15 +12,15 @@ from scipy.spatial.transform import Rotation, Slerp
 
 torch = pytest.importorskip("torch")
 
-from stabilize.nets.dvs import Dvs  # noqa: E402
-from stabilize.nets.training.cameras import HANDLINGS, Cameras, camera_maker, make_cameras, noise  # noqa: E402
-from stabilize.nets.training.losses import LOSSES, Tour  # noqa: E402
-from stabilize.nets.training.quaternions import canonical, conjugate, product, rotated  # noqa: E402
-from stabilize.nets.training.task import Plan  # noqa: E402
-from stabilize.nets.training.trainer import train  # noqa: E402
-from stabilize.nets.training.turns import RECORDING_STEPS, first_net, recorded, start, toured, turn_task  # noqa: E402
+from stabilize.nets.path.dvs import Dvs  # noqa: E402
 from stabilize.path.dvs_compat import turns_by_frame  # noqa: E402
 from stabilize.path.learned import STEP_S, Flow, poses_between, turns_by_time  # noqa: E402
+from stabilize.training.cameras import HANDLINGS, Cameras, camera_maker, make_cameras, noise  # noqa: E402
+from stabilize.training.dvs import RECORDING_STEPS, first_net, recorded, start, toured, turn_task  # noqa: E402
+from stabilize.training.losses import LOSSES, Tour  # noqa: E402
+from stabilize.training.quaternions import canonical, conjugate, product, rotated  # noqa: E402
+from stabilize.training.task import Plan  # noqa: E402
+from stabilize.training.trainer import train  # noqa: E402
 from tests.stabilize.nets.test_dvs import by_formula, flow_of  # noqa: E402
 
 VECTORS = Path(__file__).parents[4] / "shared" / "data" / "nets" / "zoo" / "dvs" / "vectors.npz"

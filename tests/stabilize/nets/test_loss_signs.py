@@ -11,8 +11,9 @@ from scipy.spatial.transform import Rotation
 
 torch = pytest.importorskip("torch")
 
-from stabilize.nets.pictures import KINDS, PictureNetwork  # noqa: E402
-from stabilize.nets.training import losses, picture_tasks  # noqa: E402
+from stabilize.nets.frame_network import KINDS, PictureNetwork  # noqa: E402
+from stabilize.training import frame_tasks as picture_tasks  # noqa: E402
+from stabilize.training import losses  # noqa: E402
 from tests.stabilize.nets.test_small_networks import TASKS  # noqa: E402
 
 

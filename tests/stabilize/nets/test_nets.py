@@ -15,11 +15,11 @@ from stabilize.errors import InputError, UsageError
 
 torch = pytest.importorskip("torch")
 
-from stabilize.nets import raft  # noqa: E402
-from stabilize.nets.checkpoints import parts_of  # noqa: E402
-from stabilize.nets.estimator import NETWORKS, FlowEstimator  # noqa: E402
-from stabilize.nets.pwc import pwc  # noqa: E402
-from stabilize.nets.raft import raft_large, raft_small  # noqa: E402
+from stabilize.nets.flow import raft  # noqa: E402
+from stabilize.nets.flow.estimator import NETWORKS, FlowEstimator  # noqa: E402
+from stabilize.nets.flow.pwc import pwc  # noqa: E402
+from stabilize.nets.flow.raft import raft_large, raft_small  # noqa: E402
+from stabilize.nets.weights.checkpoints import parts_of  # noqa: E402
 from tests.stabilize.nets.formula import weights_by_formula  # noqa: E402
 
 SHARED = Path(__file__).parents[4] / "shared" / "data"
@@ -38,8 +38,8 @@ def _one_thread() -> None:
 @pytest.fixture
 def weights(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """A folder with the published file of the small RAFT."""
-    from stabilize.nets.checkpoints import checkpoint
     from stabilize.nets.weights import store
+    from stabilize.nets.weights.checkpoints import checkpoint
 
     monkeypatch.setenv("STABILIZE_WEIGHTS", str(tmp_path))
     store(checkpoint("raft-small"), NETS / "raft-small.pth", exact=True)

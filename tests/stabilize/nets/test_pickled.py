@@ -11,9 +11,9 @@ import pytest
 
 torch = pytest.importorskip("torch")
 
-from stabilize.nets.checkpoints import checkpoint  # noqa: E402
-from stabilize.nets.pickled import module_tensors  # noqa: E402
 from stabilize.nets.weights import load, store  # noqa: E402
+from stabilize.nets.weights.checkpoints import checkpoint  # noqa: E402
+from stabilize.nets.weights.pickled_module import module_tensors  # noqa: E402
 
 
 def saved(content: Any, new_format: bool) -> bytes:

@@ -11,16 +11,16 @@ torch = pytest.importorskip("torch")
 
 from stabilize.errors import InputError, UsageError  # noqa: E402
 from stabilize.nets import weights  # noqa: E402
-from stabilize.nets.checkpoints import checkpoint  # noqa: E402
 from stabilize.nets.cost import BEYOND_TENSORS, allowed_bytes, memory_of  # noqa: E402
-from stabilize.nets.film import Film  # noqa: E402
-from stabilize.nets.ovs import propagated  # noqa: E402
-from stabilize.nets.pictures import KINDS, PictureNetwork, by_halving, picture_network  # noqa: E402
-from stabilize.nets.sttn import sampled  # noqa: E402
-from stabilize.nets.training.perceptual import Classifier, gram, laplacian, perceptual  # noqa: E402
-from stabilize.nets.training.picture_tasks import untrained  # noqa: E402
+from stabilize.nets.fill.ovs import propagated  # noqa: E402
+from stabilize.nets.frame_network import KINDS, PictureNetwork, by_halving, picture_network  # noqa: E402
+from stabilize.nets.interpolation.film import Film  # noqa: E402
+from stabilize.nets.restoration.sttn import sampled  # noqa: E402
+from stabilize.nets.weights.checkpoints import checkpoint  # noqa: E402
 from stabilize.rendering.forecast import network_costs  # noqa: E402
 from stabilize.settings import RenderConfig  # noqa: E402
+from stabilize.training.frame_tasks import untrained  # noqa: E402
+from stabilize.training.perceptual import Classifier, gram, laplacian, perceptual  # noqa: E402
 from tests.stabilize.nets.test_picture_sets import texture  # noqa: E402
 
 

@@ -9,9 +9,9 @@ import numpy as np
 import pytest
 
 from stabilize.errors import InputError
-from stabilize.nets.training.picture_examples import between_example, fill_example, restore_example
-from stabilize.nets.training.picture_sets import Scene, picture_set
 from stabilize.rendering.neighbour_flow import with_flow
+from stabilize.training.datasets import Scene, picture_set
+from stabilize.training.frame_examples import between_example, fill_example, restore_example
 
 TAUGHT, HELD_OUT, BLURRED = 10, 100, 200  # the red of a scene's first picture
 

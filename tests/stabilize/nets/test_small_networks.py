@@ -11,14 +11,16 @@ from scipy.ndimage import map_coordinates
 
 torch = pytest.importorskip("torch")
 
+from stabilize.nets.flow.multigrid import contextual_correlation  # noqa: E402
 from stabilize.nets.homography import fitted_homography, homography_flow  # noqa: E402
-from stabilize.nets.multigrid import contextual_correlation  # noqa: E402
-from stabilize.nets.training import flow, meshes, steady_frames, warp_fields  # noqa: E402
-from stabilize.nets.training.footage import Footage  # noqa: E402
-from stabilize.nets.training.scenes import Pairs, generated_pairs  # noqa: E402
-from stabilize.nets.training.task import Plan  # noqa: E402
-from stabilize.nets.training.trainer import train  # noqa: E402
-from stabilize.nets.xu2018 import xu2018  # noqa: E402
+from stabilize.nets.path.xu2018 import xu2018  # noqa: E402
+from stabilize.training import flow, meshes  # noqa: E402
+from stabilize.training import xu2018 as steady_frames  # noqa: E402
+from stabilize.training import yu2020 as warp_fields  # noqa: E402
+from stabilize.training.scenes import Pairs, generated_pairs  # noqa: E402
+from stabilize.training.shots import Footage  # noqa: E402
+from stabilize.training.task import Plan  # noqa: E402
+from stabilize.training.trainer import train  # noqa: E402
 
 OCTAVES = [cv2.resize(np.random.default_rng(n).normal(0, 35, (n, n, 3)), (280, 280)) for n in (5, 10, 20, 40)]
 BLOBS = (128 + np.sum(OCTAVES, axis=0)).clip(1, 255).astype(np.uint8)  # of all sizes, as in a photograph
@@ -35,7 +37,7 @@ TASKS = {
 
 @pytest.fixture(autouse=True)
 def _short_log(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("stabilize.nets.training.trainer.ENTRIES", 1)  # each entry evaluates the held-out examples
+    monkeypatch.setattr("stabilize.training.trainer.ENTRIES", 1)  # each entry evaluates the held-out examples
 
 
 def test_a_homography_is_found_in_a_flow_of_which_a_part_moves_otherwise() -> None:

@@ -8,7 +8,7 @@ import pytest
 
 torch = pytest.importorskip("torch")
 
-from stabilize.nets.stabnet import HISTORY, SIZE, StabNet, even_mesh  # noqa: E402
+from stabilize.nets.path.stabnet import HISTORY, SIZE, StabNet, even_mesh  # noqa: E402
 
 SHIFT_PX = 32
 

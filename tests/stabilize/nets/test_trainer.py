@@ -15,10 +15,10 @@ import pytest
 torch = pytest.importorskip("torch")
 
 from stabilize.errors import InputError, UsageError  # noqa: E402
-from stabilize.nets.training.photometric import census, charbonnier  # noqa: E402
-from stabilize.nets.training.saved import read_snapshot, read_weights, write_snapshot  # noqa: E402
-from stabilize.nets.training.task import Plan, Snapshot, Task  # noqa: E402
-from stabilize.nets.training.trainer import train  # noqa: E402
+from stabilize.training.checkpoint_file import read_snapshot, read_weights, write_snapshot  # noqa: E402
+from stabilize.training.photometric import census, charbonnier  # noqa: E402
+from stabilize.training.task import Plan, Snapshot, Task  # noqa: E402
+from stabilize.training.trainer import train  # noqa: E402
 
 
 def examples(rng):

@@ -16,18 +16,18 @@ import pytest
 
 torch = pytest.importorskip("torch")
 
-from stabilize.nets import stabnet  # noqa: E402
-from stabilize.nets.ca_udhn import ca_udhn  # noqa: E402
-from stabilize.nets.difrint import difrint  # noqa: E402
-from stabilize.nets.dut import keypoints, mesh_motion, propagation, smoother, strongest  # noqa: E402
-from stabilize.nets.edvr import edvr  # noqa: E402
-from stabilize.nets.estimator import NETWORKS  # noqa: E402
-from stabilize.nets.flavr import flavr  # noqa: E402
-from stabilize.nets.fusta import brought, flow_error, fusta  # noqa: E402
-from stabilize.nets.nafssr import nafssr  # noqa: E402
-from stabilize.nets.rife import rife  # noqa: E402
-from stabilize.nets.rrin import rrin  # noqa: E402
-from stabilize.nets.superslomo import superslomo  # noqa: E402
+from stabilize.nets.fill.difrint import difrint  # noqa: E402
+from stabilize.nets.fill.fusta import brought, flow_error, fusta  # noqa: E402
+from stabilize.nets.flow.ca_udhn import ca_udhn  # noqa: E402
+from stabilize.nets.flow.estimator import NETWORKS  # noqa: E402
+from stabilize.nets.interpolation.flavr import flavr  # noqa: E402
+from stabilize.nets.interpolation.rife import rife  # noqa: E402
+from stabilize.nets.interpolation.rrin import rrin  # noqa: E402
+from stabilize.nets.interpolation.superslomo import superslomo  # noqa: E402
+from stabilize.nets.path import stabnet  # noqa: E402
+from stabilize.nets.path.dut import keypoints, mesh_motion, propagation, smoother, strongest  # noqa: E402
+from stabilize.nets.restoration.edvr import edvr  # noqa: E402
+from stabilize.nets.restoration.nafssr import nafssr  # noqa: E402
 from tests.stabilize.nets.formula import Gain, weights_by_formula  # noqa: E402
 
 ZOO = Path(__file__).parents[4] / "shared" / "data" / "nets" / "zoo"

@@ -15,8 +15,8 @@ from stabilize.errors import UsageError
 from stabilize.fields.similarity import compose, inverse
 from stabilize.motion.estimate import estimate_motion
 from stabilize.motion.mesh import mesh_shape
-from stabilize.online import solve_online
 from stabilize.path.crop import margins
+from stabilize.pipeline.online import solve_online
 from tests.generated import generated_frames
 
 GEOMETRY, TIME_BASE = FrameGeometry(240, 136), Fraction(1, 30)

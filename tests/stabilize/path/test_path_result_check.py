@@ -6,13 +6,13 @@ from fractions import Fraction
 import numpy as np
 import pytest
 
-from stabilize.artifacts import load_motion, save_motion
 from stabilize.config import Config, with_settings
 from stabilize.core import MATCH_PARTS, FrameGeometry, Motion, MotionModel, Subject, Timeline
 from stabilize.fields.rotation import BANDS, CameraRotation
 from stabilize.path.residual import residual_motion
 from stabilize.pipeline import solve, solve_with
-from stabilize.solving import solved_path
+from stabilize.pipeline.solving import solved_path
+from stabilize.storage.motion_file import load_motion, save_motion
 
 FRAMES, FAULT, PX = 90, 45, 1 / 320
 GEOMETRY = FrameGeometry(640, 360)

@@ -17,7 +17,7 @@ from gyro.lens import Lens
 from stabilize.core import CameraPath, FrameGeometry, Motion, MotionModel, PairStatus, Timeline, field_nodes
 from stabilize.errors import SolveError, UsageError
 from stabilize.fields.rotation import BANDS, CameraRotation, rotate_rays
-from stabilize.fuse import camera_path
+from stabilize.gyroscope.fuse import camera_path
 from stabilize.gyroscope.lens import UnitFrameLens
 from stabilize.path import rotation_solver
 from stabilize.path.lens_correction import correct_lens

@@ -56,8 +56,8 @@ def smoother(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
     torch = pytest.importorskip("torch")
     if not DUT.exists():
         pytest.skip("../shared/data/nets/zoo is not here")
-    from stabilize.nets.checkpoints import checkpoint
     from stabilize.nets.weights import store
+    from stabilize.nets.weights.checkpoints import checkpoint
     from tests.stabilize.nets.formula import weights_by_formula
 
     torch.set_num_threads(1)

@@ -6,7 +6,6 @@ import numpy as np
 import pytest
 
 from stabilize.fields.similarity import to_complex
-from stabilize.parallel import THREADS_MAX, cores
 from stabilize.path.crop import half_span, margins
 from stabilize.path.differences import differences
 from stabilize.path.interior_point import Problem, solve
@@ -14,6 +13,7 @@ from stabilize.path.shrink import shrink_into_frame
 from stabilize.path.similarity import SimilarityPath
 from stabilize.path.solve import solve_path
 from stabilize.path.windows import OVERLAP_FRAMES, ROUNDS, WINDOW_FRAMES
+from stabilize.runtime.parallel import THREADS_MAX, cores
 from stabilize.settings import PathConfig
 from tests.stabilize.path.shaking_camera import HD, camera_of, field_of_frame, over_pixels, shaky_steps, stays_inside
 

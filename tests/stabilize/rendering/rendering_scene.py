@@ -17,7 +17,7 @@ from stabilize.core import FrameGeometry, Timeline, WarpField, field_nodes
 from stabilize.rendering.matching import SourceFrame
 from stabilize.settings import Border
 from stabilize.video.frame import Frame, PixelLayout
-from stabilize.video.layouts import LAYOUTS
+from stabilize.video.pixel_formats import LAYOUTS
 
 WIDTH, HEIGHT = 96, 64
 TICKS = 10  # between two frames

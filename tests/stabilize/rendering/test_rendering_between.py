@@ -96,7 +96,7 @@ def test_a_network_sees_all_frames_in_the_place_of_the_output(monkeypatch: pytes
             seen.append((frames, time))
             return frames[reach]
 
-    networks = pytest.importorskip("stabilize.nets.interpolator", exc_type=ImportError)
+    networks = pytest.importorskip("stabilize.nets.interpolation.interpolator", exc_type=ImportError)
     monkeypatch.setattr(networks, "FrameInterpolator", Network)
     path = ShiftPath(np.array([[0.0, 0], [3, -2], [-2, 1]]), np.zeros((3, 2)), (slice(0, 3),))
     sources = [SourceFrame(i, path.timeline.time_at(i), picture((x, y))) for i, (x, y) in enumerate(path.camera)]

@@ -15,7 +15,7 @@ from stabilize.rendering.run import output_frames
 from stabilize.settings import Border, RenderConfig
 from stabilize.video.buffers import new_frame
 from stabilize.video.frame import Frame, PixelLayout
-from stabilize.video.layouts import LAYOUTS
+from stabilize.video.pixel_formats import LAYOUTS
 from tests.stabilize.rendering.rendering_scene import HEIGHT, WIDTH, ShiftPath, world
 
 LEFT, UP = 20, 12  # px by which the output reaches beyond the frame

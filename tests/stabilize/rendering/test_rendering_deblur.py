@@ -14,7 +14,7 @@ from stabilize.rendering.matching import SourceFrame
 from stabilize.rendering.run import output_frames
 from stabilize.settings import Border, RenderConfig
 from stabilize.video.frame import Frame, PixelLayout
-from stabilize.video.layouts import LAYOUTS
+from stabilize.video.pixel_formats import LAYOUTS
 from tests.stabilize.rendering.rendering_scene import HEIGHT, WIDTH, YUV, ShiftPath, picture
 
 BLURRED, FRAMES, BLUR_PX = 4, 9, 6

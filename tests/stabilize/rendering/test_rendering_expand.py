@@ -23,7 +23,7 @@ from stabilize.rendering.matching import SourceFrame
 from stabilize.rendering.run import output_frames, render_video
 from stabilize.settings import Border, EncodeConfig, RenderConfig
 from stabilize.video.frame import Frame
-from stabilize.video.layouts import LAYOUTS
+from stabilize.video.pixel_formats import LAYOUTS
 from stabilize.video.probe import probe
 from tests.stabilize.rendering.rendering_scene import HEIGHT, WIDTH, picture
 from tests.stabilize.video import clipmaker

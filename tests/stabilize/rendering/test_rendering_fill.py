@@ -14,7 +14,7 @@ from stabilize.rendering.run import output_frames
 from stabilize.rendering.spread import spread
 from stabilize.settings import RenderConfig
 from stabilize.video.frame import Frame
-from stabilize.video.layouts import LAYOUTS
+from stabilize.video.pixel_formats import LAYOUTS
 from tests.stabilize.rendering.rendering_scene import ShiftPath, picture
 
 

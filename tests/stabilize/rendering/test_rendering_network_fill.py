@@ -20,7 +20,7 @@ from stabilize.rendering.run import output_frames
 from stabilize.settings import RenderConfig
 from stabilize.video.buffers import new_frame, picture_of
 from stabilize.video.frame import Frame
-from stabilize.video.layouts import LAYOUTS
+from stabilize.video.pixel_formats import LAYOUTS
 from tests.stabilize.rendering.rendering_scene import ShiftPath, picture, world
 
 BT709, LIMITED, FULL = 1, 1, 2  # FFmpeg's numbers

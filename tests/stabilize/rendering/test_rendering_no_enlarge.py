@@ -15,8 +15,8 @@ from stabilize.errors import UsageError
 from stabilize.path.similarity import SimilarityPath
 from stabilize.pipeline import render
 from stabilize.rendering.size import scaled_size
+from stabilize.video.decode.reader import read_frames
 from stabilize.video.probe import probe
-from stabilize.video.reader import read_frames
 from tests.stabilize.video.clipmaker import write
 
 FRAMES, SIZE = 6, (160, 96)

@@ -13,7 +13,7 @@ from stabilize.rendering.matching import SourceFrame
 from stabilize.rendering.run import output_frames
 from stabilize.settings import RenderConfig
 from stabilize.video.frame import Frame
-from stabilize.video.layouts import LAYOUTS
+from stabilize.video.pixel_formats import LAYOUTS
 from stabilize.video.span import Span
 from tests.stabilize.rendering.rendering_scene import TICKS, ShiftPath, picture, world
 

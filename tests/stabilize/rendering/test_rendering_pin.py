@@ -12,6 +12,7 @@ import stabilize
 from stabilize.config import Config, updated
 from stabilize.core import FrameGeometry, WarpField, field_nodes
 from stabilize.errors import UsageError
+from stabilize.pipeline.rules import check_suited
 from stabilize.rendering.backends import open_backend
 from stabilize.rendering.compose import COMPOSERS, Composer, crop
 from stabilize.rendering.fill import candidates
@@ -20,9 +21,8 @@ from stabilize.rendering.matching import SourceFrame
 from stabilize.rendering.pin import with_pinned_overlays
 from stabilize.rendering.run import output_frames
 from stabilize.settings import RenderConfig
-from stabilize.streaming.suited import check_suited
 from stabilize.video.frame import Frame
-from stabilize.video.layouts import LAYOUTS
+from stabilize.video.pixel_formats import LAYOUTS
 from stabilize.video.span import Span
 from tests.short_clips import CLIPS
 from tests.stabilize.rendering.rendering_scene import TICKS, ShiftPath

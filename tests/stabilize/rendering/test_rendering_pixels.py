@@ -19,7 +19,7 @@ from stabilize.rendering.sampling import SAMPLERS
 from stabilize.rendering.siting import SITING
 from stabilize.settings import RenderConfig
 from stabilize.video.frame import Frame, PixelLayout
-from stabilize.video.layouts import LAYOUTS
+from stabilize.video.pixel_formats import LAYOUTS
 
 W, H = 96, 64
 SHIFT = (3.3, -2.7)

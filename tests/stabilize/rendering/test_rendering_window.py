@@ -14,7 +14,7 @@ from hypothesis import strategies as st
 from stabilize.rendering.matching import SourceFrame
 from stabilize.rendering.window import windows
 from stabilize.video.frame import Frame
-from stabilize.video.layouts import LAYOUTS
+from stabilize.video.pixel_formats import LAYOUTS
 from tests.stabilize.rendering.rendering_scene import picture
 
 SMALL, GRAY = picture((0, 0)), LAYOUTS["gray"]

@@ -25,7 +25,7 @@ from stabilize.errors import UsageError
 from stabilize.streaming.frames import steady_frames
 from stabilize.streaming.newest import Newest
 from stabilize.video.frame import Frame
-from stabilize.video.layouts import LAYOUTS
+from stabilize.video.pixel_formats import LAYOUTS
 from stabilize.video.y4m import parse_header, read_header, read_y4m
 from tests.generated import generated_clip
 from tests.short_clips import small_pictures

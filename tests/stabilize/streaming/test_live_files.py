@@ -12,7 +12,7 @@ import pytest
 
 from stabilize.cli.boundary import run
 from stabilize.streaming import relay
-from stabilize.video.layouts import LAYOUTS
+from stabilize.video.pixel_formats import LAYOUTS
 from stabilize.video.probe import MediaInfo, probe
 from stabilize.video.y4m import nearest_format
 from tests.stabilize.video import clipmaker

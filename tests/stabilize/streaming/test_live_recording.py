@@ -13,7 +13,7 @@ import pytest
 
 from localfiles import write_text
 from stabilize.cli.boundary import run
-from stabilize.video import mux
+from stabilize.video.encode import mux
 from tests.stabilize.cli.result import ROOT
 from tests.stabilize.video import clipmaker
 from tests.stabilize.video.disk import full_beyond

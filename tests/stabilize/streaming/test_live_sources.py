@@ -18,7 +18,7 @@ from stabilize.errors import InputError
 from stabilize.streaming.feed import Feed
 from stabilize.streaming.newest import Newest
 from stabilize.streaming.sources import Opened, Source, find_source
-from stabilize.video.open_input import OpenInput
+from stabilize.video.decode.open_input import OpenInput
 from stabilize.video.probe import probe
 from tests.stabilize.video import clipmaker, hostile
 

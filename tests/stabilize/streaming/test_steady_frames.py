@@ -19,8 +19,8 @@ from stabilize.errors import UsageError
 from stabilize.motion.sources import SOURCES
 from stabilize.path.measure import SolvedPath
 from stabilize.path.solvers import SOLVERS
-from stabilize.plugins import Registry
 from stabilize.rendering.backends import BACKENDS, Warp
+from stabilize.runtime.plugins import Registry
 from stabilize.video.frame import Frame
 from stabilize.video.probe import probe
 from tests.stabilize.video import clipmaker

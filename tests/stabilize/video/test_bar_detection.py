@@ -4,8 +4,8 @@ import cv2
 import numpy as np
 import pytest
 
-from stabilize.geometry import Bars, FrameGeometry
-from stabilize.video.bar_detection import detect_bars
+from stabilize.core.geometry import Bars, FrameGeometry
+from stabilize.video.decode.bar_detection import detect_bars
 
 WIDTH, HEIGHT = 320, 180
 

@@ -10,13 +10,13 @@ import numpy as np
 import pytest
 
 from stabilize.settings import EncodeConfig, PartConfig
-from stabilize.video.part import part_of
-from stabilize.video.plan import plan_output
+from stabilize.video.decode.reader import read_frames
+from stabilize.video.decode.trim import part_of
+from stabilize.video.encode.plan import plan_output
+from stabilize.video.encode.segments import SegmentWriter, join_segments
+from stabilize.video.encode.writer import VideoWriter
 from stabilize.video.probe import probe
-from stabilize.video.reader import read_frames
-from stabilize.video.segments import SegmentWriter, join_segments
 from stabilize.video.span import Span
-from stabilize.video.writer import VideoWriter
 from tests.stabilize.video import hostile
 from tests.stabilize.video.clipmaker import decoded, number_of
 from tests.stabilize.video.in_step import SECONDS, late_by_s, write_in_step

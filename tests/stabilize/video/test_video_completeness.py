@@ -11,9 +11,9 @@ import av
 import numpy as np
 import pytest
 
-from stabilize.video.completeness import count_in_gaps, count_undecoded
-from stabilize.video.read_report import ReadReport
-from stabilize.video.reader import read_luma
+from stabilize.video.decode.completeness import count_in_gaps, count_undecoded
+from stabilize.video.decode.read_report import ReadReport
+from stabilize.video.decode.reader import read_luma
 from tests.stabilize.video.clipmaker import demuxed, write
 
 DATA = Path(__file__).parents[4] / "shared" / "data"

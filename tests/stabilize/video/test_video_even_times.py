@@ -8,9 +8,9 @@ import numpy as np
 import pytest
 
 from stabilize.core import Timeline
-from stabilize.video.even_times import EvenTimes, even_rate
+from stabilize.video.encode.constant_rate import EvenTimes, even_rate
 from stabilize.video.frame import Frame
-from stabilize.video.layouts import LAYOUTS
+from stabilize.video.pixel_formats import LAYOUTS
 
 MS = Fraction(1, 1000)
 

@@ -10,9 +10,9 @@ import numpy as np
 import pytest
 
 from stabilize.settings import DecodeConfig
-from stabilize.video.fields import with_interlacing
+from stabilize.video.decode.interlace_detection import with_interlacing
+from stabilize.video.decode.reader import read_frames, read_luma
 from stabilize.video.probe import MediaInfo, probe
-from stabilize.video.reader import read_frames, read_luma
 from stabilize.video.span import Span
 from tests.stabilize.video import interlaced
 

@@ -12,7 +12,7 @@ from av.video.format import names as every_format  # type: ignore[attr-defined]
 from numpy.testing import assert_array_equal
 
 from stabilize.video.buffers import frame_layout, new_frame, plane_views
-from stabilize.video.layouts import LAYOUTS, native_layout
+from stabilize.video.pixel_formats import LAYOUTS, native_layout
 from tests.stabilize.video import clipmaker
 
 

@@ -12,7 +12,7 @@ import pytest
 from stabilize import Config, analyse
 from stabilize.config import with_settings
 from stabilize.errors import InputError
-from stabilize.video.plan import plan_output
+from stabilize.video.encode.plan import plan_output
 from stabilize.video.probe import probe
 from tests.stabilize.video.boxes import SAMPLE_ENTRY, add, box
 from tests.stabilize.video.camera_files import THINGS

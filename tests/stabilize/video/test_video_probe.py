@@ -16,8 +16,8 @@ import pytest
 from av.video.reformatter import ColorPrimaries, ColorTrc
 
 from stabilize.errors import InputError
-from stabilize.video.colour import Colour
-from stabilize.video.containers import CONTAINERS, check_tracks
+from stabilize.video.encode.containers import CONTAINERS, check_tracks
+from stabilize.video.metadata.colour import Colour
 from stabilize.video.probe import probe
 from tests.stabilize.video import hostile
 from tests.stabilize.video.clipmaker import write

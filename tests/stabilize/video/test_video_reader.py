@@ -19,10 +19,10 @@ from numpy.testing import assert_allclose, assert_array_equal
 from stabilize.errors import InputError
 from stabilize.settings import EncodeConfig
 from stabilize.video.buffers import plane_views
-from stabilize.video.layouts import LAYOUTS
+from stabilize.video.decode.reader import read_frames, read_luma
+from stabilize.video.encode.writer import VideoWriter
+from stabilize.video.pixel_formats import LAYOUTS
 from stabilize.video.probe import probe
-from stabilize.video.reader import read_frames, read_luma
-from stabilize.video.writer import VideoWriter
 from tests.stabilize.video import clipmaker, hostile
 from tests.stabilize.video.clipmaker import number_of, write
 

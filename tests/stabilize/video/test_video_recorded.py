@@ -12,11 +12,11 @@ import av
 import pytest
 
 from stabilize.settings import PartConfig
-from stabilize.video.part import part_of
+from stabilize.video.decode.reader import read_frames
+from stabilize.video.decode.trim import part_of
+from stabilize.video.encode.writer import VideoWriter
+from stabilize.video.metadata.recording_time import later_date, later_timecode
 from stabilize.video.probe import probe
-from stabilize.video.reader import read_frames
-from stabilize.video.recorded import later_date, later_timecode
-from stabilize.video.writer import VideoWriter
 from tests.stabilize.video.boxes import add, box, found
 from tests.stabilize.video.clipmaker import write
 from tests.stabilize.video.transcoding import transcode

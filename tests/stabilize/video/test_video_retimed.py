@@ -17,12 +17,12 @@ from stabilize.core import Timeline
 from stabilize.rendering.matching import SourceFrame
 from stabilize.rendering.schedule import at_even_times
 from stabilize.settings import PartConfig, Pitch, RenderConfig
-from stabilize.video.pace import Pace, pace_of
+from stabilize.video.audio.tempo import PacedSound
+from stabilize.video.decode.reader import read_frames
+from stabilize.video.encode.writer import VideoWriter
 from stabilize.video.probe import probe
-from stabilize.video.reader import read_frames
-from stabilize.video.retimed import retimed
-from stabilize.video.tempo import PacedSound
-from stabilize.video.writer import VideoWriter
+from stabilize.video.retiming import retimed
+from stabilize.video.speed import Pace, pace_of
 from tests.stabilize.video.clipmaker import decoded, write
 from tests.stabilize.video.in_step import RATE_HZ, SECONDS, heard, sweep, write_in_step
 

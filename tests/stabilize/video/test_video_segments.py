@@ -15,13 +15,13 @@ import pytest
 
 from stabilize.errors import InputError, OutputError, UsageError
 from stabilize.settings import Codec, EncodeConfig
-from stabilize.video.containers import CONTAINERS
-from stabilize.video.plan import plan_output
+from stabilize.video.decode.reader import read_frames
+from stabilize.video.encode.containers import CONTAINERS
+from stabilize.video.encode.plan import plan_output
+from stabilize.video.encode.segments import SegmentWriter, join_segments
+from stabilize.video.encode.writer import VideoWriter
 from stabilize.video.probe import MediaInfo, probe
-from stabilize.video.reader import read_frames
-from stabilize.video.segments import SegmentWriter, join_segments
 from stabilize.video.span import Span
-from stabilize.video.writer import VideoWriter
 from tests.products import every_pair_once, every_value_once
 from tests.stabilize.video.clipmaker import demuxed, number_of, write
 

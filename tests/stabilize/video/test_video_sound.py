@@ -11,10 +11,10 @@ import numpy as np
 import pytest
 
 from stabilize.settings import EncodeConfig, PartConfig
-from stabilize.video.part import part_of
+from stabilize.video.decode.reader import read_frames
+from stabilize.video.decode.trim import part_of
+from stabilize.video.encode.writer import VideoWriter
 from stabilize.video.probe import probe
-from stabilize.video.reader import read_frames
-from stabilize.video.writer import VideoWriter
 from tests.stabilize.video.clipmaker import write
 from tests.stabilize.video.in_step import RATE_HZ, heard, sweep, write_in_step
 from tests.stabilize.video.transcoding import transcode

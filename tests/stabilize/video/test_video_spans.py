@@ -13,9 +13,9 @@ from typing import Any
 import pytest
 
 from stabilize.errors import UsageError
-from stabilize.video.completeness import DecodeRecord
+from stabilize.video.decode.completeness import DecodeRecord
+from stabilize.video.decode.reader import read_frames, read_luma
 from stabilize.video.probe import MediaInfo, probe
-from stabilize.video.reader import read_frames, read_luma
 from stabilize.video.span import Span
 from tests.stabilize.video import hostile
 from tests.stabilize.video.clipmaker import write

@@ -18,14 +18,14 @@ from numpy.testing import assert_allclose
 
 from stabilize.settings import Codec, EncodeConfig
 from stabilize.video.buffers import plane_views
-from stabilize.video.colour import Colour
-from stabilize.video.containers import CONTAINERS
+from stabilize.video.decode.reader import read_frames
+from stabilize.video.encode.containers import CONTAINERS
+from stabilize.video.encode.writer import VideoWriter
 from stabilize.video.frame import Frame
-from stabilize.video.layouts import LAYOUTS
-from stabilize.video.matroska import display_size
+from stabilize.video.metadata.colour import Colour
+from stabilize.video.metadata.matroska import display_size
+from stabilize.video.pixel_formats import LAYOUTS
 from stabilize.video.probe import MediaInfo, probe
-from stabilize.video.reader import read_frames
-from stabilize.video.writer import VideoWriter
 from tests.products import every_pair_once, every_value_once
 from tests.stabilize.video import clipmaker
 from tests.stabilize.video.clipmaker import write

@@ -7,7 +7,7 @@ import itertools
 from hypothesis import given
 from hypothesis import strategies as st
 
-from stabilize.video.timestamps import PresentationClock, repair_times
+from stabilize.video.decode.timestamps import PresentationClock, repair_times
 
 time_stamps = st.lists(st.one_of(st.none(), st.integers(-1000, 100_000)), max_size=80)
 

@@ -9,10 +9,10 @@ import av
 import pytest
 
 from stabilize.settings import Codec, EncodeConfig
-from stabilize.video.containers import CONTAINERS
+from stabilize.video.decode.reader import read_frames
+from stabilize.video.encode.containers import CONTAINERS
+from stabilize.video.encode.writer import VideoWriter
 from stabilize.video.probe import probe
-from stabilize.video.reader import read_frames
-from stabilize.video.writer import VideoWriter
 from tests.stabilize.video.clipmaker import picture, write
 
 FAST = {"vp9": "8", "h264": "ultrafast"}

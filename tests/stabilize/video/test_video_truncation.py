@@ -5,7 +5,7 @@ from fractions import Fraction
 import av
 import pytest
 
-from stabilize.video.reader import read_luma
+from stabilize.video.decode.reader import read_luma
 from stabilize.video.span import WHOLE, Span
 from tests.stabilize.video.clipmaker import write
 

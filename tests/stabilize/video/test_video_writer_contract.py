@@ -13,13 +13,13 @@ from numpy.testing import assert_allclose
 
 from stabilize.settings import Codec, EncodeConfig
 from stabilize.video.buffers import plane_views
-from stabilize.video.codecs import ENCODERS
-from stabilize.video.containers import CONTAINERS
+from stabilize.video.decode.reader import read_frames
+from stabilize.video.encode.codecs import ENCODERS
+from stabilize.video.encode.containers import CONTAINERS
+from stabilize.video.encode.writer import VideoWriter
 from stabilize.video.frame import Frame
-from stabilize.video.layouts import LAYOUTS
+from stabilize.video.pixel_formats import LAYOUTS
 from stabilize.video.probe import MediaInfo, probe
-from stabilize.video.reader import read_frames
-from stabilize.video.writer import VideoWriter
 from tests.products import every_value_once
 from tests.stabilize.video import clipmaker
 from tests.stabilize.video.clipmaker import number_of, write

@@ -19,15 +19,15 @@ import pytest
 
 from stabilize.errors import InputError, OutputError, UsageError
 from stabilize.settings import Codec, EncodeConfig
-from stabilize.video import reader
 from stabilize.video.buffers import new_frame, plane_views
-from stabilize.video.codecs import ENCODERS
-from stabilize.video.containers import CONTAINERS, default_output
+from stabilize.video.decode import reader
+from stabilize.video.decode.reader import read_frames
+from stabilize.video.encode.codecs import ENCODERS
+from stabilize.video.encode.containers import CONTAINERS, default_output
+from stabilize.video.encode.writer import VideoWriter
 from stabilize.video.frame import Frame
-from stabilize.video.layouts import LAYOUTS
+from stabilize.video.pixel_formats import LAYOUTS
 from stabilize.video.probe import probe
-from stabilize.video.reader import read_frames
-from stabilize.video.writer import VideoWriter
 from tests.products import every_value_once
 from tests.stabilize.video import hostile
 from tests.stabilize.video.clipmaker import decoded, picture, write

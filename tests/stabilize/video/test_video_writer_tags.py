@@ -13,7 +13,7 @@ from typing import Any
 import av
 import pytest
 
-from stabilize.video.output import clean_metadata
+from stabilize.video.encode.streams import clean_metadata
 from stabilize.video.probe import probe
 from tests.stabilize.video import hostile
 from tests.stabilize.video.clipmaker import write

@@ -12,7 +12,7 @@ from typing import Any
 import av
 import pytest
 
-from stabilize.video.plan import plan_output
+from stabilize.video.encode.plan import plan_output
 from stabilize.video.probe import probe
 from tests.stabilize.video import hostile
 from tests.stabilize.video.clipmaker import decoded, demuxed, write

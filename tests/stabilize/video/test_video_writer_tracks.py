@@ -9,7 +9,7 @@ from typing import Any
 import av
 import pytest
 
-from stabilize.video.containers import CONTAINERS
+from stabilize.video.encode.containers import CONTAINERS
 from stabilize.video.probe import probe
 from tests.products import every_value_once
 from tests.stabilize.video.clipmaker import write

@@ -16,11 +16,11 @@ import pytest
 from av.codec.codec import UnknownCodecError
 
 from stabilize.settings import DecodeConfig
-from stabilize.video.containers import check_tracks
-from stabilize.video.losses import fates
-from stabilize.video.plan import plan_output
+from stabilize.video.encode.containers import check_tracks
+from stabilize.video.encode.losses import fates
+from stabilize.video.encode.plan import plan_output
+from stabilize.video.metadata.stereo import with_stereo
 from stabilize.video.probe import MediaInfo, probe
-from stabilize.video.stereo import with_stereo
 from tests.products import every_value_once
 from tests.stabilize.video.camera_files import CODEC_NAMES, THINGS, Thing
 from tests.stabilize.video.transcoding import rewrite

@@ -11,10 +11,10 @@ from typing import Any
 import av
 
 from stabilize.settings import DecodeConfig, EncodeConfig
+from stabilize.video.decode.reader import read_frames
+from stabilize.video.encode.writer import VideoWriter
+from stabilize.video.metadata.stereo import with_stereo
 from stabilize.video.probe import probe
-from stabilize.video.reader import read_frames
-from stabilize.video.stereo import with_stereo
-from stabilize.video.writer import VideoWriter
 
 
 def transcode(source: Path, target: Path, count: int | None = None, **config: Any) -> VideoWriter:

@@ -1,0 +1,159 @@
+"""The geometry of a frame: its size, its display rotation, its black bars, and the unit frame of its active area."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+
+import numpy as np
+from numpy.typing import NDArray
+
+from stabilize.core.checks import require
+
+Float = NDArray[np.float64]
+Sides = tuple[int, int, int, int]  # px at the left, top, right and bottom
+SIDE_PX_MAX = 1 << 16
+QUARTER_TURNS_DEG = (0, 90, 180, 270)
+ASPECT_MAX = 1e10  # more than any ratio of two numbers of 32 bits
+AREA_PX_MIN = 32  # of each side of an active area
+
+
+def turned_sides(sides: Sides, rotation_deg: int) -> Sides:
+    """Return the sides of a frame after it is turned clockwise by a multiple of 90 degrees."""
+    left, top, right, bottom = (sides[(side - rotation_deg // 90) % 4] for side in range(4))
+    return left, top, right, bottom
+
+
+@dataclass(frozen=True, slots=True)
+class Bars:
+    """What lies around the active area of a stored frame. It is false if there is nothing."""
+
+    sides: Sides = (0, 0, 0, 0)
+    """Stored px outside the active area."""
+    rim: Sides = (0, 0, 0, 0)
+    """How many of them, next to the area, show the image: a soft edge, or part of a chroma sample."""
+    kept: bool = True
+    """False in a path whose output has a shape of its own, so that the bars no longer fit around it."""
+
+    def __post_init__(self) -> None:
+        values = (*self.sides, *self.rim)
+        valid = len(self.sides) == len(self.rim) == 4 and all(isinstance(px, int) for px in values)
+        valid = valid and all(0 <= rim <= side <= SIDE_PX_MAX for side, rim in zip(self.sides, self.rim, strict=True))
+        require(valid, "bars must be four whole numbers of pixels, each with a rim that is no wider")
+        require(isinstance(self.kept, bool), "kept must be true or false")
+
+    def __bool__(self) -> bool:
+        return any(self.sides)
+
+    def inner_size(self, size: tuple[int, int]) -> tuple[int, int]:
+        """Return (width, height) of the active area of a frame of this size."""
+        left, top, right, bottom = self.sides
+        return size[0] - left - right, size[1] - top - bottom
+
+    def slices(self, size: tuple[int, int]) -> tuple[slice, slice]:
+        """Return the rows and the columns of the active area of a frame (width, height)."""
+        left, top, right, bottom = self.sides
+        return slice(top, size[1] - bottom), slice(left, size[0] - right)
+
+
+NO_BARS = Bars()
+
+
+@dataclass(frozen=True, slots=True)
+class FrameGeometry:
+    """The stored picture and its unit frame: origin at the centre, square units, 1 = half the long side.
+
+    In a video with black bars this is the active area: sizes, pixel coordinates and units are all relative to it.
+    """
+
+    width: int
+    """Stored pixels."""
+    height: int
+    """Stored pixels."""
+    pixel_aspect: float = 1.0
+    """Width of a pixel in pixel heights."""
+    rotation: int | None = 0
+    """Degrees clockwise by which players rotate the picture; None where an old file does not say."""
+    bars: Bars = NO_BARS
+    """What the whole frame has around it."""
+
+    def __post_init__(self) -> None:
+        for name in ("width", "height"):
+            side = getattr(self, name)
+            fits = isinstance(side, int) and 0 < side <= SIDE_PX_MAX
+            require(fits, f"{name} must be a whole number of pixels, 1 to {SIDE_PX_MAX}")
+        require(isinstance(self.pixel_aspect, int | float), "pixel_aspect must be a number")
+        require(1 / ASPECT_MAX <= self.pixel_aspect <= ASPECT_MAX, "pixel_aspect must be positive and finite")
+        valid = self.rotation is None or (isinstance(self.rotation, int) and self.rotation in QUARTER_TURNS_DEG)
+        require(valid, f"rotation must be one of {', '.join(map(str, QUARTER_TURNS_DEG))} degrees")
+        whole = self.width + sum(self.bars.sides[0::2]), self.height + sum(self.bars.sides[1::2])
+        require(max(whole) <= SIDE_PX_MAX, f"a frame with its bars must be at most {SIDE_PX_MAX} pixels a side")
+
+    @property
+    def whole(self) -> FrameGeometry:
+        """The whole frame, bars included."""
+        left, top, right, bottom = self.bars.sides
+        return replace(self, width=self.width + left + right, height=self.height + top + bottom, bars=NO_BARS)
+
+    def inside(self, bars: Bars) -> FrameGeometry:
+        """Return the active area that these bars leave of the whole frame."""
+        whole = self.whole
+        width, height = bars.inner_size((whole.width, whole.height))
+        return replace(self, width=width, height=height, bars=bars)
+
+    @property
+    def active_area(self) -> tuple[int, int, int, int]:
+        """(x, y, width, height) in the whole frame after the display rotation, as `--active-area` takes it."""
+        x, y, _, _ = turned_sides(self.bars.sides, self.rotation or 0)
+        return (x, y, self.height, self.width) if self.lies_on_its_side else (x, y, self.width, self.height)
+
+    @property
+    def displayed_size(self) -> tuple[float, float]:
+        """(width, height) of the whole frame as a player shows it: rotated, in square pixels, bars included."""
+        whole = self.whole
+        width = whole.width * self.pixel_aspect
+        return (whole.height, width) if self.lies_on_its_side else (width, whole.height)
+
+    def displayed_to_unit(self, xy_px: Float) -> Float:
+        """Map pixel coordinates (..., 2) of the whole frame as a player shows it to the unit frame.
+
+        Points in a bar lie beyond `half_extent`.
+        """
+        x, y = np.moveaxis(np.asarray(xy_px, np.float64) + 0.5 - np.array(self.displayed_size) / 2, -1, 0)
+        for _ in range((self.rotation or 0) // 90):
+            x, y = y, -x
+        left, top, right, bottom = self.bars.sides
+        from_centre = x + (right - left) / 2 * self.pixel_aspect, y + (bottom - top) / 2
+        return np.stack(from_centre, axis=-1) / self.half_long_px
+
+    @property
+    def lies_on_its_side(self) -> bool:
+        """Whether players show the stored picture's rows as columns."""
+        return (self.rotation or 0) % 180 != 0
+
+    @property
+    def half_long_px(self) -> float:
+        """Half the long side, in square pixels (stored rows)."""
+        return max(self.width * self.pixel_aspect, self.height) / 2
+
+    @property
+    def half_extent(self) -> tuple[float, float]:
+        """Half width and half height in units, from pixel edge to pixel edge; the larger is 1."""
+        return self.width * self.pixel_aspect / 2 / self.half_long_px, self.height / 2 / self.half_long_px
+
+    def to_unit(self, xy_px: Float) -> Float:
+        """Stored pixel coordinates (..., 2) to the unit frame."""
+        centre = np.array([(self.width - 1) / 2, (self.height - 1) / 2])
+        return np.asarray((xy_px - centre) * np.array([self.pixel_aspect, 1.0]) / self.half_long_px)
+
+    def to_px(self, xy_unit: Float) -> Float:
+        """Unit frame (..., 2) to stored pixel coordinates."""
+        centre = np.array([(self.width - 1) / 2, (self.height - 1) / 2])
+        return np.asarray(xy_unit * self.half_long_px / np.array([self.pixel_aspect, 1.0]) + centre)
+
+    @property
+    def T_px_unit(self) -> Float:
+        """The affine map unit -> stored pixels as a 3x3 matrix."""
+        half = self.half_long_px
+        return np.array(
+            [[half / self.pixel_aspect, 0, (self.width - 1) / 2], [0, half, (self.height - 1) / 2], [0, 0, 1.0]]
+        )

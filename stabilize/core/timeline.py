@@ -1,0 +1,92 @@
+"""When the frames of a video are shown."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from fractions import Fraction
+from math import floor
+
+import numpy as np
+from numpy.typing import NDArray
+
+from stabilize.core.checks import require
+
+ROUNDING_TICKS = 1e-3  # by which a time in seconds may differ from the pts that it was computed from
+PTS_RANGE_MAX = 1 << 62  # so that differences of two fit in 64 bits
+TIME_BASE_MAX = 1 << 31  # of its numerator and denominator, as in every container
+RANGES_LISTED = 5  # in a message
+DEFAULT_INTERVAL_S = 1 / 30  # of a single frame, or a damaged clock
+INTERVAL_S_MIN = 1e-4  # a clock with more than 10,000 frames per second is damaged
+INTERVAL_RATIOS = 1e-4, 1e4  # of an interval to the median one
+
+
+@dataclass(frozen=True, slots=True)
+class Timeline:
+    """When each of n frames is shown."""
+
+    pts: NDArray[np.int64]
+    """(n,) strictly increasing, in units of `time_base`."""
+    time_base: Fraction
+    """Seconds."""
+
+    def __post_init__(self) -> None:
+        require(self.pts.ndim == 1 and self.pts.dtype == np.int64, "pts must be a 1-D int64 array")
+        require(self.time_base > 0, "time_base must be positive")
+        parts = self.time_base.numerator, self.time_base.denominator
+        require(max(parts) <= TIME_BASE_MAX, "time_base must be a ratio of two numbers of 32 bits")
+        require(bool(np.all(self.pts[1:] > self.pts[:-1])), "pts must increase strictly")
+        ends = self.pts[[0, -1]].tolist() if len(self.pts) else [0, 0]
+        require(ends[1] - ends[0] < PTS_RANGE_MAX, "pts must lie within 2^62 of each other")
+
+    def __len__(self) -> int:
+        return len(self.pts)
+
+    @property
+    def time_s(self) -> NDArray[np.float64]:
+        """Seconds since the first frame, (n,)."""
+        return (self.pts - self.pts[0]) * float(self.time_base) if len(self.pts) else np.zeros(0)
+
+    def time_at(self, index: int) -> float:
+        """`time_s` of one frame."""
+        return float((self.pts[index] - self.pts[0]) * float(self.time_base))
+
+    def describe(self, parts: Sequence[slice]) -> str:
+        """The times of some ranges of frames, for a message: "1.00 to 2.50 s, from 4.00 to 4.20 s, and 3 more"."""
+        listed, more = parts[:RANGES_LISTED], len(parts) - RANGES_LISTED
+        times = [f"{self.time_at(part.start):.2f} to {self.time_at(part.stop - 1):.2f} s" for part in listed]
+        return ", from ".join(times) + (f", and {more} more" if more > 0 else "")
+
+    def nearest(self, pts: int) -> int:
+        """The frame whose time is nearest to a pts."""
+        after = min(int(np.searchsorted(self.pts, pts)), len(self) - 1)
+        before = max(after - 1, 0)
+        return before if pts - self.pts[before] < self.pts[after] - pts else after
+
+    def locate(self, time_s: float) -> tuple[int, float]:
+        """The frame shown at a time, and the share of its interval that has passed, 0 to 1.
+
+        Before the first frame it is the first, and from the last on the last, with a share of 0.
+        """
+        ticks = time_s / float(self.time_base)
+        if abs(ticks - round(ticks)) < ROUNDING_TICKS:
+            ticks = round(ticks)
+        before = int(np.searchsorted(self.pts, int(self.pts[0]) + floor(ticks), side="right")) - 1
+        if not 0 <= before < len(self) - 1:
+            return min(max(before, 0), len(self) - 1), 0.0
+        past, span = ticks - int(self.pts[before] - self.pts[0]), int(self.pts[before + 1] - self.pts[before])
+        return before, past / span
+
+    @property
+    def interval_s(self) -> float:
+        """Median time between two frames; 1/30 s for a single frame or a damaged clock."""
+        return self._median_s if self._median_s >= INTERVAL_S_MIN else DEFAULT_INTERVAL_S
+
+    @property
+    def intervals(self) -> NDArray[np.float64]:
+        """Times (n-1,) between neighbouring frames in units of the median, 1 if even; bounded, for precise sums."""
+        return np.asarray((np.diff(self.pts) * float(self.time_base) / self._median_s).clip(*INTERVAL_RATIOS))
+
+    @property
+    def _median_s(self) -> float:
+        return float(np.median(np.diff(self.pts)) * float(self.time_base)) if len(self.pts) > 1 else DEFAULT_INTERVAL_S

@@ -1,0 +1,147 @@
+"""Motion, and rotation from a gyroscope log where there is one -> CameraPath.
+
+The image gives each pair's whole field of motion. A log gives the part that rotation and rolling shutter explain, and
+`gyroscope/blend.py` weights both. Then each field is split into a similarity, which the path solver works on, and the
+wobble around it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+import numpy as np
+from numpy.typing import NDArray
+
+from stabilize.core import CameraPath, Float, Float16, Motion, PairStatus
+from stabilize.fields.grid import node_positions
+from stabilize.fields.picture_motion import bridge_gaps, picture_motion
+from stabilize.fields.pumping import pumping
+from stabilize.fields.similarity import nearest_similarity, to_real
+from stabilize.fields.smoothing import in_frames, running_median, stretch_maximum
+from stabilize.fields.subject import spare_subject
+from stabilize.fields.wobble import LOCAL_UNITS_MAX, accumulate_wobble, limit_wobble
+from stabilize.gyroscope.blend import blended, pair_fields, reach
+from stabilize.gyroscope.fields import RotationFields
+from stabilize.gyroscope.uncertainty import image_error
+from stabilize.runtime import spool
+from stabilize.settings import FuseConfig
+
+COVERAGE_FULL = 0.35  # fraction of the frame in support, from which a sudden motion is believed
+USUAL_PAIRS, HOP_RATIO = 61, 10.0  # around a pair, whose median speed is the usual one; of what leads far away to it
+SCALE_MIN, SCALE_MAX, SHIFT_UNITS_MAX = 0.1, 10.0, 16.0  # of a step that a camera can make
+SHUTTER_UNITS_MAX = 2.0  # more is no rolling shutter
+CHUNK_FRAMES = 256  # whose fields by a log are in memory at once
+Mask = NDArray[np.bool_]
+
+
+def camera_path(motion: Motion, config: FuseConfig, rotation: RotationFields | None = None) -> CameraPath:
+    """The camera path, from the picture alone or from picture and log."""
+    measured: Mask = motion.measured & ~_beside_nothing(motion)
+    wobble: Float16 = spool.zeros((len(motion.timeline), *motion.mesh.shape[1:]), np.float16)
+    local = wobble[1:]  # first each pair's local motion, then, in the same array, the wobble of each frame
+    fields = _image_fields(motion, local) if rotation is None else _fused_fields(motion, rotation, measured, local)
+    step = _split(motion, fields, local)
+    valid = (measured if rotation is None else measured | (rotation.trust > 0)) & _is_plausible(step)
+    step[~valid] = (1, 0, 0, 0)
+    local[~valid] = 0
+    interval_s, too_large = motion.timeline.interval_s, np.zeros(len(wobble))
+    for shot in motion.shots:
+        pairs = _pairs_of(shot)
+        bridge_gaps(step[pairs], valid[pairs])
+        accumulate_wobble(wobble[shot], in_frames(config.wobble_s, interval_s))
+        if config.wobble_s:
+            too_large[shot] = pumping(step[pairs], interval_s)
+    _add_pumping(wobble, too_large, motion.geometry.half_extent)
+    too_large *= limit_wobble(wobble, config.wobble_limit)
+    step = _rectified(step, wobble, too_large, motion.geometry.half_extent)
+    if rotation is not None:
+        for part in spool.chunks(len(wobble), wobble, size=CHUNK_FRAMES):
+            wobble[part] += rotation.shutter(part).clip(-SHUTTER_UNITS_MAX, SHUTTER_UNITS_MAX).astype(np.float16)
+    if motion.subject is not None:
+        for shot in motion.shots:
+            spare_subject(wobble, step, motion.subject, shot, interval_s)
+    level = None if rotation is None else rotation.level
+    return CameraPath(motion.timeline, motion.geometry, step, wobble, tuple(motion.shots), level, motion.subject)
+
+
+def _add_pumping(wobble: Float16, too_large: Float, half_extent: tuple[float, float]) -> None:
+    """Add to the wobble, in place, that each frame is `too_large` (n,) by a share of its size."""
+    nodes = node_positions(wobble.shape[1], wobble.shape[2], half_extent)
+    for part in spool.chunks(len(wobble), wobble):
+        if too_large[part].any():
+            wobble[part] += (too_large[part, None, None, None] * nodes).astype(np.float16)
+
+
+def _rectified(step: Float, wobble: Float16, too_large: Float, half_extent: tuple[float, float]) -> Float:
+    """The steps (n-1, 4) between frames without their wobble, of which each is `too_large` (n,) by a share.
+
+    What stretches a frame stretches the shift that leads into it, too.
+    """
+    to_slope = np.linalg.pinv(node_positions(wobble.shape[1], wobble.shape[2], half_extent).reshape(-1, 2))
+    shift, size = step[:, 2:].copy(), 1 + too_large[:, None]
+    for part in spool.chunks(len(step), wobble):
+        slope = to_slope @ wobble[1:][part].reshape(len(shift[part]), -1, 2)
+        shift[part] -= np.einsum("ni,nij->nj", shift[part], slope)
+    return np.concatenate([step[:, :2] * size[:-1] / size[1:], shift], axis=1)
+
+
+def _beside_nothing(motion: Motion) -> Mask:
+    """Which pairs (n-1,), beside some that show nothing, lead far away with little support: what they follow is a hand
+    before the lens, not the view.
+    """
+    lost: Mask = ~motion.measured & (motion.status != PairStatus.CUT)
+    if not lost.any():
+        return lost
+    speed = np.linalg.norm(motion.H_next_prev[:, :2, 2], axis=1) / motion.timeline.intervals
+    usual = running_median(speed, USUAL_PAIRS, "edge")
+    doubtful = motion.measured & (motion.coverage < COVERAGE_FULL) & (speed > HOP_RATIO * usual)
+    return (stretch_maximum(lost.astype(np.float64), lost | doubtful) > 0) & ~lost
+
+
+def _is_plausible(step: Float) -> Mask:
+    """Which steps (m, 4) a camera can have made; a wrong mesh or log may contain any."""
+    scale, shift = np.hypot(step[:, 0], step[:, 1]), np.hypot(step[:, 2], step[:, 3])
+    return np.asarray((scale > SCALE_MIN) & (scale < SCALE_MAX) & (shift < SHIFT_UNITS_MAX))
+
+
+def _pairs_of(shot: slice) -> slice:
+    return slice(shot.start, max(shot.stop - 1, shot.start))
+
+
+def _split(motion: Motion, fields: Iterator[tuple[slice, Float]], local: Float16) -> Float:
+    """Steps (n-1, 4): the similarity nearest to where the nodes go (m, k, 2), in each part of the pairs.
+
+    Fills `local` (n-1, rows, cols, 2) with the rest of the field.
+    """
+    nodes, step = _nodes(motion), np.zeros((len(motion.mesh), 4))
+    for part, field in fields:
+        nearest, rest = nearest_similarity(field, nodes)
+        step[part] = to_real(nearest)
+        rest_xy = np.stack([rest.real, rest.imag], axis=-1).clip(-LOCAL_UNITS_MAX, LOCAL_UNITS_MAX)
+        local[part] = rest_xy.reshape(local[part].shape)
+    return step
+
+
+def _nodes(motion: Motion) -> Float:
+    return node_positions(*motion.mesh_shape, motion.geometry.half_extent).reshape(-1, 2)
+
+
+def _image_fields(motion: Motion, local: Float16) -> Iterator[tuple[slice, Float]]:
+    for part in spool.chunks(len(local), motion.mesh, local, size=CHUNK_FRAMES):
+        yield part, picture_motion(motion, part, _nodes(motion))
+
+
+def _fused_fields(
+    motion: Motion, rotation: RotationFields, measured: Mask, local: Float16
+) -> Iterator[tuple[slice, Float]]:
+    error, interval_s = np.where(measured, image_error(motion), np.inf), motion.timeline.interval_s
+    overlap = reach(interval_s)
+    for shot in motion.shots:
+        pairs = _pairs_of(shot)
+        for chunk in spool.chunks(pairs.stop - pairs.start, size=max(CHUNK_FRAMES, 4 * overlap)):
+            part = slice(pairs.start + chunk.start, pairs.start + chunk.stop)
+            near = slice(max(part.start - overlap, pairs.start), min(part.stop + overlap, pairs.stop))
+            fused = blended(pair_fields(motion, rotation, near), error[near], rotation.trust[near], interval_s)
+            yield part, _nodes(motion) + fused[part.start - near.start : part.stop - near.start]
+            spool.release(motion.mesh)
+            spool.release(local)

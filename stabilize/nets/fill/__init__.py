@@ -1,0 +1,1 @@
+"""Networks that fill the borders of a warped frame from its neighbours."""

@@ -1,0 +1,150 @@
+"""DIFRINT, Deep Iterative Frame Interpolation (Choi and Kweon, ACM TOG 2020): a frame without borders, interpolated
+from its neighbours, with the detail of its own picture.
+
+The layers have the names of the authors' program, and so of its published file.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from itertools import pairwise
+
+import torch
+from torch import Tensor, nn
+from torch.nn import functional
+
+from stabilize.nets.blocks import CONTRAST, detail, zeroed
+from stabilize.nets.fill.neighbours import around_own, moved, plainly_filled
+from stabilize.nets.flow.pwc import FLOW_UNIT_PX, Pwc, warped_inside, with_own_names
+from stabilize.nets.weights.state_dict import State, loaded
+
+WIDTH = 32  # channels between the layers
+STAGES = 3  # of half the size each
+RESIDUALS = 5
+SEEN_MIN = 0.999  # share of a warped pixel that must lie inside the picture
+MULTIPLE = 1 << STAGES  # px, of which both sides of a picture must be
+
+
+class Difrint(nn.Module):
+    """The frame between two others, and the middle one's own picture brought to it."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.pwc = Pwc(SEEN_MIN)
+        self.UNet2 = _Interpolation()
+        self.ResNet2 = _Detail()
+
+    def forward(self, previous: Tensor, following: Tensor, own: Tensor) -> Tensor:
+        """Pictures (b, 3, h, w), RGB from 0 to 1, whose sides are multiples of 8 -> the middle one, whole."""
+        middle = self.between(previous, following)
+        flow = self.flow(middle, own)
+        return self.ResNet2(torch.cat([middle, warped_inside(own, flow, SEEN_MIN), flow, own], dim=1))
+
+    def between(self, previous: Tensor, following: Tensor) -> Tensor:
+        """The picture half-way between two."""
+        back, there = self.flow(following, previous), self.flow(previous, following)
+        seen = warped_inside(previous, back / 2, SEEN_MIN), warped_inside(following, there / 2, SEEN_MIN)
+        return self.UNet2(torch.cat([*seen, back, back, previous, following], dim=1))  # one flow twice, as published
+
+    def flow(self, first: Tensor, second: Tensor) -> Tensor:
+        """(b, 2, h, w) px. As published, the colours are in the wrong order, and a rounded size does not scale it."""
+        size = [-(-side // Pwc.multiple) * Pwc.multiple for side in first.shape[2:]]
+        pair = (self.pwc.features(functional.interpolate(one, size, mode="nearest")) for one in (first, second))
+        quarter = self.pwc.quarter_flow(*pair)
+        return FLOW_UNIT_PX * functional.interpolate(quarter, first.shape[2:], mode="bilinear", align_corners=False)
+
+
+class SmallDifrint(nn.Module):
+    """Its U-Net alone, to be trained in minutes: it is given flow, and corrects the mean of the aligned frames.
+
+    A frame and two neighbours (b, 3, 8, h, w), see `neighbours` -> the whole picture (b, 3, h, w).
+    """
+
+    def __init__(self, width: int) -> None:
+        super().__init__()
+        self.correction = _Interpolation(width)
+        zeroed(self.correction.get_submodule(f"dec{STAGES + 1}.seq.3"))
+
+    def forward(self, layers: Tensor) -> Tensor:
+        mean, others = plainly_filled(layers), layers[:, 1:]
+        off = CONTRAST * (moved(others[:, :, :3], others) - mean[:, None]) * others[:, :, 3:4]
+        guess = CONTRAST * (layers[:, 0, :3] - mean)
+        told = torch.cat(
+            [off.flatten(1, 2), others[:, :, 4:6].flatten(1, 2) / FLOW_UNIT_PX, guess, detail(mean)], dim=1
+        )
+        return around_own(layers, mean + self.correction(told))
+
+
+class _Gated(nn.Module):
+    """What one branch finds, as much as the other lets through."""
+
+    def __init__(
+        self, value: nn.Module, gate: nn.Module, activation: Callable[[Tensor], Tensor] = functional.relu
+    ) -> None:
+        super().__init__()
+        self.seq, self.GateConv, self.activation = value, gate, activation
+
+    def forward(self, x: Tensor) -> Tensor:
+        return self.activation(self.seq(x)) * torch.sigmoid(self.GateConv(x))
+
+
+class _Interpolation(nn.Module):
+    """A U-Net from two warped pictures, flow and the pictures themselves (b, 16, h, w) to one picture."""
+
+    def __init__(self, width: int = WIDTH) -> None:
+        super().__init__()
+        for i in range(STAGES + 1):
+            inputs, stride = (width, 2) if i else (16, 1)
+            value, gate = (_convolutions(inputs, width, stride=stride) for _ in range(2))
+            self.add_module(f"enc{i}", _Gated(value, gate))
+        for i in range(STAGES + 2):
+            inputs, outputs = 2 * width if 1 <= i <= STAGES else width, width if i <= STAGES else 3
+            value, gate = (_convolutions(inputs, inputs, outputs) for _ in range(2))
+            self.add_module(f"dec{i}", _Gated(value, gate, functional.relu if i <= STAGES else torch.tanh))
+
+    def forward(self, x: Tensor) -> Tensor:
+        sizes = []
+        for i in range(STAGES + 1):
+            x = self.get_submodule(f"enc{i}")(x)
+            sizes.append(x)
+        x = self.get_submodule("dec0")(sizes.pop())
+        for i, skipped in enumerate(reversed(sizes), 1):
+            larger = functional.interpolate(x, scale_factor=2, mode="nearest")
+            x = self.get_submodule(f"dec{i}")(torch.cat([larger, skipped], dim=1))
+        return self.get_submodule(f"dec{STAGES + 1}")(x)
+
+
+class _Detail(nn.Module):
+    """From the interpolated picture, the own one brought to it, flow and own picture (b, 11, h, w) to the result."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        widths = ((11, WIDTH), *[(WIDTH, WIDTH)] * RESIDUALS, (WIDTH, 3))
+        self.seq = nn.ModuleList(
+            _Gated(nn.Sequential(nn.Conv2d(inputs, outputs, 1)), _convolutions(inputs, inputs, outputs))
+            for inputs, outputs in widths
+        )
+
+    def forward(self, x: Tensor) -> Tensor:
+        first, *residuals, last = self.seq
+        x = first(x)
+        for layer in residuals:
+            x = x + layer(x)
+        return torch.tanh(last(x))
+
+
+def difrint(state: State) -> Difrint:
+    """The network with the tensors of a published file."""
+    flow = with_own_names({name[4:]: tensor for name, tensor in state.items() if name.startswith("pwc.")})
+    return loaded(Difrint(), {**state, **{f"pwc.{name}": tensor for name, tensor in flow.items()}})
+
+
+def small_difrint(state: State) -> SmallDifrint:
+    """The network with the tensors that `stabilize train fill` saved."""
+    return loaded(SmallDifrint(len(state.get("correction.enc0.seq.1.bias", ())) or WIDTH), state)
+
+
+def _convolutions(*widths: int, stride: int = 1) -> nn.Module:
+    """Convolutions of 3 x 3 pixels from each width to the next, the picture mirrored at its edge."""
+    layers = [(nn.ReflectionPad2d(1), nn.Conv2d(a, b, 3, stride)) for a, b in pairwise(widths)]
+    return nn.Sequential(*(layer for pair in layers for layer in pair))

@@ -1,0 +1,195 @@
+"""FuSta, Hybrid Neural Fusion (Liu et al., ICCV 2021): the steady picture, also beyond the frame's own edge, from many
+frames whose features are brought to it and fused.
+
+The layers have the names of the authors' program, and so of its published file. Their last step, which joins the result
+with the frame's own picture, is that of whoever shows it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from itertools import pairwise
+
+import torch
+from torch import Tensor, nn
+from torch.nn import functional
+
+from stabilize.nets.blocks import zeroed
+from stabilize.nets.fill.neighbours import by_nearness, moved, weighed
+from stabilize.nets.sampling import pixel_grid, read, splatted, warped
+from stabilize.nets.weights.state_dict import State, loaded
+
+FEATURES = (3, 8, 8, 8, 16, 16, 16, 16, 32)
+FUSED = (16, 64, 64, 32, 32, 32, 32)  # between the inputs and outputs of the other two networks
+SCALED = {1: "down", 2: "down", 4: "up", 5: "up"}  # their layers that change the size
+WIDTH_MIN = 8  # channels: fewer are no quicker
+AT_ONCE_PX = 128 * 128
+MARGIN_PX = 256  # around the key frame, in which features of other frames are kept; as published
+MULTIPLE = 4  # px, of which both sides of a picture must be
+
+
+class Fusta(nn.Module):
+    """Three networks: features of a frame, how much each frame counts at a pixel, and a picture from each."""
+
+    def __init__(self, width: int = FEATURES[-1]) -> None:
+        """`width`: channels of the features; all other layers are as much narrower or wider than published."""
+        super().__init__()
+        features, fused = ([max(n * width // FEATURES[-1], WIDTH_MIN) for n in part] for part in (FEATURES[1:], FUSED))
+        self.spatialFeatureNetwork = _Layers((3, *features), gated=False)
+        self.aggregationWeightingNetwork = _Layers((2 * width + 3, *fused, 1), gated=True)
+        self.refinementNetwork = _Layers((2 * width + 1, *fused, 4), gated=True)
+
+    def forward(
+        self, frames: Tensor, to_key: Tensor, from_key: Tensor, back: Tensor, margin_px: int = MARGIN_PX
+    ) -> Tensor:
+        """The steady picture (1, 3, h', w') from n frames (n, 3, h, w), RGB from 0 to 1.
+
+        The middle one is the key frame. `to_key` and `from_key` (n, 2, h, w) are the flow between each frame and it;
+        `back` (1, 2, h', w') leads from the output, which may be larger by the same on both sides, to it. All px, all
+        sides multiples of 4. What lies further than the margin from the key frame is not seen.
+        """
+        seen = brought(self._encoded(frames), to_key, back, margin_px)
+        pictures, confidence = self._fused(seen[None], flow_error(to_key, from_key, back)[None], len(frames) // 2)
+        return (confidence.softmax(dim=1) * pictures).sum(dim=1)
+
+    def of_layers(self, layers: Tensor) -> Tensor:
+        """The same (b, 3, h, w) from frames in one view with their flow (b, n, 8, h, w), see `neighbours`."""
+        pictures, confidence = self._fused(self._aligned(layers), 1 - layers[:, :, 6:7], 0)
+        return (confidence.softmax(dim=1) * pictures).sum(dim=1)
+
+    def _encoded(self, frames: Tensor) -> Tensor:
+        """(n, c + 3, h, w) features of frames, and the detail that is lost in them."""
+        features = self.spatialFeatureNetwork(frames)
+        alone = torch.cat([features, features, torch.ones_like(frames[:, :1])], dim=1)
+        return torch.cat([features, frames - self.refinementNetwork(alone)[:, :3]], dim=1)
+
+    def _aligned(self, layers: Tensor) -> Tensor:
+        encoded = _of_all(self._encoded, layers[:, :, :3])
+        return moved(torch.cat([encoded, layers[:, :, 3:4]], dim=2), layers)
+
+    def _fused(self, seen: Tensor, error: Tensor, key: int) -> tuple[Tensor, Tensor]:
+        """A picture (b, n, 3, h, w) by each frame and its confidence, from aligned features, detail and mask."""
+        features, detail, mask = seen[:, :, :-4], seen[:, :, -4:-1], seen[:, :, -1:]
+        known = torch.cat([features, mask], dim=2)
+        share = _of_all(self.aggregationWeightingNetwork, known, error, known[:, key, None].expand_as(known))
+        pooled = (share.softmax(dim=1) * features).sum(dim=1, keepdim=True).expand_as(features)
+        pictures, confidence = _of_all(self.refinementNetwork, features, pooled, mask).split([3, 1], dim=2)
+        return pictures + detail * mask, confidence
+
+
+class SmallFusta(Fusta):
+    """The same layers, to be trained in minutes: flow is given, and they begin at the mean of the aligned frames."""
+
+    def __init__(self, width: int) -> None:
+        super().__init__(width)
+        for last in ("ch_a.5", "ch_b.0"):
+            zeroed(self.refinementNetwork.get_submodule(f"layer{len(FUSED)}.{last}"))
+
+    def forward(self, layers: Tensor) -> Tensor:  # type: ignore[override, unused-ignore]
+        """A frame and its neighbours (b, n, 8, h, w), see `neighbours` -> the whole picture (b, 3, h, w)."""
+        seen = self._aligned(layers)
+        pictures, confidence = self._fused(seen, 1 - layers[:, :, 6:7], 0)
+        trust = confidence - confidence[:, :1] + by_nearness(layers[:, :, 7:])
+        return weighed(layers[:, 0], pictures[:, 1:], seen[:, 1:, -1:], trust[:, 1:])
+
+
+def _of_all(network: Callable[[Tensor], Tensor], *parts: Tensor) -> Tensor:
+    """What a network makes of each frame's channels (b, n, c, h, w)."""
+    return network(torch.cat(parts, dim=2).flatten(0, 1)).unflatten(0, parts[0].shape[:2])
+
+
+def brought(values: Tensor, to_key: Tensor, back: Tensor, margin_px: int) -> Tensor:
+    """Values (n, c, h, w) of frames at the output's pixels, and how far a frame shows these: (n, c + 1, h', w')."""
+    margin = (margin_px,) * 4
+    around = functional.pad(values, margin, mode="replicate")
+    inside = functional.pad(torch.ones_like(values[:, :1]), margin)
+    over_key = splatted(torch.cat([around, inside], dim=1), functional.pad(to_key, margin, mode="replicate"))
+    first = back.new_tensor(beyond(over_key, back))[:, None, None]
+    at = pixel_grid(back) + first + stretched(back, over_key)
+    return read(over_key, at.permute(0, 2, 3, 1).expand(len(values), -1, -1, -1))
+
+
+def flow_error(to_key: Tensor, from_key: Tensor, back: Tensor) -> Tensor:
+    """(n, 1, h', w') at the output's pixels: the squared distance by which flow there and back misses its start."""
+    missed = from_key + warped(to_key, stretched(from_key, to_key))
+    error = missed.square().sum(dim=1, keepdim=True)
+    x, y = beyond(back, error)
+    inner = back[..., y : y + error.shape[-2], x : x + error.shape[-1]]
+    steady = warped(error, stretched(inner, error).expand(len(error), -1, -1, -1))
+    return functional.pad(steady, (x, x, y, y), mode="replicate")
+
+
+def beyond(large: Tensor, small: Tensor) -> tuple[int, int]:
+    """(x, y) px by which a picture is larger than another on each side."""
+    return (large.shape[-1] - small.shape[-1]) // 2, (large.shape[-2] - small.shape[-2]) // 2
+
+
+def stretched(flow: Tensor, picture: Tensor) -> Tensor:
+    """A flow as the authors' program follows it in a picture: longer by one pixel in its whole size."""
+    size = flow.new_tensor([picture.shape[-1], picture.shape[-2]])
+    return flow * (size / (size - 1))[:, None, None]
+
+
+class _Layers(nn.Module):
+    def __init__(self, widths: tuple[int, ...], gated: bool) -> None:
+        super().__init__()
+        for i, (inputs, outputs) in enumerate(pairwise(widths)):
+            self.add_module(f"layer{i}", _Block(inputs, outputs, gated, SCALED.get(i) if gated else None))
+
+    def forward(self, x: Tensor) -> Tensor:
+        """Large frames one after the other: all at once take gigabytes. Training normalises over all."""
+        count = len(x) if self.training else max(AT_ONCE_PX // x[0, 0].numel(), 1)
+        return torch.cat([self._through(part.contiguous(memory_format=torch.channels_last)) for part in x.split(count)])
+
+    def _through(self, x: Tensor) -> Tensor:
+        for layer in self.children():
+            x = layer(x)
+        return x
+
+
+class _Block(nn.Module):
+    """Two convolutions and a shortcut, and then perhaps another size."""
+
+    def __init__(self, inputs: int, outputs: int, gated: bool, scaled: str | None) -> None:
+        super().__init__()
+        convolution = _GatedConvolution if gated else _convolution
+        size = () if scaled is None else (_SIZES[scaled],)
+        first = nn.BatchNorm2d(inputs), nn.ReLU(), convolution(inputs, outputs, 3)
+        second = nn.BatchNorm2d(outputs), nn.ReLU(), convolution(outputs, outputs, 3)
+        self.ch_a = nn.Sequential(*first, *second, *size)
+        changes = size or inputs != outputs
+        self.ch_b = nn.Sequential(convolution(inputs, outputs, 1), *size) if changes else nn.Identity()
+
+    def forward(self, x: Tensor) -> Tensor:
+        return self.ch_a(x) + self.ch_b(x)
+
+
+class _GatedConvolution(nn.Module):
+    """What one convolution finds, as much as another lets through."""
+
+    def __init__(self, inputs: int, outputs: int, kernel: int) -> None:
+        super().__init__()
+        self.conv2d, self.mask_conv2d = (_convolution(inputs, outputs, kernel) for _ in range(2))
+
+    def forward(self, x: Tensor) -> Tensor:
+        return self.conv2d(x) * torch.sigmoid(self.mask_conv2d(x))
+
+
+_SIZES: dict[str, nn.Module] = {
+    "down": nn.AvgPool2d(3, stride=2, padding=1),
+    "up": nn.Upsample(scale_factor=2, mode="bilinear", align_corners=False),
+}
+
+
+def fusta(state: State) -> Fusta:
+    """The network with the tensors of a published file."""
+    return loaded(Fusta(), state)
+
+
+def small_fusta(state: State) -> SmallFusta:
+    """The network with the tensors that `stabilize train fill` saved."""
+    return loaded(SmallFusta(len(state.get("spatialFeatureNetwork.layer7.ch_a.5.bias", ())) or WIDTH_MIN), state)
+
+
+def _convolution(inputs: int, outputs: int, kernel: int) -> nn.Module:
+    return nn.Conv2d(inputs, outputs, kernel, padding=kernel // 2)

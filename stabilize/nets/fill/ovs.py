@@ -1,0 +1,76 @@
+"""OVS, Out-of-boundary View Synthesis (Xu et al., ICCV 2021): neighbours are brought to a frame by flow that goes on
+beyond its edge, between pixels that belong together.
+
+From the paper: after a coarse alignment, here the path's, a network finds affinities from colours, edges, masks and
+flow, and flow is propagated by them. Unlike there, each neighbour is aligned with the frame itself and not with the
+next, and the network also says how much it counts.
+"""
+
+from __future__ import annotations
+
+from itertools import product
+
+import torch
+from torch import Tensor, nn
+from torch.nn import functional
+
+from stabilize.nets.blocks import CONTRAST, UNet, detail
+from stabilize.nets.fill.neighbours import CHANNELS, FLOW_UNIT_PX, by_nearness, weighed
+from stabilize.nets.sampling import warped
+from stabilize.nets.weights.state_dict import State, loaded
+
+REDUCTION = 4  # of the size at which flow is propagated
+STRIDES = (4, 4, 2, 2, 1, 1)  # cells from one to those that it takes flow from, step by step
+AROUND = 9  # cells, itself among them
+MULTIPLE = 16  # px, of which both sides of a picture must be
+
+
+class Ovs(nn.Module):
+    """A frame and its neighbours (b, n, 8, h, w), see `neighbours` -> the whole picture (b, 3, h, w)."""
+
+    def __init__(self, width: int, shuffle: bool) -> None:
+        super().__init__()
+        self.affinity = UNet(17, AROUND + 4, width, shuffle)
+
+    def forward(self, layers: Tensor) -> Tensor:
+        count = layers.shape[1] - 1
+        others = layers[:, 1:].flatten(0, 1)
+        _, _, flow, known, away = functional.avg_pool2d(others, REDUCTION).split(CHANNELS, dim=1)
+        found = self.affinity(_told(layers[:, 0].repeat_interleave(count, dim=0), others)).float()
+        affinity, change, kept, trust = found.split([AROUND, 2, 1, 1], dim=1)
+        start = torch.cat([2 * torch.sigmoid(kept) * flow + change, trust], dim=1)
+        spread = propagated(start, affinity.softmax(dim=1), known)
+        spread = torch.cat([spread[:, :2], spread[:, 2:] + trust + by_nearness(away)], dim=1)
+        flow, trust = functional.interpolate(spread, scale_factor=REDUCTION, mode="bilinear").split([2, 1], dim=1)
+        moved = torch.cat([warped(others[:, :4], flow, "border"), trust], dim=1)
+        return weighed(layers[:, 0], *moved.unflatten(0, (-1, count)).split([3, 1, 1], dim=2))
+
+
+def _told(own: Tensor, other: Tensor) -> Tensor:
+    """(b, 17, h / 4, w / 4) what the network is told of a frame and a neighbour (b, 8, h, w)."""
+    picture, seen, flow, known, away = other.split(CHANNELS, dim=1)
+    off = CONTRAST * (warped(picture, flow, "border") - own[:, :3])
+    edges = detail(torch.stack([picture.mean(dim=1), own[:, :3].mean(dim=1)], dim=1)).abs()
+    misfit = 2 * off.abs().mean(dim=1, keepdim=True) * own[:, 3:4]
+    told = [2 * picture - 1, off, edges, misfit, own[:, 3:4], seen, known, away - 1, flow / FLOW_UNIT_PX]
+    small = torch.cat([functional.avg_pool2d(part, REDUCTION) for part in told], dim=1)
+    return torch.cat([small[:, :-2], small[:, -2:].tanh(), small[:, -2:].abs().log1p()], dim=1)
+
+
+def propagated(values: Tensor, affinity: Tensor, known: Tensor) -> Tensor:
+    """Values (b, c, h, w) after each cell has taken, again and again, the mean of those around it.
+
+    `affinity` (b, 9, h, w) are their shares, row by row. A cell keeps its own as far as that is `known` (b, 1, h, w).
+    """
+    height, width = values.shape[2:]
+    spread, shares = values, (affinity * (1 - known)).split(1, dim=1)
+    for stride in STRIDES:
+        around, spread = functional.pad(spread, (stride,) * 4, mode="replicate"), known * values
+        for share, (y, x) in zip(shares, product((0, stride, 2 * stride), repeat=2), strict=True):
+            spread = spread + share * around[..., y : y + height, x : x + width]
+    return spread
+
+
+def ovs(state: State) -> Ovs:
+    """The network with the tensors that `stabilize train fill` saved."""
+    return loaded(Ovs(len(state.get("affinity.first.0.bias", ())) or 16, "affinity.up.0.0.bias" in state), state)

@@ -1,0 +1,1 @@
+"""Networks that estimate optical flow, homographies and mesh motion."""

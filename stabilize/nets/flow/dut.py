@@ -1,0 +1,61 @@
+"""`--flow dut`: how DUT measures motion. Optical flow is read at keypoints, and a network spreads it over a mesh.
+
+A homography that most keypoints follow is the common motion; the network adds what is left around each vertex.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+import cv2
+import numpy as np
+import torch
+from torch import Tensor, nn
+
+from stabilize.nets.flow.pwc import pwc
+from stabilize.nets.path.dut import CELL_PX, POINTS, keypoints, mesh_motion, propagation, strongest
+from stabilize.nets.sampling import pixel_grid, read
+from stabilize.nets.weights.state_dict import State
+
+GRAY = (0.299, 0.587, 0.114)  # shares of red, green and blue
+INLIER_PX = 3.0
+
+
+@dataclass(frozen=True)
+class Encoded:
+    """A picture."""
+
+    features: list[Tensor]
+    """For optical flow."""
+    points: Tensor
+    """(k, 2) px of its keypoints."""
+
+
+class DutFlow(nn.Module):
+    """The three networks, with the members of `FlowNetwork`; for one picture at a time."""
+
+    multiple = 64
+    scaled = True
+
+    def __init__(self, points: State, spreading: State, flow: State) -> None:
+        super().__init__()
+        self.keypoints, self.propagation, self.pwc = keypoints(points), propagation(spreading), pwc(flow)
+
+    def encode(self, picture: Tensor) -> Encoded:
+        """A picture (1, 3, h, w), RGB from 0 to 255."""
+        gray = (picture * picture.new_tensor(GRAY)[:, None, None]).sum(dim=1, keepdim=True) / 255
+        best = strongest(self.keypoints(gray)).flatten().topk(POINTS).indices
+        width = picture.shape[3]
+        return Encoded(self.pwc.encode(picture), torch.stack([best % width, best // width], dim=1).to(picture))
+
+    def flow(self, first: Encoded, second: Encoded) -> Tensor:
+        """(1, 2, h, w) displacement, px; not a number where the keypoints have no motion in common."""
+        dense = self.pwc.flow(first.features, second.features)
+        moved = read(dense, first.points[None, None])[0, :, 0].T
+        before, after = (np.asarray(points.cpu()) for points in (first.points, first.points + moved))
+        H, _ = cv2.findHomography(before, after, cv2.RANSAC, INLIER_PX)
+        if H is None:
+            return torch.full_like(dense, torch.nan)
+        size = dense.shape[2], dense.shape[3]
+        vertices = mesh_motion(self.propagation, first.points, moved, torch.from_numpy(H).to(dense), size)
+        return read(vertices[None], pixel_grid(dense).permute(0, 2, 3, 1) / CELL_PX, outside="border")

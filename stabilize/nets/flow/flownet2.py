@@ -1,0 +1,204 @@
+"""FlowNet 2.0 (Ilg et al., CVPR 2017): optical flow by networks that correct one another, and three of them alone.
+
+The layers have the names of NVIDIA's PyTorch program, and so of its published files.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from itertools import pairwise
+
+import torch
+from torch import Tensor, nn
+from torch.nn import functional
+
+from stabilize.nets.sampling import cost_volume, warped
+from stabilize.nets.weights.state_dict import State, loaded
+
+Layers = Mapping[str, tuple[int, int, int]]  # outputs, kernel, px, and stride of each convolution
+_COARSE: Layers = {
+    **{"conv3_1": (256, 3, 1), "conv4": (512, 3, 2), "conv4_1": (512, 3, 1)},
+    **{"conv5": (512, 3, 2), "conv5_1": (512, 3, 1), "conv6": (1024, 3, 2), "conv6_1": (1024, 3, 1)},
+}
+WIDE: Layers = {"conv1": (64, 7, 2), "conv2": (128, 5, 2), "conv3": (256, 5, 2), **_COARSE}
+FUSION: Layers = {
+    **{"conv0": (64, 3, 1), "conv1": (64, 3, 2), "conv1_1": (128, 3, 1), "conv2": (128, 3, 2), "conv2_1": (128, 3, 1)}
+}
+SMALL: Layers = {**FUSION, "conv3": (256, 3, 2), **_COARSE}
+REFINED = {5: 512, 4: 256, 3: 128, 2: 64, 1: 32, 0: 16}  # channels that come from the coarser level
+COMPARED = "conv3"  # the layer of FlowNetC whose features are compared
+REACH, STEP = 20, 2  # px of that layer
+REDIRECTED = 32  # channels of the first picture that go on beside the comparison
+FLOW_UNIT_PX = 20.0  # of the flow inside the networks
+SLOPE = 0.1
+LEVELS = 4  # factor between the finest level of most networks, and the picture
+
+
+class Refinement(nn.Module):
+    """Features from fine to coarse, and with them flow from coarse to fine.
+
+    Level n has 1 / 2^n of the picture's size. `smooth` puts a convolution before each estimate but the coarsest.
+    """
+
+    def __init__(self, inputs: int, layers: Layers, finest: int, *, smooth: bool = False, bias: bool = True) -> None:
+        super().__init__()
+        self.layers, self.finest, self.smooth = tuple(layers), finest, smooth
+        widths, level = {0: inputs}, 0
+        for name, (outputs, kernel, stride) in layers.items():
+            self.add_module(name, _convolution(inputs, outputs, kernel, stride))
+            level, inputs = level + stride - 1, outputs
+            widths[level] = inputs
+        self.coarsest = level
+        self.add_module(f"predict_flow{level}", _estimate(inputs))
+        for coarser, finer in pairwise(range(level, finest - 1, -1)):
+            width = REFINED[finer]
+            self.add_module(f"upsampled_flow{coarser}_to_{finer}", nn.ConvTranspose2d(2, 2, 4, 2, 1, bias=bias))
+            self.add_module(f"deconv{finer}", _enlargement(inputs, width))
+            inputs = widths[finer] + width + 2
+            if smooth:
+                self.add_module(f"inter_conv{finer}", nn.Sequential(nn.Conv2d(inputs, width, 3, padding=1)))
+            self.add_module(f"predict_flow{finer}", _estimate(width if smooth else inputs))
+
+    def forward(self, x: Tensor) -> Tensor:
+        """(b, inputs, h, w) -> (b, 2, h, w) / 2^finest: flow in the network's own unit."""
+        return self.refined(self.features(x, self.layers))
+
+    def features(self, x: Tensor, layers: tuple[str, ...], level: int = 0) -> dict[int, Tensor]:
+        """What these layers see in the end at each level, from features of a level on."""
+        found = {}
+        for name in layers:
+            before, x = x, self.get_submodule(name)(x)
+            level += x.shape[-1] < before.shape[-1]
+            found[level] = x
+        return found
+
+    def refined(self, features: Mapping[int, Tensor]) -> Tensor:
+        """The flow of the finest level."""
+        x = features[self.coarsest]
+        flow = self.get_submodule(f"predict_flow{self.coarsest}")(x)
+        for coarser, finer in pairwise(range(self.coarsest, self.finest - 1, -1)):
+            hint = self.get_submodule(f"upsampled_flow{coarser}_to_{finer}")(flow)
+            x = torch.cat([features[finer], self.get_submodule(f"deconv{finer}")(x), hint], dim=1)
+            seen = self.get_submodule(f"inter_conv{finer}")(x) if self.smooth else x
+            flow = self.get_submodule(f"predict_flow{finer}")(seen)
+        return flow
+
+
+class FlowNetS(Refinement):
+    """Both pictures in one: (b, 6, h, w), and in FlowNet2 what an earlier network has found."""
+
+    def __init__(self, inputs: int = 6) -> None:
+        super().__init__(inputs, WIDE, finest=2, bias=False)
+
+
+class FlowNetSD(Refinement):
+    """The same for small displacements."""
+
+    def __init__(self) -> None:
+        super().__init__(6, SMALL, finest=2, smooth=True)
+
+
+class FlowNetC(Refinement):
+    """Features of both pictures (b, 6, h, w), compared with each other."""
+
+    def __init__(self) -> None:
+        super().__init__(3, WIDE, finest=2)
+        width = WIDE[COMPARED][0]
+        self.conv_redir = _convolution(width, REDIRECTED, 1, 1)
+        self.conv3_1 = _convolution(REDIRECTED + (2 * REACH // STEP + 1) ** 2, width, 3, 1)
+
+    def forward(self, x: Tensor) -> Tensor:
+        """(b, 6, h, w) -> (b, 2, h / 4, w / 4)."""
+        count = self.layers.index(COMPARED) + 1
+        first, second = (self.features(picture, self.layers[:count]) for picture in x.split(3, dim=1))
+        level = max(first)
+        costs = functional.leaky_relu(cost_volume(first[level], second[level], REACH, STEP), SLOPE)
+        compared = torch.cat([self.conv_redir(first[level]), costs], dim=1)
+        return self.refined(first | self.features(compared, self.layers[count:], level))
+
+
+class FlowNet2(nn.Module):
+    """FlowNetC, corrected twice; beside it, small displacements; and the best of both at each pixel."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.flownetc = FlowNetC()
+        self.flownets_1 = FlowNetS(12)
+        self.flownets_2 = FlowNetS(12)
+        self.flownets_d = FlowNetSD()
+        self.flownetfusion = Refinement(11, FUSION, finest=0, smooth=True)
+
+    def forward(self, x: Tensor) -> Tensor:
+        """Both pictures (b, 6, h, w) -> flow (b, 2, h, w), px."""
+        large = whole(self.flownetc(x))
+        large = whole(self.flownets_1(_with_error(x, large)))
+        large = whole(self.flownets_2(_with_error(x, large)), "nearest")
+        small = whole(self.flownets_d(x), "nearest") / FLOW_UNIT_PX**2  # its unit is another than where it is alone
+        return self.flownetfusion(_to_be_fused(x, small, large))
+
+
+class PairFlow(nn.Module):
+    """One of these networks with the members of `FlowNetwork`.
+
+    The mean colour of both pictures is taken off, so that nothing can be computed of one alone.
+    """
+
+    multiple = 64
+    scaled = False
+
+    def __init__(self, network: nn.Module) -> None:
+        super().__init__()
+        self.network = network
+
+    def encode(self, picture: Tensor) -> Tensor:
+        """Pictures (b, 3, h, w), RGB from 0 to 255."""
+        return picture
+
+    def flow(self, first: Tensor, second: Tensor) -> Tensor:
+        """(b, 2, h, w) displacement, px, from the first pictures to the second."""
+        mean = torch.stack([first, second]).mean(dim=(0, 3, 4))[..., None, None]
+        flow = self.network(torch.cat([first - mean, second - mean], dim=1) / 255)
+        return flow if isinstance(self.network, FlowNet2) else whole(flow)
+
+
+def flownet2(network: type[nn.Module], state: State) -> PairFlow:
+    """One of the networks above with the tensors of its published file."""
+    with torch.device("meta"):  # no first values for up to 162 million numbers
+        empty = network()
+    return PairFlow(loaded(empty, state))
+
+
+def whole(flow: Tensor, mode: str = "bilinear") -> Tensor:
+    """The flow (b, 2, h / 4, w / 4) of a network as (b, 2, h, w), px."""
+    return functional.interpolate(flow, scale_factor=4, mode=mode) * FLOW_UNIT_PX
+
+
+def _with_error(pictures: Tensor, flow: Tensor) -> Tensor:
+    """Pictures, a flow, and what it leaves to be corrected: (b, 12, h, w)."""
+    first, second = pictures.split(3, dim=1)
+    seen = warped(second, flow, outside="border")
+    return torch.cat([pictures, seen, flow / FLOW_UNIT_PX, _length(first - seen)], dim=1)
+
+
+def _to_be_fused(pictures: Tensor, small: Tensor, large: Tensor) -> Tensor:
+    """The first picture and two flows, how long they are and how well they fit: (b, 11, h, w)."""
+    first, second = pictures.split(3, dim=1)
+    flows = small, large
+    errors = [_length(first - warped(second, flow, outside="border")) for flow in flows]
+    return torch.cat([first, *flows, *map(_length, flows), *errors], dim=1)
+
+
+def _length(vectors: Tensor) -> Tensor:
+    return vectors.norm(dim=1, keepdim=True)
+
+
+def _convolution(inputs: int, outputs: int, kernel: int, stride: int) -> nn.Module:
+    return nn.Sequential(nn.Conv2d(inputs, outputs, kernel, stride, kernel // 2), nn.LeakyReLU(SLOPE))
+
+
+def _enlargement(inputs: int, outputs: int) -> nn.Module:
+    return nn.Sequential(nn.ConvTranspose2d(inputs, outputs, 4, 2, 1), nn.LeakyReLU(SLOPE))
+
+
+def _estimate(inputs: int) -> nn.Module:
+    return nn.Conv2d(inputs, 2, 3, padding=1)

@@ -1,0 +1,135 @@
+"""PWC-Net (Sun et al., CVPR 2018): optical flow from coarse to fine, by a pyramid, warps and cost volumes.
+
+The layers have the names of the authors' PWCDCNet, and so of their published files.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+import torch
+from torch import Tensor, nn
+from torch.nn import functional
+
+from stabilize.nets.sampling import cost_volume, enlarged, warped
+from stabilize.nets.weights.state_dict import State, loaded
+
+PYRAMID = {1: 16, 2: 32, 3: 64, 4: 96, 5: 128, 6: 196}  # channels of each level, of 1 / 2^level of the size
+SUFFIXES = dict.fromkeys(range(1, 6), ("a", "aa", "b")) | {6: ("aa", "a", "b")}
+DENSE = (128, 128, 96, 64, 32)  # outputs of the densely connected convolutions of a level
+CONTEXT = {1: (128, 1), 2: (128, 2), 3: (128, 4), 4: (96, 8), 5: (64, 16), 6: (32, 1)}  # outputs and dilation
+REACH = 4  # px of a level, in which features are compared
+FLOW_UNIT_PX = 20.0  # of the flow inside the network
+FINEST = 2
+SLOPE = 0.1
+SEEN_MIN = 0.9999  # share of a warped pixel that must lie inside the picture; in the authors' program
+
+
+class Pwc(nn.Module):
+    """Flow between two pictures whose sides are multiples of 64."""
+
+    multiple = 64
+    scaled = True
+
+    def __init__(self, seen_min: float = SEEN_MIN) -> None:
+        super().__init__()
+        self.seen_min = seen_min
+        inputs = 3
+        for level, width in PYRAMID.items():
+            for i, suffix in enumerate(SUFFIXES[level]):
+                self.add_module(f"conv{level}{suffix}", _convolution(inputs, width, 1 if i else 2))
+                inputs = width
+        for level in range(6, FINEST - 1, -1):
+            inputs = (2 * REACH + 1) ** 2 + (0 if level == max(PYRAMID) else PYRAMID[level] + 4)
+            for i, width in enumerate(DENSE):
+                self.add_module(f"conv{level}_{i}", _convolution(inputs, width))
+                inputs += width
+            self.add_module(f"predict_flow{level}", nn.Conv2d(inputs, 2, 3, padding=1))
+            if level > FINEST:
+                self.add_module(f"deconv{level}", nn.ConvTranspose2d(2, 2, 4, 2, padding=1))
+                self.add_module(f"upfeat{level}", nn.ConvTranspose2d(inputs, 2, 4, 2, padding=1))
+        for i, (width, dilation) in CONTEXT.items():
+            self.add_module(f"dc_conv{i}", _convolution(inputs, width, dilation=dilation))
+            inputs = width
+        self.dc_conv7 = nn.Conv2d(inputs, 2, 3, padding=1)
+
+    def encode(self, picture: Tensor) -> list[Tensor]:
+        """Features of levels 1 to 6 of pictures (b, 3, h, w), RGB from 0 to 255."""
+        return self.features(picture.flip(1) / 255)  # it was trained on BGR
+
+    def features(self, x: Tensor) -> list[Tensor]:
+        """The same of pictures from 0 to 1, as the layers see them."""
+        levels = []
+        for level in PYRAMID:
+            x = self._through(x, [f"conv{level}{suffix}" for suffix in SUFFIXES[level]])
+            levels.append(x)
+        return levels
+
+    def flow(self, first: Sequence[Tensor], second: Sequence[Tensor]) -> Tensor:
+        """(b, 2, h, w) displacement, px, from the first pictures to the second."""
+        return enlarged(self.quarter_flow(first, second), 2**FINEST) * (FLOW_UNIT_PX / 2**FINEST)
+
+    def quarter_flow(self, first: Sequence[Tensor], second: Sequence[Tensor]) -> Tensor:
+        """(b, 2, h / 4, w / 4), in units of 20 px of the whole picture."""
+        flow, x = self._estimated(6, _compared(first[5], second[5]))
+        for level in range(5, FINEST - 1, -1):
+            flow, hint = (self.get_submodule(f"{up}{level + 1}")(v) for up, v in (("deconv", flow), ("upfeat", x)))
+            seen = warped_inside(second[level - 1], flow * (FLOW_UNIT_PX / 2**level), self.seen_min)
+            known = torch.cat([_compared(first[level - 1], seen), first[level - 1], flow, hint], dim=1)
+            flow, x = self._estimated(level, known)
+        return flow + self.dc_conv7(self._through(x, [f"dc_conv{i}" for i in CONTEXT]))
+
+    def _estimated(self, level: int, x: Tensor) -> tuple[Tensor, Tensor]:
+        """The flow of a level, and the features that it comes from."""
+        for i in range(len(DENSE)):
+            x = torch.cat([self.get_submodule(f"conv{level}_{i}")(x), x], dim=1)
+        return self.get_submodule(f"predict_flow{level}")(x), x
+
+    def _through(self, x: Tensor, names: Sequence[str]) -> Tensor:
+        for name in names:
+            x = self.get_submodule(name)(x)
+        return x
+
+
+LEVEL_WORDS = {2: "Two", 3: "Thr", 4: "Fou", 5: "Fiv", 6: "Six"}
+PART_WORDS = ("One", "Two", "Thr", "Fou", "Fiv")
+
+
+def _names_of_sniklaus() -> dict[str, str]:
+    """What the port by Simon Niklaus calls each layer: its name -> ours."""
+    names = {}
+    for level, word in {1: "One", **LEVEL_WORDS}.items():
+        for i, suffix in enumerate(SUFFIXES[level]):
+            names[f"moduleExtractor.module{word}.{2 * i}"] = f"conv{level}{suffix}.0"
+    for level, word in LEVEL_WORDS.items():
+        names |= {f"module{word}.module{part}.0": f"conv{level}_{i}.0" for i, part in enumerate(PART_WORDS)}
+        names[f"module{word}.moduleSix.0"] = f"predict_flow{level}"
+        names[f"module{word}.moduleUpflow"] = f"deconv{level + 1}"
+        names[f"module{word}.moduleUpfeat"] = f"upfeat{level + 1}"
+    names |= {f"moduleRefiner.moduleMain.{2 * i - 2}": f"dc_conv{i}.0" for i in CONTEXT}
+    return names | {"moduleRefiner.moduleMain.12": "dc_conv7"}
+
+
+def pwc(state: State) -> Pwc:
+    """The network with the tensors of a published file: the authors' or that of Simon Niklaus."""
+    return loaded(Pwc(), with_own_names(state))
+
+
+def with_own_names(state: State) -> State:
+    """The tensors of either file by the names of these layers."""
+    names = _names_of_sniklaus()
+    parts = {key: key.rpartition(".") for key in state}
+    return {f"{names.get(layer, layer)}.{kind}": state[key] for key, (layer, _, kind) in parts.items()}
+
+
+def _convolution(inputs: int, outputs: int, stride: int = 1, dilation: int = 1) -> nn.Module:
+    return nn.Sequential(nn.Conv2d(inputs, outputs, 3, stride, dilation, dilation), nn.LeakyReLU(SLOPE))
+
+
+def _compared(first: Tensor, second: Tensor) -> Tensor:
+    return functional.leaky_relu(cost_volume(first, second, REACH), SLOPE)
+
+
+def warped_inside(picture: Tensor, flow: Tensor, seen_min: float) -> Tensor:
+    """Read where the flow leads; 0 where less than this share of a pixel is inside."""
+    return warped(picture, flow) * (warped(torch.ones_like(picture[:, :1]), flow) >= seen_min)

@@ -1,0 +1,113 @@
+"""A small relative of PWC-Net, of our own: it learns in minutes and is quick on a CPU.
+
+Pyramid, warps and cost volumes as there (Sun et al., CVPR 2018), but one encoder and one decoder serve all levels (Hur
+and Roth, CVPR 2019), and it sees gray.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+import torch
+from torch import Tensor, nn
+from torch.nn import functional
+
+from stabilize.nets.sampling import cost_volume, resized_flow, warped
+from stabilize.nets.weights.state_dict import State, loaded
+
+LEVELS = 4
+STRIDE = 4  # px of the picture in one of the finest features
+FEATURES, HIDDEN = 16, 32
+REACH = 2  # px of a level, in which features are compared
+NOISE_LEVELS = 4.0  # of gray: fainter contrast is not raised
+
+
+class Pyramid(nn.Module):
+    """Features of gray pictures (b, 1, h, w), 0 to 255, from coarse to fine. Their mean square is 1 at each pixel."""
+
+    def __init__(self, levels: int) -> None:
+        super().__init__()
+        self.levels = levels
+        self.layers = nn.Sequential(
+            nn.Conv2d(1, FEATURES, 4, 2, 1, bias=False),
+            nn.ReLU(),
+            nn.Conv2d(FEATURES, FEATURES, 4, 2, 1, bias=False),
+            nn.ReLU(),
+            nn.Conv2d(FEATURES, FEATURES, 3, padding=1, bias=False),
+        )
+        # Filters with a mean make all features alike, and the cost volume flat.
+        for weight in self.parameters():
+            drawn = nn.init.kaiming_normal_(weight.data)
+            drawn -= drawn.mean(dim=(1, 2, 3), keepdim=True)
+
+    def forward(self, gray: Tensor) -> list[Tensor]:
+        levels = []
+        for _ in range(self.levels):
+            features = self.layers(_contrast(gray)).float()
+            levels.append(features * ((features * features).mean(dim=1, keepdim=True) + 1e-5).rsqrt())
+            gray = functional.avg_pool2d(gray, 2)
+        return levels[::-1]
+
+
+def _contrast(gray: Tensor) -> Tensor:
+    """The difference from the surroundings, from -1 to 1: much the same in any light."""
+    around = local_mean(functional.avg_pool2d(gray, STRIDE))
+    detail = gray - functional.interpolate(around, scale_factor=STRIDE, mode="bilinear")
+    return detail / (detail.abs() + 4 * NOISE_LEVELS)
+
+
+def local_mean(values: Tensor) -> Tensor:
+    """Of the 3 x 3 pixels around each."""
+    return functional.avg_pool2d(values, 3, 1, 1, count_include_pad=False)
+
+
+class Decoder(nn.Module):
+    """Maps of what a cost volume of two features says, and some hints beside it."""
+
+    def __init__(self, hints: int, outputs: int) -> None:
+        super().__init__()
+        self.layers = nn.Sequential(
+            nn.Conv2d((2 * REACH + 1) ** 2 + hints, HIDDEN, 3, padding=1),
+            nn.ReLU(),
+            nn.Conv2d(HIDDEN, HIDDEN, 3, padding=1),
+            nn.ReLU(),
+            nn.Conv2d(HIDDEN, HIDDEN // 2, 3, padding=1),
+            nn.ReLU(),
+            nn.Conv2d(HIDDEN // 2, outputs, 3, padding=1),
+        )
+
+    def forward(self, first: Tensor, second: Tensor, *hints: Tensor) -> Tensor:
+        cost = cost_volume(first, second, REACH)
+        return self.layers(torch.cat([2 * (cost - cost.mean(dim=1, keepdim=True)), *hints], dim=1)).float()
+
+
+class PwcSmall(nn.Module):
+    """Flow between two pictures whose sides are multiples of 32."""
+
+    multiple = STRIDE << (LEVELS - 1)
+    scaled = False
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.pyramid, self.decoder = Pyramid(LEVELS), Decoder(hints=2, outputs=2)
+
+    def encode(self, picture: Tensor) -> list[Tensor]:
+        """Of pictures (b, 3, h, w), RGB from 0 to 255."""
+        return self.pyramid(picture.mean(dim=1, keepdim=True))
+
+    def flow(self, first: Sequence[Tensor], second: Sequence[Tensor]) -> Tensor:
+        """(b, 2, h, w) displacement, px, from the first pictures to the second."""
+        return resized_flow(self.levels(first, second)[-1], STRIDE)
+
+    def levels(self, first: Sequence[Tensor], second: Sequence[Tensor]) -> list[Tensor]:
+        """The flow at each level, in its own pixels."""
+        flows: list[Tensor] = []
+        for one, other in zip(first, second, strict=True):
+            flow = resized_flow(flows[-1].detach(), 2) if flows else torch.zeros_like(one[:, :2])
+            flows.append(flow + self.decoder(one, warped(other, flow), (4 * (flow - local_mean(flow))).tanh()))
+        return flows
+
+
+def pwc_small(state: State) -> PwcSmall:
+    """The network with the tensors of `stabilize train flow`."""
+    return loaded(PwcSmall(), state)

@@ -1,0 +1,181 @@
+"""All networks that make pictures behind one face: frames of any size in, a picture out, in tiles where need be."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import dataclass
+from functools import cached_property, partial
+from typing import Literal
+
+import numpy as np
+import torch
+from torch import Tensor, nn
+from torch.nn import functional
+
+from stabilize.core import Float32
+from stabilize.nets.blocks import InYuv
+from stabilize.nets.cost import Cost, allowed_bytes, memory_of, seconds_of
+from stabilize.nets.devices import device_of
+from stabilize.nets.fill import difrint, fusta, ovs
+from stabilize.nets.fill.neighbours import CHANNELS
+from stabilize.nets.interpolation import film, flavr, rife, rrin, superslomo
+from stabilize.nets.restoration import edvr, nafssr, sttn
+from stabilize.nets.tiling import in_tiles, tiles_of
+from stabilize.nets.weights import load, weights_for
+from stabilize.nets.weights.state_dict import State
+from stabilize.settings import Device
+
+LARGE_PX = 2560 * 1080  # from this area, which tiles of 4K have too, RIFE looks for motion at half the size
+HALVINGS = 4  # of the time between two frames, for a network that knows only the middle
+MEMORY_PROBE_PX, TIME_PROBE_PX = 128, 256  # sides of the pictures by which a network's cost is found
+LAYER = sum(CHANNELS)
+
+
+def _whole(network: nn.Module, frames: Tensor, time: float) -> Tensor:
+    return network(frames)
+
+
+def _pair(network: nn.Module, frames: Tensor, time: float) -> Tensor:
+    return network(*frames.unbind(1), time)
+
+
+def _rife(network: nn.Module, frames: Tensor, time: float) -> Tensor:
+    """Large pictures with motion from smaller ones."""
+    return network(*frames.unbind(1), time, 0.5 if frames.shape[3] * frames.shape[4] >= LARGE_PX else 1.0)
+
+
+def _flavr(network: flavr.Flavr, frames: Tensor, time: float) -> Tensor:
+    """Of the times that the network makes pictures for, and those of the frames themselves, the nearest."""
+    steps = network.pictures + 1
+    step = round(time * steps)
+    return frames[:, 2 if step else 1] if step in {0, steps} else network(frames)[:, step - 1]
+
+
+def by_halving(network: Callable[[Tensor], Tensor], frames: Tensor, time: float) -> Tensor:
+    """The middle of two frames, then that of the half in which the time lies, and so on to the nearest sixteenth."""
+    first, second = frames.unbind(1)
+    time = round(time * 2**HALVINGS) / 2**HALVINGS
+    while 0 < time < 1:
+        middle = network(torch.stack([first, second], dim=1)).clamp(0, 1)
+        first, second, time = (first, middle, 2 * time) if time < 0.5 else (middle, second, 2 * time - 1)
+    return second if time else first
+
+
+def _own_size(network: nn.Module, frames: Tensor, time: float) -> Tensor:
+    return functional.adaptive_avg_pool2d(network(frames).clamp(0, 1), (frames.shape[3], frames.shape[4]))
+
+
+def _difrint(network: nn.Module, frames: Tensor, time: float) -> Tensor:
+    own, previous, following = frames[:, :, :3].unbind(1)
+    return network(previous, following, own)
+
+
+def pair_by_pair(network: nn.Module, eyes: Tensor, time: float = 0.5) -> Tensor:
+    """(2 b, 3, h', w') what a network for both eyes makes of pairs (b, 2, 3, h, w)."""
+    return torch.cat([network(pair) for pair in eyes])
+
+
+def _file(build: Callable[[State], nn.Module]) -> Callable[[str], nn.Module]:
+    """Builds from a checkpoint's name; the names of the tensors show whether it was trained in YUV."""
+
+    def built(name: str) -> nn.Module:
+        state = load(name)
+        inner = {key.removeprefix("yuv."): tensor for key, tensor in state.items() if key.startswith("yuv.")}
+        return InYuv(build(inner)) if inner else build(state)
+
+    return built
+
+
+def _superslomo(name: str) -> nn.Module:
+    return superslomo.superslomo(load(name, "state_dictFC"), load(name, "state_dictAT"))
+
+
+@dataclass(frozen=True, slots=True)
+class Kind:
+    """A network as its authors use it."""
+
+    job: Literal["fill", "between", "restore", "stereo"]
+    build: Callable[[str], nn.Module]
+    """From the name of a checkpoint."""
+    frames: int
+    """How many it looks at."""
+    multiple: int
+    """Of which both sides of a picture must be, px."""
+    apply: Callable[..., Tensor] = _whole
+    """apply(network, frames (b, n, c, h, w), time): the picture (b, 3, h, w)."""
+    channels: int = 3
+    beyond: Literal["constant", "replicate"] = "replicate"
+    """What is added to a picture of another size: black, or its edge."""
+
+
+KINDS: dict[str, Kind] = {
+    "difrint": Kind("fill", _file(difrint.difrint), 3, difrint.MULTIPLE, _difrint),
+    "difrint-small": Kind("fill", _file(difrint.small_difrint), 3, difrint.MULTIPLE, channels=LAYER),
+    "fusta": Kind("fill", _file(fusta.fusta), 11, fusta.MULTIPLE, lambda net, x, _: net.of_layers(x), LAYER),
+    "fusta-small": Kind("fill", _file(fusta.small_fusta), 7, fusta.MULTIPLE, channels=LAYER),
+    "ovs": Kind("fill", _file(ovs.ovs), 7, ovs.MULTIPLE, channels=LAYER),
+    "film": Kind("between", _file(film.film), 2, film.MULTIPLE, by_halving),
+    "flavr": Kind("between", _file(flavr.flavr), flavr.FRAMES, flavr.MULTIPLE, _flavr),
+    "rife": Kind("between", _file(rife.rife), 2, rife.MULTIPLE, _rife, beyond="constant"),
+    "rrin": Kind("between", _file(rrin.rrin), 2, rrin.MULTIPLE, _pair),
+    "superslomo": Kind("between", _superslomo, 2, superslomo.MULTIPLE, _pair),
+    "edvr": Kind("restore", _file(edvr.edvr), 5, edvr.MULTIPLE, _own_size),
+    "sttn": Kind("restore", _file(sttn.sttn), sttn.FRAMES, sttn.MULTIPLE),
+    "nafssr": Kind("stereo", _file(nafssr.nafssr), 2, 1, pair_by_pair),
+}
+
+
+class PictureNetwork:
+    """A network on its device."""
+
+    def __init__(self, kind: Kind, network: nn.Module, device: Device = "cpu") -> None:
+        self.kind, self._device = kind, device_of(device)
+        self.network, self._allowed_bytes = network.to(self._device), allowed_bytes(self._device)
+
+    def __call__(self, frames: Float32, time: float = 0.5) -> Float32:
+        """Frames (n, h, w, c) from 0 to 1 -> a picture (h, w, 3), or both eyes' (h, w, 6).
+
+        For a picture between frames, the middle two are at the times 0 and 1.
+        """
+        return in_tiles(frames, partial(self._picture, time=time), self._tile_area_px)
+
+    def of_batch(self, frames: Tensor, time: float = 0.5) -> Tensor:
+        """The same for tensors (b, n, c, h, w), whole."""
+        below, right = (-side % self.kind.multiple for side in frames.shape[3:])
+        padded = functional.pad(frames.flatten(0, 1), (0, right, 0, below), self.kind.beyond)
+        made = self.kind.apply(self.network, padded.unflatten(0, frames.shape[:2]), time)
+        return made[..., : made.shape[2] - below, : made.shape[3] - right].clamp(0, 1)
+
+    def cost(self, size: tuple[int, int], time: float = 0.5) -> Cost:
+        """About what a picture of (width, height) takes."""
+        tiles, multiple = tiles_of(size[1], size[0], self._tile_area_px), self.kind.multiple
+        sides = np.array([[part.stop - part.start for part in tile] for tile in tiles])
+        areas = (sides + -sides % multiple).prod(axis=1)
+        seconds_per_px = seconds_of(self._probe(TIME_PROBE_PX, time)) / TIME_PROBE_PX**2
+        weights_bytes = sum(tensor.nbytes for tensor in self.network.parameters())
+        return Cost(seconds_per_px * areas.sum(), self.bytes_per_px * areas.max() + weights_bytes, len(tiles))
+
+    @cached_property
+    def bytes_per_px(self) -> float:
+        """Of memory, for the area that it sees at once."""
+        return memory_of(self._probe(MEMORY_PROBE_PX, 0.5)) / MEMORY_PROBE_PX**2
+
+    @property
+    def _tile_area_px(self) -> int:
+        return int(self._allowed_bytes / self.bytes_per_px)
+
+    def _probe(self, side_px: int, time: float) -> Callable[[], Float32]:
+        shape = self.kind.frames, side_px, side_px, self.kind.channels
+        return partial(self._picture, np.full(shape, 0.5, np.float32), time)
+
+    def _picture(self, frames: Float32, time: float) -> Float32:
+        with torch.inference_mode():
+            made = self.of_batch(torch.from_numpy(frames).to(self._device).permute(0, 3, 1, 2)[None], time)
+            if self.kind.job == "stereo":
+                made = functional.interpolate(made, frames.shape[1:3], mode="area")
+            return np.ascontiguousarray(made.flatten(0, 1).permute(1, 2, 0).cpu().numpy())
+
+
+def picture_network(name: str, device: Device = "cpu") -> PictureNetwork:
+    """Raises UsageError where the weights or the device are not there, InputError for damaged weights."""
+    return PictureNetwork(KINDS[name], KINDS[name].build(weights_for(name)), device)

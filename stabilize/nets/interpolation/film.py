@@ -1,0 +1,172 @@
+"""FILM, Frame Interpolation for Large Motion (Reda et al., ECCV 2022): the picture half-way between two.
+
+The same layers find features and flow at all coarse scales: large motion there is small motion at a finer one. The
+layers have the names of the published weights as they are converted for PyTorch; the size shows in their shapes.
+"""
+
+from __future__ import annotations
+
+from itertools import accumulate, pairwise, product
+
+import torch
+from torch import Tensor, nn
+from torch.nn import functional
+
+from stabilize.nets.blocks import CONTRAST, zeroed
+from stabilize.nets.sampling import warped
+from stabilize.nets.weights.state_dict import State, loaded
+
+PUBLISHED_WIDTH = 64
+SLOPE = 0.2
+MULTIPLE = 64  # px, of which both sides of a picture must be
+FLOW_WIDTH_MIN = 16  # channels
+FIRST_STEP = 0.5  # px for a difference of features of 1
+
+
+class Film(nn.Module):
+    """Two frames (b, 2, 3, h, w) from 0 to 1 -> the picture (b, 3, h, w) half-way."""
+
+    def __init__(self, width: int, shuffle: bool) -> None:
+        """`width`: channels at the whole size. One that is narrower than published has 5 scales instead of 7."""
+        super().__init__()
+        widths = [width << i for i in range(4 if width >= PUBLISHED_WIDTH else 3)]
+        self.scales = 2 * len(widths) - 1
+        self.extract = nn.ModuleDict({"extract_sublevels": _Features(widths)})
+        self.predict_flow = _Flow(widths)
+        self.fuse = _Fusion(widths, shuffle)
+
+    def forward(self, frames: Tensor) -> Tensor:
+        pictures = [torch.cat(frames.unbind(1)).contiguous(memory_format=torch.channels_last)]
+        while len(pictures) < self.scales:
+            pictures.append(functional.avg_pool2d(pictures[-1], 2))
+        features = self.extract["extract_sublevels"](pictures)
+        flows = self.predict_flow(features)
+        aligned = []
+        for scale in range(len(self.fuse.convs) + 1):
+            half = _swapped(flows[scale]) / 2  # a frame is read along the flow that leads to it
+            seen = warped(torch.cat([pictures[scale], features[scale]], dim=1), half, "border")
+            aligned.append(torch.cat([*seen.chunk(2), *half.chunk(2)], dim=1))
+        return self.fuse(aligned)
+
+
+class _Layer(nn.Module):
+    """A convolution that keeps the size; one of 2 x 2 pixels looks to the right and down."""
+
+    def __init__(self, inputs: int, outputs: int, kernel: int = 3, *, linear: bool = False) -> None:
+        super().__init__()
+        self.conv = nn.Conv2d(inputs, outputs, kernel, padding=(kernel - 1) // 2)
+        self.even, self.linear = kernel == 2, linear
+        nn.init.kaiming_normal_(zeroed(self.conv).get_parameter("weight"), SLOPE)
+
+    def forward(self, x: Tensor) -> Tensor:
+        x = self.conv(functional.pad(x, (0, 1, 0, 1)) if self.even else x)
+        return x if self.linear else functional.leaky_relu(x, SLOPE)
+
+
+class _Features(nn.Module):
+    """Of each scale: what one encoder finds at that size, in the pictures of this and of finer scales."""
+
+    def __init__(self, widths: list[int]) -> None:
+        super().__init__()
+        self.convs = nn.ModuleList(nn.Sequential(_Layer(a, b), _Layer(b, b)) for a, b in pairwise((3, *widths)))
+        edges = self.get_parameter("convs.0.0.conv.weight").data  # new filters see edges, not brightness
+        edges.sub_(edges.mean(dim=(2, 3), keepdim=True)).mul_(CONTRAST / 2)
+        if widths[0] < PUBLISHED_WIDTH:  # small examples are mostly rim at coarse scales, and black would be an edge
+            vars(self.get_submodule("convs.0.0.conv"))["padding_mode"] = "replicate"
+
+    def forward(self, pictures: list[Tensor]) -> list[Tensor]:
+        found: list[Tensor] = []
+        scales = []
+        for picture in pictures:
+            inputs = [picture, *(functional.avg_pool2d(x, 2) for x in found[: len(self.convs) - 1])]
+            found = [layers(x) for layers, x in zip(self.convs, inputs, strict=False)]
+            scales.append(torch.cat(found, dim=1))
+        return scales
+
+
+class _FlowChange(nn.Module):
+    def __init__(self, features: int, width: int) -> None:
+        super().__init__()
+        wide = (_Layer(inputs, width) for inputs in (2 * features, width, width))
+        last = zeroed(_Layer(width // 2, 2, 1, linear=True))
+        self._convs = nn.Sequential(*wide, _Layer(width, width // 2, 1), last)
+        self._begin_by_matching(features)
+
+    def _begin_by_matching(self, features: int) -> None:
+        """A new network moves towards the neighbouring pixel at which two features differ less.
+
+        From random weights alone it takes thousands of rounds to find that frames are to be compared.
+        """
+        compare, oppose, smooth, hand_on, last = (layer.get_parameter("conv.weight").data for layer in self._convs)
+        compare[:FLOW_WIDTH_MIN], oppose[:4], smooth[:4], hand_on[:4] = 0, 0, 0, 0
+        for way, (x, y) in enumerate(((1, 0), (-1, 0), (0, 1), (0, -1))):
+            for channel, (feature, sign) in enumerate(product((0, 1), (1, -1)), 4 * way):
+                compare[channel, feature, 1, 1], compare[channel, features + feature, 1 + y, 1 + x] = sign, -sign
+                oppose[way, channel], oppose[way ^ 1, channel] = -1 / 9, 1 / 9
+            smooth[way, way], hand_on[way, way] = 1 / 9, 1
+            last[0, way], last[1, way] = FIRST_STEP * x, FIRST_STEP * y
+
+    def forward(self, own: Tensor, other: Tensor) -> Tensor:
+        return self._convs(torch.cat([own, other], dim=1))
+
+
+class _Flow(nn.Module):
+    """Flow (2 b, 2, h, w), px, from each frame to the other, at all scales; the finest have layers of their own."""
+
+    def __init__(self, widths: list[int]) -> None:
+        super().__init__()
+        sizes = zip(accumulate(widths), widths, strict=True)
+        *fine, self._predictor = (_FlowChange(features, max(width // 2, FLOW_WIDTH_MIN)) for features, width in sizes)
+        self._predictors = nn.ModuleList(fine[::-1])
+
+    def forward(self, features: list[Tensor]) -> list[Tensor]:
+        changes = [self._predictor] * (len(features) - len(self._predictors) - 1) + list(self._predictors)
+        flows = [self._predictor(features[-1], _swapped(features[-1])).float()]
+        for change, own in zip(changes, features[-2::-1], strict=True):
+            flow = 2 * functional.interpolate(flows[-1], scale_factor=2, mode="bilinear")
+            flows.append(flow + change(own, warped(_swapped(own), flow, "border")))
+        return flows[::-1]
+
+
+class _Fusion(nn.Module):
+    """The decoder of a U-Net, over both aligned frames, their features and their flow."""
+
+    def __init__(self, widths: list[int], shuffle: bool) -> None:
+        super().__init__()
+        self.shuffle = shuffle
+        aligned = [2 * (3 + features + 2) for features in accumulate(widths)]
+        self.convs = nn.ModuleList()
+        for coarser, width, told in reversed(list(zip((*widths[1:], aligned[-1]), widths, aligned, strict=True))):
+            up = _Layer(coarser, 4 * width if shuffle else width, 2, linear=True)
+            self.convs.append(nn.Sequential(up, _Layer(told + width, width), _Layer(width, width)))
+        self.output_conv = zeroed(nn.Conv2d(widths[0], 3, 1))
+        self._begin_with_mean(widths[0])
+
+    def _begin_with_mean(self, width: int) -> None:
+        """Three channels of a new network hand on the mean of both aligned frames: flow is learnt from the start."""
+        first, second = (self.convs[-1].get_parameter(f"{i}.conv.weight").data for i in (1, 2))
+        first[:3], second[:3] = 0, 0
+        for colour in range(3):
+            first[colour, [colour, 3 + width + colour], 1, 1] = 0.5
+            second[colour, colour, 1, 1] = 1
+            self.output_conv.get_parameter("weight").data[colour, colour] = 1
+
+    def forward(self, aligned: list[Tensor]) -> Tensor:
+        x = aligned.pop()
+        for level in self.convs:
+            up, first, second = level.children()
+            x = functional.pixel_shuffle(up(x), 2) if self.shuffle else up(functional.interpolate(x, scale_factor=2))
+            x = second(first(torch.cat([aligned.pop(), x], dim=1)))
+        return self.output_conv(x)
+
+
+def _swapped(both: Tensor) -> Tensor:
+    """Of first and second frames (2 b, ...), each one's other."""
+    return torch.cat(both.chunk(2)[::-1])
+
+
+def film(state: State) -> Film:
+    """The network with the tensors of the published file, or those that `stabilize train between` saved."""
+    names = "extract.extract_sublevels.convs.0.0", "fuse.convs.0.0", "fuse.convs.0.1"
+    width, enlarged, fused = (len(state.get(f"{name}.conv.bias", ())) for name in names)
+    return loaded(Film(width or PUBLISHED_WIDTH, enlarged > fused), state)

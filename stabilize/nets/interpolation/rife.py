@@ -1,0 +1,128 @@
+"""RIFE (Huang et al., ECCV 2022), versions 4.6 and 4.25: the picture at any time between two.
+
+The layers have the names of the authors' program, and so of its published files. The version shows in their shapes.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+import torch
+from torch import Tensor, nn
+from torch.nn import functional
+
+from stabilize.errors import InputError
+from stabilize.nets.sampling import warped
+from stabilize.nets.weights.state_dict import State, loaded
+
+RESIDUALS = 8  # in each block
+HINTS = 8  # channels that blocks of 4.25 hand on beside flow and mask
+SLOPE = 0.2
+MULTIPLE = 128  # px, of which both sides of a picture must be
+
+
+class Rife(nn.Module):
+    """Flow from a time between two pictures to both, from coarse to fine, and a mask of which to show."""
+
+    def __init__(self, widths: Sequence[int], codes: int) -> None:
+        """`widths`: channels of the blocks, from coarse to fine; `codes`: features of a picture, none before 4.7."""
+        super().__init__()
+        self.blocks, hints, seen = len(widths), HINTS if codes else 0, 2 * (3 + codes) + 1
+        if codes:
+            self.encode = _Encoder(codes)
+        self.codes = codes
+        for i, width in enumerate(widths):
+            self.add_module(f"block{i}", _Block(seen + (5 + hints if i else 0), width, 13 if codes else 6))
+
+    def forward(self, first: Tensor, second: Tensor, time: float, scale: float = 1.0) -> Tensor:
+        """Pictures (b, 3, h, w), RGB from 0 to 1, whose sides are multiples of 128 / scale; `time` from 0 to 1.
+
+        With a `scale` below 1, motion is looked for in smaller pictures.
+        """
+        flow, mask = self.motion(first, second, time, scale)
+        share = torch.sigmoid(mask)
+        return _seen(first, flow, 0) * share + _seen(second, flow, 1) * (1 - share)
+
+    def motion(self, first: Tensor, second: Tensor, time: float, scale: float = 1.0) -> tuple[Tensor, Tensor]:
+        """Flow (b, 4, h, w) px from that time to both pictures, and the logit (b, 1, h, w) of the first one's share."""
+        pair = [torch.cat([one, self.encode(one)], dim=1) if self.codes else one for one in (first, second)]
+        when = torch.full_like(first[:, :1], time)
+        reductions = [2 ** (self.blocks - 1 - i) / scale for i in range(self.blocks)]
+        flow, mask, hints = self.get_submodule("block0")(torch.cat([*_by_kind(pair), when], dim=1), None, reductions[0])
+        for i in range(1, self.blocks):
+            seen = [_seen(one, flow, k) for k, one in enumerate(pair)]
+            told = torch.cat([*_by_kind(seen), when, mask, *([hints] if self.codes else [])], dim=1)
+            change, found, hints = self.get_submodule(f"block{i}")(told, flow, reductions[i])
+            flow, mask = flow + change, found if self.codes else mask + found
+        return flow, mask
+
+
+class _Block(nn.Module):
+    def __init__(self, inputs: int, width: int, outputs: int) -> None:
+        super().__init__()
+        self.conv0 = nn.Sequential(_halved(inputs, width // 2), _halved(width // 2, width))
+        self.convblock = nn.Sequential(*(_Residual(width) for _ in range(RESIDUALS)))
+        self.lastconv = nn.Sequential(nn.ConvTranspose2d(width, 4 * outputs, 4, 2, 1), nn.PixelShuffle(2))
+
+    def forward(self, x: Tensor, flow: Tensor | None, reduction: float) -> tuple[Tensor, Tensor, Tensor]:
+        """The change of the flow, the mask's logit and hints, found in pictures smaller by a factor."""
+        x = _resized(x, 1 / reduction)
+        if flow is not None:
+            x = torch.cat([x, _resized(flow, 1 / reduction) / reduction], dim=1)
+        y = _resized(self.lastconv(self.convblock(self.conv0(x))), reduction)
+        return y[:, :4] * reduction, y[:, 4:5], y[:, 5:]
+
+
+class _Residual(nn.Module):
+    def __init__(self, width: int) -> None:
+        super().__init__()
+        self.conv = nn.Conv2d(width, width, 3, padding=1)
+        self.beta = nn.Parameter(torch.ones(1, width, 1, 1))
+
+    def forward(self, x: Tensor) -> Tensor:
+        return functional.leaky_relu(self.conv(x) * self.beta + x, SLOPE)
+
+
+class _Encoder(nn.Module):
+    """Features (b, codes, h, w) of a picture."""
+
+    def __init__(self, codes: int) -> None:
+        super().__init__()
+        self.cnn0 = nn.Conv2d(3, 16, 3, 2, 1)
+        self.cnn1 = nn.Conv2d(16, 16, 3, 1, 1)
+        self.cnn2 = nn.Conv2d(16, 16, 3, 1, 1)
+        self.cnn3 = nn.ConvTranspose2d(16, codes, 4, 2, 1)
+
+    def forward(self, x: Tensor) -> Tensor:
+        for layer in (self.cnn0, self.cnn1, self.cnn2):
+            x = functional.leaky_relu(layer(x), SLOPE)
+        return self.cnn3(x)
+
+
+def rife(state: State) -> Rife:
+    """The network with the tensors of a published file. Raises InputError where they are those of something else."""
+    widths: list[int] = []
+    while (name := f"block{len(widths)}.conv0.1.0.bias") in state:
+        widths.append(len(state[name]))
+    if not widths:
+        raise InputError("the weights do not fit RIFE 4: there is no block0.conv0.1.0.bias")
+    codes = state.get("encode.cnn3.bias")
+    return loaded(Rife(widths, 0 if codes is None else len(codes)), state)
+
+
+def _seen(picture: Tensor, flow: Tensor, which: int) -> Tensor:
+    """The first or second picture (b, c, h, w) as it is at the time between, by the flow to it."""
+    return warped(picture, flow[:, 2 * which : 2 * which + 2], outside="border")
+
+
+def _by_kind(pair: Sequence[Tensor]) -> list[Tensor]:
+    """The colours of both pictures, then their features."""
+    return [one[:, :3] for one in pair] + [one[:, 3:] for one in pair]
+
+
+def _resized(x: Tensor, factor: float) -> Tensor:
+    return functional.interpolate(x, scale_factor=factor, mode="bilinear", align_corners=False)
+
+
+def _halved(inputs: int, outputs: int) -> nn.Module:
+    return nn.Sequential(nn.Conv2d(inputs, outputs, 3, 2, 1), nn.LeakyReLU(SLOPE))

@@ -1,0 +1,90 @@
+"""RRIN, Video Frame Interpolation via Residue Refinement (Li et al., ICASSP 2020): the picture at any time between two.
+
+The layers have the names of the authors' program, and so of its published file.
+"""
+
+from __future__ import annotations
+
+from itertools import pairwise
+
+import torch
+from torch import Tensor, nn
+from torch.nn import functional
+
+from stabilize.nets.sampling import flow_between, warped_narrowly
+from stabilize.nets.weights.state_dict import State, loaded
+
+WIDTH = 32  # channels at the whole size, twice as many at each smaller one
+MULTIPLE = 32  # px, of which both sides of a picture must be
+SLOPE = 0.1
+
+
+class Rrin(nn.Module):
+    """Flow, its refinement, which picture to believe, and what to change in the end."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.Flow_L, self.refine_flow = _UNet(5, 6, 4), _UNet(4, 10, 4)
+        self.Mask, self.final = _UNet(4, 16, 2), _UNet(4, 9, 3)
+
+    def forward(self, first: Tensor, second: Tensor, time: float) -> Tensor:
+        """Pictures (b, 3, h, w), RGB from 0 to 1, whose sides are multiples of 32; `time` from 0 to 1."""
+        mixed = self.mixed(first, second, time)
+        return (self.final(torch.cat([first, second, mixed], dim=1)) + mixed).clamp(0, 1)
+
+    def mixed(self, first: Tensor, second: Tensor, time: float) -> Tensor:
+        """The picture before its last refinement."""
+        flows = self.Flow_L(torch.cat([first, second], dim=1))
+        flow = torch.cat(flow_between(flows[:, :2], flows[:, 2:], time), dim=1)
+        flow = flow + self.refine_flow(torch.cat([flow, first, second], dim=1))
+        seen = [warped_narrowly(one, part) for one, part in zip((first, second), flow.split(2, dim=1), strict=True)]
+        belief = torch.sigmoid(self.Mask(torch.cat([flow, first, second, *seen], dim=1)))
+        share = (1 - time) * belief[:, :1], time * belief[:, 1:]
+        return (share[0] * seen[0] + share[1] * seen[1]) / (share[0] + share[1] + 1e-8)
+
+
+class _UNet(nn.Module):
+    def __init__(self, depth: int, inputs: int, outputs: int) -> None:
+        super().__init__()
+        widths = [WIDTH << i for i in range(depth)]
+        self.down_path = nn.ModuleList(_Block(a, b) for a, b in pairwise((inputs, *widths)))
+        self.midconv = nn.Conv2d(widths[-1], widths[-1], 3, padding=1)
+        self.up_path = nn.ModuleList(_Up(a, b) for a, b in pairwise(reversed(widths)))
+        self.last = nn.Conv2d(WIDTH, outputs, 3, padding=1)
+
+    def forward(self, x: Tensor) -> Tensor:
+        levels: list[Tensor] = []
+        for block in self.down_path:
+            x = block(functional.avg_pool2d(x, 2) if levels else x)
+            levels.append(x)
+        x = functional.leaky_relu(self.midconv(levels.pop()), SLOPE)
+        for up in self.up_path:
+            x = up(x, levels.pop())
+        return self.last(x)
+
+
+class _Block(nn.Module):
+    def __init__(self, inputs: int, outputs: int) -> None:
+        super().__init__()
+        sizes = ((inputs, outputs), (outputs, outputs))
+        layers = [layer for a, b in sizes for layer in (nn.Conv2d(a, b, 3, padding=1), nn.LeakyReLU(SLOPE))]
+        self.block = nn.Sequential(*layers)
+
+    def forward(self, x: Tensor) -> Tensor:
+        return self.block(x)
+
+
+class _Up(nn.Module):
+    def __init__(self, inputs: int, outputs: int) -> None:
+        super().__init__()
+        larger = nn.Upsample(scale_factor=2, mode="bilinear", align_corners=False)
+        self.up = nn.Sequential(larger, nn.Conv2d(inputs, outputs, 3, padding=1))
+        self.conv_block = _Block(inputs, outputs)
+
+    def forward(self, x: Tensor, skipped: Tensor) -> Tensor:
+        return self.conv_block(torch.cat([self.up(x), skipped], dim=1))
+
+
+def rrin(state: State) -> Rrin:
+    """The network with the tensors of its published file."""
+    return loaded(Rrin(), state)

@@ -1,0 +1,81 @@
+"""Super SloMo (Jiang et al., CVPR 2018): the picture at any time between two.
+
+The layers have the names of Paliwal's program, and so of its published file, which holds two such networks.
+"""
+
+from __future__ import annotations
+
+import torch
+from torch import Tensor, nn
+from torch.nn import functional
+
+from stabilize.nets.sampling import flow_between, warped_narrowly
+from stabilize.nets.weights.state_dict import State, loaded
+
+MEAN = (0.429, 0.431, 0.397)  # of the colours, RGB
+WIDTHS = (32, 64, 128, 256, 512, 512)  # channels at each size, from the whole to 1 / 32
+MULTIPLE = 32  # px, of which both sides of a picture must be
+SLOPE = 0.1
+
+
+class SuperSloMo(nn.Module):
+    """Flow there and back once, then what to change in it for a time, and which picture to believe."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.flow, self.change = _UNet(6, 4), _UNet(20, 5)
+
+    def forward(self, first: Tensor, second: Tensor, time: float) -> Tensor:
+        """Pictures (b, 3, h, w), RGB from 0 to 1, whose sides are multiples of 32; `time` from 0 to 1."""
+        mean = first.new_tensor(MEAN)[:, None, None]
+        first, second = first - mean, second - mean
+        flows = self.flow(torch.cat([first, second], dim=1))
+        to_first, to_second = flow_between(flows[:, :2], flows[:, 2:], time)
+        seen = warped_narrowly(second, to_second), warped_narrowly(first, to_first)
+        told = torch.cat([first, second, flows, to_second, to_first, *seen], dim=1)
+        by_first, by_second, belief = self.change(told).split([2, 2, 1], dim=1)
+        share = (1 - time) * torch.sigmoid(belief), time * torch.sigmoid(-belief)
+        seen = warped_narrowly(first, to_first + by_first), warped_narrowly(second, to_second + by_second)
+        return (share[0] * seen[0] + share[1] * seen[1]) / (share[0] + share[1]) + mean
+
+
+class _UNet(nn.Module):
+    def __init__(self, inputs: int, outputs: int) -> None:
+        super().__init__()
+        self.conv1, self.conv2 = nn.Conv2d(inputs, 32, 7, padding=3), nn.Conv2d(32, 32, 7, padding=3)
+        for i in range(1, len(WIDTHS)):
+            self.add_module(f"down{i}", _Pair(WIDTHS[i - 1], WIDTHS[i], WIDTHS[i], 5 if i == 1 else 3))
+            width = WIDTHS[-1 - i]
+            self.add_module(f"up{i}", _Pair(WIDTHS[-i], width, 2 * width, 3))
+        self.conv3 = nn.Conv2d(32, outputs, 3, padding=1)
+
+    def forward(self, x: Tensor) -> Tensor:
+        x = _leaky(self.conv2(_leaky(self.conv1(x))))
+        skipped = []
+        for i in range(1, len(WIDTHS)):
+            skipped.append(x)
+            x = self.get_submodule(f"down{i}")(functional.avg_pool2d(x, 2))
+        for i in range(1, len(WIDTHS)):
+            larger = functional.interpolate(x, scale_factor=2, mode="bilinear")
+            x = self.get_submodule(f"up{i}")(larger, skipped.pop())
+        return _leaky(self.conv3(x))
+
+
+class _Pair(nn.Module):
+    def __init__(self, inputs: int, outputs: int, between: int, kernel: int) -> None:
+        super().__init__()
+        self.conv1 = nn.Conv2d(inputs, outputs, kernel, padding=kernel // 2)
+        self.conv2 = nn.Conv2d(between, outputs, kernel, padding=kernel // 2)
+
+    def forward(self, x: Tensor, *skipped: Tensor) -> Tensor:
+        return _leaky(self.conv2(torch.cat([_leaky(self.conv1(x)), *skipped], dim=1)))
+
+
+def superslomo(flow: State, change: State) -> SuperSloMo:
+    """The network with the tensors of both parts of the published file."""
+    parts = {"flow": flow, "change": change}
+    return loaded(SuperSloMo(), {f"{part}.{name}": t for part, state in parts.items() for name, t in state.items()})
+
+
+def _leaky(x: Tensor) -> Tensor:
+    return functional.leaky_relu(x, SLOPE)

@@ -1,0 +1,80 @@
+"""Networks as `stabilize export` writes them, run by ONNX Runtime. PyTorch is not needed.
+
+A file takes `frames` (1, n, c, h, w) from 0 to 1, whose sides are multiples of its note `multiple`. It gives `picture`,
+or `flow` (2, 2, h, w), px: from the first of two frames to the second, and back.
+"""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import numpy as np
+
+from localfiles import read_bytes
+from stabilize.core import Float32, UInt8
+from stabilize.errors import InputError, file_errors
+from stabilize.nets.devices import require_package
+from stabilize.nets.weights import MAX_BYTES
+from stabilize.runtime.parallel import usable_cores
+
+SIDE_MIN_PX = 128  # smaller pictures are enlarged by repeating their edge: the coarsest level needs some
+MULTIPLE_MAX = 256
+FATAL_ONLY = 4  # of what ONNX Runtime prints itself
+
+
+def padded_side(side_px: int, multiple: int) -> int:
+    """The next that a network takes."""
+    return -(-max(side_px, SIDE_MIN_PX) // multiple) * multiple
+
+
+class Exported:
+    """A network on the CPU. Raises InputError, with its `name`, if it cannot be loaded or run."""
+
+    def __init__(self, model: bytes, name: object) -> None:
+        require_package("onnxruntime", str(name), "onnx")
+        import onnxruntime
+
+        options = onnxruntime.SessionOptions()
+        options.log_severity_level, options.intra_op_num_threads = FATAL_ONLY, usable_cores()
+        options.add_session_config_entry("session.intra_op.allow_spinning", "0")  # our other threads have work
+        try:
+            self._session = onnxruntime.InferenceSession(model, options, providers=["CPUExecutionProvider"])
+        except Exception as error:  # its errors have no base of their own
+            raise InputError(f"{name}: is no ONNX model that can be run ({_brief(error)})") from error
+        multiple = self._session.get_modelmeta().custom_metadata_map.get("multiple")
+        if multiple not in map(str, range(1, MULTIPLE_MAX + 1)):
+            raise InputError(f"{name}: was not written by `stabilize export`: what it takes and gives is not known")
+        self.name, self.multiple, self.output = name, int(multiple), self._session.get_outputs()[0].name
+
+    def __call__(self, frames: Float32) -> Float32:
+        """What it gives for frames (1, n, c, h, w)."""
+        try:
+            return self._session.run(None, {"frames": frames})[0]
+        except Exception as error:
+            raise InputError(f"{self.name}: fails on frames of {frames.shape} ({_brief(error)})") from error
+
+
+def _brief(error: Exception) -> str:
+    return " ".join(str(error).rpartition(" : ")[2].split())[:200]
+
+
+class ExportedFlow:
+    """Like `FlowEstimator`, from a file. Raises InputError, and UsageError without ONNX Runtime."""
+
+    def __init__(self, file: Path) -> None:
+        with file_errors():
+            self._network = Exported(read_bytes(file, MAX_BYTES, "network"), file)
+        if self._network.output != "flow":
+            raise InputError(f"{file}: is no network of optical flow: `stabilize export pwc-small` writes one")
+
+    def __call__(self, first: UInt8, second: UInt8) -> tuple[Float32, Float32]:
+        """(h, w, 2) displacements, px, there and back, of gray (h, w) or RGB (h, w, 3) pictures."""
+        height, width = first.shape[:2]
+        rims = [(0, padded_side(side, self._network.multiple) - side) for side in (height, width)]
+        planes = np.stack([np.atleast_3d(first), np.atleast_3d(second)]).transpose(0, 3, 1, 2)
+        planes = np.pad(planes, [(0, 0), (0, 0), *rims], mode="edge")
+        flows = self._network(np.divide(np.broadcast_to(planes, (1, 2, 3, *planes.shape[2:])), 255, dtype=np.float32))
+        if flows.shape != (2, 2, *planes.shape[2:]) or not np.isfinite(flows).all():
+            raise InputError(f"{self._network.name}: gives no finite flow of the pictures' size: export it again")
+        there, back = (np.stack(list(flow[:, :height, :width]), axis=-1) for flow in flows)
+        return there, back

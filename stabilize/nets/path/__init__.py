@@ -1,0 +1,1 @@
+"""Networks that predict a stabilised camera path or warp fields."""

@@ -1,0 +1,188 @@
+"""DUT (Xu et al., IEEE TIP 2022): the networks of a stabiliser that learned from unstable videos alone.
+
+`Keypoints` finds points, `Propagation` spreads their motion over a mesh, `Smoother` says how each vertex of the mesh is
+smoothed over time. The layers have the names of the authors' program, and so of its published files.
+"""
+
+from __future__ import annotations
+
+import torch
+from torch import Tensor, nn
+from torch.nn import functional
+
+from stabilize.nets.weights.state_dict import State, loaded
+
+SCALES = range(3, 22, 2)  # px that a layer sees
+WIDTH = 16
+WINDOW_PX = 15  # in which keypoints of all scales compete
+COMPETITION, CHOICE = 3.0, 100.0  # how sharply between places, and between the scales of one
+BORDER_PX = 8  # without keypoints
+POINTS = 512
+BLUR_PX, BLUR_SIGMA = 15, 0.5
+CELL_PX = 16  # of the mesh
+RESIDUAL_UNIT_PX = 20.0  # of motion inside the network
+MEDIAN = 5  # vertices along each side of the window that a median is of
+TAPS = (-3, -2, -1, 1, 2, 3)  # frames that a vertex is smoothed with
+STEADINESS = 100.0  # weight of the taps, against the path as it was
+ITERATIONS = 50
+SEEN_FRAMES = 6  # before and after a frame, by which its weights are found
+PART_FRAMES = 256  # of a path, whose weights are found at a time
+SLOPE = 0.1
+
+
+class Keypoints(nn.Module):
+    """RF-Net's detector: which places of a gray picture are found again, at any scale."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        for i, scale in enumerate(SCALES, 1):
+            self.add_module(f"conv{i}", nn.Conv2d(WIDTH if i > 1 else 1, WIDTH, 3, padding=1))
+            self.add_module(f"insnorm{i}", nn.InstanceNorm2d(WIDTH, affine=True))
+            self.add_module(f"conv_s{scale}", nn.Conv2d(WIDTH, 1, 1))
+            self.add_module(f"insnorm_s{scale}", nn.InstanceNorm2d(1, affine=True))
+            self.add_module(f"conv_o{scale}", nn.Conv2d(WIDTH, 2, 1))  # of the orientation, which nothing here needs
+
+    def forward(self, gray: Tensor) -> Tensor:
+        """Pictures (b, 1, h, w) from 0 to 1 -> scores of the same shape."""
+        share = self.shares(gray)
+        return (share * (CHOICE * share).softmax(dim=1)).sum(dim=1, keepdim=True)
+
+    def shares(self, gray: Tensor) -> Tensor:
+        """(b, scales, h, w) of each place and scale, among those within a window."""
+        x, scores = gray, []
+        for i, scale in enumerate(SCALES, 1):
+            y = functional.leaky_relu(self.get_submodule(f"insnorm{i}")(self.get_submodule(f"conv{i}")(x)))
+            scores.append(self.get_submodule(f"insnorm_s{scale}")(self.get_submodule(f"conv_s{scale}")(y)))
+            x = x + y if i > 1 else y
+        score = torch.cat(scores, dim=1)
+        best = functional.max_pool2d(score.amax(dim=1, keepdim=True), WINDOW_PX, 1, WINDOW_PX // 2)
+        power = torch.exp(COMPETITION * (score - best))
+        ones = power.new_ones(1, len(SCALES), WINDOW_PX, WINDOW_PX)
+        return power / (functional.conv2d(power, ones, padding=WINDOW_PX // 2) + 1e-8)
+
+
+def strongest(score: Tensor) -> Tensor:
+    """(b, 1, h, w) scores of the best places alone, each spread a little around itself."""
+    inner = functional.pad(score[..., BORDER_PX:-BORDER_PX, BORDER_PX:-BORDER_PX], (BORDER_PX,) * 4)
+    peaks = inner * (inner >= functional.max_pool2d(inner, 5, 1, 2))
+    least = peaks.flatten(1).topk(POINTS).values[:, -1]
+    peaks = peaks * (peaks >= least[:, None, None, None])
+    across = torch.exp(-(torch.arange(BLUR_PX, device=score.device) - BLUR_PX // 2).square() / (2 * BLUR_SIGMA**2))
+    kernel = across[:, None] * across
+    return functional.conv2d(peaks, kernel[None, None], padding=BLUR_PX // 2).clamp(0, 1)
+
+
+class Propagation(nn.Module):
+    """The motion of a mesh from that of keypoints."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.embedding, self.embedding_motion = (nn.Sequential(nn.Conv1d(2, 64, 1), nn.ReLU()) for _ in range(2))
+        self.conv1, self.conv2, self.conv3 = nn.Conv1d(64, 64, 1), nn.Conv1d(64, 32, 1), nn.Conv1d(32, 1, 1)
+        self.m_conv1, self.m_conv2, self.m_conv3 = nn.Conv1d(64, 128, 1), nn.Conv1d(128, 128, 1), nn.Conv1d(128, 64, 1)
+        self.fuse_conv1, self.fuse_conv2 = nn.Conv1d(96, 64, 1), nn.Conv1d(64, 64, 1)
+        self.decoder = nn.Linear(64, 2, bias=False)
+
+    def forward(self, distance: Tensor, residual: Tensor) -> Tensor:
+        """(v, 2) motion beyond the common one, for v vertices and k keypoints.
+
+        `distance` (v, 2, k) from each vertex to each keypoint, in widths of the picture; `residual` (1, 2, k) what the
+        common motion says of these less what they did, in RESIDUAL_UNIT_PX, as is the answer.
+        """
+        near = _through(self.embedding(distance), self.conv1, self.conv2)
+        moved = _through(self.embedding_motion(residual), self.m_conv1, self.m_conv2, self.m_conv3)
+        known = torch.cat([moved.expand(len(near), -1, -1), near], dim=1)
+        share = self.conv3(near).softmax(dim=2)
+        return self.decoder((_through(known, self.fuse_conv1, self.fuse_conv2) * share).sum(dim=2))
+
+
+def mesh(height: int, width: int) -> Tensor:
+    """(rows, cols, 2) px of the vertices of a picture's mesh, x and y."""
+    y, x = torch.meshgrid(torch.arange(0.0, height, CELL_PX), torch.arange(0.0, width, CELL_PX), indexing="ij")
+    return torch.stack([x, y], dim=-1)
+
+
+def mesh_motion(network: Propagation, points: Tensor, flow: Tensor, H: Tensor, size: tuple[int, int]) -> Tensor:
+    """(2, rows, cols) px by which the vertices of a picture of (height, width) move.
+
+    `points` (k, 2) are its keypoints and `flow` (k, 2) their motion, px; the homography H (3, 3) is the common one.
+    """
+    vertices = mesh(*size).to(points)
+    flat = vertices.reshape(-1, 2)
+    distance = (points + flow)[None] - flat[:, None]
+    residual = (_moved(points, H) - points - flow) / RESIDUAL_UNIT_PX
+    away = network(distance.mT / size[1], residual.T[None]) * RESIDUAL_UNIT_PX
+    motion = (_moved(flat, H) - flat - away).T.reshape(1, 2, *vertices.shape[:2])
+    around = functional.pad(motion, (MEDIAN // 2,) * 4, mode="reflect")
+    return around.unfold(2, MEDIAN, 1).unfold(3, MEDIAN, 1).flatten(4).median(dim=4).values[0]
+
+
+class Smoother(nn.Module):
+    """How much each vertex of a mesh follows its own path some frames before and after."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.embedding = nn.Sequential(nn.Linear(2, 64), nn.ReLU())
+        self.conv1, self.conv3, self.conv2 = (nn.Conv3d(64, 64, (5, 3, 3), padding=(2, 1, 1)) for _ in range(3))
+        self.decoder, self.scale = nn.Linear(64, 2 * len(TAPS)), nn.Linear(64, 1)
+
+    def forward(self, path: Tensor) -> Tensor:
+        """Paths (2, t, h, w) from 0 to 1 of a mesh's vertices, x and y -> weights (2, taps, t, h, w)."""
+        x = self.embedding(path.movedim(0, -1)).movedim(-1, 0)[None]
+        for layer in (self.conv1, self.conv3, self.conv2):
+            x = functional.relu(layer(x))
+        x = x[0].movedim(0, -1)
+        return (torch.sigmoid(self.decoder(x)) * self.scale(x)).movedim(-1, 0).unflatten(0, (2, len(TAPS)))
+
+    def smoothed(self, path_px: Tensor, iterations: int = ITERATIONS, every: int = 1) -> Tensor:
+        """Steady paths (2, t, h', w') of each n-th vertex either way, from those (2, t, h, w) of all.
+
+        Each place is drawn to itself and to those of the same vertex before and after.
+        """
+        least = path_px.min()
+        reach = (path_px - least).max() + 1e-5
+        path, count = (path_px - least) / reach, path_px.shape[1]
+        kept = slice(None, None, every)
+        parts = []
+        for start in range(0, count, PART_FRAMES):
+            first, stop = max(0, start - SEEN_FRAMES), min(count, start + PART_FRAMES)
+            weight = self(path[:, first : stop + SEEN_FRAMES])
+            parts.append(weight[:, :, start - first : stop - first, kept, kept])
+        weight, path = STEADINESS * torch.cat(parts, dim=2), path[..., kept, kept]
+        steady = path
+        for _ in range(iterations):
+            total, share = path.clone(), torch.ones_like(path)
+            for i, tap in enumerate(TAPS):
+                here = slice(max(0, -tap), count - max(0, tap))
+                there = slice(here.start + tap, here.stop + tap)
+                total[:, here] += weight[:, i, here] * steady[:, there]
+                share[:, here] += weight[:, i, here].abs()
+            steady = total / share
+        return steady * reach + least
+
+
+def keypoints(state: State) -> Keypoints:
+    """The detector with the tensors of its published file."""
+    return loaded(Keypoints(), {name.removeprefix("det."): tensor for name, tensor in state.items()})
+
+
+def propagation(state: State) -> Propagation:
+    """The network with the tensors of its published file."""
+    return loaded(Propagation(), state)
+
+
+def smoother(state: State) -> Smoother:
+    """The network with the tensors of its published file."""
+    return loaded(Smoother(), state)
+
+
+def _moved(points: Tensor, H: Tensor) -> Tensor:
+    """Points (k, 2) through a homography."""
+    x = torch.cat([points, torch.ones_like(points[:, :1])], dim=1) @ H.T
+    return x[:, :2] / x[:, 2:]
+
+
+def _through(x: Tensor, *layers: nn.Module) -> Tensor:
+    for layer in layers:
+        x = functional.leaky_relu(layer(x), SLOPE)
+    return x

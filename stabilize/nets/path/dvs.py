@@ -1,0 +1,123 @@
+"""DVS, Deep Online Fused Video Stabilization (Shi et al., WACV 2022): how a virtual camera turns, by the turns of the
+real one and by optical flow.
+
+The layers have the names of the authors' program, and so of their published file.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+import numpy as np
+import torch
+from torch import Tensor, nn
+from torch.nn import functional
+
+from stabilize.core import Float
+from stabilize.nets.weights.state_dict import State, loaded
+
+TURNS = 23  # quaternions at each step: 21 of the real camera, 2 of the virtual one
+CODE = 64  # numbers that stand for the flow
+MEMORY = 512
+CHANNELS = (8, 16, 32, 64, 128)
+LENGTH_MIN = 1e-6  # of an output that is a rotation
+Memory = tuple[tuple[Tensor, Tensor], ...]  # (h, c) of each layer
+
+
+class _Cell(nn.Module):
+    def __init__(self, inputs: int, memory: int) -> None:
+        super().__init__()
+        self.LSTM = nn.LSTMCell(inputs, memory)
+
+    def forward(self, value: Tensor, memory: tuple[Tensor, Tensor] | None) -> tuple[Tensor, Tensor]:
+        return self.LSTM(value, memory)
+
+
+class _Linear(nn.Module):
+    def __init__(self, inputs: int, outputs: int) -> None:
+        super().__init__()
+        self.fc = nn.Linear(inputs, outputs)
+
+    def forward(self, value: Tensor) -> Tensor:
+        return self.fc(value)
+
+
+class TurnNet(nn.Module):
+    """The next turn of the virtual camera, as a unit quaternion (x, y, z, w)."""
+
+    def __init__(self, inputs: int = 4 * TURNS + CODE, memory: int = MEMORY) -> None:
+        super().__init__()
+        self.inputs = inputs
+        self.rnns = nn.ModuleList([_Cell(inputs, memory), _Cell(memory, memory)])
+        self.fcs = nn.ModuleList([_Linear(memory, memory // 2), _Linear(memory // 2, 4)])
+
+    def forward(self, turns: Tensor, memory: Memory | None) -> tuple[Tensor, Memory]:
+        """From (batch, inputs) numbers and the memory of the step before, None at the first."""
+        state, value = [], turns
+        for i, layer in enumerate(self.rnns):
+            state.append(layer(value, None if memory is None else memory[i]))
+            value = state[-1][0]
+        value = self.fcs[1](functional.relu(self.fcs[0](value))).float()
+        length = value.norm(dim=1, keepdim=True)
+        none = value.new_tensor([0.0, 0.0, 0.0, 1.0])
+        return torch.where(length > LENGTH_MIN, value / length.clamp(min=LENGTH_MIN), none), tuple(state)
+
+
+def _net_for(state: State) -> TurnNet:
+    """A network of the size of these weights; of the published size, where they are those of something else."""
+    first = state.get("rnns.0.LSTM.weight_ih")
+    return TurnNet() if first is None or first.ndim != 2 else TurnNet(first.shape[1], first.shape[0] // 4)
+
+
+class _Convolution(nn.Module):
+    def __init__(self, inputs: int, outputs: int) -> None:
+        super().__init__()
+        self.double_conv = nn.Sequential(nn.Conv2d(inputs, outputs, 3, padding=1), nn.ReLU())
+
+    def forward(self, value: Tensor) -> Tensor:
+        return self.double_conv(value)
+
+
+class _Down(nn.Module):
+    def __init__(self, inputs: int, outputs: int) -> None:
+        super().__init__()
+        self.maxpool_conv = nn.Sequential(nn.MaxPool2d(4), _Convolution(inputs, outputs))
+
+    def forward(self, value: Tensor) -> Tensor:
+        return self.maxpool_conv(value)
+
+
+class FlowCode(nn.Module):
+    """Numbers (batch, 64) that stand for flow there and back (batch, 4, 270, 480), px over the picture's size."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.inc = _Convolution(4, CHANNELS[0])
+        for level in range(1, len(CHANNELS)):
+            self.add_module(f"down{level}", _Down(CHANNELS[level - 1], CHANNELS[level]))
+        self.fc = _Linear(CHANNELS[-1], CODE)
+
+    def forward(self, flow: Tensor) -> Tensor:
+        value = self.inc(flow)
+        for level in range(1, len(CHANNELS)):
+            value = self.get_submodule(f"down{level}")(value)
+        return functional.relu(self.fc(value.flatten(1)))
+
+
+class Dvs:
+    """Both networks, and what they remember from step to step."""
+
+    def __init__(self, turns: State, flow: State | None) -> None:
+        """`flow` is None for weights that were trained without flow. Raises InputError for other weights."""
+        self._turns = loaded(_net_for(turns), turns)
+        self._code = None if flow is None else loaded(FlowCode(), flow)
+        self._memory: Memory | None = None
+
+    def __call__(self, turns: Float, flow: Callable[[], Float]) -> Float:
+        """The next turn (4,), from the turns before and around (92,), and flow there and back (4, 270, 480)."""
+        with torch.inference_mode():
+            value = torch.tensor(turns, dtype=torch.float32)[None]
+            if self._code is not None:
+                value = torch.cat([value, self._code(torch.tensor(flow(), dtype=torch.float32)[None])], dim=1)
+            turn, self._memory = self._turns(value, self._memory)
+            return np.asarray(turn[0].double().numpy())

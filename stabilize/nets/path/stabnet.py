@@ -1,0 +1,141 @@
+"""StabNet (Wang et al., IEEE TIP 2019): how a mesh over each frame is to be warped, from steady frames before it.
+
+The layers have the names of DUT's authors' copy of the network, and so of its published file.
+"""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Iterable, Iterator
+from itertools import pairwise, product
+
+import torch
+from torch import Tensor, nn
+from torch.nn import functional
+
+from stabilize.nets.homography import homography_between
+from stabilize.nets.weights.state_dict import State, loaded
+
+SIZE = 288, 512  # of the frames, height and width
+HISTORY = (1, 2, 4, 8, 16, 32)  # frames before the present one that the network sees
+VERTICES = 5  # of the mesh, along each side
+REACH = 1 / 0.8  # of a vertex from the centre, in halves of the frame
+BLOCKS = ((256, 3), (512, 4), (1024, 6), (2048, 3))  # outputs and count of units
+REGRESSOR = (2048, 2048, 1024, 512, 2 * VERTICES**2)
+REGULAR = 1e-4  # added to the equations of a cell's homography, as published
+
+
+class StabNet(nn.Module):
+    """ResNet-50 (second version) and a regressor."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.resnet50 = _Features(2 * len(HISTORY) + 1)
+        layers = [layer for a, b in pairwise(REGRESSOR) for layer in (nn.Linear(a, b), nn.ReLU())]
+        self.regressor = nn.Sequential(*layers[:-1])
+
+    def forward(self, x: Tensor) -> Tensor:
+        """(b, 5, 5, 2) places, -1 to 1 over the frame, that the output shows at the vertices of an even mesh.
+
+        Frames (b, 13, 288, 512): where the steady ones before are black, these themselves, and the present one, gray
+        from -.5 to .5.
+        """
+        moved = self.regressor(self.resnet50(x).mean(dim=(2, 3))).view(-1, VERTICES, VERTICES, 2)
+        return (even_mesh(moved) + moved).clamp(-REACH, REACH)
+
+    def follow(self, frames: Iterable[Tensor]) -> Iterator[Tensor]:
+        """The vertices (5, 5, 2) of each frame (288, 512), gray from -.5 to .5; what they show is seen later on."""
+        past: deque[tuple[Tensor, Tensor]] = deque(maxlen=max(HISTORY))
+        for frame in frames:
+            past.extend([(torch.zeros_like(frame), frame)] * (0 if past else max(HISTORY)))
+            black, steady = zip(*(past[-before] for before in HISTORY), strict=True)
+            vertices = self(torch.stack([*black, *steady, frame])[None])
+            picture, outside = shown(frame[None], *places(vertices))
+            past.append((outside[0], picture[0] - outside[0]))
+            yield vertices[0]
+
+
+class _Features(nn.Module):
+    """(b, inputs, h, w) -> (b, 2048, h / 32, w / 32)."""
+
+    def __init__(self, inputs: int) -> None:
+        super().__init__()
+        self.add_module("resnet_v2_50_conv1_Conv2D", nn.Conv2d(inputs, 64, 7, 2, 3))
+        width = 64
+        for block, (outputs, units) in enumerate(BLOCKS, 1):
+            for unit in range(1, units + 1):
+                name, inner = _unit_name(block, unit), outputs // 4
+                self.add_module(f"{name}_preact_FusedBatchNorm", nn.BatchNorm2d(width))
+                if unit == 1:
+                    self.add_module(f"{name}_shortcut_Conv2D", nn.Conv2d(width, outputs, 1))
+                stride = 2 if unit == units and block < len(BLOCKS) else 1
+                self.add_module(f"{name}_conv1_Conv2D", nn.Conv2d(width, inner, 1, bias=False))
+                self.add_module(f"{name}_conv1_BatchNorm_FusedBatchNorm", nn.BatchNorm2d(inner))
+                self.add_module(f"{name}_conv2_Conv2D", nn.Conv2d(inner, inner, 3, stride, 1, bias=False))
+                self.add_module(f"{name}_conv2_BatchNorm_FusedBatchNorm", nn.BatchNorm2d(inner))
+                self.add_module(f"{name}_conv3_Conv2D", nn.Conv2d(inner, outputs, 1))
+                width = outputs
+        self.add_module("resnet_v2_50_postnorm_FusedBatchNorm", nn.BatchNorm2d(width))
+
+    def forward(self, x: Tensor) -> Tensor:
+        x = self.get_submodule("resnet_v2_50_conv1_Conv2D")(x)
+        x = functional.max_pool2d(functional.pad(x, (0, 1, 0, 1), value=-torch.inf), 3, 2)
+        for block, (_, units) in enumerate(BLOCKS, 1):
+            for unit in range(1, units + 1):
+                x = self._unit(x, _unit_name(block, unit))
+        return functional.relu(self.get_submodule("resnet_v2_50_postnorm_FusedBatchNorm")(x))
+
+    def _unit(self, x: Tensor, name: str) -> Tensor:
+        layers = dict(self.named_children())
+        before = functional.relu(layers[f"{name}_preact_FusedBatchNorm"](x))
+        y = before
+        for i in (1, 2):
+            y = layers[f"{name}_conv{i}_Conv2D"](y)
+            y = functional.relu(layers[f"{name}_conv{i}_BatchNorm_FusedBatchNorm"](y))
+        shortcut = layers.get(f"{name}_shortcut_Conv2D")
+        every = x.shape[-1] // y.shape[-1]
+        return layers[f"{name}_conv3_Conv2D"](y) + (x[..., ::every, ::every] if shortcut is None else shortcut(before))
+
+
+def stabnet(state: State) -> StabNet:
+    """The network with the tensors of its published file."""
+    return loaded(StabNet(), state)
+
+
+def even_mesh(like: Tensor) -> Tensor:
+    """(5, 5, 2) x and y of the vertices of an even mesh, -1 to 1."""
+    along = torch.linspace(-1, 1, VERTICES, dtype=like.dtype, device=like.device)
+    return torch.stack(torch.meshgrid(along, along, indexing="xy"), dim=-1)
+
+
+def places(vertices: Tensor) -> tuple[Tensor, Tensor]:
+    """x and y (b, 288, 512), -1 to 1, that the output shows at each pixel: by a homography in each cell of the mesh."""
+    x, y = (torch.linspace(-1, 1, side, dtype=vertices.dtype, device=vertices.device) for side in SIZE[::-1])
+    pixels = torch.stack([*torch.meshgrid(x, y, indexing="xy"), torch.ones(SIZE).to(vertices)])
+    regular, found = even_mesh(vertices), vertices.new_empty(len(vertices), 2, *SIZE)
+    rows, cols = (side // (VERTICES - 1) for side in SIZE)
+    for i, j in product(range(VERTICES - 1), repeat=2):
+        corners = ((i, j), (i, j + 1), (i + 1, j), (i + 1, j + 1))
+        points, moved = (torch.stack([mesh[..., a, b, :] for a, b in corners], dim=-2) for mesh in (regular, vertices))
+        cell = slice(i * rows, (i + 1) * rows), slice(j * cols, (j + 1) * cols)
+        there = torch.einsum("bij,jhw->bihw", homography_between(points, moved, REGULAR), pixels[:, *cell])
+        found[:, :, *cell] = there[:, :2] / there[:, 2:]
+    return found[:, 0], found[:, 1]
+
+
+def shown(frames: Tensor, x: Tensor, y: Tensor) -> tuple[Tensor, Tensor]:
+    """The output of frames (b, 288, 512), and 1 where it lies beyond them. A place is a little off, as published."""
+    height, width = SIZE
+    at_x, at_y = (x + 1) * width / 2, (y + 1) * height / 2
+    left, top = at_x.floor(), at_y.floor()
+    ends_x = [(left + k).clamp(0, width - 1) for k in (0, 1)]
+    ends_y = [(top + k).clamp(0, height - 1) for k in (0, 1)]
+    total = torch.zeros_like(frames)
+    for i, j in product((0, 1), repeat=2):
+        values = frames.flatten(1).gather(1, (ends_y[j] * width + ends_x[i]).long().flatten(1)).view_as(frames)
+        total += values * (at_x - ends_x[1 - i]) * (at_y - ends_y[1 - j]) * (1 if i == j else -1)
+    return total, ((x.abs() > 1) | (y.abs() > 1)).to(frames)
+
+
+def _unit_name(block: int, unit: int) -> str:
+    return f"resnet_v2_50_block{block}_unit_{unit}_bottleneck_v2"

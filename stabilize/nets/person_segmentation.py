@@ -1,0 +1,64 @@
+"""Where a picture shows people: MediaPipe's selfie segmentation, run by OpenCV. It needs no PyTorch.
+
+It is used wherever its weights are here. It takes other things in front for people too, an animal or a cup.
+"""
+
+from __future__ import annotations
+
+from functools import lru_cache
+from pathlib import Path
+from threading import Lock
+
+import cv2
+import numpy as np
+
+from stabilize.core import Float32
+from stabilize.errors import InputError
+from stabilize.runtime.caches import cache_folder
+
+NAME = "people"
+SIZE = 256, 144  # width and height of what the network sees
+
+
+class PeopleNet:
+    """The network of a TensorFlow Lite file. Several threads may use it."""
+
+    def __init__(self, model: bytes) -> None:
+        self._net = cv2.dnn.readNetFromTFLite(np.frombuffer(model, np.uint8))
+        self._lock = Lock()
+
+    def mask(self, picture: Float32, rotation: int | None) -> Float32:
+        """The chance (h, w) that each pixel of a gray (h, w) or RGB (h, w, 3) picture, 0 to 1, shows a person.
+
+        Players turn the picture by `rotation` degrees clockwise: the network knows upright people only.
+        """
+        turns = (rotation or 0) // 90
+        upright = cv2.resize(np.ascontiguousarray(np.rot90(picture, -turns)), SIZE, interpolation=cv2.INTER_AREA)
+        blob = cv2.dnn.blobFromImage(upright if upright.ndim == 3 else np.dstack([upright] * 3))
+        with self._lock:
+            self._net.setInput(blob)
+            chance = np.rot90(self._net.forward().reshape(SIZE[::-1]), turns).copy()
+        return np.asarray(cv2.resize(chance, picture.shape[1::-1]), np.float32)
+
+
+def people_net() -> PeopleNet | None:
+    """The network; None where its weights are not here. Raises InputError where they are not the published ones."""
+    file = cache_folder("weights", "STABILIZE_WEIGHTS") / f"{NAME}.pth"  # every run asks: `weights` is slow to import
+    try:
+        changed_ns = file.stat().st_mtime_ns
+    except OSError:
+        return None
+    return _loaded(file, changed_ns)
+
+
+@lru_cache(maxsize=1)
+def _loaded(file: Path, changed_ns: int) -> PeopleNet:
+    from stabilize.nets.weights import read
+    from stabilize.nets.weights.checkpoints import checkpoint
+
+    model = read(NAME)
+    difference = checkpoint(NAME).difference(model)
+    if difference is not None:  # OpenCV does not check a model as it would have to check a stranger's
+        advice = f"remove it, or run `stabilize weights fetch {NAME}`"
+        raise InputError(f"{file}: not the published file ({difference}): {advice}")
+    return PeopleNet(model)

@@ -1,0 +1,223 @@
+"""EDVR, Video Restoration with Enhanced Deformable Convolutional Networks (Wang et al., CVPRW 2019): the middle one of
+some frames, sharper or larger.
+
+The layers have the names of BasicSR, and so of its published files. Which of its versions it is shows in their shapes.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+import torch
+from torch import Tensor, nn
+from torch.nn import functional
+
+from stabilize.nets.sampling import pixel_grid, read
+from stabilize.nets.weights.state_dict import State, loaded
+
+GROUPS = 8  # of channels that move together
+TAPS = 9  # of a convolution of 3 x 3 pixels
+SHOWN_WIDTH = 64  # channels at the size of the output
+SLOPE = 0.1
+MULTIPLE = 16  # px, of which both sides of a picture must be where it comes out in its own size; 4 where it is enlarged
+
+
+@dataclass(frozen=True)
+class Version:
+    """What the published networks differ in."""
+
+    width: int
+    """Channels."""
+    frames: int
+    extracting: int
+    """Residual blocks before the frames are aligned."""
+    reconstructing: int
+    """Blocks after."""
+    deblurs: bool
+    """The frames are blurred and come out in their own size; else they are enlarged by 4."""
+
+
+class Edvr(nn.Module):
+    """Frames (b, n, 3, h, w), RGB from 0 to 1 -> the middle one (b, 3, h, w), or (b, 3, 4 h, 4 w)."""
+
+    def __init__(self, version: Version) -> None:
+        super().__init__()
+        width, self.version = version.width, version
+        if version.deblurs:
+            self.predeblur, self.conv_1x1 = _Deblurring(width), nn.Conv2d(width, width, 1)
+        else:
+            self.conv_first = _convolution(3, width)
+        self.feature_extraction = nn.Sequential(*(_Residual(width) for _ in range(version.extracting)))
+        self.conv_l2_1, self.conv_l3_1 = (_convolution(width, width, 2) for _ in range(2))
+        self.conv_l2_2, self.conv_l3_2 = (_convolution(width, width) for _ in range(2))
+        self.pcd_align = _Alignment(width)
+        self.fusion = _Fusion(width, version.frames)
+        self.reconstruction = nn.Sequential(*(_Residual(width) for _ in range(version.reconstructing)))
+        self.upconv1, self.upconv2 = _convolution(width, 4 * width), _convolution(width, 4 * SHOWN_WIDTH)
+        self.conv_hr, self.conv_last = _convolution(SHOWN_WIDTH, SHOWN_WIDTH), _convolution(SHOWN_WIDTH, 3)
+
+    def forward(self, frames: Tensor) -> Tensor:
+        x = self.reconstruction(self.fusion(self.aligned(frames)))
+        for enlarging in (self.upconv1, self.upconv2):
+            x = _leaky(functional.pixel_shuffle(enlarging(x), 2))
+        middle = frames[:, frames.shape[1] // 2]
+        return self.conv_last(_leaky(self.conv_hr(x))) + (middle if self.version.deblurs else _enlarged(middle, 4))
+
+    def aligned(self, frames: Tensor) -> Tensor:
+        """(b, n, width, h', w') features of the frames, where the middle one shows the same."""
+        count = frames.shape[1]
+        levels = [level.unflatten(0, (-1, count)) for level in self._levels(frames.flatten(0, 1))]
+        middle = [level[:, count // 2] for level in levels]
+        return torch.stack([self.pcd_align([level[:, i] for level in levels], middle) for i in range(count)], dim=1)
+
+    def _levels(self, x: Tensor) -> list[Tensor]:
+        """Features of each picture, of whole, half and quarter size."""
+        x = self.conv_1x1(self.predeblur(x)) if self.version.deblurs else _leaky(self.conv_first(x))
+        first = self.feature_extraction(x)
+        second = _leaky(self.conv_l2_2(_leaky(self.conv_l2_1(first))))
+        return [first, second, _leaky(self.conv_l3_2(_leaky(self.conv_l3_1(second))))]
+
+
+class _Residual(nn.Module):
+    def __init__(self, width: int) -> None:
+        super().__init__()
+        self.conv1, self.conv2 = (_convolution(width, width) for _ in range(2))
+
+    def forward(self, x: Tensor) -> Tensor:
+        return x + self.conv2(functional.relu(self.conv1(x)))
+
+
+class _Deblurring(nn.Module):
+    """Features of a quarter of the size, from three scales of that."""
+
+    def __init__(self, width: int) -> None:
+        super().__init__()
+        self.conv_first = _convolution(3, width)
+        self.stride_conv_hr1, self.stride_conv_hr2 = (_convolution(width, width, 2) for _ in range(2))
+        self.stride_conv_l2, self.stride_conv_l3 = (_convolution(width, width, 2) for _ in range(2))
+        self.resblock_l3, self.resblock_l2_1, self.resblock_l2_2 = (_Residual(width) for _ in range(3))
+        self.resblock_l1 = nn.ModuleList(_Residual(width) for _ in range(5))
+
+    def forward(self, x: Tensor) -> Tensor:
+        first = _leaky(self.conv_first(x))
+        for reducing in (self.stride_conv_hr1, self.stride_conv_hr2):
+            first = _leaky(reducing(first))
+        second = _leaky(self.stride_conv_l2(first))
+        third = self.resblock_l3(_leaky(self.stride_conv_l3(second)))
+        second = self.resblock_l2_2(self.resblock_l2_1(second) + _enlarged(third))
+        for i, block in enumerate(self.resblock_l1):
+            first = block(first + _enlarged(second) if i == 2 else first)
+        return first
+
+
+class _Deformed(nn.Module):
+    """A convolution whose taps other features move and weigh, at each pixel (Zhu et al., CVPR 2019)."""
+
+    def __init__(self, width: int) -> None:
+        super().__init__()
+        self.weight = nn.Parameter(torch.zeros(width, width, 3, 3))
+        self.bias = nn.Parameter(torch.zeros(width))
+        self.conv_offset = _convolution(width, 3 * GROUPS * TAPS)
+
+    def forward(self, x: Tensor, hints: Tensor) -> Tensor:
+        b, width, height, length = x.shape
+        moved, weight = self.conv_offset(hints).split([2 * GROUPS * TAPS, GROUPS * TAPS], dim=1)
+        taps = torch.cartesian_prod(*[torch.arange(-1, 2, device=x.device)] * 2)  # y, x
+        offset = moved.reshape(b * GROUPS, TAPS, 2, height, length) + taps[:, :, None, None]
+        at = (pixel_grid(x)[:, None] + offset.flip(2)).permute(0, 1, 3, 4, 2).flatten(1, 2)
+        seen = read(x.reshape(b * GROUPS, -1, height, length), at)
+        seen = seen * torch.sigmoid(weight).reshape(b * GROUPS, 1, TAPS * height, length)
+        columns = seen.reshape(b, width * TAPS, height * length)
+        return (self.weight.flatten(1) @ columns + self.bias[:, None]).view(b, -1, height, length)
+
+
+class _Alignment(nn.Module):
+    """Features of a frame moved to where the middle one shows the same, from coarse to fine."""
+
+    def __init__(self, width: int) -> None:
+        super().__init__()
+        twice, levels = 2 * width, ("l1", "l2", "l3")
+        self.offset_conv1 = nn.ModuleDict({level: _convolution(twice, width) for level in levels})
+        self.offset_conv2 = nn.ModuleDict(
+            {level: _convolution(width if level == "l3" else twice, width) for level in levels}
+        )
+        self.offset_conv3 = nn.ModuleDict({level: _convolution(width, width) for level in levels[:2]})
+        self.dcn_pack = nn.ModuleDict({level: _Deformed(width) for level in levels})
+        self.feat_conv = nn.ModuleDict({level: _convolution(twice, width) for level in levels[:2]})
+        self.cas_offset_conv1, self.cas_offset_conv2 = _convolution(twice, width), _convolution(width, width)
+        self.cas_dcnpack = _Deformed(width)
+
+    def forward(self, levels: list[Tensor], middle: list[Tensor]) -> Tensor:
+        """From features of three sizes, largest first."""
+        moved, hints = self._coarsest(levels[2], middle[2])
+        for i in (1, 0):
+            name = f"l{i + 1}"
+            found = _leaky(self.offset_conv1[name](torch.cat([levels[i], middle[i]], dim=1)))
+            hints = _leaky(self.offset_conv2[name](torch.cat([found, 2 * _enlarged(hints)], dim=1)))
+            hints = _leaky(self.offset_conv3[name](hints))
+            seen = self.dcn_pack[name](levels[i], hints)
+            moved = self.feat_conv[name](torch.cat([seen, _enlarged(moved)], dim=1))
+            moved = _leaky(moved) if i else moved
+        hints = _leaky(self.cas_offset_conv1(torch.cat([moved, middle[0]], dim=1)))
+        return _leaky(self.cas_dcnpack(moved, _leaky(self.cas_offset_conv2(hints))))
+
+    def _coarsest(self, level: Tensor, middle: Tensor) -> tuple[Tensor, Tensor]:
+        hints = _leaky(self.offset_conv1["l3"](torch.cat([level, middle], dim=1)))
+        hints = _leaky(self.offset_conv2["l3"](hints))
+        return _leaky(self.dcn_pack["l3"](level, hints)), hints
+
+
+class _Fusion(nn.Module):
+    """Frames weighed by how alike they are to the middle one, then places by what is found around them."""
+
+    def __init__(self, width: int, frames: int) -> None:
+        super().__init__()
+        self.temporal_attn1, self.temporal_attn2 = (_convolution(width, width) for _ in range(2))
+        all_frames = frames * width
+        self.feat_fusion, self.spatial_attn1 = (nn.Conv2d(all_frames, width, 1) for _ in range(2))
+        self.spatial_attn2, self.spatial_attn4 = nn.Conv2d(2 * width, width, 1), nn.Conv2d(width, width, 1)
+        self.spatial_attn3, self.spatial_attn5 = (_convolution(width, width) for _ in range(2))
+        self.spatial_attn_l1 = nn.Conv2d(width, width, 1)
+        self.spatial_attn_l2, self.spatial_attn_l3 = _convolution(2 * width, width), _convolution(width, width)
+        self.spatial_attn_add1, self.spatial_attn_add2 = (nn.Conv2d(width, width, 1) for _ in range(2))
+
+    def forward(self, aligned: Tensor) -> Tensor:
+        """(b, n, width, h, w) -> (b, width, h, w)."""
+        count = aligned.shape[1]
+        middle = self.temporal_attn1(aligned[:, count // 2])
+        each = self.temporal_attn2(aligned.flatten(0, 1)).unflatten(0, (-1, count))
+        alike = torch.sigmoid((each * middle[:, None]).sum(dim=2, keepdim=True))
+        known = (aligned * alike).flatten(1, 2)
+        around = _leaky(self.spatial_attn2(_pooled(_leaky(self.spatial_attn1(known)))))
+        wider = _leaky(self.spatial_attn_l2(_pooled(_leaky(self.spatial_attn_l1(around)))))
+        around = _leaky(self.spatial_attn3(around)) + _enlarged(_leaky(self.spatial_attn_l3(wider)))
+        share = self.spatial_attn5(_enlarged(_leaky(self.spatial_attn4(around))))
+        added = self.spatial_attn_add2(_leaky(self.spatial_attn_add1(share)))
+        return 2 * _leaky(self.feat_fusion(known)) * torch.sigmoid(share) + added
+
+
+def edvr(state: State) -> Edvr:
+    """The network with the tensors of a published file; those of something else do not fit the smallest version."""
+    bias, fused = state.get("conv_l2_1.bias"), state.get("fusion.feat_fusion.weight")
+    width = 64 if bias is None else len(bias)
+    frames = 5 if fused is None else fused.shape[1] // width
+    before, after = (
+        len({name.split(".")[1] for name in state if name.startswith(part)}) for part in ("feature_ext", "reconstr")
+    )
+    return loaded(Edvr(Version(width, frames, before, after, "conv_1x1.bias" in state)), state)
+
+
+def _convolution(inputs: int, outputs: int, stride: int = 1) -> nn.Conv2d:
+    return nn.Conv2d(inputs, outputs, 3, stride, 1)
+
+
+def _leaky(x: Tensor) -> Tensor:
+    return functional.leaky_relu(x, SLOPE)
+
+
+def _enlarged(x: Tensor, factor: int = 2) -> Tensor:
+    return functional.interpolate(x, scale_factor=factor, mode="bilinear", align_corners=False)
+
+
+def _pooled(x: Tensor) -> Tensor:
+    return torch.cat([functional.max_pool2d(x, 3, 2, 1), functional.avg_pool2d(x, 3, 2, 1)], dim=1)

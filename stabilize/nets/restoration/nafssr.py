@@ -1,0 +1,118 @@
+"""NAFSSR, Stereo Image Super-Resolution Using NAFNet (Chu et al., CVPRW 2022): both eyes' pictures, larger and sharper,
+each by what the other shows in the same row.
+
+The layers have the names of the authors' program, and so of its published files. Which of its versions it is shows in
+their shapes.
+"""
+
+from __future__ import annotations
+
+from math import isqrt
+
+import torch
+from torch import Tensor, nn
+from torch.nn import functional
+
+from stabilize.nets.weights.state_dict import State, loaded
+
+SURROUND_PX = 45, 135  # height, width of what the mean of a channel is taken of (Chu et al., ECCV 2022)
+BAND_ROWS = 16  # in which the eyes are compared at once: each takes memory by the square of its width
+
+
+class Nafssr(nn.Module):
+    """Pictures of the left and the right eye (2, 3, h, w), RGB from 0 to 1 -> both, larger by a factor."""
+
+    def __init__(self, width: int, blocks: int, factor: int) -> None:
+        super().__init__()
+        self.factor = factor
+        self.intro = nn.Conv2d(3, width, 3, padding=1)
+        self.body = nn.ModuleList(nn.ModuleDict({"module": _Step(width)}) for _ in range(blocks))
+        self.up = nn.Sequential(nn.Conv2d(width, 3 * factor**2, 3, padding=1), nn.PixelShuffle(factor))
+
+    def forward(self, eyes: Tensor) -> Tensor:
+        x = self.intro(eyes)
+        for step in self.body:
+            x = step.get_submodule("module")(x)
+        return self.up(x) + functional.interpolate(eyes, scale_factor=self.factor, mode="bilinear")
+
+
+class _Step(nn.Module):
+    def __init__(self, width: int) -> None:
+        super().__init__()
+        self.blk, self.fusion = _Block(width), _BothEyes(width)
+
+    def forward(self, x: Tensor) -> Tensor:
+        return self.fusion(self.blk(x))
+
+
+class _Block(nn.Module):
+    """Convolutions without an activation function: half of the channels weighs the others."""
+
+    def __init__(self, width: int) -> None:
+        super().__init__()
+        twice = 2 * width
+        self.norm1, self.norm2 = _Norm(width), _Norm(width)
+        self.conv1, self.conv2 = nn.Conv2d(width, twice, 1), nn.Conv2d(twice, twice, 3, padding=1, groups=twice)
+        self.sca = nn.ModuleDict({"1": nn.Conv2d(width, width, 1)})
+        self.conv3, self.conv4, self.conv5 = (nn.Conv2d(width, n, 1) for n in (width, twice, width))
+        self.beta, self.gamma = (nn.Parameter(torch.zeros(1, width, 1, 1)) for _ in range(2))
+
+    def forward(self, x: Tensor) -> Tensor:
+        seen = _gated(self.conv2(self.conv1(self.norm1(x))))
+        x = x + self.beta * self.conv3(seen * self.sca["1"](_around(seen)))
+        return x + self.gamma * self.conv5(_gated(self.conv4(self.norm2(x))))
+
+
+class _BothEyes(nn.Module):
+    """What each eye sees in the places of the same row that look alike to the other."""
+
+    def __init__(self, width: int) -> None:
+        super().__init__()
+        self.norm_l, self.norm_r = _Norm(width), _Norm(width)
+        self.l_proj1, self.l_proj2, self.r_proj1, self.r_proj2 = (nn.Conv2d(width, width, 1) for _ in range(4))
+        self.beta, self.gamma = (nn.Parameter(torch.zeros(1, width, 1, 1)) for _ in range(2))
+
+    def forward(self, x: Tensor) -> Tensor:
+        if torch.onnx.is_in_onnx_export():  # the number of bands would be that of one height for ever
+            return self._rows(x)
+        return torch.cat([self._rows(band) for band in x.split(BAND_ROWS, dim=2)], dim=2)
+
+    def _rows(self, x: Tensor) -> Tensor:
+        left, right = x.split(1)
+        places = self.l_proj1(self.norm_l(left)), self.r_proj1(self.norm_r(right))
+        alike = torch.einsum("bchw,bchv->bhwv", *places) / x.shape[1] ** 0.5
+        from_right = torch.einsum("bhwv,bchv->bchw", alike.softmax(dim=3), self.r_proj2(right))
+        from_left = torch.einsum("bhwv,bchw->bchv", alike.softmax(dim=2), self.l_proj2(left))
+        return torch.cat([left + self.beta * from_right, right + self.gamma * from_left])
+
+
+class _Norm(nn.Module):
+    """Mean 0 and variance 1 over the channels of each pixel."""
+
+    def __init__(self, width: int) -> None:
+        super().__init__()
+        self.weight, self.bias = nn.Parameter(torch.ones(width)), nn.Parameter(torch.zeros(width))
+
+    def forward(self, x: Tensor) -> Tensor:
+        variance, mean = torch.var_mean(x, dim=1, keepdim=True, correction=0)
+        return (x - mean) / (variance + 1e-6).sqrt() * self.weight[:, None, None] + self.bias[:, None, None]
+
+
+def _gated(x: Tensor) -> Tensor:
+    one, other = x.chunk(2, dim=1)
+    return one * other
+
+
+def _around(x: Tensor) -> Tensor:
+    """Means (b, c, h, w) of what surrounds each pixel; near the edge, of the nearest whole surround."""
+    height, width = (min(most, side) for most, side in zip(SURROUND_PX, x.shape[2:], strict=True))
+    means = functional.avg_pool2d(functional.avg_pool2d(x, (height, 1), 1), (1, width), 1)
+    left, top = (width - 1) // 2, (height - 1) // 2
+    return functional.pad(means, (left, width - 1 - left, top, height - 1 - top), "replicate")
+
+
+def nafssr(state: State) -> Nafssr:
+    """The network with the tensors of a published file, of any of its sizes."""
+    blocks = len({name.split(".")[1] for name in state if name.startswith("body.")})
+    width, enlarged = (len(state.get(name, ())) for name in ("intro.bias", "up.0.bias"))
+    return loaded(Nafssr(width or 48, blocks, isqrt(enlarged // 3) or 2), state)

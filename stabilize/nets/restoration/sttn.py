@@ -1,0 +1,83 @@
+"""STTN, Spatio-Temporal Transformer Network for Video Restoration (Kim et al., ECCV 2018): the middle one of five
+frames, sharper.
+
+From the paper: a U-Net finds flow over space and time, a trilinear sampler follows it, residual blocks restore. So that
+minutes of training suffice, these work at half the size, on a mean of the sampled pictures with learnt shares.
+"""
+
+from __future__ import annotations
+
+import torch
+from torch import Tensor, nn
+from torch.nn import functional
+
+from stabilize.nets.blocks import CONTRAST, UNet, convolution, detail, enlarging, zeroed
+from stabilize.nets.sampling import pixel_grid
+from stabilize.nets.weights.state_dict import State, loaded
+
+FRAMES = 5
+OTHERS = (0, 1, 3, 4)  # the frames at which the sampled pictures begin
+RESIDUALS = 3
+MULTIPLE = 16  # px, of which both sides of a picture must be
+FLOW_UNITS = 1.0, 1.0, 0.1  # px, px, frames
+
+
+class Sttn(nn.Module):
+    """Frames (b, 5, 3, h, w) from 0 to 1 -> the middle one (b, 3, h, w)."""
+
+    def __init__(self, width: int, shuffle: bool) -> None:
+        super().__init__()
+        self.pair = nn.Sequential(convolution(6, width // 4, 2), convolution(width // 4, width // 4, 2))
+        self.flow = UNet(len(OTHERS) * (width // 4), 3 * len(OTHERS), width // 2, shuffle)
+        self.trust = nn.Sequential(convolution(4, 16), convolution(16, 16), zeroed(nn.Conv2d(16, 1, 3, padding=1)))
+        self.first = nn.Conv2d(9, width, 4, 2, 1)
+        self.blocks = nn.ModuleList(
+            nn.Sequential(convolution(width, width), zeroed(nn.Conv2d(width, width, 3, padding=1)))
+            for _ in range(RESIDUALS)
+        )
+        self.last = zeroed(enlarging(width, 3, shuffle))
+
+    def forward(self, frames: Tensor) -> Tensor:
+        middle = frames[:, FRAMES // 2]
+        mixed = self._mixed(middle, sampled(frames, self._flow(middle, frames[:, list(OTHERS)])))
+        x = self.first(torch.cat([detail(mixed), CONTRAST * (mixed - middle), mixed - 0.5], dim=1))
+        for block in self.blocks:
+            x = x + block(x)
+        return mixed + self.last(x) / (4 * CONTRAST)
+
+    def _flow(self, middle: Tensor, others: Tensor) -> Tensor:
+        """(b, 4, 3, h, w) px across, px down, and the frame in which each pixel of the middle one is seen."""
+        pairs = torch.cat([CONTRAST * (others - middle[:, None]), detail(middle)[:, None].expand_as(others)], dim=2)
+        features = self.pair(pairs.flatten(0, 1)).unflatten(0, (-1, len(OTHERS))).flatten(1, 2)
+        flow = functional.interpolate(self.flow(features).float(), scale_factor=4, mode="bilinear")
+        start = flow.new_tensor([(0, 0, frame) for frame in OTHERS])[..., None, None]
+        return start + flow.unflatten(1, (-1, 3)) * flow.new_tensor(FLOW_UNITS)[:, None, None]
+
+    def _mixed(self, middle: Tensor, others: Tensor) -> Tensor:
+        """A mean of the middle frame and the sampled ones (b, 4, 3, h, w), by how sharp and how alike they are."""
+        own, other = middle.mean(dim=1, keepdim=True), others.flatten(0, 1).mean(dim=1, keepdim=True)
+        own = own.repeat_interleave(len(OTHERS), dim=0)
+        off = CONTRAST * (other - own)
+        energy = functional.avg_pool2d(torch.cat([detail(own), detail(other), off], dim=1).square(), 4)
+        energy = torch.cat([energy, functional.avg_pool2d(off, 4).square()], dim=1)
+        trust = self.trust((energy + 1e-3).log() / 2 + 1.5).unflatten(0, (-1, len(OTHERS)))[:, :, 0] - 2
+        shares = torch.cat([trust, torch.zeros_like(trust[:, :1])], dim=1).float().softmax(dim=1)[:, :-1]
+        shares = functional.interpolate(shares, scale_factor=4, mode="bilinear")
+        return middle + (shares[:, :, None] * (others - middle[:, None])).sum(dim=1)
+
+
+def sampled(frames: Tensor, flow: Tensor) -> Tensor:
+    """Pictures (b, k, c, h, w) read between the pixels and the times of frames (b, n, c, h, w).
+
+    `flow` (b, k, 3, h, w) is px across, px down, and the number of the frame.
+    """
+    count, _, height, width = frames.shape[1:]
+    x, y = (pixel_grid(flow)[:, None] + flow[:, :, :2]).unbind(2)
+    at = torch.stack([x / (width - 1), y / (height - 1), flow[:, :, 2] / (count - 1)], dim=-1)
+    seen = functional.grid_sample(frames.transpose(1, 2), 2 * at - 1, padding_mode="border", align_corners=True)
+    return seen.transpose(1, 2)
+
+
+def sttn(state: State) -> Sttn:
+    """The network with the tensors that `stabilize train restore` saved."""
+    return loaded(Sttn(len(state.get("first.bias", ())) or 32, "last.0.bias" in state), state)

@@ -1,0 +1,243 @@
+"""Weights on this machine: one folder of checkpoints, each with its hash beside it, which is compared on every use.
+
+Only `load` needs torch.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import io
+import itertools
+import lzma
+import os
+import pickle
+import struct
+import zipfile
+import zlib
+from collections.abc import Mapping
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+from localfiles import check_files, read_bytes, read_text, write_bytes, write_text
+from stabilize.errors import InputError, OutputError, UsageError, file_errors
+from stabilize.nets.devices import device_of, require_torch, torch_for
+from stabilize.nets.weights.checkpoints import CHECKPOINTS, Checkpoint, Page, Trained, checkpoint, parts_of
+from stabilize.nets.weights.safetensors_file import is_safetensors, safetensors_of
+from stabilize.runtime.caches import cache_folder
+from stabilize.settings import Device
+
+if TYPE_CHECKING:
+    from torch import Tensor
+
+MAX_BYTES = 1 << 30  # of a checkpoint, and of an archive that holds one; the largest in the table is 650 MB
+FOLDER_VARIABLE = "STABILIZE_WEIGHTS"
+_HASH_LINE_BYTES = 1024
+_CHECKPOINT_STARTS = (b"PK\x03\x04", b"\x80")  # a zip archive, and before PyTorch 1.6 a pickle
+_ZIP_ERRORS = (zipfile.BadZipFile, zlib.error, lzma.LZMAError, EOFError, RuntimeError, ValueError, OSError)
+# What torch raises on files that are no checkpoints, and on pickles that would call a function.
+PICKLE_ERRORS = (
+    *(pickle.UnpicklingError, struct.error, RuntimeError, ValueError, EOFError, LookupError, TypeError),
+    *(AttributeError, AssertionError, ArithmeticError, MemoryError, OSError, ImportError),
+)
+
+
+def folder() -> Path:
+    """The folder of the weights: STABILIZE_WEIGHTS, else in the user's folder for caches."""
+    return cache_folder("weights", FOLDER_VARIABLE)
+
+
+def make_folder() -> Path:
+    """Return the folder, made where it is missing. Raises OutputError."""
+    home = folder()
+    try:
+        home.mkdir(parents=True, exist_ok=True)
+    except OSError as error:
+        message = f"cannot be made ({error.strerror}); {FOLDER_VARIABLE} names another folder"
+        raise OutputError(f"{home}: {message}") from error
+    return home
+
+
+def find(entry: Checkpoint) -> Path | None:
+    """Return the file of a checkpoint, None if it is not here."""
+    file = folder() / f"{entry.name}.pth"
+    return file if os.path.isfile(file) else None  # Path.is_file raises where the folder cannot be read
+
+
+def stored_files() -> list[Path]:
+    """Return the files of all checkpoints that are here."""
+    return [file for file in map(find, CHECKPOINTS) if file is not None]
+
+
+def path_of(name: str) -> Path:
+    """Return the file of a checkpoint. Raises UsageError, with the commands that get it, if it is not here."""
+    entry = checkpoint(name)
+    file = find(entry)
+    if file is None:
+        raise UsageError(f"the weights {name} are not here: {_advice(entry)}")
+    return file
+
+
+def weights_for(network: str) -> str:
+    """Return the name of the checkpoint to use for a network: one's own, else the first in the table that is here.
+
+    Raises UsageError, with the commands that get one, if none is.
+    """
+    fitting = [entry for entry in CHECKPOINTS if entry.network == network]
+    for entry in sorted(fitting, key=lambda one: not isinstance(one.origin, Trained)):
+        if find(entry) is not None:
+            return entry.name
+    raise UsageError(f"no weights for the network {network} are here: {_advice(fitting[0])}")
+
+
+def require_weights(network: str) -> None:
+    """Raise UsageError, with the commands that get them, if weights that a network needs are not here."""
+    for part in parts_of(network):
+        weights_for(part)
+
+
+def require_network(network: str, device: Device) -> None:
+    """Raise UsageError, with what helps, where a network cannot run: PyTorch, its weights and the device are needed."""
+    require_torch(f"the network {network}")
+    require_weights(network)
+    device_of(device)
+
+
+def _advice(entry: Checkpoint) -> str:
+    if isinstance(entry.origin, Page | Trained):
+        return by_hand(entry, entry.origin)
+    own = f"import the file that you have: `stabilize weights import {entry.name} FILE`"
+    return f"run `stabilize weights fetch {entry.name}`, or {own}"
+
+
+def by_hand(entry: Checkpoint, origin: Page | Trained) -> str:
+    """How a person gets weights that no program can download."""
+    then = f"then run `stabilize weights import {entry.name} FILE`"
+    if isinstance(origin, Trained):
+        return f"train them by `stabilize train {origin.words} -o FILE`, {then}"
+    return f"save {origin.file or 'the file'} from {origin.url} in a browser, {then}"
+
+
+def store(entry: Checkpoint, file: Path, *, exact: bool) -> str | None:
+    """Copy a checkpoint into the folder, out of its archive if `file` is that. Replaces an earlier one.
+
+    Earlier weights that are not the published ones may be trained, and are kept (`backups`).
+    Returns how it differs from the published one, None if it does not. With `exact` that is an InputError, and nothing
+    is stored. Raises InputError and OutputError for files that cannot be read and written.
+    """
+    with file_errors():
+        data = _unpacked(entry, file, read_bytes(file, MAX_BYTES, "checkpoint"))
+        known_format = data.startswith(_CHECKPOINT_STARTS) or is_safetensors(data)
+        if not known_format and hashlib.sha256(data).hexdigest() != entry.sha256:
+            raise InputError(f"{file}: is not a checkpoint of PyTorch; was a web page saved in its place?")
+        difference = entry.difference(data)
+        if exact and difference is not None:
+            raise InputError(f"{entry.name}: not the published file, and not stored: {difference}")
+        target = make_folder() / f"{entry.name}.pth"
+        check_files([file], [target, _hash_file(target)], overwrite=True)
+        _back_up(entry, target, data)
+        write_bytes(target, data, overwrite=True)
+        line = f"{hashlib.sha256(data).hexdigest()}  {target.name}\n"  # as sha256sum writes and checks it
+        write_text(_hash_file(target), line, overwrite=True)
+    return difference
+
+
+def backups(entry: Checkpoint) -> set[Path]:
+    """Return the files in which `store` has kept earlier weights of a checkpoint."""
+    return set(folder().glob(f"{entry.name}.backup*.pth")) if os.path.isdir(folder()) else set()
+
+
+def _back_up(entry: Checkpoint, file: Path, replacement: bytes) -> None:
+    """Copy a stored checkpoint to an unused name, unless replacing it loses nothing."""
+    if not file.is_file() or (data := read_bytes(file, MAX_BYTES, "checkpoint")) == replacement:
+        return
+    if (entry.sha256 or entry.git_blob) and entry.difference(data) is None:  # can be fetched again
+        return
+    names = (file.with_name(f"{file.stem}.backup{number}.pth") for number in itertools.count(1))
+    write_bytes(next(name for name in names if not os.path.lexists(name)), data)
+
+
+def _unpacked(entry: Checkpoint, file: Path, data: bytes) -> bytes:
+    """Return the checkpoint in its archive, or `data` if that is no such archive. New checkpoints are zip files too."""
+    wanted = entry.origin.member
+    if wanted is None or not zipfile.is_zipfile(io.BytesIO(data)):
+        return data
+    try:
+        with zipfile.ZipFile(io.BytesIO(data)) as archive:
+            member = next((name for name in archive.namelist() if f"/{name}".endswith(f"/{wanted}")), None)
+            if member is None:
+                return data
+            if archive.getinfo(member).file_size > MAX_BYTES:
+                raise InputError(f"{file}: {member} in it is too large to be a checkpoint")
+            return archive.read(member)
+    except _ZIP_ERRORS as error:
+        raise InputError(f"{file}: a damaged archive ({error})") from error
+
+
+def _hash_file(file: Path) -> Path:
+    return file.with_name(f"{file.name}.sha256")
+
+
+def read(name: str) -> bytes:
+    """Return the content of a checkpoint. Raises UsageError if it is not here, InputError if it was changed."""
+    file, entry = path_of(name), checkpoint(name)
+    with file_errors():
+        data = read_bytes(file, MAX_BYTES, "checkpoint")
+        stored = _hash_file(file)
+        known = read_text(stored, _HASH_LINE_BYTES, "hash").split() if stored.is_file() else []
+    if known[:1] != [hashlib.sha256(data).hexdigest()]:
+        raise InputError(f"{file}: damaged or changed since it was stored: {_advice(entry)}")
+    return data
+
+
+def is_here(entry: Checkpoint) -> bool:
+    """Whether the published file itself is here, undamaged."""
+    try:
+        return entry.difference(read(entry.name)) is None
+    except (InputError, UsageError):
+        return False
+
+
+def load(name: str, part: str | None = None) -> dict[str, Tensor]:
+    """Return the tensors of a checkpoint, on the CPU, by their names in the published file, without `module.` in front.
+
+    `part` is the name of one network of a file that holds several; no tensors where it is not there.
+    Raises UsageError if the checkpoint or torch is not here, InputError if the file was changed or is no checkpoint.
+    Nothing in the file is ever run.
+    """
+    data = read(name)
+    torch = torch_for("a network")
+    try:
+        content = _content(data, checkpoint(name).pickled, torch)
+    except PICKLE_ERRORS as error:
+        message = "is not a checkpoint, or holds more than tensors, and was not loaded"
+        raise InputError(f"{path_of(name)}: {message}: {_advice(checkpoint(name))}") from error
+    tensors = tensors_of(content if part is None else content.get(part, {}))
+    if part is not None and not tensors:
+        return {}
+    if not tensors or not all(isinstance(value, torch.Tensor) for value in tensors.values()):
+        raise InputError(f"{path_of(name)}: holds no tensors by name: {_advice(checkpoint(name))}")
+    return tensors
+
+
+def _content(data: bytes, pickled: bool, torch: Any) -> Any:
+    """What a checkpoint holds; of a pickled module its tensors."""
+    if is_safetensors(data):
+        return safetensors_of(data)
+    try:
+        return torch.load(io.BytesIO(data), map_location="cpu", weights_only=True)
+    except PICKLE_ERRORS:
+        if not pickled:
+            raise
+        from stabilize.nets.weights.pickled_module import module_tensors
+
+        return module_tensors(data)
+
+
+def tensors_of(content: Any) -> dict[str, Any]:
+    """Return the tensors of what a training program has saved: as they are, or beside its own notes."""
+    for key in ("state_dict", "model", "params"):
+        if isinstance(content, Mapping) and isinstance(content.get(key), Mapping):
+            content = content[key]
+    if not isinstance(content, Mapping):
+        return {}
+    return {str(key).removeprefix("module."): value for key, value in content.items()}

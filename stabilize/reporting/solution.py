@@ -1,0 +1,61 @@
+"""A solved path with all that is said of it, before and after it is rendered."""
+
+from __future__ import annotations
+
+import os
+import time
+from collections.abc import Iterator
+from contextlib import contextmanager
+from dataclasses import dataclass, fields, replace
+
+from localfiles.reading import PathLike
+from stabilize.path.measure import Evidence, SolvedPath
+from stabilize.reporting.report import Report
+from stabilize.video.probe import MediaInfo
+
+
+@dataclass(frozen=True, slots=True)
+class Solution:
+    """A solved path and what the report needs to know of the motion."""
+
+    path: SolvedPath
+    """For the renderer."""
+    evidence: Evidence
+    """For the report."""
+    seconds: dict[str, float]
+    """Duration of each stage."""
+
+    def after(self, seconds: dict[str, float], notes: tuple[str, ...]) -> Solution:
+        """Prepend the durations and notes of earlier stages."""
+        evidence = replace(self.evidence, notes=(*notes, *self.evidence.notes))
+        return replace(self, seconds=seconds | self.seconds, evidence=evidence)
+
+    def report(
+        self,
+        info: MediaInfo,
+        target: PathLike,
+        seconds: dict[str, float],
+        notes: tuple[str, ...],
+        mask: PathLike | None = None,
+    ) -> Report:
+        """What is said of a video that was rendered by it, in `seconds` and with `notes` of its own."""
+        path, summary = self.path, self.evidence
+        return Report(
+            source=os.fspath(info.path),
+            target=os.fspath(target),
+            mask=None if mask is None else os.fspath(mask),
+            frames=len(path.timeline),
+            shots=len(path.shots),
+            margin=path.margin,
+            **{fact.name: getattr(summary, fact.name) for fact in fields(summary) if fact.name != "notes"},
+            seconds=self.seconds | seconds,
+            warnings=tuple(dict.fromkeys((*summary.notes, *notes))),
+        )
+
+
+@contextmanager
+def timed(seconds: dict[str, float], stage: str) -> Iterator[None]:
+    """Enter the duration of a stage."""
+    start = time.perf_counter()
+    yield
+    seconds[stage] = time.perf_counter() - start

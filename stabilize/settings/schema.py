@@ -1,0 +1,189 @@
+"""How a setting is described, and how a value is checked against its description. This module imports nothing heavy,
+because `--help` needs it.
+"""
+
+from __future__ import annotations
+
+import re
+import types
+import typing
+from collections.abc import Hashable, Mapping
+from functools import cache
+from itertools import pairwise
+from typing import Any, Literal, TypeAlias
+
+import msgspec
+from msgspec import Meta
+
+from stabilize.errors import UsageError
+
+MAX_KEY_FRAMES = 100_000
+MAX_SHOWN_CHARACTERS = 60  # of a value in a message
+NUMBER_AS_TEXT = re.compile(r"([+-]?\d{1,9}(?:[.,]\d{1,9})?)(\s?%)?", re.ASCII)
+PLUGIN_NAME = re.compile(r"[\w-]+(\.[\w-]+)+")
+KEY_FRAMES_TEXT = "a list of key frames [seconds, value]"
+
+KeyFrames: TypeAlias = tuple[tuple[float, float], ...]
+
+
+def about(  # noqa: PLR0917
+    text: str,
+    option: str = "",
+    unit: str = "",
+    metavar: str = "",
+    none: str = "",
+    choices: Mapping[str, str] | None = None,
+    plugins: bool = False,
+    suffix: str = "",
+    separator: str = "",
+) -> Meta:
+    """Describe a setting.
+
+    `text`: one sentence. `option`: its command line option; without one it is set by `--set` or a file. `none`: what
+    None means. `choices`: what each value means, in the order of the type. `plugins`: whether the name of a plug-in
+    will do, too (`runtime.plugins`). `suffix`: that of files whose paths will do. `separator`: makes the option
+    repeatable, and joins its values.
+    """
+    extra: dict[str, Any] = {
+        "option": option,
+        "unit": unit,
+        "metavar": metavar,
+        "none": none,
+        "choices": dict(choices or {}),
+    }
+    extra |= {"plugins": plugins, "suffix": suffix, "separator": separator}
+    shown = {"unit": unit, "none": none, "choices": dict(choices or {})}
+    return Meta(description=text, extra=extra, extra_json_schema={k: v for k, v in shown.items() if v})
+
+
+class SettingError(UsageError, ValueError):
+    """A setting has a value that it does not accept. It is a usage error wherever the settings are constructed."""
+
+
+class Settings:
+    """Base of every stage's settings: a frozen dataclass whose values are checked on construction.
+
+    New fields are keyword-only; `positional_fields` lists those that released versions take by position.
+    Raises SettingError with the name of the setting and the values it accepts.
+    """
+
+    __slots__ = ()
+
+    def __post_init__(self) -> None:
+        for name, hint in hints(type(self)).items():
+            value = getattr(self, name)
+            object.__setattr__(self, name, checked(value, hint, name))
+
+
+def hints(kind: type) -> dict[str, Any]:
+    """The annotations of a settings class, with their descriptions."""
+    return _hints(typing.cast(Hashable, kind))
+
+
+@cache
+def _hints(kind: Any) -> dict[str, Any]:
+    return typing.get_type_hints(kind, include_extras=True)
+
+
+def checked(value: Any, hint: Any, name: str) -> Any:
+    """Convert `value` to the annotated type: integers become float, lists tuples. Raises SettingError."""
+    if isinstance(value, Settings):
+        return value  # checked on construction
+    if isinstance(value, str) and _is_plugin_or_file(value, hint):
+        return value
+    try:
+        result = msgspec.convert(value, hint)
+    except (msgspec.ValidationError, OverflowError) as error:
+        message = f"{name} must be {requirement(hint)}, not {brief(value)}{_number_hint(value, hint)}"
+        raise SettingError(message) from error
+    if isinstance(result, tuple) and not _are_increasing(result):
+        raise SettingError(f"{name}: needs 1 to {MAX_KEY_FRAMES} key frames with increasing times")
+    return result
+
+
+def _is_plugin_or_file(value: str, hint: Any) -> bool:
+    extra = (description(hint).extra or {}) if is_described(hint) else {}
+    is_file = extra.get("suffix") and value.lower().endswith(extra["suffix"])
+    return bool(is_file or (extra.get("plugins") and PLUGIN_NAME.fullmatch(value)))
+
+
+def _number_hint(value: Any, hint: Any) -> str:
+    """How to write a number that was given as a percentage or with a decimal comma; "" for anything else."""
+    found = NUMBER_AS_TEXT.fullmatch(value) if isinstance(value, str) else None
+    number = value if found is None else float(found[1].replace(",", "."))
+    if not isinstance(number, int | float):
+        return ""
+    limits = [getattr(note, "le", None) for kind in kinds(hint) for note in getattr(kind, "__metadata__", ())]
+    is_share = any(limit is not None and limit <= 1 for limit in limits)
+    if is_share and (1 < number <= 100 or (found is not None and found[2])):
+        return f"; it is a share: {number:g} % is {number / 100:g}"
+    return "" if found is None else f"; write {number:g}"
+
+
+def brief(value: Any) -> str:
+    """The value as text for a message, shortened."""
+    try:
+        text = repr(value)
+    except (ValueError, RecursionError):  # integers of thousands of digits, nested lists
+        return "a value too large to show"
+    return text if len(text) <= MAX_SHOWN_CHARACTERS else f"{text[:MAX_SHOWN_CHARACTERS]}..."
+
+
+def _are_increasing(key_frames: KeyFrames) -> bool:
+    return 0 < len(key_frames) <= MAX_KEY_FRAMES and all(a[0] < b[0] for a, b in pairwise(key_frames))
+
+
+def is_described(hint: Any) -> bool:
+    """Whether an annotation is that of a setting, and has an `about`."""
+    return any(isinstance(note, Meta) and note.description for note in getattr(hint, "__metadata__", ()))
+
+
+def description(hint: Any) -> Meta:
+    """The `about` of an annotated setting."""
+    return next(note for note in hint.__metadata__ if isinstance(note, Meta) and note.description)
+
+
+@cache
+def requirement(hint: Any) -> str:
+    """The values that a setting accepts, in words: "a number above 0 and at most 60 s, or key frames"."""
+    note = description(hint) if is_described(hint) else Meta()
+    texts = [_type_text(kind, (note.extra or {}).get("unit", "")) for kind in kinds(hint)]
+    return " or ".join(filter(None, texts))
+
+
+def kinds(hint: Any) -> list[Any]:
+    """The types that a hint allows: each member of a union, with the bounds of numbers."""
+    while hasattr(hint, "__metadata__") and typing.get_origin(typing.get_args(hint)[0]) is not None:
+        hint = typing.get_args(hint)[0]
+    if typing.get_origin(hint) in (typing.Union, types.UnionType):
+        return [kind for part in typing.get_args(hint) for kind in kinds(part)]
+    return [hint]
+
+
+def _type_text(kind: Any, unit: str) -> str:
+    if typing.get_origin(kind) is Literal:
+        return f"one of {', '.join(map(str, typing.get_args(kind)))}"
+    info = msgspec.inspect.type_info(kind)
+    if isinstance(info, msgspec.inspect.Metadata):
+        if examples := (info.extra_json_schema or {}).get("examples"):
+            return f"text as {', '.join(examples)}"
+        info = info.type
+    if isinstance(info, msgspec.inspect.FloatType | msgspec.inspect.IntType):
+        return _number_text(info, unit)
+    names = {
+        "BoolType": "true or false",
+        "StrType": "text without control characters",
+        "NoneType": "",
+        "VarTupleType": KEY_FRAMES_TEXT,
+    }
+    return names.get(type(info).__name__, "a table")
+
+
+def _number_text(info: Any, unit: str) -> str:
+    bounds = [
+        f"{word} {limit:g}"
+        for word, limit in (("above", info.gt), ("at least", info.ge), ("below", info.lt), ("at most", info.le))
+        if limit is not None
+    ]
+    kind = "a whole number" if isinstance(info, msgspec.inspect.IntType) else "a number"
+    return " ".join(filter(None, [kind, " and ".join(bounds), unit]))

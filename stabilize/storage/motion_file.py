@@ -1,0 +1,274 @@
+"""Save and load motions, and the header fields on the source video that all saved files share."""
+
+from __future__ import annotations
+
+import hashlib
+import os
+import re
+from contextlib import suppress
+from dataclasses import asdict, dataclass, fields
+from fractions import Fraction
+from importlib.metadata import PackageNotFoundError, version
+from typing import Any
+
+import numpy as np
+from numpy.typing import NDArray
+
+from localfiles import local_file
+from localfiles.reading import PathLike
+from stabilize import __version__
+from stabilize.core import MATCH_PARTS, Float16, FrameGeometry, Motion, PairStatus, Subject, Timeline
+from stabilize.core.checks import require
+from stabilize.core.geometry import NO_BARS, Bars
+from stabilize.core.matches import COORDINATE_UNITS_MAX, Matches
+from stabilize.errors import InputError, file_errors
+from stabilize.fields.grid import node_positions, sample
+from stabilize.gyroscope.stretches import compared_stretches
+from stabilize.motion.mesh import mesh_shape
+from stabilize.runtime import spool
+from stabilize.storage.archive import Archive, FileKind, Shape, read_archive, write_archive
+
+SAMPLE_BYTES = 1 << 20
+MATCHES_MAX = 1 << 24  # 240 per pair in 200 s at 340 frames/s
+MOTION_ARRAYS = ("H_next_prev", "mesh", "status", "model", "coverage", "residual", "sharpness")
+MATCH_ARRAYS = tuple(f.name for f in fields(Matches))  # stored as matches_pair and so on
+SUBJECT_COLUMNS = {"step": (4,), "centre": (2,), "share": (), "weight": ()}  # stored as subject_step and so on
+OPENCV_PACKAGES = (
+    "opencv-python-headless",
+    "opencv-python",
+    "opencv-contrib-python-headless",
+    "opencv-contrib-python",
+)  # one of them is installed
+NO_MATCH_RESIDUAL = np.zeros((0, *MATCH_PARTS, 2), np.float16)
+SCHEMA_1_MESH = 10, 17  # rows and columns of nodes, whichever side of the frame is the longer
+
+
+@dataclass(frozen=True, slots=True)
+class Fingerprint:
+    """Identifies a video file."""
+
+    size_bytes: int
+    """Size of the file."""
+    sha256: str
+    """Hash of the size and the first and last MiB, in hexadecimal."""
+
+
+def fingerprint(path: str | os.PathLike[str]) -> Fingerprint:
+    """Compute the fingerprint of a file. Raises InputError unless it is a readable, regular, non-empty file."""
+    try:
+        with file_errors(), local_file(path).open("rb") as file:
+            size = file.seek(0, os.SEEK_END)
+            digest = hashlib.sha256(size.to_bytes(8, "big"))
+            for start in (0, max(0, size - SAMPLE_BYTES)):
+                file.seek(start)
+                digest.update(file.read(SAMPLE_BYTES))
+    except OSError as error:
+        raise InputError(f"{os.fspath(path)}: cannot be read ({error.strerror})") from error
+    return Fingerprint(size, digest.hexdigest())
+
+
+def _schema_2(archive: Archive) -> None:
+    """From schema 1, which had no display rotation, no matches, and one shape of mesh for all frames.
+
+    The rotation is taken to be unknown: the video that the motion is used for tells it. The matches are taken to be the
+    motion at the nodes of the mesh. The mesh of a portrait frame is read at today's nodes.
+    """
+    archive.header["geometry"] = {"rotation": None, **archive.header["geometry"]}
+    timeline, geometry, _ = read_video_header(archive)
+    mesh = archive.array("mesh", np.float16, (len(timeline) - 1, *SCHEMA_1_MESH, 2))
+    for name, values in zip(MATCH_ARRAYS, _matches_of_nodes(archive, timeline, geometry, mesh), strict=True):
+        archive.add(f"matches_{name}", values)
+    archive.replace("mesh", _at_nodes_of_today(mesh, geometry))
+
+
+def _matches_of_nodes(
+    archive: Archive, timeline: Timeline, geometry: FrameGeometry, mesh: Float16
+) -> tuple[NDArray[Any], ...]:
+    """The arrays of the matches that a motion stands for: each node of the mesh, and where it moves to.
+
+    As in an analysis, they are of the measured pairs that a gyroscope log is compared with.
+    """
+    pairs = len(timeline) - 1
+    H_next_prev = archive.array("H_next_prev", np.float64, (pairs, 3, 3))
+    measured = np.isin(archive.array("status", np.uint8, (pairs,)), (PairStatus.OK, PairStatus.FAINT))
+    time_s = timeline.time_s
+    compared = compared_stretches(float(time_s[-1]))
+    pair = np.flatnonzero(measured & [compared(float(start_s)) for start_s in time_s[:-1]])
+    nodes = node_positions(*SCHEMA_1_MESH, geometry.half_extent).reshape(-1, 2)
+    with np.errstate(all="ignore"):  # the motion itself is checked later
+        moved = np.einsum("nij,kj->nki", H_next_prev[pair], np.column_stack([nodes, np.ones(len(nodes))]))
+        after = moved[..., :2] / moved[..., 2:] + mesh[pair].reshape(len(pair), len(nodes), 2)
+        near = (np.abs(after) <= COORDINATE_UNITS_MAX).all(axis=2)
+    before = np.broadcast_to(nodes, after.shape)
+    pair = np.broadcast_to(pair[:, None], near.shape)[near]
+    return pair, before[near].astype(np.float32), after[near].astype(np.float32), np.ones(len(pair), np.float32)
+
+
+def _at_nodes_of_today(mesh: Float16, geometry: FrameGeometry) -> Float16:
+    """The mesh (n, rows, cols, 2) with the nodes that a frame of this geometry has today."""
+    shape = mesh_shape(geometry.half_extent)
+    if shape == SCHEMA_1_MESH:
+        return mesh
+    nodes = node_positions(*shape, geometry.half_extent).reshape(-1, 2)
+    result = spool.zeros((len(mesh), *shape, 2), np.float16)
+    for part in spool.chunks(len(mesh), result):
+        points = np.broadcast_to(nodes, (len(mesh[part]), *nodes.shape))
+        result[part] = sample(mesh[part], points, geometry.half_extent).reshape(result[part].shape)
+    return result
+
+
+def _schema_3(archive: Archive) -> None:
+    """From schema 2, which did not say whether there is a subject."""
+    for name, values in _subject_arrays(None).items():
+        archive.add(name, values)
+
+
+def _schema_4(archive: Archive) -> None:
+    """From schema 3, which had no outline of the subject."""
+    archive.add("subject_cover", _cover_array(None, mesh_shape(read_video_header(archive)[1].half_extent)))
+
+
+def _schema_5(archive: Archive) -> None:
+    """From schema 4, which had no residuals of the matches, and no bars (`_parse_geometry` supplies them)."""
+    archive.add("match_residual", NO_MATCH_RESIDUAL)
+
+
+MOTION = FileKind(
+    5,
+    "a motion saved by `stabilize analyse`",
+    "analyse again",
+    "H_next_prev",
+    {1: _schema_2, 2: _schema_3, 3: _schema_4, 4: _schema_5},
+)
+
+
+def save_motion(
+    motion: Motion, path: str | os.PathLike[str], source: Fingerprint | None = None, *, overwrite: bool = True
+) -> None:
+    """Save a motion. The file gets its name only when it is complete.
+
+    Raises OutputError, also for a file of that name that is not to be overwritten.
+    """
+    arrays = {name: getattr(motion, name) for name in MOTION_ARRAYS}
+    arrays |= {f"matches_{name}": getattr(motion.matches, name) for name in MATCH_ARRAYS}
+    arrays |= _subject_arrays(motion.subject)
+    arrays["subject_cover"] = _cover_array(motion.subject, motion.mesh_shape)
+    arrays["match_residual"] = NO_MATCH_RESIDUAL if motion.match_residual is None else motion.match_residual
+    header = video_header(motion.timeline, motion.geometry, source)
+    write_archive(path, MOTION, header, {"pts": motion.timeline.pts} | arrays, overwrite)
+
+
+def load_motion(path: PathLike) -> tuple[Motion, Fingerprint | None]:
+    """Load a motion and the fingerprint of its source video. Raises MotionError if the file is not a valid motion."""
+    with read_archive(path, MOTION) as archive:
+        timeline, geometry, source = read_video_header(archive)
+        mesh = mesh_shape(geometry.half_extent)
+        specs = _array_specs(len(timeline), mesh)
+        matches, subject = _read_matches(archive), _read_subject(archive, len(timeline), mesh)
+        residual = archive.array("match_residual", np.float16, (None, *MATCH_PARTS, 2), len(timeline))
+        motion = Motion(
+            timeline,
+            geometry,
+            **archive.arrays(specs),
+            matches=matches,
+            subject=subject,
+            match_residual=residual if len(residual) == len(timeline) - 1 else None,
+        )
+    return motion, source
+
+
+def video_header(timeline: Timeline, geometry: FrameGeometry, source: Fingerprint | None) -> dict[str, Any]:
+    """Return the header fields on the source video and the versions. The pts are stored as an array."""
+    return {
+        "versions": _versions(),
+        "source": asdict(source) if source else None,
+        "time_base": str(timeline.time_base),
+        "geometry": asdict(geometry),
+    }
+
+
+def read_video_header(archive: Archive) -> tuple[Timeline, FrameGeometry, Fingerprint | None]:
+    """Read the fields of `video_header` and the array `pts`. Raises one of `archive.DAMAGE_ERRORS`."""
+    header = archive.header
+    pts = archive.array("pts", np.int64, (None,))
+    require(len(pts) > 0, "it has no frames")
+    timeline = Timeline(pts, _parse_time_base(header["time_base"]))
+    return timeline, _parse_geometry(header["geometry"]), _parse_source(header["source"])
+
+
+def _array_specs(frames: int, mesh: tuple[int, int]) -> dict[str, tuple[type, Shape]]:
+    """Return type and shape of the arrays of a motion with `frames` frames and meshes of shape `mesh`."""
+    pairs = frames - 1
+    return {
+        "H_next_prev": (np.float64, (pairs, 3, 3)),
+        "mesh": (np.float16, (pairs, *mesh, 2)),
+        "status": (np.uint8, (pairs,)),
+        "model": (np.uint8, (pairs,)),
+        "coverage": (np.float32, (pairs,)),
+        "residual": (np.float32, (pairs,)),
+        "sharpness": (np.float32, (None,)),
+    }
+
+
+def _read_matches(archive: Archive) -> Matches:
+    """Read the matches. Raises one of `archive.DAMAGE_ERRORS`."""
+    pair = archive.array("matches_pair", np.int64, (None,), MATCHES_MAX)
+    shapes = {"prev_unit": (len(pair), 2), "next_unit": (len(pair), 2), "weight": (len(pair),)}
+    return Matches(pair, **{name: archive.array(f"matches_{name}", np.float32, shapes[name]) for name in shapes})
+
+
+def _subject_arrays(subject: Subject | None) -> dict[str, NDArray[Any]]:
+    """As they are saved; without rows where there is none."""
+    if subject is None:
+        return {f"subject_{name}": np.zeros((0, *columns)) for name, columns in SUBJECT_COLUMNS.items()}
+    return {f"subject_{name}": getattr(subject, name) for name in SUBJECT_COLUMNS}
+
+
+def _cover_array(subject: Subject | None, mesh: tuple[int, int]) -> NDArray[Any]:
+    """As it is saved; without rows where the subject's outline is not known."""
+    if subject is None or subject.cover is None:
+        return np.zeros((0, mesh[0] - 1, mesh[1] - 1), np.uint8)
+    return subject.cover
+
+
+def _read_subject(archive: Archive, frames: int, mesh: tuple[int, int]) -> Subject | None:
+    """Read the subject. Raises one of `archive.DAMAGE_ERRORS`."""
+    arrays = {
+        name: archive.array(f"subject_{name}", np.float64, (None, *columns))
+        for name, columns in SUBJECT_COLUMNS.items()
+    }
+    cover = archive.array("subject_cover", np.uint8, (None, mesh[0] - 1, mesh[1] - 1), frames)
+    return Subject(**arrays, cover=cover if len(cover) else None) if len(arrays["share"]) else None
+
+
+def _parse_geometry(values: Any) -> FrameGeometry:
+    """Files before schema 5 have no bars: they are of whole frames."""
+    values = {"bars": asdict(NO_BARS), **values}
+    bars = values.pop("bars")
+    return FrameGeometry(**values, bars=Bars(tuple(bars["sides"]), tuple(bars["rim"]), bars["kept"]))
+
+
+def _parse_time_base(text: object) -> Fraction:
+    """Parse `n` or `n/m`. Other texts, such as 1e999999999, would make Fraction run for ever."""
+    require(
+        isinstance(text, str) and re.fullmatch(r"\d{1,10}(/\d{1,10})?", text) is not None, "its time base is invalid"
+    )
+    return Fraction(str(text))
+
+
+def _parse_source(value: object) -> Fingerprint | None:
+    if value is None:
+        return None
+    require(isinstance(value, dict), "its source is not a JSON object")
+    source = Fingerprint(**value)  # type: ignore[arg-type]
+    require(isinstance(source.size_bytes, int) and isinstance(source.sha256, str), "its source is not a fingerprint")
+    return source
+
+
+def _versions() -> dict[str, str]:
+    """Return the versions of stabilize and of the packages that are installed of those that a motion depends on."""
+    versions = {"stabilize": __version__}
+    for name in ("numpy", "scipy", "av", *OPENCV_PACKAGES):
+        with suppress(PackageNotFoundError):
+            versions[name] = version(name)
+    return versions

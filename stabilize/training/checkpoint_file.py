@@ -1,0 +1,84 @@
+"""The file of a training: weights as `weights import` takes them, and beside them what `--resume` needs."""
+
+from __future__ import annotations
+
+import io
+from dataclasses import asdict
+from pathlib import Path
+from typing import Any
+
+import msgspec
+import torch
+
+from localfiles import read_bytes, write_bytes
+from stabilize.errors import InputError, file_errors
+from stabilize.nets.weights import MAX_BYTES, PICKLE_ERRORS, tensors_of
+from stabilize.nets.weights.safetensors_file import is_safetensors, safetensors_of
+from stabilize.training.task import Entry, Snapshot
+
+
+class _Training(msgspec.Struct):
+    network: str
+    optimiser: dict[str, Any]
+    log: tuple[Entry, ...]
+
+
+def write_snapshot(file: Path, network: str, snapshot: Snapshot) -> None:
+    """Replace the file, whole or not at all. Raises OutputError."""
+    training = {"network": network, "optimiser": snapshot.optimiser, "log": [asdict(line) for line in snapshot.log]}
+    data = io.BytesIO()
+    torch.save({"state_dict": snapshot.weights, "training": training}, data)
+    with file_errors():
+        write_bytes(file, data.getvalue(), overwrite=True)
+
+
+def read_snapshot(file: Path, network: str) -> Snapshot:
+    """A training to go on with. Raises InputError if the file holds none, or that of another network."""
+    content = _content(file)
+    training = _training(content, file)
+    _check_network(content, file, network)
+    return Snapshot(tensors_of(content), training.optimiser, training.log)
+
+
+def read_history(file: Path) -> tuple[str, tuple[Entry, ...]]:
+    """Return the network's name and the log of a training. Raises InputError if the file holds none."""
+    training = _training(_content(file), file)
+    return training.network, training.log
+
+
+def _training(content: dict[str, Any], file: Path) -> _Training:
+    try:
+        return msgspec.convert(content.get("training"), _Training)
+    except msgspec.ValidationError as error:
+        raise InputError(f"{file}: holds no training to resume; --from begins a new one with its weights") from error
+
+
+def read_weights(file: Path) -> Snapshot:
+    """The weights alone, of any checkpoint. Raises InputError."""
+    return Snapshot(tensors_of(_content(file)))
+
+
+def check_trained(file: Path, network: str) -> None:
+    """Raises InputError if a file holds no weights, or says that they are of another network."""
+    _check_network(_content(file), file, network)
+
+
+def _check_network(content: dict[str, Any], file: Path, network: str) -> None:
+    training = content.get("training")
+    if isinstance(training, dict) and training.get("network") != network:
+        raise InputError(f"{file}: is a training of {training.get('network')}, not of {network}")
+
+
+def _content(file: Path) -> dict[str, Any]:
+    with file_errors():
+        data = read_bytes(file, MAX_BYTES, "checkpoint")
+    try:
+        if is_safetensors(data):
+            return safetensors_of(data)
+        content = torch.load(io.BytesIO(data), map_location="cpu", weights_only=True)
+    except PICKLE_ERRORS as error:
+        raise InputError(f"{file}: is not a checkpoint, or holds more than tensors, and was not loaded") from error
+    tensors = tensors_of(content)
+    if not tensors or not all(isinstance(value, torch.Tensor) for value in tensors.values()):
+        raise InputError(f"{file}: holds no tensors by name")
+    return content

@@ -1,0 +1,126 @@
+"""Videos and folders of them as shots that networks learn from. The frames lie in temporary files."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from itertools import islice, pairwise
+from pathlib import Path
+
+import cv2
+import numpy as np
+
+from stabilize.batches.jobs import LIST_SUFFIX, VIDEO_SUFFIXES, clips
+from stabilize.config import Config
+from stabilize.core import UInt8
+from stabilize.errors import InputError
+from stabilize.motion.cuts import FLASH_FRAMES, is_cut, thumbnail
+from stabilize.motion.features import corners
+from stabilize.motion.sources import PicturePair, prepare
+from stabilize.motion.sources.klt import klt
+from stabilize.pipeline import used_video
+from stabilize.runtime import spool
+from stabilize.runtime.progress import StageProgress
+from stabilize.training.shots import Footage
+from stabilize.video.decode.reader import read_rgb
+from stabilize.video.image_sequence import SUFFIXES
+
+CLIP_FRAMES_MIN = 30  # rather fewer clips than less of each
+HELD_OUT_EVERY = 5
+_FOOTAGE_ENDINGS = (*VIDEO_SUFFIXES, *SUFFIXES, "list.txt")  # the last: the scene lists of Vimeo-90k
+
+
+def footage_files(sources: Iterable[Path]) -> Iterator[Path]:
+    """Yield the files that training may read: the sources, the clips of lists, and the footage below folders."""
+    for source in sources:
+        yield source
+        if source.suffix.lower() == LIST_SUFFIX:
+            yield from (job.source for job in clips([source], Path(os.devnull), Config()))
+        for place, _, names in os.walk(source):
+            yield from (Path(place, name) for name in names if name.lower().endswith(_FOOTAGE_ENDINGS))
+
+
+def read_footage(
+    sources: Sequence[Path],
+    run: int,
+    frames: int,
+    long_side_px: int,
+    *,
+    warn: Callable[[str], None],
+    progress: StageProgress | None = None,
+) -> Footage:
+    """Shots of at least `run` frames, no larger than `long_side_px`: some `frames` in all, the first of each clip.
+
+    Every fifth clip is held out, counted from the last; of a single clip, its end. Clips that cannot be used are left
+    out with a warning. Raises InputError if too little remains.
+    """
+    files = list(dict.fromkeys(job.source.resolve() for job in clips(sources, Path(os.devnull), Config())))
+    each = max(frames // len(files), CLIP_FRAMES_MIN, 2 * run)
+    if (step := -(-len(files) // max(frames // each, 2))) > 1:
+        warn(
+            f"warning: {len(files[::step])} of {len(files)} clips are read; for all, give --frames {each * len(files)}"
+        )
+    usable = []
+    for done, file in enumerate(files[::step], 1):
+        try:
+            usable.append(_shots(file, run, each, long_side_px))
+        except InputError as error:
+            warn(f"warning: left out: {error}")
+        if progress:
+            progress("read", done, len(files[::step]))
+    footage = _with_end_held_out(usable[0], run) if len(usable) == 1 else _with_clips_held_out(usable)
+    if not footage.taught:
+        names = ", ".join(map(str, sources))
+        raise InputError(f"{names}: too little to learn from: give clips with at least {2 * run} frames without a cut")
+    return footage
+
+
+def _with_clips_held_out(usable: list[list[UInt8]]) -> Footage:
+    taught = [shot for index, shots in enumerate(usable[::-1]) if index % HELD_OUT_EVERY for shot in shots]
+    return Footage(taught, [shot for shots in usable[::-HELD_OUT_EVERY] for shot in shots])
+
+
+def _with_end_held_out(shots: list[UInt8], run: int) -> Footage:
+    end = max(sum(map(len, shots)) // HELD_OUT_EVERY, run)
+    return Footage([shot for shot in (*shots[:-1], shots[-1][:-end]) if len(shot) >= run], [shots[-1][-end:]])
+
+
+def _shots(file: Path, run: int, most: int, long_side_px: int) -> list[UInt8]:
+    frames = _frames(file, most, long_side_px)
+    shots = [frames[a:b] for a, b in pairwise([0, *_cuts(frames), len(frames)]) if b - a >= run]
+    if not shots:
+        raise InputError(f"{file}: has no {run} frames without a cut")
+    return shots
+
+
+def _frames(file: Path, most: int, long_side_px: int) -> UInt8:
+    info = used_video(file, Config())
+    geometry = info.video.geometry
+    long_px = min(long_side_px, 2 * geometry.half_long_px)
+    width, height = (max(round(long_px * side), 1) for side in geometry.half_extent)
+    frames, count = spool.zeros((min(most, info.video.frames or most), height, width, 3), np.uint8), 0
+    with read_rgb(info, (width, height)) as reader:
+        for count, (_, picture) in enumerate(islice(reader, len(frames)), 1):
+            frames[count - 1] = picture
+    return frames[:count]
+
+
+def _cuts(frames: UInt8) -> list[int]:
+    """The frames that begin a shot. Points are tracked only where the thumbnails alone would say so: that is rare."""
+    small = [thumbnail(_gray(frame)) for frame in frames]
+
+    def cut(at: int, tracked: float) -> bool:
+        return is_cut(small[max(at - FLASH_FRAMES, 0) : at], small[at : at + FLASH_FRAMES], tracked)
+
+    return [at for at in range(1, len(frames)) if cut(at, 0.0) and cut(at, _tracked(frames[at - 1], frames[at]))]
+
+
+def _tracked(first: UInt8, second: UInt8) -> float:
+    """The share of corners that are found again."""
+    before, after = prepare(_gray(first)), prepare(_gray(second))
+    weight = klt(PicturePair(before, after, corners(before.gray).points)).weight
+    return float(weight.mean()) if len(weight) else 0.0
+
+
+def _gray(frame: UInt8) -> UInt8:
+    return np.asarray(cv2.cvtColor(frame, cv2.COLOR_RGB2GRAY), np.uint8)

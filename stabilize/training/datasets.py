@@ -1,0 +1,181 @@
+"""Published sets of pictures, recognised by their folders. A picture is read when it is drawn: they are large."""
+
+from __future__ import annotations
+
+import io
+import re
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass
+from pathlib import Path
+
+import av
+import numpy as np
+
+from localfiles import read_bytes, read_text
+from localfiles.videos import MAX_PIXELS
+from stabilize.core import UInt8
+from stabilize.errors import InputError, file_errors
+from stabilize.video.image_sequence import DEMUXERS, PICTURE_BYTES_MAX, SUFFIXES
+
+LIST_BYTES_MAX = 1 << 24
+HELD_OUT_EVERY = 5  # scene, of a set that has no part for tests
+VIMEO_FRAMES = {"tri": 3, "sep": 7}
+TESTED = ("val", "validation", "test")  # names of the parts that are held out, in the order of preference
+
+
+@dataclass(frozen=True, slots=True)
+class Files:
+    """Pictures of one size, indexed like an array of frames."""
+
+    folder: Path
+    names: Sequence[str]
+
+    def __len__(self) -> int:
+        return len(self.names)
+
+    def __getitem__(self, indices: list[int]) -> UInt8:
+        """(n, h, w, 3) RGB. Raises InputError."""
+        pictures = {index: _read(self.folder / self.names[index]) for index in set(indices)}
+        if len({picture.shape for picture in pictures.values()}) > 1:
+            names = ", ".join(self.names[index] for index in sorted(pictures))
+            raise InputError(f"{self.folder}: {names} belong together, but differ in size")
+        return np.stack([pictures[index] for index in indices])
+
+
+@dataclass(frozen=True, slots=True)
+class Scene:
+    """Frames (n, h, w, 3) without a cut, or the pictures of the left and the right eye."""
+
+    sharp: Files | UInt8
+    blurred: Files | None = None
+    """The same frames, where a set has them."""
+    stereo: bool = False
+
+
+@dataclass(frozen=True, slots=True)
+class PictureSet:
+    """Scenes in two parts."""
+
+    layout: str
+    taught: Sequence[Scene]
+    held_out: Sequence[Scene]
+
+
+Parts = dict[str, list[Scene]]  # by the set's own name for each: train, val, test
+
+
+def picture_set(folder: Path) -> PictureSet | None:
+    """The set in a folder; None if it has none of the layouts. Raises InputError for one that is not whole."""
+    for layout, find in (("Vimeo-90k", _vimeo), ("REDS", _reds), ("GoPro", _gopro), ("Flickr1024", _flickr)):
+        parts = {name: scenes for name, scenes in find(folder).items() if scenes}
+        if not parts:
+            continue
+        tested = next((parts[name] for name in TESTED if name in parts), None)
+        if tested and "train" in parts:
+            return PictureSet(layout, parts["train"], tested)
+        scenes = [scene for part in parts.values() for scene in part]
+        if len(scenes) < 2:
+            raise InputError(f"{folder}: has one scene in the layout of {layout}; a second is needed, to be held out")
+        taught = [scene for index, scene in enumerate(scenes) if index % HELD_OUT_EVERY]
+        return PictureSet(layout, taught, scenes[::HELD_OUT_EVERY])
+    return None
+
+
+def _vimeo(folder: Path) -> Parts:
+    """sequences/00001/0001/im1.png, named by tri_trainlist.txt, sep_testlist.txt and their like."""
+    entries, parts = _entries(folder), {}
+    for name, file in entries.items():
+        if listed := re.fullmatch(r"(tri|sep)_(train|test)list\.txt", name):
+            names = [f"im{number + 1}.png" for number in range(VIMEO_FRAMES[listed[1]])]
+            home = entries.get("sequences", folder / "sequences")
+            parts[listed[2]] = [Scene(Files(one, names)) for one in _listed(file, home)]
+    return parts
+
+
+def _listed(file: Path, home: Path) -> Iterable[Path]:
+    with file_errors():
+        lines = read_text(file, LIST_BYTES_MAX, "list").replace("\\", "/").splitlines()
+    for number, name in enumerate(map(str.strip, lines), 1):
+        if not name:
+            continue
+        if not re.fullmatch(r"[\w-]{1,60}/[\w-]{1,60}/?", name) or not (home / name).is_dir():
+            raise InputError(f"{file}, line {number}: {name[:80]!r} is no scene in {home}; take the line out")
+        yield home / name
+
+
+def _reds(folder: Path) -> Parts:
+    """train_sharp/000/00000000.png beside train_blur, and the same of val; also within train/ and val/."""
+    parts = {}
+    for name, home in _parts(folder).items():
+        for part in ("train", *TESTED) if home == folder else (name,):
+            sharp, blurred = (_entries(home).get(f"{part}_{kind}") for kind in ("sharp", "blur"))
+            if sharp:
+                parts[part] = [_paired(one, blurred and blurred / one.name) for one in _folders(sharp)]
+    return parts
+
+
+def _gopro(folder: Path) -> Parts:
+    """train/GOPR0372_07_00/sharp/000047.png beside blur, and the same of test."""
+    scenes = {name: map(_entries, _folders(home)) for name, home in _parts(folder).items()}
+    return {
+        name: [_paired(one["sharp"], one.get("blur", one.get("blur_gamma"))) for one in part if "sharp" in one]
+        for name, part in scenes.items()
+    }
+
+
+def _flickr(folder: Path) -> Parts:
+    """Train/001_L.png beside 001_R.png, and the same of Validation and Test."""
+    return {name: list(_eyes(home)) for name, home in _parts(folder).items()}
+
+
+def _eyes(folder: Path) -> Iterable[Scene]:
+    names = {Path(name).stem.lower(): name for name in _pictures(folder)}
+    for stem, left in names.items():
+        if stem.endswith("_l"):
+            if (right := names.get(f"{stem[:-1]}r")) is None:
+                raise InputError(f"{folder / left}: the picture of the right eye, ending in _R, is not beside it")
+            yield Scene(Files(folder, (left, right)), stereo=True)
+
+
+def _paired(sharp: Path, blurred: Path | None) -> Scene:
+    names = _pictures(sharp)
+    if not names:
+        raise InputError(f"{sharp}: has no pictures")
+    if blurred and (missing := set(names) - set(_pictures(blurred))):
+        raise InputError(f"{blurred}: {min(missing)} is missing, which {sharp} has")
+    return Scene(Files(sharp, names), Files(blurred, names) if blurred else None)
+
+
+def _parts(folder: Path) -> dict[str, Path]:
+    """The folder itself, which may be one part of a set, and those in it that are."""
+    return {"": folder} | {name: home for name, home in _entries(folder).items() if name in {"train", *TESTED}}
+
+
+def _entries(folder: Path) -> dict[str, Path]:
+    """What a folder has that is not hidden, by names in lower case; 2 comes before 10."""
+    try:
+        found = [entry for entry in folder.iterdir() if not entry.name.startswith(".")]
+    except OSError:  # no folder, or none to look into: whoever reads it as a clip says so
+        return {}
+    found.sort(key=lambda entry: re.sub(r"\d+", lambda digits: digits[0].zfill(20), entry.name))
+    return {entry.name.lower(): entry for entry in found}
+
+
+def _folders(folder: Path) -> list[Path]:
+    return [entry for entry in _entries(folder).values() if entry.is_dir()]
+
+
+def _pictures(folder: Path) -> list[str]:
+    return [entry.name for entry in _entries(folder).values() if entry.suffix.lower() in SUFFIXES]
+
+
+def _read(file: Path) -> UInt8:
+    with file_errors():
+        data = read_bytes(file, PICTURE_BYTES_MAX, "picture")
+    limit = {"max_pixels": str(MAX_PIXELS)}
+    try:
+        with av.open(io.BytesIO(data), "r", options={"format_whitelist": DEMUXERS, **limit}) as container:
+            container.streams.video[0].codec_context.options = limit
+            return np.asarray(next(container.decode(video=0)).to_ndarray(format="rgb24"), np.uint8)
+    except (av.FFmpegError, ValueError, IndexError, StopIteration, OSError) as error:
+        raise InputError(f"{file}: not a picture that can be read; replace it, or take its scene out") from error

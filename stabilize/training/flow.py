@@ -1,0 +1,107 @@
+"""Optical flow is learnt from generated pairs, whose flow is known, and from filmed ones without any truth.
+
+The losses of the filmed ones are UnFlow's (Meister et al., AAAI 2018): census where there and back agree, smoothness.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+from functools import partial
+from typing import Any
+
+import numpy as np
+import torch
+from torch import Tensor, nn
+from torch.nn import functional
+
+from stabilize.nets.flow.pwc_small import PwcSmall
+from stabilize.nets.flow.raft import SMALL, Raft
+from stabilize.nets.sampling import resized_flow, warped
+from stabilize.training.photometric import census, masked_mean
+from stabilize.training.scenes import Pairs, filmed_pairs, generated_pairs, textures
+from stabilize.training.shots import Footage
+from stabilize.training.task import HELD_OUT_SEED, Batch, Task
+
+LOSS_WEIGHTS: Mapping[str, float] = {"truth": 1.0, "census": 0.3, "smoothness": 0.1, "consistency": 0.01}
+NETWORKS: Mapping[str, tuple[Callable[[], nn.Module], float]] = {
+    "pwc-small": (PwcSmall, 3e-3),
+    "raft-small": (partial(Raft, SMALL), 1e-4),
+}
+"""With their rates of learning."""
+PAIRS = Pairs(side_px=128, shift_px=(0.5, 16.0), things_max=2)
+GENERATED, FILMED, HELD_OUT = 4, 1, 32  # pairs
+OCCLUSION_SHARE, OCCLUSION_PX2 = 0.01, 0.5  # UnFlow, equation 1
+OCCLUDED_WEIGHT = 0.05  # not 0: an untrained network agrees with itself nowhere, and would never begin to learn
+EDGE_LEVELS = 10.0  # of gray between neighbours, across which flow may change
+Network = PwcSmall | Raft
+
+
+def flow_task(name: str, footage: Footage | None, weights: Mapping[str, float]) -> Task:
+    """Without footage only the loss `truth` applies."""
+    scenes, (network, rate) = textures(footage), NETWORKS[name]
+    self_supervised = footage is not None and any(weight for loss, weight in weights.items() if loss != "truth")
+
+    def batch(rng: np.random.Generator) -> Batch:
+        pairs, flow, _ = generated_pairs(scenes.taught, rng, GENERATED, PAIRS)
+        return pairs, flow, filmed_pairs(scenes.taught, rng, FILMED, PAIRS.side_px) if self_supervised else pairs[:0]
+
+    def losses(net: Network, batch: Batch) -> dict[str, Tensor]:
+        pairs, true, filmed = batch
+        known = {"truth": level_error(_levels(net, pairs), true)} if weights["truth"] else {}
+        return known | (_without_truth(net, filmed) if self_supervised else {})
+
+    unseen = generated_pairs(scenes.held_out, np.random.default_rng(HELD_OUT_SEED), HELD_OUT, PAIRS)
+    return Task(name, network, batch, losses, weights, (unseen,), end_point_error, "end-point error, px", rate)
+
+
+def _encoded(net: Network, pairs: Tensor) -> list[Any]:
+    return [net.encode(gray.expand(-1, 3, -1, -1)) for gray in pairs.split(1, dim=1)]
+
+
+def _levels(net: Network, pairs: Tensor) -> list[Tensor]:
+    both = _encoded(net, pairs)
+    return net.levels(*both) if isinstance(net, PwcSmall) else [net.flow(*both)]
+
+
+def end_point_error(net: Network, batch: Batch) -> Tensor:
+    """Mean, px, on generated pairs."""
+    return (net.flow(*_encoded(net, batch[0])) - batch[1]).norm(dim=1).mean()
+
+
+def level_error(flows: Sequence[Tensor], true: Tensor) -> Tensor:
+    """Of flows of any sizes, each in its own pixels. The root keeps what cannot be found from drowning what can."""
+    errors = []
+    for flow in flows:
+        factor = true.shape[-1] // flow.shape[-1]
+        errors.append(((flow - functional.avg_pool2d(true, factor) / factor).norm(dim=1) + 0.05).sqrt().mean())
+    return torch.stack(errors).mean()
+
+
+def _without_truth(net: Network, pairs: Tensor) -> dict[str, Tensor]:
+    """Means over all levels: census sees no further than a pixel, so only reduced pictures show a large motion."""
+    both_ways, found = torch.cat([pairs, pairs.flip(1)]), []
+    levels = _levels(net, both_ways)
+    for level in levels:
+        there = resized_flow(level.float(), pairs.shape[-1] // levels[-1].shape[-1])
+        reduced = functional.avg_pool2d(both_ways, pairs.shape[-1] // there.shape[-1])
+        found.append(unsupervised_losses(reduced, there, there.roll(len(pairs), dims=0)))
+    return {name: torch.stack([losses[name] for losses in found]).mean() for name in found[0]}
+
+
+def unsupervised_losses(pairs: Tensor, there: Tensor, back: Tensor) -> dict[str, Tensor]:
+    """Of gray pairs (b, 2, h, w), 0 to 255, and their flows (b, 2, h, w), px."""
+    first, second = pairs.split(1, dim=1)
+    returning = warped(back, there.detach())
+    seen = visible(there.detach(), returning.detach()).clamp(min=OCCLUDED_WEIGHT)
+    changes = [there.diff(dim=axis).abs() * (-first.diff(dim=axis).abs() / EDGE_LEVELS).exp() for axis in (2, 3)]
+    return {
+        "census": census(warped(second, there, "border") / 255, first / 255, seen, reach=1),
+        "smoothness": changes[0].mean() + changes[1].mean(),
+        "consistency": masked_mean((there + returning).abs(), seen),
+    }
+
+
+def visible(there: Tensor, returning: Tensor) -> Tensor:
+    """(b, 1, h, w): 1 where the flow back from where a pixel went brings it home, 0 where it is occluded."""
+    apart, length = (there + returning).square(), there.square() + returning.square()
+    return ((apart - OCCLUSION_SHARE * length).sum(dim=1, keepdim=True) < OCCLUSION_PX2).float()

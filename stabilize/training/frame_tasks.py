@@ -1,0 +1,169 @@
+"""What the networks that fill, interpolate and restore learn from."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass
+from functools import partial
+
+import numpy as np
+import torch
+from torch import Tensor, nn
+from torch.nn import functional
+
+from stabilize.errors import UsageError
+from stabilize.nets.blocks import InYuv, zeroed
+from stabilize.nets.fill.difrint import SmallDifrint
+from stabilize.nets.fill.fusta import SmallFusta
+from stabilize.nets.fill.ovs import Ovs
+from stabilize.nets.frame_network import KINDS, Kind, PictureNetwork, pair_by_pair, picture_network
+from stabilize.nets.interpolation.film import Film
+from stabilize.nets.restoration.nafssr import Nafssr
+from stabilize.nets.restoration.sttn import Sttn
+from stabilize.training.datasets import PictureSet, Scene
+from stabilize.training.frame_examples import STEREO_FACTOR, Draw
+from stabilize.training.perceptual import Classifier, gram, laplacian, perceptual
+from stabilize.training.photometric import census, charbonnier, masked_mean
+from stabilize.training.task import HELD_OUT_SEED, Batch, Task
+
+HELD_OUT_BATCHES = 16
+LOSSES = ("charbonnier", "rms", "census", "laplacian", "perceptual", "gram", "distillation")
+
+
+@dataclass(frozen=True, slots=True)
+class Student:
+    """A network that can be trained, and sizes with which a processor gets somewhere in minutes."""
+
+    build: Callable[..., nn.Module]
+    """build(width), or build(width, shuffle)."""
+    width: int
+    shuffle: bool | None = None
+    """Whether it enlarges by pixel shuffle; None where there is no choice."""
+    rate: float = 2e-3
+    side_px: int = 64
+
+
+def _nafssr(width: int) -> nn.Module:
+    network = Nafssr(width, width // 3, STEREO_FACTOR)  # 48 channels and 16 blocks are the smallest published
+    zeroed(network.up)
+    return network
+
+
+STUDENTS = {
+    "ovs": Student(Ovs, 16, False),
+    "difrint-small": Student(SmallDifrint, 8),
+    "fusta-small": Student(SmallFusta, 8, rate=4e-3, side_px=32),
+    "film": Student(Film, 8, False, rate=1e-3),
+    "sttn": Student(Sttn, 32, True),
+    "nafssr": Student(_nafssr, 16),
+}
+
+
+def untrained(name: str, width: int | None, shuffle: bool | None, yuv: bool) -> Callable[[], nn.Module]:
+    """What makes a new network; None is its own choice. Raises UsageError for a choice that it does not have."""
+    student = STUDENTS[name]
+    if shuffle is not None and student.shuffle is None:
+        able = ", ".join(other for other, one in STUDENTS.items() if one.shuffle is not None)
+        raise UsageError(f"{name} has one way to enlarge: --pixel-shuffle and --no-pixel-shuffle are for {able}")
+    if yuv and KINDS[name].job == "stereo":
+        raise UsageError(f"{name} works in RGB: leave --yuv out")
+    choices = () if student.shuffle is None else (student.shuffle if shuffle is None else shuffle,)
+    build = partial(student.build, width or student.width, *choices)
+    return (lambda: InYuv(build())) if yuv else build
+
+
+def teacher_of(name: str, teacher: str) -> PictureNetwork:
+    """Raises UsageError if it does something else than the network `name`, or its weights are not here."""
+    able = [other for other, kind in KINDS.items() if kind.job == KINDS[name].job]
+    if teacher not in able:
+        raise UsageError(f"--teacher {teacher}: {name} can learn from {', '.join(able)}")
+    return picture_network(teacher)
+
+
+@dataclass(frozen=True, slots=True)
+class Losses:
+    """How a picture is judged."""
+
+    weights: Mapping[str, float]
+    classifier: Classifier | None = None
+    teacher: PictureNetwork | None = None
+
+    def __post_init__(self) -> None:
+        if self.classifier is None and (self.weights["perceptual"] or self.weights["gram"]):
+            raise UsageError("the losses perceptual and gram need --features FILE: the weights of a VGG or a ResNet")
+        if self.teacher is None and self.weights["distillation"]:
+            raise UsageError("the loss distillation needs --teacher NAME: a network whose weights are here")
+
+    def __call__(self, made: Tensor, batch: Batch) -> dict[str, Tensor]:
+        """Those that count."""
+        given, true, counts = batch
+        made = torch.lerp(true, made.float(), counts)
+        losses = {"charbonnier": charbonnier(made, true, counts), "rms": _rms(made, true, counts)}
+        if self.weights["census"]:
+            losses["census"] = census(made, true, counts)
+        if self.weights["laplacian"]:
+            losses["laplacian"] = laplacian(made, true)
+        if self.classifier:
+            features = self.classifier(made), self.classifier(true)
+            losses |= {"perceptual": perceptual(*features), "gram": gram(*features)}
+        if self.teacher:
+            self.teacher.network.to(given.device)
+            with torch.no_grad(), torch.autocast(given.device.type, enabled=False):
+                taught = self.teacher.of_batch(_looked_at(self.teacher.kind, given))
+            same_size = functional.interpolate(taught, true.shape[2:], mode="area")
+            losses["distillation"] = charbonnier(made, same_size, counts)
+        return losses
+
+
+def picture_task(
+    name: str,
+    network: Callable[[], nn.Module],
+    scenes: PictureSet,
+    draw: Draw,
+    losses: Losses,
+    *,
+    batch: int,
+    side_px: int | None = None,
+) -> Task:
+    """Of batches with so many square examples. Raises InputError for pictures that cannot be read."""
+    kind, student = KINDS[name], STUDENTS[name]
+    drawn = partial(_batch, draw=draw, count=batch, side_px=side_px or student.side_px)
+    rng = np.random.default_rng(HELD_OUT_SEED)
+
+    def made(network: nn.Module, given: Tensor) -> Tensor:
+        return pair_by_pair(network, given) if kind.job == "stereo" else network(_looked_at(kind, given))
+
+    def figure(network: nn.Module, batch: Batch) -> Tensor:
+        given, true, counts = batch
+        return 255 * _rms(made(network, given).clamp(0, 1), true, counts)
+
+    return Task(
+        name=name,
+        network=network,
+        batch=partial(drawn, scenes.taught),
+        losses=lambda network, batch: losses(made(network, batch[0]), batch),
+        weights=losses.weights,
+        held_out=tuple(drawn(scenes.held_out, rng) for _ in range(HELD_OUT_BATCHES)),
+        figure=figure,
+        figure_name="RMS error, levels of 255",
+        rate=student.rate,
+    )
+
+
+def _rms(made: Tensor, true: Tensor, counts: Tensor) -> Tensor:
+    return (masked_mean((made - true).square(), counts) + 1e-12).sqrt()
+
+
+def _looked_at(kind: Kind, given: Tensor) -> Tensor:
+    """The frames of examples (b, n, c, h, w) that a network takes: the nearest."""
+    first = (given.shape[1] - kind.frames) // 2 if kind.job == "between" else 0
+    return given[:, first : first + kind.frames]
+
+
+def _batch(scenes: Sequence[Scene], rng: np.random.Generator, *, draw: Draw, count: int, side_px: int) -> Batch:
+    """What is given (b, n, c, h, w), the truth (b', 3, h', w'), and where it counts (b', 1, h', w')."""
+    examples = [draw(scenes[index], rng, side_px) for index in rng.integers(len(scenes), size=count)]
+    everywhere = np.ones((side_px, side_px), np.float32)
+    counts = np.stack([everywhere if one.counts is None else one.counts for one in examples for _ in one.true])
+    given, true = np.stack([one.given for one in examples]), np.concatenate([one.true for one in examples])
+    return tuple(torch.from_numpy(part).movedim(-1, -3).contiguous() for part in (given, true, counts[..., None]))

@@ -1,0 +1,35 @@
+"""Frames to learn from, shot by shot. `stabilize.training.clip_loader` reads them."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+import numpy as np
+
+from stabilize.core import UInt8
+
+Shots = Sequence[UInt8]
+"""Each is (frames, h, w, 3), RGB, without a cut; their sizes differ."""
+
+
+@dataclass(frozen=True, slots=True)
+class Footage:
+    """Shots in two parts that share no frame, and no clip if there are several."""
+
+    taught: Shots
+    held_out: Shots
+
+
+def draw_frames(shots: Shots, rng: np.random.Generator, count: int, size: tuple[int, int]) -> UInt8:
+    """(count, h, w, 3): the same window, of `size` (h, w), of frames that follow one another in any one shot.
+
+    Frames that are smaller than the window are continued by their mirror image.
+    """
+    starts = np.array([max(len(shot) - count + 1, 0) for shot in shots])
+    index = rng.choice(len(shots), p=starts / starts.sum())
+    frames = shots[index][rng.integers(starts[index]) :][:count]
+    top, left = (rng.integers(max(have - want, 0) + 1) for have, want in zip(frames.shape[1:3], size, strict=True))
+    window = frames[:, top : top + size[0], left : left + size[1]]
+    missing = (0, 0), (0, size[0] - window.shape[1]), (0, size[1] - window.shape[2]), (0, 0)
+    return np.pad(window, missing, mode="symmetric")

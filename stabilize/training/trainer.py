@@ -1,0 +1,161 @@
+"""The one trainer: Adam, a rate that rises and then falls as a cosine, clipped gradients.
+
+Random numbers depend on seed, round and process alone, so a resumed training goes on as the unbroken one would have.
+Under `torchrun` each process draws batches of its own, and DistributedDataParallel averages their gradients.
+"""
+
+from __future__ import annotations
+
+import math
+import time
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from copy import deepcopy
+
+import numpy as np
+import torch
+from torch import Tensor, distributed, nn
+
+from stabilize.errors import UsageError
+from stabilize.nets.devices import device_of, launched_as
+from stabilize.nets.quantisation import round_as_int8
+from stabilize.nets.weights.state_dict import check_fit
+from stabilize.training.task import Batch, Entry, Plan, Snapshot, Task
+
+GRADIENT_MAX = 1.0
+WARM_ROUNDS = 10  # in which the rate rises: Adam's first steps are as large as can be, and would spoil given weights
+LAST_RATE_SHARE = 0.025
+ENTRIES = 10  # of the log of a short training
+ENTRY_INTERVAL_S = 120.0  # of a long one: so much is lost when it is stopped
+
+
+def train(
+    task: Task,
+    plan: Plan,
+    start: Snapshot | None = None,
+    keep: Callable[[Snapshot], None] = lambda _: None,
+    progress: Callable[[int, int], None] = lambda done, total: None,
+) -> Snapshot:
+    """Train to the end of the plan. `keep` is called with each new line of the log, `progress` with rounds.
+
+    Raises UsageError if the device is not here or the loss is no number any more, InputError if `start` does not fit.
+    """
+    with _joined(plan) as device, torch.random.fork_rng(devices=[]):
+        learner = _Learner(task, plan, device, start)
+        log = list(start.log) if start and start.log else [Entry(0, 0.0, learner.figure(), {})]
+        done, began_s = log[-1].round, time.monotonic() - log[-1].seconds
+        share, losses = plan.share(done, log[-1].seconds), []
+        while share < 1:
+            losses.append(learner.step(done, task.rate * _rate_share(done, share)))
+            done, spent_s = done + 1, _agreed(time.monotonic() - began_s, device)
+            before, share = share, plan.share(done, spent_s)
+            if int(share * ENTRIES) > int(before * ENTRIES) or spent_s > log[-1].seconds + ENTRY_INTERVAL_S:
+                log.append(Entry(done, spent_s, learner.figure(), _means(losses)))
+                losses.clear()
+                keep(learner.snapshot(log))
+            progress(done, round(done / min(share, 1)))
+        return learner.snapshot(log)
+
+
+def _rate_share(done: int, share: float) -> float:
+    falling = LAST_RATE_SHARE + (1 - LAST_RATE_SHARE) * (1 + math.cos(math.pi * share)) / 2
+    return min((done + 1) / WARM_ROUNDS, 1) * falling
+
+
+def _means(rounds: list[dict[str, float]]) -> dict[str, float]:
+    names = dict.fromkeys(name for losses in rounds for name in losses)
+    return {name: float(np.mean([losses[name] for losses in rounds if name in losses])) for name in names}
+
+
+@contextmanager
+def _joined(plan: Plan) -> Iterator[torch.device]:
+    """The device of this process, while it is joined with the others that `torchrun` started."""
+    device, process = device_of(plan.device), launched_as()
+    if process.count == 1:
+        yield device
+        return
+    if device.type == "cuda":
+        device = torch.device("cuda", process.local_rank)
+        torch.cuda.set_device(device)
+    distributed.init_process_group("nccl" if device.type == "cuda" else "gloo")
+    try:
+        yield device
+    finally:
+        distributed.destroy_process_group()
+
+
+def _agreed(value: float, device: torch.device) -> float:
+    """The first process's value: by their own clocks, processes would end in different rounds."""
+    if launched_as().count == 1:
+        return value
+    shared = torch.tensor(value, device=device)
+    distributed.broadcast(shared, 0)
+    return float(shared)
+
+
+class _Objective(nn.Module):
+    """All of a round in one `forward`, as DistributedDataParallel needs it, however often a task calls its network."""
+
+    def __init__(self, task: Task, network: nn.Module) -> None:
+        super().__init__()
+        self.task, self.network = task, network
+
+    def forward(self, *batch: Tensor) -> tuple[Tensor, dict[str, float]]:
+        weights = self.task.weights
+        losses = {name: loss.float() for name, loss in self.task.losses(self.network, batch).items() if weights[name]}
+        if not losses:
+            raise UsageError("no loss that applies has a weight above 0: give one with --loss NAME=WEIGHT")
+        total = torch.stack([weights[name] * loss for name, loss in losses.items()]).sum()
+        return total, {name: loss.item() for name, loss in ({"total": total} | losses).items()}
+
+
+class _Learner:
+    """A network with its optimiser."""
+
+    def __init__(self, task: Task, plan: Plan, device: torch.device, start: Snapshot | None) -> None:
+        self._task, self._plan, self._device = task, plan, device
+        torch.manual_seed(plan.seed)
+        self._network = task.network().to(device)
+        self._optimiser = torch.optim.Adam(self._network.parameters())
+        if start:
+            check_fit(self._network, start.weights)
+            self._network.load_state_dict(start.weights, strict=False)
+        if start and start.optimiser:
+            self._optimiser.load_state_dict(deepcopy(start.optimiser))
+        if plan.int8:
+            round_as_int8(self._network)
+        self._objective: nn.Module = _Objective(task, self._network).train()
+        if launched_as().count > 1:
+            self._objective = nn.parallel.DistributedDataParallel(self._objective, find_unused_parameters=True)
+
+    def step(self, index: int, rate: float) -> dict[str, float]:
+        """Change the weights once; returns the losses."""
+        rng = np.random.default_rng([self._plan.seed, index, launched_as().rank])
+        torch.default_generator.manual_seed(int(rng.integers(1 << 62)))
+        batch = self._placed(self._task.batch(rng))
+        with torch.autocast(self._device.type, torch.bfloat16, enabled=self._plan.bf16):
+            total, losses = self._objective(*batch)
+        self._optimiser.zero_grad()
+        total.backward()
+        if not nn.utils.clip_grad_norm_(self._network.parameters(), GRADIENT_MAX).isfinite():
+            raise UsageError(f"the training diverged in round {index + 1}: try a --rate below {self._task.rate:g}")
+        self._optimiser.param_groups[0]["lr"] = rate
+        self._optimiser.step()
+        return losses
+
+    def figure(self) -> float:
+        """Of the held-out examples."""
+        self._network.eval()
+        torch.default_generator.manual_seed(0)
+        with torch.no_grad():
+            figures = [float(self._task.figure(self._network, self._placed(batch))) for batch in self._task.held_out]
+        self._network.train()
+        return float(np.mean(figures))
+
+    def snapshot(self, log: list[Entry]) -> Snapshot:
+        """A copy, which later rounds do not change."""
+        weights = {name: tensor.to("cpu", copy=True) for name, tensor in self._network.state_dict().items()}
+        return Snapshot(weights, deepcopy(self._optimiser.state_dict()), tuple(log))
+
+    def _placed(self, batch: Batch) -> Batch:
+        return tuple(part.to(self._device) for part in batch)

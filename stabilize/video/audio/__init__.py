@@ -1,0 +1,1 @@
+"""Transcode and retime audio tracks."""

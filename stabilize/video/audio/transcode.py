@@ -1,0 +1,143 @@
+"""Encode sound anew that a container cannot hold as it is, or not in step with the pictures."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Iterator
+from fractions import Fraction
+from typing import Any
+
+import av
+import numpy as np
+
+from stabilize.settings import Pitch
+from stabilize.video.audio.tempo import PacedSound
+from stabilize.video.speed import AS_FILMED, Pace
+
+_ENCODERS = {"opus": "libopus", "mp3": "libmp3lame"}  # FFmpeg's, where not named as the codec
+_BITS_PER_S = 96_000  # per channel: no difference is heard from the usual sound of cameras
+_LAYOUTS = {3: ("3.0",), 4: ("4.0", "quad"), 5: ("5.0",), 6: ("5.1",), 7: ("6.1",), 8: ("7.1",)}  # by channels
+_GAP_S_MIN = 0.02  # smaller differences between the times in a file and the samples are rounding, or a drifting clock
+_RESTART_S = 600  # larger ones are a clock that began anew
+_LENGTH_S_MAX = 1 << 30
+_READY_S = 0.5  # decoded before sound that is used, so that decoders have settled
+
+
+class SoundConverter:
+    """Converts the packets of a track. Time 0 of its output is `start_s` of the input; it ends before `stop_s`.
+
+    It passes at the `pace`, whose times are those of the input.
+
+    Raises FFmpeg's errors and ValueError for sound that cannot be decoded or encoded.
+    """
+
+    def __init__(  # noqa: PLR0917
+        self,
+        source: Any,
+        output: Any,
+        codec: str,
+        start_s: Fraction,
+        stop_s: Fraction | float,
+        pace: Pace = AS_FILMED,
+        pitch: Pitch = "keep",
+    ) -> None:
+        name = _ENCODERS.get(codec, codec)
+        decoder = source.codec_context
+        layout = _usable_layout(name, decoder)
+        self.stream = output.add_stream(name, rate=_rate(name, decoder.sample_rate))
+        self.stream.layout = layout
+        if self.stream.codec_context.codec.lossy:
+            self.stream.bit_rate = _BITS_PER_S * self.stream.codec_context.layout.nb_channels
+        self._rate = self.stream.codec_context.sample_rate
+        self._start_s = start_s
+        self._samples = 0
+        length_s = _LENGTH_S_MAX if math.isinf(stop_s) else Fraction(stop_s) - start_s
+        self._samples_max = round(length_s * self._rate)
+        context = self.stream.codec_context
+        self._paced = None if pace.is_as_filmed else PacedSound(pace, start_s, self._rate, pitch)
+        self._format = context.format if self._paced is None else av.AudioFormat("fltp")
+        self._width = 1 if self._format.is_planar else context.layout.nb_channels  # of a sample in an array
+        self._form: tuple[Any, ...] = ()
+        self._written = 0
+
+    def convert(self, packet: Any) -> Iterator[Any]:
+        """Yield the packets that are ready. Damaged ones are replaced by silence."""
+        if packet.pts is not None and packet.pts * packet.time_base < self._start_s - Fraction(_READY_S):
+            return
+        try:
+            frames = packet.decode()
+        except av.FFmpegError:
+            return
+        for frame in frames:
+            if frame.pts is not None:
+                yield from self._encode_at(frame)
+
+    def finish(self) -> Iterator[Any]:
+        """Yield the remaining packets."""
+        if self._paced is not None:
+            for samples in self._paced.finish():
+                yield from self._write(samples)
+        yield from self.stream.encode(None)
+
+    def _encode_at(self, frame: Any) -> Iterator[Any]:
+        """Encode a decoded frame at its own time: a gap before it becomes silence, what overlaps is left out."""
+        begin = round((frame.pts * Fraction(frame.time_base) - self._start_s) * self._rate)
+        for piece in self._in_form(frame):
+            samples, ahead = piece.to_ndarray(), begin - self._samples
+            if abs(ahead) > _RESTART_S * self._rate:  # the clock of the recording began anew
+                self._start_s += Fraction(ahead, self._rate)
+                begin, ahead = self._samples, 0
+            begin += piece.samples
+            if self._samples and abs(ahead) <= _GAP_S_MIN * self._rate:
+                ahead = 0
+            while ahead > 0:
+                count = min(ahead, self._rate)
+                yield from self._encode(np.zeros((samples.shape[0], count * self._width), samples.dtype))
+                ahead -= count
+            yield from self._encode(samples[:, -ahead * self._width :])
+
+    def _encode(self, samples: Any) -> Iterator[Any]:
+        """Encode samples up to the end of the part."""
+        samples = samples[:, : max(self._samples_max - self._samples, 0) * self._width]
+        if not samples.size:
+            return
+        self._samples += samples.shape[1] // self._width
+        for ready in [samples] if self._paced is None else self._paced.add(samples):
+            yield from self._write(ready)
+
+    def _write(self, samples: Any) -> Iterator[Any]:
+        layout = self.stream.codec_context.layout.name
+        frame = av.AudioFrame.from_ndarray(np.ascontiguousarray(samples), self._format.name, layout)
+        frame.sample_rate, frame.pts, frame.time_base = self._rate, self._written, Fraction(1, self._rate)
+        self._written += frame.samples
+        yield from self.stream.encode(frame)
+
+    def _in_form(self, frame: Any) -> list[Any]:
+        """The frame in the rate and layout of the encoder, and one format; broadcasts change theirs in the middle."""
+        form = frame.format.name, frame.layout.name, frame.sample_rate
+        if form != self._form:
+            context = self.stream.codec_context
+            self._form, self._resampler = form, av.AudioResampler(self._format, context.layout, self._rate)
+        frame.pts = None
+        return list(self._resampler.resample(frame))
+
+
+def _rate(encoder: str, rate: int) -> int:
+    """The lowest rate of the encoder that loses nothing."""
+    offered = av.Codec(encoder, "w").audio_rates
+    return rate if not offered or rate in offered else min((r for r in offered if r > rate), default=max(offered))
+
+
+def _usable_layout(encoder: str, decoder: Any) -> str:
+    """The layout of the input, one with as many channels, or stereo: the first that the encoder takes."""
+    for layout in (decoder.layout.name, *_LAYOUTS.get(decoder.layout.nb_channels, ()), "stereo"):
+        trial: Any = av.CodecContext.create(encoder, "w")
+        trial.sample_rate, trial.layout = _rate(encoder, decoder.sample_rate), layout
+        trial.format = trial.codec.audio_formats[0]
+        trial.time_base = Fraction(1, trial.sample_rate)
+        try:
+            trial.open()
+        except (av.FFmpegError, ValueError):
+            continue
+        return str(layout)
+    raise ValueError(f"{encoder} cannot encode it")

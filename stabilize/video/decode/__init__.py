@@ -1,0 +1,1 @@
+"""Open and decode a video: frames, timestamps, trimming, deinterlacing and the active area."""

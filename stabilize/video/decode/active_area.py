@@ -1,0 +1,140 @@
+"""The active area of a video: the rectangle inside its black bars, detected or given by the settings."""
+
+from __future__ import annotations
+
+from collections.abc import Generator, Iterator
+from contextlib import closing, suppress
+from dataclasses import replace
+from itertools import islice
+from typing import Any
+
+import av
+
+from stabilize.core import UInt8
+from stabilize.core.geometry import AREA_PX_MIN, NO_BARS, Bars, FrameGeometry, turned_sides
+from stabilize.errors import InputError, UsageError
+from stabilize.settings import DecodeConfig, PartConfig
+from stabilize.video.decode.bar_detection import detect_bars
+from stabilize.video.decode.container import open_container, pick_video
+from stabilize.video.decode.reader import read_frames, to_gray8
+from stabilize.video.decode.trim import gray_of, part_of
+from stabilize.video.frame import Frame, PixelLayout
+from stabilize.video.probe import MediaInfo
+
+OPENING_FRAMES, OPENING_STEP = 91, 10  # a short clip may have a single key frame, so its first frames are sampled too
+KEY_FRAMES_MAX, KEY_FRAME_INTERVAL_S = 24, 1.0
+SEEK_FRAMES_MAX = 30  # decoded after a seek that did not land on a key frame
+
+
+def with_bars(info: MediaInfo, config: DecodeConfig, part: PartConfig) -> MediaInfo:
+    """Return the same file with its active area decided. Bars are detected once, in the `part` that is used.
+
+    Raises UsageError for an area that does not fit the video.
+    """
+    video = info.video
+    if config.active_area != "auto":
+        bars = given_bars(config, video.geometry.whole, video.layout)
+        if bars and video.stereo is not None:
+            raise UsageError("--active-area cannot be used with stereo video: leave it out, or add --stereo off")
+    elif video.stereo is not None:
+        bars = NO_BARS
+    elif video.bars is not None:
+        return info
+    else:
+        with closing(_sampled_frames(part_of(info, part))) as frames:
+            bars = aligned(detect_bars(frames), (video.width, video.height), video.layout)
+    return within(info, bars)
+
+
+def within(info: MediaInfo, bars: Bars) -> MediaInfo:
+    """Return the same file with these bars."""
+    return info if bars == info.video.bars else replace(info, video=replace(info.video, bars=bars))
+
+
+def given_bars(config: DecodeConfig, whole: FrameGeometry, layout: PixelLayout) -> Bars:
+    """Return the bars around the area that the settings name; none for "auto" and "off". Raises UsageError."""
+    if config.active_area in ("auto", "off"):
+        return NO_BARS
+    x, y, width, height = map(int, config.active_area.split(","))
+    across, down = (whole.height, whole.width) if whole.lies_on_its_side else (whole.width, whole.height)
+    if x + width > across or y + height > down or min(width, height) < AREA_PX_MIN:
+        raise UsageError(
+            f"--active-area {config.active_area}: give X,Y,WIDTH,HEIGHT of a rectangle of at least {AREA_PX_MIN} px "
+            f"a side inside the frame, which is {across}x{down}"
+        )
+    sides = turned_sides((x, y, across - x - width, down - y - height), -(whole.rotation or 0))
+    return aligned(Bars(sides), (whole.width, whole.height), layout)
+
+
+def check_area(info: MediaInfo, measured: FrameGeometry, config: DecodeConfig, remove_bars: bool = False) -> None:
+    """Raise UsageError if the settings need another active area than a saved motion or path has."""
+    if remove_bars and info.video.geometry.bars and not measured.bars:
+        raise UsageError("--remove-bars: the motion was measured on whole frames; analyse the video again")
+    if config.active_area != "auto" and info.video.geometry.bars.sides != measured.bars.sides:
+        area = f"the area {area_text(measured)}" if measured.bars else "whole frames"
+        raise UsageError(
+            f"--active-area {config.active_area}: the motion was measured on {area}; "
+            "leave the option out, or analyse the video again with it"
+        )
+
+
+def area_text(geometry: FrameGeometry) -> str:
+    """Return the active area as `--active-area` takes it."""
+    return ",".join(map(str, geometry.active_area))
+
+
+def area_notes(geometry: FrameGeometry) -> tuple[str, ...]:
+    """Return a note for the user if only a part of the frame is stabilised."""
+    if not geometry.bars:
+        return ()
+    options = "--active-area changes it" + ", --remove-bars crops to it" * geometry.bars.kept
+    return (f"the video has black bars: the area {area_text(geometry)} is stabilised ({options})",)
+
+
+def aligned(bars: Bars, size: tuple[int, int], layout: PixelLayout) -> Bars:
+    """Shrink the active area of a frame (width, height) to whole chroma samples and even px; the rim grows as much."""
+    step = max(2, *(1 << max(plane.width_shift, plane.height_shift) for plane in layout.planes))
+    left, top, right, bottom = bars.sides
+    more = -left % step, -top % step, right and (size[0] - right) % step, bottom and (size[1] - bottom) % step
+    sides, rim = ([old + px for old, px in zip(values, more, strict=True)] for values in (bars.sides, bars.rim))
+    return replace(bars, sides=(sides[0], sides[1], sides[2], sides[3]), rim=(rim[0], rim[1], rim[2], rim[3]))
+
+
+def active_part(frame: Frame, bars: Bars) -> Frame:
+    """Return the active area of a frame, as views of its planes. The bars must be `aligned`."""
+    if not bars:
+        return frame
+    rows, cols = bars.slices(frame.size)
+    planes = (
+        plane[
+            rows.start >> layout.height_shift : -(-rows.stop >> layout.height_shift),
+            cols.start >> layout.width_shift : -(-cols.stop >> layout.width_shift),
+        ]
+        for plane, layout in zip(frame.planes, frame.layout.planes, strict=True)
+    )
+    return replace(frame, planes=tuple(planes))
+
+
+def _sampled_frames(info: MediaInfo) -> Generator[UInt8]:
+    """Yield the 8-bit luma of whole frames, the first frame first. Damage ends it: the run reports that."""
+    with suppress(InputError, av.FFmpegError):
+        with read_frames(info) as frames:
+            for frame in islice(frames, 0, OPENING_FRAMES, OPENING_STEP):
+                yield to_gray8(frame.planes[0], frame.layout, frame.size)
+        size = info.video.width, info.video.height
+        yield from (gray_of(frame, size) for frame in _key_frames(info))
+
+
+def _key_frames(info: MediaInfo) -> Iterator[Any]:
+    """Yield distinct key frames, spread over the part that is used."""
+    places = min(int(info.duration_s / KEY_FRAME_INTERVAL_S), KEY_FRAMES_MAX)
+    last_s = start_s = float(info.origin_s)
+    with open_container(info.path) as container:
+        stream = pick_video(container, info.path)
+        stream.codec_context.thread_type = "SLICE"
+        for place in range(1, places + 1):
+            container.seek(int((start_s + info.duration_s * place / places) * av.time_base) - 1)
+            frame = next((one for one in islice(container.decode(stream), SEEK_FRAMES_MAX) if one.key_frame), None)
+            if frame is not None and frame.time is not None and last_s < frame.time < start_s + info.duration_s:
+                last_s = frame.time
+                yield frame

@@ -1,0 +1,100 @@
+"""Whether frames are whole pictures or two fields of different moments: by the picture, as flags are often wrong.
+
+Cameras that film 25 or 30 whole pictures a second store them as interlaced; capture cards and editing programs store
+fields as if they were whole pictures.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from dataclasses import replace
+from fractions import Fraction
+from typing import Any, cast
+
+import av
+
+from stabilize.core import UInt8
+from stabilize.settings import DecodeConfig
+from stabilize.video.decode.deinterlace import Interlacing, Order, ready
+from stabilize.video.decode.trim import glimpses
+from stabilize.video.probe import MediaInfo, VideoInfo
+
+PLACES, PLACE_FRAMES = 4, 6
+WIDTH_MAX = 720  # px, to which frames are narrowed; combs are in the columns
+# Of television, which is all that is interlaced: lines, with those that codecs add or recorders drop, and frames/s.
+HEIGHTS, RATE_MIN, RATE_MAX = (480, 486, 576, 1080, 1088), 24.5, 30.5
+SURE_FRAMES, SURE_SHARE = 8, 0.9  # that must show the contrary of what the flags say
+
+
+def with_interlacing(info: MediaInfo, config: DecodeConfig) -> MediaInfo:
+    """The same file, of which whole pictures are read. Its frames are looked at where they may be interlaced."""
+    video = info.video
+    if video.interlacing is not None or info.is_part:
+        return info
+    found = _interlacing(info, config)
+    if found.per_field:
+        rate, frames = video.average_rate * 2, video.frames * 2
+        video = replace(video, time_base=video.time_base / 2, average_rate=rate, frames=frames)
+    return replace(info, video=replace(video, interlacing=found), origin=info.origin * found.ticks)
+
+
+def as_flagged(info: MediaInfo) -> MediaInfo:
+    """The same for video that can be read only once: whole pictures are made where the first frame says so."""
+    note = "the video is interlaced: each frame becomes a whole picture" if info.video.interlaced else ""
+    return replace(info, video=replace(info.video, interlacing=Interlacing(info.video.interlaced, note=note)))
+
+
+def _interlacing(info: MediaInfo, config: DecodeConfig) -> Interlacing:
+    video = info.video
+    if config.deinterlace == "off":
+        note = "the video is interlaced; its frames are taken as whole pictures, as --deinterlace off says"
+        return Interlacing(note=note if video.interlaced else "")
+    if not video.interlaced and not _may_be_interlaced(video):
+        return Interlacing()
+    shown = _shown_order(info)
+    if video.interlaced and shown == "progressive":
+        return Interlacing(note="the file calls itself interlaced, but its frames are whole pictures: left as they are")
+    if not video.interlaced and shown not in {"tff", "bff"}:
+        return Interlacing()
+    order = cast(Order, "auto" if video.interlaced else shown)
+    what = "the video is interlaced" + ("" if video.interlaced else ", though the file does not say so")
+    rate = f"{float(video.average_rate):.4g}"
+    if config.deinterlace == "field":
+        twice = f"{2 * float(video.average_rate):.4g}"
+        return Interlacing(True, True, order, f"{what}: each field becomes a whole picture, {twice} a second")
+    how = f"each frame becomes a whole picture, {rate} a second; --deinterlace field gives twice as many"
+    return Interlacing(True, False, order, f"{what}: {how}")
+
+
+def _may_be_interlaced(video: VideoInfo) -> bool:
+    return video.height in HEIGHTS and video.rotation == 0 and RATE_MIN < video.average_rate < RATE_MAX
+
+
+def _shown_order(info: MediaInfo) -> str:
+    """What the pictures show beyond doubt: "tff", "bff" or "progressive"; "" where they are still, or differ."""
+    size = min(info.video.width, WIDTH_MAX), info.video.height
+    votes: Counter[str] = Counter()
+    for frames in glimpses(info, PLACES, PLACE_FRAMES, size, quick=True):
+        votes.update({kind: _count([gray for _, gray in frames], kind) for kind in ("tff", "bff", "progressive")})
+        if not info.video.interlaced and votes["progressive"] > (1 - SURE_SHARE) * PLACES * PLACE_FRAMES:
+            break  # the other places cannot outvote the flags any more
+    kind, count = votes.most_common(1)[0] if votes else ("", 0)
+    return kind if count >= max(SURE_FRAMES, SURE_SHARE * votes.total()) else ""
+
+
+def _count(grays: list[UInt8], kind: str) -> int:
+    """How many of these frames FFmpeg's filter idet takes for such."""
+    graph: Any = av.filter.Graph()
+    height, width = grays[0].shape
+    graph.link_nodes(
+        graph.add_buffer(width=width, height=height, format=av.VideoFormat("gray"), time_base=Fraction(1, 25)),
+        graph.add("idet"),
+        graph.add("metadata", f"mode=select:key=lavfi.idet.multiple.current_frame:value={kind}"),
+        graph.add("buffersink"),
+    ).configure()
+    for number, gray in enumerate(grays):
+        frame = av.VideoFrame.from_ndarray(gray, "gray")
+        frame.pts, frame.time_base = number, Fraction(1, 25)
+        graph.vpush(frame)
+    graph.vpush(None)
+    return sum(1 for _ in ready(graph))

@@ -1,0 +1,30 @@
+"""Read a mask image, as people save one from an image editor."""
+
+from __future__ import annotations
+
+import io
+from pathlib import Path
+
+import av
+import numpy as np
+from numpy.typing import NDArray
+
+from localfiles import read_bytes
+from stabilize.errors import InputError, file_errors
+from stabilize.video.image_sequence import DECODE_OPTIONS, PICTURE_BYTES_MAX
+
+
+def read_mask_image(file: Path) -> NDArray[np.bool_]:
+    """The selected pixels (h, w): the opaque ones of an image with transparency, else the bright ones.
+
+    Raises InputError.
+    """
+    with file_errors():
+        data = read_bytes(file, PICTURE_BYTES_MAX, "mask image")
+    try:
+        with av.open(io.BytesIO(data), "r", options=DECODE_OPTIONS) as container:
+            rgba = next(container.decode(video=0)).to_ndarray(format="rgba")
+    except (av.FFmpegError, ValueError, IndexError, StopIteration) as error:
+        raise InputError(f"{file}: not a mask image that can be read; save it as PNG") from error
+    alpha = rgba[..., 3]
+    return np.asarray(alpha > 0 if alpha.min() == 0 else rgba[..., :3].max(axis=2) > 127)

@@ -1,0 +1,177 @@
+"""Write packets of all tracks, tags and chapters to a file that gets its name when it is complete."""
+
+from __future__ import annotations
+
+import io
+import os
+from collections.abc import Iterable, Iterator
+from contextlib import ExitStack, contextmanager
+from fractions import Fraction
+from pathlib import Path
+from types import TracebackType
+from typing import Any, Self
+
+import av
+
+from localfiles import check_target, pending_file
+from localfiles.errors import DISK_FULL
+from localfiles.recording import Recording
+from stabilize.errors import OutputError, file_errors
+from stabilize.video.decode.open_input import OpenInput, reopen
+from stabilize.video.encode.encoder import FrameEncoder, ordinary_scheduling
+from stabilize.video.encode.plan import OutputPlan
+from stabilize.video.encode.remux import TrackCopy, part_times
+from stabilize.video.encode.streams import copy_tags, open_output, position_of
+from stabilize.video.metadata.matroska import set_pixel_aspect
+from stabilize.video.metadata.quicktime import add_ambient_light, add_position, add_stereo
+from stabilize.video.probe import MediaInfo
+from stabilize.video.tracks import FileTracks
+
+
+class OutputFile:
+    """An output file, as a context manager. Its video packets come from `encoder` or from one with the same settings.
+
+    At the end of the context the file is completed and renamed; on an exception it is removed. The other tracks come
+    from `source`. For an `OpenInput` they are passed on by its reader, which must reach the end of the file before the
+    context ends. Raises `OutputError` if the file cannot be written.
+
+    A recording (`OutputPlan.is_recording`) gets its name with its first frames, and stays playable after an exception
+    or a kill.
+    """
+
+    def __init__(self, source: MediaInfo | OpenInput, plan: OutputPlan) -> None:
+        self.target = Path(os.path.abspath(plan.target))
+        with file_errors():
+            check_target(self.target, [plan.info.path], plan.overwrite)
+        self.encoder: FrameEncoder
+        self._source = source
+        self._plan = plan
+        self._notes = plan.warnings
+        self._packets = 0
+        self._copy: TrackCopy | None = None
+        self._recording: Recording | None = None
+
+    @property
+    def warnings(self) -> tuple[str, ...]:
+        """What was lost or converted so far."""
+        return (*self._notes, *(self._copy.warnings if self._copy else ()))
+
+    def dry_run(self) -> None:
+        """Write a header to memory, so that a refusal by encoder or muxer comes before any work is done."""
+        with ExitStack() as stack:
+            stack.enter_context(output_errors(self.target))
+            self._open(stack, io.BytesIO())
+        del self._output, self.encoder
+        self._copy = None
+
+    def __enter__(self) -> Self:
+        with output_errors(self.target), file_errors(), ExitStack() as stack:
+            files = self.target, [self._plan.info.path], self._plan.overwrite
+            if self._plan.is_recording:
+                self._recording = stack.enter_context(Recording(*files))
+            self._pending = self._recording.path if self._recording else stack.enter_context(pending_file(*files))
+            source, copy = self._open(stack, str(self._pending))
+            if self._recording:
+                self._recording.checkpoint()
+            if self._plan.info.is_part:
+                ends_s = (float(self._plan.info.pace.filmed(end_s)) for end_s in part_times(self._plan.info))
+                copy.start(FileTracks(source.container, copy.indices, *ends_s))
+            elif isinstance(self._source, OpenInput):
+                source.tracks.indices = copy.indices
+                copy.start(source.tracks)
+            else:
+                copy.start(FileTracks(source.container, copy.indices))
+            stack.push(self._finish)
+            self._stack = stack.pop_all()
+        return self
+
+    def _open(self, stack: ExitStack, file: Any) -> tuple[OpenInput, TrackCopy]:
+        info, container = self._plan.info, self._plan.container
+        shared = self._source if isinstance(self._source, OpenInput) else None
+        source = shared or stack.enter_context(reopen(info))
+        is_late = self._plan.has_late_audio
+        output = open_output(file, info, container, self._plan.is_recording, late_audio=is_late)
+        self._output = stack.enter_context(output)
+        self.encoder = FrameEncoder(self._output, self._plan)
+        if is_late and container.is_quicktime:  # without an edit list, B-frames would delay the video against the audio
+            self.encoder.stream.codec_context.max_b_frames = 0
+        if source.container is not None:
+            copy_tags(self._output, self.encoder.stream, source.container, info, container)
+        self._copy = TrackCopy(source.container, self._output, info, container, self._plan.is_recording)
+        with ordinary_scheduling():
+            self._output.start_encoding()
+        return source, self._copy
+
+    def __exit__(
+        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
+    ) -> None:
+        if kind is not None:  # of whoever uses this, such as one of reading
+            self._stack.__exit__(kind, error, trace)
+            return
+        with self._errors():
+            self._stack.__exit__(None, None, None)
+
+    @contextmanager
+    def _errors(self) -> Iterator[None]:
+        try:
+            with output_errors(self.target), file_errors():
+                yield
+        except OutputError as error:
+            if self._recording and self._recording.is_kept:
+                raise OutputError(f"{error}; the recording up to that point is kept in this file") from error
+            raise
+
+    def write(self, packets: Iterable[Any]) -> None:
+        """Write video packets, in decoding order, and the packets of other tracks that belong before them."""
+        assert self._copy is not None
+        info = self._plan.info
+        with self._errors():
+            for packet in packets:
+                self._copy.copy_until(Fraction(info.pace.filmed(packet.dts * packet.time_base + info.origin_s)))
+                self._output.mux(packet)
+                self._packets += 1
+                if self._recording:
+                    self._recording.checkpoint()
+
+    def _finish(
+        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
+    ) -> None:
+        if self._recording:
+            self._recording.save_head()
+        if kind is not None:
+            return
+        if not self._packets:
+            raise OutputError(f"{self.target}: not written, as there was not a single frame")
+        assert self._copy is not None
+        self._copy.finish()
+        self._output.close()
+        self._notes += tuple(f"{name} could not be written" for name in self._complete())
+
+    def _complete(self) -> Iterator[str]:
+        """Write what PyAV cannot pass to the muxer into the finished file. Yields what there is no room for."""
+        info, container = self._plan.info, self._plan.container
+        file = self._recording.path if self._recording else self._pending
+        aspect, light = info.video.sample_aspect_ratio, info.video.marks.ambient_light
+        stereo = info.video.stereo
+        of_display = aspect / Fraction(*stereo.counts) if stereo else aspect  # Matroska's display is that of one eye
+        if aspect != 1 and container.is_matroska and not set_pixel_aspect(file, of_display):
+            yield f"the pixel aspect ratio {aspect}"
+        if container.is_quicktime:
+            position = position_of(info.metadata)
+            if position and not add_position(file, position):
+                yield "the position"
+            if light and not add_ambient_light(file, light):
+                yield "the ambient light"
+            if stereo and not stereo.right_first and not add_stereo(file, stereo.side_by_side):
+                yield "the mark of 3-D"
+
+
+@contextmanager
+def output_errors(target: Path) -> Iterator[None]:
+    """Convert errors of FFmpeg and the system to `OutputError`."""
+    try:
+        yield
+    except (av.FFmpegError, OSError) as error:
+        is_full = getattr(error, "errno", None) in DISK_FULL
+        reason = "the disk is full" if is_full else str(getattr(error, "strerror", None) or error).lower()
+        raise OutputError(f"{target}: cannot be written ({reason})") from error

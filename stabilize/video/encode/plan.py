@@ -1,0 +1,104 @@
+"""Plan an output: container, encoding and losses. No file is opened."""
+
+from __future__ import annotations
+
+import os
+from dataclasses import dataclass, replace
+from pathlib import Path
+
+from localfiles.reading import PathLike
+from stabilize.settings import EncodeConfig
+from stabilize.video.encode.codecs import Encoding, choose_encoding
+from stabilize.video.encode.containers import Container, check_tracks, container_of
+from stabilize.video.encode.limits import check_output_size
+from stabilize.video.encode.losses import losses
+from stabilize.video.metadata.stereo import with_mark
+from stabilize.video.probe import MediaInfo
+
+LATE_S = 1.0  # after the first frame, from which a recording does not wait for audio
+_DESCRIBED_BY_PACKETS = {"ac3", "eac3", "truehd"}  # their MP4 header is made from the first packet
+
+
+@dataclass(frozen=True, slots=True)
+class OutputPlan:
+    """How an output will be written, from the video, the name of the output and the settings."""
+
+    info: MediaInfo
+    """The input; its origin is that of the output."""
+    target: Path
+    """Path of the output, as given."""
+    size: tuple[int, int]
+    """(width, height) in px of the frames that the encoder gets."""
+    container: Container
+    """Container of the output."""
+    encoding: Encoding
+    """Encoding of the video track."""
+    overwrite: bool
+    """Whether to replace an existing file."""
+    warnings: tuple[str, ...]
+    """What is lost or converted, except other tracks."""
+    is_recording: bool = False
+    """Whether the source cannot be read again, so that the file must be playable at all times and is never removed."""
+    has_late_audio: bool = False
+    """Whether a recording is written without waiting for the first packet of every track."""
+
+
+def _on_ticks(info: MediaInfo) -> MediaInfo:
+    """Move the origin to the next frame, for containers that count frames: they round the times of the others to it."""
+    video = info.video
+    first, step = round(video.start_s / float(video.time_base)), 1 / (video.average_rate * video.time_base)
+    return replace(info, origin=info.origin + round((first - info.origin) % step))
+
+
+def plan_output(
+    info: MediaInfo, target: PathLike, config: EncodeConfig | None = None, size: tuple[int, int] | None = None
+) -> OutputPlan:
+    """Plan how `target` is written. `size` is (width, height) in px, by default that of the input.
+
+    Raises UsageError for settings that do not fit the video or the container.
+    """
+    config = config or EncodeConfig()
+    size = size or (info.video.width, info.video.height)
+    check_output_size(size)
+    container = container_of(target)
+    info = _on_ticks(info) if container.time_base == 0 else info
+    encoding = with_mark(choose_encoding(config, info.video, container, size), info.video.stereo)
+    return OutputPlan(
+        info=info,
+        target=Path(target),
+        size=size,
+        container=container,
+        encoding=encoding,
+        overwrite=config.overwrite,
+        warnings=(*encoding.notes, *losses(info, container, encoding)),
+    )
+
+
+def as_recording(plan: OutputPlan) -> OutputPlan:
+    """Return the plan for a live recording.
+
+    In a fragmented MP4, FFmpeg loses cover images, and moves subtitles or aborts. Those of a file are kept by writing
+    an ordinary MP4, since the file can be read again; those of a stream are left out.
+    """
+    container = plan.container
+    kept = [one.track for one in check_tracks(plan.info, container) if not one.is_lost]
+    if not container.is_quicktime or not any(track.kind == "subtitle" or track.is_cover for track in kept):
+        return _with_late_audio(replace(plan, is_recording=True))
+    if os.path.isfile(plan.info.path):
+        return plan
+    warning = "a recording in MP4 or QuickTime has no subtitles or cover image; record to .mkv to keep them"
+    without = replace(container, subtitle=frozenset(), text="", covers=False)
+    return _with_late_audio(replace(plan, container=without, warnings=(*plan.warnings, warning), is_recording=True))
+
+
+def _with_late_audio(plan: OutputPlan) -> OutputPlan:
+    """Return the plan of a recording that does not wait for audio that begins late, where its header allows that."""
+    info = plan.info
+    audio = [one for one in check_tracks(info, plan.container) if one.track.kind == "audio" and not one.is_lost]
+    if not any(one.track.is_late or one.track.start_s > info.video.start_s + LATE_S for one in audio):
+        return plan
+    codecs = {one.codec or one.track.codec for one in audio}
+    if plan.container.is_quicktime and (codecs & _DESCRIBED_BY_PACKETS or info.container == "mpegts"):
+        warning = "the audio begins late, and until then a kill loses this recording; record to .mkv to be safe"
+        return replace(plan, warnings=(*plan.warnings, warning))
+    return replace(plan, has_late_audio=True)

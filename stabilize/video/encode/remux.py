@@ -1,0 +1,210 @@
+"""Copy the other tracks, packet by packet, in step with the video that is written."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Iterable
+from fractions import Fraction
+from typing import Any
+
+import av
+
+from stabilize.video.audio.transcode import SoundConverter
+from stabilize.video.decode.open_input import reopen
+from stabilize.video.encode.containers import Container, TrackPlan, check_tracks, is_regenerated
+from stabilize.video.encode.streams import tags_of
+from stabilize.video.encode.subtitles import TextConverter
+from stabilize.video.probe import MediaInfo, Track
+from stabilize.video.speed import Pace
+from stabilize.video.tracks import TrackPackets
+
+FINE_TICKS = 1000  # in one of a track whose times are stretched
+_COVER_TYPES = {"mjpeg": (".jpg", "image/jpeg"), "png": (".png", "image/png")}
+
+
+class TrackCopy:
+    """Copies the tracks of `source`, an open container, into `output`, as far as `container` supports them.
+
+    Create it before the header of the output is written, then call `start` with the source of the packets.
+    """
+
+    def __init__(
+        self, source: Any, output: Any, info: MediaInfo, container: Container, recording: bool = False
+    ) -> None:
+        self.warnings: list[str] = []
+        self._output = output
+        self._info = info
+        self._attaches = container.attachments
+        # Matroska has no negative times. Its demuxer derives them from a delay that the copied track keeps.
+        from_matroska = info.container.startswith("matroska") and container.sound_times
+        self._keep_negative = container.negative_times or from_matroska
+        self._keeps_priming = container.negative_times or container.is_matroska  # of new sound
+        self._is_fragmented = recording and container.is_quicktime
+        self._adts: dict[int, Any] = {}
+        self._failed_packets: dict[int, int] = {}
+        self._targets: dict[int, Any] = {}
+        self._packets: TrackPackets | None = None
+        self._start_s, self._stop_s = part_times(info)
+        self._covers = {track.index for track in info.tracks if track.is_cover}
+        self._sounds: dict[int, SoundConverter] = {}
+        self._texts: dict[int, TextConverter] = {}
+        for plan in check_tracks(info, container):
+            if plan.is_lost:
+                self.warnings.append(f"{_describe(plan.track)} is left out: {plan.reason}")
+            elif plan.codec:
+                self._convert(source.streams[plan.track.index], plan)
+            elif not is_regenerated(plan.track, container):
+                self._add(source.streams[plan.track.index], plan.track)
+
+    @property
+    def indices(self) -> frozenset[int]:
+        """Indices of the tracks whose packets are copied."""
+        kinds = {track.index: track.kind for track in self._info.tracks}
+        return frozenset(index for index in self._targets if kinds[index] != "attachment")
+
+    def start(self, packets: TrackPackets) -> None:
+        """Set the source of the packets."""
+        self._packets = packets
+
+    def _add(self, stream: Any, track: Track) -> None:
+        if track.is_cover and self._attaches:
+            self._attach(stream, track)
+            return
+        try:
+            target = self._output.add_stream_from_template(stream)
+        except (av.FFmpegError, ValueError) as error:
+            self.warnings.append(f"{_describe(track)} is left out: {error}")
+            return
+        if self._is_fragmented and track.codec == "aac" and not stream.codec_context.extradata:
+            # AAC of a transport stream: FFmpeg inserts this filter by itself only for an ordinary MP4.
+            self._adts[stream.index] = av.BitStreamFilterContext("aac_adtstoasc", stream)
+        self._add_tags(target, stream)
+
+    def _add_tags(self, target: Any, stream: Any) -> None:
+        target.metadata.update(tags_of(stream.metadata, self._info))
+        target.disposition = stream.disposition
+        self._targets[stream.index] = target
+
+    def _convert(self, stream: Any, plan: TrackPlan) -> None:
+        """Have the sound or the texts of a track encoded anew."""
+        index = stream.index
+        try:
+            if plan.track.kind == "audio":
+                pace = self._info.pace
+                ends_s = Fraction(pace.filmed(self._info.origin_s)), pace.filmed(self._stop_s)
+                sound = SoundConverter(stream, self._output, plan.codec, *ends_s, pace, self._info.pitch)
+                self._sounds[index] = sound
+            else:
+                self._texts[index] = TextConverter(stream, self._output, plan.codec)
+        except (av.FFmpegError, ValueError) as error:
+            self.warnings.append(f"{_describe(plan.track)} is left out: {plan.reason}, and {error}")
+            return
+        self.warnings.append(f"{_describe(plan.track)} is written as {plan.codec}: {plan.reason}")
+        self._add_tags((self._sounds.get(index) or self._texts[index]).stream, stream)
+
+    def _attach(self, stream: Any, track: Track) -> None:
+        """Copy a cover image as an attachment, as Matroska stores it."""
+        tags = {key.lower(): value for key, value in stream.metadata.items()}
+        suffix, kind = _COVER_TYPES[track.codec]
+        with reopen(self._info) as again:  # needed before the header; the shared input is not to be read ahead
+            container = again.container
+            packet = next((p for p in container.demux(container.streams[track.index]) if p.size), None)
+        if packet is not None:
+            self._output.add_attachment(tags.get("filename", f"cover{suffix}"), kind, bytes(packet))
+
+    def copy_until(self, time_s: Fraction) -> None:
+        """Copy all packets up to a time. Raises FFmpeg's error for a full disk."""
+        self._copy_due(time_s)
+
+    def finish(self) -> None:
+        """Copy the remaining packets, after the source has been read to its end. Raises like `copy_until`."""
+        self._copy_due(None)
+        if self._packets is not None and self._packets.is_cut_short:
+            self.warnings.append("the other tracks end early: the file is damaged or truncated")
+        for converter in self._sounds.values():
+            self._write_sound(converter.finish())
+        self._report_failures()
+
+    def _copy_due(self, time_s: Fraction | None) -> None:
+        for packet in self._packets.take_until(time_s) if self._packets is not None else ():
+            self._copy(packet)
+
+    def _copy(self, packet: Any) -> None:
+        index = packet.stream_index
+        if index in self._sounds:
+            self._write_sound(self._sounds[index].convert(packet))
+            return
+        if not self._info.pace.is_as_filmed:
+            stretch_packet(packet, self._info.pace)
+        if self._info.is_part and index not in self._covers and not self._fit_into_part(packet):
+            return
+        if index not in self._covers:
+            shift_packet(packet, self._info.origin_s)
+        if not self._keep_negative and packet.pts is not None and packet.pts < 0:
+            return  # encoder priming: if copied, the muxer would shift all other tracks
+        if packet.size == 2 and packet.stream.name == "mov_text":
+            return  # end of a text: the muxer writes its own
+        try:
+            written = self._texts[index].convert(packet) if index in self._texts else packet
+            if index in self._adts:
+                time_base = packet.time_base
+                (written,) = self._adts[index].filter(packet)
+                written.time_base = time_base
+            if written is not None:
+                written.stream = self._targets[index]
+                self._output.mux(written)
+        except (av.ArgumentError, av.InvalidDataError):
+            self._failed_packets[index] = self._failed_packets.get(index, 0) + 1
+
+    def _write_sound(self, packets: Iterable[Any]) -> None:
+        for packet in packets:
+            if packet.pts >= 0 or self._keeps_priming:
+                self._output.mux(packet)
+
+    def _fit_into_part(self, packet: Any) -> bool:
+        """Whether a packet lies in the part. Texts that span an end are cut there."""
+        if packet.pts is None:
+            return False
+        begin_s = packet.pts * packet.time_base
+        end_s = begin_s + (packet.duration or 0) * packet.time_base
+        if begin_s >= self._stop_s or (end_s if packet.stream.type == "subtitle" else begin_s) < self._start_s:
+            return False
+        if packet.stream.type == "subtitle" and packet.duration:
+            shown_s = max(begin_s, self._start_s), min(end_s, self._stop_s)
+            packet.pts = packet.dts = math.ceil(shown_s[0] / packet.time_base)
+            packet.duration = max(math.floor((shown_s[1] - shown_s[0]) / packet.time_base), 1)
+        return True
+
+    def _report_failures(self) -> None:
+        for index, count in sorted(self._failed_packets.items()):
+            self.warnings.append(f"track {index}: {count} packets could not be copied (damaged or out of order)")
+        self._failed_packets.clear()
+
+
+def part_times(info: MediaInfo) -> tuple[Fraction, Fraction | float]:
+    """Where the part of the file that is used begins and ends, s on the clock of `info`."""
+    span, time_base = info.span, info.video.time_base
+    return (span.start or 0) * time_base, math.inf if span.stop is None else span.stop * time_base
+
+
+def stretch_packet(packet: Any, pace: Pace) -> None:
+    """Change the times of a packet of the file to those at a pace."""
+    unit, fine = packet.time_base, packet.time_base / FINE_TICKS
+    begin, end = packet.pts, None if packet.pts is None else packet.pts + (packet.duration or 0)
+    packet.pts, stop, packet.dts = (
+        None if time is None else round(pace.shown(time * unit) / fine) for time in (begin, end, packet.dts)
+    )
+    packet.duration, packet.time_base = 0 if stop is None else stop - packet.pts, fine
+
+
+def shift_packet(packet: Any, start_s: Fraction) -> None:
+    """Make the time `start_s` that of the beginning."""
+    ticks = round(start_s / packet.time_base)
+    if packet.pts is not None:
+        packet.pts -= ticks
+    if packet.dts is not None:
+        packet.dts -= ticks
+
+
+def _describe(track: Track) -> str:
+    return f"track {track.index} ({', '.join(filter(None, (track.kind, track.tag or track.codec, track.language)))})"

@@ -1,0 +1,190 @@
+"""Set up the output container: the video track, tags and chapters."""
+
+from __future__ import annotations
+
+import math
+import re
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
+from fractions import Fraction
+from typing import Any
+
+import av
+
+from localfiles.videos import METADATA_OPTIONS
+from stabilize.video.encode.codecs import Encoding
+from stabilize.video.encode.containers import Container
+from stabilize.video.metadata.colour import FULL_RANGE, LIMITED_RANGE, Colour
+from stabilize.video.metadata.recording_time import moved_tags
+from stabilize.video.pixel_formats import LAYOUTS
+from stabilize.video.probe import MediaInfo, VideoInfo
+
+# Prefixes of keys that describe the input's encoding.
+_ENCODING_KEYS = ("BPS", "DURATION", "NUMBER_OF_", "_STATISTICS_", "ENCODER", "encoder", "ALPHA_MODE", "alpha_mode")
+_STEREO_KEYS = ("stereo_mode", "STEREO_MODE")  # written where they still hold
+PREVIEW_KEY = "stabilize_preview"  # never copied: what is made from a preview is the user's own file
+_BRAND_KEYS = ("major_brand", "minor_version", "compatible_brands")  # the muxer writes its own
+# Keys that the MP4 muxer writes as iTunes metadata, which players read. Others need QuickTime's free-form keys.
+_ITUNES_KEYS = re.compile(
+    "title|artist|album_artist|composer|album|date|comment|genre|copyright|grouping|lyrics|description|synopsis|show|"
+    "episode_id|network|keywords|track|disc|location(-eng)?|creation_time"
+)
+
+_POSITION = re.compile("location(-[a-z]{3})?", re.IGNORECASE)
+_APPLE_POSITION = "com.apple.quicktime.location.ISO6709"
+
+FRAGMENT_MS = 500  # of a recording: the muxer holds back no more than this
+_AVI_RATE_MAX = Fraction(600)  # frames/s, limit of the AVI muxer; a damaged time base gives millions
+_TICK_RATE_MAX = 30_000_000  # ticks/s: muxers and encoders store durations of frames in 31 bits
+
+
+def clean_metadata(metadata: dict[str, str]) -> dict[str, str]:
+    """Return metadata without keys that describe the input's encoding.
+
+    A QuickTime file can hold its creation time twice, in its header and as a free-form key. FFmpeg 9 reads it as
+    "time;time", which it cannot parse when writing.
+    """
+    left_out = (*_ENCODING_KEYS, *_STEREO_KEYS, *_BRAND_KEYS, PREVIEW_KEY)
+    cleaned = {key: value for key, value in metadata.items() if not key.startswith(left_out)}
+    if "creation_time" in cleaned:
+        cleaned["creation_time"] = cleaned["creation_time"].split(";")[0]
+    return cleaned
+
+
+def tags_of(metadata: dict[str, str], info: MediaInfo) -> dict[str, str]:
+    """Return the metadata of a track or container as it is true of the part that is used."""
+    return moved_tags(clean_metadata(metadata), info.skipped_s, info.video.average_rate)
+
+
+def position_of(metadata: dict[str, str]) -> str | None:
+    """Return where a video was filmed, in ISO 6709, from the metadata of its container."""
+    return next((text for key, text in metadata.items() if _POSITION.fullmatch(key) or key == _APPLE_POSITION), None)
+
+
+@contextmanager
+def open_output(
+    file: Any, info: MediaInfo, container: Container, recording: bool = False, *, late_audio: bool = False
+) -> Iterator[Any]:
+    """Open an output container, in a named or open file, and close it at the end.
+
+    Errors of this final close are ignored; close it before to get them. A `recording` is playable while it is written;
+    with `late_audio` also before every track has a packet.
+    """
+    options = _muxer_options(info, container)
+    if recording:
+        options |= _recording_options(container, options.get("movflags", ""), late_audio)
+    muxer = container.muxer
+    output = av.open(file, "w", format=muxer, container_options=options, **METADATA_OPTIONS)
+    try:
+        yield output
+    finally:
+        with suppress(av.FFmpegError):
+            output.close()
+
+
+def _muxer_options(info: MediaInfo, container: Container) -> dict[str, str]:
+    options = dict(container.options)
+    if container.muxer in ("mp4", "mov", "3gp"):
+        scale = output_time_base(info.video, container).denominator
+        # Edit lists are in movie_timescale: with a multiple of the track's, the start of the video is exact.
+        options |= {"video_track_timescale": str(scale), "movie_timescale": str(scale * max(1, 48000 // scale))}
+        if info.is_previewed or not all(_ITUNES_KEYS.fullmatch(key) for key in clean_metadata(info.metadata)):
+            options["movflags"] = "use_metadata_tags"
+    return options
+
+
+def _recording_options(container: Container, movflags: str, late_audio: bool) -> dict[str, str]:
+    """Return the muxer options with which a file is playable without its trailer."""
+    options = {"flush_packets": "1"}
+    if late_audio:
+        options["max_interleave_delta"] = str(FRAGMENT_MS * 1000)  # by default 10 s of video wait for the audio
+    if container.is_matroska:
+        options["cluster_time_limit"] = str(FRAGMENT_MS)
+    if container.muxer in ("mp4", "mov", "3gp"):
+        # Fragments while it is written; closing turns it into an ordinary file. delay_moov gives them an edit list, but
+        # writes nothing until every track has a packet. Without it, frag_discont keeps each track's start time in the
+        # fragments, and the edit list comes with closing.
+        header = "empty_moov+frag_discont" if late_audio else "delay_moov"
+        options |= {"movflags": f"{movflags}+hybrid_fragmented+{header}", "frag_duration": str(FRAGMENT_MS * 1000)}
+        options |= {"use_editlist": "1"} if late_audio else {}
+    return options
+
+
+def add_video(output: Any, video: VideoInfo, container: Container, encoding: Encoding) -> Any:
+    """Add the video stream, with the input's pixel aspect ratio and tags. Its first packet opens the encoder."""
+    encoder = encoding.encoder
+    width, height = encoding.size
+    time_base = output_time_base(video, container)
+    rate = min(video.average_rate, 1 / time_base)  # the rate of a damaged file can be larger
+    rate = rate if encoder.max_rate is None else min(rate, Fraction(encoder.max_rate))
+    stream = output.add_stream(encoder.library, rate=rate, time_base=time_base, width=width, height=height)
+    context = stream.codec_context
+    context.pix_fmt = encoding.pix_fmt
+    context.sample_aspect_ratio = video.sample_aspect_ratio
+    tag_colour(context, video.colour, encoding.full_range)
+    context.options = dict(encoding.options)
+    context.thread_count = encoding.threads
+    # PyAV's default is SLICE, with which x264 divides every frame: slower, and larger files.
+    context.thread_type = "AUTO"
+    if encoder.codec == "hevc" and container.muxer in ("mp4", "mov"):
+        context.codec_tag = "hvc1"  # Apple's players do not open hev1
+    if container.muxer in ("avi", "nut"):
+        context.max_b_frames = 0  # AVI has no presentation times, NUT no negative decoding times
+    if video.display_matrix is not None and container.rotation:
+        stream.set_display_matrix(video.display_matrix)
+    if encoder.separate_alpha and LAYOUTS[encoding.pix_fmt].has_alpha:
+        stream.metadata["alpha_mode"] = "1"
+    if video.stereo and container.is_matroska:
+        stream.metadata["stereo_mode"] = video.stereo.name
+    return stream
+
+
+def tag_colour(coded: Any, colour: Colour, full_range: bool) -> None:
+    """Set the colour tags of an encoder or a frame. Some encoders, such as ProRes, write only those of frames."""
+    coded.color_primaries = colour.primaries
+    coded.color_trc = colour.transfer
+    coded.colorspace = colour.matrix
+    coded.color_range = FULL_RANGE if full_range else min(colour.range, LIMITED_RANGE)
+
+
+def copy_tags(output: Any, stream: Any, source: Any, info: MediaInfo, container: Container) -> None:
+    """Copy metadata of container and video track, disposition and chapters."""
+    original = source.streams[info.video.index]
+    stream.disposition = original.disposition
+    for target, tags in ((stream, original.metadata), (output, source.metadata)):
+        target.metadata.update(tags_of(tags, info))
+    if info.is_previewed:
+        output.metadata[PREVIEW_KEY] = "1"
+    if reel := next((s.metadata["reel_name"] for s in source.streams if "reel_name" in s.metadata), None):
+        stream.metadata["reel_name"] = reel  # the muxer writes it with the timecode, from which editors find a clip
+    timecode = stream.metadata.get("timecode")
+    if timecode and not container.is_quicktime:
+        output.metadata.setdefault("timecode", timecode)
+    if container.is_quicktime:  # written by `quicktime.add_position`
+        for key in [key for key in output.metadata if _POSITION.fullmatch(key)]:
+            del output.metadata[key]
+    if container.chapters:
+        output.set_chapters(list(_chapters_of_part(source.chapters(), info)))
+
+
+def _chapters_of_part(chapters: list[Any], info: MediaInfo) -> Iterator[Any]:
+    """Those that lie in the part of the file that is used, by the clock of the output."""
+    start_s = info.origin_s
+    for chapter in chapters:
+        unit = chapter["time_base"]
+        start, end = (max(round((info.pace.shown(chapter[k] * unit) - start_s) / unit), 0) for k in ("start", "end"))
+        stop = math.inf if info.span.stop is None else round((info.span.stop * info.video.time_base - start_s) / unit)
+        if start < min(end, stop):
+            yield {**chapter, "start": start, "end": min(end, stop)}
+
+
+def output_time_base(video: VideoInfo, container: Container) -> Fraction:
+    """Return the time base of the output: the input's, unless the container has a fixed one or it is extremely fine."""
+    if container.time_base is not None:
+        return container.time_base or 1 / min(video.average_rate, _AVI_RATE_MAX)
+    if video.time_base.denominator <= _TICK_RATE_MAX:
+        return video.time_base
+    divisor_min = -(-video.time_base.denominator // _TICK_RATE_MAX)
+    exact = (n for n in range(divisor_min, 8 * divisor_min) if video.time_base.denominator % n == 0)
+    divisor = next(exact, None)
+    return Fraction(1, _TICK_RATE_MAX) if divisor is None else video.time_base * divisor

@@ -1,0 +1,1 @@
+"""Read and write metadata: colour, HDR, stereo layout and the recording date."""

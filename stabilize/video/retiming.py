@@ -1,0 +1,69 @@
+"""A video on the clock of an output that is slower or faster, or has another frame rate."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from fractions import Fraction
+from math import ceil, gcd
+
+from stabilize.errors import UsageError
+from stabilize.settings import RenderConfig
+from stabilize.video.encode.limits import check_frame_ratio
+from stabilize.video.image_sequence import exact_rate
+from stabilize.video.probe import MediaInfo
+from stabilize.video.span import Span
+from stabilize.video.speed import Time, pace_of
+
+TICKS_MIN = 100  # from one frame to the next, where they may be at any time
+
+
+def retimed(info: MediaInfo, config: RenderConfig) -> MediaInfo:
+    """What the output is written from: the file, as though it had been recorded at that pace and rate.
+
+    All times of frames at the new rate are multiples of its time base exactly; those of the input are, where the speed
+    does not change. Raises UsageError for settings that contradict each other, or make too many frames.
+    """
+    if config.hyperlapse is not None and config.has_new_pictures:
+        raise UsageError(
+            "--hyperlapse shows chosen frames at the rate of the input: leave --slow, --speed and --fps out"
+        )
+    if not config.has_own_times:
+        return info
+    video, pace = info.video, pace_of(config, info.origin_s)
+    rate = video.average_rate if config.fps is None else exact_rate(config.fps)
+    unit = _common_unit(video.time_base * pace.keys[0][1], 1 / rate)
+    if config.variable_rate:
+        unit /= ceil(TICKS_MIN * unit * rate)
+
+    def on_clock(time: int) -> int:
+        return ceil(pace.shown(time * video.time_base) / unit)
+
+    def lasting(length_s: Fraction) -> Time:
+        return pace.shown(info.origin_s + length_s) - pace.shown(info.origin_s)
+
+    start, stop = (None if end is None else on_clock(end) for end in (info.span.start, info.span.stop))
+    shown = replace(
+        video,
+        time_base=unit,
+        average_rate=rate,
+        variable_rate=config.variable_rate,
+        frames=round(lasting(video.frames / video.average_rate) * rate),
+        start_s=float(pace.shown(Fraction(video.start_s))),
+    )
+    output = replace(
+        info,
+        video=shown,
+        span=Span(start, stop),
+        origin=on_clock(info.origin),
+        duration_s=float(lasting(Fraction(info.duration_s))),
+        pace=pace,
+        pitch=config.pitch,
+    )
+    check_frame_ratio(info, output)
+    return output
+
+
+def _common_unit(first: Fraction, second: Fraction) -> Fraction:
+    """The longest time of which both are multiples."""
+    ticks = gcd(first.numerator * second.denominator, second.numerator * first.denominator)
+    return Fraction(ticks, first.denominator * second.denominator)
