@@ -118,12 +118,15 @@ def join_segments(
     target: PathLike,
     config: EncodeConfig | None = None,
     size: tuple[int, int] | None = None,
+    *,
+    check_order: bool = True,
 ) -> tuple[str, ...]:
     """Join consecutive segments to one file, with the other tracks of the input, without encoding. Returns warnings.
 
     `config` and `size` must be those that the segments were planned with. Raises `UsageError` if a segment has other
     settings or does not follow the previous one, `InputError` if one cannot be read, `OutputError` if the file cannot
-    be written.
+    be written. Without `check_order` timestamps may overlap, as they do where a coarse time base (AVI) has no tick of
+    its own for each frame; such frames are delayed as by one encoder.
     """
     plan = plan_output(info, target, config, size)
     files = [SegmentFile(path) for path in segments]
@@ -132,18 +135,20 @@ def join_segments(
         expected = _head(plan, encoder)
     for file in files:
         _check_head(file, expected)
+    if check_order:
+        _check_order(files)
+    times = iter(_joined_times(files))
     with result:
-        decoding_times = iter(_decoding_times(files))
         for file in files:
-            result.write(_with_times(file.packets(), decoding_times, result.encoder))
+            result.write(_with_times(file.packets(), times, result.encoder))
     return result.warnings
 
 
-def _with_times(packets: Iterable[Any], decoding_times: Iterator[int], encoder: FrameEncoder) -> Iterator[Any]:
-    for packet, dts in zip(packets, decoding_times, strict=False):
+def _with_times(packets: Iterable[Any], times: Iterator[NDArray[np.int64]], encoder: FrameEncoder) -> Iterator[Any]:
+    for packet, (pts, dts) in zip(packets, times, strict=False):
         packet.stream = encoder.stream
         packet.time_base = encoder.time_base
-        packet.dts = dts
+        packet.pts, packet.dts = int(pts), int(dts)
         yield packet
 
 
@@ -158,11 +163,7 @@ def _check_head(file: SegmentFile, expected: SegmentHead) -> None:
             )
 
 
-def _decoding_times(files: list[SegmentFile]) -> list[int]:
-    """Return the decoding times of all packets as one encoder would set them: the sorted pts, delayed by reordering.
-
-    The times of the segments' own encoders may overlap. MP4 also derives the durations of frames from these times.
-    """
+def _check_order(files: list[SegmentFile]) -> None:
     last = None
     for file in files:
         pts = file.times[:, 0]
@@ -171,11 +172,21 @@ def _decoding_times(files: list[SegmentFile]) -> list[int]:
                 f"{file.path}: begins before the end of the previous segment; give the segments in their order"
             )
         last = pts.max() if len(pts) else last
+
+
+def _joined_times(files: list[SegmentFile]) -> NDArray[np.int64]:
+    """Return (pts, dts) (n, 2) of all packets as one encoder would set them.
+
+    The pts increase strictly in display order. The dts are the sorted pts, delayed by reordering: those of the
+    segments' own encoders may overlap. MP4 also derives the durations of frames from them.
+    """
     delay = max((_reorder_delay(file.times) for file in files), default=0)
-    pts = np.sort(np.concatenate([np.zeros(0, np.int64), *(file.times[:, 0] for file in files)]))
+    own = np.concatenate([np.zeros(0, np.int64), *(file.times[:, 0] for file in files)])
+    segment = np.repeat(np.arange(len(files)), [len(file.times) for file in files])
+    display_order, index = np.lexsort((own, segment)), np.arange(len(own))
+    pts = np.maximum.accumulate(own[display_order] - index) + index
     before = pts[:delay] - (pts[delay] - pts[0]) if delay else pts[:0]
-    times: list[int] = np.concatenate([before, pts[: len(pts) - delay]]).tolist()
-    return times
+    return np.column_stack([pts[np.argsort(display_order)], np.concatenate([before, pts[: len(pts) - delay]])])
 
 
 def _reorder_delay(times: NDArray[np.int64]) -> int:

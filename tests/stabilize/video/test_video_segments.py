@@ -142,6 +142,18 @@ def test_segments_of_every_codec_in_every_container(
     assert [number_of(frame.planes[0]) for frame in read_frames(target)] == list(range(FRAMES))
 
 
+def test_frames_that_share_a_tick_of_the_output_are_delayed_as_in_one_pass(tmp_path: Path) -> None:
+    info = make_source(tmp_path, pts=[50 * i if i < 20 else 1000 * i for i in range(FRAMES)])
+    config, target = EncodeConfig(codec="ffv1"), tmp_path / "joined.avi"
+    segments = encode_segments(info, target, config)
+    with pytest.raises(UsageError, match="in their order"):
+        join_segments(info, segments, target, config)
+    join_segments(info, segments, target, config, check_order=False)
+    encode_whole(info, tmp_path / "whole.avi", config)
+    assert frame_times(target) == frame_times(tmp_path / "whole.avi")
+    assert [number_of(frame.planes[0]) for frame in read_frames(target)] == list(range(FRAMES))
+
+
 def test_reordering_with_one_tick_per_frame(tmp_path: Path) -> None:
     """The decoding times of a segment's own encoder would overlap with those of the previous segment."""
     info = probe(
