@@ -1,8 +1,9 @@
-"""Pictures in, Motion out: the stream over a whole video, its stages side by side."""
+"""Estimate the motion of a video from its frames; feature tracking runs in a thread ahead of model fitting."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Generator, Iterable, Iterator, Sequence
+from contextlib import closing
 from dataclasses import replace
 from fractions import Fraction
 from itertools import takewhile, tee
@@ -37,33 +38,70 @@ def estimate_motion(
     heard: Heard | None = None,
     eyes: Packing | None = None,
 ) -> Motion:
-    """Motion between all neighbours among `pictures` (pts and uint8 pixels of `picture_size`, gray or RGB as the
-    source needs). `keep` says of which pairs the matches stay; None: of none. `look_ahead_max` is that of the stream.
-    `heard` hears of each frame as its motion becomes final. With `eyes`, each picture holds two of that geometry.
+    """Estimate the motion between all consecutive frames.
 
-    Raises MotionError where there are none, or their times cannot be used.
+    Args:
+        pictures: (pts, uint8 pixels of `picture_size`), gray or RGB as the flow source needs.
+        geometry: Of the frames; of one eye for stereo video.
+        time_base: Unit of the timestamps in s.
+        config: Settings of the analysis.
+        progress: Called with the number of frames read.
+        keep: Selects the frame pairs whose matches are stored; None: none.
+        look_ahead_max: How many frames the motion of a frame may wait for; None: no limit.
+        heard: Called when a frame's motion is final.
+        eyes: Stereo layout, if each image holds two views.
+
+    Raises:
+        MotionError: There are no frames, or their timestamps cannot be used.
+    """
+    frames = estimate_frames(
+        pictures, geometry, time_base, config, progress=progress, keep=keep, look_ahead_max=look_ahead_max, eyes=eyes
+    )
+    with closing(frames):
+        return collect((frame for _, frame in frames), geometry, time_base, heard)
+
+
+def estimate_frames(
+    pictures: Iterable[Shown],
+    geometry: FrameGeometry,
+    time_base: Fraction,
+    config: MotionConfig,
+    *,
+    progress: FrameProgress | None = None,
+    keep: Keep | None = None,
+    look_ahead_max: int | None = None,
+    eyes: Packing | None = None,
+    first_pts: int | None = None,
+) -> Generator[tuple[int, FrameMotion]]:
+    """Yield the motion of each frame with the number of its part (`motion.parts`). See `estimate_motion`.
+
+    With `first_pts`, the timestamp of the video's first frame, `pictures` may start at the warm-up of any part.
     """
 
-    def measured(views: Iterable[View], of_eye: MotionConfig = config) -> Iterator[FrameMotion]:
+    def estimate(views: Iterable[View], of_eye: MotionConfig = config) -> Iterator[tuple[int, FrameMotion]]:
+        def begin(first: int | None) -> MotionStream:
+            return MotionStream(geometry, time_base, of_eye, keep, first_pts=first, look_ahead_max=look_ahead_max)
+
         if config.is_undivided:
-            return _final(MotionStream(geometry, time_base, of_eye, keep, look_ahead_max=look_ahead_max), views)
-        begin = _streams(geometry, time_base, config, keep, look_ahead_max)
-        return (frame for _, frame in in_parts(views, begin, time_base))
+            return ((0, frame) for frame in _final(begin(None), views))
+        return in_parts(views, begin, time_base, first_pts)
 
     if eyes is None:
         with prefetch(_views(pictures, config), AHEAD_FRAMES) as views:
-            return collect(measured(_counted(views, progress)), geometry, time_base, heard)
+            yield from estimate(_counted(views, progress))
+        return
     halves = ([(pts, half.copy()) for half in eyes.halves(picture)] for pts, picture in pictures)
     followed = [_views(eye, config) for eye in _apart(halves)]
     with prefetch(zip(*followed, strict=True), AHEAD_FRAMES) as pairs:
         left, right = _apart(pairs)
         join = of_both_eyes if config.subject is None else with_left_subject
-        frames = map(join, measured(_counted(left, progress)), measured(right, replace(config, subject=None)))
-        return collect(frames, geometry, time_base, heard)
+        both = estimate(_counted(left, progress)), estimate(right, replace(config, subject=None))
+        for (number, one), (_, other) in zip(*both, strict=True):
+            yield number, join(one, other)
 
 
 def _apart(pairs: Iterable[Sequence[T]]) -> list[Iterator[T]]:
-    """The first of each pair, and the second; both for the same thread."""
+    """Split pairs into two iterators, which the same thread must consume."""
     return [map(itemgetter(eye), copy) for eye, copy in enumerate(tee(pairs))]
 
 
@@ -79,26 +117,19 @@ def estimate_part(
     is_last: bool,
     look_ahead_max: int | None = None,
 ) -> list[FrameMotion]:
-    """The motion of a part (`motion.parts`), the same as in `estimate_motion`. `pictures` begin where its warm-up does
-    and go on as far as they are wanted; `first_pts` is the time of the video's first frame.
+    """Return the motion of one part (`motion.parts`), the same as in `estimate_motion`.
+
+    `pictures` start at its warm-up; `first_pts` is the timestamp of the video's first frame.
     """
-    with prefetch(_views(pictures, config), AHEAD_FRAMES) as views:
-        begin = _streams(geometry, time_base, config, keep, look_ahead_max)
-        frames = in_parts(views, begin, time_base, first_pts)
+    frames = estimate_frames(
+        pictures, geometry, time_base, config, keep=keep, look_ahead_max=look_ahead_max, first_pts=first_pts
+    )
+    with closing(frames):
         return [frame for _, frame in takewhile(lambda one: is_last or one[0] == number, frames)]
 
 
-def _streams(
-    geometry: FrameGeometry, time_base: Fraction, config: MotionConfig, keep: Keep | None, look_ahead_max: int | None
-) -> Callable[[int], MotionStream]:
-    """Makes the state of a part, of the time of the video's first frame."""
-    return lambda first_pts: MotionStream(
-        geometry, time_base, config, keep, first_pts=first_pts, look_ahead_max=look_ahead_max
-    )
-
-
 def _views(pictures: Iterable[Shown], config: MotionConfig) -> Iterator[View]:
-    """What is computed of the frames before the motion of any is known."""
+    """Detect and track features, which does not depend on any earlier motion."""
     views = map(prepare_view, pictures)
     # The key frame that a frame is held against is not known ahead.
     return views if config.reference else follow_views(views, SOURCES[config.flow], config.device)

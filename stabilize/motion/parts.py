@@ -1,22 +1,23 @@
-"""A long video in parts, each with a state of its own, so that they can be analysed side by side.
+"""Divide the analysis of a long video into independent parts, for parallel workers and for resuming a run.
 
-What the stream believes of the scene depends on all frames before. Fresh states do not come to equal a running one: on
-hard clips they follow another part of the picture for good. So the state begins afresh at fixed times, however many
-workers there are, and the motion is the same with one and with many.
+The state of a `MotionStream` depends on all earlier frames, and a fresh state does not converge to a running one: on
+hard clips it follows another region of the frame for good. So the state is reset at fixed times in every run, and the
+motion is the same in one pass, with many workers and after an interruption.
 """
 
 from __future__ import annotations
 
+import math
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from fractions import Fraction
 
 from stabilize.motion.observation import FrameMotion
 from stabilize.motion.stream import MotionStream, View
 
-PART_S = 120.0
-WARM_UP_S = 2.0  # by which a state begins before its part
+PART_S = 60.0  # also the most analysis that an interrupted run loses
+WARM_UP_S = 2.0  # by which a state starts before its part
 
 
 @dataclass(slots=True)
@@ -26,14 +27,24 @@ class _Part:
     frames: deque[FrameMotion] = field(default_factory=deque)
 
 
+def warm_up_pts(number: int, first_pts: int, time_base: Fraction) -> int:
+    """Return the timestamp from which frames are needed to analyse a part, given that of the video's first frame."""
+    return first_pts + max(0, math.floor((number * PART_S - WARM_UP_S) / time_base))
+
+
+def part_count(duration_s: float) -> int:
+    """Return the number of parts of a video; 0 if its duration is unknown."""
+    return math.ceil(duration_s / PART_S)
+
+
 def in_parts(
     views: Iterable[View], begin: Callable[[int], MotionStream], time_base: Fraction, first_pts: int | None = None
 ) -> Iterator[tuple[int, FrameMotion]]:
-    """The motion of all frames in their order, each with the number of its part.
+    """Yield the motion of all frames in order, each with the number of its part.
 
-    `views` may begin with those of any part, WARM_UP_S before it; `first_pts` is the time of the video's first frame
-    then. A part without a frame there, for there is a gap in the video, goes on with the state of the one before.
-    `begin(first_pts)` makes a state.
+    `views` may start at the `warm_up_pts` of any part; `first_pts` is then the timestamp of the video's first frame.
+    If a gap in the video covers the warm-up of a part, its frames belong to the part before it. `begin(first_pts)`
+    creates a state.
     """
 
     def time_s(pts: int) -> float:
@@ -63,10 +74,12 @@ def in_parts(
         first_pts = view.pts if first_pts is None else first_pts
         number = int((time_s(view.pts) + WARM_UP_S) // PART_S)
         is_new = not open_parts or number > open_parts[-1].number
-        if is_new and (number == 0 or time_s(view.pts) < number * PART_S):
-            open_parts.append(_Part(number, begin(first_pts)))
         for part in open_parts:
             part.frames.extend(part.stream.push(view))
+        if is_new and (number == 0 or time_s(view.pts) < number * PART_S):
+            stream = begin(first_pts)
+            # After a seek there are no matches with the previous frame, so the state never gets them.
+            open_parts.append(_Part(number, stream, deque(stream.push(replace(view, matches=None)))))
         yield from ready()
     for part in open_parts:
         part.frames.extend(part.stream.finish())
