@@ -76,6 +76,16 @@ def _lock_new(handle: int, path: Path) -> bool:
     return False
 
 
+def try_lock(handle: int) -> bool:
+    """Lock an open file until it is closed. Return False if it is locked already; True also where locks are missing."""
+    try:
+        if fcntl is not None:
+            fcntl.flock(handle, fcntl.LOCK_EX | fcntl.LOCK_NB)
+    except OSError as error:
+        return not isinstance(error, BlockingIOError)
+    return True
+
+
 def remove_abandoned(folder: Path) -> None:
     """Remove what killed processes have left in a folder, and in that of the system for temporary files."""
     if fcntl is None:

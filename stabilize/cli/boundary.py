@@ -68,7 +68,7 @@ def run(arguments: Sequence[str], debug: bool = False) -> int:
 def describe(error: BaseException, debug: bool) -> tuple[str, int]:
     """Return the message for the user and the exit code."""
     if isinstance(error, StabilizeError):
-        return str(error), error.exit_code
+        return "; ".join([str(error), *getattr(error, "__notes__", ())]), error.exit_code
     if isinstance(error, typer.Abort):
         return "stopped", 128 + signal.SIGINT
     format_message = getattr(error, "format_message", None)

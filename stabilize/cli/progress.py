@@ -10,6 +10,7 @@ from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
 from localfiles.terminal import complain
+from stabilize.runtime.progress import RESUME
 
 if TYPE_CHECKING:
     from rich.progress import TaskID
@@ -26,9 +27,24 @@ def progress(shown: bool, unit: str = "frames") -> Iterator[StageProgress | None
         yield None
     elif on_terminal():
         with bar(unit) as report:
-            yield report
+            yield _announcing_resume(report)
     else:
-        yield Lines(unit=unit)
+        yield _announcing_resume(Lines(unit=unit))
+
+
+def _announcing_resume(report: StageProgress) -> StageProgress:
+    def announce(stage: str, done: int, total: int) -> None:
+        if stage.startswith(RESUME):
+            complain(resume_message(stage, done, total))
+        else:
+            report(stage, done, total)
+
+    return announce
+
+
+def resume_message(stage: str, done: int, total: int) -> str:
+    """Return the line for a progress call whose stage starts with RESUME."""
+    return f"resuming an interrupted run: {stage.removeprefix(RESUME)} is {100 * done // max(total, 1)} % done"
 
 
 def on_terminal() -> bool:
@@ -49,7 +65,7 @@ def bar(unit: str) -> Iterator[StageProgress]:
 
         def report(stage: str, done: int, total: int) -> None:
             if stage not in tasks:
-                tasks[stage] = shown.add_task(stage, total=total or None, speed="")
+                tasks[stage] = shown.add_task(stage, total=total or None, completed=done, speed="")
             speed = shown.tasks[tasks[stage]].speed
             # The total is an estimate and must not be exceeded.
             shown.update(

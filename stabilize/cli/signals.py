@@ -63,8 +63,10 @@ def received() -> int | None:
 
 def report(interrupt: Interrupted) -> int:
     """Write one line to stderr, without Python's streams, and return the exit code."""
+    notes = getattr(interrupt, "__notes__", None) or getattr(interrupt.__cause__, "__notes__", None)  # how to resume
+    left = "; ".join(notes or ["nothing unfinished was left behind"])
     with suppress(OSError):
-        os.write(2, f"stabilize: stopped by {interrupt}; nothing unfinished was left behind\n".encode())
+        os.write(2, f"stabilize: stopped by {interrupt}; {left}\n".encode())
     return interrupt.exit_code
 
 

@@ -74,15 +74,14 @@ class Records:
         pair, motion = len(self._pts) - 2, frame.motion
         if pair == len(self._pairs):
             self._pairs.resize(2 * pair, refcheck=False)  # in place: memory that is not yet used costs nothing
-        fit = motion.status, motion.model, motion.coverage, motion.residual, motion.H_next_prev
-        self._pairs[pair] = (*fit, _followed_row(frame))
+        self._pairs[pair] = pair_row(frame)
         for earlier, followed in zip(range(pair, -1, -1), frame.followed.backwards, strict=False):
             self._pairs["followed"][earlier] = _followed_row(replace(frame, followed=followed))
         self._mesh.add(motion.mesh[None])
         self._cover.add(_covers([frame], self._geometry))
         self._match_residual.add((NO_MATCHES if frame.match_residual is None else frame.match_residual)[None])
         if frame.matches is not None:
-            self._matches.add(_rows(pair, frame))
+            self._matches.add(match_rows(pair, frame))
 
     def motion(self) -> Motion:
         """Of all frames so far; more may follow. Raises MotionError where there is none, or their times cannot be
@@ -154,7 +153,15 @@ def _timeline(pts: list[int], time_base: Fraction) -> Timeline:
         raise MotionError(f"the times of the video's frames are damaged beyond use ({error})") from error
 
 
-def _rows(pair: int, frame: FrameMotion) -> NDArray[np.void]:
+def pair_row(frame: FrameMotion) -> tuple[Any, ...]:
+    """Return the motion from the previous frame as a row of type PAIR."""
+    motion = frame.motion
+    assert motion is not None
+    return motion.status, motion.model, motion.coverage, motion.residual, motion.H_next_prev, _followed_row(frame)
+
+
+def match_rows(pair: int, frame: FrameMotion) -> NDArray[np.void]:
+    """Return the matches with the previous frame as rows of type MATCH."""
     assert frame.matches is not None
     rows = np.empty(len(frame.matches.weight), MATCH)
     rows["pair"] = pair

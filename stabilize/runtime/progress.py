@@ -10,3 +10,5 @@ SolverProgress = Callable[[int, int], None]
 """progress(done, total): frames done, of all frames."""
 StageProgress = Callable[[str, int, int], None]
 """progress(stage, done, total): frames done in a stage; `total` is 0 if the file does not state it."""
+RESUME = "resume "
+"""Prefix of a stage's name in one call before the stage, if it continues an interrupted run; `done` is approximate."""

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import hashlib
 import json
 import os
 from collections.abc import Callable, Mapping
@@ -13,7 +14,7 @@ import msgspec
 import numpy as np
 from numpy.typing import NDArray
 
-from stabilize.core import CameraPath, FrameGeometry, Timeline
+from stabilize.core import CameraPath, FrameGeometry, StablePath, Timeline
 from stabilize.core.checks import require
 from stabilize.fields.rotation import BANDS, CameraRotation
 from stabilize.motion.mesh import mesh_shape
@@ -21,6 +22,7 @@ from stabilize.path.lens_correction import LensCorrection
 from stabilize.path.measure import Evidence, SolvedPath
 from stabilize.path.rotation import RotationPath
 from stabilize.path.similarity import SimilarityPath
+from stabilize.runtime import spool
 from stabilize.storage.archive import Archive, FileKind, Shape, read_archive, write_archive
 from stabilize.storage.motion_file import Fingerprint, read_video_header, video_header
 
@@ -79,6 +81,19 @@ def save_path(
         **fmt.arrays(path),
     }
     write_archive(target, PATH, header, arrays, overwrite)
+
+
+def path_digest(path: StablePath) -> str | None:
+    """Return a hash of all that `save_path` stores of a path; None for a type of path that cannot be saved."""
+    fmt = next((fmt for fmt in PATH_FORMATS.values() if isinstance(path, fmt.kind)), None)
+    if fmt is None:
+        return None
+    digest = hashlib.sha256(repr((path.timeline.time_base, path.geometry, path.shots)).encode())
+    digest.update(json.dumps(dict(fmt.facts(path))).encode())
+    for array in (path.timeline.pts, *fmt.arrays(path).values()):
+        for part in spool.chunks(len(array), array):
+            digest.update(array[part].tobytes())
+    return digest.hexdigest()
 
 
 def load_path(file: str | os.PathLike[str]) -> tuple[SolvedPath, Evidence, Fingerprint | None]:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import re
+import threading
 from collections.abc import Callable, Generator, Iterator
 from contextlib import contextmanager
 from dataclasses import replace
@@ -65,13 +66,15 @@ class FrameReader(Generic[T]):
         self._end_pts = 0
         self._next_pts = span.start  # earlier frames are outside of the span, or were yielded already
         self._items = self._read(convert)
+        self._lock = threading.Lock()
 
     def __iter__(self) -> Self:
         return self
 
     def __next__(self) -> T:
         try:
-            return next(self._items)
+            with self._lock:
+                return next(self._items)
         except (av.FFmpegError, OSError) as error:
             reason = str(getattr(error, "strerror", None) or error).lower()
             raise InputError(f"{self._path}: cannot be read ({reason})") from error
@@ -87,6 +90,18 @@ class FrameReader(Generic[T]):
     def close(self) -> None:
         """Close the file."""
         self._items.close()
+
+    def has_defects(self) -> bool:
+        """Return whether the frames read so far cause a warning. Another thread than the reading one may ask.
+
+        `report` alone does not tell: missing frames are counted at the end.
+        """
+        with self._lock:
+            if self.report.warnings or not self.report.frames:
+                return bool(self.report.warnings)
+            assert self._next_pts is not None
+            so_far = _coded_span(replace(self._span, stop=self._next_pts), self._interlacing.ticks)
+            return self._record.missing(so_far) != Missing()
 
     def _count(self, **more: int) -> None:
         self.report = replace(self.report, **{name: getattr(self.report, name) + n for name, n in more.items()})

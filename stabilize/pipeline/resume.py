@@ -1,0 +1,125 @@
+"""Complete a stage from its checkpoints, in this process or on workers: one mechanism for resuming and `--workers`.
+
+A stage is divided into numbered checkpoints (`storage.checkpoints`). A task computes a range of them in one pass over
+the input. An uninterrupted run without workers is a single task, so it decodes each frame once.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Iterable
+from concurrent.futures import FIRST_EXCEPTION, Executor, wait
+from dataclasses import dataclass
+from itertools import groupby
+from typing import Protocol
+
+from stabilize.runtime.progress import RESUME, FrameProgress, StageProgress
+from stabilize.storage.checkpoints import Checkpoints, Defects
+
+POLL_S = 1.0  # at which the progress of workers is looked up
+
+
+class Task(Protocol):
+    """Computes checkpoints. It can be pickled."""
+
+    def __call__(self, numbers: range, seek: bool, progress: FrameProgress | None) -> tuple[str, ...]:
+        """Compute and commit these checkpoints, and return warnings.
+
+        Without `seek` the input is decoded from its start, and to its end if the range ends with the last checkpoint or
+        is empty. `progress` counts the frames of the whole stage.
+        """
+        ...
+
+
+@dataclass(frozen=True, slots=True)
+class Workers:
+    """Processes that share a stage. They need the files by the same paths; frames are never sent to them."""
+
+    executor: Executor
+    """Runs the tasks."""
+    count: int
+    """Number of tasks into which a stage is divided."""
+
+
+def complete_stage(
+    checkpoints: Checkpoints,
+    task: Task,
+    frames: int,
+    workers: Workers | None = None,
+    progress: StageProgress | None = None,
+) -> tuple[str, ...]:
+    """Compute the checkpoints that are missing.
+
+    Args:
+        checkpoints: Those of the stage.
+        task: Computes a range of them.
+        frames: Number of frames of the stage, for `progress`.
+        workers: None: this process does all the work.
+        progress: Counts the frames of earlier runs, too.
+
+    Returns:
+        The warnings of a single pass over the input.
+    """
+    done, warnings = _usable(checkpoints), list[str]()
+    if done and progress:
+        progress(RESUME + checkpoints.stage, frames * len(done) // checkpoints.count, frames)
+    on_frame = (lambda count: progress(checkpoints.stage, count, frames)) if progress else None
+    if workers is not None and not any(defects.has_repaired_pts for defects in done.values()):
+        missing = [number for number in range(checkpoints.count) if number not in done]
+        ranges = _ranges(missing, math.ceil(len(missing) / workers.count))
+        warnings += _run_on_workers(checkpoints, task, ranges, frames, workers.executor, on_frame)
+        done = _usable(checkpoints)
+    computed: set[int] = set()
+    while missing := sorted(set(range(checkpoints.count)) - done.keys() - computed):
+        numbers = _ranges(missing, len(missing))[0]
+        seek = numbers.start > 0 and not _has_warnings(done)
+        found = task(numbers, seek, on_frame)
+        if not seek and numbers.stop == checkpoints.count:
+            return found
+        warnings += found
+        computed.update(numbers)
+        done = _usable(checkpoints)
+    if _has_warnings(done):  # they count frames of the whole input, so it is decoded once more
+        return task(range(checkpoints.count, checkpoints.count), False, None)
+    return tuple(dict.fromkeys(warnings))
+
+
+def _usable(checkpoints: Checkpoints) -> dict[int, Defects]:
+    """Return the finished checkpoints, except those for which a worker has seeked past repaired timestamps."""
+    done = checkpoints.finished()
+    repaired = min((number for number, defects in done.items() if defects.has_repaired_pts), default=math.inf)
+    return {number: defects for number, defects in done.items() if number < repaired or defects.has_repaired_pts}
+
+
+def _has_warnings(done: dict[int, Defects]) -> bool:
+    return any(defects.has_warnings for defects in done.values())
+
+
+def _ranges(numbers: Iterable[int], length_max: int) -> list[range]:
+    """Group increasing numbers into ranges of consecutive ones."""
+    runs = ([number for _, number in run] for _, run in groupby(enumerate(numbers), lambda one: one[1] - one[0]))
+    return [range(start, min(start + length_max, run[-1] + 1)) for run in runs for start in run[::length_max]]
+
+
+def _run_on_workers(  # noqa: PLR0917
+    checkpoints: Checkpoints,
+    task: Task,
+    ranges: list[range],
+    frames: int,
+    executor: Executor,
+    progress: FrameProgress | None,
+) -> list[str]:
+    """Run a task for each range and return their warnings. Once one has failed, no other is started."""
+    futures = [executor.submit(task, numbers, True, None) for numbers in ranges]
+    try:
+        while True:
+            ended, running = wait(futures, POLL_S, FIRST_EXCEPTION)
+            for future in ended:
+                future.result()
+            if progress:
+                progress(frames * len(checkpoints.finished()) // checkpoints.count)
+            if not running:
+                return [warning for future in futures for warning in future.result()]
+    finally:
+        for future in futures:
+            future.cancel()

@@ -1,0 +1,41 @@
+"""Keys of stored intermediate results: hashes of the input, the settings and the code that a result depends on."""
+
+from __future__ import annotations
+
+import hashlib
+import os
+from pathlib import Path
+
+import av
+import cv2
+import numpy as np
+import scipy
+
+from localfiles.reading import PathLike
+from stabilize import __version__, kernels
+from stabilize.nets.person_segmentation import people_net
+from stabilize.storage.motion_file import fingerprint
+from stabilize.video.probe import MediaInfo
+
+CODE = Path(__file__).parents[1]
+LIBRARIES = (av, cv2, np, scipy)
+
+
+def result_key(info: MediaInfo, *facts: object) -> str:
+    """Return 32 hexadecimal digits that identify a result computed from a video by this code.
+
+    The video counts by its content, not by its path: joined chapters and image sequences are temporary files. `facts`
+    are whatever else the result depends on; their `repr` must be the same in every process.
+
+    Raises InputError or OSError unless the video is a regular file.
+    """
+    files = [file for file in CODE.rglob("*") if file.suffix in {".py", ".so", ".pyd"}]
+    code = sorted((file.relative_to(CODE).as_posix(), file.stat().st_mtime_ns) for file in files)
+    versions = __version__, [library.__version__ for library in LIBRARIES], kernels.USED, people_net() is not None
+    frames = file_state(info.path), info.span, info.video
+    return hashlib.sha256(repr((frames, facts, code, versions)).encode()).hexdigest()[:32]
+
+
+def file_state(file: PathLike) -> object:
+    """Return a file's fingerprint and, since that covers only both ends, its modification time."""
+    return fingerprint(file), os.stat(file).st_mtime_ns

@@ -1,0 +1,79 @@
+"""Save and load the per-frame motion of one part of a video (`motion.parts`), as a checkpoint of its analysis.
+
+Only the code that wrote such a file reads it, so the format has no migrations.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from pathlib import Path
+from typing import Any
+
+import numpy as np
+
+from stabilize.core import MATCH_PARTS, FrameGeometry, MotionModel, PairMotion, PairStatus
+from stabilize.motion.mesh import mesh_shape
+from stabilize.motion.observation import Followed, FrameMotion, PairMatches
+from stabilize.motion.records import FOLLOWED, MATCH, NO_MATCHES, PAIR, match_rows, pair_row
+from stabilize.storage.archive import FileKind, read_archive, write_archive
+
+MOTION_PART = FileKind(1, "a checkpoint of an analysis", "run the command again", "frames")
+
+
+def save_motion_part(frames: Sequence[FrameMotion], geometry: FrameGeometry, file: Path) -> None:
+    """Save all that `motion.records.collect` takes from the frames. Raises OutputError."""
+    rows, matches = np.zeros(len(frames), _row_type(geometry)), [np.zeros(0, MATCH)]
+    for index, (row, frame) in enumerate(zip(rows, frames, strict=True)):
+        row["pts"], row["sharpness"] = frame.pts, frame.sharpness
+        if frame.motion is None:
+            continue
+        row["has_motion"], row["pair"], row["mesh"] = True, pair_row(frame), frame.motion.mesh
+        row["cover"] = 0 if frame.followed.cover is None else frame.followed.cover
+        row["match_residual"] = NO_MATCHES if frame.match_residual is None else frame.match_residual
+        if frame.matches is not None:
+            matches.append(match_rows(index, frame))
+    arrays = {"frames": rows, "matches": np.concatenate(matches)}
+    as_bytes = {name: array.view(np.uint8).reshape(-1, array.itemsize) for name, array in arrays.items()}
+    write_archive(file, MOTION_PART, {}, as_bytes)
+
+
+def load_motion_part(file: Path, geometry: FrameGeometry) -> Iterator[FrameMotion]:
+    """Yield the frames that were saved. Raises MotionError if the file is damaged."""
+    with read_archive(file, MOTION_PART) as archive:
+        rows, matches = (
+            np.frombuffer(archive.array(name, np.uint8, (None, dtype.itemsize)).tobytes(), dtype)
+            for name, dtype in (("frames", _row_type(geometry)), ("matches", MATCH))
+        )
+    ends = np.searchsorted(matches["pair"], np.arange(len(rows) + 1))
+    for row, start, stop in zip(rows, ends, ends[1:], strict=False):
+        yield _frame(row, matches[start:stop])
+
+
+def _frame(row: Any, matches: Any) -> FrameMotion:
+    pts, sharpness, pair = int(row["pts"]), row["sharpness"], row["pair"]
+    if not row["has_motion"]:
+        return FrameMotion(pts, sharpness, None)
+    kind = PairStatus(pair["status"]), MotionModel(pair["model"])
+    return FrameMotion(
+        pts,
+        sharpness,
+        PairMotion(*kind, pair["H_next_prev"], row["mesh"], pair["coverage"], pair["residual"]),
+        PairMatches(matches["prev_unit"], matches["next_unit"], matches["weight"]) if len(matches) else None,
+        Followed(**{name: pair["followed"][name] for name in FOLLOWED.names or ()}, cover=row["cover"]),
+        row["match_residual"],
+    )
+
+
+def _row_type(geometry: FrameGeometry) -> np.dtype[np.void]:
+    rows, cols = mesh_shape(geometry.half_extent)
+    return np.dtype(
+        [
+            ("pts", np.int64),
+            ("sharpness", np.float32),
+            ("has_motion", np.bool_),
+            ("pair", PAIR),
+            ("mesh", np.float16, (rows, cols, 2)),
+            ("cover", np.uint8, (rows - 1, cols - 1)),
+            ("match_residual", np.float16, (*MATCH_PARTS, 2)),
+        ]
+    )
