@@ -31,7 +31,7 @@ from stabilize.rendering.backends import open_backend
 from stabilize.rendering.between import with_between
 from stabilize.rendering.compose import COMPOSERS
 from stabilize.rendering.matching import SourceFrame
-from stabilize.rendering.run import output_frames, steady_frames
+from stabilize.rendering.renderer import FrameRenderer, output_frames
 from stabilize.rendering.schedule import Slot
 from stabilize.settings import Between, PartConfig, RenderConfig
 from stabilize.video.frame import Frame
@@ -56,7 +56,7 @@ def steadied(clip: Path) -> Pictures:
         used, solution = solve_video(info, Config(part=PartConfig(start_s, start_s + STEADIED_S)))
         render = RenderConfig(scale=min(1.0, LONG_SIDE_PX / max(info.video.width, info.video.height)))
         FOLDER.mkdir(parents=True, exist_ok=True)
-        np.save(store, [_packed(frame) for frame in steady_frames(used, solution.path, render)])
+        np.save(store, [_packed(frame) for frame in FrameRenderer(used, solution.path, render).frames()])
     return np.asarray(np.load(store))
 
 

@@ -11,7 +11,7 @@ import numpy as np
 from stabilize.rendering.backends import open_backend
 from stabilize.rendering.compose import COMPOSERS, Composer
 from stabilize.rendering.matching import Matching
-from stabilize.rendering.run import output_frames
+from stabilize.rendering.renderer import output_frames
 from stabilize.settings import RenderConfig
 from stabilize.video.decode.reader import read_frames
 from stabilize.video.probe import probe

@@ -26,7 +26,8 @@ from stabilize import Config
 from stabilize.config import with_settings
 from stabilize.core import Motion, StablePath
 from stabilize.handover.maps import filmed_size, inverse_map, steady_map, steady_size, turned_size
-from stabilize.pipeline import analyse, duration_s, render, solve_motion
+from stabilize.pipeline import analyse, render, solve_motion
+from stabilize.pipeline.analysis import duration_s
 from stabilize.video.probe import probe
 
 from .judge import LONG_SIDE, MIN_INLIERS, VERSION, Float, frames

@@ -41,8 +41,8 @@ from stabilize.rendering.backends import open_backend
 from stabilize.rendering.compose import COMPOSERS, Composer
 from stabilize.rendering.matching import Matching
 from stabilize.rendering.network_fill import completed, from_layers, with_network
+from stabilize.rendering.renderer import output_frames
 from stabilize.rendering.restore import restored
-from stabilize.rendering.run import output_frames
 from stabilize.settings import RenderConfig
 from stabilize.training.frame_tasks import STUDENTS, untrained
 from stabilize.video.decode.reader import read_frames

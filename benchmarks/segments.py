@@ -22,8 +22,7 @@ from stabilize import Config
 from stabilize.batches.workers import process_executor
 from stabilize.config import with_settings
 from stabilize.core import Float
-from stabilize.pipeline import stabilize_video
-from stabilize.pipeline.parts import stabilize_in_parts
+from stabilize.pipeline import stabilize_in_parts, stabilize_video
 from stabilize.video.decode.reader import read_frames
 from stabilize.video.probe import probe
 

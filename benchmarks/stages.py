@@ -20,7 +20,8 @@ import numpy as np
 from stabilize import pipeline
 from stabilize.config import Config, with_settings
 from stabilize.motion.stream import picture_size
-from stabilize.rendering.run import steady_frames
+from stabilize.pipeline.source import select_video
+from stabilize.rendering.renderer import FrameRenderer
 from stabilize.runtime.parallel import prepare_process
 from stabilize.video.decode.open_input import reopen
 from stabilize.video.decode.reader import read_frames, read_luma
@@ -54,7 +55,7 @@ def main() -> None:
     parser.add_argument("--encoders", nargs="*", default=["h264:veryfast"], help="(default: %(default)s)")
     args, config, spent_ms = parser.parse_args(), Config(), {"": 0.0}
     prepare_process()
-    info = pipeline.used_video(args.video, config)
+    info = select_video(args.video, config)
 
     def stage(name: str, work: Callable[[], T], includes: str = "") -> T:
         start = time.process_time()
@@ -68,7 +69,7 @@ def main() -> None:
     rotation, _ = stage("sync", lambda: pipeline.rotation_of(args.video, motion))
     path = stage("solve", lambda: pipeline.solve(motion, gyro=rotation))
     stage("decode", lambda: deque(read_frames(info), 0))
-    stage("warp", lambda: deque(steady_frames(info, path, config.render), 0), "decode")
+    stage("warp", lambda: deque(FrameRenderer(info, path, config.render).frames(), 0), "decode")
     WORK.mkdir(exist_ok=True)
     target = WORK / "stages.mkv"
     for encoder in args.encoders:

@@ -78,6 +78,7 @@ def test_the_three_calls_know_how_the_video_is_turned(tmp_path: Path, monkeypatc
         return solve(motion, config, *more, **named)
 
     monkeypatch.setattr(pipeline, "checked_path", watched)
+    monkeypatch.setattr(pipeline.solving, "checked_path", watched)
     exec(recipe, {})
     assert asked == [90, 90]  # of `stabilize_video`, and of the three calls
 

@@ -14,7 +14,6 @@ import typer
 from localfiles.terminal import complain, say, say_json
 from localfiles.text import clean
 from stabilize.cli.commands import Json, Overwrite, Quiet, Scheduler
-from stabilize.cli.inputs import with_rate
 from stabilize.cli.options import Choices, with_settings_options
 from stabilize.cli.progress import on_terminal, progress
 from stabilize.cli.tune import Browser, Port, check_libraries, tune_batch
@@ -111,7 +110,9 @@ def batch(
     as_json: Json = False,
 ) -> None:
     """Stabilise many videos; go on after a stop with the same command."""
-    config = with_rate(choices.resolve())
+    from stabilize.pipeline.plan import with_output_rate
+
+    config = with_output_rate(choices.resolve())
     if not sources:
         raise UsageError("the videos are missing (SRC...)")
     memory_max_bytes = None if max_memory is None else round(max_memory * 1e9)

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
 from pathlib import Path
 from typing import Annotated
 
@@ -10,8 +9,7 @@ import typer
 
 from localfiles import check_files
 from stabilize.cli import saved
-from stabilize.cli.forecast import say_forecast
-from stabilize.cli.inputs import base_name, find_sequence, source_files, video_file, with_rate
+from stabilize.cli.inputs import base_name, find_sequence, source_files, video_file
 from stabilize.cli.options import Choices, with_settings_options
 from stabilize.errors import UsageError, file_errors
 from stabilize.runtime.parallel import prepare_process
@@ -119,7 +117,7 @@ def analyse(
     from stabilize.runtime import spool
     from stabilize.storage.motion_file import fingerprint, save_motion
 
-    info = pipeline.used_video(opened.file, config)  # first, because it refuses pipes: hashing one would wait forever
+    info = pipeline.select_video(opened.file, config)  # first: it refuses pipes, which hashing would wait for
     origin = fingerprint(info.path)
     prepare_process()
     with spool.use_folder_of(target), progress(not (quiet or as_json)) as step:
@@ -159,7 +157,7 @@ def solve(
     elif video is None:
         raise UsageError(f"{motion}: says nothing of the size and the times of the frames: add --video IN")
     else:
-        loaded, origin = saved.motion_of(motion, pipeline.used_video(video, config), config), fingerprint(video)
+        loaded, origin = saved.motion_of(motion, pipeline.select_video(video, config), config), fingerprint(video)
     target = output or motion.with_name(f"{motion.stem.removesuffix('_motion')}_path.npz")
     with file_errors():
         check_files([motion, choices.file, *run_inputs(video, config, gyro)], [target], overwrite)
@@ -173,7 +171,6 @@ def solve(
 def render(
     source: Input = None,
     *,
-    context: typer.Context,
     choices: Choices,
     motion: MotionInput = None,
     path: PathInput = None,
@@ -196,41 +193,23 @@ def render(
         raise UsageError("--inverse needs --path FILE.npz, by which the video was steadied, and writes no --mask")
     if video is not None and not inverse:
         raise UsageError("--video has no effect without --inverse")
-    from stabilize import pipeline
-    from stabilize.cli.plan import plan
-    from stabilize.cli.progress import progress
-    from stabilize.cli.summary import show_report
-    from stabilize.video.encode.containers import container_of, default_output, output_suffix
-    from stabilize.video.probe import probe
+    from stabilize.cli.run import open_source, write_clip
+    from stabilize.pipeline.request import Request
+    from stabilize.video.encode.containers import default_output, output_suffix
 
     pictures = find_sequence([source])
     name, codec = base_name(source, pictures), config.encode.codec
     shaken = name.with_name(f"{name.stem}_shaken{output_suffix(name, codec)}")
     output = output or (shaken if inverse else default_output(name.absolute(), codec))
-    container_of(output)  # an unknown format is a usage error, whatever lies at that name
-    with file_errors():
-        inputs = [motion, path, video, choices.file, *source_files(source, pictures, config, gyro)]
-        check_files(inputs, [output, mask], config.encode.overwrite)
-    opened = context.with_resource(video_file(source, pictures, output, config))
-    if inverse and path is not None:
-        from stabilize.cli.inverse import shake_again
+    request = Request(output, "inverse" if inverse else "run", gyro=gyro, mask=mask, named=choices.named)
+    with open_source(source, pictures, config, request, [motion, path, video, choices.file], quiet=quiet) as opened:
+        if inverse and path is not None:
+            from stabilize.cli.inverse import shake_again
 
-        shake_again(opened, path, video, output, choices=choices, quiet=quiet, as_json=as_json)
-        return
-    config = with_rate(config, opened.pictures)
-    info = pipeline.decided(probe(opened.file), config)
-    solution = None if path is None else saved.solution_of(path, info.path)
-    target = plan(info, output, config).output.target
-    prepare_process()
-    if not (quiet or as_json):
-        say_forecast(info, config)
-    with progress(not (quiet or as_json)) as step:
-        if solution is not None:
-            report = pipeline.stabilize_path(info, solution, target, config, step, mask=mask)
-        elif motion is not None:
-            known = (saved.motion_of(motion, info, config, step), ())
-            report = pipeline.stabilize_video(info, target, config, step, gyro, mask=mask, analysis=lambda *_: known)
-    show_report(report, quiet, as_json)
+            shake_again(opened[0], path, video, output, config, quiet=quiet, as_json=as_json)
+        else:
+            plan, loaded, solution = saved.plan_saved(opened[0].file, config, opened[1], motion, path, quiet or as_json)
+            write_clip(plan, quiet, as_json, loaded, solution)
 
 
 @with_settings_options("part", "decode", "motion", "gyro", "fuse", "path", "render", "encode")
@@ -240,26 +219,15 @@ def info(
     """Show what is in a video, which preset suits it, and what `run` would write; nothing is written."""
     source, config = require_video(source), choices.resolve()
     from localfiles.terminal import say_json
-    from stabilize.cli import plan
+    from stabilize.cli.info import as_dict, plan, rows
     from stabilize.cli.text import say_table
-    from stabilize.gyroscope.find import candidate_logs
-    from stabilize.pipeline.preview import detected_overlays, proposed_preset
-    from stabilize.video.decode.active_area import within
-    from stabilize.video.decode.interlace_detection import with_interlacing
     from stabilize.video.encode.containers import default_output
-    from stabilize.video.probe import probe
 
     prepare_process()
     opened = context.with_resource(video_file(source, find_sequence([source]), output, config))
-    config = with_rate(config, opened.pictures)
-    known = with_interlacing(probe(opened.file), config.decode)
-    found = candidate_logs(known.path, None, config.gyro, known.tracks) or ()
-    log = next((one.log.source for one in found if one.log is not None), None)
-    planned = plan.plan(known, output or default_output(opened.name.absolute(), config.encode.codec), config)
-    known = within(known, planned.info.video.geometry.bars)
-    overlays = tuple(detected_overlays(known))
-    run_plan = replace(planned, preset=proposed_preset(known, overlays), log=log, overlays=overlays)
+    target = output or default_output(opened.name.absolute(), config.encode.codec)
+    planned = plan(opened.file, target, config, opened.pictures.numbers if opened.pictures else ())
     if as_json:
-        say_json(plan.as_dict(run_plan))
+        say_json(as_dict(planned))
     else:
-        say_table(str(source), plan.rows(run_plan))
+        say_table(str(source), rows(planned))

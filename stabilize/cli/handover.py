@@ -70,12 +70,12 @@ def handover(
     from stabilize.cli.summary import show_warnings
     from stabilize.handover.footage import Footage
     from stabilize.handover.formats import Wanted, check_wanted, hand_over, whole_frame_targets
-    from stabilize.pipeline import used_video
+    from stabilize.pipeline.source import select_video
     from stabilize.storage.input_files import run_inputs
 
     if whole_frame_targets(output) and config.decode.active_area == "auto" and motion is None and path is None:
         config = replace(config, decode=replace(config.decode, active_area="off"))
-    info = used_video(source, config)
+    info = select_video(source, config)
     named = [Path(file) for file in (motion, path, choices.file, *run_inputs(source, config, gyro)) if file]
     wanted = Wanted(output, named, overwrite, inverse, trf)
     check_wanted(wanted, info.path)

@@ -5,14 +5,14 @@ from __future__ import annotations
 import os
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 from localfiles import local_file
 from localfiles.collisions import STDIN, File
 from localfiles.leftovers import temporary_folder
-from stabilize.errors import UsageError, file_errors
+from stabilize.errors import file_errors
 
 if TYPE_CHECKING:
     from stabilize.config import Config
@@ -72,16 +72,6 @@ def find_sequence(sources: Sequence[Path]) -> Pictures | None:
     from stabilize.video.image_sequence import find_pictures
 
     return None if _is_folder_of_videos(sources) else find_pictures(sources)
-
-
-def with_rate(config: Config, pictures: Pictures | None = None) -> Config:
-    """The settings for an input: a video has a rate of its own, so --fps is that of its output. Raises UsageError."""
-    fps = config.decode.fps
-    if pictures is not None or fps is None:
-        return config
-    if config.render.fps not in (None, fps):
-        raise UsageError("for a video, --fps and --output-fps both say the rate of the output: leave one out")
-    return replace(config, decode=replace(config.decode, fps=None), render=replace(config.render, fps=fps))
 
 
 def _is_folder_of_videos(sources: Sequence[Path]) -> bool:

@@ -17,7 +17,7 @@ from stabilize.cli.options import Choices, with_settings_options
 from stabilize.cli.signals import Interrupted, asking
 from stabilize.cli.summary import show_warnings
 from stabilize.errors import UsageError
-from stabilize.pipeline.rules import POSSIBLE, check_suited
+from stabilize.settings.live import LIVE_SETTINGS
 
 if TYPE_CHECKING:
     from stabilize.streaming.relay import Passed
@@ -81,7 +81,7 @@ def _line(passed: Passed) -> str:
     return f"{passed.frames} frames, {fps:.1f} fps, {passed.dropped} dropped, {latency}"
 
 
-@with_settings_options("decode.active_area", "motion", "path", "render", "encode", defaults=QUICK, hidden=POSSIBLE)
+@with_settings_options("decode.active_area", "motion", "path", "render", "encode", defaults=QUICK, hidden=LIVE_SETTINGS)
 def live(
     source: SourceName,
     *,
@@ -95,22 +95,24 @@ def live(
     as_json: Json = False,
 ) -> None:
     """Stabilise video while it is filmed; each frame comes --look-ahead frames later. Ctrl-C ends it."""
+    from stabilize.pipeline.plan import check_outputs
+    from stabilize.pipeline.request import Request
+    from stabilize.pipeline.rules import check_rules
     from stabilize.runtime.parallel import prepare_process
     from stabilize.storage.input_files import run_inputs
     from stabilize.streaming.feed import Feed
     from stabilize.streaming.relay import relay
-    from stabilize.streaming.sinks import check_sink
     from stabilize.streaming.sources import find_source
 
-    config = choices.resolve()
-    check_suited(config, choices.named)
+    config, request = choices.resolve(), Request(output, "live", named=choices.named)
+    check_rules(config, request)
     if output == STDOUT:
         choices.check_unused("encode", reason="standard output is not encoded; add -o FILE")
         if as_json:
             raise UsageError("--json and the video would both go to standard output; add -o FILE")
     found = find_source(source, follow, patience_s, fps)
     inputs = [STDIN if source == "-" else None, choices.file, *run_inputs(found.path, config)]
-    check_sink(output, inputs, config.encode.overwrite)
+    check_outputs(inputs, request, config.encode.overwrite)
     prepare_process()
     stopped, report = threading.Event(), _Report(not (quiet or as_json))
     feed = Feed(found, patience_s, complain, lambda: stopped.is_set() or (output == STDOUT and _reader_has_gone()))

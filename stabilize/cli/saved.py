@@ -12,10 +12,30 @@ if TYPE_CHECKING:
     from stabilize.cli.options import Choices
     from stabilize.config import Config
     from stabilize.core import Motion
+    from stabilize.pipeline.plan import RunPlan
+    from stabilize.pipeline.request import Request
     from stabilize.reporting.solution import Solution
     from stabilize.runtime.progress import StageProgress
     from stabilize.storage.motion_file import Fingerprint
     from stabilize.video.probe import MediaInfo
+
+
+def plan_saved(  # noqa: PLR0917
+    source: Path, config: Config, request: Request, motion_file: Path | None, path_file: Path | None, silent: bool
+) -> tuple[RunPlan, Motion | None, Solution | None]:
+    """Load a saved motion or path, and plan a run of the part of the video that it covers."""
+    from stabilize.cli.progress import progress
+    from stabilize.pipeline.plan import plan_run
+    from stabilize.pipeline.source import inspect_video, with_saved_part
+
+    info = inspect_video(source, config)
+    with progress(not silent) as step:
+        motion = None if motion_file is None else motion_of(motion_file, info, config, step)
+    solution = None if path_file is None else solution_of(path_file, info.path)
+    path = None if solution is None else solution.path
+    if (saved := path or motion) is not None:
+        config = with_saved_part(config, info, saved.timeline)
+    return plan_run(info, config, request, path), motion, solution
 
 
 def is_trf(file: Path) -> bool:
@@ -30,9 +50,9 @@ def motion_of(file: Path, video: MediaInfo, config: Config, progress: StageProgr
 
     if is_trf(file):
         from stabilize.handover.vidstab import load_trf
-        from stabilize.pipeline import used_video
+        from stabilize.video.decode.trim import part_of
 
-        return load_trf(file, used_video(video, config), progress)
+        return load_trf(file, part_of(video, config.part), progress)
     motion, origin = load_motion(file)
     check_origin(video.path, origin, file)
     return displayed(motion, video.video.rotation)

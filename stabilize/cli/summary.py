@@ -2,11 +2,15 @@
 
 from __future__ import annotations
 
+import sys
+from collections.abc import Iterable
+from contextlib import nullcontext, redirect_stdout
 from dataclasses import asdict
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from localfiles.terminal import complain, say_json
+from localfiles.terminal import complain, say, say_json
+from stabilize.cli.inputs import PIPE
 from stabilize.cli.text import say_table
 from stabilize.reporting.summary import verdict
 
@@ -16,21 +20,32 @@ if TYPE_CHECKING:
     from stabilize.reporting.report import Report
     from stabilize.reporting.solution import Solution
 
+NOTE = "note: "
+
 
 def show_report(report: Report, quiet: bool, as_json: bool) -> None:
-    """Print the report of a run. With `quiet` only the warnings."""
-    if as_json:
-        say_json({"verdict": verdict(report, report.frames)} | asdict(report))
-    elif quiet:
-        show_warnings(report.warnings)
-    else:
-        say_table(report.target, _rows(report))
+    """Print the report of a run; with `quiet` only the warnings. Standard output is left to a piped video."""
+    summary = verdict(report, report.path_frames)
+    with redirect_stdout(sys.stderr) if report.target == PIPE else nullcontext():
+        if as_json:
+            say_json({"verdict": summary} | asdict(report))
+        elif quiet or report.target == PIPE:
+            if not quiet:
+                say(f"stabilize: {summary}")
+            show_warnings(report.warnings)
+        else:
+            say_table(report.target, _rows(report, summary))
 
 
-def show_warnings(warnings: tuple[str, ...]) -> None:
-    """Print warnings on stderr."""
-    for warning in warnings:
-        complain(f"warning: {warning}")
+def show_warnings(warnings: Iterable[str]) -> None:
+    """Print warnings and notes on stderr."""
+    for label, text in warning_rows(warnings):
+        complain(f"{label}: {text}")
+
+
+def warning_rows(warnings: Iterable[str]) -> list[tuple[str, str]]:
+    """Return (label, text) for each message. One that needs no action from the user begins with "note: "."""
+    return [("note" if text.startswith(NOTE) else "warning", text.removeprefix(NOTE)) for text in warnings]
 
 
 def show_motion(  # noqa: PLR0917
@@ -45,8 +60,7 @@ def show_motion(  # noqa: PLR0917
     else:
         rows = [("frames", f"{facts['frames']}{_shots_text(facts['shots'], facts['unmeasured'])}")]
         rows += [("pairs", ", ".join(f"{name} {count}" for name, count in facts["pairs"].items()))]
-        rows += [("warning", warning) for warning in warnings]
-        say_table(str(target), rows)
+        say_table(str(target), rows + warning_rows(warnings))
 
 
 def _motion_facts(motion: Motion, source: Path, target: Path) -> dict[str, Any]:
@@ -76,25 +90,25 @@ def show_path(solution: Solution, source: Path, target: Path, quiet: bool, as_js
     elif quiet:
         show_warnings(evidence.notes)
     else:
-        rows = [*_evidence_rows(evidence, **counts), *_margin_rows(path.margin)]
+        rows = [*_evidence_rows(evidence, verdict(evidence, counts["frames"]), **counts), *_margin_rows(path.margin)]
         rows += [("seconds", seconds_line(solution.seconds, counts["frames"]))]
-        say_table(str(target), rows + [("warning", note) for note in evidence.notes])
+        say_table(str(target), rows + warning_rows(evidence.notes))
 
 
-def _rows(report: Report) -> list[tuple[str, str]]:
+def _rows(report: Report, summary: str) -> list[tuple[str, str]]:
     return [
-        *_evidence_rows(report, report.frames, report.shots),
+        *_evidence_rows(report, summary, report.frames, report.shots),
         *_margin_rows(report.margin),
         *([("mask", report.mask)] if report.mask is not None else []),
         ("seconds", seconds_line(report.seconds, report.frames)),
-        *(("warning", warning) for warning in report.warnings),
+        *warning_rows(report.warnings),
     ]
 
 
-def _evidence_rows(source: Report | Evidence, frames: int, shots: int) -> list[tuple[str, str]]:
+def _evidence_rows(source: Report | Evidence, summary: str, frames: int, shots: int) -> list[tuple[str, str]]:
     before, after = source.shake_before, source.shake_after
     return [
-        ("verdict", verdict(source, frames)),
+        ("verdict", summary),
         ("frames", f"{frames}{_shots_text(shots, source.unmeasured)}"),
         *([("gyroscope", _gyro_use(source.gyro_fraction))] if source.gyro_used else []),
         ("kept", f"{source.crop_kept:.1%} of the frame area, at least {source.least_crop_kept:.1%}"),

@@ -15,7 +15,6 @@ import typer
 from localfiles import check_distinct
 from localfiles.terminal import complain, say
 from stabilize.cli.commands import Gyro, Input, Output, require_video
-from stabilize.cli.inputs import with_rate
 from stabilize.cli.options import Choices, with_settings_options
 from stabilize.cli.signals import asking
 from stabilize.errors import UsageError, file_errors
@@ -42,18 +41,18 @@ def tune(
     browser: Browser = True,
 ) -> None:
     """Choose settings by looking at the result, on a page that only this machine can open. Ctrl-C ends it."""
-    source, config = require_video(source), with_rate(choices.resolve())
-    if config.render.hyperlapse is not None:
-        raise UsageError("the page shows all frames: give --hyperlapse to `stabilize run`")
+    source, config = require_video(source), choices.resolve()
     check_libraries()
-    from stabilize.pipeline import used_video
+    from stabilize.pipeline.plan import plan_run
+    from stabilize.pipeline.request import Request
     from stabilize.storage.input_files import run_inputs
     from stabilize.tuning.answers import Session
     from stabilize.tuning.app import page_app
     from stabilize.tuning.clip import Clip
     from stabilize.video.encode.containers import default_output
 
-    info = used_video(source, config)
+    plan = plan_run(source, config, Request(purpose="tune", gyro=gyro))
+    info, config = plan.info, plan.config
     target = output or default_output(info.path.absolute(), config.encode.codec)
     with file_errors():  # the page asks before it replaces an existing output
         check_distinct([choices.file, *run_inputs(info.path, config, gyro)], [target])

@@ -13,12 +13,14 @@ from localfiles import check_distinct
 from stabilize.config import Config
 from stabilize.core import StablePath, WarpField
 from stabilize.core.geometry import NO_BARS, Bars, FrameGeometry, turned_sides
-from stabilize.errors import InputError, MotionError, UsageError, file_errors
+from stabilize.errors import InputError, MotionError, file_errors
 from stabilize.handover import maps
+from stabilize.pipeline.plan import plan_run
+from stabilize.pipeline.request import Request
 from stabilize.rendering.backends import open_backend
 from stabilize.rendering.bars import scaled_bars
 from stabilize.rendering.borders import black, with_border
-from stabilize.rendering.run import MAX_WORKERS
+from stabilize.rendering.renderer import MAX_WORKERS, chosen_frames
 from stabilize.rendering.size import DISTORTION_MAX
 from stabilize.runtime.parallel import cores, map_in_order
 from stabilize.runtime.progress import StageProgress
@@ -29,7 +31,6 @@ from stabilize.video.decode.reader import read_frames
 from stabilize.video.encode.writer import VideoWriter
 from stabilize.video.frame import Frame
 from stabilize.video.metadata.colour import FULL_RANGE, LIMITED_RANGE
-from stabilize.video.metadata.stereo import with_stereo
 from stabilize.video.probe import MediaInfo, VideoInfo
 from stabilize.video.span import Span
 
@@ -51,8 +52,7 @@ def render_inverse(
     Frames are counted, for editors give them times of their own. What the crop has cut off is taken from `filmed`, or
     is black. Raises MotionError for a video of another shape than the steady one, or with more frames.
     """
-    if with_stereo(edited, config.decode).video.stereo is not None:
-        raise UsageError(f"{edited.path}: is 3-D, and --inverse takes one picture: export one eye of the edit")
+    edited = plan_run(edited, config, Request(target, "inverse")).info
     with file_errors():
         check_distinct([edited.path, None if filmed is None else filmed.path], [target])
     bars = _bars_of_edit(edited, path)
@@ -128,10 +128,11 @@ def _counted(frames: Iterable[Frame], total: int, edited: MediaInfo) -> Iterator
 
 
 def _filmed_frames(filmed: MediaInfo, edited: MediaInfo, path: StablePath) -> Generator[Frame, None, None]:
-    """From the first one of the path on, in the pixel format and the colours of the edit."""
+    """Yield the original frames of the path, in the pixel format and the colours of the edit."""
     own, wanted = filmed.video, edited.video
     with read_frames(filmed, Span(int(path.timeline.pts[0]), None)) as frames:
-        for frame in frames:
+        is_hyperlapse = path.timeline.time_base != own.time_base
+        for frame in chosen_frames(frames, path.timeline) if is_hyperlapse else frames:
             yield _recoloured(frame, own, wanted)
     raise InputError(f"{filmed.path}: ends before its path does; leave --video out")
 

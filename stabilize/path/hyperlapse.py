@@ -12,6 +12,7 @@ from __future__ import annotations
 from dataclasses import replace
 from functools import reduce
 from itertools import accumulate, pairwise, starmap
+from math import ceil
 
 import numpy as np
 
@@ -33,6 +34,7 @@ REACH_STEPS, REACH_FRAMES_MAX = 8, 64  # from a step to the frames that may stan
 TURN_COST = 5.0  # of its speed,
 SPEED_COST = 0.02  # of time that passes twice as fast as it should,
 ACCELERATION_COST = 0.05  # and of a change to that from one frame to the next
+STRIDE_MIN = 0.998  # input frames per output frame: 1, but 29.97 frames/s may stand for 30
 SLOW_ROLL_S = 4.0  # of the input: standard deviation of the Gaussian that tells it from shake
 WOBBLE_S_MAX = 1.0  # of the input: parallax over a longer time is more than a warp can take out
 
@@ -43,17 +45,29 @@ def hastened(config: FuseConfig, times: int) -> FuseConfig:
 
 
 def solve_hyperlapse(
-    camera: CameraPath, times: int, config: PathConfig, progress: SolverProgress | None = None
+    camera: CameraPath,
+    times: int,
+    config: PathConfig,
+    progress: SolverProgress | None = None,
+    *,
+    fps: float | None = None,
 ) -> SimilarityPath:
-    """The path of an output that is so many times as fast. Raises SolveError, UsageError for another solver than l1."""
+    """Return the path of an output that is `times` as fast, at `fps` frames/s or else at the rate of the input.
+
+    Raises SolveError; UsageError for another solver than l1, or for a rate that needs more frames than there are.
+    """
     if config.solver != "l1":
         raise UsageError(f"--hyperlapse is steadied by the solver l1: leave --solver {config.solver} out")
     timeline = camera.timeline
     if (timeline.time_base / times).denominator > TIME_BASE_MAX:
         raise SolveError("the video's clock is too fine for --hyperlapse; copy it first: ffmpeg -i IN -c copy IN.mkv")
+    rate = (len(timeline) - 1) / max(timeline.time_at(len(timeline) - 1), timeline.interval_s)
+    stride = times if fps is None else times * rate / fps
+    if stride < STRIDE_MIN:
+        raise UsageError(f"--hyperlapse {times} has at most {times * rate:.4g} frames/s to show: lower --fps")
     camera = _without_slow_roll(camera) if camera.level is None else camera
-    chosen = [frames for shot in camera.shots if len(frames := chosen_frames(camera, shot, times))]
-    path = solve_path(_of_frames(camera, chosen), config, progress)
+    chosen = [frames for shot in camera.shots if len(frames := chosen_frames(camera, shot, max(stride, 1)))]
+    path = solve_path(_of_frames(camera, chosen, timeline.interval_s * stride / times), config, progress)
     shown = Timeline(timeline.pts[np.concatenate(chosen)], timeline.time_base / times)
     return replace(path, camera=replace(path.camera, timeline=shown))
 
@@ -67,12 +81,13 @@ def _without_slow_roll(camera: CameraPath) -> CameraPath:
     return replace(camera, step=to_real(step))
 
 
-def chosen_frames(camera: CameraPath, shot: slice, times: int) -> Int:
-    """Frames of a shot, in order: one for each whose index is a multiple of `times`."""
-    steps = np.arange(-shot.start % times, shot.stop - shot.start, times)
+def chosen_frames(camera: CameraPath, shot: slice, times: float) -> Int:
+    """Return the frames of a shot, in order: one for each multiple of `times` (at least 1) among its indices."""
+    steps = (np.arange(ceil(shot.start / times), ceil(shot.stop / times)) * times).astype(np.int64)
+    steps = steps.clip(shot.start, shot.stop - 1) - shot.start
     if len(steps) < 3:
         return np.asarray(steps + shot.start)
-    reach = min(REACH_STEPS * times, REACH_FRAMES_MAX)
+    reach = min(round(REACH_STEPS * times), REACH_FRAMES_MAX)
     near = (steps[:, None] + np.arange(-reach, reach + 1)).clip(0, shot.stop - shot.start - 1)
     near[[0, -1]] = steps[[0, -1], None]  # else what is hard to steady at either end would be left out
     return np.asarray(shot.start + near[np.arange(len(near)), _cheapest(near, _views(camera, shot), times)])
@@ -85,7 +100,7 @@ def _views(camera: CameraPath, shot: slice) -> Float:
     return np.column_stack([running_sum(steps) for steps in (shift.real, shift.imag, radius * np.angle(turn))])
 
 
-def _cheapest(near: Int, views: Float, times: int) -> Int:
+def _cheapest(near: Int, views: Float, times: float) -> Int:
     """Which of its frames (steps, k) each step takes, so that view and time change least, and most evenly."""
 
     def moves(first: Int, second: Int) -> tuple[Float, Float]:
@@ -108,7 +123,7 @@ def _cheapest(near: Int, views: Float, times: int) -> Int:
     return np.array(backwards[::-1])
 
 
-def _of_frames(camera: CameraPath, chosen: list[Int]) -> CameraPath:
+def _of_frames(camera: CameraPath, chosen: list[Int], interval_s: float) -> CameraPath:
     """The path of a camera that took only these frames of each shot, one right after the other."""
     frames, steps, timeline = np.concatenate(chosen), to_complex(camera.step), camera.timeline
     step = np.array([reduce(compose, steps[a:b][::-1]) for a, b in pairwise(frames)], complex).reshape(-1, 2)
@@ -117,9 +132,7 @@ def _of_frames(camera: CameraPath, chosen: list[Int]) -> CameraPath:
     wobble = spool.zeros((len(frames), *camera.wobble.shape[1:]), np.float16)
     for part in spool.chunks(len(frames), wobble, camera.wobble):
         wobble[part] = camera.wobble[frames[part]]
-    even = Timeline(
-        np.arange(len(frames)) * max(1, round(timeline.interval_s / timeline.time_base)), timeline.time_base
-    )
+    even = Timeline(np.arange(len(frames)) * max(1, round(interval_s / timeline.time_base)), timeline.time_base)
     shots = tuple(slice(*ends) for ends in pairwise(starts))
     level = None if camera.level is None else camera.level[frames]
     return CameraPath(even, camera.geometry, to_real(step), wobble, shots, level)

@@ -5,7 +5,7 @@ An option that changes only the path is tried before it is recommended.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import suppress
 from dataclasses import replace
 
@@ -20,7 +20,6 @@ from stabilize.path.measure import AT_LIMIT_SHARE, SolvedPath
 from stabilize.path.repair import excess_jerk, jerky_stretches
 from stabilize.path.residual import Residual, residual_motion
 from stabilize.path.sweeps import stretches
-from stabilize.pipeline.solving import may_solve_again, solved_path
 from stabilize.reporting.summary import larger_max_crop
 from stabilize.settings import AxisStrength, PathConfig
 
@@ -38,13 +37,22 @@ LITTLE_TO_TRACK = (
 
 
 def advice(
-    motion: Motion, rotation: CameraRotation | None, config: Config, path: SolvedPath, residual: Residual
+    motion: Motion,
+    rotation: CameraRotation | None,
+    config: Config,
+    path: SolvedPath,
+    residual: Residual,
+    *,
+    solve: Callable[[Config], SolvedPath] | None,
 ) -> tuple[str, ...]:
-    """Warnings about the stretches that still shake, or in which the camera could not be tracked."""
+    """Warnings about the stretches that still shake, or in which the camera could not be tracked.
+
+    `solve` tries other settings on the same motion; None if this solver must not run again.
+    """
     has_regions = config.motion.ignore is not None or config.motion.track_region is not None
     if has_regions and motion.unmeasured > UNTRACKED_FRACTION * len(motion.status):
         return (LITTLE_TO_TRACK,)
-    if not may_solve_again(config) or config.path.strength != AxisStrength():
+    if solve is None or config.path.strength != AxisStrength():
         return ()
     timeline, notes = motion.timeline, []
     poor = _poor_stretches(residual, timeline.interval_s)
@@ -52,7 +60,7 @@ def advice(
         if not poor:
             break
         with suppress(SolveError):
-            other = solved_path(motion, rotation, replace(config, path=changed))
+            other = solve(replace(config, path=changed))
             if helped := _helped(poor, residual, residual_motion(motion, other)):
                 notes.append(f"the output still shakes from {timeline.describe(helped)}: {option} is steadier there")
                 poor = [part for part in poor if part not in helped]

@@ -23,7 +23,7 @@ from stabilize.core import Motion
 from stabilize.errors import InputError, MotionError, OutputError
 from stabilize.motion.records import Heard
 from stabilize.nets.person_segmentation import people_net
-from stabilize.pipeline import measure, motion_look_ahead
+from stabilize.pipeline.analysis import measure, motion_look_ahead
 from stabilize.runtime.caches import cache_folder
 from stabilize.runtime.progress import StageProgress
 from stabilize.storage.input_files import setting_files

@@ -9,17 +9,16 @@ from __future__ import annotations
 import math
 from collections.abc import Sequence
 from concurrent.futures import Executor, Future, as_completed
-from functools import partial
+from contextlib import closing
 from itertools import pairwise
 from pathlib import Path
 from typing import TypeVar
 
 from localfiles.leftovers import temporary_folder
 from localfiles.reading import PathLike
-from stabilize import pipeline
 from stabilize.config import Config
-from stabilize.core import Motion
-from stabilize.errors import UsageError, file_errors
+from stabilize.core import Motion, StablePath
+from stabilize.errors import file_errors
 from stabilize.gyroscope.stretches import compared_stretches
 from stabilize.motion.estimate import estimate_part
 from stabilize.motion.observation import FrameMotion
@@ -27,16 +26,17 @@ from stabilize.motion.parts import PART_S, WARM_UP_S
 from stabilize.motion.records import collect
 from stabilize.motion.sources import SOURCES
 from stabilize.motion.stream import picture_size
-from stabilize.rendering.run import output_size, render_part
-from stabilize.reporting.report import Report
+from stabilize.pipeline import analysis
+from stabilize.rendering.renderer import FrameRenderer
 from stabilize.reporting.solution import Solution
 from stabilize.runtime.parallel import prefetch
 from stabilize.runtime.progress import StageProgress
+from stabilize.settings import RenderConfig
 from stabilize.storage.input_files import with_absolute_files
 from stabilize.storage.path_file import load_path, save_path
 from stabilize.video.decode.open_input import OpenInput
 from stabilize.video.encode.plan import OutputPlan, plan_output
-from stabilize.video.encode.segments import join_segments
+from stabilize.video.encode.segments import SegmentWriter, join_segments
 from stabilize.video.metadata.side_data import check_flat
 from stabilize.video.probe import MediaInfo
 from stabilize.video.span import Span
@@ -45,34 +45,12 @@ T = TypeVar("T")
 SEGMENT_FRAMES_MIN = 250  # each begins with a key frame, which costs some bytes
 
 
-def stabilize_in_parts(
-    source: PathLike,
-    target: PathLike,
-    config: Config,
-    executor: Executor,
-    *,
-    segments: int,
-    progress: StageProgress | None = None,
-    gyro: PathLike | None = None,
-) -> Report:
-    """Like `pipeline.stabilize_video`, by the workers of an `executor`; the output is encoded in so many `segments`.
-
-    Videos of up to motion.parts.PART_S are analysed by this process, and so are those whose times are damaged or of
-    which only a part is used.
-    """
-    if config.render.has_own_times:
-        raise UsageError("--slow, --speed, --fps and --hyperlapse are rendered by one process: leave --workers out")
-    config = with_absolute_files(config)
-    analysis, rendering = partial(_analyse, executor), partial(_render, executor, segments)
-    return pipeline.stabilize_video(source, target, config, progress, gyro, analysis=analysis, rendering=rendering)
-
-
-def _analyse(
+def analyse_in_parts(
     executor: Executor, source: MediaInfo | OpenInput, config: Config, progress: StageProgress | None, matches: bool
 ) -> tuple[Motion, tuple[str, ...]]:
-    """Like `pipeline.measure`."""
+    """Like `analysis.measure`."""
     info = source.info if isinstance(source, OpenInput) else source
-    count = math.ceil(pipeline.duration_s(info) / PART_S)
+    count, config = math.ceil(analysis.duration_s(info) / PART_S), with_absolute_files(config)
     if count > 1 and not config.motion.is_undivided and not info.is_part and info.video.stereo is None:
         if not config.motion.flat:
             check_flat(info.path, info.video.marks)
@@ -83,11 +61,11 @@ def _analyse(
             frames = (frame for part, _, _ in parts for frame in part)
             notes = tuple(dict.fromkeys(note for _, _, notes in parts for note in notes))
             return collect(frames, info.video.geometry, info.video.time_base), notes
-    return pipeline.measure(source, config, progress, matches)
+    return analysis.measure(source, config, progress, matches)
 
 
 def _first_pts(info: MediaInfo, config: Config) -> int:
-    read = pipeline.READERS[SOURCES[config.motion.flow].needs.pixels]
+    read = analysis.READERS[SOURCES[config.motion.flow].needs.pixels]
     with read(info, picture_size(info.video.geometry, config.motion)) as reader:
         return next(reader)[0]
 
@@ -98,21 +76,21 @@ def _analyse_part(
     """The motion of a part, whether times were repaired, and warnings."""
     video = info.video
     start = first_pts + math.floor((number * PART_S - WARM_UP_S) / video.time_base) if number else None
-    size, read = picture_size(video.geometry, config.motion), pipeline.READERS[SOURCES[config.motion.flow].needs.pixels]
-    keep = compared_stretches(pipeline.duration_s(info))
+    size, read = picture_size(video.geometry, config.motion), analysis.READERS[SOURCES[config.motion.flow].needs.pixels]
+    keep = compared_stretches(analysis.duration_s(info))
     is_last = number == count - 1
-    with read(info, size, Span(start)) as reader, prefetch(reader, pipeline.READ_AHEAD_FRAMES) as pictures:
+    with read(info, size, Span(start)) as reader, prefetch(reader, analysis.READ_AHEAD_FRAMES) as pictures:
         frames = estimate_part(
             *(pictures, video.geometry, video.time_base, config.motion, keep),
             first_pts=first_pts,
             number=number,
             is_last=is_last,
-            look_ahead_max=pipeline.motion_look_ahead(config),
+            look_ahead_max=analysis.motion_look_ahead(config),
         )
         return frames, bool(reader.report.repaired_pts), reader.report.warnings if is_last else ()
 
 
-def _render(  # noqa: PLR0917
+def render_in_segments(  # noqa: PLR0917
     executor: Executor,
     segments: int,
     info: MediaInfo,
@@ -123,9 +101,10 @@ def _render(  # noqa: PLR0917
 ) -> tuple[str, ...]:
     """Write the output by way of segments, in a folder beside it. Returns warnings."""
     path, frames = solution.path, len(solution.path.timeline)
+    config = with_absolute_files(config)
     count = max(1, min(segments, frames // SEGMENT_FRAMES_MIN))
     borders = [frames * i // count for i in range(count + 1)]
-    plan = plan_output(info, target, config.encode, output_size(info, path, config.render))
+    plan = plan_output(info, target, config.encode, FrameRenderer(info, path, config.render).size)
     with file_errors(), temporary_folder(Path(target).absolute().parent) as place:
         saved, files = place / "path.npz", [place / f"{number}.segment" for number in range(count)]
         save_path(path, solution.evidence, saved)
@@ -140,6 +119,17 @@ def _render(  # noqa: PLR0917
 
 def _render_part(saved: Path, part: slice, segment: Path, plan: OutputPlan, config: Config) -> tuple[str, ...]:
     return render_part(load_path(saved)[0], part, segment, plan, config.render)
+
+
+def render_part(
+    path: StablePath, part: slice, segment: PathLike, plan: OutputPlan, config: RenderConfig
+) -> tuple[str, ...]:
+    """Write the frames `part` of the path to a segment of the output that `plan` describes. Returns warnings."""
+    renderer = FrameRenderer(plan.info, path, config)
+    with SegmentWriter(segment, plan) as writer, closing(renderer.frames(part)) as frames:
+        for frame in frames:
+            writer.write(frame)
+    return renderer.warnings
 
 
 def _in_order(tasks: Sequence[Future[T]], stage: str, frames: int, progress: StageProgress | None) -> list[T]:

@@ -19,7 +19,7 @@ from stabilize.motion.overlay_boxes import EXCERPT_FRAMES, Box, overlay_boxes
 from stabilize.motion.stream import picture_size
 from stabilize.path.keyframes import counted_from
 from stabilize.path.measure import from_smooth
-from stabilize.pipeline import duration_s
+from stabilize.pipeline.analysis import duration_s
 from stabilize.runtime.parallel import prefetch
 from stabilize.settings import MotionConfig, PartConfig
 from stabilize.settings.regions import SEPARATOR

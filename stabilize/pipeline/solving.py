@@ -3,23 +3,64 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from functools import partial
 
 from stabilize.config import Config
 from stabilize.core import Motion
 from stabilize.fields.rotation import CameraRotation
 from stabilize.gyroscope.fields import rotation_fields
 from stabilize.gyroscope.fuse import camera_path
+from stabilize.gyroscope.horizon import horizon_notes
+from stabilize.motion.tracker import lost_notes
+from stabilize.path.framing import center_notes
 from stabilize.path.hyperlapse import hastened, solve_hyperlapse
-from stabilize.path.measure import SolvedPath
+from stabilize.path.keyframes import values_at
+from stabilize.path.measure import SolvedPath, evidence
 from stabilize.path.repair import Sources, repaired_path
+from stabilize.path.residual import residual_motion
 from stabilize.path.solvers import FRAME_SOLVERS, ROTATION_SOLVERS, SOLVERS, finished
+from stabilize.path.subject import subject_shake
+from stabilize.pipeline.advice import advice
+from stabilize.pipeline.analysis import motion_look_ahead
 from stabilize.pipeline.online import solve_online
 from stabilize.rendering.size import reframed, shaped
+from stabilize.reporting.solution import Solution, timed
 from stabilize.runtime.progress import StageProgress
+from stabilize.video.decode.active_area import area_notes
 from stabilize.video.probe import MediaInfo
 
 # The online solver must not use later frames, and a network's result is to be seen as it is.
 REPAIRED_SOLVERS = ("l1", "rotation")
+NO_SUBJECT = "--subject has no effect: a hyperlapse, and solvers that turn a camera, hold the background"
+
+
+def solve_with(
+    motion: Motion,
+    rotation: CameraRotation | None,
+    config: Config,
+    progress: StageProgress | None = None,
+    video: MediaInfo | None = None,
+) -> Solution:
+    """Solve the path and collect the evidence for a report. `rotation` is from `rotation_of`. Raises like `solve`."""
+    seconds: dict[str, float] = {}
+    notes = horizon_notes(config.path, rotation)
+    if config.motion.subject_point is not None:
+        unused = config.path.solver in ROTATION_SOLVERS or config.render.hyperlapse is not None
+        backwards = motion_look_ahead(config) is None
+        notes += (NO_SUBJECT,) if unused else lost_notes(motion, config.motion.subject_point, backwards)
+    with timed(seconds, "solve"):
+        path, used = checked_path(motion, rotation, config, progress, video)
+        residual = None if config.render.hyperlapse else residual_motion(motion, path)
+        again = partial(solved_path, motion, rotation) if may_solve_again(config) else None
+        notes += () if residual is None else advice(motion, rotation, config, path, residual, solve=again)
+    notes += center_notes(path, config.path, config.render.hyperlapse is not None)
+    notes += () if config.render.remove_bars else area_notes(path.geometry)
+    max_crop = values_at(config.path.max_crop, path.timeline.time_s)
+    support = 1.0 if rotation is not None else motion.support
+    subject = subject_shake(path)
+    facts = evidence(path, max_crop, motion.unmeasured, rotation is not None, notes, support, subject, residual)
+    fraction = 0.0 if used.rotation is None else float(used.rotation.in_use.mean())
+    return Solution(path, replace(facts, gyro_fraction=fraction), seconds)
 
 
 def checked_path(
@@ -64,7 +105,8 @@ def solved_path(
         motion, fields, correction = correct_frames(motion, fields, config.gyro, config.path.lens_correction)
     if (times := config.render.hyperlapse) is not None:
         camera = camera_path(motion, hastened(config.fuse, times), fields)
-        return finished(solve_hyperlapse(camera, times, config.path, solver_progress), correction, config.path)
+        path = solve_hyperlapse(camera, times, config.path, solver_progress, fps=config.render.fps)
+        return finished(path, correction, config.path)
     if config.path.solver == "online":
         return replace(solve_online(motion, config, fields, solver_progress), correction=correction)
     camera = camera_path(motion, config.fuse, fields)
@@ -76,7 +118,7 @@ def solved_path(
 
 
 def _camera_rotation(motion: Motion, config: Config, gyro: CameraRotation | None) -> CameraRotation | None:
-    """For a solver that works on rotations: of the log, and of the picture where no log tells it."""
+    """Return the rotation for a solver that needs one: from the log, and from the visual motion where it has gaps."""
     if config.path.solver not in ROTATION_SOLVERS:
         return gyro
     from stabilize.gyroscope.picture import rotation_from_picture, with_picture  # imported late: like above

@@ -12,9 +12,8 @@ from threading import Lock
 
 import numpy as np
 
+from localfiles.old_names import keep_old_names
 from stabilize.core import Float32, StablePath, UInt8, WarpField
-from stabilize.errors import UsageError
-from stabilize.nets.weights import require_network
 from stabilize.rendering.backends import Warp
 from stabilize.rendering.compose import Composer, with_fields
 from stabilize.rendering.layers import on_grid, place
@@ -160,15 +159,6 @@ def _by_network(name: Between, device: Device) -> tuple[Make, int]:
     return make, interpolate.reach
 
 
-def check_between(config: RenderConfig) -> None:
-    """Raises UsageError where the network of the settings cannot run here, or has nothing to do."""
-    if config.between == "flow":
-        return
-    if not config.has_new_pictures:
-        raise UsageError(f"--between {config.between} makes pictures between frames: add --slow, --speed or --fps")
-    require_network(config.between, config.device)
-
-
 def _next_time_s(window: Window, path: StablePath) -> float | None:
     """When the next frame of the same shot was taken; None where there is none, or only after a pause."""
     if window.position + 1 == len(window.frames):
@@ -181,3 +171,6 @@ def _next_time_s(window: Window, path: StablePath) -> float | None:
 def _path_with(path: StablePath, window: Window, field: WarpField) -> StablePath:
     """The path with another field for one frame."""
     return with_fields(path, lambda index, time_s: field if index == window.centre.index else path.field(index, time_s))
+
+
+keep_old_names(__name__)

@@ -10,6 +10,7 @@ from dataclasses import replace
 
 import numpy as np
 
+from localfiles.old_names import keep_old_names
 from localfiles.reading import PathLike
 from stabilize.core import Float32, StablePath, UInt8, WarpField
 from stabilize.errors import UsageError
@@ -18,7 +19,7 @@ from stabilize.rendering.compose import Composer
 from stabilize.rendering.schedule import Slot
 from stabilize.rendering.tiles import at_pixels
 from stabilize.rendering.window import Window
-from stabilize.settings import Border, EncodeConfig
+from stabilize.settings import EncodeConfig
 from stabilize.video.encode.containers import container_of
 from stabilize.video.encode.writer import VideoWriter
 from stabilize.video.frame import Frame
@@ -30,13 +31,6 @@ OWN, NEIGHBOURS, MADE_UP = 255, 128, 0  # levels of a mask
 SHARE_MIN = 0.9  # of a pixel, that the frame itself or all frames must give: where they fade out, it is made up
 ROUNDING_PX = 0.01
 LOSSLESS = EncodeConfig(codec="h264", crf=0, preset="veryfast", pix_fmt="yuv444p")  # of any size, and widely read
-
-
-def check_mask(info: MediaInfo, mask: PathLike, border: Border, overwrite: bool) -> None:
-    """Raises UsageError and OutputError for masks that cannot be written, or would say nothing."""
-    if border == "crop":
-        raise UsageError("--mask needs an output that shows more than its frame: add --full-frame or --frame expand")
-    mask_writer(info, mask, (info.video.width, info.video.height), overwrite).dry_run()
 
 
 def mask_writer(info: MediaInfo, target: PathLike, size: tuple[int, int], overwrite: bool) -> VideoWriter:
@@ -78,3 +72,6 @@ def _levels_of_one(field: WarpField, source_size: tuple[int, int], size: tuple[i
     centre = (np.array(source_size, np.float32) - 1) / 2
     inside = np.abs(at_pixels(field.source_px, size) - centre) <= centre + ROUNDING_PX
     return np.where(inside.all(axis=2), OWN, MADE_UP).astype(np.uint8)
+
+
+keep_old_names(__name__)

@@ -13,10 +13,10 @@ from threading import Lock
 import cv2
 import numpy as np
 
+from localfiles.old_names import keep_old_names
 from stabilize.core import Float32, StablePath
-from stabilize.errors import UsageError
 from stabilize.nets.devices import device_of
-from stabilize.nets.weights import load, require_network, weights_for
+from stabilize.nets.weights import load, weights_for
 from stabilize.rendering.backends import Warp
 from stabilize.rendering.compose import Composer
 from stabilize.rendering.fill import NEW_SHARE_MIN, Candidate, candidates, most_useful
@@ -28,7 +28,7 @@ from stabilize.rendering.rgb import as_frame, as_rgb, levels_of
 from stabilize.rendering.schedule import Slot
 from stabilize.rendering.tiles import corners_px, lay
 from stabilize.rendering.window import Window
-from stabilize.settings import Border, Device, FillNet, RenderConfig
+from stabilize.settings import Device, FillNet
 from stabilize.video.frame import Frame
 
 LONG_SIDE_PX = 640  # of the frames that a network is given, about what they were taught on
@@ -40,15 +40,6 @@ FUSED_STEPS = range(-20, 21, 4)  # frames from a frame to those that FuSta fuses
 
 Complete = Callable[[View], Float32]
 """complete(view): the whole output picture (h, w, 3)."""
-
-
-def check_fill_net(config: RenderConfig, border: Border) -> None:
-    """Raises UsageError where the network of the settings has nothing to fill, or cannot run here."""
-    if config.fill_net is None:
-        return
-    if border != "fill":
-        raise UsageError(f"--fill-net {config.fill_net} makes what a frame does not show: add --border fill")
-    require_network(config.fill_net, config.device)
 
 
 def with_network(composer: Composer, name: FillNet, device: Device) -> Composer:
@@ -181,3 +172,6 @@ NETWORKS: dict[FillNet, Callable[[Device], Complete]] = {
     "difrint-small": partial(_small, "difrint-small"),
     "fusta-small": partial(_small, "fusta-small"),
 }
+
+
+keep_old_names(__name__)

@@ -12,7 +12,6 @@ import cv2
 import numpy as np
 
 from stabilize.core import Float32, StablePath, UInt8
-from stabilize.errors import UsageError
 from stabilize.rendering.backends import Warp
 from stabilize.rendering.compose import Composer
 from stabilize.rendering.fill import LAYERS_MAX, NEW_SHARE_MIN, REACH_FRAMES, candidates, fill_rest
@@ -23,9 +22,7 @@ from stabilize.rendering.overlay_shapes import grown, matte_size
 from stabilize.rendering.schedule import Slot
 from stabilize.rendering.tiles import corners_px, lay, mix
 from stabilize.rendering.window import Window
-from stabilize.settings import RenderConfig
 from stabilize.video.frame import Frame
-from stabilize.video.probe import VideoInfo
 
 FRINGE_PX = 2  # of the matte, around an overlay: chroma, ringing and the interpolation kernel reach so far
 SAMPLES = 2000  # of the missing nodes, at which neighbours are compared before they are chosen
@@ -33,19 +30,6 @@ FAINT = (
     "--pin-overlays: a faint or translucent overlay cannot be separated from the scene and moves with it; "
     "stabilise a copy without it, if there is one, and add it afterwards"
 )
-
-
-def check_pinning(config: RenderConfig, video: VideoInfo, reshaped: bool) -> None:
-    """Raises UsageError where overlays cannot be pinned. `reshaped`: the output is a window or has a margin."""
-    conflicts = (
-        (reshaped, "--aspect, --frame expand or an --output-size of another shape", "the overlay would not fit"),
-        (video.stereo is not None, "stereo video", "the overlay would get the wrong depth"),
-        (config.has_own_times, "--slow, --speed, --output-fps or --hyperlapse", "it needs the input's own frames"),
-        (config.fill_net is not None, "--fill-net", "the network would copy the overlay into the border"),
-    )
-    for applies, what, reason in conflicts:
-        if config.pin_overlays and applies:
-            raise UsageError(f"--pin-overlays is not possible with {what}: {reason}; leave one of them out")
 
 
 def with_pinned_overlays(composer: Composer, path: StablePath, read: ReadFrames) -> Composer:

@@ -12,24 +12,18 @@ from threading import Lock
 
 import numpy as np
 
+from localfiles.old_names import keep_old_names
 from stabilize.core import Float32, StablePath
-from stabilize.nets.weights import require_network
 from stabilize.rendering.backends import Warp
 from stabilize.rendering.compose import Composer
 from stabilize.rendering.network_view import View
 from stabilize.rendering.rgb import as_frame, as_rgb, change, levels_of
 from stabilize.rendering.schedule import Slot
 from stabilize.rendering.window import Window
-from stabilize.settings import Device, RenderConfig, RestoreNet
+from stabilize.settings import Device, RestoreNet
 from stabilize.video.frame import Frame
 
 REACH_FRAMES = 2  # before and after a frame
-
-
-def check_restore(config: RenderConfig) -> None:
-    """Raises UsageError where the network of the settings cannot run here."""
-    if config.restore is not None:
-        require_network(config.restore, config.device)
 
 
 def restored(composer: Composer, name: RestoreNet, device: Device) -> Composer:
@@ -62,3 +56,6 @@ NETWORKS: dict[RestoreNet, Callable[[Device], Callable[[Float32], Float32]]] = {
     "edvr": partial(_network, "edvr"),
     "sttn": partial(_network, "sttn"),
 }
+
+
+keep_old_names(__name__)

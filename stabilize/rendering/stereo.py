@@ -14,8 +14,8 @@ from threading import Lock
 
 import numpy as np
 
+from localfiles.old_names import keep_old_names
 from stabilize.core import Float32, StablePath, WarpField
-from stabilize.errors import UsageError
 from stabilize.fields.flow import dense_flow, forward_backward_error
 from stabilize.rendering.backends import Warp
 from stabilize.rendering.compose import Composer, with_fields
@@ -29,9 +29,8 @@ from stabilize.rendering.shown import levels
 from stabilize.rendering.spread import spread
 from stabilize.rendering.window import Window
 from stabilize.runtime.parallel import THREADS_MAX, Shared
-from stabilize.settings import Device, RenderConfig
+from stabilize.settings import Device
 from stabilize.video.frame import Frame
-from stabilize.video.probe import VideoInfo
 from stabilize.video.stereo_packing import Packing
 
 DISPARITY_PX = 320  # long side of the pictures in which it is found, at most
@@ -90,12 +89,6 @@ def _levelled(field: WarpField, disparity: Float32, size: tuple[int, int]) -> Wa
     return WarpField(source_px + read(disparity, x, y) * np.float32(0.5) * aside)
 
 
-def check_eyes(config: RenderConfig, video: VideoInfo) -> None:
-    """Raises UsageError where the settings need two eyes, and the video has one."""
-    if config.restore == "nafssr" and video.stereo is None:
-        raise UsageError("--restore nafssr needs both eyes of a 3-D video: add --stereo sbs or --stereo tab")
-
-
 def restored_together(composer: Composer, packing: Packing, device: Device) -> Composer:
     """The same composer of whole frames; NAFSSR restores each eye by what the other one shows."""
     from stabilize.nets.frame_network import picture_network  # imported late: it needs PyTorch
@@ -112,3 +105,6 @@ def restored_together(composer: Composer, packing: Packing, device: Device) -> C
             change(eye, as_frame(before, values, eye), as_frame(after, values, eye))
 
     return replace(composer, fill=fill)
+
+
+keep_old_names(__name__)

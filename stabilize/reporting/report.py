@@ -70,3 +70,5 @@ class Report:
     """Median speed of the crop's own zoom, percent a second."""
     gyro_fraction: float | None = None
     """Fraction of the frames in which a gyroscope log was used; None for a path saved by an earlier version."""
+    path_frames: int = 0
+    """Frames of the stabilised path, which `unmeasured` refers to; retiming makes `frames` differ from it."""

@@ -1,4 +1,4 @@
-"""A solved path with all that is said of it, before and after it is rendered."""
+"""A solved path with its evidence and timings, from which the report of a run is made."""
 
 from __future__ import annotations
 
@@ -37,14 +37,17 @@ class Solution:
         seconds: dict[str, float],
         notes: tuple[str, ...],
         mask: PathLike | None = None,
+        *,
+        frames: int | None = None,
     ) -> Report:
-        """What is said of a video that was rendered by it, in `seconds` and with `notes` of its own."""
+        """Return the report, given the duration, warnings and frame count (by default the path's) of the rendering."""
         path, summary = self.path, self.evidence
         return Report(
             source=os.fspath(info.path),
             target=os.fspath(target),
             mask=None if mask is None else os.fspath(mask),
-            frames=len(path.timeline),
+            frames=len(path.timeline) if frames is None else frames,
+            path_frames=len(path.timeline),
             shots=len(path.shots),
             margin=path.margin,
             **{fact.name: getattr(summary, fact.name) for fact in fields(summary) if fact.name != "notes"},
@@ -55,7 +58,7 @@ class Solution:
 
 @contextmanager
 def timed(seconds: dict[str, float], stage: str) -> Iterator[None]:
-    """Enter the duration of a stage."""
+    """Record the duration of the block under the name of a stage."""
     start = time.perf_counter()
     yield
     seconds[stage] = time.perf_counter() - start

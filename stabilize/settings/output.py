@@ -194,7 +194,7 @@ class RenderConfig(Settings):
     @property
     def has_new_pictures(self) -> bool:
         """Whether the output shows moments between the frames."""
-        return self.slow != 1 or self.speed != 1 or self.fps is not None
+        return self.hyperlapse is None and (self.slow != 1 or self.speed != 1 or self.fps is not None)
 
 
 @positional_fields("codec crf preset pix_fmt overwrite threads")

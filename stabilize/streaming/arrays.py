@@ -4,24 +4,30 @@ from __future__ import annotations
 
 import os
 from collections.abc import Callable, Iterable, Iterator
+from dataclasses import replace
 from fractions import Fraction
+from itertools import chain
 from typing import Any, Literal, NamedTuple
 
 import cv2
 import numpy as np
 
+from localfiles.old_names import keep_old_names
 from localfiles.reading import PathLike
 from stabilize.config import Config, with_settings
-from stabilize.core import Float, UInt8
+from stabilize.core import Float, FrameGeometry, UInt8
 from stabilize.errors import UsageError
-from stabilize.path.measure import SolvedPath
-from stabilize.pipeline import solve_video
-from stabilize.rendering.run import steady_frames as rendered_frames
-from stabilize.streaming.frames import steady_frames as steady_stream
+from stabilize.pipeline.clip import Clip
+from stabilize.pipeline.plan import plan_run
+from stabilize.pipeline.request import Request
+from stabilize.rendering.renderer import FrameRenderer
+from stabilize.streaming.frames import planned_frames
+from stabilize.streaming.sources import raw_info
 from stabilize.video.buffers import picture_of
+from stabilize.video.decode.active_area import given_bars, within
 from stabilize.video.frame import Frame, PixelLayout, PlaneLayout
-from stabilize.video.probe import MediaInfo, probe
-from stabilize.video.retiming import retimed
+from stabilize.video.probe import MediaInfo
+from stabilize.video.y4m import Y4mHeader
 
 LAYOUTS = {channels: PixelLayout(f"array{channels}", 8, (PlaneLayout(0, 0, channels),)) for channels in (1, 3)}
 FORMATS = {"rgb": "rgb24", "bgr": "bgr24", "gray": "gray"}
@@ -53,15 +59,24 @@ def live(
 
     `turns` come from a gyroscope at the camera, one for each picture: the rotation vector (3,) since the one before,
     radians, about the camera's axes (x right, y down, z forward), or None where it is not known. They need
-    `gyro.focal_px` in the config. Raises UsageError for other arrays, and without that.
+    `gyro.focal_px` in the config. The size follows the aspect ratio and scale of the settings.
+
+    Raises UsageError for other arrays, and for settings that need the whole video, such as slow motion.
     """
     config = with_settings(config or Config(), [f"path.look_ahead={look_ahead}"])
     if turns is not None and config.gyro.focal_px is None:
         raise UsageError("turns of a gyroscope need the focal length: set gyro.focal_px")
-    time_base = Fraction(1 / fps).limit_denominator(1_000_000)
     known: dict[int, Float | None] = {}
-    turn_of = None if turns is None else known.pop
-    for frame in steady_stream(_frames(frames, turns, known), time_base, config, gray=_gray, turn_of=turn_of):
+    rest = _frames(frames, turns, known)
+    if (first := next(rest, None)) is None:
+        return
+    rate = 1 / Fraction(1 / fps).limit_denominator(1_000_000)
+    info = raw_info(Y4mHeader(b"", first.layout, FrameGeometry(*first.size), rate, "left"))
+    info = within(info, given_bars(config.decode, info.video.geometry, first.layout))
+    # The focal length is for `turns`; the rules refuse every setting of a gyro log.
+    plan = plan_run(info, replace(config, gyro=replace(config.gyro, focal_px=None)), Request(purpose="live"))
+    plan, turn_of = replace(plan, config=config), None if turns is None else known.pop
+    for frame in planned_frames(plan, chain([first], rest), fixed_size=False, gray=_gray, turn_of=turn_of):
         yield frame.planes[0]
 
 
@@ -85,20 +100,12 @@ def steady_frames(
         for number, picture in enumerate(live(source, config, look_ahead=min(round(fps), LOOK_AHEAD_MAX), fps=fps)):
             yield SteadyPicture(number / fps, picture)
         return
-    info, first = probe(os.fsdecode(source)), None
-    convert = _converter(info, pixels)
-    config = config or Config()
-    info, path = solved(info, config, gyro)
-    time_base = retimed(info, config.render).video.time_base
-    for frame in rendered_frames(info, path, config.render):
+    clip, first = Clip(plan_run(os.fsdecode(source), config, Request(gyro=gyro))), None
+    convert = _converter(clip.info, pixels)
+    renderer = FrameRenderer(clip.info, clip.solution.path, clip.config.render)
+    for frame in renderer.frames():
         first = frame.pts if first is None else first
-        yield SteadyPicture(float((frame.pts - first) * time_base), convert(frame))
-
-
-def solved(info: MediaInfo, config: Config, gyro: PathLike | None) -> tuple[MediaInfo, SolvedPath]:
-    """The part of a video that is used, and its path."""
-    used, solution = solve_video(info, config, gyro=gyro)
-    return used, solution.path
+        yield SteadyPicture(float((frame.pts - first) * renderer.output.video.time_base), convert(frame))
 
 
 def _converter(info: MediaInfo, pixels: Pixels) -> Callable[[Frame], Any]:
@@ -129,3 +136,6 @@ def _gray(frame: Frame, size: tuple[int, int]) -> UInt8:
     picture = frame.planes[0]
     small = cv2.resize(picture, size, interpolation=cv2.INTER_AREA)
     return np.asarray(small if small.ndim == 2 else cv2.cvtColor(small, cv2.COLOR_RGB2GRAY), np.uint8)
+
+
+keep_old_names(__name__)

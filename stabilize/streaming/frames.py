@@ -24,9 +24,18 @@ from stabilize.motion.sources import SOURCES
 from stabilize.motion.stream import MotionStream, View, follow_views, picture_size, prepare_view
 from stabilize.path.similarity import SimilarityPath
 from stabilize.pipeline.online import OnlinePath, SteadyFrame, frames_ahead
+from stabilize.pipeline.plan import RunPlan
 from stabilize.rendering.backends import Warp, open_backend
 from stabilize.rendering.bars import BarLayout, bar_layout
-from stabilize.rendering.size import keeps_bars, reframed, scaled_geometry
+from stabilize.rendering.size import (
+    keeps_bars,
+    planned_part,
+    planned_window,
+    reframed,
+    scaled_geometry,
+    scaled_size,
+    shaped,
+)
 from stabilize.runtime.parallel import prefetch
 from stabilize.streaming.turns import Turns
 from stabilize.video.decode.active_area import active_part, given_bars
@@ -53,6 +62,32 @@ class _Waiting(NamedTuple):
 def luma(frame: Frame, size: tuple[int, int]) -> UInt8:
     """The first plane of a frame."""
     return to_gray8(np.asarray(frame.planes[0]), frame.layout, size)
+
+
+def planned_frames(
+    plan: RunPlan, frames: Iterable[Frame], *, fixed_size: bool = True, gray: Gray = luma, turn_of: TurnOf | None = None
+) -> Iterator[Frame]:
+    """Return `steady_frames` in the size and aspect ratio of a plan.
+
+    Without `fixed_size`, frames that the plan does not resize keep their own size when that changes.
+    """
+    config, video = plan.config, plan.info.video
+    shown = planned_part(video, config.path, config.render)
+    size = scaled_size(shown, config.render, planned_window(shown, config.path, config.render))
+    is_resized = fixed_size or plan.size != (shown.width, shown.height)
+    return steady_frames(
+        frames,
+        video.time_base,
+        replace(config, path=shaped(config.held_path, config.render, video.geometry)),
+        pixel_aspect=float(video.sample_aspect_ratio),
+        siting=video.colour.chroma_location,
+        rotation=video.rotation,
+        size=size if is_resized else None,
+        output_size=plan.size if is_resized else None,
+        bars=video.geometry.bars,
+        gray=gray,
+        turn_of=turn_of,
+    )
 
 
 def steady_frames(

@@ -13,10 +13,11 @@ from pathlib import Path
 from localfiles.reading import PathLike
 from stabilize.config import Config
 from stabilize.errors import OutputError, UsageError
-from stabilize.rendering.size import planned_part, planned_window, scaled_size, shaped, window_size
+from stabilize.pipeline.plan import plan_run
+from stabilize.pipeline.request import PIPE, Request
+from stabilize.pipeline.sinks import open_live_sink
 from stabilize.streaming.feed import Feed
-from stabilize.streaming.frames import steady_frames
-from stabilize.streaming.sinks import STDOUT, open_sink
+from stabilize.streaming.frames import planned_frames
 from stabilize.video.decode.active_area import area_notes, with_bars
 from stabilize.video.metadata.side_data import check_flat
 
@@ -52,37 +53,22 @@ def relay(feed: Feed, target: PathLike, config: Config, report: Callable[[Passed
 
     Whatever ends it, an error of the source or an exception of a signal handler, is raised after the output was
     completed with what came before; so it is where the disk is nearly full. Ends quietly where nobody reads standard
-    output any more. Raises like `open_sink`.
+    output any more. Raises like `open_live_sink`.
     """
-    if config.render.has_own_times:
-        raise UsageError("live video keeps its times: leave --slow, --speed and --output-fps out")
     opened, start_s = feed.open(), time.monotonic()
     info = opened.input.info
     # Bars are detected only in a complete file: the first frames of a stream say too little about the later ones.
     is_given = config.decode.active_area != "auto"
     info = with_bars(info, config.effective_decode, config.part) if is_given or info.size_bytes else info
-    video, geometry = planned_part(info.video, config.path, config.render), info.video.geometry
     if config.render.remove_bars and not (is_given or info.size_bytes):
         raise UsageError("--remove-bars: bars are not detected in a stream; give --active-area X,Y,WIDTH,HEIGHT")
     if not config.motion.flat:
-        check_flat(info.path, video.marks)
-    window = planned_window(video, config.path, config.render)
-    config = replace(config, path=shaped(config.held_path, config.render, geometry))
-    output_size = window_size(video, config.render, window)
-    steady = steady_frames(
-        feed,
-        video.time_base,
-        config,
-        pixel_aspect=float(video.sample_aspect_ratio),
-        siting=video.colour.chroma_location,
-        rotation=video.rotation,
-        size=scaled_size(video, config.render, window),
-        output_size=output_size,
-        bars=geometry.bars,
-    )
+        check_flat(info.path, info.video.marks)
+    plan = plan_run(info, config, Request(target, "live"))
+    steady = planned_frames(plan, feed)
     passed = Passed()
     stopped: BaseException | None = None
-    output = open_sink(target, opened.input, config.encode, output_size, opened.header)
+    output = open_live_sink(target, opened.input, config.encode, plan.size, opened.header)
     with suppress(BrokenPipeError), closing(feed), output as sink:
         room = _room(target)
         try:
@@ -99,11 +85,11 @@ def relay(feed: Feed, target: PathLike, config: Config, report: Callable[[Passed
             if not passed.frames:
                 raise
             stopped = error
-    report(replace(passed, warnings=(*area_notes(geometry), *opened.warnings(), *output.warnings)))
+    report(replace(passed, warnings=(*area_notes(info.video.geometry), *opened.warnings(), *output.warnings)))
     if stopped is not None:
         raise stopped
 
 
 def _room(target: PathLike) -> int:
     """Free bytes where a file is written."""
-    return sys.maxsize if str(target) == STDOUT else shutil.disk_usage(Path(target).absolute().parent).free
+    return sys.maxsize if str(target) == PIPE else shutil.disk_usage(Path(target).absolute().parent).free

@@ -115,7 +115,7 @@ def _stdin() -> Opened:
     stream: Any = open(os.dup(0), "rb")  # noqa: SIM115
     if stream.peek(len(MAGIC)).startswith(MAGIC):
         header = read_header(stream)
-        return Opened(OpenInput(_info_of(header), None), read_y4m(stream, header), header)
+        return Opened(OpenInput(raw_info(header), None), read_y4m(stream, header), header)
     name = "standard input"
     return _stream(partial(_open, name, _Pipe(stream), None, {"format_whitelist": DEMUXERS}), name)
 
@@ -179,8 +179,8 @@ def _tracks_of(info: MediaInfo) -> PassedTracks:
     return tracks
 
 
-def _info_of(header: Y4mHeader) -> MediaInfo:
-    """What a file with such frames would say of itself."""
+def raw_info(header: Y4mHeader) -> MediaInfo:
+    """Return what `probe` would for a stream of raw frames with this header."""
     geometry, layout, rate = header.geometry, header.layout, header.rate
     video = VideoInfo(
         *(0, "rawvideo", "", geometry.width, geometry.height, layout.name, layout, 1 / rate, rate, None, 0),

@@ -18,7 +18,7 @@ from stabilize.motion.cuts import FLASH_FRAMES, is_cut, thumbnail
 from stabilize.motion.features import corners
 from stabilize.motion.sources import PicturePair, prepare
 from stabilize.motion.sources.klt import klt
-from stabilize.pipeline import used_video
+from stabilize.pipeline.source import select_video
 from stabilize.runtime import spool
 from stabilize.runtime.progress import StageProgress
 from stabilize.training.shots import Footage
@@ -94,7 +94,7 @@ def _shots(file: Path, run: int, most: int, long_side_px: int) -> list[UInt8]:
 
 
 def _frames(file: Path, most: int, long_side_px: int) -> UInt8:
-    info = used_video(file, Config())
+    info = select_video(file, Config())
     geometry = info.video.geometry
     long_px = min(long_side_px, 2 * geometry.half_long_px)
     width, height = (max(round(long_px * side), 1) for side in geometry.half_extent)

@@ -14,10 +14,12 @@ from stabilize.config import Config
 from stabilize.core import Motion
 from stabilize.errors import StabilizeError
 from stabilize.fields.rotation import CameraRotation
-from stabilize.gyroscope.find import candidate_logs
 from stabilize.motion.records import Records
-from stabilize.pipeline import measure
-from stabilize.pipeline.motion_cache import measure_once
+from stabilize.pipeline.analysis import measure
+from stabilize.pipeline.clip import Clip
+from stabilize.pipeline.plan import plan_run
+from stabilize.pipeline.request import Request
+from stabilize.settings import RenderConfig
 from stabilize.video.probe import MediaInfo
 
 if TYPE_CHECKING:
@@ -105,19 +107,20 @@ class Analysis:
             self.ended.set()
 
     def _measure(self) -> None:
-        info, config = self._info, self._config
-        logs = candidate_logs(info.path, self._gyro, config.gyro, info.tracks)
-        if info.video.frames > GLIMPSED_FRAMES_MIN:
+        config = replace(self._config, render=RenderConfig())  # the analysis outlives a wrong output setting
+        plan = plan_run(self._info, config, Request(gyro=self._gyro, cached=True))
+        clip = Clip(plan, self._report, on_frame=self._heard)
+        has_logs = clip.logs is not None
+        if self._info.video.frames > GLIMPSED_FRAMES_MIN:
             self._glimpse()
-        motion, notes = measure_once(info, config, self._report, logs is not None, self._heard)
-        log = None
-        if logs is not None:
+        known = Known(clip.motion, notes=clip.notes)
+        if has_logs:
             from stabilize.tuning.log import Log  # imported late: most videos have no log
 
-            self.known = Known(motion, notes=notes)
+            self.known = known
             self._report("gyro", 0, 0)
-            log = Log(motion, logs, config.gyro)
-        self.known = Known(motion, log, notes, is_whole=True)
+            known = replace(known, log=Log(clip))
+        self.known = replace(known, is_whole=True)
 
     def _glimpse(self) -> None:
         """The first frames alone: in the whole analysis their motion waits for seconds of later ones."""

@@ -18,7 +18,7 @@ from stabilize.batches.ledger import open_ledger
 from stabilize.batches.page import STYLE, page
 from stabilize.batches.tuned import output_name, put_back
 from stabilize.errors import UsageError
-from stabilize.pipeline import used_video
+from stabilize.pipeline.source import select_video
 from stabilize.tuning.answers import Session
 from stabilize.tuning.app import application, asset, clip_routes
 from stabilize.tuning.clip import Clip
@@ -77,7 +77,7 @@ class Batch:
     def _begin(self, job: Job) -> Session:
         (job,) = with_tuned([job], self._folder)
         config = replace(job.config, encode=replace(job.config.encode, overwrite=False))
-        clip = Clip(used_video(job.source, config), config, job.gyro)
+        clip = Clip(select_video(job.source, config), config, job.gyro)
         # Not the batch's own output: a batch replaces no file that it has not written.
         target = job.target.absolute().with_stem(f"{job.target.stem}_tuned")
         return Session(clip, config, target, partial(put_back, self._folder, job.target))

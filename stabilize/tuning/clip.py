@@ -12,7 +12,10 @@ from pathlib import Path
 from stabilize.config import Config
 from stabilize.errors import MotionError, UsageError
 from stabilize.path.measure import SolvedPath
-from stabilize.pipeline import motion_look_ahead, solve_with
+from stabilize.pipeline.analysis import motion_look_ahead
+from stabilize.pipeline.plan import plan_run
+from stabilize.pipeline.request import Request
+from stabilize.pipeline.solving import solve_with
 from stabilize.reporting.solution import Solution
 from stabilize.tuning.analysis import Analysis, Known
 from stabilize.tuning.excerpt import frames_around, solve_excerpt
@@ -67,6 +70,7 @@ class Clip:
 
         Raises like `pipeline.solve`, and MotionError where the analysis failed.
         """
+        plan_run(self.info, config, Request(purpose="tune"))  # the page shows at once what `run` would refuse
         known = analysis.known
         if analysis.error:
             raise MotionError(analysis.error)

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
 from functools import lru_cache, partial
 from pathlib import Path
 from typing import Any
@@ -10,11 +9,9 @@ from typing import Any
 import numpy as np
 
 from gyro.plot import log_rates, video_rates
-from gyro.readers import Candidate
-from stabilize.core import Motion
-from stabilize.gyroscope.match import compare_logs, nudged
+from stabilize.gyroscope.match import nudged
 from stabilize.gyroscope.synchronised import rotation_by
-from stabilize.settings import GyroConfig
+from stabilize.pipeline.clip import Clip
 from stabilize.tuning.text import page_text
 
 DIGITS = 2  # after the point, of degrees per second
@@ -23,8 +20,9 @@ DIGITS = 2  # after the point, of degrees per second
 class Log:
     """The first of some logs that agrees with a motion, or else one that does not."""
 
-    def __init__(self, motion: Motion, logs: Iterator[Candidate], config: GyroConfig) -> None:
-        comparison = compare_logs(motion, logs, config)
+    def __init__(self, clip: Clip) -> None:
+        motion, comparison = clip.motion, clip.comparison
+        self._skipped_s = clip.start_s(motion.timeline)
         self.rotation = lru_cache(maxsize=2)(partial(rotation_by, motion, comparison))
         """For a nudge in ms: the camera's rotation or None, and notes for the user."""
         self._match = match = comparison.match
@@ -47,7 +45,7 @@ class Log:
         return {
             "name": page_text(Path(match.log.source).name),
             "refusal": match.sync.refusal and page_text(match.sync.refusal),
-            "offsetMs": 1000 * match.sync.offset_s,
+            "offsetMs": 1000 * float(match.sync.log_time(np.array(-self._skipped_s))),  # at the first frame of the file
             "errorMs": 1000 * match.sync.std["offset_s"],
             "residual": float(np.sqrt(np.nanmean(squares))) if np.isfinite(squares).any() else None,
             "picture": picture.T.round(DIGITS).tolist(),

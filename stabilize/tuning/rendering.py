@@ -58,7 +58,7 @@ class Rendering:
         if solved is None or not solved.known.is_whole:
             raise MotionError("the analysis was begun anew: render again")
         report = stabilize_path(self._clip.info, solved.solution, self.target, self._config, self._report)
-        return verdict(report, report.frames)
+        return verdict(report, report.path_frames)
 
     def _report(self, stage: str, done: int, total: int) -> None:
         if self._stopped.is_set():

@@ -6,7 +6,6 @@ from dataclasses import replace
 from fractions import Fraction
 from math import ceil, gcd
 
-from stabilize.errors import UsageError
 from stabilize.settings import RenderConfig
 from stabilize.video.encode.limits import check_frame_ratio
 from stabilize.video.image_sequence import exact_rate
@@ -23,10 +22,6 @@ def retimed(info: MediaInfo, config: RenderConfig) -> MediaInfo:
     All times of frames at the new rate are multiples of its time base exactly; those of the input are, where the speed
     does not change. Raises UsageError for settings that contradict each other, or make too many frames.
     """
-    if config.hyperlapse is not None and config.has_new_pictures:
-        raise UsageError(
-            "--hyperlapse shows chosen frames at the rate of the input: leave --slow, --speed and --fps out"
-        )
     if not config.has_own_times:
         return info
     video, pace = info.video, pace_of(config, info.origin_s)

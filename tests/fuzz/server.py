@@ -25,7 +25,7 @@ LIBRARIES = [
     "stabilize.pipeline.motion_cache",
     "stabilize.cli.boundary",
     "stabilize.cli.commands",
-    "stabilize.cli.plan",
+    "stabilize.cli.info",
     "stabilize.cli.summary",
     "metrics.cli",
     "metrics.judging",

@@ -10,7 +10,7 @@ import pytest
 
 import stabilize
 from stabilize import pipeline
-from stabilize.cli import plan
+from stabilize.cli import info as plan
 from stabilize.config import Config, with_settings
 from stabilize.core.geometry import Bars
 from stabilize.errors import UsageError
@@ -20,7 +20,7 @@ from stabilize.handover.inverse import render_inverse
 from stabilize.handover.maps import steady_map
 from stabilize.motion.regions import excluded_blocks
 from stabilize.rendering.bars import SPLIT_TEXT
-from stabilize.rendering.run import output_size, steady_frames
+from stabilize.rendering.renderer import FrameRenderer
 from stabilize.rendering.size import planned_size
 from stabilize.storage.motion_file import load_motion, save_motion
 from stabilize.storage.path_file import load_path, save_path
@@ -80,8 +80,8 @@ def motions(clips):
 
 
 def rendered(clip, motion, config):
-    info, path = pipeline.used_video(clip, config), pipeline.solve(motion, config)
-    return lumas(steady_frames(info, path, config.render))
+    info, path = pipeline.select_video(clip, config), pipeline.solve(motion, config)
+    return lumas(FrameRenderer(info, path, config.render).frames())
 
 
 @pytest.mark.parametrize(
@@ -122,7 +122,7 @@ def test_without_its_bars_the_output_is_that_of_the_plain_clip(clips, motions, s
 )
 def test_scaling_leaks_no_black(clips, motions, settings, size, black_columns):
     config = configured(*settings)
-    frames, video = rendered(clips[1], motions[1], config), pipeline.used_video(clips[1], config).video
+    frames, video = rendered(clips[1], motions[1], config), pipeline.select_video(clips[1], config).video
     assert frames.shape[:0:-1] == size == planned_size(video, config.path, config.render)
     middle = frames[:, size[1] // 4 : size[1] // 2]
     is_black = middle < 70
@@ -141,25 +141,25 @@ def test_an_odd_edge_stays_where_it_is_and_nothing_shakes_beside_it(tmp_path):
 
 
 def test_saved_files_do_not_depend_on_the_detector(clips, motions, tmp_path):
-    info, config = pipeline.used_video(clips[1], Config()), configured("path.aspect=4:3")
+    info, config = pipeline.select_video(clips[1], Config()), configured("path.aspect=4:3")
     save_motion(motions[1], tmp_path / "motion.npz")
     solution = pipeline.solve_motion(load_motion(tmp_path / "motion.npz")[0], config)
     save_path(solution.path, solution.evidence, tmp_path / "path.npz")
     path = load_path(tmp_path / "path.npz")[0]
     assert path.geometry.active_area == (40, 8, WIDTH, HEIGHT)
-    assert output_size(probe(clips[1]), path, Config().render) == (WIDTH, HEIGHT)
+    assert FrameRenderer(probe(clips[1]), path, Config().render).size == (WIDTH, HEIGHT)
     whole = pipeline.solve(pipeline.analyse(clips[1], configured("decode.active_area=off")))
-    frames = (lumas(steady_frames(one, whole, Config().render)) for one in (info, probe(clips[1])))
+    frames = (lumas(FrameRenderer(one, whole, Config().render).frames()) for one in (info, probe(clips[1])))
     np.testing.assert_array_equal(*frames)
     with pytest.raises(UsageError, match="measured on the area 40,8,160,120"):
         pipeline.render(clips[1], path, tmp_path / "out.mp4", configured("decode.active_area=off"))
 
 
 def test_the_area_by_hand(clips):
-    geometry = pipeline.used_video(clips[0], configured("decode.active_area=10,20,100,80")).video.geometry
+    geometry = pipeline.select_video(clips[0], configured("decode.active_area=10,20,100,80")).video.geometry
     assert geometry.bars == Bars((10, 20, 50, 20))
     with pytest.raises(UsageError, match="inside the frame, which is 160x120"):
-        pipeline.used_video(clips[0], configured("decode.active_area=100,0,100,80"))
+        pipeline.select_video(clips[0], configured("decode.active_area=100,0,100,80"))
 
 
 def test_info_and_the_report_name_the_area_and_the_mask_covers_the_bars(clips, tmp_path):
@@ -199,7 +199,7 @@ def test_live_arrays_with_an_area_by_hand():
 def test_handover_refers_to_the_whole_input_frame(clips, motions, tmp_path):
     plain, barred = (steady_map(pipeline.solve(motion), 3) for motion in motions)
     np.testing.assert_allclose(barred * (224, 144), plain * (WIDTH, HEIGHT) + SIDES[:2], atol=1e-6)
-    footage = Footage(pipeline.used_video(clips[1], Config()), Config(), saved_motion=motions[1])
+    footage = Footage(pipeline.select_video(clips[1], Config()), Config(), saved_motion=motions[1])
     with pytest.raises(UsageError, match="--active-area off"):
         hand_over(footage, Wanted([tmp_path / "out.trf"], [], False, False, None))
 
@@ -230,8 +230,8 @@ def test_bars_are_not_removed_by_a_path_of_whole_frames(clips, tmp_path):
 
 
 def test_a_lens_profile_is_of_the_whole_frame(clips):
-    assert pipeline.used_video(clips[1], Config()).video.geometry.bars
-    assert not pipeline.used_video(clips[1], configured("gyro.lens=lens.json")).video.geometry.bars
+    assert pipeline.select_video(clips[1], Config()).video.geometry.bars
+    assert not pipeline.select_video(clips[1], configured("gyro.lens=lens.json")).video.geometry.bars
 
 
 def test_text_across_the_edge_of_a_bar_gives_a_warning(clips, motions, tmp_path):

@@ -16,8 +16,7 @@ from stabilize import Config, motion
 from stabilize.config import with_settings
 from stabilize.errors import OutputError
 from stabilize.motion.estimate import estimate_motion
-from stabilize.pipeline import analyse, parts, stabilize_video
-from stabilize.pipeline.parts import stabilize_in_parts
+from stabilize.pipeline import analyse, parts, stabilize_in_parts, stabilize_video
 from stabilize.video.decode.reader import read_frames
 from stabilize.video.probe import probe
 from tests.generated import generated_frames

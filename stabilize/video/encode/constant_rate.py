@@ -21,23 +21,25 @@ class EvenTimes:
     def __init__(self, frames: Iterable[Frame], time_base: Fraction, rate: Fraction) -> None:
         self._frames = frames
         self._per_tick = float(time_base * rate)
-        self.repeated = self.left_out = 0
+        self._first: int | None = None
+        self._last: Frame | None = None
+        self._shown = self.repeated = self.left_out = 0
 
     def __iter__(self) -> Iterator[Frame]:
-        first: int | None = None
-        last: Frame | None = None
-        shown = 0
-        for frame in self._frames:
-            first = frame.pts if first is None else first
-            due = (frame.pts - first) * self._per_tick
-            while last is not None and due - shown > LATE_FRAMES_MAX:
-                yield last
-                shown, self.repeated = shown + 1, self.repeated + 1
-            if shown - due > LATE_FRAMES_MAX:
-                self.left_out += 1
-                continue
+        return (due for frame in self._frames for due in self.feed(frame))
+
+    def feed(self, frame: Frame) -> Iterator[Frame]:
+        """Take the next frame, and yield those that are due up to it."""
+        self._first = frame.pts if self._first is None else self._first
+        due = (frame.pts - self._first) * self._per_tick
+        while self._last is not None and due - self._shown > LATE_FRAMES_MAX:
+            yield self._last
+            self._shown, self.repeated = self._shown + 1, self.repeated + 1
+        if self._shown - due > LATE_FRAMES_MAX:
+            self.left_out += 1
+        else:
             yield frame
-            last, shown = frame, shown + 1
+            self._last, self._shown = frame, self._shown + 1
 
     @property
     def warnings(self) -> tuple[str, ...]:

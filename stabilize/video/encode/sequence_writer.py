@@ -28,6 +28,8 @@ class PictureOutput:
     another kind of file, OutputError where there are such pictures already.
     """
 
+    warnings: tuple[str, ...] = ()
+
     def __init__(self, pattern: Path, video: VideoInfo, numbers: Sequence[int] = (), overwrite: bool = False) -> None:
         suffix = pattern.suffix.lower()
         if suffix not in (*DEEP_SUFFIXES, *FLAT_SUFFIXES):

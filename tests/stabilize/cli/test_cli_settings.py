@@ -131,15 +131,7 @@ def test_commands_take_the_options_of_their_stages(cli):
 
 
 def test_the_log_is_passed_to_the_pipeline(clip, cli, monkeypatch):
-    from stabilize import pipeline
-
     logs = []
-    stabilize_video = pipeline.stabilize_video
-
-    def record_log(source, target, config=None, progress=None, gyro=None, **more):
-        logs.append(gyro)
-        return stabilize_video(source, target, config, progress)
-
-    monkeypatch.setattr(pipeline, "stabilize_video", record_log)
+    monkeypatch.setattr("stabilize.pipeline.clip.candidate_logs", lambda video, log, *_: logs.append(log))
     assert cli("run", clip, "-q", "--gyro", clip.with_name("log.gcsv")).code == 0
     assert logs == [clip.with_name("log.gcsv")]

@@ -12,8 +12,8 @@ from stabilize.rendering.backends import open_backend
 from stabilize.rendering.between import with_between
 from stabilize.rendering.compose import COMPOSERS
 from stabilize.rendering.matching import SourceFrame
+from stabilize.rendering.renderer import output_frames
 from stabilize.rendering.rgb import LUMA
-from stabilize.rendering.run import output_frames
 from stabilize.rendering.schedule import Slot
 from stabilize.settings import Border, RenderConfig
 from stabilize.video.frame import Frame

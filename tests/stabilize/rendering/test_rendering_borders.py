@@ -11,7 +11,7 @@ import pytest
 from stabilize.rendering.backends import BACKENDS, open_backend
 from stabilize.rendering.compose import COMPOSERS
 from stabilize.rendering.matching import SourceFrame
-from stabilize.rendering.run import output_frames
+from stabilize.rendering.renderer import output_frames
 from stabilize.settings import Border, RenderConfig
 from stabilize.video.buffers import new_frame
 from stabilize.video.frame import Frame, PixelLayout

@@ -11,7 +11,7 @@ from stabilize.rendering.backends import open_backend
 from stabilize.rendering.compose import COMPOSERS
 from stabilize.rendering.deblur import deblurred
 from stabilize.rendering.matching import SourceFrame
-from stabilize.rendering.run import output_frames
+from stabilize.rendering.renderer import output_frames
 from stabilize.settings import Border, RenderConfig
 from stabilize.video.frame import Frame, PixelLayout
 from stabilize.video.pixel_formats import LAYOUTS

@@ -12,16 +12,18 @@ import av
 import numpy as np
 import pytest
 
+from stabilize import Config, render, stabilize_video
+from stabilize.config import with_settings
 from stabilize.core import CameraPath, FrameGeometry, Timeline
 from stabilize.errors import UsageError
 from stabilize.path.expand import expanded
 from stabilize.path.similarity import SimilarityPath
 from stabilize.rendering.backends import open_backend
 from stabilize.rendering.compose import COMPOSERS
-from stabilize.rendering.mask import check_mask, with_masks
+from stabilize.rendering.mask import with_masks
 from stabilize.rendering.matching import SourceFrame
-from stabilize.rendering.run import output_frames, render_video
-from stabilize.settings import Border, EncodeConfig, RenderConfig
+from stabilize.rendering.renderer import output_frames
+from stabilize.settings import Border, RenderConfig
 from stabilize.video.frame import Frame
 from stabilize.video.pixel_formats import LAYOUTS
 from stabilize.video.probe import probe
@@ -111,7 +113,7 @@ def test_masks_are_a_video_with_the_times_and_the_rotation_of_the_output_alone(t
     info, path = probe(clip), panned("mirror")
     camera = replace(path.camera, timeline=Timeline(pts, info.video.time_base), geometry=info.video.geometry)
     target, mask = tmp_path / "out.mp4", tmp_path / "mask.mp4"
-    render_video(info, replace(path, camera=camera), target, RenderConfig(), EncodeConfig(), mask=mask)
+    render(info, replace(path, camera=camera), target, mask=mask)
     written, masks = probe(target), probe(mask)
     for video in (written.video, masks.video):
         assert (video.width, video.height) == (WIDTH + 2 * SWAY[0], HEIGHT + 2 * SWAY[1])
@@ -132,5 +134,6 @@ def test_masks_are_a_video_with_the_times_and_the_rotation_of_the_output_alone(t
 )
 def test_masks_that_cannot_be_are_refused(border: Border, name: str, reason: str, tmp_path: Path) -> None:
     info = probe(clipmaker.write(tmp_path / "clip.mp4", frames=2))
+    config = with_settings(Config(), [f"path.border={border}"])
     with pytest.raises(UsageError, match=reason):
-        check_mask(info, tmp_path / name, border, overwrite=False)
+        stabilize_video(info, tmp_path / "out.mp4", config, mask=tmp_path / name)

@@ -7,16 +7,20 @@ from collections.abc import Callable
 import numpy as np
 import pytest
 
+from stabilize import Config
 from stabilize.core import Float32
 from stabilize.errors import UsageError
+from stabilize.pipeline.request import Request
+from stabilize.pipeline.rules import check_rules
+from stabilize.pipeline.sinks import require_networks
 from stabilize.rendering import network_fill
 from stabilize.rendering.backends import open_backend
 from stabilize.rendering.compose import COMPOSERS
 from stabilize.rendering.matching import SourceFrame
-from stabilize.rendering.network_fill import check_fill_net, with_network
+from stabilize.rendering.network_fill import with_network
 from stabilize.rendering.network_view import View
+from stabilize.rendering.renderer import output_frames
 from stabilize.rendering.rgb import as_frame, as_rgb, levels_of
-from stabilize.rendering.run import output_frames
 from stabilize.settings import RenderConfig
 from stabilize.video.buffers import new_frame, picture_of
 from stabilize.video.frame import Frame
@@ -85,9 +89,9 @@ def test_a_network_sees_frames_where_the_output_shows_them(monkeypatch: pytest.M
 
 
 def test_settings_that_cannot_work_are_refused() -> None:
-    check_fill_net(RenderConfig(), "crop")
+    check_rules(Config(), Request(), border="crop")
     with pytest.raises(UsageError, match="--border fill"):
-        check_fill_net(RenderConfig(fill_net="fusta"), "crop")
+        check_rules(Config(render=RenderConfig(fill_net="fusta")), Request(), border="crop")
 
 
 @pytest.mark.parametrize("name", network_fill.NETWORKS)
@@ -97,7 +101,7 @@ def test_without_weights_the_command_that_gets_them_is_named(
     pytest.importorskip("torch")
     monkeypatch.setenv("STABILIZE_WEIGHTS", str(tmp_path))
     with pytest.raises(UsageError, match=f"weights import {name} FILE"):
-        check_fill_net(RenderConfig(fill_net=name), "fill")  # type: ignore[arg-type]
+        require_networks(RenderConfig(fill_net=name))  # type: ignore[arg-type]
 
 
 def test_the_neighbours_that_a_small_network_gets_show_what_is_missing(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -10,7 +10,7 @@ import pytest
 from stabilize.rendering.backends import open_backend
 from stabilize.rendering.compose import COMPOSERS
 from stabilize.rendering.matching import SourceFrame
-from stabilize.rendering.run import output_frames
+from stabilize.rendering.renderer import output_frames
 from stabilize.settings import RenderConfig
 from stabilize.video.frame import Frame
 from stabilize.video.pixel_formats import LAYOUTS

@@ -12,14 +12,14 @@ import stabilize
 from stabilize.config import Config, updated
 from stabilize.core import FrameGeometry, WarpField, field_nodes
 from stabilize.errors import UsageError
-from stabilize.pipeline.rules import check_suited
+from stabilize.pipeline.rules import check_live_settings
 from stabilize.rendering.backends import open_backend
 from stabilize.rendering.compose import COMPOSERS, Composer, crop
 from stabilize.rendering.fill import candidates
 from stabilize.rendering.layers import node_grid, place
 from stabilize.rendering.matching import SourceFrame
 from stabilize.rendering.pin import with_pinned_overlays
-from stabilize.rendering.run import output_frames
+from stabilize.rendering.renderer import output_frames
 from stabilize.settings import RenderConfig
 from stabilize.video.frame import Frame
 from stabilize.video.pixel_formats import LAYOUTS
@@ -186,4 +186,4 @@ def test_conflicts_are_refused_before_the_analysis(settings, named, tmp_path):
 
 def test_live_video_is_refused():
     with pytest.raises(UsageError, match="--pin-overlays is not possible with live video"):
-        check_suited(replace(PINNING, path=replace(PINNING.path, solver="online")))
+        check_live_settings(replace(PINNING, path=replace(PINNING.path, solver="online")))

@@ -8,7 +8,7 @@ import pytest
 from stabilize.rendering import restore
 from stabilize.rendering.backends import open_backend
 from stabilize.rendering.compose import COMPOSERS
-from stabilize.rendering.run import output_frames
+from stabilize.rendering.renderer import output_frames
 from stabilize.settings import RenderConfig
 from tests.stabilize.rendering.rendering_scene import filmed, shaky
 

@@ -9,7 +9,7 @@ from stabilize.core import StablePath
 from stabilize.rendering.backends import Warp, open_backend
 from stabilize.rendering.compose import COMPOSERS, Composer, crop
 from stabilize.rendering.matching import SourceFrame
-from stabilize.rendering.run import output_frames
+from stabilize.rendering.renderer import output_frames
 from stabilize.rendering.schedule import Schedule, Slot, as_filmed
 from stabilize.rendering.window import Window
 from stabilize.settings import RenderConfig

@@ -16,7 +16,7 @@ import cv2
 import numpy as np
 import pytest
 
-from stabilize.rendering.run import steady_frames
+from stabilize.rendering.renderer import FrameRenderer
 from stabilize.settings import RenderConfig
 from tests.metrics.chromium import EXECUTABLE, Chromium
 from tests.short_clips import CLIPS, copy_start
@@ -100,7 +100,7 @@ def test_the_page_shows_what_render_writes(browser: Chromium, turned: Served) ->
     shown = np.asarray(cv2.imdecode(pixels, cv2.IMREAD_COLOR_RGB))
     shown = np.rot90(shown, served.session.clip.info.video.rotation // 90)
     path = served.session.clip.path(number)
-    frames = steady_frames(served.session.clip.info, path, RenderConfig(interpolation="bilinear"))
+    frames = FrameRenderer(served.session.clip.info, path, RenderConfig(interpolation="bilinear")).frames()
     written = next(islice(frames, 25, None)).buffer.to_ndarray(format="rgb24")
     assert shown.shape == written.shape == (*SIZE[::-1], 3)
     assert np.abs(shown.astype(float) - written).mean() < 4

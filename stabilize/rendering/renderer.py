@@ -1,43 +1,37 @@
-"""From video to video: decoding, composing and encoding side by side."""
+"""The frame renderer: decode a video, place its frames on a path, and warp them into output frames."""
 
 from __future__ import annotations
 
 from collections.abc import Generator, Iterable, Iterator, Sequence
-from contextlib import ExitStack, closing
 from dataclasses import dataclass, replace
 from functools import partial
 
-from localfiles.reading import PathLike
-from stabilize.core import StablePath
+from stabilize.core import StablePath, Timeline
 from stabilize.errors import MotionError
 from stabilize.rendering.backends import Warp, open_backend
 from stabilize.rendering.bars import ActiveAreas, BarLayout, bar_layout, inside_bars, padded_mask
-from stabilize.rendering.between import check_between, with_between
+from stabilize.rendering.between import with_between
 from stabilize.rendering.compose import COMPOSERS, Composer
 from stabilize.rendering.deblur import deblurred
 from stabilize.rendering.doubles import without_doubles
-from stabilize.rendering.mask import OWN, mask_writer, with_masks
+from stabilize.rendering.mask import OWN, with_masks
 from stabilize.rendering.matching import Matching, SourceFrame, check_video
-from stabilize.rendering.network_fill import check_fill_net, with_network
-from stabilize.rendering.pin import check_pinning, with_pinned_overlays
-from stabilize.rendering.restore import check_restore, restored
+from stabilize.rendering.network_fill import with_network
+from stabilize.rendering.pin import with_pinned_overlays
+from stabilize.rendering.restore import restored
 from stabilize.rendering.schedule import Schedule, Slot, as_filmed, at_even_times, at_own_times, one_after_another
 from stabilize.rendering.size import keeps_bars, kept_size, scaled_geometry, scaled_size, shown_part, window_size
-from stabilize.rendering.stereo import both_eyes, check_eyes, restored_together
+from stabilize.rendering.stereo import both_eyes, restored_together
 from stabilize.rendering.window import Window, frames_ahead, windows
 from stabilize.runtime.parallel import cores, map_in_order, prefetch
-from stabilize.runtime.progress import FrameProgress
-from stabilize.settings import Border, EncodeConfig, RenderConfig
-from stabilize.video.buffers import crop_frame, new_frame
+from stabilize.settings import RenderConfig
+from stabilize.video.buffers import new_frame
 from stabilize.video.decode.active_area import aligned, within
-from stabilize.video.decode.open_input import reopen
+from stabilize.video.decode.open_input import OpenInput
 from stabilize.video.decode.reader import FrameFormat, read_frames
-from stabilize.video.encode.plan import OutputPlan
-from stabilize.video.encode.segments import SegmentWriter
-from stabilize.video.encode.writer import VideoWriter
 from stabilize.video.frame import Frame
 from stabilize.video.metadata.stereo import one_eye
-from stabilize.video.probe import MediaInfo, VideoInfo
+from stabilize.video.probe import MediaInfo
 from stabilize.video.retiming import retimed
 from stabilize.video.span import WHOLE, Span
 from stabilize.video.stereo_packing import packed_size
@@ -45,93 +39,77 @@ from stabilize.video.stereo_packing import packed_size
 MAX_WORKERS = 4  # threads that compose: each holds an output frame and its window
 FRAMES_AHEAD = 1  # decoded before they are needed: the threads that compose are ahead of the encoder as it is
 ONE_PICTURE = "the motion was measured on whole frames, so both eyes are moved as one picture: analyse with --stereo"
+OTHER_RATE = "the hyperlapse was solved for about {:.3g} frames/s, so the audio is out of sync: add that --fps"
 
 
-def render_video(
-    info: MediaInfo,
-    path: StablePath,
-    target: PathLike,
-    config: RenderConfig,
-    encode: EncodeConfig,
-    *,
-    mask: PathLike | None = None,
-    progress: FrameProgress | None = None,
-) -> tuple[str, ...]:
-    """Write the steady video; everything else of the file is kept. Returns warnings.
+class FrameRenderer:
+    """The output frames of a path, for any sink.
 
-    `mask` is a file for the masks of its frames (`rendering.mask`).
-    Raises MotionError where the path was made for another video, UsageError for a backend that is not there.
+    With `masks`, each frame also has a mask (`rendering.mask`), which the caller takes with `pop_mask`.
+    Raises MotionError if the path belongs to another video.
     """
-    measured = _as_measured(info, path, config)
-    info, notes = measured, () if measured is info else (ONE_PICTURE,)
-    scaled = _scaled(info, path, config)
-    size, path, form, framing = scaled.size, scaled.path, scaled.form, scaled.framing
-    warp = open_backend(config, info.video.colour.chroma_location)
-    stereo = info.video.stereo
-    masks: list[dict[int, Frame]] = [] if mask is None else [{}, {}] if stereo else [{}]
-    composer = _composer(info, path, config, framing, masks)
-    shown = retimed(info, config)
-    with ExitStack() as stack:
-        source = stack.enter_context(reopen(info))
-        writer = stack.enter_context(VideoWriter(replace(source, info=shown), target, encode, size))
-        coded_size, overwrite = writer.plan.encoding.size, encode.overwrite
-        of_masks = None if mask is None else stack.enter_context(mask_writer(shown, mask, coded_size, overwrite))
-        reading = read_frames(source, form=form)
-        with prefetch(reading, FRAMES_AHEAD) as frames:
-            matching, sources = _sources(frames, info, path, config, framing)
-            made = output_frames(sources, path, warp, composer, _schedule(info, path, config), size=size)
-            with closing(made):
-                for done, frame in enumerate(made, start=1):
-                    writer.write(frame)
-                    if of_masks is not None:
-                        eyes = [one.pop(frame.pts) for one in masks]
-                        eyes = eyes if framing is None else [padded_mask(eyes[0], framing.output_bars, OWN)]
-                        of_masks.write(crop_frame(stereo.joined(eyes) if stereo else eyes[0], coded_size))
-                    if progress:
-                        progress(done)
-    return (*reading.report.warnings, *notes, *matching.warnings, *composer.warnings(), *writer.warnings)
+
+    def __init__(self, info: MediaInfo, path: StablePath, config: RenderConfig, *, masks: bool = False) -> None:
+        self.info = _as_measured(info, path, config)
+        """The input as it is read."""
+        self.output = retimed(self.info, config)
+        """The input on the clock of the output."""
+        scaled = _scaled(self.info, path, config)
+        self.size, self.path, self._form, self._framing = scaled.size, scaled.path, scaled.form, scaled.framing
+        self.warnings = (*(() if self.info is info else (ONE_PICTURE,)), *_rate_warnings(self.output, path, config))
+        """Complete when `frames` has ended."""
+        self._config = config
+        self._masks: list[dict[int, Frame]] = [{} for _ in range(2 if self.info.video.stereo else 1) if masks]
+
+    def frames(self, part: slice | None = None, source: OpenInput | None = None) -> Generator[Frame]:
+        """Yield the output frames in order. Decoding and warping run ahead in other threads.
+
+        Args:
+            part: Indices of the path's frames; the result is the same as that part of a whole pass.
+            source: The open input, whose other tracks are passed on to a writer; by default it is opened here.
+        """
+        info, path, config, framing = self.info, self.path, self._config, self._framing
+        warp = open_backend(config, info.video.colour.chroma_location)
+        composer = _composer(info, path, config, framing, self._masks)
+        if part is None:
+            own, reading = WHOLE, read_frames(source or info, form=self._form)
+        else:
+            own, around = _spans(info, path, part, composer)
+            reading = read_frames(info, around, self._form)
+        with prefetch(reading, FRAMES_AHEAD) as decoded:
+            matching, sources = _sources(decoded, info, path, config, framing)
+            schedule = _schedule(self.output, path, config)
+            yield from output_frames(sources, path, warp, composer, schedule, own, self.size)
+        self.warnings = (*reading.report.warnings, *self.warnings, *matching.warnings, *composer.warnings())
+
+    def pop_mask(self, pts: int) -> Frame:
+        """Return the mask of the output frame with this timestamp, and forget it."""
+        eyes, stereo = [masks.pop(pts) for masks in self._masks], self.info.video.stereo
+        if stereo is not None:
+            return stereo.joined(eyes)
+        return eyes[0] if self._framing is None else padded_mask(eyes[0], self._framing.output_bars, OWN)
 
 
-def steady_frames(info: MediaInfo, path: StablePath, config: RenderConfig) -> Iterator[Frame]:
-    """The frames that `render_video` would encode. Raises like it."""
-    info = _as_measured(info, path, config)
-    scaled = _scaled(info, path, config)
-    size, path, form, framing = scaled.size, scaled.path, scaled.form, scaled.framing
-    warp, composer = open_backend(config, info.video.colour.chroma_location), _composer(info, path, config, framing)
-    with read_frames(info, form=form) as reading:
-        _, sources = _sources(reading, info, path, config, framing)
-        yield from output_frames(sources, path, warp, composer, _schedule(info, path, config), size=size)
-
-
-def render_part(
-    path: StablePath, part: slice, segment: PathLike, plan: OutputPlan, config: RenderConfig
-) -> tuple[str, ...]:
-    """Write the frames `part` of the path to a segment of the output, the same as in one pass. Returns warnings.
-
-    `plan` is that of the whole output. Raises like `render_video`.
-    """
-    info, pts = plan.info, path.timeline.pts
-    scaled = _scaled(info, path, config)
-    size, path, form, framing = scaled.size, scaled.path, scaled.form, scaled.framing
-    warp, composer = open_backend(config, info.video.colour.chroma_location), _composer(info, path, config, framing)
-    # Those around the part are needed for its first and last frames.
+def _spans(info: MediaInfo, path: StablePath, part: slice, composer: Composer) -> tuple[Span, Span]:
+    """Return the timestamps of a part of the path, and those of all frames that the composer needs for it."""
+    pts = path.timeline.pts
     first = max(part.start - composer.before, 0)
     beyond = min(part.stop + frames_ahead(composer.after), len(pts) - 1)
     start, stop = (None if index in {0, len(pts)} else int(pts[index]) for index in (part.start, part.stop))
-    own = Span(start, stop)
-    around = Span(
-        int(pts[first]) if first else info.span.start, info.span.stop if stop is None else int(pts[beyond]) + 1
-    )
-    with read_frames(info, around, form) as reading, SegmentWriter(segment, plan) as writer:
-        matching, sources = _sources(reading, info, path, config, framing)
-        schedule = _schedule(info, path, config)
-        for frame in output_frames(sources, path, warp, composer, schedule, own, size):
-            writer.write(frame)
-        return (*reading.report.warnings, *matching.warnings, *composer.warnings())
+    around = int(pts[first]) if first else info.span.start, info.span.stop if stop is None else int(pts[beyond]) + 1
+    return Span(start, stop), Span(*around)
+
+
+def _rate_warnings(output: MediaInfo, path: StablePath, config: RenderConfig) -> tuple[str, ...]:
+    """Warn if the frames of a hyperlapse were chosen for another frame rate than that of the output."""
+    steps, length_s = len(path.timeline) - 1, path.timeline.time_at(len(path.timeline) - 1)
+    if config.hyperlapse is None or abs(length_s * output.video.average_rate - steps) <= 2 + 0.03 * steps:
+        return ()
+    return (OTHER_RATE.format(steps / length_s),)
 
 
 def _as_measured(info: MediaInfo, path: StablePath, config: RenderConfig) -> MediaInfo:
-    """The video that a path is of: without its eyes, if it is of whole frames. Raises MotionError for another one's."""
+    """Return the video as the path saw it: not as stereo if the path is of whole frames. Raises MotionError."""
     video, made = info.video, path.geometry.whole
     if video.stereo and (made.width, made.height) == (video.width, video.height):
         info = replace(info, video=replace(video, stereo=None))
@@ -148,38 +126,33 @@ def _as_measured(info: MediaInfo, path: StablePath, config: RenderConfig) -> Med
 def _sources(
     frames: Iterable[Frame], info: MediaInfo, path: StablePath, config: RenderConfig, framing: BarLayout | None
 ) -> tuple[Matching | ActiveAreas, Iterable[SourceFrame]]:
-    """What places frames on the path, and those that the output is made of."""
-    timeline = path.timeline
-    if config.hyperlapse is not None:
-        frames = (frame for frame in frames if timeline.pts[timeline.nearest(frame.pts)] == frame.pts)
-    matching = Matching(frames, timeline, str(info.path))
+    """Return the matcher that places decoded frames on the path, and the source frames for the composer."""
+    frames = frames if config.hyperlapse is None else chosen_frames(frames, path.timeline)
+    matching = Matching(frames, path.timeline, str(info.path))
     sources = matching if framing is None else ActiveAreas(matching, framing, config.pin_overlays)
     return sources, without_doubles(sources, path.shots) if config.has_new_pictures else sources
+
+
+def chosen_frames(frames: Iterable[Frame], timeline: Timeline) -> Iterator[Frame]:
+    """Yield only the frames that a hyperlapse has on its timeline."""
+    return (frame for frame in frames if timeline.pts[timeline.nearest(frame.pts)] == frame.pts)
 
 
 def _read_again(  # noqa: PLR0917
     info: MediaInfo, path: StablePath, config: RenderConfig, framing: BarLayout | None, first: int, last: int
 ) -> Generator[SourceFrame]:
-    """The frames from one index to another, as the composer gets them, from a decoder of their own."""
+    """Yield the source frames from one index to another, from a separate decoder."""
     pts, size = path.timeline.pts, (path.geometry.width, path.geometry.height)
     form = None if framing or size == (info.video.width, info.video.height) else (*size, info.video.layout)
     with read_frames(info, Span(int(pts[first]) if first else info.span.start, int(pts[last]) + 1), form) as reading:
         yield from _sources(reading, info, path, config, framing)[1]
 
 
-def _schedule(info: MediaInfo, path: StablePath, config: RenderConfig) -> Schedule:
+def _schedule(output: MediaInfo, path: StablePath, config: RenderConfig) -> Schedule:
     if not config.has_own_times:
         return as_filmed
     schedule = one_after_another if config.hyperlapse else at_own_times if config.variable_rate else at_even_times
-    return schedule(retimed(info, config), path.timeline)
-
-
-def check_networks(config: RenderConfig, border: Border, video: VideoInfo) -> None:
-    """Raises UsageError for a network of the settings that has nothing to do, or cannot run here."""
-    check_fill_net(config, border)
-    check_eyes(config, video)
-    check_restore(config)
-    check_between(config)
+    return schedule(output, path.timeline)
 
 
 def _composer(
@@ -189,13 +162,11 @@ def _composer(
     framing: BarLayout | None,
     masks: Sequence[dict[int, Frame]] = (),
 ) -> Composer:
-    """Of whole frames. It leaves the masks of each eye in `masks`, if there are any."""
-    check_eyes(config, info.video)
+    """Return the composer of whole frames. It stores each eye's masks in `masks`, if that is not empty."""
     stereo, together = info.video.stereo, config.restore == "nafssr"
     alone = replace(config, restore=None) if together else config
     eyes = [_of_one_eye(path, alone) for _ in range(2 if stereo else 1)]  # each remembers things of its own frames
     if config.pin_overlays:
-        check_pinning(config, info.video, any(path.margin))
         eyes = [with_pinned_overlays(eyes[0], path, partial(_read_again, info, path, config, framing))]
     eyes = list(map(with_masks, eyes, masks)) or eyes
     if stereo is None:
@@ -212,11 +183,6 @@ def _of_one_eye(path: StablePath, config: RenderConfig) -> Composer:
     if config.restore is not None:
         composer = restored(composer, config.restore, config.device)
     return with_between(composer, config) if config.has_new_pictures else composer
-
-
-def output_size(info: MediaInfo, path: StablePath, config: RenderConfig) -> tuple[int, int]:
-    """(width, height) of the output."""
-    return _scaled(info, path, config).size
 
 
 @dataclass(frozen=True, slots=True)
@@ -265,13 +231,13 @@ def output_frames(  # noqa: PLR0917
     part: Span = WHOLE,
     size: tuple[int, int] | None = None,
 ) -> Generator[Frame]:
-    """The frames of the output in order, of a part of the sources, several in the making at a time.
+    """Yield the output frames for a part of the source frames, in order; several are composed in parallel.
 
     `size` is their (width, height), by default that of the sources and the path's margin. A field spans any.
     """
 
     def planned(window: Window, slot: Slot) -> tuple[Window, Slot, Frame]:
-        """The empty frame is made by the thread that frees it, whose memory is then used again."""
+        """Allocate the frame in the thread that frees it, so that its memory is reused."""
         frame = window.centre.frame
         return window, slot, new_frame(frame.layout, *(size or _with_margin(frame.size, path)), slot.pts, slot.duration)
 

@@ -1,25 +1,26 @@
-"""What is in a file, and what a run would write."""
+"""The output of `info`: the content of a file, and what a run would write."""
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import asdict, dataclass, replace
 from fractions import Fraction
 from pathlib import Path
 from typing import Any
 
+from stabilize.cli.summary import warning_rows
 from stabilize.config import Config
 from stabilize.core.geometry import turned_sides
-from stabilize.motion.regions import excluded_blocks
-from stabilize.motion.stream import picture_size
-from stabilize.rendering.size import planned_size
-from stabilize.rendering.stereo import check_eyes
-from stabilize.video.decode.active_area import area_text, with_bars
+from stabilize.gyroscope.find import candidate_logs
+from stabilize.pipeline.plan import plan_run
+from stabilize.pipeline.preview import detected_overlays, proposed_preset
+from stabilize.pipeline.request import Request
+from stabilize.pipeline.source import Source
+from stabilize.video.decode.active_area import area_text
 from stabilize.video.encode.codecs import Encoding
-from stabilize.video.encode.containers import TrackPlan, check_tracks, default_output, is_regenerated
+from stabilize.video.encode.containers import TrackPlan, check_tracks, is_regenerated
 from stabilize.video.encode.plan import OutputPlan, plan_output
-from stabilize.video.metadata.stereo import one_eye, with_stereo
 from stabilize.video.probe import MediaInfo, Track, VideoInfo
-from stabilize.video.retiming import retimed
 
 LARGER = "the output will be larger than that, by as much as the path needs to show all frames whole"
 
@@ -44,20 +45,19 @@ class Plan:
     """Left, top, width and height of each detected overlay, in pixels of the displayed frame."""
 
 
-def plan(info: MediaInfo, target: Path | None, config: Config) -> Plan:
-    """Plan the output. Raises UsageError for settings that the video or the container does not allow."""
-    target = target or default_output(info.path, config.encode.codec)
-    info = with_bars(with_stereo(info, config.decode), config.effective_decode, config.part)
-    eye = one_eye(info.video).geometry
-    excluded_blocks(eye, picture_size(eye, config.motion), config.motion)  # refuses regions that do not fit
-    check_eyes(config.render, info.video)
-    size = planned_size(info.video, config.path, config.render)
-    output = plan_output(retimed(info, config.render), target, config.encode, size)
+def plan(source: Source, target: Path, config: Config, frame_numbers: Sequence[int] = ()) -> Plan:
+    """Inspect a video and plan its run. Raises UsageError for what `run` would refuse."""
+    run = plan_run(source, config, Request(target, frame_numbers=tuple(frame_numbers)))
+    info, config = run.source, run.config
+    output = plan_output(run.output, target, config.encode, run.size)
     if config.path.frame == "expand":
         output = replace(output, warnings=(*output.warnings, LARGER))
-    elif config.render.no_enlarge and config.path.border in {None, "crop"}:
+    elif config.render.no_enlarge and run.border == "crop":
         output = replace(output, warnings=(*output.warnings, SMALLER))
-    return Plan(info, output, tuple(check_tracks(output.info, output.container)))
+    logs = candidate_logs(info.path, None, config.gyro, info.tracks) or ()
+    log = next((one.log.source for one in logs if one.log is not None), None)
+    tracks, overlays = tuple(check_tracks(output.info, output.container)), tuple(detected_overlays(info))
+    return Plan(info, output, tracks, proposed_preset(info, overlays), log, overlays)
 
 
 def as_dict(plan: Plan) -> dict[str, Any]:
@@ -115,7 +115,7 @@ def rows(plan: Plan) -> list[tuple[str, str]]:
         *([] if plan.log is None else [("gyroscope", plan.log)]),
         *([("overlays", _overlays(plan))] if plan.overlays else []),
         *([] if plan.preset is None else [("preset", "{}: {}".format(*plan.preset))]),
-        *(("warning", warning) for warning in output.warnings),
+        *warning_rows(output.warnings),
     ]
 
 

@@ -1,81 +1,26 @@
-"""Where steady video goes frame by frame: to standard output as Y4M, or into a file."""
+"""Write frames to standard output as Y4M, for other programs and players."""
 
 from __future__ import annotations
 
 import os
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
 from types import TracebackType
-from typing import Protocol, Self
+from typing import Self
 
-from localfiles import check_files, collisions
-from localfiles.reading import PathLike
-from stabilize.errors import UsageError, file_errors
-from stabilize.settings import EncodeConfig
 from stabilize.video.buffers import convert_for_encoder, plane_views
 from stabilize.video.decode.open_input import OpenInput
-from stabilize.video.encode.containers import container_of
 from stabilize.video.encode.mux import output_errors
-from stabilize.video.encode.writer import VideoWriter
 from stabilize.video.frame import Frame
 from stabilize.video.metadata.colour import FULL_RANGE
 from stabilize.video.pixel_formats import LAYOUTS
 from stabilize.video.probe import MediaInfo
 from stabilize.video.y4m import Y4mHeader, header_of, nearest_format, resized_header, write_all, write_frame
 
-STDOUT = "-"
-
-
-class Sink(Protocol):
-    """A context manager that takes frames of one size, whose times increase."""
-
-    @property
-    def warnings(self) -> tuple[str, ...]:
-        """What was lost or converted so far."""
-        ...
-
-    def write(self, frame: Frame) -> None:
-        """Raises OutputError; BrokenPipeError where nobody reads any more."""
-        ...
-
-    def __enter__(self) -> Self: ...
-
-    def __exit__(
-        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
-    ) -> None: ...
-
-
-def check_sink(target: PathLike, inputs: Iterable[collisions.File], overwrite: bool) -> None:
-    """Refuse an output that cannot be written, before anything is waited for. Raises OutputError and UsageError."""
-    is_pipe = str(target) == STDOUT
-    if not is_pipe:
-        container_of(target)
-    with file_errors():
-        check_files(inputs, [collisions.STDOUT if is_pipe else target], overwrite)
-    if is_pipe and os.isatty(1):
-        raise UsageError("standard output is a terminal, which shows no video: add `| ffplay -`, or -o FILE")
-
-
-def open_sink(
-    target: PathLike,
-    source: OpenInput,
-    config: EncodeConfig,
-    size: tuple[int, int],
-    header: Y4mHeader | None = None,
-) -> Sink:
-    """Standard output for "-"; anything else is a recording with all tracks of the source, kept whatever happens.
-
-    `size` is that of the frames, `header` that of a Y4M source, which goes through. Raises like `Sink.write`, and
-    UsageError for settings that do not fit.
-    """
-    if str(target) == STDOUT:
-        return Y4mOutput(source, size, header)
-    return VideoWriter(source, target, config, size, recording=True)
-
 
 class Y4mOutput:
-    """Standard output as Y4M, for programs and players."""
+    """A context manager that writes frames of one size; `header` is that of a Y4M source, which is passed on."""
 
     def __init__(self, source: OpenInput, size: tuple[int, int], header: Y4mHeader | None = None) -> None:
         video = source.info.video
@@ -108,7 +53,7 @@ class Y4mOutput:
 
 
 def _lost(info: MediaInfo, pix_fmt: str) -> Iterator[str]:
-    """What a pipe of Y4M cannot say."""
+    """Yield a warning for each property that Y4M cannot store."""
     video = info.video
     if video.rotation:
         yield f"players turn this video by {video.rotation} degrees clockwise; Y4M cannot tell them to"
@@ -120,7 +65,7 @@ def _lost(info: MediaInfo, pix_fmt: str) -> Iterator[str]:
 
 @contextmanager
 def _pipe_errors() -> Iterator[None]:
-    """Convert errors to `OutputError`, but for that of a reader who has seen enough."""
+    """Convert errors to `OutputError`, except that of a reader that has closed the pipe."""
     try:
         yield
     except BrokenPipeError:

@@ -1,0 +1,193 @@
+"""A planned run as one object: each stage is computed when it is first needed, and kept."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from concurrent.futures import Executor
+from contextlib import ExitStack, closing, suppress
+from functools import partial
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, Generic, TypeVar, cast
+
+from localfiles.reading import PathLike
+from stabilize.config import Config
+from stabilize.core import Motion, StablePath, Timeline
+from stabilize.errors import UsageError
+from stabilize.fields.rotation import CameraRotation
+from stabilize.gyroscope.find import candidate_logs
+from stabilize.motion.records import Heard
+from stabilize.pipeline import sinks
+from stabilize.pipeline.analysis import measure
+from stabilize.pipeline.motion_cache import measure_once
+from stabilize.pipeline.plan import RunPlan
+from stabilize.pipeline.solving import solve_with
+from stabilize.rendering.renderer import FrameRenderer
+from stabilize.reporting.report import Report
+from stabilize.reporting.solution import Solution, timed
+from stabilize.runtime import heap, spool
+from stabilize.runtime.progress import StageProgress
+from stabilize.video.decode.open_input import OpenInput, reopen
+from stabilize.video.probe import MediaInfo
+
+if TYPE_CHECKING:
+    from gyro.readers import Candidate
+    from stabilize.gyroscope.match import Comparison
+
+T = TypeVar("T")
+Analysis = Callable[[MediaInfo | OpenInput, Config, StageProgress | None, bool], tuple[Motion, tuple[str, ...]]]
+"""A replacement for `measure`."""
+Rendering = Callable[[MediaInfo, Solution, PathLike, Config, StageProgress | None], tuple[str, ...]]
+"""A replacement for `Clip.render`: it writes a solved video and returns warnings."""
+
+
+class lazy(Generic[T]):
+    """`functools.cached_property` without its lock, which in Python 3.11 makes clips in other threads wait."""
+
+    def __init__(self, compute: Callable[[Any], T]) -> None:
+        self._compute, self.__doc__ = compute, compute.__doc__
+
+    def __get__(self, clip: object, owner: type | None = None) -> T:
+        return cast(T, self if clip is None else vars(clip).setdefault(self._compute.__name__, self._compute(clip)))
+
+
+class Clip:
+    """The stages of one run: motion, gyro rotation, path and output. One thread at a time may use it.
+
+    Args:
+        plan: The validated run.
+        progress: Called with the stage, the frames done and their total.
+        motion: A saved motion, in place of the analysis.
+        solution: A saved path, in place of the analysis and the solver.
+        analysis: Measures the motion; by default `measure`, through the cache if the request says so.
+        on_frame: Called during the analysis, when a frame's motion is final.
+        executor: Runs the `workers` of the request.
+    """
+
+    def __init__(
+        self,
+        plan: RunPlan,
+        progress: StageProgress | None = None,
+        *,
+        motion: Motion | None = None,
+        solution: Solution | None = None,
+        analysis: Analysis | None = None,
+        on_frame: Heard | None = None,
+        executor: Executor | None = None,
+    ) -> None:
+        self.plan, self.info, self.config, self.progress = plan, plan.info, plan.config, progress
+        self.notes: tuple[str, ...] = ()
+        """Warnings of the analysis and the synchronisation so far."""
+        self._analysis, self._on_frame, self._executor = analysis, on_frame, executor
+        self._input: MediaInfo | OpenInput = plan.info
+        self._seconds: dict[str, float] = {}
+        vars(self).update({name: saved for name, saved in (("motion", motion), ("solution", solution)) if saved})
+
+    @lazy
+    def logs(self) -> Iterator[Candidate] | None:
+        """The gyro logs that may belong to the video, or None. Raises GyroError if a given one cannot be read."""
+        gyro = self.plan.request.gyro
+        return candidate_logs(self.info.path, None if gyro is None else Path(gyro), self.config.gyro, self.info.tracks)
+
+    @lazy
+    def motion(self) -> Motion:
+        """The visual motion. Raises InputError, MotionError."""
+        arguments = self._input, self.config, self.progress, self.logs is not None
+        with timed(self._seconds, "analyse"):
+            if self._analysis is not None:
+                motion, notes = self._analysis(*arguments)
+            elif self._executor is not None:
+                from stabilize.pipeline.parts import analyse_in_parts
+
+                motion, notes = analyse_in_parts(self._executor, *arguments)
+            else:
+                motion, notes = (measure_once if self.plan.request.cached else measure)(*arguments, self._on_frame)
+        self.notes += notes
+        return motion
+
+    @lazy
+    def comparison(self) -> Comparison:
+        """The result of synchronising the logs with the motion."""
+        from stabilize.gyroscope.match import Comparison, compare_logs  # imported late: most videos have no log
+
+        found = Comparison() if self.logs is None else compare_logs(self.motion, self.logs, self.config.gyro)
+        self.notes += found.notes
+        return found
+
+    @lazy
+    def rotation(self) -> CameraRotation | None:
+        """The camera rotation from a log that agrees with the motion, or None."""
+        motion, report = self.motion, self.progress or (lambda *_: None)
+        with timed(self._seconds, "gyro"):
+            if self.logs is None:
+                return None
+            from stabilize.gyroscope.synchronised import rotation_by
+
+            report("gyro", 0, len(motion.timeline))
+            rotation, notes = rotation_by(motion, self.comparison, self.config.gyro.nudge_ms)
+            report("gyro", len(motion.timeline), len(motion.timeline))
+        self.notes += tuple(note for note in notes if note not in self.notes)
+        return rotation
+
+    @lazy
+    def solution(self) -> Solution:
+        """The stabilised path, with the warnings and durations of all stages so far. Raises like `solve`."""
+        if self.config.path.lens_correction > 0 and self.config.gyro.lens is None and self.logs is None:
+            from stabilize.gyroscope.corrected import NO_LENS
+
+            raise UsageError(NO_LENS)  # before the analysis
+        solution = solve_with(self.motion, self.rotation, self.config, self.progress, self.info)
+        return solution.after(self._seconds, self.notes)
+
+    def start_s(self, timeline: Timeline) -> float:
+        """Return the time from the first frame of the file to the first one of a motion or a path."""
+        return max(float(int(timeline.pts[0]) * timeline.time_base) - self.info.video.start_s, 0.0)
+
+    def write(self, rendering: Rendering | None = None) -> Report:
+        """Check the outputs, run all stages, write the outputs, and return the report."""
+        plan, target = self.plan, self.plan.request.target
+        assert target is not None
+        with spool.use_folder_of(target):
+            with reopen(self.info) as self._input:  # the analysis reads on from the same open file
+                sinks.check_sinks(plan, self._input)
+                solution = self.solution
+            self._release()
+            if self._executor is not None:
+                from stabilize.pipeline.parts import render_in_segments
+
+                rendering = partial(render_in_segments, self._executor, plan.request.workers)
+            with timed(self._seconds, "render"):
+                if rendering is None:
+                    frames, notes = self.render(solution.path)
+                else:
+                    frames = self._frame_count(solution.path)
+                    notes = rendering(self.info, solution, target, self.config, self.progress)
+            if plan.request.compare is not None:
+                sinks.write_comparison(plan, self.progress)
+        return solution.report(self.info, target, self._seconds, notes, plan.request.mask, frames=frames)
+
+    def render(self, path: StablePath) -> tuple[int, tuple[str, ...]]:
+        """Render a path into the sinks. Returns the number of frames and the warnings."""
+        plan, done = self.plan, 0
+        renderer = FrameRenderer(self.info, path, self.config.render, masks=plan.request.mask is not None)
+        total = self._frame_count(path)
+        outputs: list[sinks.Sink] = []
+        with suppress(BrokenPipeError), ExitStack() as stack:  # the reader of a pipe may have seen enough
+            source = stack.enter_context(reopen(renderer.info))
+            outputs = sinks.open_sinks(plan, renderer, source, stack)
+            for done, frame in enumerate(stack.enter_context(closing(renderer.frames(source=source))), start=1):
+                for output in outputs:
+                    output.write(frame)
+                if self.progress:
+                    self.progress("render", min(done, total), total)
+        return done, (*renderer.warnings, *(warning for output in outputs for warning in output.warnings))
+
+    def _frame_count(self, path: StablePath) -> int:
+        """Return the number of output frames; with frame interpolation it is an estimate."""
+        return self.plan.output.video.frames if self.config.render.has_new_pictures else len(path.timeline)
+
+    def _release(self) -> None:
+        """Free what only the solver needed: rendering takes more memory than any other stage."""
+        self._input = self.info
+        for name in ("logs", "motion", "comparison", "rotation"):
+            vars(self).pop(name, None)
+        heap.trim()

@@ -1,0 +1,87 @@
+"""Released functions that the package no longer calls, expressed through today's pipeline.
+
+Only the alias table (`localfiles.aliases`) refers to this module.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from dataclasses import replace
+
+from localfiles import collisions
+from localfiles.reading import PathLike
+from stabilize.config import Config
+from stabilize.core import StablePath
+from stabilize.path.measure import SolvedPath
+from stabilize.pipeline import render, solve_video
+from stabilize.pipeline.plan import check_outputs, plan_run
+from stabilize.pipeline.request import Request
+from stabilize.pipeline.rules import check_rules
+from stabilize.pipeline.sinks import check_sinks, require_networks
+from stabilize.rendering.mask import mask_writer
+from stabilize.rendering.renderer import FrameRenderer
+from stabilize.runtime.progress import FrameProgress
+from stabilize.settings import Border, EncodeConfig, RenderConfig
+from stabilize.video.decode.open_input import OpenInput
+from stabilize.video.frame import Frame
+from stabilize.video.probe import MediaInfo, VideoInfo
+
+
+def render_video(
+    info: MediaInfo,
+    path: StablePath,
+    target: PathLike,
+    config: RenderConfig,
+    encode: EncodeConfig,
+    *,
+    mask: PathLike | None = None,
+    progress: FrameProgress | None = None,
+) -> tuple[str, ...]:
+    step = None if progress is None else lambda stage, done, total: progress(done)
+    return render(info, path, target, _config_of(info, render=config, encode=encode), step, mask=mask)
+
+
+def steady_frames(info: MediaInfo, path: StablePath, config: RenderConfig) -> Iterator[Frame]:
+    return FrameRenderer(info, path, config).frames()
+
+
+def output_size(info: MediaInfo, path: StablePath, config: RenderConfig) -> tuple[int, int]:
+    return FrameRenderer(info, path, config).size
+
+
+def solved(info: MediaInfo, config: Config, gyro: PathLike | None) -> tuple[MediaInfo, SolvedPath]:
+    used, solution = solve_video(info, config, gyro=gyro)
+    return used, solution.path
+
+
+def check_output(video: OpenInput, target: PathLike, config: Config, mask: PathLike | None, border: Border) -> None:
+    check_rules(config, Request(target, mask=mask), border=border)
+    check_sinks(plan_run(video.info, config, Request(target, "render", mask=mask)), video)
+
+
+def check_sink(target: PathLike, inputs: Iterable[collisions.File], overwrite: bool) -> None:
+    check_outputs(inputs, Request(target), overwrite)
+
+
+def check_mask(info: MediaInfo, mask: PathLike, border: Border, overwrite: bool) -> None:
+    check_rules(Config(), Request(mask=mask), border=border)
+    mask_writer(info, mask, (info.video.width, info.video.height), overwrite).dry_run()
+
+
+def check_networks(config: RenderConfig, border: Border | None = None, video: VideoInfo | None = None) -> None:
+    stereo = None if video is None else video.stereo is not None
+    check_rules(Config(render=config), Request(), border=border, stereo=stereo)
+    require_networks(config)
+
+
+def check_eyes(config: RenderConfig, video: VideoInfo) -> None:
+    check_rules(Config(render=config), Request(purpose="render"), stereo=video.stereo is not None)
+
+
+def _config_of(info: MediaInfo, **sections: RenderConfig | EncodeConfig) -> Config:
+    """Return settings that keep the stereo layout that `info` has."""
+    packing = info.video.stereo
+    stereo = "off" if packing is None else "sbs" if packing.side_by_side else "tab"
+    eyes = "half" if packing is not None and packing.squeezed else "full"
+    config = replace(Config(), **sections)  # type: ignore[arg-type]
+    return replace(config, decode=replace(config.decode, stereo=stereo, eyes=eyes))  # type: ignore[arg-type]

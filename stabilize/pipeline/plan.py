@@ -1,0 +1,115 @@
+"""Plan a run: decide and validate everything that does not need the motion, once, for every entry point."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterable
+from dataclasses import dataclass, replace
+from pathlib import Path
+
+from localfiles import check_files, collisions
+from stabilize.config import Config, with_overwrite
+from stabilize.core import StablePath
+from stabilize.errors import UsageError, file_errors
+from stabilize.motion.regions import excluded_blocks
+from stabilize.motion.stream import picture_size
+from stabilize.pipeline.preview import is_preview
+from stabilize.pipeline.request import Request
+from stabilize.pipeline.rules import check_rules
+from stabilize.pipeline.source import Source, inspect_video
+from stabilize.rendering.size import planned_part, planned_size, planned_window
+from stabilize.settings import Border
+from stabilize.video.decode.active_area import check_area
+from stabilize.video.decode.trim import part_of
+from stabilize.video.encode.containers import container_of
+from stabilize.video.encode.limits import check_output_length
+from stabilize.video.image_sequence import sequence_outputs
+from stabilize.video.metadata.stereo import one_eye
+from stabilize.video.probe import MediaInfo
+from stabilize.video.retiming import retimed
+
+
+@dataclass(frozen=True, slots=True)
+class RunPlan:
+    """A validated run."""
+
+    config: Config
+    """The settings; the frame rate of the output is always in `render.fps`."""
+    request: Request
+    source: MediaInfo
+    """The whole input, as it is read."""
+    info: MediaInfo
+    """The part of the input that is used."""
+    output: MediaInfo
+    """That part on the clock of the output: its frame rate, frame count and duration."""
+    size: tuple[int, int]
+    """(width, height) of the output in stored px, before a path expands or shrinks it."""
+    border: Border
+    """What the output shows beyond the frame."""
+
+
+def plan_run(source: Source, config: Config | None, request: Request, saved: StablePath | None = None) -> RunPlan:
+    """Probe the source and check the settings and the request against it. Nothing is written.
+
+    Args:
+        source: A video file, or what `probe` returned for it.
+        config: The settings; None for the defaults.
+        request: The outputs and the other arguments.
+        saved: A solved path that will be rendered; it takes the place of the path settings.
+
+    Raises:
+        InputError: The video cannot be read.
+        UsageError: An unsupported combination, a value past a limit, or one that does not fit the video.
+    """
+    config = config or Config()
+    config = config if request.frame_numbers else with_output_rate(config)
+    if request.replaces_preview and request.target is not None and is_preview(request.target):
+        config = with_overwrite(config)
+    check_rules(config, request)
+    # A stream can be read only once, so its caller decides how.
+    whole = source if isinstance(source, MediaInfo) and request.purpose == "live" else inspect_video(source, config)
+    info = replace(part_of(whole, config.part), is_previewed=request.replaces_preview)
+    video, path, render = info.video, config.path, config.render
+    if saved is None:
+        window = planned_window(planned_part(video, path, render), path, render)
+        border, reshaped = path.output_border, path.frame == "expand" or any(window)
+        eye = one_eye(video).geometry
+        excluded_blocks(eye, picture_size(eye, config.motion), config.motion)  # refuses regions that do not fit
+    else:
+        border, reshaped = saved.border, any(saved.margin)
+        check_area(info, saved.geometry, config.decode, render.remove_bars)
+    check_rules(config, request, border=border, stereo=video.stereo is not None, reshaped=reshaped)
+    output = retimed(info, render)
+    check_output_length(output, video.frames, info.duration_s)
+    return RunPlan(config, request, whole, info, output, planned_size(video, path, render), border)
+
+
+def with_output_rate(config: Config) -> Config:
+    """Return the settings for a video, which has its own frame rate: `decode.fps` then means that of the output."""
+    fps = config.decode.fps
+    if fps is None:
+        return config
+    if config.render.fps not in (None, fps):
+        raise UsageError("for a video, --fps and --output-fps both set the rate of the output: leave one out")
+    return replace(config, decode=replace(config.decode, fps=None), render=replace(config.render, fps=fps))
+
+
+def check_outputs(inputs: Iterable[collisions.File], request: Request, overwrite: bool) -> None:
+    """Refuse an output that is an input or another output, that exists, or that cannot be written.
+
+    It needs no video, so commands call it before they read a pipe or convert an image sequence.
+    Raises UsageError, OutputError.
+    """
+    target, outputs = request.target, list[collisions.File]()
+    if request.is_pipe:
+        outputs = [collisions.STDOUT]
+    elif target is not None and request.is_sequence:
+        outputs = [*sequence_outputs(Path(target), *request.frame_numbers[:1])]
+    elif target is not None:
+        container_of(target)  # an unknown format is a usage error, whatever lies at that name
+        outputs = [target]
+    previews = [target] if request.replaces_preview and target is not None and is_preview(target) else []
+    with file_errors():
+        check_files(inputs, [*outputs, request.mask, request.compare], overwrite, replaceable=previews)
+    if request.is_pipe and os.isatty(1):
+        raise UsageError("standard output is a terminal, which shows no video: add `| ffplay -`, or -o FILE")

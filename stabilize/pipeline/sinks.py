@@ -1,0 +1,149 @@
+"""The outputs of a run: a video file, an image sequence or a Y4M pipe, a mask, and a comparison.
+
+Sinks are checked before the analysis and opened after solving, when the size of the output is final.
+"""
+
+from __future__ import annotations
+
+from contextlib import ExitStack
+from dataclasses import dataclass, replace
+from pathlib import Path
+from typing import Protocol
+
+from localfiles.reading import PathLike
+from stabilize.core.geometry import NO_BARS
+from stabilize.nets.weights import require_network
+from stabilize.path.solvers import check_solver
+from stabilize.pipeline.plan import RunPlan, check_outputs
+from stabilize.pipeline.request import PIPE
+from stabilize.rendering.backends import open_backend
+from stabilize.rendering.mask import mask_writer
+from stabilize.rendering.renderer import FrameRenderer
+from stabilize.rendering.side_by_side import check_side_by_side, write_side_by_side
+from stabilize.rendering.size import planned_window, plans_bars, scaled_size, shown_part
+from stabilize.runtime.progress import StageProgress
+from stabilize.settings import EncodeConfig, RenderConfig
+from stabilize.storage.input_files import run_inputs
+from stabilize.video.buffers import crop_frame
+from stabilize.video.decode.active_area import within
+from stabilize.video.decode.open_input import OpenInput
+from stabilize.video.encode.constant_rate import EvenTimes, even_rate
+from stabilize.video.encode.sequence_writer import PictureOutput
+from stabilize.video.encode.writer import VideoWriter
+from stabilize.video.encode.y4m_writer import Y4mOutput
+from stabilize.video.frame import Frame
+from stabilize.video.stereo_packing import packed_size
+from stabilize.video.y4m import Y4mHeader
+
+
+class Sink(Protocol):
+    """An open output that takes frames of one size with increasing timestamps."""
+
+    @property
+    def warnings(self) -> tuple[str, ...]:
+        """What was lost or converted so far."""
+
+    def write(self, frame: Frame) -> None:
+        """Write a frame. Raises OutputError, or BrokenPipeError if the reader of a pipe has gone."""
+
+
+def check_files_of(plan: RunPlan) -> None:
+    """Apply `check_outputs` to all files of a plan."""
+    request, config = plan.request, plan.config
+    check_outputs(run_inputs(plan.info.path, config, request.gyro), request, config.encode.overwrite)
+
+
+def check_sinks(plan: RunPlan, source: OpenInput) -> None:
+    """Refuse outputs that cannot be written, and backends and networks that are not installed."""
+    request, config, video = plan.request, plan.config, plan.info.video
+    assert request.target is not None
+    check_files_of(plan)
+    if request.is_video_file:
+        VideoWriter(replace(source, info=plan.output), request.target, config.encode, plan.size).dry_run()
+    elif request.is_sequence:
+        PictureOutput(Path(request.target), video, request.frame_numbers, config.encode.overwrite)
+    if request.mask is not None:
+        mask_writer(plan.output, request.mask, plan.size, config.encode.overwrite).dry_run()
+    if request.compare is not None:
+        check_side_by_side(plan.info, request.compare, config.encode)
+    open_backend(config.render, video.colour.chroma_location)
+    require_networks(config.render)
+    check_solver(config.path.solver)
+
+
+def require_networks(config: RenderConfig) -> None:
+    """Raise UsageError if a network of the settings lacks PyTorch, its device or its weights."""
+    for name in (config.fill_net, config.restore, config.between):
+        if name is not None and name != "flow":
+            require_network(name, config.device)
+
+
+def open_sinks(plan: RunPlan, renderer: FrameRenderer, source: OpenInput, stack: ExitStack) -> list[Sink]:
+    """Open the outputs for the frames of a renderer. They are completed, or removed on an error, with the `stack`."""
+    request, encode, output = plan.request, plan.config.encode, renderer.output
+    assert request.target is not None
+    if request.is_sequence:
+        return [PictureOutput(Path(request.target), output.video, request.frame_numbers, encode.overwrite)]
+    if request.is_pipe:
+        if not plan.config.render.has_own_times:
+            rate = even_rate(renderer.path.timeline, output.video.average_rate)
+            output = replace(output, video=replace(output.video, average_rate=rate, variable_rate=False))
+        pipe = stack.enter_context(Y4mOutput(replace(source, info=output), renderer.size))
+        return [_ConstantRate(pipe, EvenTimes((), output.video.time_base, output.video.average_rate))]
+    writer = stack.enter_context(VideoWriter(replace(source, info=output), request.target, encode, renderer.size))
+    if request.mask is None:
+        return [writer]
+    masks = mask_writer(output, request.mask, writer.plan.encoding.size, encode.overwrite)
+    return [writer, _Masks(stack.enter_context(masks), renderer)]
+
+
+def open_live_sink(
+    target: PathLike, source: OpenInput, config: EncodeConfig, size: tuple[int, int], header: Y4mHeader | None = None
+) -> Y4mOutput | VideoWriter:
+    """Return standard output for "-", or else a recording with all tracks of the source, kept whatever happens.
+
+    `header` is that of a Y4M source. Raises UsageError for settings that do not fit.
+    """
+    if str(target) == PIPE:
+        return Y4mOutput(source, size, header)
+    return VideoWriter(source, target, config, size, recording=True)
+
+
+def write_comparison(plan: RunPlan, progress: StageProgress | None) -> None:
+    """Write the input beside the finished output, so that the comparison also shows the loss by encoding."""
+    request, path, render, video = plan.request, plan.config.path, plan.config.render, plan.info.video
+    assert request.target is not None and request.compare is not None
+    with_bars = plans_bars(video, path, render)
+    eye = shown_part(video, with_bars)
+    size = packed_size(scaled_size(eye, render, planned_window(eye, path, render)), video.stereo)
+    report = (lambda done: progress("compare", min(done, video.frames), video.frames)) if progress else None
+    info = within(plan.info, NO_BARS) if with_bars else plan.info
+    write_side_by_side(info, request.target, request.compare, plan.config.encode, size, report)
+
+
+@dataclass(frozen=True, slots=True)
+class _ConstantRate:
+    """Repeat or drop frames for a sink that has no timestamps."""
+
+    sink: Sink
+    clock: EvenTimes
+
+    @property
+    def warnings(self) -> tuple[str, ...]:
+        return (*self.sink.warnings, *self.clock.warnings)
+
+    def write(self, frame: Frame) -> None:
+        for due in self.clock.feed(frame):
+            self.sink.write(due)
+
+
+@dataclass(frozen=True, slots=True)
+class _Masks:
+    """Write the mask of each frame instead of the frame."""
+
+    writer: VideoWriter
+    renderer: FrameRenderer
+    warnings: tuple[str, ...] = ()
+
+    def write(self, frame: Frame) -> None:
+        self.writer.write(crop_frame(self.renderer.pop_mask(frame.pts), self.writer.plan.size))

@@ -1,0 +1,68 @@
+"""Decide how a video is read: its interlacing, stereo layout, active area, and the part that is used."""
+
+from __future__ import annotations
+
+import math
+from contextlib import suppress
+from dataclasses import replace
+
+from localfiles.reading import PathLike
+from stabilize.config import Config
+from stabilize.core import Timeline
+from stabilize.errors import InputError, UsageError
+from stabilize.video.decode.active_area import with_bars
+from stabilize.video.decode.interlace_detection import with_interlacing
+from stabilize.video.decode.reader import read_frames
+from stabilize.video.decode.trim import part_of
+from stabilize.video.metadata.stereo import with_stereo
+from stabilize.video.probe import MediaInfo, probe
+from stabilize.video.span import Span
+
+Source = PathLike | MediaInfo
+
+
+def inspect_video(source: Source, config: Config) -> MediaInfo:
+    """Return the whole video with its interlacing, stereo layout and active area decided.
+
+    What a `MediaInfo` has decided already is not detected again. Raises InputError, UsageError.
+    """
+    info, decode = source if isinstance(source, MediaInfo) else probe(source), config.effective_decode
+    return with_bars(with_stereo(with_interlacing(info, decode), decode), decode, config.part)
+
+
+def select_video(source: Source, config: Config) -> MediaInfo:
+    """Return `inspect_video`, trimmed to the part that the settings select."""
+    return part_of(inspect_video(source, config), config.part)
+
+
+def with_saved_part(config: Config, info: MediaInfo, saved: Timeline) -> Config:
+    """Return the settings with the part of the video that a saved motion or path of it covers.
+
+    Decoded frames decide, because headers misstate both ends of a track. Raises UsageError if the settings select
+    frames outside that part.
+    """
+    used, part, time_base = part_of(info, config.part), config.part, info.video.time_base
+    if (time_base / saved.time_base).denominator != 1:  # another clock, which the renderer refuses with its reason
+        return config
+    first, last = int(saved.pts[0]), int(saved.pts[-1])
+    # A hyperlapse may leave out the frames of its last step.
+    beyond = last + (1 if saved.time_base == time_base else math.ceil(1.5 * (last - first) / max(len(saved) - 1, 1)))
+    before, after = _first_pts(used, Span(stop=first)), _first_pts(used, Span(beyond))
+    start_s, end_s = (float((pts - info.origin) * time_base) for pts in (first, beyond if after is None else after))
+    too_early = part.start_s > 0 and (before is not None or part.start_s >= end_s)
+    if too_early or (part.end_s is not None and (after is not None or part.end_s <= start_s)):
+        raise UsageError(
+            f"the saved analysis covers {start_s:.2f} to {end_s:.2f} s of {info.path.name}: keep --start and --end "
+            "within that, or analyse the video again"
+        )
+    part = part if before is None else replace(part, start_s=max(start_s, 0.0))
+    return replace(config, part=part if after is None else replace(part, end_s=end_s))
+
+
+def _first_pts(info: MediaInfo, span: Span) -> int | None:
+    """Return the timestamp of the first used frame in a span, or None if it has none."""
+    starts = [start for start in (info.span.start, span.start) if start is not None]
+    frame = None
+    with suppress(InputError), read_frames(info, Span(max(starts, default=None))) as frames:  # a damaged end has none
+        frame = next(frames, None)
+    return frame.pts if frame is not None and span.contains(frame.pts) and info.span.contains(frame.pts) else None
