@@ -83,8 +83,8 @@ def _without_slow_roll(camera: CameraPath) -> CameraPath:
 
 def chosen_frames(camera: CameraPath, shot: slice, times: float) -> Int:
     """Return the frames of a shot, in order: one for each multiple of `times` (at least 1) among its indices."""
-    steps = (np.arange(ceil(shot.start / times), ceil(shot.stop / times)) * times).astype(np.int64)
-    steps = steps.clip(shot.start, shot.stop - 1) - shot.start
+    multiples = np.arange(ceil((shot.start - 0.5) / times), ceil((shot.stop - 0.5) / times)) * times
+    steps = (multiples + 0.5).astype(np.int64).clip(shot.start, shot.stop - 1) - shot.start
     if len(steps) < 3:
         return np.asarray(steps + shot.start)
     reach = min(round(REACH_STEPS * times), REACH_FRAMES_MAX)

@@ -10,6 +10,7 @@ from localfiles.reading import PathLike
 from stabilize.config import Config
 from stabilize.core import Timeline
 from stabilize.errors import InputError, UsageError
+from stabilize.settings import PartConfig
 from stabilize.video.decode.active_area import with_bars
 from stabilize.video.decode.interlace_detection import with_interlacing
 from stabilize.video.decode.reader import read_frames
@@ -47,22 +48,21 @@ def with_saved_part(config: Config, info: MediaInfo, saved: Timeline) -> Config:
     first, last = int(saved.pts[0]), int(saved.pts[-1])
     # A hyperlapse may leave out the frames of its last step.
     beyond = last + (1 if saved.time_base == time_base else math.ceil(1.5 * (last - first) / max(len(saved) - 1, 1)))
-    before, after = _first_pts(used, Span(stop=first)), _first_pts(used, Span(beyond))
-    start_s, end_s = (float((pts - info.origin) * time_base) for pts in (first, beyond if after is None else after))
-    too_early = part.start_s > 0 and (before is not None or part.start_s >= end_s)
-    if too_early or (part.end_s is not None and (after is not None or part.end_s <= start_s)):
+    earliest, following = _first_pts(info, used.span.start), _first_pts(info, beyond)
+    before = earliest is not None and earliest < first
+    after = following is not None and used.span.contains(following)
+    start_s, end_s = (float((pts - info.origin) * time_base) for pts in (first, following or beyond))
+    bad_start = part.start_s > 0 and (before or part.start_s >= end_s)
+    if bad_start or (part.end_s is not None and (after or part.end_s <= start_s)):
         raise UsageError(
             f"the saved analysis covers {start_s:.2f} to {end_s:.2f} s of {info.path.name}: keep --start and --end "
             "within that, or analyse the video again"
         )
-    part = part if before is None else replace(part, start_s=max(start_s, 0.0))
-    return replace(config, part=part if after is None else replace(part, end_s=end_s))
+    return replace(config, part=PartConfig(max(start_s, 0) if before else part.start_s, end_s if after else part.end_s))
 
 
-def _first_pts(info: MediaInfo, span: Span) -> int | None:
-    """Return the timestamp of the first used frame in a span, or None if it has none."""
-    starts = [start for start in (info.span.start, span.start) if start is not None]
-    frame = None
-    with suppress(InputError), read_frames(info, Span(max(starts, default=None))) as frames:  # a damaged end has none
-        frame = next(frames, None)
-    return frame.pts if frame is not None and span.contains(frame.pts) and info.span.contains(frame.pts) else None
+def _first_pts(info: MediaInfo, start: int | None) -> int | None:
+    """Return the timestamp of the first frame from `start` on, or None if none can be decoded."""
+    with suppress(InputError, StopIteration), read_frames(info, Span(start)) as frames:
+        return next(frames).pts
+    return None
