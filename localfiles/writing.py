@@ -151,3 +151,10 @@ def write_bytes(target: PathLike, data: bytes, inputs: Iterable[PathLike] = (), 
 def write_text(target: PathLike, text: str, inputs: Iterable[PathLike] = (), overwrite: bool = False) -> None:
     """Like `write_bytes`, in UTF-8. Characters that cannot be encoded (invalid bytes of names) become escapes."""
     write_bytes(target, text.encode("utf-8", "backslashreplace"), inputs, overwrite)
+
+
+def copy_newest_time(sources: Iterable[PathLike], target: PathLike) -> None:
+    """Give a temporary file the modification time of its newest source, so that caches recognise it in a later run."""
+    with suppress(OSError):  # then they do not, which costs only time
+        time_ns = max(os.stat(source).st_mtime_ns for source in sources)
+        os.utime(target, ns=(time_ns, time_ns))

@@ -4,6 +4,7 @@
 `solve` (motion -> path), `render` (path -> video); `rotation_of` is what a gyroscope log adds to a motion, `shake` and
 `kept` say what a path brings before it is rendered. `Config` has every setting, `Report` is what a run says.
 `steady_frames(source)` and `live(pictures)` give arrays instead of a file.
+`with join(chapters) as source` makes one video of the files into which a camera has split a recording.
 `batch(find_jobs(sources, folder, config), folder)` steadies many clips, each a `Job`. The library is loaded with the
 first of these names that is used.
 """
@@ -24,6 +25,7 @@ if TYPE_CHECKING:
     from stabilize.pipeline import analyse, render, rotation_of, solve, stabilize_video
     from stabilize.reporting.report import Report
     from stabilize.streaming.arrays import live, steady_frames
+    from stabilize.video.chapters.joining import join
 
 __version__ = "0.2.0"
 __all__ = [
@@ -34,6 +36,7 @@ __all__ = [
     "analyse",
     "batch",
     "find_jobs",
+    "join",
     "kept",
     "live",
     "render",
@@ -50,6 +53,7 @@ _WHERE = {
     "analyse": "stabilize.pipeline",
     "batch": "stabilize.batches.run",
     "find_jobs": "stabilize.batches.jobs",
+    "join": "stabilize.video.chapters.joining",
     "kept": "stabilize.path.measure",
     "live": "stabilize.streaming.arrays",
     "render": "stabilize.pipeline",

@@ -14,6 +14,7 @@ CONSTANTS = {
     "retimed output: length": "stabilize.video.encode.limits.FRAMES_MAX",
     "retimed output: duration": "stabilize.video.encode.limits.HOURS_MAX",
     "retimed output: frames per input frame, on average": "stabilize.video.encode.limits.FRAMES_PER_INPUT_FRAME_MAX",
+    "joined recording: chapters": "stabilize.video.chapters.joining.CHAPTERS_MAX",
     "preview: duration": "stabilize.cli.run.PREVIEW_S_MAX",
     "live input: data before the first frame": "stabilize.streaming.packets.FIRST_BYTES_MAX",
     "motion or path file: length": "stabilize.storage.archive.FRAMES_MAX",

@@ -39,6 +39,7 @@ ALLOWED = {  # (file, what it calls): why that reaches no path of a user
     ("stabilize/rendering/mask.py", "VideoWriter"): "the same",
     ("stabilize/runtime/spool.py", "np.memmap"): "a temporary file without a name",
     ("stabilize/video/metadata/matroska.py", "path.open"): "the pending file of a VideoWriter",
+    ("stabilize/video/chapters/writer.py", "av.open"): "joined chapters, in a temporary folder",
     ("stabilize/video/image_sequence.py", "av.open"): "numbered pictures as one video, in a temporary folder",
     ("stabilize/video/metadata/quicktime.py", "path.open"): "the same",
     ("stabilize/video/encode/streams.py", "av.open"): "the same",

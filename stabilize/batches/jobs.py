@@ -5,8 +5,10 @@ from __future__ import annotations
 import hashlib
 import json
 import os
+from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
+from itertools import groupby
 from pathlib import Path
 
 from gyro.readers import logs_beside
@@ -18,6 +20,7 @@ from stabilize.config import Config, to_toml, with_overwrite
 from stabilize.errors import InputError, UsageError, file_errors
 from stabilize.storage.input_files import setting_files
 from stabilize.storage.motion_file import fingerprint
+from stabilize.video.chapters.detection import group_chapters
 from stabilize.video.encode.containers import CONTAINERS, output_suffix
 
 LEDGER = "stabilize-batch.jsonl"  # in the folder of a batch's results
@@ -40,6 +43,13 @@ class Job:
     """Settings."""
     gyro: Path | None = None
     """A gyroscope log; None: one beside or inside the video, if there is one."""
+    later_chapters: tuple[Path, ...] = ()
+    """The files that continue `source`, in order. They are joined with it."""
+
+    @property
+    def videos(self) -> tuple[Path, ...]:
+        """All video files of the clip."""
+        return self.source, *self.later_chapters
 
     def key(self) -> str:
         """Of the input, its logs, the settings, their files and the version: the same key gives the same output.
@@ -47,7 +57,7 @@ class Job:
         Raises InputError for a file that cannot be read.
         """
         named = filter(os.path.isfile, setting_files(self.config))  # a missing one may not be needed
-        files = [fingerprint(file).sha256 for file in (self.source, *self.logs(), *named)]
+        files = [fingerprint(file).sha256 for file in (*self.videos, *self.logs(), *named)]
         encode = replace(self.config.encode, overwrite=False)
         facts = [__version__, to_toml(replace(self.config, encode=encode)), *files]
         return hashlib.sha256(json.dumps(facts).encode()).hexdigest()
@@ -56,7 +66,7 @@ class Job:
         """The files of the gyroscope logs that may be used: the given one, or those beside the video."""
         if self.gyro is not None:
             return [self.gyro]
-        return [] if self.config.gyro.use == "off" else list(logs_beside(self.source))
+        return [] if self.config.gyro.use == "off" else [log for video in self.videos for log in logs_beside(video)]
 
 
 def replacing(job: Job) -> Job:
@@ -64,13 +74,16 @@ def replacing(job: Job) -> Job:
     return replace(job, config=with_overwrite(job.config))
 
 
-def find_jobs(sources: Sequence[Path], folder: Path, config: Config, *, note: Note | None = None) -> list[Job]:
+def find_jobs(
+    sources: Sequence[Path], folder: Path, config: Config, *, note: Note | None = None, join: bool = False
+) -> list[Job]:
     """The clips of `sources`: videos, folders with all that is below them, and lists (.csv).
 
     Results keep their names and lie in `folder` as the clips of a folder do in that; where two would be the same, as
     of two cards, all lie there as the clips do below the folder that they share. A list has the column `source`, and
     may have `output`, `gyro` and any setting by its full name; its paths start at its own folder, `output` at `folder`.
     Other columns are ignored, and `note` is called with their names.
+    With `join`, the chapters of each recording become one job, whose output is named after the first.
     Raises InputError where there is no video or a list cannot be read, UsageError where two have the same output.
     """
     jobs = clips(sources, folder, config, note=note)
@@ -78,7 +91,20 @@ def find_jobs(sources: Sequence[Path], folder: Path, config: Config, *, note: No
         jobs = clips(sources, folder, config, _shared_folder(jobs))
     if clash := _same_target(jobs):
         raise UsageError(f"{clash[0].source} and {clash[1].source} would both be written to {clash[0].target}")
-    return with_tuned(jobs, folder)
+    return with_tuned(_join_chapters(jobs) if join else jobs, folder)
+
+
+def _join_chapters(jobs: Sequence[Job]) -> list[Job]:
+    """Merge the jobs of each recording. Chapters that are listed twice, or with other settings or logs, stay apart."""
+    counts = Counter(job.source for job in jobs)
+    job_of = {job.source: job for job in jobs if counts[job.source] == 1}
+    later: dict[Path, tuple[Path, ...]] = {}
+    for group in group_chapters(job_of):
+        for _, alike in groupby(group, key=lambda file: (job_of[file].config, job_of[file].gyro)):
+            first, *rest = alike
+            later[first] = tuple(rest)
+    merged = {file for rest in later.values() for file in rest}
+    return [replace(job, later_chapters=later.get(job.source, ())) for job in jobs if job.source not in merged]
 
 
 def with_tuned(jobs: Sequence[Job], folder: Path) -> list[Job]:

@@ -63,7 +63,8 @@ def check_jobs(jobs: Sequence[Job], folder: Path, inputs: Iterable[File] = (), l
     The gyroscope logs in the folder `logs` are inputs, too.
     An output that exists or cannot be written is not refused here: it fails only its own clip.
     """
-    read = [*inputs, *stored_files(), *(file for job in jobs for file in clip_files(job.source, job.config, job.gyro))]
+    read = [*inputs, *stored_files()]
+    read += (file for job in jobs for video in job.videos for file in clip_files(video, job.config, job.gyro))
     written = [*(job.target for job in jobs), *(folder / name for name in (LEDGER, PAGE, TUNED))]
     if logs is not None:
         from stabilize.gyroscope.folder import logs_at_risk
@@ -123,7 +124,7 @@ def batch(
 
 def _file_bytes(job: Job) -> int:
     try:
-        return job.source.stat().st_size
+        return sum(video.stat().st_size for video in job.videos)
     except (OSError, ValueError):  # said when its turn comes
         return 0
 

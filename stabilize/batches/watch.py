@@ -24,7 +24,7 @@ def arriving(find: Callable[[], Sequence[Job]], pause: Callable[[float], None] =
         states: dict[Path, State] = {}
         ready = []
         for job in _found(find):
-            state = tuple(_state(file) for file in (job.source, *job.logs()))
+            state = tuple(_state(file) for file in (*job.videos, *job.logs()))
             if None in state:
                 continue
             states[job.source] = state

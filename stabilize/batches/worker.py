@@ -19,11 +19,14 @@ from contextlib import suppress
 from types import FrameType
 from typing import BinaryIO, Literal, NamedTuple
 
+from localfiles import check_target
 from localfiles.leftovers import remove_abandoned
 from localfiles.processes import start_python
 from stabilize.batches.jobs import Job
+from stabilize.errors import StabilizeError, file_errors
 from stabilize.reporting.report import Report
 from stabilize.runtime.parallel import prepare_process
+from stabilize.runtime.progress import StageProgress
 
 PROGRESS_INTERVAL_S = 0.2
 STOP_INTERVAL_S = 0.2  # at which a clip's owner is asked whether it is still wanted
@@ -123,10 +126,21 @@ def _stop(number: int, frame: FrameType | None) -> None:
         raise KeyboardInterrupt
 
 
+def _stabilize(job: Job, progress: StageProgress) -> Report:
+    from stabilize.pipeline import stabilize_video
+
+    if not job.later_chapters:
+        return stabilize_video(job.source, job.target, job.config, progress, job.gyro)
+    from stabilize.video.chapters.joining import join
+
+    with file_errors():  # before the chapters are copied
+        check_target(job.target, job.videos, job.config.encode.overwrite)
+    with join(job.videos, job.target.absolute().parent, progress=progress) as video:
+        return stabilize_video(video, job.target, job.config, progress, job.gyro)
+
+
 def _run(job: Job, out: BinaryIO) -> Ended:
     from gyro.errors import GyroError
-    from stabilize.errors import StabilizeError
-    from stabilize.pipeline import stabilize_video
 
     prepare_process()
     last_s = 0.0
@@ -139,7 +153,7 @@ def _run(job: Job, out: BinaryIO) -> Ended:
             _send(out, Progress(stage, done, total))
 
     try:
-        return Ended("done", stabilize_video(job.source, job.target, job.config, progress, job.gyro), "")
+        return Ended("done", _stabilize(job, progress), "")
     except (StabilizeError, GyroError) as error:
         return Ended("failed", None, str(error))
     except Exception as error:  # noqa: BLE001 - a fault of ours in one clip must not end the others

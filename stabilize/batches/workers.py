@@ -12,7 +12,7 @@ import threading
 from collections.abc import Callable, Iterator
 from concurrent.futures import CancelledError, Executor, Future, ThreadPoolExecutor
 from contextlib import AbstractContextManager, ExitStack, contextmanager
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
@@ -110,7 +110,8 @@ def _with_whole_paths(job: Job) -> Job:
     """A worker runs in another folder."""
     gyro = None if job.gyro is None else _whole(job.gyro)
     config = with_absolute_files(job.config)
-    return replace(job, source=_whole(job.source), target=_whole(job.target), config=config, gyro=gyro)
+    source, *later = map(_whole, job.videos)
+    return Job(source, _whole(job.target), config, gyro, tuple(later))
 
 
 def _repeatable(job: Job) -> Job:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import asdict, dataclass
-from functools import cache
+from functools import cache, lru_cache
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any
 
@@ -68,6 +68,9 @@ Logs = Annotated[
 Watch = Annotated[
     bool, typer.Option("--watch", help="Go on with clips that are copied into the folders later, until Ctrl-C.")
 ]
+JoinAll = Annotated[
+    bool, typer.Option("--join", help="Write one output for each recording that the camera has split into chapters.")
+]
 Tune = Annotated[
     bool, typer.Option("--tune", help="Then open the batch's page in the browser, to tune single clips by eye.")
 ]
@@ -89,6 +92,8 @@ class Request:
     config_file: Path | None = None
     logs: Path | None = None
     """Folder of gyroscope logs."""
+    join: bool = False
+    """Whether chapters are joined."""
 
 
 @with_settings_options("decode", "motion", "gyro", "fuse", "path", "render", "encode")
@@ -98,6 +103,7 @@ def batch(
     choices: Choices,
     output: Folder = None,
     logs: Logs = None,
+    join: JoinAll = False,
     at_once: AtOnce = None,
     max_memory: MaxMemory = None,
     scheduler: Scheduler = None,
@@ -117,10 +123,12 @@ def batch(
         raise UsageError("the videos are missing (SRC...)")
     memory_max_bytes = None if max_memory is None else round(max_memory * 1e9)
     limits = {"at_once": at_once, "memory_max_bytes": memory_max_bytes, "scheduler": scheduler}
-    request = Request(sources, output, config, choices.file, logs)
+    request = Request(sources, output, config, choices.file, logs, join)
     if tune:
         if watch or as_json:
             raise UsageError("--tune waits for you when all clips are done: leave --watch and --json out")
+        if join:
+            raise UsageError("--tune shows single files and cannot be used with --join; leave one of them out")
         _tune_clips(request, quiet, port=port, browser=browser, **limits)
         return
     steady = watch_clips if watch else steady_clips
@@ -129,31 +137,35 @@ def batch(
 
 def steady_clips(request: Request, quiet: bool, as_json: bool, **limits: Any) -> None:
     """Stabilise all clips into a folder, show the results, and raise BatchError where any failed."""
-    _steady(_job_finder(request)(), _folder(request.output), quiet, as_json, request.logs, **limits)
+    _steady(_job_finder(request, quiet)(), _folder(request.output), quiet, as_json, request.logs, **limits)
 
 
 def watch_clips(request: Request, quiet: bool, as_json: bool, **limits: Any) -> None:
     """Steady the clips of folders as they arrive. Ends only by a signal."""
     from stabilize.batches.watch import arriving
 
-    for jobs in arriving(_job_finder(request)):
+    for jobs in arriving(_job_finder(request, quiet)):
         try:
             _steady(jobs, _folder(request.output), quiet, as_json, request.logs, **limits)
         except BatchError as error:
             complain(str(error))
 
 
-def _job_finder(request: Request) -> Callable[[], list[Job]]:
+def _job_finder(request: Request, quiet: bool) -> Callable[[], list[Job]]:
     """Return a function that finds the clips and checks all files of the batch. It prints each note once."""
     from stabilize.batches.jobs import find_jobs
     from stabilize.batches.run import check_jobs
+    from stabilize.video.chapters.detection import find_chapter_pair
 
     folder, inputs = _folder(request.output), [*request.sources, request.config_file]
     note = cache(lambda text: complain(f"note: {text}"))
+    chapter_pair = lru_cache(maxsize=1)(find_chapter_pair)  # --watch asks again every few seconds
 
     def find() -> list[Job]:
-        jobs = find_jobs(request.sources, folder, request.config, note=note)
+        jobs = find_jobs(request.sources, folder, request.config, note=note, join=request.join)
         check_jobs(jobs, folder, inputs, request.logs)
+        if not (request.join or quiet) and (pair := chapter_pair(tuple(job.source for job in jobs))):
+            note(f"{pair[0]} and {pair[1].name} look like chapters of one recording; --join avoids a jump between them")
         return jobs
 
     return find
@@ -165,7 +177,7 @@ def _tune_clips(request: Request, quiet: bool, *, port: int, browser: bool, **li
 
     folder = _folder(request.output)
     check_libraries()
-    jobs, failure = _with_logs(_job_finder(request)(), request.logs, not quiet), None
+    jobs, failure = _with_logs(_job_finder(request, quiet)(), request.logs, not quiet), None
     try:
         _steady(jobs, folder, quiet, False, None, **limits)
     except BatchError as error:  # other settings may help

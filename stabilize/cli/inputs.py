@@ -41,11 +41,16 @@ def video_file(source: Path, pictures: Pictures | None, output: Path | None, con
     from stabilize.video.image_sequence import write_pictures
 
     name = base_name(source, pictures)
-    near = (output or name).absolute().parent
-    with file_errors(), temporary_folder(near if os.access(near, os.W_OK) else None) as folder:
+    with file_errors(), temporary_folder(scratch_parent(output or name)) as folder:
         file = folder / f"{pictures.stem} {pictures.numbers[0]} to {pictures.numbers[-1]}.mov"
         write_pictures(pictures, config.decode.fps, file)
         yield Input(file, name, pictures)
+
+
+def scratch_parent(output: Path) -> Path | None:
+    """Return the output's folder for a large temporary video; None, the system's, if that is not writable."""
+    folder = output.absolute().parent
+    return folder if os.access(folder, os.W_OK) else None
 
 
 def base_name(source: Path, pictures: Pictures | None) -> Path:

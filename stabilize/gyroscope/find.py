@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from stabilize.settings import GyroConfig
+from stabilize.video.chapters.manifest import read_manifest
 from stabilize.video.probe import Track
 
 if TYPE_CHECKING:
@@ -31,6 +32,7 @@ def candidate_logs(
     """
     from gyro.readers import Candidate, ReadOptions, find_logs, parse_columns
     from gyro.readers.folders import select_log
+    from stabilize.gyroscope.chapters import chapter_logs
 
     if config.use == "off":
         note = f"the gyroscope log {log} was not used: gyro.use is off"
@@ -43,7 +45,8 @@ def candidate_logs(
     if log is not None:
         return _with_warnings([_given(select_log(log, video) if os.path.isdir(log) else log, video, options)])
     may_contain_log = tracks is None or any(t.kind == "data" and t.tag not in NO_TELEMETRY_TAGS for t in tracks)
-    candidates = iter(find_logs(video, options, may_contain_log))
+    chapters = read_manifest(video).chapters
+    candidates = chapter_logs(chapters, options) if chapters else iter(find_logs(video, options, may_contain_log))
     first = next(candidates, None)
     return None if first is None else _with_warnings(chain((first,), candidates))
 

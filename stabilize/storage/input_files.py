@@ -11,6 +11,7 @@ from pathlib import Path
 from localfiles.reading import PathLike
 from stabilize.config import Config
 from stabilize.settings.regions import IMAGE_SUFFIXES, SEPARATOR, split_regions
+from stabilize.video.chapters.manifest import read_manifest
 
 FILE_SETTINGS: dict[str, str | tuple[str, ...]] = {
     "gyro.lens": "",
@@ -57,6 +58,8 @@ def clip_files(video: PathLike | None, config: Config, gyro: PathLike | None = N
 
     if video is not None:
         yield video
+        for chapter in read_manifest(video).chapters:
+            yield from clip_files(chapter.file, config)
     for log in (*([] if gyro is None else [gyro]), *([] if video is None else logs_beside(Path(video)))):
         yield from log_files(Path(log))
     yield from setting_files(config)

@@ -19,6 +19,7 @@ import av
 
 from localfiles.reading import PathLike, read_bytes
 from localfiles.videos import MAX_PIXELS
+from localfiles.writing import copy_newest_time
 from stabilize.errors import InputError, UsageError, file_errors
 from stabilize.video.encode.mux import output_errors
 
@@ -154,6 +155,7 @@ def write_pictures(pictures: Pictures, fps: float | None, target: Path) -> None:
             packet.pts = packet.dts = number
             packet.duration, packet.is_keyframe = 1, True
             output.mux(packet)
+    copy_newest_time(pictures.files, target)
 
 
 def _add_stream(output: Any, data: bytes, file: Path) -> Any:

@@ -11,7 +11,7 @@ import stabilize
 ROOT = Path(__file__).parents[2]
 FUNCTIONS = {
     *("analyse", "batch", "find_jobs", "kept", "live", "render", "rotation_of", "shake", "solve", "stabilize_video"),
-    "steady_frames",
+    *("join", "steady_frames"),
 }
 
 

@@ -50,7 +50,7 @@ class SoundConverter:
             self.stream.bit_rate = _BITS_PER_S * self.stream.codec_context.layout.nb_channels
         self._rate = self.stream.codec_context.sample_rate
         self._start_s = start_s
-        self._samples = 0
+        self._samples = self._splice_samples = 0
         length_s = _LENGTH_S_MAX if math.isinf(stop_s) else Fraction(stop_s) - start_s
         self._samples_max = round(length_s * self._rate)
         context = self.stream.codec_context
@@ -72,6 +72,11 @@ class SoundConverter:
             if frame.pts is not None:
                 yield from self._encode_at(frame)
 
+    def splice(self, stop_s: Fraction | float) -> None:
+        """Continue with audio of another file, which is placed exactly at its timestamps and ends before `stop_s`."""
+        self._splice_samples = self._samples
+        self._samples_max = round(min(stop_s - self._start_s, _LENGTH_S_MAX) * self._rate)
+
     def finish(self) -> Iterator[Any]:
         """Yield the remaining packets."""
         if self._paced is not None:
@@ -88,7 +93,7 @@ class SoundConverter:
                 self._start_s += Fraction(ahead, self._rate)
                 begin, ahead = self._samples, 0
             begin += piece.samples
-            if self._samples and abs(ahead) <= _GAP_S_MIN * self._rate:
+            if self._samples > self._splice_samples and abs(ahead) <= _GAP_S_MIN * self._rate:
                 ahead = 0
             while ahead > 0:
                 count = min(ahead, self._rate)

@@ -1,0 +1,90 @@
+"""The option `--join` of `run`: which files are the chapters, and the note that suggests it."""
+
+from __future__ import annotations
+
+import os
+import shlex
+from collections.abc import Iterator, Sequence
+from contextlib import ExitStack, contextmanager
+from itertools import pairwise
+from pathlib import Path
+from typing import Annotated
+
+import typer
+
+from localfiles.terminal import complain
+from stabilize.cli.inputs import PIPE, Input, scratch_parent
+from stabilize.cli.progress import progress
+from stabilize.errors import InputError, UsageError
+
+Join = Annotated[
+    bool,
+    typer.Option(
+        "--join",
+        help="Treat the files as chapters of one recording and write one output. Give all chapters, their folder, or "
+        "only the first.",
+    ),
+]
+OUTPUT_STEMS = ("_stabilized", "_preview")  # endings of default outputs, which a folder may hold beside the chapters
+
+
+def find_chapters(sources: Sequence[Path], quiet: bool) -> list[Path]:
+    """Return the chapters that the arguments name, in order. Raises UsageError and InputError."""
+    from stabilize.video.chapters.detection import in_recording_order, next_chapter
+    from stabilize.video.chapters.joining import check_chapters
+
+    if PIPE in map(str, sources):
+        raise UsageError("--join needs video files; it cannot read standard input")
+    files = check_chapters(file for source in sources for file in _expand(source))
+    if len(sources) == 1 and files == list(sources):
+        while following := next_chapter(files[-1]):
+            files.append(following)
+    files = in_recording_order(files)
+    if len(files) == 1:
+        complain(f"warning: no further chapter of {files[0]} was found; to join files, name all of them")
+    elif not quiet:
+        complain(f"joining {len(files)} chapters: {', '.join(file.name for file in files)}")
+    return files
+
+
+def _expand(source: Path) -> list[Path]:
+    """Return a file itself, or the videos directly in a folder if they can be one recording."""
+    from stabilize.batches.jobs import VIDEO_SUFFIXES
+    from stabilize.video.chapters.detection import continues, name_order
+
+    if not os.path.isdir(source):
+        return [source]
+    names = sorted(next(os.walk(source), ("", [], []))[2])
+    videos = (
+        source / name for name in names if not name.startswith(".") and Path(name).suffix.lower() in VIDEO_SUFFIXES
+    )
+    files = sorted((file for file in videos if not file.stem.endswith(OUTPUT_STEMS)), key=name_order)
+    if not files:
+        raise InputError(f"{source}: no videos in this folder; give the folder that holds the chapters")
+    for first, second in pairwise(files):
+        if continues(first, second) is False:
+            raise UsageError(
+                f"{source}: {second.name} does not continue {first.name}; name the chapters to join, or use "
+                "`stabilize batch --join` for one output per recording"
+            )
+    return files
+
+
+@contextmanager
+def joined_video(chapters: Sequence[Path], output: Path, silent: bool) -> Iterator[Input]:
+    """Provide the chapters as one temporary video near the output."""
+    from stabilize.video.chapters.joining import join
+
+    with ExitStack() as stack:
+        with progress(not silent) as step:
+            file = stack.enter_context(join(chapters, scratch_parent(output), progress=step))
+        yield Input(file, chapters[0])
+
+
+def suggest_join(source: Path) -> None:
+    """Print a note if the next chapter of a video lies beside it."""
+    from stabilize.video.chapters.detection import next_chapter
+
+    if following := next_chapter(source):
+        command = f"stabilize run {shlex.quote(str(source))} --join"
+        complain(f"note: {following.name} looks like the next chapter of this recording; to join them: {command}")

@@ -1,0 +1,173 @@
+"""Recognise and order chapters by their names and container headers. No frame is read."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections import defaultdict
+from collections.abc import Iterable, Sequence
+from contextlib import suppress
+from dataclasses import dataclass
+from datetime import UTC, datetime
+from fractions import Fraction
+from functools import cache
+from itertools import pairwise
+from pathlib import Path
+
+import av
+
+from stabilize.errors import InputError
+from stabilize.video.decode.container import open_container, pick_video
+from stabilize.video.metadata.recording_time import later_timecode
+
+# GOPR0123, GP010123, ... up to HERO5; GH010123, GH020123, ... later, where the second letter names the encoding.
+_GOPRO = re.compile(r"(?:GOPR|G([PHXLS])(\d\d))(\d{4})", re.ASCII | re.IGNORECASE)
+_NUMBER = re.compile(r"(\d{1,30})", re.ASCII)
+_DATE_IN_NAME = re.compile(r"(?<!\d)(20\d\d)" + r"[-_ .T]?(\d\d)" * 5, re.ASCII)
+GAP_S_MAX = 1.5  # between chapters by their recording times, which are rounded to seconds
+OVERLAP_S_MAX = 3.0  # dash cameras repeat the end of a file at the start of the next one
+TIMESTAMP_GAP_S_MAX = 0.5  # between chapters whose timestamps continue
+TIMECODE_FRAMES_MAX = 2  # by which a timecode that continues may be off
+HINT_PAIRS_MAX = 16  # pairs of files that are opened for a hint
+
+
+@dataclass(frozen=True, slots=True)
+class _Header:
+    """What a container states about its recording."""
+
+    format: tuple[object, ...]
+    """Equal in all chapters of a recording."""
+    start_s: float
+    """First timestamp."""
+    duration_s: float
+    rate: Fraction
+    recorded_s: float | None
+    """Recording time since the epoch, from the metadata or the file name."""
+    timecode: str | None
+
+
+def in_recording_order(files: Sequence[Path]) -> list[Path]:
+    """Return the files as given, except where a shell's alphabetical order or GoPro's names contradict that order."""
+    names = {file: name for file in files if (name := _gopro_name(file))}
+    if len(names) == len(files):
+        recordings = [recording for recording, _ in names.values()]
+        return sorted(files, key=lambda file: (recordings.index(names[file][0]), names[file][1]))
+    is_glob = len({_series(file) for file in files}) == 1 and list(files) == sorted(files)
+    return sorted(files, key=name_order) if is_glob else list(files)
+
+
+def name_order(file: Path) -> list[tuple[str, int]]:
+    """Return a sort key that compares the numbers in a name by value, and GoPro's by recording, then chapter."""
+    if name := _gopro_name(file):
+        return [name]
+    parts = _NUMBER.split(file.stem)
+    return list(zip(parts[::2], [*map(int, parts[1::2]), -1], strict=True))
+
+
+def group_chapters(files: Iterable[Path]) -> list[list[Path]]:
+    """Return the recordings among `files` that have several chapters, each in order."""
+    header, groups = cache(_read_header), list[list[Path]]()
+    for first, second in _neighbours(files):
+        if _continues(first, second, header(first), header(second)):
+            if not groups or groups[-1][-1] != first:
+                groups.append([first])
+            groups[-1].append(second)
+    return groups
+
+
+def find_chapter_pair(files: Iterable[Path]) -> tuple[Path, Path] | None:
+    """Return two consecutive chapters among `files`, or None. Only the likeliest pairs are opened."""
+    # A camera splits at a size or length limit, so chapters are the largest files of a card.
+    pairs = sorted(_neighbours(files), key=lambda pair: (_gopro_name(pair[0]) is None, -_size(pair[0])))
+    return next((pair for pair in pairs[:HINT_PAIRS_MAX] if continues(*pair)), None)
+
+
+def next_chapter(file: Path) -> Path | None:
+    """Return the file beside `file` that continues its recording, or None."""
+    series = _series(file)
+    try:
+        siblings = [other for name in os.listdir(file.parent) if _series(other := file.with_name(name)) == series]
+    except (OSError, ValueError):
+        return None
+    following = dict(_neighbours(siblings)).get(file)
+    return following if following is not None and continues(file, following) else None
+
+
+def continues(first: Path, second: Path) -> bool | None:
+    """Return whether `second` continues the recording of `first`; None if neither names nor metadata tell."""
+    return _continues(first, second, _read_header(first), _read_header(second))
+
+
+def _continues(first: Path, second: Path, before: _Header | None, after: _Header | None) -> bool | None:
+    if before is None or after is None or before.format != after.format:
+        return False
+    if (name := _gopro_name(first)) and (next_name := _gopro_name(second)):
+        return next_name == (name[0], name[1] + 1)
+    if after.start_s > before.start_s and abs(after.start_s - before.start_s - before.duration_s) < min(
+        TIMESTAMP_GAP_S_MAX, before.duration_s / 2
+    ):
+        return True
+    # Some cameras give all chapters the same time. A differing time decides, because a record-run timecode also
+    # continues across separate clips.
+    if before.recorded_s is not None and after.recorded_s is not None and before.recorded_s != after.recorded_s:
+        advance_s = after.recorded_s - before.recorded_s
+        lengths_s = before.duration_s, after.duration_s  # the time is that of the start, or of the end
+        return any(
+            max(length_s - OVERLAP_S_MAX, length_s / 2) <= advance_s <= length_s + GAP_S_MAX for length_s in lengths_s
+        )
+    if before.timecode and after.timecode and before.timecode != after.timecode:
+        frames = round(before.duration_s * before.rate)
+        near = range(frames - TIMECODE_FRAMES_MAX, frames + TIMECODE_FRAMES_MAX + 1)
+        return after.timecode in (later_timecode(before.timecode, count, round(before.rate)) for count in near)
+    return None
+
+
+def _neighbours(files: Iterable[Path]) -> list[tuple[Path, Path]]:
+    """Return the pairs of files whose names follow each other in a series."""
+    series: dict[tuple[Path, str, str], set[Path]] = defaultdict(set)
+    for file in files:
+        series[_series(file)].add(file)
+    return [pair for group in series.values() for pair in pairwise(sorted(group, key=name_order))]
+
+
+def _series(file: Path) -> tuple[Path, str, str]:
+    """Return what the names of all chapters of a recording have in common."""
+    name = _gopro_name(file)
+    return file.parent, name[0] if name else _NUMBER.sub("/", file.stem), file.suffix.lower()
+
+
+def _gopro_name(file: Path) -> tuple[str, int] | None:
+    """Return the recording and the chapter number of a GoPro file."""
+    match = _GOPRO.fullmatch(file.stem)
+    return (f"G{(match[1] or 'P').upper()}{match[3]}", int(match[2] or 0)) if match else None
+
+
+def _size(file: Path) -> int:
+    return os.path.getsize(file) if os.path.isfile(file) else 0
+
+
+def _read_header(file: Path) -> _Header | None:
+    try:
+        with open_container(file) as container:
+            video = pick_video(container, file)
+            coded, time_base = video.codec_context, Fraction(video.time_base)
+            tags = {key.lower(): text for one in (container, video) for key, text in one.metadata.items()}
+            return _Header(
+                format=(coded.name, coded.width, coded.height, coded.pix_fmt, len(container.streams.audio)),
+                start_s=float((video.start_time or 0) * time_base),
+                duration_s=float((video.duration or 0) * time_base) or (container.duration or 0) / av.time_base,
+                rate=Fraction(video.average_rate or 0),
+                recorded_s=_recorded_s(tags.get("creation_time", ""), file.stem),
+                timecode=tags.get("timecode"),
+            )
+    except InputError:
+        return None
+
+
+def _recorded_s(tag: str, stem: str) -> float | None:
+    """Return the recording time in a file name, which survives an editor, or else the one in the metadata."""
+    if match := _DATE_IN_NAME.search(stem):
+        tag = "{}-{}-{}T{}:{}:{}".format(*match.groups())
+    with suppress(ValueError, OverflowError):
+        return datetime.fromisoformat(tag.split(";")[0]).replace(tzinfo=UTC).timestamp()
+    return None

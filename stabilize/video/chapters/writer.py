@@ -1,0 +1,167 @@
+"""Stream-copy placed chapters into one file. The same chapters always give the same bytes."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from fractions import Fraction
+from pathlib import Path
+from typing import Any
+
+import av
+
+from localfiles.videos import METADATA_OPTIONS
+from stabilize.video.audio.transcode import SoundConverter
+from stabilize.video.chapters.compatibility import joined_container
+from stabilize.video.chapters.timeline import Placement, decoding_times, place_audio, read_packets
+from stabilize.video.decode.open_input import reopen
+from stabilize.video.encode.containers import Container
+from stabilize.video.encode.remux import shift_packet
+from stabilize.video.encode.streams import clean_metadata
+from stabilize.video.metadata.matroska import set_pixel_aspect
+from stabilize.video.probe import Track
+
+_ENCODABLE = ("aac", "ac3", "eac3", "mp2", "mp3", "opus", "flac", "alac", "pcm_")  # prefixes of audio codec names
+_MILLISECOND = Fraction(1, 1000)
+
+
+class _JoinedTrack:
+    """An audio, subtitle or telemetry track of the joined file."""
+
+    def __init__(self, output: Any, stream: Any, placements: Sequence[Placement], number: int, tick: Fraction) -> None:
+        first = placements[0].scan.chapter
+        track, (_, container) = first.tracks[number], joined_container(first.info)
+        self._output = output
+        audio = place_audio(placements, number, tick) if track.kind == "audio" else None
+        self._offsets_s = audio.offsets_s if audio else [one.offset_s for one in placements]
+        self._stops_s = (audio.stops_s if audio else None) or []
+        self._offset_s = Fraction(0)
+        self._last_s: Fraction | None = None
+        self.converter = None
+        if self._stops_s:
+            self.converter = SoundConverter(stream, output, _audio_codec(track, container), Fraction(0), 0)
+        self._target = self.converter.stream if self.converter else output.add_stream_from_template(stream)
+        self._target.metadata.update(clean_metadata(stream.metadata))
+        self._target.disposition = stream.disposition
+
+    def start_chapter(self, number: int) -> None:
+        self._offset_s = self._offsets_s[number]
+        if self.converter is not None:
+            self.converter.splice(self._stops_s[number])
+
+    def write(self, packet: Any) -> None:
+        if packet.pts is None or (packet.size == 2 and packet.stream.name == "mov_text"):
+            return  # the muxer ends each subtitle itself
+        shift_packet(packet, -self._offset_s)
+        time_s = packet.pts * Fraction(packet.time_base)
+        if self.converter is not None:
+            self._output.mux(list(self.converter.convert(packet)))
+        elif self._last_s is None or time_s > self._last_s or (time_s == self._last_s and _is_bitmap(packet)):
+            self._last_s, packet.dts, packet.stream = time_s, packet.pts, self._target
+            self._output.mux(packet)
+
+    def finish(self) -> None:
+        if self.converter is not None:
+            self._output.mux(list(self.converter.finish()))
+
+
+def _is_bitmap(packet: Any) -> bool:
+    """Whether a packet is a segment of a Blu-ray subtitle, of which several have one timestamp."""
+    return bool(packet.stream.type == "subtitle" and packet.stream.codec_context.name == "pgssub")
+
+
+def _audio_codec(track: Track, container: Container) -> str:
+    """Return the codec in which audio is spliced: its own, if it has an encoder whose delay the container can state."""
+    return (
+        track.codec
+        if container.sound_times and track.codec.startswith(_ENCODABLE)
+        else container.sound[track.is_lossless]
+    )
+
+
+def write_joined(
+    placements: Sequence[Placement],
+    prefixes: Sequence[bytes],
+    tick: Fraction,
+    target: Path,
+    on_frame: Callable[[], None],
+) -> list[int]:
+    """Write the joined file, with the metadata of the first chapter. Raises FFmpeg's errors, OSError and ValueError.
+
+    `prefixes` go before the key frames of each chapter, and `tick` is the time base of the video. Returns the stream
+    indices, in the first chapter, of the audio tracks that had to be re-encoded.
+    """
+    first = placements[0].scan.chapter
+    _, container = joined_container(first.info)
+    options = _muxer_options(container, tick)
+    with av.open(str(target), "w", format=container.muxer, container_options=options, **METADATA_OPTIONS) as output:
+        with reopen(first.info) as source:
+            streams = source.container.streams
+            video = _add_video(output, streams[first.info.video.index], container, tick)
+            video.codec_context.sample_aspect_ratio = first.info.video.sample_aspect_ratio
+            tracks = [_JoinedTrack(output, streams[t.index], placements, n, tick) for n, t in enumerate(first.tracks)]
+            output.metadata.update(clean_metadata(first.info.metadata))
+            if container.chapters:
+                output.set_chapters(list(_markers(placements)))
+            output.start_encoding()
+        dts = map(int, decoding_times(placements))
+        for number, (place, prefix) in enumerate(zip(placements, prefixes, strict=True)):
+            for track in tracks:
+                track.start_chapter(number)
+            for packet in _video_packets(place, prefix, tick, tracks):
+                packet.dts, packet.stream = next(dts), video
+                output.mux(packet)
+                on_frame()
+        for track in tracks:
+            track.finish()
+    if container.is_matroska and first.info.video.sample_aspect_ratio != 1:
+        set_pixel_aspect(target, first.info.video.sample_aspect_ratio)
+    return [one.index for one, track in zip(first.tracks, tracks, strict=True) if track.converter is not None]
+
+
+def _muxer_options(container: Container, tick: Fraction) -> dict[str, str]:
+    options = {**dict(container.options), "fflags": "+bitexact", "strict": "unofficial"}  # the latter for HDR and 3-D
+    if container.is_quicktime:
+        scale = tick.denominator
+        options |= {"video_track_timescale": str(scale), "movie_timescale": str(scale * max(1, 48000 // scale))}
+        options["movflags"] = "use_metadata_tags"
+    return options
+
+
+def _add_video(output: Any, source: Any, container: Container, tick: Fraction) -> Any:
+    stream = output.add_stream_from_template(source, opaque=True)
+    stream.time_base, stream.disposition = tick, source.disposition
+    stream.metadata.update(clean_metadata(source.metadata))
+    if container.muxer in ("mov", "avi") and source.codec_context.name not in ("h264", "hevc", "rawvideo"):
+        stream.codec_context.codec_tag = source.codec_context.codec_tag  # it selects the variant of ProRes, DV, MPEG-4
+    return stream
+
+
+def _video_packets(place: Placement, prefix: bytes, tick: Fraction, tracks: Iterable[_JoinedTrack]) -> Iterator[Any]:
+    """Yield the video packets of a chapter with their joined PTS, and write the packets of its other tracks."""
+    chapter = place.scan.chapter
+    others = {one.index: track for one, track in zip(chapter.tracks, tracks, strict=True)}
+    number = -1
+    with reopen(chapter.info) as source:
+        for packet in read_packets(source.container):
+            if packet.stream_index in others:
+                others[packet.stream_index].write(packet)
+            elif packet.stream_index == chapter.info.video.index and (number := number + 1) in place.packets:
+                duration = round((packet.duration or 0) * chapter.info.video.time_base / tick)
+                copy = _with_prefix(packet, prefix) if prefix and packet.is_keyframe else packet
+                copy.pts, copy.duration, copy.time_base = int(place.pts[number - place.packets.start]), duration, tick
+                yield copy
+
+
+def _with_prefix(packet: Any, prefix: bytes) -> Any:
+    longer = av.Packet(len(prefix) + packet.size)
+    longer.update(prefix + bytes(packet))
+    longer.is_keyframe = True
+    return longer
+
+
+def _markers(placements: Iterable[Placement]) -> Iterator[dict[str, Any]]:
+    """Yield the chapter markers of all files, such as GoPro's highlights, on the joined timeline."""
+    marked = ((place, marker) for place in placements for marker in place.scan.chapter.info.chapters)
+    for number, (place, marker) in enumerate(marked, start=1):
+        start, end = (max(round((s + place.offset_s) / _MILLISECOND), 0) for s in (marker.start_s, marker.end_s))
+        yield {"id": number, "start": start, "end": end, "time_base": _MILLISECOND, "metadata": {"title": marker.title}}
