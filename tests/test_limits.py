@@ -15,6 +15,8 @@ CONSTANTS = {
     "retimed output: duration": "stabilize.video.encode.limits.HOURS_MAX",
     "retimed output: frames per input frame, on average": "stabilize.video.encode.limits.FRAMES_PER_INPUT_FRAME_MAX",
     "joined recording: chapters": "stabilize.video.chapters.joining.CHAPTERS_MAX",
+    "output: lowest `--bitrate`": "stabilize.settings.output.BIT_RATE_MIN",
+    "output: highest `--bitrate`": "stabilize.settings.output.BIT_RATE_MAX",
     "preview: duration": "stabilize.cli.run.PREVIEW_S_MAX",
     "live input: data before the first frame": "stabilize.streaming.packets.FIRST_BYTES_MAX",
     "motion or path file: length": "stabilize.storage.archive.FRAMES_MAX",

@@ -8,7 +8,6 @@ from fractions import Fraction
 from pathlib import Path
 from typing import Any
 
-from stabilize.cli.summary import warning_rows
 from stabilize.config import Config
 from stabilize.core.geometry import turned_sides
 from stabilize.gyroscope.find import candidate_logs
@@ -19,6 +18,7 @@ from stabilize.pipeline.source import Source
 from stabilize.video.decode.active_area import area_text
 from stabilize.video.encode.codecs import Encoding
 from stabilize.video.encode.containers import TrackPlan, check_tracks, is_regenerated
+from stabilize.video.encode.notes import NOTE
 from stabilize.video.encode.plan import OutputPlan, plan_output
 from stabilize.video.probe import MediaInfo, Track, VideoInfo
 
@@ -91,6 +91,7 @@ def as_dict(plan: Plan) -> dict[str, Any]:
         "overlays": [dict(zip(("x", "y", "width", "height"), box, strict=True)) for box in plan.overlays],
         "preset": None if plan.preset is None else dict(zip(("name", "reason"), plan.preset, strict=True)),
         "warnings": list(output.warnings),
+        "notes": list(output.details),
     }
 
 
@@ -115,7 +116,8 @@ def rows(plan: Plan) -> list[tuple[str, str]]:
         *([] if plan.log is None else [("gyroscope", plan.log)]),
         *([("overlays", _overlays(plan))] if plan.overlays else []),
         *([] if plan.preset is None else [("preset", "{}: {}".format(*plan.preset))]),
-        *warning_rows(output.warnings),
+        *(("warning", text) for text in output.warnings if not text.startswith(NOTE)),
+        *(("note", text) for text in output.details),
     ]
 
 

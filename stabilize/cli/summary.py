@@ -13,14 +13,13 @@ from localfiles.terminal import complain, say, say_json
 from stabilize.cli.inputs import PIPE
 from stabilize.cli.text import say_table
 from stabilize.reporting.summary import verdict
+from stabilize.video.encode.notes import NOTE
 
 if TYPE_CHECKING:
     from stabilize.core import Motion
     from stabilize.path.measure import Evidence
     from stabilize.reporting.report import Report
     from stabilize.reporting.solution import Solution
-
-NOTE = "note: "
 
 
 def show_report(report: Report, quiet: bool, as_json: bool) -> None:

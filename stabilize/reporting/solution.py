@@ -11,6 +11,7 @@ from dataclasses import dataclass, fields, replace
 from localfiles.reading import PathLike
 from stabilize.path.measure import Evidence, SolvedPath
 from stabilize.reporting.report import Report
+from stabilize.video.encode.notes import merge_notes
 from stabilize.video.probe import MediaInfo
 
 
@@ -52,7 +53,7 @@ class Solution:
             margin=path.margin,
             **{fact.name: getattr(summary, fact.name) for fact in fields(summary) if fact.name != "notes"},
             seconds=self.seconds | seconds,
-            warnings=tuple(dict.fromkeys((*summary.notes, *notes))),
+            warnings=merge_notes(dict.fromkeys((*summary.notes, *notes))),
         )
 
 

@@ -1,14 +1,15 @@
-"""How pictures are made and encoded."""
+"""Settings of rendering and encoding."""
 
 from __future__ import annotations
 
+import re
 from dataclasses import dataclass
 from typing import Annotated
 
 from msgspec import Meta
 
 from localfiles.old_names import positional_fields
-from stabilize.settings.schema import Settings, about
+from stabilize.settings.schema import SettingError, Settings, about, brief
 from stabilize.settings.values import (
     DEVICES,
     BackendName,
@@ -22,6 +23,10 @@ from stabilize.settings.values import (
     RestoreNet,
     Text,
 )
+
+BIT_RATE_MIN, BIT_RATE_MAX = 10_000, 800_000_000  # bit/s; the maximum is that of the highest H.264 and HEVC level
+_BIT_RATE = r"([0-9]{1,12}(?:\.[0-9]{1,6})?) ?([kKmMgG]?)(?:bps|b/s|bit/s)?"
+_BIT_RATE_UNITS = {"": 1, "k": 10**3, "m": 10**6, "g": 10**9}
 
 
 @positional_fields(
@@ -222,3 +227,32 @@ class EncodeConfig(Settings):
     ] = None
     overwrite: Annotated[bool, about("Replace an existing output.")] = False
     threads: Annotated[Annotated[int, Meta(ge=0, le=64)], about("Threads of the encoder; 0 lets it choose.")] = 0
+    bitrate: Annotated[
+        Annotated[str, Meta(pattern=f"^(input|{_BIT_RATE})$", examples=["8M", "2500k", "input"])] | int | None,
+        about(
+            "Average video bit rate instead of constant quality: 8M, 2500k, or input for that of the input.",
+            "--bitrate",
+            "bit/s",
+            "RATE",
+            "constant quality, by --crf",
+        ),
+    ] = None
+
+    def __post_init__(self) -> None:
+        Settings.__post_init__(self)
+        if self.bitrate is not None and self.crf is not None:
+            raise SettingError("--bitrate and --crf exclude each other: set either the bit rate or the quality")
+        if self.bitrate is not None and self.bitrate != "input":
+            parse_bit_rate(self.bitrate)
+
+
+def parse_bit_rate(value: str | int) -> int:
+    """Return bit/s for a value such as 8M, 2500k or 8000000. Raises SettingError if it is out of range."""
+    found = re.fullmatch(_BIT_RATE, value) if isinstance(value, str) else None
+    rate = round(float(found[1]) * _BIT_RATE_UNITS[found[2].lower()]) if found else value
+    if isinstance(rate, str) or not BIT_RATE_MIN <= rate <= BIT_RATE_MAX:
+        raise SettingError(
+            f"bitrate must be from {BIT_RATE_MIN // 10**3}k to {BIT_RATE_MAX // 10**6}M bit/s, not {brief(value)}; "
+            "write 8M for 8 Mbit/s, or 2500k for 2500 kbit/s"
+        )
+    return rate

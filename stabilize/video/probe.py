@@ -16,6 +16,7 @@ from typing import Any
 import av
 import numpy as np
 from av.sidedata.sidedata import Type as SideData
+from av.stream import Disposition
 
 from localfiles.reading import PathLike
 from stabilize.core import FrameGeometry
@@ -27,8 +28,10 @@ from stabilize.video.decode.container import check_size, decoder_of, is_cover, o
 from stabilize.video.decode.deinterlace import Interlacing
 from stabilize.video.decode.timestamps import nominal_step
 from stabilize.video.frame import PixelLayout
+from stabilize.video.metadata.camera_date import camera_date_tags
 from stabilize.video.metadata.colour import FULL_RANGE, LIMITED_RANGE, Colour
 from stabilize.video.metadata.description import StreamDescription, describe_streams
+from stabilize.video.metadata.samsung import slow_motion_ranges
 from stabilize.video.metadata.side_data import UNMARKED, Hdr, Marks, hdr_of, marks_of, side_data_of
 from stabilize.video.span import WHOLE, Span
 from stabilize.video.speed import AS_FILMED, Pace
@@ -156,7 +159,7 @@ class MediaInfo:
     chapters: tuple[Chapter, ...]
     """Chapters."""
     metadata: dict[str, str]
-    """Metadata of the container."""
+    """Metadata of the container, with the recording date wherever the camera stored it."""
     span: Span = WHOLE
     """The frames that are used (`video.decode.trim`); duration and number of frames are of these."""
     origin: int = 0
@@ -170,6 +173,8 @@ class MediaInfo:
     """From the clock of the file to that of all other times here (`video.retiming`)."""
     pitch: Pitch = "keep"
     """What becomes of sound at that pace."""
+    slow_motion_s: tuple[tuple[float, float], ...] = ()
+    """(start, end) in s of the ranges that a Samsung phone has marked for slow playback."""
 
     @property
     def is_part(self) -> bool:
@@ -201,25 +206,29 @@ class Sample:
     """Presentation times of packets, in order."""
     starts_s: dict[int, Fraction] = field(default_factory=dict)
     """First presentation times of the other streams, by index; what only prepares a decoder counts."""
+    key_frame: bytes = b""
+    """The first key frame as stored, which may hold the recording date."""
 
 
 def describe(container: Any, stream: Any, path: PathLike, sample: Sample, size_bytes: int = 0) -> MediaInfo:
     """Say what is in an open container. Raises `InputError` for frames of an unusable size."""
     descriptions = describe_streams(container)
     check_size(sample.decoded.width, sample.decoded.height, path)
-    duration = container.duration or 0
+    duration, demuxer = container.duration or 0, container.format.name
+    video = _video_info(stream, sample, descriptions.get(stream.index, StreamDescription()))
     return MediaInfo(
         path=Path(os.path.abspath(path)),
-        container=container.format.name,
+        container=demuxer,
         size_bytes=size_bytes,
         duration_s=duration / av.time_base if duration > 0 else 0.0,
-        video=_video_info(stream, sample, descriptions.get(stream.index, StreamDescription())),
+        video=video,
         tracks=tuple(
             _track(s, descriptions.get(s.index, StreamDescription()).line, sample.starts_s) for s in container.streams
         ),
         chapters=tuple(_chapter(c) for c in container.chapters()),
-        metadata=dict(container.metadata),
+        metadata=camera_date_tags(container.metadata, Path(path), demuxer, video.codec, sample.key_frame),
         origin=_origin(container, Fraction(stream.time_base), sample.tagged.pts or 0),
+        slow_motion_s=slow_motion_ranges(Path(path)),
     )
 
 
@@ -241,9 +250,10 @@ def _sample(container: Any, stream: Any, path: PathLike) -> Sample:
         decoder.thread_count = 1
     tagged = decoded = None
     times: list[int] = []
-    size = 0
+    size, key_frame = 0, b""
     starts_s: dict[int, Fraction] = {}
     for count, packet in enumerate(_packets(container, stream, starts_s), start=1):
+        key_frame = key_frame or (bytes(packet) if packet is not None and packet.is_keyframe else b"")
         tagged = tagged or _decode_first(default, packet)
         decoded = tagged if with_alpha is default else decoded or _decode_first(with_alpha, packet)
         times += [packet.pts] if packet is not None and packet.pts is not None else []
@@ -255,7 +265,7 @@ def _sample(container: Any, stream: Any, path: PathLike) -> Sample:
         raise InputError(
             f"{path}: not a single frame could be decoded; the file is damaged or its video track is empty"
         )
-    return Sample(tagged, decoded, times, starts_s)
+    return Sample(tagged, decoded, times, starts_s, key_frame)
 
 
 def _packets(container: Any, stream: Any, starts_s: dict[int, Fraction]) -> Iterator[Any]:
@@ -303,7 +313,7 @@ def _video_info(stream: Any, sample: Sample, description: StreamDescription) -> 
         hdr=hdr_of(side_data),
         interlaced=tagged.interlaced_frame,
         closed_captions=SideData.A53_CC in side_data,
-        marks=marks_of(side_data, description.side_data),
+        marks=marks_of(side_data, description.side_data, bool(stream.disposition & Disposition.multilayer)),
     )
 
 

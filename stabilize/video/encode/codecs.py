@@ -10,7 +10,9 @@ from av.codec.codec import PixFmtLoss, find_best_pix_fmt_of_list
 
 from stabilize.errors import UsageError
 from stabilize.settings import EncodeConfig
+from stabilize.settings.output import BIT_RATE_MAX
 from stabilize.video.encode.containers import Container
+from stabilize.video.encode.notes import NOTE
 from stabilize.video.frame import PixelLayout
 from stabilize.video.metadata.colour import FULL_RANGE
 from stabilize.video.metadata.side_data import Hdr
@@ -29,7 +31,11 @@ _THREADS_MAX = 16  # bounds the memory of an encoder
 _VISIBLE_LOSS = PixFmtLoss.DEPTH | PixFmtLoss.RESOLUTION | PixFmtLoss.CHROMA
 _X26X_TAGS = frozenset({"colour", "matrix", "range", "aspect", "hdr"})
 _ALL_SITINGS = frozenset({"left", "center", "topleft", "top", "bottomleft", "bottom"})
-_PRORES_PROFILES = ("proxy", "lt", "standard", "hq", "4444", "4444xq")
+# The decoder's name of a profile -> the encoder's, for 4:2:2 and for 4:4:4.
+_PRORES_422_PROFILES = {name: name for name in ("proxy", "lt", "standard", "hq")}
+_PRORES_444_PROFILES = {"4444": "4444", "xq": "4444xq"}
+# Their 4:2:2 or 4:1:1 is not the user's choice, and few players decode anything but 4:2:0 in hardware.
+_CONSUMER_CODECS = ("mjpeg", "dvvideo")
 
 
 @dataclass(frozen=True, slots=True)
@@ -66,6 +72,8 @@ class Encoder:
     """Whether subsampled frames must have even width and height."""
     crf_range: tuple[float, float] = (0, 51)
     """Outside of it, encoders fail at the first frame or use another value."""
+    bit_rate_max: int = BIT_RATE_MAX
+    """Largest target bit rate in bit/s. Encoders without a CRF have no rate control."""
 
     def pix_fmts(self, container: Container) -> list[str]:
         """Return the pixel formats that it encodes and that can be processed here."""
@@ -86,6 +94,7 @@ ENCODERS: dict[str, Encoder] = {
             "8",
             tuple(map(str, range(14))),
             max_rate=240,
+            bit_rate_max=100_000_000,
             crf_range=(1, 63),
             tags=_X26X_TAGS - {"aspect"},
             sitings=frozenset({"left", "topleft"}),
@@ -138,17 +147,22 @@ class Encoding:
     full_range: bool
     """Whether the encoded frames are of full range."""
     notes: tuple[str, ...]
-    """Warnings: where the encoding differs from the input."""
+    """Warnings and notes (`notes.NOTE`): where the encoding differs from the input."""
 
 
-def choose_encoding(config: EncodeConfig, video: VideoInfo, container: Container, size: tuple[int, int]) -> Encoding:
-    """Choose how to encode `video` for a container. Raises `UsageError` for settings that do not fit."""
+def choose_encoding(
+    config: EncodeConfig, video: VideoInfo, container: Container, size: tuple[int, int], bit_rate: int | None = None
+) -> Encoding:
+    """Choose how to encode `video` at a size (width, height) in px, for a container.
+
+    `bit_rate` is the result of `target_bit_rate`. Raises `UsageError` for settings that do not fit.
+    """
     encoder, codec_note = _pick_encoder(config, video, container)
-    pix_fmt, format_note = _pick_pix_fmt(encoder, config, video.layout.name, container)
+    pix_fmt, format_note = _pick_pix_fmt(encoder, config, video, container)
     coded_size, size_note = _pick_size(encoder, LAYOUTS[pix_fmt], size)
     full_range, range_note = _pick_range(encoder, pix_fmt, video, container)
     notes = tuple(note for note in (codec_note, format_note, size_note, range_note) if note is not None)
-    options = _options(encoder, config, video)
+    options = _options(encoder, config, video, pix_fmt) | _rate_options(encoder, config, video, bit_rate)
     threads = config.threads or (0 if (os.cpu_count() or 1) <= _THREADS_MAX else _THREADS_MAX)
     return Encoding(encoder, pix_fmt, coded_size, options, threads, full_range, notes)
 
@@ -166,15 +180,15 @@ def _pick_encoder(config: EncodeConfig, video: VideoInfo, container: Container) 
     native = video.layout.name
     deep_enough = [e for e in candidates if not _nearest_pix_fmt(e, native, container)[1] & PixFmtLoss.DEPTH]
     encoder = (deep_enough or candidates)[0]
-    same = candidates[0]
-    if (
-        same.codec == video.codec
-        and video.layout.has_alpha
-        and LAYOUTS[_nearest_pix_fmt(same, native, container)[0]].has_alpha
-    ):
-        encoder = same  # keeping transparency matters more than the last bits of depth
-    is_news = video.codec not in (encoder.codec, "rawvideo")  # no codec at all, as of a camera or a pipe
-    return encoder, f"{video.codec} video is written as {encoder.codec}" if is_news else None
+    if candidates[0].codec == video.codec:
+        nearest = LAYOUTS[_nearest_pix_fmt(candidates[0], native, container)[0]]
+        # ProRes 4444 always decodes to 12 bits and is encoded from 10. The codec and alpha matter more than those bits.
+        if video.codec == "prores" or (video.layout.has_alpha and nearest.has_alpha):
+            encoder = candidates[0]
+    if video.codec in (encoder.codec, "rawvideo"):  # raw frames of a camera or a pipe have no codec to keep
+        return encoder, None
+    advice = ", which more players open in .mp4 than in AVI (-o NAME.mp4)" if container.muxer == "avi" else ""
+    return encoder, f"{NOTE}{video.codec} video is written as {encoder.codec}{advice * (encoder.codec == 'h264')}"
 
 
 def _nearest_pix_fmt(encoder: Encoder, native: str, container: Container) -> tuple[str, PixFmtLoss]:
@@ -190,10 +204,17 @@ def _nearest_pix_fmt(encoder: Encoder, native: str, container: Container) -> tup
     return best.name, loss
 
 
-def _pick_pix_fmt(encoder: Encoder, config: EncodeConfig, native: str, container: Container) -> tuple[str, str | None]:
+def _pick_pix_fmt(
+    encoder: Encoder, config: EncodeConfig, video: VideoInfo, container: Container
+) -> tuple[str, str | None]:
     if config.pix_fmt is None:
+        native = video.layout.name
+        if video.codec in _CONSUMER_CODECS and encoder.crf is not None and video.layout.bits == 8:
+            best = _nearest_pix_fmt(encoder, "yuvj420p" if native.startswith("yuvj") else "yuv420p", container)[0]
+            return best, None if "420" in native else f"{NOTE}chroma is written as 4:2:0 (--pix-fmt changes it)"
         best, loss = _nearest_pix_fmt(encoder, native, container)
-        note = f"{native} frames are written as {best}: {encoder.codec} has no closer format"
+        prefix = NOTE if encoder.codec == video.codec == "prores" else ""
+        note = f"{prefix}{native} frames are written as {best}: {encoder.codec} has no closer format"
         return best, note if loss & _VISIBLE_LOSS else None
     offered = encoder.pix_fmts(container)
     if config.pix_fmt not in offered:
@@ -226,17 +247,31 @@ def _pick_size(encoder: Encoder, layout: PixelLayout, size: tuple[int, int]) -> 
     return even, None if even == size else note
 
 
-def _options(encoder: Encoder, config: EncodeConfig, video: VideoInfo) -> dict[str, str]:
-    options = dict(encoder.fixed_options)
-    for name, value in (("crf", config.crf), ("preset", config.preset)):
-        if value is not None and getattr(encoder, name) is None:
-            raise UsageError(f"{encoder.codec} has no {name}; leave it out")
-    if encoder.crf is not None:
+def _rate_options(encoder: Encoder, config: EncodeConfig, video: VideoInfo, bit_rate: int | None) -> dict[str, str]:
+    """Return the options of rate control: an average bit rate, or else constant quality."""
+    if encoder.crf is None:
+        if config.crf is not None:
+            raise UsageError(f"{encoder.codec} has no crf; leave it out")
+        if bit_rate is not None:
+            raise UsageError(f"{encoder.codec} has no rate control; leave --bitrate out, or add --codec h264 or hevc")
+        return {}
+    if bit_rate is None:
         crf = encoder.crf if config.crf is None else config.crf
         crf_min, crf_max = encoder.crf_range
         if not crf_min <= crf <= crf_max:
             raise UsageError(f"{encoder.codec} has no crf {crf:g}; choose one from {crf_min:g} (best) to {crf_max:g}")
-        options["crf"] = f"{crf:g}"
+        return {"crf": f"{crf:g}"}
+    if bit_rate > encoder.bit_rate_max and config.bitrate != "input":
+        raise UsageError(f"{encoder.codec} takes at most --bitrate {encoder.bit_rate_max // 10**6}M; lower it")
+    if encoder.max_rate is not None and video.average_rate > encoder.max_rate:
+        bit_rate = round(bit_rate * encoder.max_rate / video.average_rate)  # it budgets for the rate that it is told
+    return {"b": str(min(bit_rate, encoder.bit_rate_max))}
+
+
+def _options(encoder: Encoder, config: EncodeConfig, video: VideoInfo, pix_fmt: str) -> dict[str, str]:
+    options = dict(encoder.fixed_options)
+    if config.preset is not None and encoder.preset is None:
+        raise UsageError(f"{encoder.codec} has no preset; leave it out")
     preset = config.preset or encoder.preset
     if preset is not None:
         if preset not in encoder.presets:
@@ -244,8 +279,9 @@ def _options(encoder: Encoder, config: EncodeConfig, video: VideoInfo) -> dict[s
         options[encoder.preset_option] = preset
     if video.colour.chroma_location != "unspecified":
         options["chroma_sample_location"] = video.colour.chroma_location
-    if encoder.codec == video.codec == "prores" and video.profile.lower() in _PRORES_PROFILES:
-        options["profile"] = video.profile.lower()
+    profiles = _PRORES_444_PROFILES if "444" in pix_fmt else _PRORES_422_PROFILES
+    if encoder.codec == video.codec == "prores" and video.profile.lower() in profiles:
+        options["profile"] = profiles[video.profile.lower()]
     return options | _library_options(encoder.library, video.hdr)
 
 

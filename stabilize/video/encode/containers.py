@@ -26,6 +26,9 @@ _BITMAP_SUBTITLES = frozenset({"dvd_subtitle", "hdmv_pgs_subtitle", "dvb_subtitl
 _MILLISECOND = Fraction(1, 1000)
 _IN_STEP_S = Fraction(1, 1000)  # sound that is later or earlier by no more is in step: Matroska knows no finer times
 _TELEMETRY = frozenset({"gpmd"})  # GoPro's telemetry
+# Tracks that every clip of a camera has, that no output can hold and that players do not need, by four-character code.
+_AUXILIARY_DATA = {"mebx": "Apple's timed metadata", "fdsc": "GoPro's file recovery data"}
+_SPATIAL_AUDIO = "apac"  # Apple's; FFmpeg has no decoder
 _COVER_CODECS = frozenset({"mjpeg", "png"})
 _ALL_TAGS = frozenset({"colour", "matrix", "range", "aspect"})
 
@@ -165,7 +168,7 @@ _AVI = Container(
     time_base=Fraction(0),
     sound=("pcm_s16le", "pcm_s24le"),
     sound_times=False,
-    lacks=frozenset({"date", "position"}),
+    lacks=frozenset({"position"}),
 )
 _FLV = Container("flv", frozenset({"h264"}), frozenset({"aac", "mp3"}), time_base=_MILLISECOND, audio_tracks_max=1)
 _3GP = Container(
@@ -266,6 +269,8 @@ class TrackPlan:
     """Why it is left out or converted; None: it is kept."""
     codec: str = ""
     """Codec that it is converted to; "": it is not."""
+    note: str = ""
+    """A short description, if the change is expected and needs no action; "": any change deserves a warning."""
 
     @property
     def is_lost(self) -> bool:
@@ -276,26 +281,29 @@ class TrackPlan:
 def check_tracks(info: MediaInfo, container: Container) -> list[TrackPlan]:
     """Return what becomes of all tracks but the main video."""
     checked, audio_tracks = [], 0
+    has_plain_audio = any(track.kind == "audio" and track.tag != _SPATIAL_AUDIO for track in info.tracks)
     for track in info.tracks:
         if track.index == info.video.index:
             continue
-        reason, codec = refusal(track, container), ""
-        if track.kind == "audio":
+        reason, codec, note = refusal(track, container), "", ""
+        if track.kind == "data" and track.tag in _AUXILIARY_DATA:
+            note = f"{_AUXILIARY_DATA[track.tag]} is left out"
+        elif track.kind == "audio" and track.tag == _SPATIAL_AUDIO:
+            reason, note = "spatial audio cannot be decoded", "the spatial audio track is left out" * has_plain_audio
+        elif track.kind == "audio":
             audio_tracks += 1
             if container.audio_tracks_max is not None and audio_tracks > container.audio_tracks_max:
                 reason = f"{container.muxer} holds no more than {container.audio_tracks_max} audio track"
             else:
-                reason = reason or _slowed(info) or _out_of_step(track, info, container)
+                is_retimed = not info.pace.is_as_filmed
+                reason = "its speed is changed" if is_retimed else reason or _out_of_step(track, info, container)
                 codec = container.sound[track.is_lossless] if reason else ""
+                is_lossless_cut = info.is_part and track.is_lossless and codec.startswith("pcm")
+                note = f"audio is written as {codec}" if codec and (is_retimed or is_lossless_cut) else ""
         if reason and track.codec in _TEXTS:
             codec = container.text
-        checked.append(TrackPlan(track, reason, codec))
+        checked.append(TrackPlan(track, reason, codec, note))
     return checked
-
-
-def _slowed(info: MediaInfo) -> str | None:
-    """Return why sound is encoded anew where the speed is another one."""
-    return None if info.pace.is_as_filmed else "its speed is changed"
 
 
 def _out_of_step(track: Track, info: MediaInfo, container: Container) -> str | None:

@@ -8,15 +8,16 @@ from typing import NamedTuple
 
 from stabilize.video.encode.codecs import Encoding
 from stabilize.video.encode.containers import Container
-from stabilize.video.encode.streams import output_time_base, position_of
+from stabilize.video.encode.streams import embedded_date, output_time_base, position_of
 from stabilize.video.metadata.colour import UNSPECIFIED
 from stabilize.video.metadata.stereo import holds_mark
 from stabilize.video.pixel_formats import LAYOUTS
 from stabilize.video.probe import MediaInfo, VideoInfo
 
 ROUNDED_SHARE_MAX = Fraction(1, 10)  # of the interval between frames: nobody sees less
+_RANGES_SHOWN = 5
 _DEFAULT_SITING = "left"  # assumed by players if unspecified
-_DOLBY_BASES = {"1": "HDR10", "2": "ordinary colours", "4": "HLG", "6": "HDR10"}  # by the compatibility of a profile
+_DOLBY_BASES = {"1": "HDR10", "2": "SDR", "4": "HLG", "6": "HDR10"}  # by the compatibility of a profile
 
 
 class Fate(NamedTuple):
@@ -28,6 +29,8 @@ class Fate(NamedTuple):
     """Whether the output has it, too."""
     loss: str
     """A sentence for when it has not."""
+    note: str = ""
+    """A short form of `loss`, if the loss is expected and no setting avoids it; "": it deserves a warning."""
 
 
 def losses(info: MediaInfo, container: Container, encoding: Encoding) -> list[str]:
@@ -54,7 +57,7 @@ def fates(info: MediaInfo, container: Container, encoding: Encoding) -> Iterator
     if video.closed_captions:
         yield Fate("closed captions", False, "closed captions inside the video are left out")
     yield from _marks(video, container, encoding)
-    yield from _recorded(info, container)
+    yield from _recorded(info, container, encoding)
     yield from _colours(video, container, encoding)
     if _rounding(video, container) > ROUNDED_SHARE_MAX:
         yield Fate("frame times", False, f"{muxer} cannot store the frame times exactly: they are rounded")
@@ -65,16 +68,21 @@ def _marks(video: VideoInfo, container: Container, encoding: Encoding) -> Iterat
     marks = video.marks
     if marks.dolby_vision:
         base = _DOLBY_BASES.get(marks.dolby_vision.partition(".")[2])
-        left = f"the picture is kept as {base}" if base else "its colours will look wrong without it"
-        yield Fate("Dolby Vision", False, f"Dolby Vision (profile {marks.dolby_vision}) is left out: {left}")
+        left = f"the video is kept as {base}" if base else "its colours will look wrong without it"
+        loss = f"Dolby Vision (profile {marks.dolby_vision}) is left out: {left}"
+        yield Fate("Dolby Vision", False, loss, f"Dolby Vision is written as {base}" if base else "")
     if marks.dynamic_hdr:
-        yield Fate("HDR10+", False, f"{marks.dynamic_hdr} is left out: it describes each picture as it was filmed")
+        loss = f"{marks.dynamic_hdr} is left out: it describes the original frames"
+        yield Fate("HDR10+", False, loss, f"{marks.dynamic_hdr} metadata is left out")
     if marks.projection:
         loss = f"the mark of a 360-degree video ({marks.projection}) is left out: its picture was moved as a flat one"
         yield Fate("360 degrees", False, loss)
     if video.stereo:
         loss = f"the mark of a 3-D video ({video.stereo.name}) is left out: {container.muxer} cannot hold it, .mkv can"
         yield Fate("3-D", holds_mark(container, encoding, video.stereo), loss)
+    elif marks.multiview:
+        loss = "the second view of this spatial video (MV-HEVC) is left out: the output is 2-D, so keep the original"
+        yield Fate("second view", False, loss)
     elif marks.stereo:
         loss = f"the mark of a 3-D video ({marks.stereo}) is left out: its views were moved as one picture"
         yield Fate("3-D", False, loss)
@@ -83,16 +91,22 @@ def _marks(video: VideoInfo, container: Container, encoding: Encoding) -> Iterat
         yield Fate("ambient light", container.is_quicktime, loss)
 
 
-def _recorded(info: MediaInfo, container: Container) -> Iterator[Fate]:
+def _recorded(info: MediaInfo, container: Container, encoding: Encoding) -> Iterator[Fate]:
     tags = {key.lower() for key in info.metadata}
     found = {
-        "date": "creation_time" in tags,
+        "date": "creation_time" in tags or (info.container == "avi" and "date" in tags),
         "position": position_of(info.metadata) is not None,
         "timecode": "timecode" in tags or any(track.tag == "tmcd" for track in info.tracks),
     }
+    lacks = container.lacks - {"date"} if embedded_date(info, container, encoding) else container.lacks
     for what in (name for name, is_there in found.items() if is_there):
         loss = f"the {what} of the recording is left out: {container.muxer} has no place for it"
-        yield Fate(what, what not in container.lacks, loss)
+        yield Fate(what, what not in lacks, loss)
+    if info.slow_motion_s:
+        ranges = ", ".join(f"{start:.2f} to {end:.2f} s" for start, end in info.slow_motion_s[:_RANGES_SHOWN])
+        ranges += ", ..." * (len(info.slow_motion_s) > _RANGES_SHOWN)
+        loss = f"Samsung's slow-motion markers ({ranges}) are left out: use --speed to slow these ranges down"
+        yield Fate("slow-motion markers", False, loss)
 
 
 def _colours(video: VideoInfo, container: Container, encoding: Encoding) -> Iterator[Fate]:

@@ -6,6 +6,7 @@ import io
 import os
 from collections.abc import Iterable, Iterator
 from contextlib import ExitStack, contextmanager
+from datetime import timedelta
 from fractions import Fraction
 from pathlib import Path
 from types import TracebackType
@@ -19,9 +20,11 @@ from localfiles.recording import Recording
 from stabilize.errors import OutputError, file_errors
 from stabilize.video.decode.open_input import OpenInput, reopen
 from stabilize.video.encode.encoder import FrameEncoder, ordinary_scheduling
+from stabilize.video.encode.notes import merge_notes
 from stabilize.video.encode.plan import OutputPlan
 from stabilize.video.encode.remux import TrackCopy, part_times
-from stabilize.video.encode.streams import copy_tags, open_output, position_of
+from stabilize.video.encode.streams import copy_tags, embedded_date, open_output, position_of
+from stabilize.video.metadata.camera_date import add_avi_date, add_mdpm_date
 from stabilize.video.metadata.matroska import set_pixel_aspect
 from stabilize.video.metadata.quicktime import add_ambient_light, add_position, add_stereo
 from stabilize.video.probe import MediaInfo
@@ -47,6 +50,7 @@ class OutputFile:
         self._source = source
         self._plan = plan
         self._notes = plan.warnings
+        self._date = embedded_date(plan.info, plan.container, plan.encoding)
         self._packets = 0
         self._copy: TrackCopy | None = None
         self._recording: Recording | None = None
@@ -54,7 +58,7 @@ class OutputFile:
     @property
     def warnings(self) -> tuple[str, ...]:
         """What was lost or converted so far."""
-        return (*self._notes, *(self._copy.warnings if self._copy else ()))
+        return merge_notes((*self._notes, *(self._copy.warnings if self._copy else ())))
 
     def dry_run(self) -> None:
         """Write a header to memory, so that a refusal by encoder or muxer comes before any work is done."""
@@ -128,10 +132,21 @@ class OutputFile:
         with self._errors():
             for packet in packets:
                 self._copy.copy_until(Fraction(info.pace.filmed(packet.dts * packet.time_base + info.origin_s)))
-                self._output.mux(packet)
+                self._output.mux(self._with_date(packet))
                 self._packets += 1
                 if self._recording:
                     self._recording.checkpoint()
+
+    def _with_date(self, packet: Any) -> Any:
+        """Return a key frame of a transport stream with the time at which it was recorded, and others unchanged."""
+        if self._date is None or self._plan.container.muxer != "mpegts" or not packet.is_keyframe:
+            return packet
+        pace, origin_s = self._plan.info.pace, self._plan.info.origin_s
+        elapsed_s = float(pace.filmed(packet.pts * packet.time_base + origin_s) - pace.filmed(origin_s))
+        dated = av.Packet(add_mdpm_date(bytes(packet), self._date + timedelta(seconds=elapsed_s)))
+        for name in ("stream", "time_base", "pts", "dts", "duration", "is_keyframe"):
+            setattr(dated, name, getattr(packet, name))
+        return dated
 
     def _finish(
         self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
@@ -156,6 +171,8 @@ class OutputFile:
         of_display = aspect / Fraction(*stereo.counts) if stereo else aspect  # Matroska's display is that of one eye
         if aspect != 1 and container.is_matroska and not set_pixel_aspect(file, of_display):
             yield f"the pixel aspect ratio {aspect}"
+        if self._date and container.muxer == "avi" and not add_avi_date(file, self._date):
+            yield "the recording date"
         if container.is_quicktime:
             position = position_of(info.metadata)
             if position and not add_position(file, position):

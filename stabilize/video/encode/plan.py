@@ -1,4 +1,4 @@
-"""Plan an output: container, encoding and losses. No file is opened."""
+"""Plan an output: container, encoding and losses. Nothing is written."""
 
 from __future__ import annotations
 
@@ -8,10 +8,12 @@ from pathlib import Path
 
 from localfiles.reading import PathLike
 from stabilize.settings import EncodeConfig
+from stabilize.video.encode.bit_rate import target_bit_rate
 from stabilize.video.encode.codecs import Encoding, choose_encoding
 from stabilize.video.encode.containers import Container, check_tracks, container_of
 from stabilize.video.encode.limits import check_output_size
-from stabilize.video.encode.losses import losses
+from stabilize.video.encode.losses import fates
+from stabilize.video.encode.notes import NOTE, merge_notes
 from stabilize.video.metadata.stereo import with_mark
 from stabilize.video.probe import MediaInfo
 
@@ -36,11 +38,13 @@ class OutputPlan:
     overwrite: bool
     """Whether to replace an existing file."""
     warnings: tuple[str, ...]
-    """What is lost or converted, except other tracks."""
+    """What is lost or converted, except other tracks. The last one may be a note, which also covers those tracks."""
     is_recording: bool = False
     """Whether the source cannot be read again, so that the file must be playable at all times and is never removed."""
     has_late_audio: bool = False
     """Whether a recording is written without waiting for the first packet of every track."""
+    details: tuple[str, ...] = ()
+    """Full sentences for what the note abbreviates, except other tracks."""
 
 
 def _on_ticks(info: MediaInfo) -> MediaInfo:
@@ -62,7 +66,12 @@ def plan_output(
     check_output_size(size)
     container = container_of(target)
     info = _on_ticks(info) if container.time_base == 0 else info
-    encoding = with_mark(choose_encoding(config, info.video, container, size), info.video.stereo)
+    encoding = choose_encoding(config, info.video, container, size, target_bit_rate(config, info))
+    encoding = with_mark(encoding, info.video.stereo)
+    lost = [item for item in fates(info, container, encoding) if not item.is_kept]
+    messages = [*encoding.notes, *(NOTE + item.note if item.note else item.loss for item in lost)]
+    messages += [NOTE + track.note for track in check_tracks(info, container) if track.note]
+    details = [text.removeprefix(NOTE) for text in encoding.notes if text.startswith(NOTE)]
     return OutputPlan(
         info=info,
         target=Path(target),
@@ -70,7 +79,8 @@ def plan_output(
         container=container,
         encoding=encoding,
         overwrite=config.overwrite,
-        warnings=(*encoding.notes, *losses(info, container, encoding)),
+        warnings=merge_notes(messages),
+        details=(*details, *(item.loss for item in lost if item.note)),
     )
 
 

@@ -50,7 +50,7 @@ class TrackCopy:
         self._texts: dict[int, TextConverter] = {}
         for plan in check_tracks(info, container):
             if plan.is_lost:
-                self.warnings.append(f"{_describe(plan.track)} is left out: {plan.reason}")
+                self._warn(plan, "is left out")
             elif plan.codec:
                 self._convert(source.streams[plan.track.index], plan)
             elif not is_regenerated(plan.track, container):
@@ -65,6 +65,10 @@ class TrackCopy:
     def start(self, packets: TrackPackets) -> None:
         """Set the source of the packets."""
         self._packets = packets
+
+    def _warn(self, plan: TrackPlan, change: str) -> None:
+        if not plan.note:  # else the note of the output plan has it
+            self.warnings.append(f"{_describe(plan.track)} {change}: {plan.reason}")
 
     def _add(self, stream: Any, track: Track) -> None:
         if track.is_cover and self._attaches:
@@ -99,7 +103,7 @@ class TrackCopy:
         except (av.FFmpegError, ValueError) as error:
             self.warnings.append(f"{_describe(plan.track)} is left out: {plan.reason}, and {error}")
             return
-        self.warnings.append(f"{_describe(plan.track)} is written as {plan.codec}: {plan.reason}")
+        self._warn(plan, f"is written as {plan.codec}")
         self._add_tags((self._sounds.get(index) or self._texts[index]).stream, stream)
 
     def _attach(self, stream: Any, track: Track) -> None:

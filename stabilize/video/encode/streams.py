@@ -6,22 +6,24 @@ import math
 import re
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
+from datetime import datetime
 from fractions import Fraction
 from typing import Any
 
 import av
+from av.stream import Disposition
 
 from localfiles.videos import METADATA_OPTIONS
 from stabilize.video.encode.codecs import Encoding
 from stabilize.video.encode.containers import Container
 from stabilize.video.metadata.colour import FULL_RANGE, LIMITED_RANGE, Colour
-from stabilize.video.metadata.recording_time import moved_tags
+from stabilize.video.metadata.recording_time import moved_tags, recording_date
 from stabilize.video.pixel_formats import LAYOUTS
 from stabilize.video.probe import MediaInfo, VideoInfo
 
 # Prefixes of keys that describe the input's encoding.
 _ENCODING_KEYS = ("BPS", "DURATION", "NUMBER_OF_", "_STATISTICS_", "ENCODER", "encoder", "ALPHA_MODE", "alpha_mode")
-_STEREO_KEYS = ("stereo_mode", "STEREO_MODE")  # written where they still hold
+_STEREO_KEYS = ("stereo_mode", "STEREO_MODE", "com.apple.quicktime.spatial.")  # written where they still hold
 PREVIEW_KEY = "stabilize_preview"  # never copied: what is made from a preview is the user's own file
 _BRAND_KEYS = ("major_brand", "minor_version", "compatible_brands")  # the muxer writes its own
 # Keys that the MP4 muxer writes as iTunes metadata, which players read. Others need QuickTime's free-form keys.
@@ -31,6 +33,7 @@ _ITUNES_KEYS = re.compile(
 )
 
 _POSITION = re.compile("location(-[a-z]{3})?", re.IGNORECASE)
+_DAY = re.compile(r"\d{4}-\d\d-\d\d")
 _APPLE_POSITION = "com.apple.quicktime.location.ISO6709"
 
 FRAGMENT_MS = 500  # of a recording: the muxer holds back no more than this
@@ -59,6 +62,12 @@ def tags_of(metadata: dict[str, str], info: MediaInfo) -> dict[str, str]:
 def position_of(metadata: dict[str, str]) -> str | None:
     """Return where a video was filmed, in ISO 6709, from the metadata of its container."""
     return next((text for key, text in metadata.items() if _POSITION.fullmatch(key) or key == _APPLE_POSITION), None)
+
+
+def embedded_date(info: MediaInfo, container: Container, encoding: Encoding) -> datetime | None:
+    """Return the recording date of the output if it is embedded by `camera_date`, because the muxer writes none."""
+    is_embedded = container.muxer == "avi" or (container.muxer == "mpegts" and encoding.encoder.codec == "h264")
+    return recording_date(tags_of(info.metadata, info)) if is_embedded else None
 
 
 @contextmanager
@@ -150,9 +159,11 @@ def tag_colour(coded: Any, colour: Colour, full_range: bool) -> None:
 def copy_tags(output: Any, stream: Any, source: Any, info: MediaInfo, container: Container) -> None:
     """Copy metadata of container and video track, disposition and chapters."""
     original = source.streams[info.video.index]
-    stream.disposition = original.disposition
-    for target, tags in ((stream, original.metadata), (output, source.metadata)):
+    stream.disposition = original.disposition & ~Disposition.multilayer
+    for target, tags in ((stream, original.metadata), (output, info.metadata)):
         target.metadata.update(tags_of(tags, info))
+    if info.container == "avi" and _DAY.fullmatch(day := info.metadata.get("date", "")):
+        output.metadata.setdefault("creation_time", f"{day}T12:00:00Z")  # noon is the same day in nearly every zone
     if info.is_previewed:
         output.metadata[PREVIEW_KEY] = "1"
     if reel := next((s.metadata["reel_name"] for s in source.streams if "reel_name" in s.metadata), None):

@@ -6,12 +6,29 @@ import math
 import re
 from collections.abc import Mapping
 from contextlib import suppress
-from datetime import datetime, timedelta
+from datetime import UTC, datetime, timedelta
 from fractions import Fraction
 
-_DATES = ("creation_time", "com.apple.quicktime.creationdate", "date_recorded")
+_DATES = ("creation_time", "com.apple.quicktime.creationdate", "date_recorded", "date")
+_ISO_DATE = re.compile(r"\d{4}-\d\d-\d\d([T ])\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:?\d\d)?")
 _DROPPED_RATES = (30, 60)  # frames a second, of whose numbers 2 or 4 are left out each minute but the tenth
 _TICK = Fraction(1, 1000)  # of a frame: what rounding may put a time before a frame
+
+
+def parse_iso_date(text: str) -> datetime | None:
+    """Return the date and time of an ISO 8601 text, with its time zone if it has one; None for any other text."""
+    with suppress(ValueError):  # there is no 31 February
+        date = datetime.fromisoformat(text)
+        return date if _ISO_DATE.fullmatch(text) and 1900 < date.year < 9999 else None
+    return None
+
+
+def recording_date(tags: Mapping[str, str]) -> datetime | None:
+    """Return the creation time of container tags, in the camera's time zone if another tag states it, else in UTC."""
+    dates = {key.lower(): parse_iso_date(text) for key, text in tags.items() if key.lower() in _DATES}
+    created = dates.get("creation_time")
+    zone = next((date.tzinfo for date in dates.values() if date and date.utcoffset()), UTC)
+    return created and created.replace(tzinfo=created.tzinfo or UTC).astimezone(zone)
 
 
 def moved_tags(tags: Mapping[str, str], late_s: Fraction, rate: Fraction) -> dict[str, str]:
@@ -31,7 +48,7 @@ def moved_tags(tags: Mapping[str, str], late_s: Fraction, rate: Fraction) -> dic
 
 def later_date(text: str, late_s: Fraction) -> str:
     """Return an ISO date with time, later by so many seconds and written the same way, or any other text as it is."""
-    match = re.fullmatch(r"\d{4}-\d\d-\d\d([T ])\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:?\d\d)?", text)
+    match = _ISO_DATE.fullmatch(text)
     if match is None:
         return text
     with suppress(ValueError, OverflowError):  # there is no 31 February

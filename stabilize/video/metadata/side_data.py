@@ -58,6 +58,8 @@ class Marks:
     """FFmpeg's words for how the views of a 3-D video are arranged; "": there is one view."""
     ambient_light: tuple[int, int, int] | None = None
     """Light of the room that the colours were made for: 1/10000 lux, and (x, y) of its colour in 1/50000."""
+    multiview: bool = False
+    """Whether the stream has a second view in another layer (MV-HEVC), which is not decoded."""
 
 
 UNMARKED = Marks()
@@ -83,7 +85,7 @@ def side_data_of(frame: Any) -> dict[SideData, bytes]:
         return {SideData.DISPLAYMATRIX: matrix} if frame.rotation else {}
 
 
-def marks_of(side_data: dict[SideData, bytes], stated: dict[str, str]) -> Marks:
+def marks_of(side_data: dict[SideData, bytes], stated: dict[str, str], multiview: bool = False) -> Marks:
     """Return the marks of a stream, from the side data of its first frame and what FFmpeg states of the stream."""
     vision = re.search(r"profile: (\d+),.*compatibility id: (\d+)", stated.get("DOVI configuration record", ""))
     projection, stereo = stated.get("Spherical Mapping", ""), stated.get("Stereo 3D", "")
@@ -93,6 +95,7 @@ def marks_of(side_data: dict[SideData, bytes], stated: dict[str, str]) -> Marks:
         projection="" if projection in _FLAT else projection,
         stereo=_stereo(stereo, side_data.get(SideData.STEREO3D)),
         ambient_light=_ambient_light(side_data.get(SideData.AMBIENT_VIEWING_ENVIRONMENT)),
+        multiview=multiview,
     )
 
 

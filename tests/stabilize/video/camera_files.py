@@ -118,6 +118,14 @@ def _has_tag(name: str, text: str) -> Callable[[Path], bool]:
     return has
 
 
+def _date(path: Path) -> bool:
+    """In a tag, or where camcorders put it: AVCHD's packs of date and time in the video, AVI's IDIT chunk."""
+    data = path.read_bytes()
+    return _has_tag("creation_time", DATE)(path) or any(
+        stored in data for stored in (bytes.fromhex("1800202405 1901123456"), b"IDIT\x1a\0\0\0Wed May 01 12:34:56 2024")
+    )
+
+
 def _position(path: Path) -> bool:
     """Where phones look for it: ffprobe shows other boxes under the same name."""
     if path.suffix in QUICKTIME:
@@ -226,7 +234,7 @@ THINGS = (
     Thing("mark of 360 degrees", "360 degrees", _spherical, _is(_side_data(SideData.SPHERICAL))),
     Thing("mark of 3-D", "3-D", _spherical, _is(_side_data(SideData.STEREO3D))),
     Thing("GPS position", "position", _tagged, _is(_position)),
-    Thing("date and time", "date", _tagged, _is(_has_tag("creation_time", DATE))),
+    Thing("date and time", "date", _tagged, _is(_date)),
     Thing("timecode", "timecode", _timecoded, _is(_has_tag("timecode", "01:02:03:04"))),
     Thing("GoPro's telemetry", "data", telemetry, _is(_has_telemetry)),
     Thing("other makers' telemetry", "data", lambda folder: telemetry(folder, b"rtmd"), _is(_has_telemetry)),

@@ -24,7 +24,7 @@ PHONE, SPHERE = (next(t.write for t in THINGS if t.what == what) for what in ("D
 def test_what_goes_is_named(tmp_path: Path) -> None:
     info = probe(PHONE(tmp_path))
     assert (info.video.marks.dolby_vision, info.video.marks.ambient_light) == ("8.4", (3140000, 15635, 16450))
-    warnings = " ".join(plan_output(info, tmp_path / "out.mp4").warnings)
+    warnings = " ".join(plan_output(info, tmp_path / "out.mp4").details)
     assert "Dolby Vision (profile 8.4) is left out" in warnings and "HLG" in warnings
 
 

@@ -97,7 +97,7 @@ def test_gopro_tracks(tmp_path: Path, clip: str, suffix: str) -> None:
     source = DATA / "gyro" / clip
     writer = transcode(source, tmp_path / f"out{suffix}", count=10, preset="ultrafast")
     tracks = {track.tag: track for track in probe(tmp_path / f"out{suffix}").tracks}
-    assert any("fdsc" in warning for warning in writer.warnings)
+    assert writer.warnings[-1] == "note: GoPro's file recovery data is left out"
     if suffix == ".mkv":
         assert sum("left out" in warning for warning in writer.warnings) == 2  # the time code becomes a tag
         return
