@@ -88,6 +88,8 @@ OLD_MODULES: Mapping[str, str] = {
     "stabilize.caches": "stabilize.runtime.caches",
     "stabilize.checks": "stabilize.core.checks",
     "stabilize.cli.plan": "stabilize.cli.info",
+    "stabilize.cli.train_pictures": "stabilize.cli.train",
+    "stabilize.cli.training": "stabilize.cli.train",
     "stabilize.fuse": "stabilize.gyroscope.fuse",
     "stabilize.heap": "stabilize.runtime.heap",
     "stabilize.kept_motions": "stabilize.pipeline.motion_cache",

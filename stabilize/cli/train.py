@@ -1,36 +1,154 @@
-"""The commands `train ...`: weights of one's own."""
+"""The `train` commands: turn the options into a `TrainingJob`, run it, and print the result."""
 
 from __future__ import annotations
 
+from collections.abc import Callable
+from contextlib import ExitStack
+from dataclasses import asdict
+from functools import cache, partial
+from inspect import Parameter, Signature, signature
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated, Literal
+from typing import Annotated, Any, Literal
 
 import typer
 
-from localfiles.terminal import complain
-from stabilize.cli import train_pictures
+from localfiles.terminal import complain, say, say_json
+from stabilize.cli.commands import Json, Overwrite, Quiet
 from stabilize.cli.help import HELP_NAMES, Command, Group, examples
-from stabilize.cli.training import Clips, Training, footage_of, loss_weights, run_training, with_training_options
+from stabilize.cli.progress import duration, progress
 from stabilize.errors import UsageError
+from stabilize.nets.devices import launched_as
+from stabilize.settings import Device
+from stabilize.training.job import DEFAULT_STEPS, TrainingJob
 
-if TYPE_CHECKING:
-    from stabilize.training.task import Task
+FRAME_COMMANDS = {
+    "fill": ("fills the borders of a frame", ("ovs", "fusta-small", "difrint-small"), "--border fill --fill-net"),
+    "between": ("interpolates frames", ("film",), "--slow 4 --between"),
+    "restore": ("removes motion blur and the softness of the crop", ("sttn", "nafssr"), "--restore"),
+}
+"""Command -> what its networks do, their names, and the options of `run` that select one."""
 
 app = typer.Typer(
     cls=Group, no_args_is_help=True, context_settings=HELP_NAMES, help="Train networks on your own recordings."
 )
-train_pictures.register(app)
-Logs = Annotated[
-    Path | None,
-    typer.Option(
-        "--logs",
-        metavar="FOLDER",
-        help="Gyroscope logs of your cameras, to learn from beside made-up ones.",
-        show_default=False,
-    ),
+_option, _argument = partial(typer.Option, show_default=False), partial(typer.Argument, show_default=False)
+Clips = Annotated[list[Path] | None, _argument(metavar="CLIPS...", help="Videos, or folders of them.")]
+Data = Annotated[
+    list[Path],
+    _argument(metavar="DATA...", help="Videos, folders of them, or datasets: Vimeo-90k, GoPro, REDS or Flickr1024."),
 ]
+Logs = Annotated[Path | None, _option("--logs", metavar="FOLDER", help="Gyro logs to add to the synthetic motion.")]
 FlowNet = Annotated[Literal["pwc-small", "raft-small"], typer.Option("--net", help="The network, as in `--flow`.")]
 PathNet = Annotated[Literal["dvs", "xu2018", "yu2020"], typer.Option("--net", help="The network, as in `--solver`.")]
+Net = Annotated[str | None, _option("--net", metavar="NAME", help="The network (default: the first named above).")]
+Width = Annotated[int | None, _option("--width", min=8, max=256, help="Feature channels (default: few, for a CPU).")]
+Yuv = Annotated[bool, typer.Option("--yuv/--rgb", help="The network's colour space.")]
+Shuffle = Annotated[
+    bool | None, _option("--pixel-shuffle/--no-pixel-shuffle", help="How to upsample features (default: by network).")
+]
+BatchSize = Annotated[int, typer.Option("--batch", min=1, max=256, help="Examples per training step.")]
+Patch = Annotated[int | None, _option("--patch", min=32, max=1024, help="Patch size in pixels (default: by network).")]
+Features = Annotated[
+    Path | None, _option("--features", metavar="FILE", help="VGG or ResNet weights for the perceptual and gram losses.")
+]
+Teacher = Annotated[str | None, _option("--teacher", metavar="NAME", help="An installed network to distil from.")]
+
+
+def _common_options(
+    *,
+    output: Annotated[Path, _option("--output", "-o", metavar="FILE", help="The weights, saved periodically.")],
+    rounds: Annotated[
+        int | None, _option("--rounds", min=1, help=f"Training steps (without --minutes: {DEFAULT_STEPS}).")
+    ] = None,
+    minutes: Annotated[float | None, _option("--minutes", help="How long to train.")] = None,
+    loss: Annotated[list[str] | None, _option("--loss", metavar="NAME=WEIGHT", help="Weight a loss; 0 is off.")] = None,
+    rate: Annotated[float | None, _option("--rate", help="Peak learning rate (default: by network).")] = None,
+    frames: Annotated[int, typer.Option("--frames", min=1, help="Frames to read from all clips together.")] = 3000,
+    seed: Annotated[int, typer.Option("--seed", min=0, max=2**64 - 1, metavar="N", help="Random seed.")] = 0,
+    resume: Annotated[bool, _option("--resume", help="Continue the training saved in the output.")] = False,
+    start: Annotated[Path | None, _option("--from", metavar="FILE", help="Start from these weights.")] = None,
+    device: Annotated[Device, typer.Option("--device", help="Where to compute.")] = "auto",
+    bf16: Annotated[bool, _option("--bf16", help="Compute in bfloat16: faster on hardware that has it.")] = False,
+    int8: Annotated[bool, _option("--int8", help="Quantisation-aware training, for `export --int8`.")] = False,
+    history: Annotated[Path | None, _option("--history", metavar="FILE.csv", help="Write the loss history.")] = None,
+    curve: Annotated[Path | None, _option("--curve", metavar="PAGE.html", help="Plot the loss history.")] = None,
+    overwrite: Overwrite = False,
+    quiet: Quiet = False,
+    as_json: Json = False,
+) -> None:
+    """Declare the options of every `train` command. Only the signature is used."""
+
+
+def _with_common_options(command: Callable[..., None]) -> Callable[..., None]:
+    """Replace the final `**options` of a command with the common options, in the signature that Typer reads."""
+    own, common = (signature(one, eval_str=True).parameters.values() for one in (command, _common_options))
+    parameters = [one for one in (*own, *common) if one.kind != Parameter.VAR_KEYWORD]
+    command.__signature__, command.__annotations__ = Signature(parameters), {}  # type: ignore[attr-defined]
+    return command
+
+
+def _train(use: str, *, loss: list[str] | None, quiet: bool, as_json: bool, **fields: Any) -> None:
+    """Run a job and report it. `use` holds the options of `stabilize run` that select the trained network."""
+    from stabilize.training.run import train_network
+
+    job = TrainingJob(loss=dict(text.partition("=")[::2] for text in loss or ()), **fields)
+    shown = not (quiet or as_json or launched_as().rank)
+    with ExitStack() as bars:
+
+        @cache
+        def bar(stage: str) -> Callable[..., None]:
+            bars.close()  # the previous stage counted in another unit
+            return bars.enter_context(progress(shown, "clips" if stage == "read" else "rounds")) or _ignore
+
+        note = complain if shown else _ignore
+        task, result = train_network(job, warn=complain, note=note, progress=lambda *step: bar(step[0])(*step))
+    if launched_as().rank:
+        return
+    if as_json:
+        log = [asdict(line) for line in result.log]
+        say_json({"output": job.output, "network": task.name, "held_out": task.figure_name, "log": log})
+        return
+    say(job.output)
+    first, last = result.log[0], result.log[-1]
+    after = f"{last.held_out:.4g} after {last.round} rounds ({duration(last.seconds)})"
+    note(f"held-out {task.figure_name}: {first.held_out:.4g} at first, {after}")
+    note(f"to use it: stabilize weights import {task.name} {job.output}, then stabilize run {use}")
+
+
+def _ignore(*_: object) -> None:
+    pass
+
+
+def _add_frame_command(name: str, purpose: str, networks: tuple[str, ...], use: str) -> None:
+    epilog = examples(
+        f"stabilize train {name} clips -o mine.pth --minutes 10",
+        f"stabilize train {name} vimeo_septuplet -o mine.pth --loss census=0.1",
+    )
+
+    @app.command(name, cls=Command, help=f"Train a network that {purpose}: {', '.join(networks)}.", epilog=epilog)
+    @_with_common_options
+    def command(
+        *,
+        data: Data,
+        net: Net = None,
+        width: Width = None,
+        yuv: Yuv = False,
+        shuffle: Shuffle = None,
+        batch: BatchSize = 4,
+        patch: Patch = None,
+        features: Features = None,
+        teacher: Teacher = None,
+        **options: Any,
+    ) -> None:
+        if (net := net or networks[0]) not in networks:
+            raise UsageError(f"--net {net}: `train {name}` trains {', '.join(networks)}")
+        options.update(width=width, yuv=yuv, shuffle=shuffle, batch=batch, patch=patch, features=features)
+        stereo = "--stereo sbs " if net == "nafssr" else ""
+        _train(f"{stereo}{use} {net}", net=net, data=data, teacher=teacher, **options)
+
+
+for _name, _description in FRAME_COMMANDS.items():
+    _add_frame_command(_name, *_description)
 
 
 @app.command(
@@ -40,26 +158,17 @@ PathNet = Annotated[Literal["dvs", "xu2018", "yu2020"], typer.Option("--net", he
         "stabilize train flow clips/ -o mine.pth --from flow.pth --loss truth=0",
     ),
 )
-@with_training_options
-def flow(training: Training, clips: Clips = None, net: FlowNet = "pwc-small") -> None:
-    """Train a network of optical flow: on generated scenes, and on your clips."""
-    from stabilize.training.flow import LOSS_WEIGHTS, flow_task
-
-    weights = loss_weights(training, LOSS_WEIGHTS)
-    footage = footage_of(training, clips, 2) if clips else None
-    run_training(training, flow_task(net, footage, weights), f"--flow {net}")
+@_with_common_options
+def flow(clips: Clips = None, net: FlowNet = "pwc-small", **options: Any) -> None:
+    """Train an optical flow network on synthetic scenes and on your clips."""
+    _train(f"--flow {net}", net=net, data=clips or (), **options)
 
 
 @app.command(cls=Command, epilog=examples("stabilize train homography clips/ -o mesh.pth --minutes 10"))
-@with_training_options
-def homography(training: Training, clips: Clips = None) -> None:
-    """Train the network of `--flow multigrid`: a homography, and a mesh around it."""
-    from stabilize.nets.flow.multigrid import LONG_SIDE_PX
-    from stabilize.training.meshes import LOSS_WEIGHTS, mesh_task
-
-    weights = loss_weights(training, LOSS_WEIGHTS)
-    footage = footage_of(training, clips, 2, LONG_SIDE_PX) if clips else None
-    run_training(training, mesh_task(footage, weights), "--flow multigrid")
+@_with_common_options
+def homography(clips: Clips = None, **options: Any) -> None:
+    """Train the network of `--flow multigrid`: a homography and a mesh around it."""
+    _train("--flow multigrid", net="multigrid", data=clips or (), **options)
 
 
 @app.command(
@@ -70,38 +179,7 @@ def homography(training: Training, clips: Clips = None) -> None:
         "stabilize train path clips/ --net yu2020 -o mine.pth",
     ),
 )
-@with_training_options
-def path(training: Training, clips: Clips = None, net: PathNet = "dvs", logs: Logs = None) -> None:
-    """Train a network that plans the steady path."""
-    if net == "dvs" and clips:
-        raise UsageError("dvs learns from gyroscope logs (--logs), not from clips; --net xu2018 and yu2020 do")
-    if net != "dvs" and logs:
-        raise UsageError(f"--logs is for --net dvs; {net} learns from clips")
-    task = _dvs(training, logs) if net == "dvs" else {"xu2018": _xu2018, "yu2020": _yu2020}[net](training, clips)
-    run_training(training, task, f"--solver {net}")
-
-
-def _dvs(training: Training, logs: Path | None) -> Task:
-    from stabilize.gyroscope.recordings import recorded_turns
-    from stabilize.training.cameras import STEP_S, camera_maker
-    from stabilize.training.dvs import LOSS_WEIGHTS, RECORDING_STEPS, turn_task
-
-    weights = loss_weights(training, LOSS_WEIGHTS)
-    recordings = [] if logs is None else recorded_turns(logs, STEP_S, RECORDING_STEPS, complain)
-    return turn_task(camera_maker(recordings), weights)
-
-
-def _xu2018(training: Training, clips: list[Path] | None) -> Task:
-    from stabilize.nets.path.xu2018 import LONG_SIDE_PX
-    from stabilize.training.xu2018 import LOSS_WEIGHTS, steady_task
-
-    weights = loss_weights(training, LOSS_WEIGHTS)
-    return steady_task(footage_of(training, clips, 1, LONG_SIDE_PX) if clips else None, weights)
-
-
-def _yu2020(training: Training, clips: list[Path] | None) -> Task:
-    from stabilize.nets.path.yu2020 import WINDOW
-    from stabilize.training.yu2020 import FLOW_SIDE_PX, LOSS_WEIGHTS, warp_task
-
-    weights = loss_weights(training, LOSS_WEIGHTS)
-    return warp_task(footage_of(training, clips, WINDOW + 1, 2 * FLOW_SIDE_PX) if clips else None, weights)
+@_with_common_options
+def path(clips: Clips = None, net: PathNet = "dvs", logs: Logs = None, **options: Any) -> None:
+    """Train a network that predicts the stabilised camera path."""
+    _train(f"--solver {net}", net=net, data=clips or (), logs=logs, **options)

@@ -3,7 +3,6 @@
 import os
 import shutil
 from pathlib import Path
-from types import SimpleNamespace
 
 import cv2
 import pytest
@@ -226,17 +225,18 @@ def test_a_preview_replaces_no_other_video_of_its_name(clip, cli):
 
 def test_resuming_replaces_only_the_logs_of_that_training(tmp_path, cli, monkeypatch):
     torch = pytest.importorskip("torch")
-    from stabilize.cli import train, training
-    from stabilize.training.task import Entry, Snapshot
+    from stabilize.training import run
+    from stabilize.training.job import TrainingJob
+    from stabilize.training.task import Entry, Snapshot, Task
 
     monkeypatch.chdir(tmp_path)
-    monkeypatch.setattr(train, "_dvs", lambda *_: None)
-    monkeypatch.setattr(train, "run_training", lambda *_: None)
-    task = SimpleNamespace(name="dvs", figure_name="loss")
+    task = Task("dvs", None, None, None, {}, (), None, "loss")
+    monkeypatch.setattr("stabilize.training.recipes.build_task", lambda *_: task)
+    monkeypatch.setattr("stabilize.training.trainer.train", lambda task, plan, start, *_: start)
     for name, held_out in (("mine", 0.5), ("other", 0.7)):
         log = tuple(Entry(round=n, seconds=float(n), held_out=held_out, losses={"even": 0.1}) for n in (0, 1))
-        files = training.Training(Path(f"{name}.pth"), history=Path(f"{name}.csv"), curve=Path(f"{name}.html"))
-        training._write(files, task, Snapshot({"weight": torch.zeros(1)}, {}, log))
+        job = TrainingJob("dvs", f"{name}.pth", history=f"{name}.csv", curve=f"{name}.html")
+        run._save(job, task, Snapshot({"weight": torch.zeros(1)}, {}, log))
     Path("notes.csv").write_text("my,notes\n")
     resume = ["train", "path", "-o", "mine.pth", "--resume"]
     assert cli(*resume, "--history", "mine.csv", "--curve", "mine.html").code == 0

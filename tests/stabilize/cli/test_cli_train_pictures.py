@@ -9,7 +9,7 @@ from typing import Any
 import cv2
 import pytest
 
-from tests.stabilize.nets.test_picture_sets import texture
+from tests.stabilize.training.test_datasets import texture
 
 torch = pytest.importorskip("torch")
 

@@ -112,7 +112,7 @@ def test_two_processes_learn_what_one_does_from_both_their_batches() -> None:
     with socket.create_server(("127.0.0.1", 0)) as free:
         port = str(free.getsockname()[1])
     shared = os.environ | {"MASTER_ADDR": "127.0.0.1", "MASTER_PORT": port, "GLOO_SOCKET_IFNAME": "lo"}
-    program = "from tests.stabilize.nets.test_trainer import *; print(*taps(train(TASK, Plan(12))))"
+    program = "from tests.stabilize.training.test_trainer import *; print(*taps(train(TASK, Plan(12))))"
     processes = [
         subprocess.Popen(
             [sys.executable, "-c", program],

@@ -21,7 +21,7 @@ from stabilize.rendering.forecast import network_costs  # noqa: E402
 from stabilize.settings import RenderConfig  # noqa: E402
 from stabilize.training.frame_tasks import untrained  # noqa: E402
 from stabilize.training.perceptual import Classifier, gram, laplacian, perceptual  # noqa: E402
-from tests.stabilize.nets.test_picture_sets import texture  # noqa: E402
+from tests.stabilize.training.test_datasets import texture  # noqa: E402
 
 
 @pytest.fixture(autouse=True)

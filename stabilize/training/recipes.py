@@ -1,0 +1,119 @@
+"""Build the `Task` of each trainable network from a job: read its data and choose its losses."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import replace
+from functools import partial
+from pathlib import Path
+
+from stabilize.errors import InputError, UsageError
+from stabilize.gyroscope.recordings import recorded_turns
+from stabilize.nets.flow import multigrid
+from stabilize.nets.frame_network import KINDS
+from stabilize.nets.path.xu2018 import LONG_SIDE_PX as XU2018_SIDE_PX
+from stabilize.nets.path.yu2020 import WINDOW
+from stabilize.rendering.neighbour_flow import with_flow
+from stabilize.runtime.progress import StageProgress
+from stabilize.training import cameras, dvs, flow, frame_examples, frame_tasks, meshes, xu2018, yu2020
+from stabilize.training.clip_loader import read_footage
+from stabilize.training.datasets import PictureSet, Scene, picture_set
+from stabilize.training.job import Say, TrainingJob
+from stabilize.training.perceptual import Classifier
+from stabilize.training.shots import Footage
+from stabilize.training.task import Task
+
+LONG_SIDE_PX = 640  # clips are downscaled to this size, unless the network has its own
+SCENE_FRAMES_MIN = 3
+NEIGHBOURS_MAX = 3  # neighbouring frames in a fill example
+WIDTH_MULTIPLE, PATCH_MULTIPLE = 8, 32
+WEIGHTS_NAMES = {"film": "film-own", "nafssr": "nafssr-own"}  # so that they do not replace the published weights
+MOTION_RECIPES = {
+    **{net: (partial(flow.flow_task, net), flow.LOSS_WEIGHTS, 2, LONG_SIDE_PX) for net in flow.NETWORKS},
+    "multigrid": (meshes.mesh_task, meshes.LOSS_WEIGHTS, 2, multigrid.LONG_SIDE_PX),
+    "xu2018": (xu2018.steady_task, xu2018.LOSS_WEIGHTS, 1, XU2018_SIDE_PX),
+    "yu2020": (yu2020.warp_task, yu2020.LOSS_WEIGHTS, WINDOW + 1, 2 * yu2020.FLOW_SIDE_PX),
+}
+"""Network -> task factory, default loss weights, shortest usable shot in frames, and long side of the frames in px."""
+
+
+def build_task(job: TrainingJob, warn: Say, note: Say, progress: StageProgress | None) -> Task:
+    """Return the task of `job.net`. Raises UsageError for options that do not fit it, InputError for unusable data."""
+    if job.net not in (known := ("dvs", *MOTION_RECIPES, *frame_tasks.STUDENTS)):
+        raise UsageError(f"{job.net!r} cannot be trained; these can: {', '.join(known)}")
+    if job.net != "dvs" and job.logs:
+        raise UsageError(f"--logs is for --net dvs; {job.net} learns from clips")
+    read = partial(read_footage, frames=job.frames, long_side_px=LONG_SIDE_PX, warn=warn, progress=progress)
+    if job.net in frame_tasks.STUDENTS:
+        return _frame_task(job, read, note)
+    if job.net == "dvs":
+        return _dvs_task(job, warn)
+    make_task, defaults, run, long_side_px = MOTION_RECIPES[job.net]
+    weights = job.loss_weights(defaults)
+    return make_task(read(job.data, run, long_side_px=long_side_px) if job.data else None, weights)
+
+
+def _dvs_task(job: TrainingJob, warn: Say) -> Task:
+    if job.data:
+        raise UsageError("dvs learns from gyroscope logs (--logs), not from clips; --net xu2018 and yu2020 do")
+    weights = job.loss_weights(dvs.LOSS_WEIGHTS)
+    recordings = recorded_turns(job.logs, cameras.STEP_S, dvs.RECORDING_STEPS, warn) if job.logs else []
+    return dvs.turn_task(cameras.camera_maker(recordings), weights)
+
+
+def _frame_task(job: TrainingJob, read: Callable[..., Footage], note: Say) -> Task:
+    kind = KINDS[job.net]
+    sizes = ("--width", job.width, WIDTH_MULTIPLE), ("--patch", job.patch, max(PATCH_MULTIPLE, kind.multiple))
+    for option, size, multiple in sizes:
+        if size and size % multiple:
+            raise UsageError(f"{option} {size}: give a multiple of {multiple}")
+    network, losses = frame_tasks.untrained(job.net, job.width, job.shuffle, job.yuv), _frame_losses(job)
+    neighbours = min(NEIGHBOURS_MAX, kind.frames - 1)
+    draws: dict[str, frame_examples.Draw] = {
+        "fill": partial(frame_examples.fill_example, neighbours=neighbours, with_flow=with_flow),
+        "between": frame_examples.between_example,
+        "restore": frame_examples.restore_example,
+        "stereo": frame_examples.stereo_example,
+    }
+    scenes, draw = _read_scenes(job, read, note), draws[kind.job]
+    task = frame_tasks.picture_task(job.net, network, scenes, draw, losses, batch=job.batch, side_px=job.patch)
+    return replace(task, name=WEIGHTS_NAMES.get(job.net, job.net))
+
+
+def _frame_losses(job: TrainingJob) -> frame_tasks.Losses:
+    defaults = dict.fromkeys(frame_tasks.LOSSES, 0.0) | {"charbonnier": 1.0, "distillation": float(bool(job.teacher))}
+    if KINDS[job.net].job == "fill":
+        defaults["rms"] = 1.0  # viewers notice a few large errors, such as a misplaced object
+    if job.features:
+        defaults |= {"perceptual": 0.05, "gram": 0.05}  # brings each to the magnitude of the Charbonnier loss
+    classifier, weights = Classifier(job.features) if job.features else None, job.loss_weights(defaults)
+    teacher = frame_tasks.teacher_of(job.net, job.teacher) if job.teacher else None
+    return frame_tasks.Losses(weights, classifier, teacher)
+
+
+def _read_scenes(job: TrainingJob, read: Callable[..., Footage], note: Say) -> PictureSet:
+    """Merge the scenes of all datasets and clips."""
+    if not job.data:
+        raise UsageError(f"{job.net} needs training data: give videos or a dataset")
+    found = {source: picture_set(source) for source in job.data}
+    for source, one in found.items():
+        _check_dataset(source, one, stereo=KINDS[job.net].job == "stereo")
+        if one:
+            note(f"{source}: {one.layout}, {len(one.taught)} scenes to learn from, {len(one.held_out)} held out")
+    train = [scene for one in found.values() if one for scene in one.taught]
+    held_out = [scene for one in found.values() if one for scene in one.held_out]
+    if clips := [source for source, one in found.items() if one is None]:
+        footage = read(clips, SCENE_FRAMES_MIN)
+        train += map(Scene, footage.taught)
+        held_out += map(Scene, footage.held_out)
+    return PictureSet("all", train, held_out)
+
+
+def _check_dataset(source: Path, found: PictureSet | None, stereo: bool) -> None:
+    has_pairs = found is not None and found.taught[0].stereo
+    if stereo and not has_pairs:
+        raise UsageError(f"{source}: nafssr learns from stereo pairs: give a folder of 001_L.png, 001_R.png and so on")
+    if has_pairs and not stereo:
+        raise UsageError(f"{source}: has stereo pairs, not frames: they are for `train restore --net nafssr`")
+    if found and not stereo and min(len(one.sharp) for one in (*found.taught, *found.held_out)) < SCENE_FRAMES_MIN:
+        raise InputError(f"{source}: has a scene of fewer than {SCENE_FRAMES_MIN} frames: take it out")

@@ -1,0 +1,92 @@
+"""Run a training job: check its files, build its task, train, and save the weights and the log."""
+
+from __future__ import annotations
+
+import os
+import warnings
+from collections.abc import Iterator
+from contextlib import suppress
+from dataclasses import replace
+from functools import partial
+
+from localfiles import ReadError, check_files, read_text, write_text
+from localfiles.reading import PathLike
+from stabilize.errors import file_errors
+from stabilize.gyroscope.folder import logs_at_risk
+from stabilize.nets.devices import launched_as, require_torch
+from stabilize.nets.weights import stored_files
+from stabilize.runtime.progress import StageProgress
+from stabilize.training.clip_loader import footage_files
+from stabilize.training.history import history_csv, history_html, is_history_of
+from stabilize.training.job import DEFAULT_STEPS, Say, TrainingJob
+from stabilize.training.task import Plan, Snapshot, Task
+
+HISTORY_BYTES_MAX = 1 << 26
+
+
+def train_network(
+    job: TrainingJob, *, warn: Say = warnings.warn, note: Say = lambda _: None, progress: StageProgress | None = None
+) -> tuple[Task, Snapshot]:
+    """Train a network, saving the outputs at every log entry. Under `torchrun` only the first process writes.
+
+    Args:
+        job: What to train and how.
+        warn: Called with each warning, such as a clip that was skipped.
+        note: Called with a description of each image dataset.
+        progress: Called with clips in the stage "read" and with steps in the stage "train".
+
+    Returns:
+        The task, which names the weights and the validation metric, and the final weights with the log.
+
+    Raises:
+        StabilizeError: An option is invalid, an input is unusable, an output cannot be written, or training diverges.
+    """
+    require_torch("training")
+    _check_files(job)  # before PyTorch is imported, which takes seconds
+    from stabilize.training.checkpoint_file import read_snapshot, read_weights
+    from stabilize.training.recipes import build_task
+    from stabilize.training.trainer import train
+
+    task = build_task(job, warn, note, progress)
+    task = replace(task, rate=job.rate or task.rate)
+    steps = job.rounds or (None if job.minutes else DEFAULT_STEPS)
+    plan = Plan(steps, job.minutes and 60 * job.minutes, job.seed, job.device, job.bf16, job.int8)
+    start = read_snapshot(job.output, task.name) if job.resume else read_weights(job.start) if job.start else None
+    result = train(task, plan, start, partial(_save, job, task), partial(progress or (lambda *_: None), "train"))
+    if start and len(start.log) == len(result.log) and not launched_as().rank:
+        warn(f"warning: {job.output}: this training had ended; give more --rounds or --minutes in all")
+    return task, result
+
+
+def _check_files(job: TrainingJob) -> None:
+    outputs = [file for file in (job.output, job.history, job.curve) if file]
+    inputs = [job.start]
+    if any(map(os.path.exists, outputs)):  # otherwise no input is at risk, and a dataset can have a million files
+        inputs += footage_files(filter(None, (*job.data, job.logs, job.features)))
+        inputs += [*(logs_at_risk(job.logs, outputs) if job.logs else ()), *(stored_files() if job.teacher else ())]
+    resumed = [job.output, *_own_histories(job)] if job.resume and not job.overwrite else []
+    with file_errors():
+        check_files(inputs, outputs, job.overwrite, resumed)
+
+
+def _own_histories(job: TrainingJob) -> Iterator[PathLike]:
+    """Yield the history and curve files if the run that is being resumed wrote them."""
+    from stabilize.training.checkpoint_file import read_history
+
+    for file in filter(None, (job.history, job.curve)):
+        with suppress(ReadError):
+            if is_history_of(read_text(file, HISTORY_BYTES_MAX, "training log"), *read_history(job.output)):
+                yield file
+
+
+def _save(job: TrainingJob, task: Task, snapshot: Snapshot) -> None:
+    from stabilize.training.checkpoint_file import write_snapshot
+
+    if launched_as().rank:
+        return
+    write_snapshot(job.output, task.name, snapshot)
+    with file_errors():
+        if job.history:
+            write_text(job.history, history_csv(snapshot.log), overwrite=True)
+        if job.curve:
+            write_text(job.curve, history_html(task, snapshot.log), overwrite=True)
