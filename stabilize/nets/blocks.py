@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import OrderedDict
 from itertools import pairwise
 
 import torch
@@ -15,9 +16,20 @@ YUV_RGB = ((0.2126, 0.7152, 0.0722), (-0.1146, -0.3854, 0.5), (0.5, -0.4542, -0.
 
 def convolution(inputs: int, outputs: int, stride: int = 1) -> nn.Module:
     """Of 3 x 3 pixels, with its activation; new weights keep the variance (He et al. 2015)."""
-    layer = nn.Conv2d(inputs, outputs, 3, stride, 1)
-    nn.init.kaiming_normal_(layer.weight, SLOPE)
+    layer = leaky_conv(inputs, outputs, 3, stride)
+    nn.init.kaiming_normal_(layer.get_parameter("0.weight"), SLOPE)
+    return layer
+
+
+def leaky_conv(inputs: int, outputs: int, kernel: int = 3, stride: int = 1, dilation: int = 1) -> nn.Module:
+    """Return a padded convolution followed by a leaky ReLU, as in FlowNet and PWC-Net."""
+    layer = nn.Conv2d(inputs, outputs, kernel, stride, dilation * (kernel // 2), dilation)
     return nn.Sequential(layer, nn.LeakyReLU(SLOPE))
+
+
+def named(name: str, *layers: nn.Module) -> nn.Module:
+    """Nest one layer, or a sequence of layers, under `name`, to match the keys of a published state dict."""
+    return nn.Sequential(OrderedDict({name: layers[0] if len(layers) == 1 else nn.Sequential(*layers)}))
 
 
 def zeroed(layer: nn.Module) -> nn.Module:

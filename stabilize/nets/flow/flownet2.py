@@ -12,6 +12,7 @@ import torch
 from torch import Tensor, nn
 from torch.nn import functional
 
+from stabilize.nets.blocks import leaky_conv
 from stabilize.nets.sampling import cost_volume, warped
 from stabilize.nets.weights.state_dict import State, loaded
 
@@ -31,7 +32,7 @@ REACH, STEP = 20, 2  # px of that layer
 REDIRECTED = 32  # channels of the first picture that go on beside the comparison
 FLOW_UNIT_PX = 20.0  # of the flow inside the networks
 SLOPE = 0.1
-LEVELS = 4  # factor between the finest level of most networks, and the picture
+LEVELS = 4  # scale factor between the finest level of most networks and the image
 
 
 class Refinement(nn.Module):
@@ -45,7 +46,7 @@ class Refinement(nn.Module):
         self.layers, self.finest, self.smooth = tuple(layers), finest, smooth
         widths, level = {0: inputs}, 0
         for name, (outputs, kernel, stride) in layers.items():
-            self.add_module(name, _convolution(inputs, outputs, kernel, stride))
+            self.add_module(name, leaky_conv(inputs, outputs, kernel, stride))
             level, inputs = level + stride - 1, outputs
             widths[level] = inputs
         self.coarsest = level
@@ -104,8 +105,8 @@ class FlowNetC(Refinement):
     def __init__(self) -> None:
         super().__init__(3, WIDE, finest=2)
         width = WIDE[COMPARED][0]
-        self.conv_redir = _convolution(width, REDIRECTED, 1, 1)
-        self.conv3_1 = _convolution(REDIRECTED + (2 * REACH // STEP + 1) ** 2, width, 3, 1)
+        self.conv_redir = leaky_conv(width, REDIRECTED, 1, 1)
+        self.conv3_1 = leaky_conv(REDIRECTED + (2 * REACH // STEP + 1) ** 2, width, 3, 1)
 
     def forward(self, x: Tensor) -> Tensor:
         """(b, 6, h, w) -> (b, 2, h / 4, w / 4)."""
@@ -170,7 +171,7 @@ def flownet2(network: type[nn.Module], state: State) -> PairFlow:
 
 def whole(flow: Tensor, mode: str = "bilinear") -> Tensor:
     """The flow (b, 2, h / 4, w / 4) of a network as (b, 2, h, w), px."""
-    return functional.interpolate(flow, scale_factor=4, mode=mode) * FLOW_UNIT_PX
+    return functional.interpolate(flow, scale_factor=LEVELS, mode=mode) * FLOW_UNIT_PX
 
 
 def _with_error(pictures: Tensor, flow: Tensor) -> Tensor:
@@ -190,10 +191,6 @@ def _to_be_fused(pictures: Tensor, small: Tensor, large: Tensor) -> Tensor:
 
 def _length(vectors: Tensor) -> Tensor:
     return vectors.norm(dim=1, keepdim=True)
-
-
-def _convolution(inputs: int, outputs: int, kernel: int, stride: int) -> nn.Module:
-    return nn.Sequential(nn.Conv2d(inputs, outputs, kernel, stride, kernel // 2), nn.LeakyReLU(SLOPE))
 
 
 def _enlargement(inputs: int, outputs: int) -> nn.Module:

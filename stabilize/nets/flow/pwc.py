@@ -11,6 +11,7 @@ import torch
 from torch import Tensor, nn
 from torch.nn import functional
 
+from stabilize.nets.blocks import leaky_conv
 from stabilize.nets.sampling import cost_volume, enlarged, warped
 from stabilize.nets.weights.state_dict import State, loaded
 
@@ -37,19 +38,19 @@ class Pwc(nn.Module):
         inputs = 3
         for level, width in PYRAMID.items():
             for i, suffix in enumerate(SUFFIXES[level]):
-                self.add_module(f"conv{level}{suffix}", _convolution(inputs, width, 1 if i else 2))
+                self.add_module(f"conv{level}{suffix}", leaky_conv(inputs, width, stride=1 if i else 2))
                 inputs = width
         for level in range(6, FINEST - 1, -1):
             inputs = (2 * REACH + 1) ** 2 + (0 if level == max(PYRAMID) else PYRAMID[level] + 4)
             for i, width in enumerate(DENSE):
-                self.add_module(f"conv{level}_{i}", _convolution(inputs, width))
+                self.add_module(f"conv{level}_{i}", leaky_conv(inputs, width))
                 inputs += width
             self.add_module(f"predict_flow{level}", nn.Conv2d(inputs, 2, 3, padding=1))
             if level > FINEST:
                 self.add_module(f"deconv{level}", nn.ConvTranspose2d(2, 2, 4, 2, padding=1))
                 self.add_module(f"upfeat{level}", nn.ConvTranspose2d(inputs, 2, 4, 2, padding=1))
         for i, (width, dilation) in CONTEXT.items():
-            self.add_module(f"dc_conv{i}", _convolution(inputs, width, dilation=dilation))
+            self.add_module(f"dc_conv{i}", leaky_conv(inputs, width, dilation=dilation))
             inputs = width
         self.dc_conv7 = nn.Conv2d(inputs, 2, 3, padding=1)
 
@@ -120,10 +121,6 @@ def with_own_names(state: State) -> State:
     names = _names_of_sniklaus()
     parts = {key: key.rpartition(".") for key in state}
     return {f"{names.get(layer, layer)}.{kind}": state[key] for key, (layer, _, kind) in parts.items()}
-
-
-def _convolution(inputs: int, outputs: int, stride: int = 1, dilation: int = 1) -> nn.Module:
-    return nn.Sequential(nn.Conv2d(inputs, outputs, 3, stride, dilation, dilation), nn.LeakyReLU(SLOPE))
 
 
 def _compared(first: Tensor, second: Tensor) -> Tensor:

@@ -11,6 +11,7 @@ import torch
 from torch import Tensor, nn
 from torch.nn import functional
 
+from stabilize.nets.blocks import named
 from stabilize.nets.weights.state_dict import State, loaded
 
 FRAMES = 4
@@ -36,7 +37,7 @@ class Flavr(nn.Module):
         mean = frames.mean(dim=(1, 3, 4), keepdim=True)
         *skipped, x = self.encoder((frames - mean).transpose(1, 2))
         for i, layer in enumerate(self.decoder):
-            x = _leaky(next(layer.children())(x))
+            x = _leaky(layer(x))
             x = torch.cat([x, skipped.pop()], dim=1) if i < len(self.decoder) - 1 else x
         x = _leaky(self.feature_fuse["conv"](x.transpose(1, 2).flatten(1, 2)))
         return self.outconv(x).unflatten(1, (self.pictures, 3)) + mean
@@ -86,13 +87,12 @@ class _Gate(nn.Module):
         return x * torch.sigmoid(self.attn_layer(x.mean(dim=(2, 3, 4), keepdim=True)))
 
 
-def _same(inputs: int, outputs: int) -> nn.ModuleDict:
-    return nn.ModuleDict({"conv": nn.Sequential(nn.Conv3d(inputs, outputs, 3, padding=1), _Gate(outputs))})
+def _same(inputs: int, outputs: int) -> nn.Module:
+    return named("conv", nn.Conv3d(inputs, outputs, 3, padding=1), _Gate(outputs))
 
 
-def _up(inputs: int, outputs: int) -> nn.ModuleDict:
-    larger = nn.ConvTranspose3d(inputs, outputs, (3, 4, 4), (1, 2, 2), 1)
-    return nn.ModuleDict({"upconv": nn.Sequential(larger, _Gate(outputs))})
+def _up(inputs: int, outputs: int) -> nn.Module:
+    return named("upconv", nn.ConvTranspose3d(inputs, outputs, (3, 4, 4), (1, 2, 2), 1), _Gate(outputs))
 
 
 def flavr(state: State) -> Flavr:

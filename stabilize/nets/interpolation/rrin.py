@@ -11,6 +11,7 @@ import torch
 from torch import Tensor, nn
 from torch.nn import functional
 
+from stabilize.nets.blocks import leaky_conv, named
 from stabilize.nets.sampling import flow_between, warped_narrowly
 from stabilize.nets.weights.state_dict import State, loaded
 
@@ -47,7 +48,7 @@ class _UNet(nn.Module):
     def __init__(self, depth: int, inputs: int, outputs: int) -> None:
         super().__init__()
         widths = [WIDTH << i for i in range(depth)]
-        self.down_path = nn.ModuleList(_Block(a, b) for a, b in pairwise((inputs, *widths)))
+        self.down_path = nn.ModuleList(_block(a, b) for a, b in pairwise((inputs, *widths)))
         self.midconv = nn.Conv2d(widths[-1], widths[-1], 3, padding=1)
         self.up_path = nn.ModuleList(_Up(a, b) for a, b in pairwise(reversed(widths)))
         self.last = nn.Conv2d(WIDTH, outputs, 3, padding=1)
@@ -63,15 +64,8 @@ class _UNet(nn.Module):
         return self.last(x)
 
 
-class _Block(nn.Module):
-    def __init__(self, inputs: int, outputs: int) -> None:
-        super().__init__()
-        sizes = ((inputs, outputs), (outputs, outputs))
-        layers = [layer for a, b in sizes for layer in (nn.Conv2d(a, b, 3, padding=1), nn.LeakyReLU(SLOPE))]
-        self.block = nn.Sequential(*layers)
-
-    def forward(self, x: Tensor) -> Tensor:
-        return self.block(x)
+def _block(inputs: int, outputs: int) -> nn.Module:
+    return named("block", *leaky_conv(inputs, outputs).children(), *leaky_conv(outputs, outputs).children())
 
 
 class _Up(nn.Module):
@@ -79,7 +73,7 @@ class _Up(nn.Module):
         super().__init__()
         larger = nn.Upsample(scale_factor=2, mode="bilinear", align_corners=False)
         self.up = nn.Sequential(larger, nn.Conv2d(inputs, outputs, 3, padding=1))
-        self.conv_block = _Block(inputs, outputs)
+        self.conv_block = _block(inputs, outputs)
 
     def forward(self, x: Tensor, skipped: Tensor) -> Tensor:
         return self.conv_block(torch.cat([self.up(x), skipped], dim=1))

@@ -14,6 +14,7 @@ from torch import Tensor, nn
 from torch.nn import functional
 
 from stabilize.core import Float
+from stabilize.nets.blocks import named
 from stabilize.nets.weights.state_dict import State, loaded
 
 TURNS = 23  # quaternions at each step: 21 of the real camera, 2 of the virtual one
@@ -24,38 +25,20 @@ LENGTH_MIN = 1e-6  # of an output that is a rotation
 Memory = tuple[tuple[Tensor, Tensor], ...]  # (h, c) of each layer
 
 
-class _Cell(nn.Module):
-    def __init__(self, inputs: int, memory: int) -> None:
-        super().__init__()
-        self.LSTM = nn.LSTMCell(inputs, memory)
-
-    def forward(self, value: Tensor, memory: tuple[Tensor, Tensor] | None) -> tuple[Tensor, Tensor]:
-        return self.LSTM(value, memory)
-
-
-class _Linear(nn.Module):
-    def __init__(self, inputs: int, outputs: int) -> None:
-        super().__init__()
-        self.fc = nn.Linear(inputs, outputs)
-
-    def forward(self, value: Tensor) -> Tensor:
-        return self.fc(value)
-
-
 class TurnNet(nn.Module):
     """The next turn of the virtual camera, as a unit quaternion (x, y, z, w)."""
 
     def __init__(self, inputs: int = 4 * TURNS + CODE, memory: int = MEMORY) -> None:
         super().__init__()
         self.inputs = inputs
-        self.rnns = nn.ModuleList([_Cell(inputs, memory), _Cell(memory, memory)])
-        self.fcs = nn.ModuleList([_Linear(memory, memory // 2), _Linear(memory // 2, 4)])
+        self.rnns = nn.ModuleList(named("LSTM", nn.LSTMCell(size, memory)) for size in (inputs, memory))
+        self.fcs = nn.ModuleList(named("fc", nn.Linear(*sizes)) for sizes in ((memory, memory // 2), (memory // 2, 4)))
 
     def forward(self, turns: Tensor, memory: Memory | None) -> tuple[Tensor, Memory]:
         """From (batch, inputs) numbers and the memory of the step before, None at the first."""
         state, value = [], turns
         for i, layer in enumerate(self.rnns):
-            state.append(layer(value, None if memory is None else memory[i]))
+            state.append(layer.get_submodule("LSTM")(value, None if memory is None else memory[i]))
             value = state[-1][0]
         value = self.fcs[1](functional.relu(self.fcs[0](value))).float()
         length = value.norm(dim=1, keepdim=True)
@@ -69,22 +52,8 @@ def _net_for(state: State) -> TurnNet:
     return TurnNet() if first is None or first.ndim != 2 else TurnNet(first.shape[1], first.shape[0] // 4)
 
 
-class _Convolution(nn.Module):
-    def __init__(self, inputs: int, outputs: int) -> None:
-        super().__init__()
-        self.double_conv = nn.Sequential(nn.Conv2d(inputs, outputs, 3, padding=1), nn.ReLU())
-
-    def forward(self, value: Tensor) -> Tensor:
-        return self.double_conv(value)
-
-
-class _Down(nn.Module):
-    def __init__(self, inputs: int, outputs: int) -> None:
-        super().__init__()
-        self.maxpool_conv = nn.Sequential(nn.MaxPool2d(4), _Convolution(inputs, outputs))
-
-    def forward(self, value: Tensor) -> Tensor:
-        return self.maxpool_conv(value)
+def _convolution(inputs: int, outputs: int) -> nn.Module:
+    return named("double_conv", nn.Conv2d(inputs, outputs, 3, padding=1), nn.ReLU())
 
 
 class FlowCode(nn.Module):
@@ -92,10 +61,11 @@ class FlowCode(nn.Module):
 
     def __init__(self) -> None:
         super().__init__()
-        self.inc = _Convolution(4, CHANNELS[0])
+        self.inc = _convolution(4, CHANNELS[0])
         for level in range(1, len(CHANNELS)):
-            self.add_module(f"down{level}", _Down(CHANNELS[level - 1], CHANNELS[level]))
-        self.fc = _Linear(CHANNELS[-1], CODE)
+            layer = _convolution(CHANNELS[level - 1], CHANNELS[level])
+            self.add_module(f"down{level}", named("maxpool_conv", nn.MaxPool2d(4), layer))
+        self.fc = named("fc", nn.Linear(CHANNELS[-1], CODE))
 
     def forward(self, flow: Tensor) -> Tensor:
         value = self.inc(flow)

@@ -7,12 +7,14 @@ their shapes.
 
 from __future__ import annotations
 
+from collections import OrderedDict
 from math import isqrt
 
 import torch
 from torch import Tensor, nn
 from torch.nn import functional
 
+from stabilize.nets.blocks import named
 from stabilize.nets.weights.state_dict import State, loaded
 
 SURROUND_PX = 45, 135  # height, width of what the mean of a channel is taken of (Chu et al., ECCV 2022)
@@ -26,23 +28,16 @@ class Nafssr(nn.Module):
         super().__init__()
         self.factor = factor
         self.intro = nn.Conv2d(3, width, 3, padding=1)
-        self.body = nn.ModuleList(nn.ModuleDict({"module": _Step(width)}) for _ in range(blocks))
+        self.body = nn.Sequential(*(_stage(width) for _ in range(blocks)))
         self.up = nn.Sequential(nn.Conv2d(width, 3 * factor**2, 3, padding=1), nn.PixelShuffle(factor))
 
     def forward(self, eyes: Tensor) -> Tensor:
-        x = self.intro(eyes)
-        for step in self.body:
-            x = step.get_submodule("module")(x)
+        x = self.body(self.intro(eyes))
         return self.up(x) + functional.interpolate(eyes, scale_factor=self.factor, mode="bilinear")
 
 
-class _Step(nn.Module):
-    def __init__(self, width: int) -> None:
-        super().__init__()
-        self.blk, self.fusion = _Block(width), _BothEyes(width)
-
-    def forward(self, x: Tensor) -> Tensor:
-        return self.fusion(self.blk(x))
+def _stage(width: int) -> nn.Module:
+    return named("module", nn.Sequential(OrderedDict(blk=_Block(width), fusion=_BothEyes(width))))
 
 
 class _Block(nn.Module):
