@@ -100,10 +100,20 @@ def _gated(x: Tensor) -> Tensor:
 
 def _around(x: Tensor) -> Tensor:
     """Means (b, c, h, w) of what surrounds each pixel; near the edge, of the nearest whole surround."""
+    if torch.onnx.is_in_onnx_export():  # a traced pooling kernel is constant, and fails on a smaller frame
+        return _window_means(_window_means(x, 2, SURROUND_PX[0]), 3, SURROUND_PX[1])
     height, width = (min(most, side) for most, side in zip(SURROUND_PX, x.shape[2:], strict=True))
     means = functional.avg_pool2d(functional.avg_pool2d(x, (height, 1), 1), (1, width), 1)
     left, top = (width - 1) // 2, (height - 1) // 2
     return functional.pad(means, (left, width - 1 - left, top, height - 1 - top), "replicate")
+
+
+def _window_means(x: Tensor, axis: int, size: int) -> Tensor:
+    """Compute the local means along one axis from cumulative sums, in a graph that fits any length."""
+    at, sums = torch.arange(x.shape[axis]), x.cumsum(axis)
+    first = torch.minimum(at - (size - 1) // 2, at[-1] + 1 - size).clamp(min=0)
+    last = torch.minimum(first + size - 1, at[-1])
+    return (sums.index_select(axis, last) - (sums - x).index_select(axis, first)) / (last[0] + 1)
 
 
 def nafssr(state: State) -> Nafssr:

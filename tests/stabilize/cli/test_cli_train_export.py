@@ -140,4 +140,6 @@ def test_an_exported_network_says_the_same_at_another_size(name: str) -> None:
             torch.nn.init.normal_(weight, std=0.02)
     store(next(entry.name for entry in CHECKPOINTS if entry.network == name), made)
     network = exportable(name)
-    assert compare(network, to_onnx(network), [pattern(network, (250, 140))]).error < 0.01
+    model = to_onnx(network)
+    for size in [(250, 140), (128, 128)][: 1 + (name == "nafssr")]:  # its pooling window is wider than the second
+        assert compare(network, model, [pattern(network, size)]).error < 0.01
