@@ -1,4 +1,4 @@
-"""What passes between the stages: frozen dataclasses over numpy, shapes checked at construction.
+"""The data types that pass between the stages: frozen dataclasses of NumPy arrays, validated on construction.
 
 Directions: `H_next_prev` maps points of the previous frame to points of the next. A `WarpField` maps output pixels back
 to source pixels.
@@ -43,9 +43,9 @@ def _any_infinite(fields: Float16) -> bool:
 
 
 def possible(H_next_prev: Float) -> NDArray[np.bool_]:
-    """Which homographies (n, 3, 3) a camera can have made between two frames.
+    """Return which homographies (n, 3, 3) are plausible camera motions between two frames.
 
-    No corner of the unit frame goes to infinity or far away, and the picture is neither folded nor crushed.
+    No corner of the unit frame may move to infinity or far away, and the frame may neither fold nor collapse.
     """
     corners = np.array([[-1, -1, 1], [1, -1, 1], [-1, 1, 1], [1, 1, 1.0]]).T
     with np.errstate(all="ignore"):  # values that are not finite fail the comparisons
@@ -84,7 +84,7 @@ class MotionModel(IntEnum):
 
 
 def check_mesh(mesh: Float16, name: str, count: int) -> None:
-    """Raises ValueError where `mesh` is not (count, rows, cols, 2) of small finite displacements in units."""
+    """Raise ValueError unless `mesh` is (count, rows, cols, 2) and holds small finite displacements in units."""
     require(mesh.dtype == np.float16, f"{name} must hold float16, not {mesh.dtype}")
     whole = mesh.ndim == 4 and (mesh.shape[0], mesh.shape[3]) == (count, 2)
     require(whole, f"{name} must be ({count}, rows, cols, 2), not {mesh.shape}")
@@ -98,15 +98,15 @@ class PairMotion:
     """Motion from one frame to the next in the unit frame, with its quality: next = H(prev) + mesh."""
 
     status: PairStatus
-    """Whether it was measured, or why not."""
+    """Whether the motion was measured, or why not."""
     model: MotionModel
-    """NONE where it was not measured."""
+    """NONE if the motion was not measured."""
     H_next_prev: Float
     """(3, 3)."""
     mesh: Float16
     """(rows, cols, 2) motion of the background beyond H, units, at mesh nodes of the previous frame."""
     coverage: float
-    """Share of the picture's area that supports the motion."""
+    """Fraction of the frame's area that supports the motion."""
     residual: float
     """Median distance of the inliers, units."""
 
@@ -117,25 +117,25 @@ class PairMotion:
 
 
 def shots_of(status: UInt8) -> list[slice]:
-    """Frame ranges between cuts, by the status of each pair (n-1,)."""
+    """Return the frame ranges between cuts, from the status of each pair (n-1,)."""
     cuts = np.flatnonzero(status == PairStatus.CUT) + 1
     return [slice(a, b) for a, b in pairwise([0, *cuts.tolist(), len(status) + 1])]
 
 
 @dataclass(frozen=True, slots=True)
 class Subject:
-    """What is filmed, where it moves apart from the background for seconds: a person who holds the camera, or talks."""
+    """A foreground subject that moves independently of the background for seconds, such as a person in a selfie."""
 
     step: Float
-    """(n-1, 4) its own similarities (a, b, x, y), unit frame, from each frame to the next, as `CameraPath.step`."""
+    """(n-1, 4) the subject's similarities (a, b, x, y) between frames, in the unit frame, as `CameraPath.step`."""
     centre: Float
-    """(n, 2) units; where the share is 0, it means nothing."""
+    """(n, 2) position in units; undefined where `share` is 0."""
     share: Float
-    """(n,) of the picture that it covers, 0 where there is none; smooth in time."""
+    """(n,) fraction of the frame that it covers, smoothed over time; 0 where it is absent."""
     weight: Float
-    """(n-1,) trust in each step, 0 to 1."""
+    """(n-1,) confidence in each step, from 0 to 1."""
     cover: UInt8 | None = None
-    """(n, rows - 1, cols - 1) how much of each cell of the mesh shows it, 0 to 255; None: its outline is not known."""
+    """(n, rows - 1, cols - 1) its coverage of each mesh cell, from 0 to 255; None if its outline is unknown."""
 
     def __post_init__(self) -> None:
         frames = len(self.share)
@@ -166,18 +166,18 @@ class Motion:
     model: UInt8
     """(n-1,) MotionModel."""
     coverage: Float32
-    """(n-1,) share of area in support."""
+    """(n-1,) fraction of the frame's area that supports the motion."""
     residual: Float32
     """(n-1,) median inlier distance, units."""
     sharpness: Float32 = field(default_factory=lambda: np.zeros(0, np.float32))
     """(n,) mean gradient of each frame."""
     matches: Matches = field(default_factory=no_matches)
-    """For synchronisation with a gyroscope log; of a long video only in part."""
+    """Point matches for synchronisation with a gyro log; a long video keeps only some of them."""
     subject: Subject | None = None
-    """None where there is none, or an old file does not say."""
+    """None if there is no subject, or if an old file does not record one."""
     match_residual: Float16 | None = field(default=None, kw_only=True)
-    """(n-1, *MATCH_PARTS, 2) units: in each part of the frame, the median of where the matches are less where H leads
-    them, foreground included; NaN where a part has none. Only the result check reads it. None in old files."""
+    """(n-1, *MATCH_PARTS, 2) units: in each part of the frame, the median of the matched positions minus those that H
+    predicts, foreground included; NaN without matches. Only the result check reads it. None in old files."""
 
     def __post_init__(self) -> None:
         frames = len(self.timeline)
@@ -232,7 +232,7 @@ class Motion:
 
     @property
     def support(self) -> float:
-        """Median share of the picture that supports the measured motion of a pair; 1 where no pair is measured."""
+        """Median fraction of the frame that supports a measured motion; 1 if no pair is measured."""
         return min(float(np.median(self.coverage[self.measured])), 1.0) if self.measured.any() else 1.0
 
     @property
@@ -246,11 +246,11 @@ class CameraPath:
     """The camera's motion, split into steps, which the path solver may keep or remove, and wobble, which is removed."""
 
     timeline: Timeline
-    """Of n frames."""
+    """Timestamps of the n frames."""
     geometry: FrameGeometry
-    """Of each frame."""
+    """Geometry of the frames."""
     step: Float
-    """(n-1, 4) similarities (a, b, x, y), unit frame, from each frame's *rectified* picture to the next one's:
+    """(n-1, 4) similarities (a, b, x, y), unit frame, from each *rectified* frame to the next:
     p_next = [[a, -b], [b, a]] p_prev + (x, y)."""
     wobble: Float16
     """(n, rows, cols, 2): where a rectified point p is found in the real frame, p + wobble(p): rolling shutter, lens
@@ -258,10 +258,10 @@ class CameraPath:
     shots: tuple[slice, ...]
     """Frame ranges between cuts."""
     level: Float | None = None
-    """(n,) roll in radians, that of the output in the rectified frame, at which the output's horizon is level; NaN
-    where gravity is not known, None: never."""
+    """(n,) roll of the output in the rectified frame that levels the horizon, in radians. NaN where gravity is
+    unknown, and None if it is unknown throughout."""
     subject: Subject | None = None
-    """What is filmed before the background, if there is anything; in the rectified frames."""
+    """The foreground subject in the rectified frames, if there is one."""
 
     def __post_init__(self) -> None:
         frames = len(self.timeline)
@@ -275,7 +275,7 @@ class CameraPath:
 
 
 def field_nodes(count: int, length: int) -> Float:
-    """Pixel coordinates of the `count` nodes of a WarpField along an output side of `length` pixels, edge to edge.
+    """Return the pixel coordinates of `count` WarpField nodes that span `length` output pixels from edge to edge.
 
     The centre of the first pixel is 0.
     """
@@ -296,15 +296,15 @@ class WarpField:
 
 
 class StablePath(Protocol):
-    """A path as a renderer needs it: it gives fields, whatever solver it comes from."""
+    """The renderer's interface to a path from any solver: it supplies a warp field for each output frame."""
 
     @property
     def timeline(self) -> Timeline:
-        """Times of the input frames."""
+        """Timestamps of the input frames."""
 
     @property
     def geometry(self) -> FrameGeometry:
-        """Of those frames; the output has the same, and a margin."""
+        """Geometry of the input frames; the output has the same, plus `margin`."""
 
     @property
     def margin(self) -> tuple[int, int]:
@@ -312,7 +312,7 @@ class StablePath(Protocol):
 
     @property
     def width_share(self) -> Float:
-        """(n,) share of the frame's width that is still shown."""
+        """(n,) retained fraction of the frame's width."""
 
     @property
     def shots(self) -> tuple[slice, ...]:
@@ -323,8 +323,10 @@ class StablePath(Protocol):
         """What the output shows beyond the frame's own edge; "crop" where it never reaches there."""
 
     def resized(self, geometry: FrameGeometry) -> Self:
-        """The same path for the same frames in another size."""
+        """Return the same path for a scaled version of the frames."""
 
     def field(self, source: int, time_s: float) -> WarpField:
-        """Where each pixel of the output at `time_s`, seconds since the first frame, comes from in frame `source`, any
-        one of the same shot. The time may lie between frames. Raises ValueError for a frame of another shot."""
+        """Return the backward map from the output at `time_s`, in seconds since the first frame, to frame `source`.
+
+        The time may lie between frames. Raises ValueError if `source` belongs to another shot.
+        """

@@ -1,4 +1,4 @@
-"""Checks of the fields of dataclasses."""
+"""Validation helpers for dataclass fields."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ def check_array(array: NDArray[np.generic], name: str, dtype: DTypeLike, shape: 
 
 
 def check_shots(shots: tuple[slice, ...], frames: int) -> None:
-    """Raises ValueError where shots do not cover frames 0 to `frames` - 1, each once and in order."""
+    """Raise ValueError unless the shots cover frames 0 to `frames` - 1 exactly once and in order."""
     edges = [0, *(shot.stop for shot in shots)]
     tiled = [(shot.start, shot.stop) for shot in shots] == list(pairwise(edges)) and edges[-1] == frames
     require(tiled and edges == sorted(set(edges)), "shots must follow one another from first frame to last")

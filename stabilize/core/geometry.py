@@ -18,21 +18,21 @@ AREA_PX_MIN = 32  # of each side of an active area
 
 
 def turned_sides(sides: Sides, rotation_deg: int) -> Sides:
-    """Return the sides of a frame after it is turned clockwise by a multiple of 90 degrees."""
+    """Return the sides of a frame after a clockwise rotation by a multiple of 90 degrees."""
     left, top, right, bottom = (sides[(side - rotation_deg // 90) % 4] for side in range(4))
     return left, top, right, bottom
 
 
 @dataclass(frozen=True, slots=True)
 class Bars:
-    """What lies around the active area of a stored frame. It is false if there is nothing."""
+    """The black bars around the active area of a stored frame. An instance without bars is false."""
 
     sides: Sides = (0, 0, 0, 0)
     """Stored px outside the active area."""
     rim: Sides = (0, 0, 0, 0)
-    """How many of them, next to the area, show the image: a soft edge, or part of a chroma sample."""
+    """How many of those px, next to the area, still show the image: a soft edge or part of a chroma sample."""
     kept: bool = True
-    """False in a path whose output has a shape of its own, so that the bars no longer fit around it."""
+    """False in a path whose output has another aspect ratio, so that the bars no longer fit around it."""
 
     def __post_init__(self) -> None:
         values = (*self.sides, *self.rim)
@@ -60,7 +60,7 @@ NO_BARS = Bars()
 
 @dataclass(frozen=True, slots=True)
 class FrameGeometry:
-    """The stored picture and its unit frame: origin at the centre, square units, 1 = half the long side.
+    """The stored frame and its unit frame: origin at the centre, square units, 1 = half the long side.
 
     In a video with black bars this is the active area: sizes, pixel coordinates and units are all relative to it.
     """
@@ -72,9 +72,9 @@ class FrameGeometry:
     pixel_aspect: float = 1.0
     """Width of a pixel in pixel heights."""
     rotation: int | None = 0
-    """Degrees clockwise by which players rotate the picture; None where an old file does not say."""
+    """Display rotation in degrees clockwise; None if an old file does not record it."""
     bars: Bars = NO_BARS
-    """What the whole frame has around it."""
+    """The black bars around the active area."""
 
     def __post_init__(self) -> None:
         for name in ("width", "height"):
@@ -127,7 +127,7 @@ class FrameGeometry:
 
     @property
     def lies_on_its_side(self) -> bool:
-        """Whether players show the stored picture's rows as columns."""
+        """Whether the display rotation swaps rows and columns."""
         return (self.rotation or 0) % 180 != 0
 
     @property
@@ -141,12 +141,12 @@ class FrameGeometry:
         return self.width * self.pixel_aspect / 2 / self.half_long_px, self.height / 2 / self.half_long_px
 
     def to_unit(self, xy_px: Float) -> Float:
-        """Stored pixel coordinates (..., 2) to the unit frame."""
+        """Convert stored pixel coordinates (..., 2) to the unit frame."""
         centre = np.array([(self.width - 1) / 2, (self.height - 1) / 2])
         return np.asarray((xy_px - centre) * np.array([self.pixel_aspect, 1.0]) / self.half_long_px)
 
     def to_px(self, xy_unit: Float) -> Float:
-        """Unit frame (..., 2) to stored pixel coordinates."""
+        """Convert unit-frame coordinates (..., 2) to stored pixel coordinates."""
         centre = np.array([(self.width - 1) / 2, (self.height - 1) / 2])
         return np.asarray(xy_unit * self.half_long_px / np.array([self.pixel_aspect, 1.0]) + centre)
 

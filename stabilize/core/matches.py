@@ -1,4 +1,4 @@
-"""Matches of points between neighbouring frames, which a motion keeps for synchronisation."""
+"""Point matches between adjacent frames, which a `Motion` keeps for gyro synchronisation."""
 
 from __future__ import annotations
 
@@ -41,6 +41,6 @@ class Matches:
 
 
 def no_matches() -> Matches:
-    """An empty set of matches."""
+    """Return an empty set of matches."""
     none = np.zeros((0, 2), np.float32)
     return Matches(np.zeros(0, np.int64), none, none, none[:, 0])

@@ -1,4 +1,4 @@
-"""When the frames of a video are shown."""
+"""The presentation timestamps of a video's frames."""
 
 from __future__ import annotations
 
@@ -23,12 +23,12 @@ INTERVAL_RATIOS = 1e-4, 1e4  # of an interval to the median one
 
 @dataclass(frozen=True, slots=True)
 class Timeline:
-    """When each of n frames is shown."""
+    """The presentation timestamps (PTS) of n frames."""
 
     pts: NDArray[np.int64]
     """(n,) strictly increasing, in units of `time_base`."""
     time_base: Fraction
-    """Seconds."""
+    """Seconds per tick."""
 
     def __post_init__(self) -> None:
         require(self.pts.ndim == 1 and self.pts.dtype == np.int64, "pts must be a 1-D int64 array")
@@ -48,25 +48,25 @@ class Timeline:
         return (self.pts - self.pts[0]) * float(self.time_base) if len(self.pts) else np.zeros(0)
 
     def time_at(self, index: int) -> float:
-        """`time_s` of one frame."""
+        """Return the time of one frame, in seconds since the first."""
         return float((self.pts[index] - self.pts[0]) * float(self.time_base))
 
     def describe(self, parts: Sequence[slice]) -> str:
-        """The times of some ranges of frames, for a message: "1.00 to 2.50 s, from 4.00 to 4.20 s, and 3 more"."""
+        """Format frame ranges as times for a message: "1.00 to 2.50 s, from 4.00 to 4.20 s, and 3 more"."""
         listed, more = parts[:RANGES_LISTED], len(parts) - RANGES_LISTED
         times = [f"{self.time_at(part.start):.2f} to {self.time_at(part.stop - 1):.2f} s" for part in listed]
         return ", from ".join(times) + (f", and {more} more" if more > 0 else "")
 
     def nearest(self, pts: int) -> int:
-        """The frame whose time is nearest to a pts."""
+        """Return the index of the frame whose timestamp is nearest to `pts`."""
         after = min(int(np.searchsorted(self.pts, pts)), len(self) - 1)
         before = max(after - 1, 0)
         return before if pts - self.pts[before] < self.pts[after] - pts else after
 
     def locate(self, time_s: float) -> tuple[int, float]:
-        """The frame shown at a time, and the share of its interval that has passed, 0 to 1.
+        """Return the frame shown at a time, and the elapsed fraction of its interval, from 0 to 1.
 
-        Before the first frame it is the first, and from the last on the last, with a share of 0.
+        Times outside the video give the first or the last frame, with a fraction of 0.
         """
         ticks = time_s / float(self.time_base)
         if abs(ticks - round(ticks)) < ROUNDING_TICKS:
@@ -84,7 +84,7 @@ class Timeline:
 
     @property
     def intervals(self) -> NDArray[np.float64]:
-        """Times (n-1,) between neighbouring frames in units of the median, 1 if even; bounded, for precise sums."""
+        """Frame intervals (n-1,) relative to their median, 1 at a constant rate; clipped to keep sums precise."""
         return np.asarray((np.diff(self.pts) * float(self.time_base) / self._median_s).clip(*INTERVAL_RATIOS))
 
     @property

@@ -1,4 +1,4 @@
-"""What the picture networks that are trained here are built of."""
+"""Layers that several networks share."""
 
 from __future__ import annotations
 
@@ -10,12 +10,12 @@ from torch import Tensor, nn
 from torch.nn import functional
 
 SLOPE = 0.1
-CONTRAST = 8.0  # by which differences of pictures are multiplied, to be about 1 like the features of a new network
+CONTRAST = 8.0  # scales image differences to about 1, like the features of a newly initialised network
 YUV_RGB = ((0.2126, 0.7152, 0.0722), (-0.1146, -0.3854, 0.5), (0.5, -0.4542, -0.0458))  # BT.709
 
 
 def convolution(inputs: int, outputs: int, stride: int = 1) -> nn.Module:
-    """Of 3 x 3 pixels, with its activation; new weights keep the variance (He et al. 2015)."""
+    """Return a 3 x 3 convolution with a leaky ReLU and Kaiming initialisation (He et al. 2015)."""
     layer = leaky_conv(inputs, outputs, 3, stride)
     nn.init.kaiming_normal_(layer.get_parameter("0.weight"), SLOPE)
     return layer
@@ -33,27 +33,27 @@ def named(name: str, *layers: nn.Module) -> nn.Module:
 
 
 def zeroed(layer: nn.Module) -> nn.Module:
-    """The same last layer; it answers 0 until it is trained, so that training begins at the plain method."""
+    """Zero the parameters of an output layer and return it, so that training starts from the baseline method."""
     for parameter in layer.parameters():
         nn.init.zeros_(parameter)
     return layer
 
 
 def enlarging(inputs: int, outputs: int, shuffle: bool) -> nn.Module:
-    """A convolution, and twice the size: by pixel shuffle (Shi et al. 2016), or bilinear."""
+    """Return a convolution that upsamples by 2, with pixel shuffle (Shi et al. 2016) or bilinearly."""
     if shuffle:
         return nn.Sequential(nn.Conv2d(inputs, 4 * outputs, 3, padding=1), nn.PixelShuffle(2))
     return nn.Sequential(nn.Upsample(scale_factor=2, mode="bilinear"), nn.Conv2d(inputs, outputs, 3, padding=1))
 
 
 def detail(pictures: Tensor) -> Tensor:
-    """Pictures (b, c, h, w) without their smooth part, by about 1; both sides are even."""
+    """High-pass filter images (b, c, h, w) with even sides, and scale the result to about 1."""
     smooth = functional.interpolate(functional.avg_pool2d(pictures, 2), scale_factor=2, mode="bilinear")
     return 2 * CONTRAST * (pictures - smooth)
 
 
 class UNet(nn.Module):
-    """(b, inputs, h, w) -> (b, outputs, h, w), by way of a half and a quarter of the size."""
+    """A three-level U-Net: (b, inputs, h, w) -> (b, outputs, h, w)."""
 
     def __init__(self, inputs: int, outputs: int, width: int, shuffle: bool) -> None:
         super().__init__()
@@ -74,10 +74,7 @@ class UNet(nn.Module):
 
 
 class InYuv(nn.Module):
-    """A network that works on luma and colour differences, between pictures in RGB.
-
-    Of frames (b, n, c, h, w), the first three channels are colours.
-    """
+    """Runs a network in YUV between RGB input and output. The first three channels of (b, n, c, h, w) are colours."""
 
     def __init__(self, network: nn.Module) -> None:
         super().__init__()
@@ -91,5 +88,5 @@ class InYuv(nn.Module):
 
 
 def _mixed(colours: Tensor, matrix: Tensor) -> Tensor:
-    """Colours (..., 3, h, w) in other coordinates; gray is 0.5 in all."""
+    """Apply a colour matrix to (..., 3, h, w); mid-gray is 0.5 in both spaces."""
     return ((colours - 0.5).unsqueeze(-4) * matrix.to(colours.device)[..., None, None]).sum(dim=-3) + 0.5

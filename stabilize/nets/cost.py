@@ -1,4 +1,4 @@
-"""What a network takes of time and memory, found by running it on small pictures."""
+"""Estimate a network's time and memory by running it on small images."""
 
 from __future__ import annotations
 
@@ -16,22 +16,22 @@ from torch.overrides import TorchFunctionMode
 from stabilize.errors import UsageError
 
 MEMORY_VARIABLE = "STABILIZE_NETWORK_GB"
-MEMORY_BYTES = 3e9  # on a CPU: the same on all machines, and so are tiles and output
-BEYOND_TENSORS = 2.0  # memory of a process over that of its tensors: copies within layers (benchmarks.picture_networks)
+MEMORY_BYTES = 3e9  # CPU budget: fixed, so that tiles and output are the same on all machines
+BEYOND_TENSORS = 2.0  # process memory over tensor memory, due to copies in layers (benchmarks.picture_networks)
 
 
 @dataclass(frozen=True, slots=True)
 class Cost:
-    """Of one picture."""
+    """The cost of one frame."""
 
     seconds: float
     memory_bytes: float
-    """Beyond that of the program."""
+    """In addition to the program's own memory."""
     tiles: int = 1
 
 
 def allowed_bytes(device: torch.device) -> float:
-    """What a network may take at once. Raises UsageError if the variable that says so is no size."""
+    """Return the memory budget of a network. Raises UsageError if `MEMORY_VARIABLE` is not a valid size."""
     if not (text := os.environ.get(MEMORY_VARIABLE)):
         return torch.cuda.mem_get_info(device)[1] / 2 if device.type == "cuda" else MEMORY_BYTES
     try:
@@ -44,14 +44,14 @@ def allowed_bytes(device: torch.device) -> float:
 
 
 def memory_of(work: Callable[[], object]) -> float:
-    """About the most bytes that it takes at a time."""
+    """Estimate the peak memory of a call, in bytes."""
     with _Tensors() as tensors:
         work()
     return BEYOND_TENSORS * tensors.most_bytes
 
 
 def seconds_of(work: Callable[[], object]) -> float:
-    """The time that it takes once it has run before."""
+    """Time a call after one warm-up run."""
     work()
     start_s = perf_counter()
     work()
@@ -59,7 +59,7 @@ def seconds_of(work: Callable[[], object]) -> float:
 
 
 class _Tensors(TorchFunctionMode):
-    """Counts the bytes of the tensors that this thread makes, while they live."""
+    """Tracks the peak size of the live tensors that this thread creates."""
 
     def __init__(self) -> None:
         super().__init__()

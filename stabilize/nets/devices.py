@@ -1,4 +1,4 @@
-"""PyTorch, where it is installed, and its devices."""
+"""Checks for optional packages, PyTorch device selection, and the identity of a distributed process."""
 
 from __future__ import annotations
 
@@ -18,13 +18,13 @@ def require_torch(purpose: str) -> None:
 
 
 def require_package(name: str, purpose: str, extra: str) -> None:
-    """The same for another package, which comes with an extra of ours."""
+    """Raise UsageError, naming the extra that installs it, if an optional package is missing."""
     if find_spec(name) is None:
         raise UsageError(f"{purpose} needs {name}: pip install 'stabilize-video[{extra}]'")
 
 
 def torch_for(purpose: str) -> Any:
-    """Return the module. Raises UsageError if it is not installed."""
+    """Import and return PyTorch. Raises UsageError if it is not installed."""
     require_torch(purpose)
     import torch
 
@@ -32,7 +32,7 @@ def torch_for(purpose: str) -> Any:
 
 
 def device_of(name: Device) -> Any:
-    """Return the device of a setting. Raises UsageError if PyTorch finds none such."""
+    """Return the torch device for a setting. Raises UsageError if it is unavailable."""
     torch = torch_for(f"the device {name}")
     there = {"cpu": True, "cuda": torch.cuda.is_available(), "mps": torch.backends.mps.is_available()}
     if name == "auto":
@@ -45,16 +45,16 @@ def device_of(name: Device) -> Any:
 
 @dataclass(frozen=True, slots=True)
 class Process:
-    """One of the processes that train together."""
+    """One process of a distributed training run."""
 
     rank: int = 0
-    """Among all; the first writes and reports."""
+    """Global rank; rank 0 writes the files and reports."""
     local_rank: int = 0
-    """Among those of its machine."""
+    """Rank on its machine."""
     count: int = 1
 
 
 def launched_as() -> Process:
-    """This process, as `torchrun` describes it; without that, the only one."""
+    """Describe this process from the variables of `torchrun`; without them it is the only one."""
     told = [os.environ.get(name, "") for name in ("RANK", "LOCAL_RANK", "WORLD_SIZE")]
     return Process(*map(int, told)) if all(value.isdecimal() for value in told) else Process()

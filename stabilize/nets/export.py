@@ -1,4 +1,4 @@
-"""Networks as ONNX files for frames of any size, in float32 or int8. `exported` says what they take and give."""
+"""Export networks to ONNX for any frame size, in float32 or int8. `onnx_runtime` describes the inputs and outputs."""
 
 from __future__ import annotations
 
@@ -38,17 +38,17 @@ class Exportable:
     module: nn.Module
     output: Literal["flow", "picture"]
     multiple: int
-    """Of which both sides of the frames must be, px."""
+    """Both frame dimensions must be multiples of this, in px."""
     frames: int = 2
     channels: int = 3
 
 
 @dataclass(frozen=True, slots=True)
 class Comparison:
-    """A file in ONNX Runtime beside the network in PyTorch, on the same frames."""
+    """An ONNX model compared with the PyTorch network on the same frames."""
 
     error: float
-    """Mean distance of the flows, px, or difference of the pictures, in levels of 255."""
+    """Mean end-point distance in px for flow, or mean absolute difference in 8-bit levels for images."""
     onnx_ms: float
     torch_ms: float
 
@@ -64,7 +64,7 @@ class _BothWays(nn.Module):
 
 
 def _swapped(encoded: Any) -> Any:
-    """Of two pictures in the other order."""
+    """Swap the two images in a batch of encoded features."""
     if isinstance(encoded, Tensor):
         return torch.cat([encoded[1:], encoded[:1]])
     if isinstance(encoded, list):
@@ -82,7 +82,7 @@ class _HalfWay(nn.Module):
 
 
 def exportable(name: str) -> Exportable:
-    """Raises UsageError where its weights are not here, InputError for damaged ones."""
+    """Load a network for export. Raises UsageError for missing weights and InputError for damaged ones."""
     if kind := KINDS.get(name):
         return Exportable(_HalfWay(name).eval(), "picture", kind.multiple, kind.frames, kind.channels)
     network = flow_network(name)
@@ -90,7 +90,7 @@ def exportable(name: str) -> Exportable:
 
 
 class _OpenSizes(torch.overrides.TorchFunctionMode):
-    """Two methods would make constants of the sizes in a trace: others do their work."""
+    """Replaces two tensor methods that would turn sizes into constants during tracing."""
 
     def __torch_function__(self, func: Any, types: Any, args: Any = (), kwargs: Any = None) -> Any:
         if func is Tensor.unflatten:
@@ -103,7 +103,7 @@ class _OpenSizes(torch.overrides.TorchFunctionMode):
 
 @contextmanager
 def _silenced() -> Iterator[None]:
-    """The libraries' advice is for those who write networks; what counts is checked here."""
+    """Suppress the libraries' warnings, which are meant for network authors; the result is verified here."""
     before = logging.root.manager.disable
     logging.disable(logging.WARNING)
     try:
@@ -114,10 +114,10 @@ def _silenced() -> Iterator[None]:
 
 
 def to_onnx(network: Exportable) -> bytes:
-    """The file in float32. Raises OutputError if it does not say what the network says.
+    """Return the float32 model. Raises OutputError if its output differs from PyTorch's.
 
-    By tracing, which takes seconds where `torch.export` takes minutes. A trace may take a size for a constant, so the
-    file is tried at another.
+    It uses tracing, which takes seconds where `torch.export` takes minutes. A trace can freeze a size, so the model is
+    verified at a second size.
     """
     file = io.BytesIO()
     with _silenced(), _OpenSizes():
@@ -140,7 +140,7 @@ def to_onnx(network: Exportable) -> bytes:
 
 
 def pattern(network: Exportable, size: tuple[int, int]) -> Float32:
-    """Frames (1, n, c, h, w) of at least this size, in which blobs move."""
+    """Return test frames (1, n, c, h, w) with moving blobs, of at least the given size."""
     height, width = (padded_side(side, network.multiple) for side in size)
     coarse = torch.rand(1, network.channels, height // 8, width // 8, generator=torch.Generator().manual_seed(0))
     blobs = nn.functional.interpolate(coarse, (height, width), mode="bilinear")
@@ -148,9 +148,9 @@ def pattern(network: Exportable, size: tuple[int, int]) -> Float32:
 
 
 def to_int8(model: bytes, examples: Sequence[Float32]) -> bytes:
-    """The same with convolutions in integers, for the ranges that values have on these frames (1, n, c, h, w).
+    """Quantise the convolutions to int8, with ranges calibrated on `examples` (1, n, c, h, w).
 
-    Those that give flow stay float32, like all else: motion beyond that of the examples would be cut off.
+    Flow heads and all other layers stay float32, because motion beyond that of the examples would be clipped.
     """
     feeds = ({"frames": frames} for frames in examples)
     graph = onnx.load_from_string(model)
@@ -163,16 +163,16 @@ def to_int8(model: bytes, examples: Sequence[Float32]) -> bytes:
             op_types_to_quantize=["Conv", "Relu"],
             nodes_to_exclude=[node.name for node in graph.graph.node if narrow.intersection(node.input)],
             per_channel=True,
-            reduce_range=True,  # as `training.rounding`
+            reduce_range=True,  # as in `nets.quantisation`
             activation_type=quantization.QuantType.QUInt8,
         )
         quantised = onnx.load(folder / "int8.onnx")
-    quantised.graph.ClearField("value_info")  # shapes that the runtime finds itself: more bytes than small weights
+    quantised.graph.ClearField("value_info")  # the runtime infers these shapes, which can outweigh small weights
     return quantised.SerializeToString()
 
 
 def compare(network: Exportable, model: bytes, examples: Sequence[Float32]) -> Comparison:
-    """Times are the shortest of all examples. Raises InputError if the file cannot be run."""
+    """Compare a model with its network; times are the minimum over the examples. Raises InputError if it fails."""
     exported, rows = Exported(model, "the exported network"), []
     for frames in examples:
         began_s = time.perf_counter()

@@ -1,4 +1,4 @@
-"""All networks that make pictures behind one face: frames of any size in, a picture out, in tiles where need be."""
+"""One interface to all networks that produce images: frames of any size in, one image out, tiled if necessary."""
 
 from __future__ import annotations
 
@@ -25,9 +25,9 @@ from stabilize.nets.weights import load, weights_for
 from stabilize.nets.weights.state_dict import State
 from stabilize.settings import Device
 
-LARGE_PX = 2560 * 1080  # from this area, which tiles of 4K have too, RIFE looks for motion at half the size
-HALVINGS = 4  # of the time between two frames, for a network that knows only the middle
-MEMORY_PROBE_PX, TIME_PROBE_PX = 128, 256  # sides of the pictures by which a network's cost is found
+LARGE_PX = 2560 * 1080  # from this area, which 4K tiles also reach, RIFE estimates motion at half size
+HALVINGS = 4  # bisections of the frame interval for a network that predicts only the midpoint
+MEMORY_PROBE_PX, TIME_PROBE_PX = 128, 256  # image sizes at which a network's cost is measured
 LAYER = sum(CHANNELS)
 
 
@@ -40,19 +40,19 @@ def _pair(network: nn.Module, frames: Tensor, time: float) -> Tensor:
 
 
 def _rife(network: nn.Module, frames: Tensor, time: float) -> Tensor:
-    """Large pictures with motion from smaller ones."""
+    """Estimate the motion of large frames at half size."""
     return network(*frames.unbind(1), time, 0.5 if frames.shape[3] * frames.shape[4] >= LARGE_PX else 1.0)
 
 
 def _flavr(network: flavr.Flavr, frames: Tensor, time: float) -> Tensor:
-    """Of the times that the network makes pictures for, and those of the frames themselves, the nearest."""
+    """Return the predicted or input frame that is nearest to `time`."""
     steps = network.pictures + 1
     step = round(time * steps)
     return frames[:, 2 if step else 1] if step in {0, steps} else network(frames)[:, step - 1]
 
 
 def by_halving(network: Callable[[Tensor], Tensor], frames: Tensor, time: float) -> Tensor:
-    """The middle of two frames, then that of the half in which the time lies, and so on to the nearest sixteenth."""
+    """Interpolate with a midpoint network by bisecting the interval, to the nearest sixteenth."""
     first, second = frames.unbind(1)
     time = round(time * 2**HALVINGS) / 2**HALVINGS
     while 0 < time < 1:
@@ -71,12 +71,12 @@ def _difrint(network: nn.Module, frames: Tensor, time: float) -> Tensor:
 
 
 def pair_by_pair(network: nn.Module, eyes: Tensor, time: float = 0.5) -> Tensor:
-    """(2 b, 3, h', w') what a network for both eyes makes of pairs (b, 2, 3, h, w)."""
+    """Apply a stereo network to each of the pairs (b, 2, 3, h, w), and return (2 b, 3, h', w')."""
     return torch.cat([network(pair) for pair in eyes])
 
 
 def _file(build: Callable[[State], nn.Module]) -> Callable[[str], nn.Module]:
-    """Builds from a checkpoint's name; the names of the tensors show whether it was trained in YUV."""
+    """Wrap a builder to take a checkpoint's name. The keys show whether the network was trained in YUV."""
 
     def built(name: str) -> nn.Module:
         state = load(name)
@@ -92,20 +92,20 @@ def _superslomo(name: str) -> nn.Module:
 
 @dataclass(frozen=True, slots=True)
 class Kind:
-    """A network as its authors use it."""
+    """How to build and call a network, following its authors."""
 
     job: Literal["fill", "between", "restore", "stereo"]
     build: Callable[[str], nn.Module]
-    """From the name of a checkpoint."""
+    """Builds the network from the name of a checkpoint."""
     frames: int
-    """How many it looks at."""
+    """Number of input frames."""
     multiple: int
-    """Of which both sides of a picture must be, px."""
+    """Both frame dimensions must be multiples of this, in px."""
     apply: Callable[..., Tensor] = _whole
-    """apply(network, frames (b, n, c, h, w), time): the picture (b, 3, h, w)."""
+    """apply(network, frames (b, n, c, h, w), time) returns the image (b, 3, h, w)."""
     channels: int = 3
     beyond: Literal["constant", "replicate"] = "replicate"
-    """What is added to a picture of another size: black, or its edge."""
+    """Padding mode for other frame sizes: black or the replicated edge."""
 
 
 KINDS: dict[str, Kind] = {
@@ -133,21 +133,21 @@ class PictureNetwork:
         self.network, self._allowed_bytes = network.to(self._device), allowed_bytes(self._device)
 
     def __call__(self, frames: Float32, time: float = 0.5) -> Float32:
-        """Frames (n, h, w, c) from 0 to 1 -> a picture (h, w, 3), or both eyes' (h, w, 6).
+        """Map frames (n, h, w, c), from 0 to 1, to an image (h, w, 3) or a stereo pair (h, w, 6).
 
-        For a picture between frames, the middle two are at the times 0 and 1.
+        For interpolation, the middle two frames are at times 0 and 1.
         """
         return in_tiles(frames, partial(self._picture, time=time), self._tile_area_px)
 
     def of_batch(self, frames: Tensor, time: float = 0.5) -> Tensor:
-        """The same for tensors (b, n, c, h, w), whole."""
+        """Run the network on a batch (b, n, c, h, w) without tiling."""
         below, right = (-side % self.kind.multiple for side in frames.shape[3:])
         padded = functional.pad(frames.flatten(0, 1), (0, right, 0, below), self.kind.beyond)
         made = self.kind.apply(self.network, padded.unflatten(0, frames.shape[:2]), time)
         return made[..., : made.shape[2] - below, : made.shape[3] - right].clamp(0, 1)
 
     def cost(self, size: tuple[int, int], time: float = 0.5) -> Cost:
-        """About what a picture of (width, height) takes."""
+        """Estimate the time and memory for one frame of `size` (width, height)."""
         tiles, multiple = tiles_of(size[1], size[0], self._tile_area_px), self.kind.multiple
         sides = np.array([[part.stop - part.start for part in tile] for tile in tiles])
         areas = (sides + -sides % multiple).prod(axis=1)
@@ -157,7 +157,7 @@ class PictureNetwork:
 
     @cached_property
     def bytes_per_px(self) -> float:
-        """Of memory, for the area that it sees at once."""
+        """Peak memory per pixel of a tile."""
         return memory_of(self._probe(MEMORY_PROBE_PX, 0.5)) / MEMORY_PROBE_PX**2
 
     @property
@@ -177,5 +177,5 @@ class PictureNetwork:
 
 
 def picture_network(name: str, device: Device = "cpu") -> PictureNetwork:
-    """Raises UsageError where the weights or the device are not there, InputError for damaged weights."""
+    """Load a network. Raises UsageError for missing weights or a missing device, InputError for damaged weights."""
     return PictureNetwork(KINDS[name], KINDS[name].build(weights_for(name)), device)

@@ -1,4 +1,4 @@
-"""Homographies as networks give them: by four points, or by a flow."""
+"""Differentiable homographies from four point correspondences or from a flow field."""
 
 from __future__ import annotations
 
@@ -7,15 +7,15 @@ from torch import Tensor
 
 from stabilize.nets.sampling import pixel_grid
 
-REFITS = 3  # of a homography, each with less weight on what lay far from the last
-OUTLIER_PX = 0.25  # of a flow: from here on
-PRIOR = 1e-5  # weight of the identity, which is the answer where nothing else has any
+REFITS = 3  # iterations of reweighted least squares
+OUTLIER_PX = 0.25  # scale of the Cauchy loss
+PRIOR = 1e-5  # weight of the identity, which is the result if all other weights are 0
 
 
 def homography_between(points: Tensor, moved: Tensor, regular: float = 0.0) -> Tensor:
-    """(b, 3, 3) that takes four points ([b,] 4, 2) to where they moved (b, 4, 2), with a last entry of 1.
+    """Return homographies (b, 3, 3), with a last entry of 1, that map four points ([b,] 4, 2) to `moved` (b, 4, 2).
 
-    `regular` is added to the diagonal of the equations, as some published programs do.
+    `regular` is added to the diagonal of the system, as in some published code.
     """
     target = moved.double()
     equations = _equations(points.double(), target) + regular * torch.eye(8).to(target)
@@ -24,7 +24,7 @@ def homography_between(points: Tensor, moved: Tensor, regular: float = 0.0) -> T
 
 
 def _equations(points: Tensor, moved: Tensor) -> Tensor:
-    """(b, 2 k, 8): the factors of the entries of a homography that give all x, then all y of `moved` (b, k, 2)."""
+    """Return the DLT matrix (b, 2 k, 8), with the rows for all x and then all y of `moved` (b, k, 2)."""
     (x, y), (u, v) = points.expand_as(moved).unbind(-1), moved.unbind(-1)
     one, none = torch.ones_like(x), torch.zeros_like(x)
     of_u = torch.stack([x, y, one, none, none, none, -u * x, -u * y], dim=-1)
@@ -33,14 +33,14 @@ def _equations(points: Tensor, moved: Tensor) -> Tensor:
 
 
 def homography_flow(H: Tensor, like: Tensor) -> Tensor:
-    """The flow (b, 2, h, w), px, of homographies (b, 3, 3) in the unit frame of pictures (..., h, w)."""
+    """Return the flow (b, 2, h, w), in px, of unit-frame homographies (b, 3, 3) on the grid of `like` (..., h, w)."""
     home, half_px = _unit_grid(like)
     moved = H[:, :, 0, None, None] * home[:, :1] + H[:, :, 1, None, None] * home[:, 1:] + H[:, :, 2, None, None]
     return (moved[:, :2] / moved[:, 2:].clamp(min=0.1) - home) * half_px
 
 
 def fitted_homography(flow: Tensor, weight: Tensor, *, affine: bool = False) -> Tensor:
-    """(b, 3, 3), unit frame, nearest to a flow (b, 2, h, w), px, under weights (b, 1, h, w) and Cauchy's loss."""
+    """Fit unit-frame homographies (b, 3, 3) to a flow (b, 2, h, w) in px, with weights (b, 1, h, w) and Cauchy loss."""
     trust = torch.ones_like(weight)
     with torch.autocast(flow.device.type, enabled=False):
         with torch.no_grad():
@@ -61,6 +61,6 @@ def _least_squares(flow: Tensor, weight: Tensor, affine: bool) -> Tensor:
 
 
 def _unit_grid(like: Tensor) -> tuple[Tensor, float]:
-    """(1, 2, h, w) pixels in units, and the pixels in a unit."""
+    """Return the pixel centres (1, 2, h, w) in units, and the pixels per unit."""
     grid, half_px = pixel_grid(like), max(like.shape[-2:]) / 2
     return (grid - grid[..., -1:, -1:] / 2) / half_px, half_px

@@ -1,7 +1,7 @@
-"""Networks as `stabilize export` writes them, run by ONNX Runtime. PyTorch is not needed.
+"""Run the models that `stabilize export` writes with ONNX Runtime. PyTorch is not needed.
 
-A file takes `frames` (1, n, c, h, w) from 0 to 1, whose sides are multiples of its note `multiple`. It gives `picture`,
-or `flow` (2, 2, h, w), px: from the first of two frames to the second, and back.
+The input is `frames` (1, n, c, h, w), from 0 to 1, whose sides are multiples of the metadata entry `multiple`. The
+output is `picture`, or `flow` (2, 2, h, w) in px: the forward and the backward flow between two frames.
 """
 
 from __future__ import annotations
@@ -17,18 +17,18 @@ from stabilize.nets.devices import require_package
 from stabilize.nets.weights import MAX_BYTES
 from stabilize.runtime.parallel import usable_cores
 
-SIDE_MIN_PX = 128  # smaller pictures are enlarged by repeating their edge: the coarsest level needs some
+SIDE_MIN_PX = 128  # smaller frames are edge-padded, so that the coarsest level is not empty
 MULTIPLE_MAX = 256
-FATAL_ONLY = 4  # of what ONNX Runtime prints itself
+FATAL_ONLY = 4  # log level of ONNX Runtime
 
 
 def padded_side(side_px: int, multiple: int) -> int:
-    """The next that a network takes."""
+    """Round a frame dimension up to one that the network accepts."""
     return -(-max(side_px, SIDE_MIN_PX) // multiple) * multiple
 
 
 class Exported:
-    """A network on the CPU. Raises InputError, with its `name`, if it cannot be loaded or run."""
+    """An ONNX model on the CPU. Raises InputError, mentioning `name`, if it cannot be loaded or run."""
 
     def __init__(self, model: bytes, name: object) -> None:
         require_package("onnxruntime", str(name), "onnx")
@@ -39,7 +39,7 @@ class Exported:
         options.add_session_config_entry("session.intra_op.allow_spinning", "0")  # our other threads have work
         try:
             self._session = onnxruntime.InferenceSession(model, options, providers=["CPUExecutionProvider"])
-        except Exception as error:  # its errors have no base of their own
+        except Exception as error:  # its exceptions have no common base class
             raise InputError(f"{name}: is no ONNX model that can be run ({_brief(error)})") from error
         multiple = self._session.get_modelmeta().custom_metadata_map.get("multiple")
         if multiple not in map(str, range(1, MULTIPLE_MAX + 1)):
@@ -47,7 +47,7 @@ class Exported:
         self.name, self.multiple, self.output = name, int(multiple), self._session.get_outputs()[0].name
 
     def __call__(self, frames: Float32) -> Float32:
-        """What it gives for frames (1, n, c, h, w)."""
+        """Run the model on frames (1, n, c, h, w)."""
         try:
             return self._session.run(None, {"frames": frames})[0]
         except Exception as error:
@@ -59,7 +59,7 @@ def _brief(error: Exception) -> str:
 
 
 class ExportedFlow:
-    """Like `FlowEstimator`, from a file. Raises InputError, and UsageError without ONNX Runtime."""
+    """A `FlowEstimator` that runs an ONNX file. Raises InputError, or UsageError without ONNX Runtime."""
 
     def __init__(self, file: Path) -> None:
         with file_errors():
@@ -68,7 +68,7 @@ class ExportedFlow:
             raise InputError(f"{file}: is no network of optical flow: `stabilize export pwc-small` writes one")
 
     def __call__(self, first: UInt8, second: UInt8) -> tuple[Float32, Float32]:
-        """(h, w, 2) displacements, px, there and back, of gray (h, w) or RGB (h, w, 3) pictures."""
+        """Return the forward and backward flow (h, w, 2), in px, of gray (h, w) or RGB (h, w, 3) frames."""
         height, width = first.shape[:2]
         rims = [(0, padded_side(side, self._network.multiple) - side) for side in (height, width)]
         planes = np.stack([np.atleast_3d(first), np.atleast_3d(second)]).transpose(0, 3, 1, 2)

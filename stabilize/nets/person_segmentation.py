@@ -1,6 +1,6 @@
-"""Where a picture shows people: MediaPipe's selfie segmentation, run by OpenCV. It needs no PyTorch.
+"""Person segmentation with MediaPipe's selfie model, run by OpenCV without PyTorch.
 
-It is used wherever its weights are here. It takes other things in front for people too, an animal or a cup.
+It is used whenever its weights are installed. It can mistake other foreground objects, such as animals, for people.
 """
 
 from __future__ import annotations
@@ -17,20 +17,20 @@ from stabilize.errors import InputError
 from stabilize.runtime.caches import cache_folder
 
 NAME = "people"
-SIZE = 256, 144  # width and height of what the network sees
+SIZE = 256, 144  # width and height of the network's input
 
 
 class PeopleNet:
-    """The network of a TensorFlow Lite file. Several threads may use it."""
+    """The segmentation network from a TensorFlow Lite file. It is thread-safe."""
 
     def __init__(self, model: bytes) -> None:
         self._net = cv2.dnn.readNetFromTFLite(np.frombuffer(model, np.uint8))
         self._lock = Lock()
 
     def mask(self, picture: Float32, rotation: int | None) -> Float32:
-        """The chance (h, w) that each pixel of a gray (h, w) or RGB (h, w, 3) picture, 0 to 1, shows a person.
+        """Return the person probability (h, w) of a gray (h, w) or RGB (h, w, 3) frame with values from 0 to 1.
 
-        Players turn the picture by `rotation` degrees clockwise: the network knows upright people only.
+        `rotation` is the display rotation in degrees clockwise; the network recognises only upright people.
         """
         turns = (rotation or 0) // 90
         upright = cv2.resize(np.ascontiguousarray(np.rot90(picture, -turns)), SIZE, interpolation=cv2.INTER_AREA)
@@ -42,7 +42,7 @@ class PeopleNet:
 
 
 def people_net() -> PeopleNet | None:
-    """The network; None where its weights are not here. Raises InputError where they are not the published ones."""
+    """Return the network, or None without its weights. Raises InputError if they are not the published ones."""
     file = cache_folder("weights", "STABILIZE_WEIGHTS") / f"{NAME}.pth"  # every run asks: `weights` is slow to import
     try:
         changed_ns = file.stat().st_mtime_ns
@@ -58,7 +58,7 @@ def _loaded(file: Path, changed_ns: int) -> PeopleNet:
 
     model = read(NAME)
     difference = checkpoint(NAME).difference(model)
-    if difference is not None:  # OpenCV does not check a model as it would have to check a stranger's
+    if difference is not None:  # OpenCV does not validate untrusted models
         advice = f"remove it, or run `stabilize weights fetch {NAME}`"
         raise InputError(f"{file}: not the published file ({difference}): {advice}")
     return PeopleNet(model)

@@ -1,6 +1,6 @@
-"""Quantisation-aware training: convolutions round as they will after `export --int8`, and gradients pass through.
+"""Quantisation-aware training: fake quantisation that matches `export --int8`, with straight-through gradients.
 
-The ranges of values are those of each batch; `export` measures its own. So the file of weights is like any other.
+Ranges are measured per batch and `export` calibrates its own, so the saved weights need no extra state.
 """
 
 from __future__ import annotations
@@ -13,12 +13,12 @@ from torch import Tensor, nn
 from stabilize.errors import UsageError
 from stabilize.nets.devices import require_package
 
-WEIGHT_MAX = 64  # 7 bits: on processors without VNNI, sums of products of 8 bits saturate
-HEAD_CHANNELS_MAX = 4  # of a convolution that gives flow or colours, not features: it is not rounded
+WEIGHT_MAX = 64  # 7 bits, because sums of 8-bit products saturate on CPUs without VNNI
+HEAD_CHANNELS_MAX = 4  # convolutions this narrow output flow or colours, and are not quantised
 
 
 def round_as_int8(network: nn.Module) -> None:
-    """Change the network's convolutions. Raises UsageError without torchao, or if it has none."""
+    """Add int8 fake quantisation to the convolutions. Raises UsageError without torchao or without convolutions."""
     require_package("torchao", "train --int8", "export")
     from torchao.quantization import pt2e
 

@@ -1,4 +1,4 @@
-"""Pictures read between their pixels, and windows of one picture compared with another: what all flow networks do."""
+"""Differentiable warping, flow upsampling and cost volumes."""
 
 from __future__ import annotations
 
@@ -9,46 +9,46 @@ import torch
 from torch import Tensor
 from torch.nn import functional
 
-NOTHING = 1e-7  # added to the weight of what arrives at a pixel
-Outside = Literal["zeros", "border"]  # what a picture is beyond its edge: 0, or the nearest pixel
+NOTHING = 1e-7  # added to the splatting weight of each pixel
+Outside = Literal["zeros", "border"]  # padding mode: zeros or the nearest pixel
 
 
 def pixel_grid(like: Tensor) -> Tensor:
-    """(1, 2, h, w) x and y of each pixel of a picture (..., h, w)."""
+    """Return the x and y coordinates (1, 2, h, w) of the pixels of `like` (..., h, w)."""
     height, width = like.shape[-2:]
     y, x = torch.meshgrid(*(torch.arange(n, device=like.device) for n in (height, width)), indexing="ij")
     return torch.stack([x, y])[None].to(like.dtype)
 
 
 def read(picture: Tensor, at: Tensor, outside: Outside = "zeros") -> Tensor:
-    """Bilinear values (b, c, k, m) of pictures (b, c, h, w) at pixels (b, k, m, 2)."""
+    """Sample images (b, c, h, w) bilinearly at pixel coordinates (b, k, m, 2), giving (b, c, k, m)."""
     height, width = picture.shape[-2:]
     last = at.new_tensor([max(width - 1, 1), max(height - 1, 1)])
     return functional.grid_sample(picture, 2 * at / last - 1, padding_mode=outside, align_corners=True)
 
 
 def warped(picture: Tensor, flow: Tensor, outside: Outside = "zeros") -> Tensor:
-    """What a picture (b, c, h, w) shows where the flow (b, 2, h, w), px, leads."""
+    """Backward-warp images (b, c, h, w) by a flow (b, 2, h, w) in px."""
     return read(picture, (pixel_grid(flow) + flow).permute(0, 2, 3, 1), outside)
 
 
 def flow_between(there: Tensor, back: Tensor, time: float) -> tuple[Tensor, Tensor]:
-    """Flow from a time between two pictures to the first and to the second, by that between them (b, 2, h, w).
+    """Approximate the flows from an intermediate time to both frames, from the flows (b, 2, h, w) between them.
 
-    As if each pixel moved evenly, and its neighbours with it (Jiang et al., CVPR 2018, equation 4).
+    It assumes linear and locally smooth motion (Jiang et al., CVPR 2018, equation 4).
     """
     rest = 1 - time
     return time * time * back - rest * time * there, rest * rest * there - time * rest * back
 
 
 def warped_narrowly(picture: Tensor, flow: Tensor) -> Tensor:
-    """Like `warped`, as programs have it that take the distance of the outer pixels for the size of a picture."""
+    """Warp like `warped`, but normalise by the size instead of the size - 1, as some published code does."""
     size = flow.new_tensor([picture.shape[-1], picture.shape[-2]])
     return read(picture, ((pixel_grid(flow) + flow) * ((size - 1) / size)[:, None, None]).permute(0, 2, 3, 1))
 
 
 def splatted(picture: Tensor, flow: Tensor) -> Tensor:
-    """Pictures (b, c, h, w) moved along their flow (b, 2, h, w), px: the mean of what arrives at each pixel, or 0."""
+    """Forward-warp images (b, c, h, w) by a flow (b, 2, h, w) in px, with average splatting; holes are 0."""
     b, c, height, width = picture.shape
     at = pixel_grid(flow) + flow
     first = at.floor()
@@ -65,19 +65,19 @@ def splatted(picture: Tensor, flow: Tensor) -> Tensor:
 
 
 def enlarged(flow: Tensor, factor: int) -> Tensor:
-    """A flow (b, 2, h, w) in pixels of a picture larger by a factor, bilinear from corner to corner."""
+    """Upsample and rescale a flow (b, 2, h, w) bilinearly, with aligned corners."""
     return factor * functional.interpolate(flow, scale_factor=factor, mode="bilinear", align_corners=True)
 
 
 def resized_flow(flow: Tensor, factor: int) -> Tensor:
-    """The same from edge to edge, for levels that were made by averaging."""
+    """Upsample and rescale a flow bilinearly with aligned edges, for pyramids made by average pooling."""
     return factor * functional.interpolate(flow, scale_factor=factor, mode="bilinear")
 
 
 def enlarged_by_weights(flow: Tensor, weights: Tensor, factor: int) -> Tensor:
-    """The same, each new pixel a mean of 3 x 3 old ones.
+    """Upsample a flow by convex combinations of 3 x 3 neighbours (Teed & Deng 2020, section 3.3).
 
-    `weights` (b, 9 * factor^2, h, w) are the logarithms of theirs (convex upsampling, Teed & Deng 2020, section 3.3).
+    `weights` (b, 9 * factor^2, h, w) are the logits of the combinations.
     """
     b, _, h, w = flow.shape
     share = weights.view(b, 1, 9, factor, factor, h, w).softmax(dim=2)
@@ -86,10 +86,10 @@ def enlarged_by_weights(flow: Tensor, weights: Tensor, factor: int) -> Tensor:
 
 
 def cost_volume(first: Tensor, second: Tensor, reach: int, step: int = 1) -> Tensor:
-    """(b, window^2, h, w) mean product of each pixel's features (b, c, h, w) with those around it in the second.
+    """Correlate features (b, c, h, w) with their neighbourhoods in `second`, giving (b, window^2, h, w).
 
-    The window reaches so many pixels either way, of which each `step`-th is compared, and comes row by row; outside the
-    picture there is 0.
+    The window extends `reach` px each way with a stride of `step`, in row-major order. Products are averaged over the
+    channels, and the padding is 0.
     """
     height, width = first.shape[-2:]
     around = functional.pad(second, (reach,) * 4)

@@ -1,4 +1,4 @@
-"""Large pictures through a network part by part. The parts overlap, and each fades into the next."""
+"""Run a network on a large frame in overlapping, cross-faded tiles."""
 
 from __future__ import annotations
 
@@ -9,14 +9,14 @@ import numpy as np
 
 from stabilize.core import Float32
 
-OVERLAP_PX = 64  # that a tile reaches into the next; its outer half is only looked at
-STEP_PX = 64  # tiles begin at its multiples: the coarse cells of a network lie as they do in the whole picture
+OVERLAP_PX = 64  # extension of a tile into the next; the outer half is only context
+STEP_PX = 64  # tile alignment, which keeps a network's coarse grid the same as in the whole frame
 
 Tiles = list[tuple[slice, slice]]  # rows and columns
 
 
 def tiles_of(height: int, width: int, area_px: int) -> Tiles:
-    """Few and squarish tiles of at most that area; the smallest that there are where it is too little."""
+    """Split a frame into few, roughly square tiles of at most `area_px`, or else into the smallest possible tiles."""
     rows = cols = 1
     while True:
         down, across = _parts(height, rows), _parts(width, cols)
@@ -33,7 +33,7 @@ def _parts(length: int, count: int) -> list[slice]:
 
 
 def in_tiles(frames: Float32, network: Callable[[Float32], Float32], area_px: int) -> Float32:
-    """The picture (h, w, k) that a network makes of frames (n, h, w, c), seeing about that area at a time."""
+    """Apply a network to frames (n, h, w, c) in tiles of about `area_px`, and return the image (h, w, k)."""
     height, width = frames.shape[1:3]
     tiles = tiles_of(height, width, area_px)
     if len(tiles) == 1:
@@ -49,7 +49,7 @@ def in_tiles(frames: Float32, network: Callable[[Float32], Float32], area_px: in
 
 
 def _fade(part: slice, length: int) -> Float32:
-    """How much each pixel of a tile counts along one side; the edge of the picture is no joint."""
+    """Return the blending weights of a tile along one axis. There is no fade at the edge of the frame."""
     at = np.arange(part.start, part.stop) + 0.5
     first, last = part.start or -np.inf, part.stop if part.stop < length else np.inf
     return np.asarray((np.minimum(at - first, last - at) / OVERLAP_PX - 0.5).clip(0, 1), np.float32)

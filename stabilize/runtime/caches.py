@@ -1,4 +1,4 @@
-"""Where this program keeps files between runs: the user's folder for caches."""
+"""The location of files that are kept between runs."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from pathlib import Path
 
 
 def cache_folder(name: str, variable: str) -> Path:
-    """The folder of one kind of files: that of an environment variable, else `name` among the user's caches."""
+    """Return the folder that the environment variable names, or else `name` in the user's cache folder."""
     if chosen := os.environ.get(variable):
         return Path(chosen)
     if sys.platform == "win32":
@@ -17,5 +17,5 @@ def cache_folder(name: str, variable: str) -> Path:
         caches = "~/Library/Caches"
     else:
         caches = os.environ.get("XDG_CACHE_HOME", "")
-        caches = caches if os.path.isabs(caches) else "~/.cache"  # the standard has relative ones ignored
+        caches = caches if os.path.isabs(caches) else "~/.cache"  # the XDG standard ignores relative paths
     return Path(os.path.expanduser(caches), "stabilize", name)

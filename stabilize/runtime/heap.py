@@ -1,4 +1,4 @@
-"""When glibc gives freed memory back to the system. With other C libraries these functions do nothing."""
+"""Control when glibc returns freed memory to the system. With other C libraries these functions do nothing."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ BLOCK_BYTES_MAX = 32 << 20  # the most that glibc allows: a frame of 4K and 10 b
 
 
 def reuse() -> None:
-    """Have the whole process keep freed frames for the next ones: fresh pages have to be cleared by the system."""
+    """Make the whole process reuse freed frame buffers, because the system has to zero fresh pages."""
     _call("mallopt", M_MMAP_THRESHOLD, BLOCK_BYTES_MAX)
     _call("mallopt", M_TRIM_THRESHOLD, 2 * BLOCK_BYTES_MAX)
 

@@ -32,9 +32,9 @@ def usable_cores() -> int:
 
 
 def prepare_process() -> None:
-    """Set up a process that is ours. OpenCV gets no threads: the stages already run in parallel, and are faster so.
+    """Configure a process that we own. OpenCV gets one thread, which is faster because the stages run in parallel.
 
-    PyTorch's threads, if it is loaded later, wait without spinning: beside other work they would starve each other.
+    If PyTorch is loaded later, its threads wait without spinning, so that they do not starve other work.
     """
     import cv2
 
@@ -54,10 +54,10 @@ class _End:
 
 @contextmanager
 def prefetch(items: Iterator[T], depth: int, wait: bool = True) -> Iterator[Iterator[T]]:
-    """Iterate over `items`, which another thread produces at most `depth` ahead.
+    """Iterate over `items` while another thread produces them, at most `depth` ahead.
 
-    The end of the context stops the thread and closes `items`. Without `wait` it does not wait for that: where an item
-    may never come, as of a camera that stalls.
+    Leaving the context stops the thread and closes `items`. Pass `wait=False` to leave without joining the thread, if
+    an item may never arrive, as with a stalled camera.
     """
     ready: queue.Queue[T | _End] = queue.Queue(depth)
     started, stop = threading.Event(), threading.Event()
@@ -106,14 +106,14 @@ def prefetch(items: Iterator[T], depth: int, wait: bool = True) -> Iterator[Iter
 
 
 class Shared(Generic[K, T]):
-    """Results that several threads need, each computed once. Only the last few are held."""
+    """A thread-safe cache that computes each result once and holds only the last `held` results."""
 
     def __init__(self, held: int) -> None:
         self._held, self._lock = held, threading.Lock()
         self._results: dict[K, Future[T]] = {}
 
     def get(self, key: K, compute: Callable[[], T]) -> T:
-        """The result for a key. Where another thread computes it, this one waits."""
+        """Return the result for a key, computing it or waiting for the thread that already does."""
         with self._lock:
             found = self._results.get(key)
             result = found or self._results.setdefault(key, Future())

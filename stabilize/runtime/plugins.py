@@ -1,4 +1,4 @@
-"""What can be chosen by name, and how other packages add to it.
+"""Registries of named implementations, which other packages can extend with plug-ins.
 
 A plug-in's name has a dot, as `mylab.flow`, and is set like any other: `--set motion.flow=mylab.flow`. It is registered
 by a decorator, or found as an entry point of an installed package, which also works in the processes of a batch:
@@ -18,7 +18,7 @@ T = TypeVar("T")
 
 
 class Registry(dict[str, T]):
-    """Implementations by name; those of other packages are loaded when they are first asked for."""
+    """Implementations by name. Entry points of other packages are loaded on first use."""
 
     def __init__(self, group: str, own: Mapping[str, T]) -> None:
         super().__init__(own)
@@ -37,7 +37,7 @@ class Registry(dict[str, T]):
         return self[name]
 
     def register(self, name: str) -> Callable[[T], T]:
-        """A decorator that adds an implementation. Raises ValueError for a name without a dot."""
+        """Return a decorator that registers an implementation. Raises ValueError for a name without a dot."""
         if "." not in name:
             raise ValueError(f"{name!r}: the name of a plug-in needs a dot, as mylab.{name}")
 

@@ -1,4 +1,4 @@
-"""The kinds of progress callbacks."""
+"""The types of progress callbacks."""
 
 from __future__ import annotations
 

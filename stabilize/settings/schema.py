@@ -1,6 +1,4 @@
-"""How a setting is described, and how a value is checked against its description. This module imports nothing heavy,
-because `--help` needs it.
-"""
+"""Describe settings, and validate values against their descriptions. `--help` needs it, so it has no heavy imports."""
 
 from __future__ import annotations
 
@@ -37,12 +35,12 @@ def about(  # noqa: PLR0917
     suffix: str = "",
     separator: str = "",
 ) -> Meta:
-    """Describe a setting.
+    """Return the annotation that describes a setting.
 
-    `text`: one sentence. `option`: its command line option; without one it is set by `--set` or a file. `none`: what
-    None means. `choices`: what each value means, in the order of the type. `plugins`: whether the name of a plug-in
-    will do, too (`runtime.plugins`). `suffix`: that of files whose paths will do. `separator`: makes the option
-    repeatable, and joins its values.
+    `text` is one sentence. `option` is the command-line option; without one, use `--set` or a file. `none` explains
+    None, and `choices` explains each value in the order of the type. `plugins` also accepts the name of a plug-in
+    (`runtime.plugins`), and `suffix` the path of such a file. `separator` makes the option repeatable and joins its
+    values.
     """
     extra: dict[str, Any] = {
         "option": option,
@@ -76,7 +74,7 @@ class Settings:
 
 
 def hints(kind: type) -> dict[str, Any]:
-    """The annotations of a settings class, with their descriptions."""
+    """Return the annotations of a settings class, including their descriptions."""
     return _hints(typing.cast(Hashable, kind))
 
 
@@ -108,7 +106,7 @@ def _is_plugin_or_file(value: str, hint: Any) -> bool:
 
 
 def _number_hint(value: Any, hint: Any) -> str:
-    """How to write a number that was given as a percentage or with a decimal comma; "" for anything else."""
+    """Suggest how to write a number that was given as a percentage or with a decimal comma; otherwise ""."""
     found = NUMBER_AS_TEXT.fullmatch(value) if isinstance(value, str) else None
     number = value if found is None else float(found[1].replace(",", "."))
     if not isinstance(number, int | float):
@@ -121,7 +119,7 @@ def _number_hint(value: Any, hint: Any) -> str:
 
 
 def brief(value: Any) -> str:
-    """The value as text for a message, shortened."""
+    """Format a value for a message, truncated if it is long."""
     try:
         text = repr(value)
     except (ValueError, RecursionError):  # integers of thousands of digits, nested lists
@@ -134,25 +132,25 @@ def _are_increasing(key_frames: KeyFrames) -> bool:
 
 
 def is_described(hint: Any) -> bool:
-    """Whether an annotation is that of a setting, and has an `about`."""
+    """Return whether an annotation carries an `about` description."""
     return any(isinstance(note, Meta) and note.description for note in getattr(hint, "__metadata__", ()))
 
 
 def description(hint: Any) -> Meta:
-    """The `about` of an annotated setting."""
+    """Return the `about` description of an annotated setting."""
     return next(note for note in hint.__metadata__ if isinstance(note, Meta) and note.description)
 
 
 @cache
 def requirement(hint: Any) -> str:
-    """The values that a setting accepts, in words: "a number above 0 and at most 60 s, or key frames"."""
+    """Describe the values that a setting accepts, such as "a number above 0 and at most 60 s, or key frames"."""
     note = description(hint) if is_described(hint) else Meta()
     texts = [_type_text(kind, (note.extra or {}).get("unit", "")) for kind in kinds(hint)]
     return " or ".join(filter(None, texts))
 
 
 def kinds(hint: Any) -> list[Any]:
-    """The types that a hint allows: each member of a union, with the bounds of numbers."""
+    """Return the types that a hint allows: each member of a union, with its numeric bounds."""
     while hasattr(hint, "__metadata__") and typing.get_origin(typing.get_args(hint)[0]) is not None:
         hint = typing.get_args(hint)[0]
     if typing.get_origin(hint) in (typing.Union, types.UnionType):

@@ -57,7 +57,7 @@ Shape = tuple[int | None, ...]
 
 @dataclass(frozen=True, slots=True)
 class FileKind:
-    """A type of file."""
+    """The description of a file format."""
 
     schema: int
     """Version of the format in which files are written."""
@@ -66,9 +66,9 @@ class FileKind:
     advice: str
     """What to do if a file is damaged, for messages."""
     marker: str
-    """An array that every such file has, and no other."""
+    """The name of an array that only this format has."""
     steps: Mapping[int, Callable[[Archive], None]] = field(default_factory=dict)
-    """From each earlier version that is read, what makes an archive one of the next version."""
+    """For each supported earlier version, the migration that upgrades an archive to the next version."""
 
 
 class Archive:
@@ -96,7 +96,7 @@ class Archive:
         self._converted[name] = array
 
     def replace(self, name: str, array: NDArray[Any]) -> None:
-        """Give another array in the place of the file's."""
+        """Substitute a migrated array for the one in the file."""
         self._converted[name] = array
 
     def array(self, name: str, dtype: type, shape: Shape, rows_max: int = FRAMES_MAX) -> NDArray[Any]:
@@ -148,10 +148,7 @@ def write_archive(
     arrays: Mapping[str, NDArray[Any]],
     overwrite: bool = True,
 ) -> None:
-    """Write an archive, which gets its name only when it is complete.
-
-    Raises OutputError, also for a file of that name that is not to be overwritten.
-    """
+    """Write an archive atomically. Raises OutputError, also if the file exists and `overwrite` is false."""
     target = Path(path)
     text = json.dumps({"schema": kind.schema, **header}).encode()
     try:

@@ -33,7 +33,7 @@ def setting_files(config: Config, section: str = "") -> list[Path]:
 
 
 def with_absolute_files(config: Config) -> Config:
-    """Return the settings for a process that runs in another folder."""
+    """Return the settings with absolute file paths, for a process that runs in another folder."""
     for name in FILE_SETTINGS:
         section, key = name.split(".")
         if values := [os.path.abspath(value) if _is_file(name, value) else value for value in _values(config, name)]:

@@ -68,10 +68,10 @@ def fingerprint(path: str | os.PathLike[str]) -> Fingerprint:
 
 
 def _schema_2(archive: Archive) -> None:
-    """From schema 1, which had no display rotation, no matches, and one shape of mesh for all frames.
+    """Migrate from schema 1, which had no display rotation, no matches, and one mesh shape for all aspect ratios.
 
-    The rotation is taken to be unknown: the video that the motion is used for tells it. The matches are taken to be the
-    motion at the nodes of the mesh. The mesh of a portrait frame is read at today's nodes.
+    The rotation becomes unknown, to be taken from the video. The motion of the mesh nodes stands in for the matches.
+    The mesh of a portrait frame is resampled at the current nodes.
     """
     archive.header["geometry"] = {"rotation": None, **archive.header["geometry"]}
     timeline, geometry, _ = read_video_header(archive)
@@ -84,9 +84,9 @@ def _schema_2(archive: Archive) -> None:
 def _matches_of_nodes(
     archive: Archive, timeline: Timeline, geometry: FrameGeometry, mesh: Float16
 ) -> tuple[NDArray[Any], ...]:
-    """The arrays of the matches that a motion stands for: each node of the mesh, and where it moves to.
+    """Synthesise the match arrays from the motion of each mesh node.
 
-    As in an analysis, they are of the measured pairs that a gyroscope log is compared with.
+    As in an analysis, they cover only the measured pairs that are compared with a gyro log.
     """
     pairs = len(timeline) - 1
     H_next_prev = archive.array("H_next_prev", np.float64, (pairs, 3, 3))
@@ -105,7 +105,7 @@ def _matches_of_nodes(
 
 
 def _at_nodes_of_today(mesh: Float16, geometry: FrameGeometry) -> Float16:
-    """The mesh (n, rows, cols, 2) with the nodes that a frame of this geometry has today."""
+    """Resample the mesh (n, rows, cols, 2) at the nodes that the current version uses for this geometry."""
     shape = mesh_shape(geometry.half_extent)
     if shape == SCHEMA_1_MESH:
         return mesh
@@ -118,18 +118,18 @@ def _at_nodes_of_today(mesh: Float16, geometry: FrameGeometry) -> Float16:
 
 
 def _schema_3(archive: Archive) -> None:
-    """From schema 2, which did not say whether there is a subject."""
+    """Migrate from schema 2, which did not record a subject."""
     for name, values in _subject_arrays(None).items():
         archive.add(name, values)
 
 
 def _schema_4(archive: Archive) -> None:
-    """From schema 3, which had no outline of the subject."""
+    """Migrate from schema 3, which had no outline of the subject."""
     archive.add("subject_cover", _cover_array(None, mesh_shape(read_video_header(archive)[1].half_extent)))
 
 
 def _schema_5(archive: Archive) -> None:
-    """From schema 4, which had no residuals of the matches, and no bars (`_parse_geometry` supplies them)."""
+    """Migrate from schema 4, which had no match residuals and no bars (`_parse_geometry` supplies them)."""
     archive.add("match_residual", NO_MATCH_RESIDUAL)
 
 
@@ -145,10 +145,7 @@ MOTION = FileKind(
 def save_motion(
     motion: Motion, path: str | os.PathLike[str], source: Fingerprint | None = None, *, overwrite: bool = True
 ) -> None:
-    """Save a motion. The file gets its name only when it is complete.
-
-    Raises OutputError, also for a file of that name that is not to be overwritten.
-    """
+    """Save a motion atomically. Raises OutputError, also if the file exists and `overwrite` is false."""
     arrays = {name: getattr(motion, name) for name in MOTION_ARRAYS}
     arrays |= {f"matches_{name}": getattr(motion.matches, name) for name in MATCH_ARRAYS}
     arrays |= _subject_arrays(motion.subject)
@@ -218,14 +215,14 @@ def _read_matches(archive: Archive) -> Matches:
 
 
 def _subject_arrays(subject: Subject | None) -> dict[str, NDArray[Any]]:
-    """As they are saved; without rows where there is none."""
+    """Return the subject's arrays for saving; they are empty without a subject."""
     if subject is None:
         return {f"subject_{name}": np.zeros((0, *columns)) for name, columns in SUBJECT_COLUMNS.items()}
     return {f"subject_{name}": getattr(subject, name) for name in SUBJECT_COLUMNS}
 
 
 def _cover_array(subject: Subject | None, mesh: tuple[int, int]) -> NDArray[Any]:
-    """As it is saved; without rows where the subject's outline is not known."""
+    """Return the subject's coverage for saving; it is empty if the outline is unknown."""
     if subject is None or subject.cover is None:
         return np.zeros((0, mesh[0] - 1, mesh[1] - 1), np.uint8)
     return subject.cover

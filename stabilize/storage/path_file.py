@@ -52,7 +52,7 @@ class _PathFormat:
     specs: Callable[[int, FrameGeometry], Mapping[str, tuple[type, Shape]]]
     """Types and shapes of the arrays, from the number of frames and the geometry."""
     read: Callable[[Timeline, FrameGeometry, Shots, Arrays, Any], SolvedPath]
-    """The path, from what was stored."""
+    """Rebuilds the path from the stored values."""
 
 
 def save_path(
@@ -63,10 +63,7 @@ def save_path(
     *,
     overwrite: bool = True,
 ) -> None:
-    """Save a path and its evidence. The file gets its name only when it is complete.
-
-    Raises OutputError, also for a file of that name that is not to be overwritten.
-    """
+    """Save a path and its evidence atomically. Raises OutputError, also if it exists and `overwrite` is false."""
     name, fmt = next((name, fmt) for name, fmt in PATH_FORMATS.items() if isinstance(path, fmt.kind))
     header = video_header(path.timeline, path.geometry, source) | {
         "kind": name,

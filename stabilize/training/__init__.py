@@ -1,1 +1,1 @@
-"""Weights of our own: one trainer, and for each network a task that says what it learns from."""
+"""Network training: `run.train_network` runs a `job.TrainingJob`, with one trainer and a task for each network."""

@@ -1,6 +1,6 @@
-"""Cameras that are held, walked, run and driven with: how they turn, and how the scene moves in their picture besides.
+"""Synthetic motion of hand-held, walking, running and vehicle-mounted cameras: rotation and residual image shift.
 
-Each angle is a sum of tremor, drift, steps and pans. Their sizes span what phones and action cameras record.
+Each angle is a sum of tremor, drift, footsteps and pans, with magnitudes that span phones and action cameras.
 """
 
 from __future__ import annotations
@@ -14,33 +14,33 @@ from scipy.spatial.transform import Rotation
 from stabilize.core import Float
 
 Range = tuple[float, float]
-STEP_S = 0.04  # at which the network turns the virtual camera
+STEP_S = 0.04  # interval at which the network rotates the virtual camera
 FRAME_S = 1 / 30
-FOCAL = 1.575  # of a phone, in units of half the picture's long side, as DVS assumes
+FOCAL = 1.575  # a phone's focal length in units of half the long side, as DVS assumes
 DRIFT_HZ: Range = (0.05, 0.5)
 TREMOR_HZ: Range = (0.8, 12.0)
 DRIFT_DEG: Range = (0.2, 4.0)  # RMS
-PAN_S: Range = (1.0, 4.0)  # that a camera keeps its rate of turning
-PAN_SHARE = 0.4  # of this time in which it turns at all
-PAN_EASE_S = 0.3  # sigma of the Gaussian with which it begins and ends to
-ROLL_SHARE = 0.5  # of the other angles
-DEPTH_M: Range = (3.0, 30.0)  # of the scene, on which its shift in the picture depends
+PAN_S: Range = (1.0, 4.0)  # how long a camera keeps its pan rate
+PAN_SHARE = 0.4  # fraction of those intervals in which it pans
+PAN_EASE_S = 0.3  # sigma of the Gaussian that eases a pan in and out
+ROLL_SHARE = 0.5  # roll amplitude relative to pitch and yaw
+DEPTH_M: Range = (3.0, 30.0)  # scene depth, which converts translation to image shift
 
 
 @dataclass(frozen=True, slots=True)
 class Handling:
-    """How a camera is used. Sizes are drawn from their ranges, evenly in their logarithms."""
+    """Motion magnitudes for one way of carrying a camera. Each is drawn log-uniformly from its range."""
 
     tremor_deg: Range
     """RMS of pitch and yaw."""
     step_hz: Range
-    """Of the steps, or of an engine."""
+    """Frequency of the footsteps or of an engine."""
     step_deg: Range
-    """Amplitude of the nod with each step."""
+    """Pitch amplitude of each footstep."""
     step_m: Range
-    """Amplitude of the way up and down."""
+    """Amplitude of the vertical translation."""
     pan_deg_s: Range
-    """Rate of pans."""
+    """Pan rate."""
 
 
 HANDLINGS = (
@@ -53,20 +53,20 @@ HANDLINGS = (
 
 @dataclass(frozen=True, slots=True)
 class Cameras:
-    """Several cameras at even steps of time."""
+    """The motion of several cameras, sampled at regular intervals."""
 
     orientation: Float
     """(cameras, steps, 4) quaternions (x, y, z, w) of R_cam_world."""
     shift: Float
-    """(cameras, steps, 2) tangents by which the scene moves in the picture without a turn."""
+    """(cameras, steps, 2) image shift that is not caused by rotation, as tangents of the view angle."""
 
 
 CameraMaker = Callable[[np.random.Generator, int, int], Cameras]
-"""make(rng, count, steps): new cameras."""
+"""make(rng, count, steps) draws new cameras."""
 
 
 def camera_maker(recordings: Sequence[Float]) -> CameraMaker:
-    """Cameras that are made up, and half of them recorded ones where there are any: quaternions (n, 4) at each step."""
+    """Return a source of synthetic cameras, half of which follow `recordings` ((n, 4) quaternions), if any."""
 
     def make(rng: np.random.Generator, count: int, steps: int) -> Cameras:
         cameras = make_cameras(rng, count, steps, STEP_S)
@@ -80,7 +80,7 @@ def camera_maker(recordings: Sequence[Float]) -> CameraMaker:
 
 
 def make_cameras(rng: np.random.Generator, count: int, steps: int, step_s: float) -> Cameras:
-    """Cameras of all kinds of handling."""
+    """Draw `count` synthetic cameras, each with a random entry of `HANDLINGS`."""
     kinds = rng.integers(len(HANDLINGS), size=count)
 
     def drawn(name: str) -> Float:
@@ -106,7 +106,7 @@ def make_cameras(rng: np.random.Generator, count: int, steps: int, step_s: float
 
 
 def picture_paths(rng: np.random.Generator, count: int, frames: int) -> Float:
-    """(count, frames, 3): where such cameras look in each frame: x and y in units, and roll in radians."""
+    """Draw (count, frames, 3) viewing directions of synthetic cameras: x and y in units, roll in radians."""
     cameras = make_cameras(rng, count, frames, FRAME_S)
     angles = Rotation.from_quat(cameras.orientation.reshape(-1, 4)).inv().as_euler("YXZ").reshape(count, frames, 3)
     return np.unwrap(angles, axis=1) * [FOCAL, FOCAL, 1]
@@ -118,7 +118,7 @@ def _log_uniform(rng: np.random.Generator, limits: Range, count: int) -> Float:
 
 
 def noise(rng: np.random.Generator, shape: tuple[int, int, int], step_s: float, band_hz: Range) -> Float:
-    """Noise along the second axis, of RMS 1, whose amplitude falls with frequency inside a band."""
+    """Draw 1/f noise along axis 1, limited to `band_hz` and scaled to an RMS of 1."""
     freq_hz = np.fft.rfftfreq(shape[1], step_s)
     inside = (freq_hz >= band_hz[0]) & (freq_hz <= band_hz[1])
     gain = np.divide(1.0, freq_hz, out=np.zeros_like(freq_hz), where=inside)
@@ -127,13 +127,13 @@ def noise(rng: np.random.Generator, shape: tuple[int, int, int], step_s: float, 
 
 
 def _gait(rng: np.random.Generator, step_hz: Float, steps: int, step_s: float) -> Float:
-    """Phases (cameras, steps) of steps that are never quite even."""
+    """Draw the phases (cameras, steps) of slightly irregular footsteps."""
     uneven = 1 + 0.1 * rng.standard_normal((len(step_hz), steps))
     return np.asarray(2 * np.pi * (np.cumsum(step_hz * uneven * step_s, axis=1) + rng.uniform(size=(len(step_hz), 1))))
 
 
 def _pans(rng: np.random.Generator, rate_deg_s: Float, steps: int, step_s: float) -> Float:
-    """Yaw (cameras, steps), degrees, of cameras that turn now and then, at different rates."""
+    """Draw the yaw (cameras, steps), in degrees, of cameras that pan intermittently at varying rates."""
     count = len(rate_deg_s)
     stretches = int(steps * step_s / PAN_S[0]) + 2
     ends_s = np.cumsum(rng.uniform(*PAN_S, (count, stretches)), axis=1)

@@ -1,4 +1,4 @@
-"""The file of a training: weights as `weights import` takes them, and beside them what `--resume` needs."""
+"""Training checkpoints: the weights, as `weights import` reads them, and the state that `--resume` needs."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ class _Training(msgspec.Struct):
 
 
 def write_snapshot(file: Path, network: str, snapshot: Snapshot) -> None:
-    """Replace the file, whole or not at all. Raises OutputError."""
+    """Replace the checkpoint atomically. Raises OutputError."""
     training = {"network": network, "optimiser": snapshot.optimiser, "log": [asdict(line) for line in snapshot.log]}
     data = io.BytesIO()
     torch.save({"state_dict": snapshot.weights, "training": training}, data)
@@ -33,7 +33,7 @@ def write_snapshot(file: Path, network: str, snapshot: Snapshot) -> None:
 
 
 def read_snapshot(file: Path, network: str) -> Snapshot:
-    """A training to go on with. Raises InputError if the file holds none, or that of another network."""
+    """Read a training run to resume. Raises InputError if the file holds none, or one of another network."""
     content = _content(file)
     training = _training(content, file)
     _check_network(content, file, network)
@@ -54,12 +54,12 @@ def _training(content: dict[str, Any], file: Path) -> _Training:
 
 
 def read_weights(file: Path) -> Snapshot:
-    """The weights alone, of any checkpoint. Raises InputError."""
+    """Read only the weights of any checkpoint. Raises InputError."""
     return Snapshot(tensors_of(_content(file)))
 
 
 def check_trained(file: Path, network: str) -> None:
-    """Raises InputError if a file holds no weights, or says that they are of another network."""
+    """Raise InputError if a file holds no weights, or was trained for another network."""
     _check_network(_content(file), file, network)
 
 

@@ -1,4 +1,4 @@
-"""Videos and folders of them as shots that networks learn from. The frames lie in temporary files."""
+"""Read videos and folders of videos as shots for training. The frames are kept in temporary files."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ from stabilize.training.shots import Footage
 from stabilize.video.decode.reader import read_rgb
 from stabilize.video.image_sequence import SUFFIXES
 
-CLIP_FRAMES_MIN = 30  # rather fewer clips than less of each
+CLIP_FRAMES_MIN = 30  # read fewer clips rather than fewer frames of each
 HELD_OUT_EVERY = 5
 _FOOTAGE_ENDINGS = (*VIDEO_SUFFIXES, *SUFFIXES, "list.txt")  # the last: the scene lists of Vimeo-90k
 
@@ -49,10 +49,10 @@ def read_footage(
     warn: Callable[[str], None],
     progress: StageProgress | None = None,
 ) -> Footage:
-    """Shots of at least `run` frames, no larger than `long_side_px`: some `frames` in all, the first of each clip.
+    """Read about `frames` frames from the start of the clips, as shots of at least `run` frames.
 
-    Every fifth clip is held out, counted from the last; of a single clip, its end. Clips that cannot be used are left
-    out with a warning. Raises InputError if too little remains.
+    Frames are downscaled to at most `long_side_px`. Every fifth clip, counted from the last, is held out; of a single
+    clip, the end is held out. Unusable clips are skipped with a warning. Raises InputError if too little remains.
     """
     files = list(dict.fromkeys(job.source.resolve() for job in clips(sources, Path(os.devnull), Config())))
     each = max(frames // len(files), CLIP_FRAMES_MIN, 2 * run)
@@ -106,7 +106,7 @@ def _frames(file: Path, most: int, long_side_px: int) -> UInt8:
 
 
 def _cuts(frames: UInt8) -> list[int]:
-    """The frames that begin a shot. Points are tracked only where the thumbnails alone would say so: that is rare."""
+    """Return the first frame after each cut. Points are tracked only in the rare case that thumbnails suggest a cut."""
     small = [thumbnail(_gray(frame)) for frame in frames]
 
     def cut(at: int, tracked: float) -> bool:
@@ -116,7 +116,7 @@ def _cuts(frames: UInt8) -> list[int]:
 
 
 def _tracked(first: UInt8, second: UInt8) -> float:
-    """The share of corners that are found again."""
+    """Return the fraction of corners that are tracked into the second frame."""
     before, after = prepare(_gray(first)), prepare(_gray(second))
     weight = klt(PicturePair(before, after, corners(before.gray).points)).weight
     return float(weight.mean()) if len(weight) else 0.0

@@ -1,4 +1,4 @@
-"""Published sets of pictures, recognised by their folders. A picture is read when it is drawn: they are large."""
+"""Public image datasets, recognised by their folder layout. They are large, so images are read on demand."""
 
 from __future__ import annotations
 
@@ -18,14 +18,14 @@ from stabilize.errors import InputError, file_errors
 from stabilize.video.image_sequence import DEMUXERS, PICTURE_BYTES_MAX, SUFFIXES
 
 LIST_BYTES_MAX = 1 << 24
-HELD_OUT_EVERY = 5  # scene, of a set that has no part for tests
+HELD_OUT_EVERY = 5  # every fifth scene, in a dataset without a test split
 VIMEO_FRAMES = {"tri": 3, "sep": 7}
-TESTED = ("val", "validation", "test")  # names of the parts that are held out, in the order of preference
+TESTED = ("val", "validation", "test")  # names of held-out splits, in order of preference
 
 
 @dataclass(frozen=True, slots=True)
 class Files:
-    """Pictures of one size, indexed like an array of frames."""
+    """Image files of one size, indexed like an array of frames."""
 
     folder: Path
     names: Sequence[str]
@@ -34,7 +34,7 @@ class Files:
         return len(self.names)
 
     def __getitem__(self, indices: list[int]) -> UInt8:
-        """(n, h, w, 3) RGB. Raises InputError."""
+        """Read (n, h, w, 3) RGB images. Raises InputError."""
         pictures = {index: _read(self.folder / self.names[index]) for index in set(indices)}
         if len({picture.shape for picture in pictures.values()}) > 1:
             names = ", ".join(self.names[index] for index in sorted(pictures))
@@ -44,28 +44,28 @@ class Files:
 
 @dataclass(frozen=True, slots=True)
 class Scene:
-    """Frames (n, h, w, 3) without a cut, or the pictures of the left and the right eye."""
+    """Consecutive frames (n, h, w, 3) without a cut, or the left and right images of a stereo pair."""
 
     sharp: Files | UInt8
     blurred: Files | None = None
-    """The same frames, where a set has them."""
+    """Blurred versions of the same frames, if the dataset has them."""
     stereo: bool = False
 
 
 @dataclass(frozen=True, slots=True)
 class PictureSet:
-    """Scenes in two parts."""
+    """The training and held-out scenes of a dataset."""
 
     layout: str
     taught: Sequence[Scene]
     held_out: Sequence[Scene]
 
 
-Parts = dict[str, list[Scene]]  # by the set's own name for each: train, val, test
+Parts = dict[str, list[Scene]]  # by the dataset's split name: train, val or test
 
 
 def picture_set(folder: Path) -> PictureSet | None:
-    """The set in a folder; None if it has none of the layouts. Raises InputError for one that is not whole."""
+    """Return the dataset in a folder, or None for an unknown layout. Raises InputError if it is incomplete."""
     for layout, find in (("Vimeo-90k", _vimeo), ("REDS", _reds), ("GoPro", _gopro), ("Flickr1024", _flickr)):
         parts = {name: scenes for name, scenes in find(folder).items() if scenes}
         if not parts:
@@ -147,15 +147,15 @@ def _paired(sharp: Path, blurred: Path | None) -> Scene:
 
 
 def _parts(folder: Path) -> dict[str, Path]:
-    """The folder itself, which may be one part of a set, and those in it that are."""
+    """Return the folder itself, which may be one split of a dataset, and the splits inside it."""
     return {"": folder} | {name: home for name, home in _entries(folder).items() if name in {"train", *TESTED}}
 
 
 def _entries(folder: Path) -> dict[str, Path]:
-    """What a folder has that is not hidden, by names in lower case; 2 comes before 10."""
+    """Return the visible entries of a folder by lower-case name, in natural order (2 before 10)."""
     try:
         found = [entry for entry in folder.iterdir() if not entry.name.startswith(".")]
-    except OSError:  # no folder, or none to look into: whoever reads it as a clip says so
+    except OSError:  # not a readable folder: the clip loader reports that
         return {}
     found.sort(key=lambda entry: re.sub(r"\d+", lambda digits: digits[0].zfill(20), entry.name))
     return {entry.name.lower(): entry for entry in found}

@@ -1,7 +1,7 @@
-"""Train the network that turns a virtual camera (`nets.path.dvs.TurnNet`).
+"""The training task of the network that rotates a virtual camera (`nets.path.dvs.RotationNet`).
 
-As in DVS (Shi et al., WACV 2022), without any truth: virtual cameras turn beside real ones, and are told by `losses`
-what was bad. Unlike there, memory is carried on from one stretch of a recording to the next, since recordings are long.
+Training is unsupervised, as in DVS (Shi et al., WACV 2022): virtual cameras follow real ones and `losses` scores them.
+Unlike in the paper, the LSTM state carries over between the segments of a recording, because recordings are long.
 """
 
 from __future__ import annotations
@@ -19,32 +19,32 @@ from stabilize.training.losses import CROP, LOSSES, Tour, corners
 from stabilize.training.quaternions import canonical, conjugate, product
 from stabilize.training.task import HELD_OUT_SEED, Batch, Task
 
-REACH_STEPS = 10  # of the real camera that the network is told, before and after
-STRETCH_STEPS = 50  # after which the weights change
-STRETCHES = 6  # of a recording
-CAMERAS = 64  # at a time
-MEMORY = 64  # numbers that each layer remembers
-RATE = 2e-3  # of learning
-START_RAD = 0.06  # that a virtual camera looks away at first
-LOST_RAD = 0.3  # away from the real camera, where a virtual one sees nothing of its picture any more
-NOTHING = (0.0, 0.0, 0.0, 1.0)  # a turn
-FLOW_NUMBERS = 2  # by which a network may be told how the scene moves
+REACH_STEPS = 10  # real camera poses that the network sees before and after each step
+STRETCH_STEPS = 50  # time steps in a segment, which is one optimiser step
+STRETCHES = 6  # segments per recording
+CAMERAS = 64  # batch size
+MEMORY = 64  # hidden size of each LSTM layer
+RATE = 2e-3  # peak learning rate
+START_RAD = 0.06  # initial deviation of a virtual camera
+LOST_RAD = 0.3  # deviation at which a virtual camera no longer sees any of the real frame
+NOTHING = (0.0, 0.0, 0.0, 1.0)  # the identity rotation
+FLOW_NUMBERS = 2  # optional inputs that describe the image shift
 
 LOSS_WEIGHTS: Mapping[str, float] = dict.fromkeys(LOSSES, 0.0) | {"follow": 0.01, "even": 100.0, "barrier": 0.3}
-"""By name. These three leave half the shake of the published six with a barrier: `python -m benchmarks.losses`."""
+"""These three losses leave half the shake of the published six plus a barrier (`python -m benchmarks.losses`)."""
 
 RECORDING_STEPS = STRETCH_STEPS * STRETCHES + 2 * REACH_STEPS + 1
-"""Steps of the cameras that the task asks for."""
+"""Time steps of camera motion that the task needs per recording."""
 
 
 @dataclass(frozen=True, slots=True)
 class Recording:
-    """What the network is told of some real cameras; the first axes are (steps, cameras)."""
+    """The network's inputs from a batch of real cameras. The leading axes are (steps, cameras)."""
 
     ahead: Tensor
-    """(21, 4) the real camera around each step, as seen from the step before."""
+    """(21, 4) real camera poses around each step, relative to the previous step."""
     shift: Tensor
-    """(2) by which the scene moved in the picture besides, tangents."""
+    """(2) image shift that is not caused by rotation, as tangents."""
 
     def part(self, start: int) -> Recording:
         steps = slice(start, start + STRETCH_STEPS)
@@ -53,18 +53,18 @@ class Recording:
 
 @dataclass(frozen=True, slots=True)
 class Virtual:
-    """Where the virtual cameras are between two steps."""
+    """The state of the virtual cameras between two steps."""
 
     away: Tensor
-    """(cameras, 4) from the real camera to the virtual one."""
+    """(cameras, 4) rotation from the real camera to the virtual one."""
     turn: Tensor
-    """(cameras, 4) of the virtual one at the last step."""
+    """(cameras, 4) rotation of the virtual camera in the last step."""
     memory: Memory | None
-    """Of the network."""
+    """The LSTM state."""
 
 
 def turn_task(cameras: CameraMaker, weights: Mapping[str, float], *, told_flow: bool = False) -> Task:
-    """`weights` are those of the losses, by name. It is judged on made-up cameras."""
+    """Return the task with these loss weights. It is validated on synthetic cameras."""
     stretches = _Stretches(cameras, [name for name, weight in weights.items() if weight])
     unseen = recorded(camera_maker([])(np.random.default_rng(HELD_OUT_SEED), CAMERAS, RECORDING_STEPS))
     return Task(
@@ -81,7 +81,7 @@ def turn_task(cameras: CameraMaker, weights: Mapping[str, float], *, told_flow: 
 
 
 class _Stretches:
-    """Recordings, stretch by stretch, and the virtual cameras beside them. A resumed training begins with new ones."""
+    """Feeds recordings segment by segment and keeps their virtual cameras. A resumed run starts new recordings."""
 
     def __init__(self, cameras: CameraMaker, names: list[str]) -> None:
         self._cameras, self._names = cameras, names
@@ -102,18 +102,18 @@ class _Stretches:
 
 
 def _outside_percent(net: TurnNet, batch: Batch) -> Tensor:
-    """An untrained camera is steady, since it hardly turns: what it has to learn is to stay in the picture."""
+    """Measure the time outside the crop: an untrained camera is stable already, but does not stay in the frame."""
     tour, _ = toured(net, Recording(*batch), start(CAMERAS, batch[0].device))
     return 100 * outside(tour.away[STRETCH_STEPS:])
 
 
 def outside(away: Tensor) -> Tensor:
-    """Share of the time in which a corner of the crop lies outside the picture."""
+    """Return the fraction of the time in which a corner of the crop lies outside the frame."""
     return (corners(conjugate(away), 1 - CROP).abs() > 1).any(dim=-1).any(dim=-1).float().mean()
 
 
 def first_net(inputs: int) -> TurnNet:
-    """A network that turns little as yet."""
+    """Return a new network whose output is close to the identity rotation."""
     net = TurnNet(inputs, MEMORY)
     weight, bias = net.fcs[1].parameters()
     with torch.no_grad():
@@ -123,7 +123,7 @@ def first_net(inputs: int) -> TurnNet:
 
 
 def recorded(cameras: Cameras) -> Recording:
-    """What the network is told of them, step by step."""
+    """Convert camera motion to the network's inputs at each step."""
     real = torch.tensor(cameras.orientation, dtype=torch.float32).transpose(0, 1)
     now = torch.arange(REACH_STEPS + 1, len(real) - REACH_STEPS)
     around = real[now[:, None] + torch.arange(-REACH_STEPS, REACH_STEPS + 1)].transpose(1, 2)
@@ -132,14 +132,14 @@ def recorded(cameras: Cameras) -> Recording:
 
 
 def start(count: int, device: torch.device | None = None) -> Virtual:
-    """Virtual cameras that stand still, and look somewhere near the real ones."""
+    """Return stationary virtual cameras with small random deviations from the real ones."""
     half = START_RAD / 2 * torch.randn(count, 3).clamp(-1, 1)
     away = torch.nn.functional.normalize(torch.cat([half, torch.ones(count, 1)], dim=1), dim=1).to(device)
     return Virtual(away, away.new_tensor(NOTHING).expand(count, 4), None)
 
 
 def recalled(virtual: Virtual) -> Virtual:
-    """The same, but cameras that look far away are put back: from there no loss shows a way, and all learn to rest."""
+    """Reset the cameras that deviate too far: there no loss has a useful gradient, and all would learn to rest."""
     lost = virtual.away[:, :3].norm(dim=1, keepdim=True) > LOST_RAD / 2
     fresh = start(len(virtual.away), virtual.away.device)
     return Virtual(
@@ -148,12 +148,12 @@ def recalled(virtual: Virtual) -> Virtual:
 
 
 def toured(net: TurnNet, recording: Recording, virtual: Virtual) -> tuple[Tour, Virtual]:
-    """Let the virtual cameras turn beside the real ones, and say where they are then."""
+    """Run the network over a recording. Return the rollout and the final state of the virtual cameras."""
     away, turn, memory = virtual.away, virtual.turn, virtual.memory
     turns, aways = [turn], [away]
     told_flow = net.inputs > 4 * TURNS
     for ahead, shift in zip(recording.ahead, recording.shift, strict=True):
-        before = canonical(away)  # seen from the real camera one step before, like all that the network is told
+        before = canonical(away)  # relative to the previous real pose, like all the inputs
         told = [ahead.flatten(1), canonical(product(conjugate(turn), before)), before, *([shift] if told_flow else [])]
         turn, memory = net(torch.cat(told, dim=1), memory)
         away = product(product(turn, before), conjugate(ahead[:, REACH_STEPS]))

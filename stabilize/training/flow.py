@@ -1,6 +1,6 @@
-"""Optical flow is learnt from generated pairs, whose flow is known, and from filmed ones without any truth.
+"""The optical flow task: supervised on synthetic pairs, and unsupervised on real pairs.
 
-The losses of the filmed ones are UnFlow's (Meister et al., AAAI 2018): census where there and back agree, smoothness.
+The unsupervised losses are UnFlow's (Meister et al., AAAI 2018): census with a forward-backward check, and smoothness.
 """
 
 from __future__ import annotations
@@ -27,17 +27,17 @@ NETWORKS: Mapping[str, tuple[Callable[[], nn.Module], float]] = {
     "pwc-small": (PwcSmall, 3e-3),
     "raft-small": (partial(Raft, SMALL), 1e-4),
 }
-"""With their rates of learning."""
+"""Name -> constructor and peak learning rate."""
 PAIRS = Pairs(side_px=128, shift_px=(0.5, 16.0), things_max=2)
 GENERATED, FILMED, HELD_OUT = 4, 1, 32  # pairs
 OCCLUSION_SHARE, OCCLUSION_PX2 = 0.01, 0.5  # UnFlow, equation 1
-OCCLUDED_WEIGHT = 0.05  # not 0: an untrained network agrees with itself nowhere, and would never begin to learn
-EDGE_LEVELS = 10.0  # of gray between neighbours, across which flow may change
+OCCLUDED_WEIGHT = 0.05  # above 0, because an untrained network is inconsistent everywhere and would never learn
+EDGE_LEVELS = 10.0  # gray-level difference between neighbours across which the flow may change
 Network = PwcSmall | Raft
 
 
 def flow_task(name: str, footage: Footage | None, weights: Mapping[str, float]) -> Task:
-    """Without footage only the loss `truth` applies."""
+    """Return the task of a flow network. Without footage, only the supervised loss `truth` applies."""
     scenes, (network, rate) = textures(footage), NETWORKS[name]
     self_supervised = footage is not None and any(weight for loss, weight in weights.items() if loss != "truth")
 
@@ -64,12 +64,12 @@ def _levels(net: Network, pairs: Tensor) -> list[Tensor]:
 
 
 def end_point_error(net: Network, batch: Batch) -> Tensor:
-    """Mean, px, on generated pairs."""
+    """Return the mean end-point error on synthetic pairs, in px."""
     return (net.flow(*_encoded(net, batch[0])) - batch[1]).norm(dim=1).mean()
 
 
 def level_error(flows: Sequence[Tensor], true: Tensor) -> Tensor:
-    """Of flows of any sizes, each in its own pixels. The root keeps what cannot be found from drowning what can."""
+    """Return the multi-scale flow error, each level in its own px. The square root limits the effect of outliers."""
     errors = []
     for flow in flows:
         factor = true.shape[-1] // flow.shape[-1]
@@ -78,7 +78,7 @@ def level_error(flows: Sequence[Tensor], true: Tensor) -> Tensor:
 
 
 def _without_truth(net: Network, pairs: Tensor) -> dict[str, Tensor]:
-    """Means over all levels: census sees no further than a pixel, so only reduced pictures show a large motion."""
+    """Average the unsupervised losses over all levels: census reaches 1 px, so large motion needs coarse levels."""
     both_ways, found = torch.cat([pairs, pairs.flip(1)]), []
     levels = _levels(net, both_ways)
     for level in levels:
@@ -89,7 +89,7 @@ def _without_truth(net: Network, pairs: Tensor) -> dict[str, Tensor]:
 
 
 def unsupervised_losses(pairs: Tensor, there: Tensor, back: Tensor) -> dict[str, Tensor]:
-    """Of gray pairs (b, 2, h, w), 0 to 255, and their flows (b, 2, h, w), px."""
+    """Return the UnFlow losses of gray pairs (b, 2, h, w), 0 to 255, and both their flows (b, 2, h, w) in px."""
     first, second = pairs.split(1, dim=1)
     returning = warped(back, there.detach())
     seen = visible(there.detach(), returning.detach()).clamp(min=OCCLUDED_WEIGHT)
@@ -102,6 +102,6 @@ def unsupervised_losses(pairs: Tensor, there: Tensor, back: Tensor) -> dict[str,
 
 
 def visible(there: Tensor, returning: Tensor) -> Tensor:
-    """(b, 1, h, w): 1 where the flow back from where a pixel went brings it home, 0 where it is occluded."""
+    """Return the forward-backward check (b, 1, h, w): 1 where the flows are consistent, 0 where occluded."""
     apart, length = (there + returning).square(), there.square() + returning.square()
     return ((apart - OCCLUSION_SHARE * length).sum(dim=1, keepdim=True) < OCCLUSION_PX2).float()

@@ -1,4 +1,4 @@
-"""What the networks that fill, interpolate and restore learn from."""
+"""The training tasks of the fill, interpolation and restoration networks."""
 
 from __future__ import annotations
 
@@ -32,13 +32,13 @@ LOSSES = ("charbonnier", "rms", "census", "laplacian", "perceptual", "gram", "di
 
 @dataclass(frozen=True, slots=True)
 class Student:
-    """A network that can be trained, and sizes with which a processor gets somewhere in minutes."""
+    """A trainable network, with default sizes that give a useful result in minutes on a CPU."""
 
     build: Callable[..., nn.Module]
     """build(width), or build(width, shuffle)."""
     width: int
     shuffle: bool | None = None
-    """Whether it enlarges by pixel shuffle; None where there is no choice."""
+    """Whether it upsamples by pixel shuffle; None if it has no such option."""
     rate: float = 2e-3
     side_px: int = 64
 
@@ -60,7 +60,7 @@ STUDENTS = {
 
 
 def untrained(name: str, width: int | None, shuffle: bool | None, yuv: bool) -> Callable[[], nn.Module]:
-    """What makes a new network; None is its own choice. Raises UsageError for a choice that it does not have."""
+    """Return a constructor of the network; None selects a default. Raises UsageError for an unsupported option."""
     student = STUDENTS[name]
     if shuffle is not None and student.shuffle is None:
         able = ", ".join(other for other, one in STUDENTS.items() if one.shuffle is not None)
@@ -73,7 +73,7 @@ def untrained(name: str, width: int | None, shuffle: bool | None, yuv: bool) -> 
 
 
 def teacher_of(name: str, teacher: str) -> PictureNetwork:
-    """Raises UsageError if it does something else than the network `name`, or its weights are not here."""
+    """Load a teacher for the network `name`. Raises UsageError if it has another job or no installed weights."""
     able = [other for other, kind in KINDS.items() if kind.job == KINDS[name].job]
     if teacher not in able:
         raise UsageError(f"--teacher {teacher}: {name} can learn from {', '.join(able)}")
@@ -82,7 +82,7 @@ def teacher_of(name: str, teacher: str) -> PictureNetwork:
 
 @dataclass(frozen=True, slots=True)
 class Losses:
-    """How a picture is judged."""
+    """The weighted image losses, with the networks that some of them need."""
 
     weights: Mapping[str, float]
     classifier: Classifier | None = None
@@ -95,7 +95,7 @@ class Losses:
             raise UsageError("the loss distillation needs --teacher NAME: a network whose weights are here")
 
     def __call__(self, made: Tensor, batch: Batch) -> dict[str, Tensor]:
-        """Those that count."""
+        """Return the unweighted losses of the predicted images by name, skipping costly ones that are off."""
         given, true, counts = batch
         made = torch.lerp(true, made.float(), counts)
         losses = {"charbonnier": charbonnier(made, true, counts), "rms": _rms(made, true, counts)}
@@ -125,7 +125,7 @@ def picture_task(
     batch: int,
     side_px: int | None = None,
 ) -> Task:
-    """Of batches with so many square examples. Raises InputError for pictures that cannot be read."""
+    """Return a task with `batch` square patches per step. Raises InputError for unreadable images."""
     kind, student = KINDS[name], STUDENTS[name]
     drawn = partial(_batch, draw=draw, count=batch, side_px=side_px or student.side_px)
     rng = np.random.default_rng(HELD_OUT_SEED)
@@ -155,13 +155,13 @@ def _rms(made: Tensor, true: Tensor, counts: Tensor) -> Tensor:
 
 
 def _looked_at(kind: Kind, given: Tensor) -> Tensor:
-    """The frames of examples (b, n, c, h, w) that a network takes: the nearest."""
+    """Select the nearest frames of the examples (b, n, c, h, w), as many as the network takes."""
     first = (given.shape[1] - kind.frames) // 2 if kind.job == "between" else 0
     return given[:, first : first + kind.frames]
 
 
 def _batch(scenes: Sequence[Scene], rng: np.random.Generator, *, draw: Draw, count: int, side_px: int) -> Batch:
-    """What is given (b, n, c, h, w), the truth (b', 3, h', w'), and where it counts (b', 1, h', w')."""
+    """Draw the input (b, n, c, h, w), the ground truth (b', 3, h', w') and the loss mask (b', 1, h', w')."""
     examples = [draw(scenes[index], rng, side_px) for index in rng.integers(len(scenes), size=count)]
     everywhere = np.ones((side_px, side_px), np.float32)
     counts = np.stack([everywhere if one.counts is None else one.counts for one in examples for _ in one.true])

@@ -1,7 +1,7 @@
-"""What a virtual camera is taught: to be steady, and to show what the real one films.
+"""Unsupervised losses that keep a virtual camera stable and pointed at what the real camera records.
 
-All of it needs no truth. The first six are those of DVS (Shi et al., WACV 2022, section 4); `differences` are those of
-L1 paths (Grundmann et al., CVPR 2011), and `barrier` is the crop itself.
+The first six are from DVS (Shi et al., WACV 2022, section 4), `differences` is from L1-optimal paths (Grundmann et al.,
+CVPR 2011), and `barrier` enforces the crop. The function names are the names that `--loss` takes.
 """
 
 from __future__ import annotations
@@ -16,41 +16,41 @@ from stabilize.training.cameras import FOCAL
 from stabilize.training.quaternions import conjugate, product, rotated
 
 HALF_HEIGHT = 9 / 16
-CROP = 0.2  # share of the width that may be cropped: the default of `stabilize run`
-EASE = 0.7  # share of the room inside the crop that costs nothing
-FOLLOWED_STEPS = 2  # before and after, of the real camera
-FREE_DEG = 6.0  # that the virtual camera may look away
+CROP = 0.2  # fraction of the width that may be cropped: the default of `stabilize run`
+EASE = 0.7  # fraction of the crop margin that is free of cost
+FOLLOWED_STEPS = 2  # real poses to follow, before and after each step
+FREE_DEG = 6.0  # deviation of the virtual camera that is free of cost
 INSET = 0.08, 0.04  # of the corners that must stay visible, and of the border that they must stay within
-AHEAD_STEPS = (0, 2, 4, 6, 8)  # at which they are looked at, and their weights
+AHEAD_STEPS = (0, 2, 4, 6, 8)  # look-ahead steps at which the corners are checked, with the weights below
 AHEAD_WEIGHTS = (0.072254, 0.068349, 0.057856, 0.043824, 0.029705)
-DIFFERENCE_WEIGHTS = (10.0, 1.0, 100.0)  # of the first, second and third
+DIFFERENCE_WEIGHTS = (10.0, 1.0, 100.0)  # first, second and third differences
 
 
 @dataclass(frozen=True, slots=True)
 class Tour:
-    """How virtual cameras turned beside real ones. The first axes are (steps, cameras); turns are quaternions."""
+    """The motion of virtual and real cameras. The leading axes are (steps, cameras); rotations are quaternions."""
 
     turn: Tensor
-    """(4) of the virtual camera since the step before."""
+    """(4) rotation of the virtual camera since the previous step."""
     turn_before: Tensor
-    """(4) that of the step before."""
+    """(4) `turn` at the previous step."""
     away: Tensor
-    """(4) from the real camera to the virtual one."""
+    """(4) rotation from the real camera to the virtual one."""
     away_before: Tensor
-    """(4) the same at the step before."""
+    """(4) `away` at the previous step."""
     real_turn: Tensor
-    """(4) of the real camera since the step before."""
+    """(4) rotation of the real camera since the previous step."""
     real_ahead: Tensor
-    """(steps, cameras, 21, 4) the real camera from 10 steps before to 10 after, as seen from the one before."""
+    """(steps, cameras, 21, 4) real poses from 10 steps before to 10 after, relative to the previous step."""
     shift: Tensor
-    """(2) tangents by which the scene moved since the step before, beyond what the turn does."""
+    """(2) image shift since the previous step that is not caused by rotation, as tangents."""
 
 
 Loss = Callable[[Tour], Tensor]
 
 
 def follow(tour: Tour) -> Tensor:
-    """Look where the real camera looks, and will look."""
+    """Penalise the distance from the current and nearby poses of the real camera."""
     seen = product(tour.away, tour.real_turn)[:, :, None]
     middle = tour.real_ahead.shape[2] // 2
     near = tour.real_ahead[:, :, middle - FOLLOWED_STEPS : middle + FOLLOWED_STEPS + 1]
@@ -58,23 +58,23 @@ def follow(tour: Tour) -> Tensor:
 
 
 def angle(tour: Tour) -> Tensor:
-    """Never look far away from it."""
+    """Penalise deviations from the real camera beyond `FREE_DEG`."""
     away = 2 * torch.atan2(tour.away[..., :3].norm(dim=-1) + 1e-9, tour.away[..., 3].abs())
     return (away * torch.sigmoid(100 * (away - torch.pi / 180 * FREE_DEG))).mean()
 
 
 def smooth(tour: Tour) -> Tensor:
-    """Turn little."""
+    """Penalise angular velocity."""
     return 10 * (tour.turn - tour.turn.new_tensor([0, 0, 0, 1])).square().mean()
 
 
 def even(tour: Tour) -> Tensor:
-    """Turn at an even rate."""
+    """Penalise angular acceleration."""
     return 200 * (tour.turn - tour.turn_before).square().mean()
 
 
 def visible(tour: Tour) -> Tensor:
-    """Keep the corners of the real picture in sight, also if the virtual camera turns on as it does."""
+    """Penalise corners of the real frame that leave the view, now or if the current rotation continues."""
     away, inside = product(tour.away, tour.real_turn), 1 - 2 * INSET[1]
     middle, total = tour.real_ahead.shape[2] // 2, tour.turn.new_zeros(())
     for steps, weight in zip(AHEAD_STEPS, AHEAD_WEIGHTS, strict=True):
@@ -87,7 +87,7 @@ def visible(tour: Tour) -> Tensor:
 
 
 def picture(tour: Tour) -> Tensor:
-    """Keep the scene still in the output, with what optical flow shows beyond the turns."""
+    """Penalise visual motion in the output, including the optical flow that rotation does not explain."""
     points = _grid(tour.turn)
     before = _seen(tour.away_before, points)
     after = _seen(tour.away, rotated(tour.real_turn[:, :, None], points) + _flat(tour.shift))
@@ -95,15 +95,15 @@ def picture(tour: Tour) -> Tensor:
 
 
 def barrier(tour: Tour) -> Tensor:
-    """Stay inside the crop, and away from its limit."""
+    """Penalise crop windows that approach or cross the edge of the frame."""
     window = corners(conjugate(tour.away), 1 - CROP)
     room = (window.abs() - (1 - CROP)) / CROP  # 1 at the limit
     excess = (room - EASE).relu()
-    return (excess.square() / (1 + excess)).sum(dim=(-1, -2)).mean()  # far outside it grows evenly
+    return (excess.square() / (1 + excess)).sum(dim=(-1, -2)).mean()  # linear far outside
 
 
 def differences(tour: Tour) -> Tensor:
-    """Few and small changes of the turn, of its rate, and of that."""
+    """Penalise the L1 norms of angular velocity, acceleration and jerk."""
     first = tour.turn[..., :3]
     second = first - tour.turn_before[..., :3]
     third = second[1:] - second[:-1]
@@ -117,19 +117,19 @@ LOSSES: Mapping[str, Loss] = {
 
 
 def corners(turn: Tensor, share: float) -> Tensor:
-    """Where four corners (..., 4, 2) of a picture lie after a turn, from -1 to 1 over the picture."""
+    """Return the corners (..., 4, 2) of a window scaled by `share` after a rotation; the frame spans -1 to 1."""
     signs = turn.new_tensor([[-1, -1], [1, -1], [1, 1], [-1, 1]]) * turn.new_tensor([1, HALF_HEIGHT]) * share / FOCAL
     return _seen(turn, torch.cat([signs, torch.ones_like(signs[:, :1])], dim=1))
 
 
 def _seen(turn: Tensor, rays: Tensor) -> Tensor:
-    """Where rays (..., k, 3) lie in the picture after a turn, from -1 to 1 over the picture."""
+    """Project rays (..., k, 3) after a rotation; the frame spans -1 to 1."""
     ray = rotated(turn[..., None, :], rays)
     return ray[..., :2] / ray[..., 2:].clamp(min=0.1) * FOCAL / ray.new_tensor([1, HALF_HEIGHT])
 
 
 def _grid(like: Tensor) -> Tensor:
-    """Rays (12, 3) all over the picture."""
+    """Return a grid of rays (12, 3) that covers the frame."""
     x, y = torch.meshgrid(torch.linspace(-0.8, 0.8, 4), torch.linspace(-0.8, 0.8, 3) * HALF_HEIGHT, indexing="xy")
     return torch.stack([x.flatten() / FOCAL, y.flatten() / FOCAL, torch.ones(12)], dim=1).to(like)
 

@@ -1,4 +1,4 @@
-"""What `nets.flow.multigrid` is taught: `content` and `shape` as published; `truth` and `depth` by generated pairs."""
+"""The task of `nets.flow.multigrid`: the published `content` and `shape` losses, and supervised `truth` and `depth`."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ RATE = 3e-3
 
 
 def mesh_task(footage: Footage | None, weights: Mapping[str, float]) -> Task:
-    """Filmed pairs, where there is footage, follow the generated ones in each batch."""
+    """Return the task. With footage, each batch has real pairs after the synthetic ones."""
     scenes = textures(footage)
 
     def batch(rng: np.random.Generator) -> Batch:
@@ -60,7 +60,7 @@ def _content(first: Tensor, second: Tensor, flow: Tensor) -> Tensor:
 
 
 def bending(flow: Tensor, depth: Tensor) -> Tensor:
-    """Mean 1 - cosine between successive edges of the mesh of a flow, where the depth (b, 1, h, w), 0 to 1, is one."""
+    """Return the mean of 1 - cosine between consecutive mesh edges at equal `depth` (b, 1, h, w), from 0 to 1."""
     maps = torch.cat([pixel_grid(flow) + flow, depth], dim=1)
     nodes = functional.interpolate(maps, (CELLS + 1, CELLS + 1), mode="bilinear", align_corners=True)
     rows = torch.cat([nodes, nodes.mT])

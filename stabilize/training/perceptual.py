@@ -1,4 +1,4 @@
-"""How much two pictures (b, 3, h, w) differ scale by scale, and in the eyes of a network that classifies pictures."""
+"""Multi-scale and perceptual losses between images (b, 3, h, w)."""
 
 from __future__ import annotations
 
@@ -14,13 +14,13 @@ from stabilize.errors import InputError
 from stabilize.nets.weights.state_dict import State
 from stabilize.training.checkpoint_file import read_weights
 
-LEVELS = 4  # of differences in a Laplacian pyramid
-MEAN, DEVIATION = (0.485, 0.456, 0.406), (0.229, 0.224, 0.225)  # of ImageNet's colours
-STAGES = 4  # of a classifier, each of half the size, whose features are compared
+LEVELS = 4  # band-pass levels of the Laplacian pyramid
+MEAN, DEVIATION = (0.485, 0.456, 0.406), (0.229, 0.224, 0.225)  # ImageNet statistics
+STAGES = 4  # classifier stages whose features are compared; each halves the size
 
 
 def laplacian(made: Tensor, true: Tensor) -> Tensor:
-    """The mean absolute differences of the levels of their Laplacian pyramids, summed (Niklaus and Liu, CVPR 2018)."""
+    """Return the sum of the L1 losses at all levels of a Laplacian pyramid (Niklaus and Liu, CVPR 2018)."""
     rest, total = made.float() - true, true.new_zeros(())
     for _ in range(LEVELS):
         small = functional.interpolate(rest, scale_factor=0.5, mode="bilinear", antialias=True)
@@ -30,20 +30,20 @@ def laplacian(made: Tensor, true: Tensor) -> Tensor:
 
 
 def perceptual(made: Sequence[Tensor], true: Sequence[Tensor]) -> Tensor:
-    """The mean absolute difference of features over their size, which differs from network to network."""
+    """Return the L1 loss between features, divided by their magnitude, which depends on the classifier."""
     return torch.stack([(a - b).abs().mean() / (b.abs().mean() + 1e-8) for a, b in zip(made, true, strict=True)]).mean()
 
 
 def gram(made: Sequence[Tensor], true: Sequence[Tensor]) -> Tensor:
-    """The same of how features occur together, wherever that is: of texture (Gatys et al., CVPR 2016)."""
+    """Return the normalised L1 loss between Gram matrices, which compares texture (Gatys et al., CVPR 2016)."""
     return perceptual(*([(x.flatten(2) @ x.flatten(2).mT).float() for x in stages] for stages in (made, true)))
 
 
 class Classifier:
-    """The first stages of a VGG or a ResNet, from a file with the names of torchvision and timm."""
+    """A feature extractor: the first stages of a VGG or ResNet, from a state dict with torchvision or timm keys."""
 
     def __init__(self, file: Path) -> None:
-        """Raises InputError if it is neither."""
+        """Load the weights. Raises InputError if they belong to neither architecture."""
         state = read_weights(file).weights
         self._state = {name: one.float() for name, one in state.items() if re.match("features|conv1|bn1|layer", name)}
         self._stages = _vgg if "features.0.weight" in state else _resnet
@@ -53,14 +53,14 @@ class Classifier:
             raise InputError(f"{file}: is neither a VGG without batch normalisation nor a ResNet") from error
 
     def __call__(self, pictures: Tensor) -> list[Tensor]:
-        """Features (b, c, h', w') of each stage."""
+        """Return the features (b, c, h', w') of each stage."""
         self._state = {name: tensor.to(pictures.device) for name, tensor in self._state.items()}
         mean, deviation = (pictures.new_tensor(values)[:, None, None] for values in (MEAN, DEVIATION))
         return [x.float() for x in self._stages(self._state, (pictures - mean) / deviation)]
 
 
 def _vgg(state: State, x: Tensor) -> Iterator[Tensor]:
-    """Layers are counted through: convolution, activation, and pooling where a number is left out."""
+    """Run the numbered layers: convolution and ReLU alternate, and a gap in the numbers is a pooling layer."""
     index = 0
     for _ in range(STAGES):
         while f"features.{index}.weight" in state:
@@ -84,7 +84,7 @@ def _resnet(state: State, x: Tensor) -> Iterator[Tensor]:
 
 
 def _block(state: State, name: str, x: Tensor, stride: int) -> Tensor:
-    """Of two convolutions or three; the last but one has the stride."""
+    """Run a residual block of two or three convolutions; the second to last has the stride."""
     count, y = 3 if f"{name}.conv3.weight" in state else 2, x
     for i in range(1, count + 1):
         y = _normalised(state, f"{name}.conv{i}", f"{name}.bn{i}", y.relu(), stride if i == count - 1 else 1)

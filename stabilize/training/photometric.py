@@ -1,4 +1,4 @@
-"""How much two pictures (b, c, h, w), from 0 to 1, differ. A `mask` (b, 1, h, w) says how much each pixel counts."""
+"""Photometric losses between images (b, c, h, w), from 0 to 1. An optional `mask` (b, 1, h, w) weights the pixels."""
 
 from __future__ import annotations
 
@@ -12,14 +12,14 @@ CENSUS_SOFT_LEVELS2, HAMMING_SOFT = 0.81, 0.1  # as in UnFlow
 
 
 def charbonnier(made: Tensor, true: Tensor, mask: Tensor | None = None) -> Tensor:
-    """The mean absolute difference, rounded off at 0."""
+    """Return the Charbonnier loss: the mean absolute difference, smoothed near 0."""
     return masked_mean(((made.float() - true).square() + CHARBONNIER_EPSILON**2).sqrt(), mask)
 
 
 def census(made: Tensor, true: Tensor, mask: Tensor | None = None, reach: int = 3) -> Tensor:
-    """The soft share of a pixel's neighbours that are brighter than it in one picture and not in the other.
+    """Return the soft Hamming distance between the census transforms of two images.
 
-    A change of exposure costs nothing (Meister et al., UnFlow, AAAI 2018). A rim of `reach` px does not count.
+    It is invariant to exposure (Meister et al., UnFlow, AAAI 2018). A border of `reach` px is ignored.
     """
     distance = (_signs(made, reach) - _signs(true, reach)).square()
     inner = None if mask is None else mask[..., reach:-reach, reach:-reach]
@@ -36,5 +36,5 @@ def _signs(picture: Tensor, reach: int) -> Tensor:
 
 
 def masked_mean(values: Tensor, mask: Tensor | None) -> Tensor:
-    """The weighted mean; 0 where nothing counts."""
+    """Return the weighted mean, or 0 for an empty mask."""
     return values.mean() if mask is None else (values * mask).mean() / mask.float().mean().clamp(min=1e-6)

@@ -1,4 +1,4 @@
-"""Quaternions (..., 4) as (x, y, z, w) in PyTorch, with their derivatives."""
+"""Differentiable operations on quaternions (..., 4), stored as (x, y, z, w)."""
 
 from __future__ import annotations
 
@@ -7,24 +7,24 @@ from torch import Tensor
 
 
 def product(second: Tensor, first: Tensor) -> Tensor:
-    """The rotation `first`, then `second`."""
+    """Compose two rotations: `first`, then `second`."""
     a, b = torch.broadcast_tensors(second, first)
     vector = a[..., 3:] * b[..., :3] + b[..., 3:] * a[..., :3] + torch.linalg.cross(a[..., :3], b[..., :3])
     return torch.cat([vector, a[..., 3:] * b[..., 3:] - (a[..., :3] * b[..., :3]).sum(-1, keepdim=True)], dim=-1)
 
 
 def conjugate(turn: Tensor) -> Tensor:
-    """The rotation back."""
+    """Return the inverse rotation."""
     return turn * turn.new_tensor([-1, -1, -1, 1])
 
 
 def rotated(turn: Tensor, vector: Tensor) -> Tensor:
-    """Vectors (..., 3) after a rotation."""
+    """Rotate vectors (..., 3)."""
     axis, value = torch.broadcast_tensors(turn[..., :3], vector)
     twice = 2 * torch.linalg.cross(axis, value)
     return value + turn[..., 3:] * twice + torch.linalg.cross(axis, twice)
 
 
 def canonical(turn: Tensor) -> Tensor:
-    """The one of two quaternions for the same rotation whose w is not negative."""
+    """Return the equivalent quaternion whose w is not negative."""
     return torch.where(turn[..., 3:] < 0, -turn, turn)

@@ -1,4 +1,4 @@
-"""Generated pairs of gray pictures whose flow is known: a plane, and things before it that move in their own way."""
+"""Synthetic gray image pairs with known flow: a background plane and independently moving foreground objects."""
 
 from __future__ import annotations
 
@@ -14,22 +14,22 @@ from stabilize.training.task import Batch
 
 PAINTINGS, PAINTING_PX, LEAVES = 24, 256, 500
 NOISE_LEVELS_MAX = 3.0
-EXPOSURE_CHANGE = 0.03  # standard deviation, as a share
+EXPOSURE_CHANGE = 0.03  # standard deviation of the gain
 
 
 @dataclass(frozen=True, slots=True)
 class Pairs:
-    """What kind of pairs are made."""
+    """The parameters of synthetic pairs."""
 
     side_px: int
     shift_px: tuple[float, float]
-    """Range of the typical shift, drawn evenly in its logarithm."""
+    """Range from which the typical shift is drawn log-uniformly."""
     things_max: int
-    """Before the plane."""
+    """Largest number of foreground objects."""
 
 
 def textures(footage: Footage | None) -> Footage:
-    """What scenes are made of: the footage, or without any, paintings."""
+    """Return the textures for synthetic scenes: the footage, or dead-leaves images if there is none."""
     if footage:
         return footage
     paintings = [_painting(np.random.default_rng(seed))[None] for seed in range(PAINTINGS)]
@@ -37,7 +37,7 @@ def textures(footage: Footage | None) -> Footage:
 
 
 def _painting(rng: np.random.Generator) -> UInt8:
-    """Dead leaves: shapes of all sizes over one another have the statistics of photographs (Lee et al., IJCV 2001)."""
+    """Draw a dead-leaves image: overlapping shapes of all sizes have natural statistics (Lee et al., IJCV 2001)."""
     gray = np.full((PAINTING_PX, PAINTING_PX), 128, np.uint8)
     contrast = rng.uniform(10, 60)
     for radius in np.sort(4 / np.sqrt(rng.uniform(0.002, 1, LEAVES)))[::-1]:
@@ -53,18 +53,18 @@ def _outline(rng: np.random.Generator, centre: Float, radius: float) -> Float:
 
 
 def gray_frames(shots: Shots, rng: np.random.Generator, count: int, side_px: int) -> Float32:
-    """(count, side, side) of frames that follow one another, 0 to 255."""
+    """Draw a patch (count, side, side) of consecutive gray frames, from 0 to 255."""
     frames = draw_frames(shots, rng, count, (side_px, side_px))
     return np.stack([cv2.cvtColor(frame, cv2.COLOR_RGB2GRAY) for frame in frames]).astype(np.float32)
 
 
 def filmed_pairs(shots: Shots, rng: np.random.Generator, count: int, side_px: int) -> torch.Tensor:
-    """(count, 2, side, side): neighbouring frames."""
+    """Draw patches (count, 2, side, side) of adjacent real frames."""
     return torch.from_numpy(np.stack([gray_frames(shots, rng, 2, side_px) for _ in range(count)]))
 
 
 def generated_pairs(shots: Shots, rng: np.random.Generator, count: int, kind: Pairs) -> Batch:
-    """Pairs (count, 2, h, w); their flow (count, 2, h, w), px; and (count, 1, h, w) 1 where the first shows a thing."""
+    """Draw pairs (count, 2, h, w), their flow (count, 2, h, w) in px, and first-frame object masks (count, 1, h, w)."""
     parts = zip(*(_pair(shots, rng, kind) for _ in range(count)), strict=True)
     return tuple(torch.from_numpy(np.stack(part)) for part in parts)
 
@@ -91,14 +91,14 @@ def _motion(rng: np.random.Generator, side_px: int, shift_px: float) -> Float:
 
 
 def _layer(shots: Shots, rng: np.random.Generator, side_px: int, H_second_first: Float) -> tuple[Float32, Float32]:
-    """Both pictures of one plane, and the flow."""
+    """Render both images of one plane, and its flow."""
     home = np.stack(np.meshgrid(*[np.arange(side_px, dtype=np.float32)] * 2), axis=-1)
     flow = np.asarray(cv2.perspectiveTransform(home, H_second_first) - home, np.float32)
     return views(shots, rng, side_px, np.stack([np.eye(3), H_second_first])), flow.transpose(2, 0, 1)
 
 
 def views(shots: Shots, rng: np.random.Generator, side_px: int, H_view_plane: Float) -> Float32:
-    """(n, side, side) of a plane under homographies (n, 3, 3), px. Its texture lies askew: all are blurred alike."""
+    """Render (n, side, side) views of a plane under homographies (n, 3, 3) in px. A rotated texture blurs all alike."""
     texture = gray_frames(shots, rng, 1, 2 * side_px)[0]
     laid = np.vstack([cv2.getRotationMatrix2D((side_px, side_px), rng.uniform(0, 360), rng.uniform(0.6, 1)), [0, 0, 1]])
     laid[:2, 2] -= side_px / 2
@@ -107,6 +107,6 @@ def views(shots: Shots, rng: np.random.Generator, side_px: int, H_view_plane: Fl
 
 
 def exposed(pictures: Float32, rng: np.random.Generator) -> Float32:
-    """Pictures (n, h, w), each with an exposure and noise of its own."""
+    """Apply a random gain and noise to each of the images (n, h, w)."""
     noise = rng.uniform(0, NOISE_LEVELS_MAX) * rng.standard_normal(pictures.shape, np.float32)
     return pictures * rng.normal(1, EXPOSURE_CHANGE, (len(pictures), 1, 1)).astype(np.float32) + noise

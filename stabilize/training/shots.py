@@ -1,4 +1,4 @@
-"""Frames to learn from, shot by shot. `stabilize.training.clip_loader` reads them."""
+"""Training frames, grouped into shots. `clip_loader` reads them."""
 
 from __future__ import annotations
 
@@ -10,22 +10,19 @@ import numpy as np
 from stabilize.core import UInt8
 
 Shots = Sequence[UInt8]
-"""Each is (frames, h, w, 3), RGB, without a cut; their sizes differ."""
+"""RGB arrays (frames, h, w, 3) of varying size, each without a cut."""
 
 
 @dataclass(frozen=True, slots=True)
 class Footage:
-    """Shots in two parts that share no frame, and no clip if there are several."""
+    """Training and held-out shots. They share no frame, and no clip if there are several."""
 
     taught: Shots
     held_out: Shots
 
 
 def draw_frames(shots: Shots, rng: np.random.Generator, count: int, size: tuple[int, int]) -> UInt8:
-    """(count, h, w, 3): the same window, of `size` (h, w), of frames that follow one another in any one shot.
-
-    Frames that are smaller than the window are continued by their mirror image.
-    """
+    """Draw a patch (count, h, w, 3) of `size` (h, w) from consecutive frames; smaller frames are mirror-padded."""
     starts = np.array([max(len(shot) - count + 1, 0) for shot in shots])
     index = rng.choice(len(shots), p=starts / starts.sum())
     frames = shots[index][rng.integers(starts[index]) :][:count]

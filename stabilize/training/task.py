@@ -1,4 +1,4 @@
-"""What the trainer is given, and what it gives. PyTorch is not loaded here."""
+"""The trainer's inputs and outputs. This module does not import PyTorch."""
 
 from __future__ import annotations
 
@@ -14,72 +14,72 @@ if TYPE_CHECKING:
     from torch import Tensor, nn
 
 Batch = tuple["Tensor", ...]
-HELD_OUT_SEED = (0, 0, 0, 1)  # no round of a training has it
+HELD_OUT_SEED = (0, 0, 0, 1)  # differs from the seed of every training step
 
 
 @dataclass(frozen=True, slots=True)
 class Task:
-    """What a network learns from. The trainer moves network and batches to the device."""
+    """A network with its data and losses. The trainer moves the network and the batches to the device."""
 
     name: str
-    """Of the weights, as in `CHECKPOINTS`."""
+    """Name of the weights in `CHECKPOINTS`."""
     network: Callable[[], nn.Module]
-    """An untrained one; called after PyTorch is seeded."""
+    """Constructs an untrained network; called after PyTorch is seeded."""
     batch: Callable[[np.random.Generator], Batch]
-    """New examples. The generator is another for each seed, round and process."""
+    """Draws a training batch. The generator differs for each seed, step and process."""
     losses: Callable[[Any, Batch], Mapping[str, Tensor]]
-    """losses(network, batch): scalars by name; those without weight may be left out."""
+    """losses(network, batch) returns scalars by name; those with a weight of 0 may be omitted."""
     weights: Mapping[str, float]
-    """How much each loss counts."""
+    """Weight of each loss."""
     held_out: tuple[Batch, ...]
-    """Examples that it never learns from."""
+    """Validation batches."""
     figure: Callable[[Any, Batch], Tensor]
-    """figure(network, batch): a scalar, the less the better. Its mean over `held_out` is logged."""
+    """Validation metric of (network, batch); lower is better. Its mean over `held_out` is logged."""
     figure_name: str
-    """With its unit: "end-point error, px"."""
+    """Name and unit of the metric, such as "end-point error, px"."""
     rate: float = 1e-3
-    """Of learning, at its highest."""
+    """Peak learning rate."""
 
 
 @dataclass(frozen=True, slots=True)
 class Plan:
-    """How long and how a network is trained. It ends at the first of two limits, which count a resumed part, too."""
+    """The length and settings of a training run. It ends at the first of two limits, which include a resumed part."""
 
     rounds: int | None = None
-    """How often the weights change."""
+    """Number of optimiser steps."""
     limit_s: float | None = None
-    """Time. With it the result depends on the machine's speed."""
+    """Time limit. It makes the result depend on the machine's speed."""
     seed: int = 0
     device: Device = "cpu"
     bf16: bool = False
-    """Whether convolutions and products are computed in bfloat16; the weights stay float32."""
+    """Whether convolutions and matrix products run in bfloat16; the weights stay float32."""
     int8: bool = False
-    """Whether convolutions round as they will after `export --int8`."""
+    """Whether to train with the fake quantisation that matches `export --int8`."""
 
     def __post_init__(self) -> None:
         if not self.rounds and not self.limit_s:
             raise ValueError("a plan needs rounds or a time")
 
     def share(self, rounds: int, spent_s: float) -> float:
-        """How much of it is done; 1 or more at the end."""
+        """Return the completed fraction of the run; 1 or more at the end."""
         return max(rounds / (self.rounds or np.inf), spent_s / (self.limit_s or np.inf))
 
 
 @dataclass(frozen=True, slots=True)
 class Entry:
-    """A line of the log."""
+    """One entry of the training log. The field names are keys in checkpoints and JSON; `round` is the step."""
 
     round: int
     seconds: float
     held_out: float
-    """The task's figure."""
+    """The validation metric."""
     losses: dict[str, float]
-    """Means since the line before, without their weights, and the weighted sum as "total"; none before round 1."""
+    """Mean unweighted losses since the previous entry, and their weighted sum as "total"; empty at step 0."""
 
 
 @dataclass(frozen=True, slots=True)
 class Snapshot:
-    """A training at some round. With weights alone, it is where a new training starts."""
+    """The state of a training run. With only weights, it is the starting point of a new run."""
 
     weights: Mapping[str, Tensor]
     optimiser: dict[str, Any] | None = None

@@ -1,7 +1,7 @@
-"""The one trainer: Adam, a rate that rises and then falls as a cosine, clipped gradients.
+"""The training loop: Adam with warm-up, cosine decay and gradient clipping.
 
-Random numbers depend on seed, round and process alone, so a resumed training goes on as the unbroken one would have.
-Under `torchrun` each process draws batches of its own, and DistributedDataParallel averages their gradients.
+Random numbers depend only on the seed, step and process, so a resumed run continues like an uninterrupted one. Under
+`torchrun` each process draws its own batches, and DistributedDataParallel averages the gradients.
 """
 
 from __future__ import annotations
@@ -23,10 +23,10 @@ from stabilize.nets.weights.state_dict import check_fit
 from stabilize.training.task import Batch, Entry, Plan, Snapshot, Task
 
 GRADIENT_MAX = 1.0
-WARM_ROUNDS = 10  # in which the rate rises: Adam's first steps are as large as can be, and would spoil given weights
+WARM_ROUNDS = 10  # warm-up steps: Adam's first updates are at full size and would damage pretrained weights
 LAST_RATE_SHARE = 0.025
-ENTRIES = 10  # of the log of a short training
-ENTRY_INTERVAL_S = 120.0  # of a long one: so much is lost when it is stopped
+ENTRIES = 10  # log entries of a short run
+ENTRY_INTERVAL_S = 120.0  # longest time between entries, and so the most that an interruption loses
 
 
 def train(
@@ -36,9 +36,9 @@ def train(
     keep: Callable[[Snapshot], None] = lambda _: None,
     progress: Callable[[int, int], None] = lambda done, total: None,
 ) -> Snapshot:
-    """Train to the end of the plan. `keep` is called with each new line of the log, `progress` with rounds.
+    """Train until the plan ends. `keep` is called at each new log entry, and `progress` after each step.
 
-    Raises UsageError if the device is not here or the loss is no number any more, InputError if `start` does not fit.
+    Raises UsageError if the device is unavailable or training diverges, and InputError if `start` does not fit.
     """
     with _joined(plan) as device, torch.random.fork_rng(devices=[]):
         learner = _Learner(task, plan, device, start)
@@ -69,7 +69,7 @@ def _means(rounds: list[dict[str, float]]) -> dict[str, float]:
 
 @contextmanager
 def _joined(plan: Plan) -> Iterator[torch.device]:
-    """The device of this process, while it is joined with the others that `torchrun` started."""
+    """Join the process group of `torchrun`, if there is one, and yield this process's device."""
     device, process = device_of(plan.device), launched_as()
     if process.count == 1:
         yield device
@@ -85,7 +85,7 @@ def _joined(plan: Plan) -> Iterator[torch.device]:
 
 
 def _agreed(value: float, device: torch.device) -> float:
-    """The first process's value: by their own clocks, processes would end in different rounds."""
+    """Broadcast the value of rank 0: by their own clocks, the processes would stop at different steps."""
     if launched_as().count == 1:
         return value
     shared = torch.tensor(value, device=device)
@@ -94,7 +94,7 @@ def _agreed(value: float, device: torch.device) -> float:
 
 
 class _Objective(nn.Module):
-    """All of a round in one `forward`, as DistributedDataParallel needs it, however often a task calls its network."""
+    """Wraps all network calls of a step in one `forward`, as DistributedDataParallel requires."""
 
     def __init__(self, task: Task, network: nn.Module) -> None:
         super().__init__()
@@ -129,7 +129,7 @@ class _Learner:
             self._objective = nn.parallel.DistributedDataParallel(self._objective, find_unused_parameters=True)
 
     def step(self, index: int, rate: float) -> dict[str, float]:
-        """Change the weights once; returns the losses."""
+        """Take one optimiser step and return the losses."""
         rng = np.random.default_rng([self._plan.seed, index, launched_as().rank])
         torch.default_generator.manual_seed(int(rng.integers(1 << 62)))
         batch = self._placed(self._task.batch(rng))
@@ -144,7 +144,7 @@ class _Learner:
         return losses
 
     def figure(self) -> float:
-        """Of the held-out examples."""
+        """Return the mean validation metric of the held-out batches."""
         self._network.eval()
         torch.default_generator.manual_seed(0)
         with torch.no_grad():
@@ -153,7 +153,7 @@ class _Learner:
         return float(np.mean(figures))
 
     def snapshot(self, log: list[Entry]) -> Snapshot:
-        """A copy, which later rounds do not change."""
+        """Return a copy of the state, which later steps do not change."""
         weights = {name: tensor.to("cpu", copy=True) for name, tensor in self._network.state_dict().items()}
         return Snapshot(weights, deepcopy(self._optimiser.state_dict()), tuple(log))
 

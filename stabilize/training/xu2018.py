@@ -1,7 +1,7 @@
-"""What `nets.path.xu2018` is taught: to make of a shaky camera's frame what a camera on a gimbal beside it films.
+"""The task of `nets.path.xu2018`: warp a shaky camera's frame to the view of a gimbal-mounted camera beside it.
 
-The paper has pairs of filmed videos; here both cameras are generated, and look at a plane. A discriminator tells six
-steady frames from five and a warped one (least squares, Mao et al., ICCV 2017). Both networks learn in the same step.
+The paper uses pairs of real videos; here both cameras are synthetic and view a plane. A least-squares discriminator
+(Mao et al., ICCV 2017) tells six stable frames from five plus a warped one. Both networks are updated in the same step.
 """
 
 from __future__ import annotations
@@ -30,15 +30,15 @@ LOSS_WEIGHTS: Mapping[str, float] = {
     "adversarial": 0.02,
     "discriminator": 0.1,
 }
-SIDE_PX, RIM_PX = 64, 12  # of the middle of a frame that is made; of its rim, which a warp may leave empty
-FRAMES = 60  # in which the gimbal settles
-PULL, INERTIA = 0.03, 0.75  # of the gimbal, each frame: it follows what is slower than about 1 Hz
+SIDE_PX, RIM_PX = 64, 12  # size of the central patch, and of its border, which a warp may leave empty
+FRAMES = 60  # frames for the gimbal to settle
+PULL, INERTIA = 0.03, 0.75  # per frame: the gimbal follows motion below about 1 Hz
 EXAMPLES, HELD_OUT = 3, 48
 RATE = 3e-3
 
 
 class WithDiscriminator(Xu2018):
-    """The generator, and what only its training needs."""
+    """The generator together with the discriminator, which only training needs."""
 
     def __init__(self) -> None:
         super().__init__()
@@ -48,14 +48,14 @@ class WithDiscriminator(Xu2018):
         )
 
     def steadiness(self, frame: Tensor, past: Tensor, *, learning: bool) -> Tensor:
-        """1 where a frame seems to go on from the steady ones, else 0. Only if `learning` do gradients change that."""
+        """Score 1 if a frame seems to continue the stable ones, else 0. The weights are frozen unless `learning`."""
         weights = {name: one if learning else one.detach() for name, one in self.discriminator.named_parameters()}
         changes = _inner(torch.cat([frame, past], dim=1)).diff(dim=1) / 16
         return torch.func.functional_call(self.discriminator, weights, changes).float()
 
 
 def steady_task(footage: Footage | None, weights: Mapping[str, float]) -> Task:
-    """Footage gives the textures of the planes."""
+    """Return the task. Footage supplies the textures of the planes."""
     scenes = textures(footage)
     unseen = _examples(scenes.held_out, HELD_OUT, np.random.default_rng(HELD_OUT_SEED))
     batch, figure_name = partial(_examples, scenes.taught, EXAMPLES), "distance from the steady view, px"
@@ -63,8 +63,8 @@ def steady_task(footage: Footage | None, weights: Mapping[str, float]) -> Task:
 
 
 def _examples(shots: Shots, count: int, rng: np.random.Generator) -> Batch:
-    """Pictures (count, 7, h, w): the shaky frame, and steady ones from now back; the warps (count, 6, 3, 3) that make
-    those of it; and the warp (count, 3, 3) of the frame before.
+    """Draw images (count, 7, h, w): the shaky frame, then the stable frames, newest first. Also return the warps
+    (count, 6, 3, 3) from the shaky frame to those, and the warp (count, 3, 3) of the previous frame.
     """
     shaky = picture_paths(rng, count, FRAMES) * [LONG_SIDE_PX / SIDE_PX, LONG_SIDE_PX / SIDE_PX, 1]
     shaky -= shaky[:, -1:]
@@ -77,7 +77,7 @@ def _examples(shots: Shots, count: int, rng: np.random.Generator) -> Batch:
 
 
 def _on_gimbal(shaky: Float) -> Float:
-    """Paths (count, frames, 3) behind a damped spring. It knows no future, so a network can do the same for ever."""
+    """Filter paths (count, frames, 3) with a damped spring. It is causal, so an online network can reproduce it."""
     steady, speed = shaky.copy(), np.zeros_like(shaky[:, 0])
     for frame in range(1, shaky.shape[1]):
         speed = INERTIA * speed + PULL * (shaky[:, frame] - steady[:, frame - 1])
@@ -86,7 +86,7 @@ def _on_gimbal(shaky: Float) -> Float:
 
 
 def _rigid(poses: Float) -> Float:
-    """(..., 3, 3) of x, y and roll (..., 3)."""
+    """Convert x, y and roll (..., 3) to matrices (..., 3, 3)."""
     x, y, roll = np.moveaxis(poses, -1, 0)
     cos, sin, none = np.cos(roll), np.sin(roll), np.zeros_like(x)
     return np.stack([cos, -sin, x, sin, cos, y, none, none, none + 1], axis=-1).reshape(*x.shape, 3, 3)
@@ -98,7 +98,7 @@ def _answer(net: Xu2018, batch: Batch) -> tuple[Tensor, list[Tensor]]:
 
 
 def _distance_px(warp: Tensor, batch: Batch) -> Tensor:
-    """(count,) from the true warps."""
+    """Return the mean distance (count,) from the ground-truth warps."""
     pictures, warps, _ = batch
     return (homography_flow(warp, pictures) - homography_flow(warps[:, 0], pictures)).norm(dim=1).mean(dim=(1, 2))
 
@@ -111,7 +111,7 @@ def _losses(net: WithDiscriminator, batch: Batch) -> dict[str, Tensor]:
     frame, true, past = batch[0].split([1, 1, PAST], dim=1)
     warp, flows = _answer(net, batch)
     made = transformed(frame, warp)
-    # Sampled like the made one: else its sharpness alone would give the true one away.
+    # Resample the real frame like the generated one, or the discriminator could tell them apart by sharpness.
     real = net.steadiness(transformed(frame, batch[1][:, 0]), past, learning=True)
     return {
         "warp": _distance_px(warp, batch).log1p().mean(),

@@ -1,4 +1,4 @@
-"""What `nets.path.yu2020` is taught, without any truth: to leave little motion, by warp fields of low frequencies."""
+"""The unsupervised task of `nets.path.yu2020`: minimise the remaining motion with low-frequency warp fields."""
 
 from __future__ import annotations
 
@@ -20,13 +20,13 @@ from stabilize.training.shots import Footage
 from stabilize.training.task import HELD_OUT_SEED, Batch, Task
 
 LOSS_WEIGHTS: Mapping[str, float] = {"motion": 1.0, "frequency": 0.1}
-FLOW_SIDE_PX = 128  # at which the flow of clips is measured
+FLOW_SIDE_PX = 128  # size at which the flow of clips is estimated
 EXAMPLES, HELD_OUT = 16, 128
 RATE = 1e-2
 
 
 def warp_task(footage: Footage | None, weights: Mapping[str, float]) -> Task:
-    """From generated cameras; with footage, half of the windows are its flow."""
+    """Return the task. Windows come from synthetic cameras; with footage, half of them use its optical flow."""
     parts = (footage.taught, footage.held_out) if footage else ((), ())
     taught, held_out = ([_flows(shot) for shot in shots] for shots in parts)
     unseen = _windows(held_out, HELD_OUT, np.random.default_rng(HELD_OUT_SEED))
@@ -35,7 +35,7 @@ def warp_task(footage: Footage | None, weights: Mapping[str, float]) -> Task:
 
 
 def _flows(shot: UInt8) -> Float:
-    """(2, frames - 1, nodes, nodes)."""
+    """Estimate the flow (2, frames - 1, nodes, nodes) of a shot."""
     small = (cv2.resize(frame, (FLOW_SIDE_PX, FLOW_SIDE_PX), interpolation=cv2.INTER_AREA) for frame in shot)
     grays = (np.asarray(cv2.cvtColor(frame, cv2.COLOR_RGB2GRAY), np.uint8) for frame in small)
     flows = [cv2.resize(dense_flow(*pair), (NODES, NODES), interpolation=cv2.INTER_AREA) for pair in pairwise(grays)]
@@ -43,7 +43,7 @@ def _flows(shot: UInt8) -> Float:
 
 
 def _windows(filmed: Sequence[Float], count: int, rng: np.random.Generator) -> Batch:
-    """Flows (count, 2, 20, nodes, nodes), each window with a shake of 1."""
+    """Draw windows of flow (count, 2, 20, nodes, nodes), each normalised to an RMS shake of 1."""
     steps = np.diff(picture_paths(rng, count, 3 * WINDOW)[:, : WINDOW + 1], axis=1)
     (x, y, roll), nodes = np.moveaxis(steps, -1, 0)[..., None, None], node_positions(NODES, NODES, (1, 1))
     flows = np.stack([x - roll * nodes[..., 1], y + roll * nodes[..., 0]], axis=1)
@@ -59,12 +59,12 @@ def _windows(filmed: Sequence[Float], count: int, rng: np.random.Generator) -> B
 def _losses(net: Yu2020, batch: Batch) -> dict[str, Tensor]:
     warps = net(batch[0])
     left = batch[0] - warps.diff(dim=2)
-    # Both ends of a window stay, so no warp changes the mean motion: it is left out.
+    # Both ends of a window are fixed, so no warp changes the mean motion; the loss excludes it.
     return {"motion": _rms(left - left.mean(dim=2, keepdim=True)).mean(), "frequency": _roughness(warps)}
 
 
 def _roughness(warps: Tensor) -> Tensor:
-    """The spectrum weighted by the square of the frequency, which is second differences: a roll costs nothing."""
+    """Penalise second differences, which weight the spectrum by squared frequency and leave roll free."""
     return (_rms(warps.diff(n=2, dim=3)) + _rms(warps.diff(n=2, dim=4))).mean()
 
 

@@ -1,7 +1,6 @@
-"""DIFRINT, Deep Iterative Frame Interpolation (Choi and Kweon, ACM TOG 2020): a frame without borders, interpolated
-from its neighbours, with the detail of its own picture.
+"""DIFRINT, Deep Iterative Frame Interpolation (Choi and Kweon, ACM TOG 2020).
 
-The layers have the names of the authors' program, and so of its published file.
+It interpolates a full frame from its neighbours, then restores detail from the original frame.
 """
 
 from __future__ import annotations
@@ -19,14 +18,14 @@ from stabilize.nets.flow.pwc import FLOW_UNIT_PX, Pwc, warped_inside, with_own_n
 from stabilize.nets.weights.state_dict import State, loaded
 
 WIDTH = 32  # channels between the layers
-STAGES = 3  # of half the size each
+STAGES = 3  # each halves the size
 RESIDUALS = 5
-SEEN_MIN = 0.999  # share of a warped pixel that must lie inside the picture
+SEEN_MIN = 0.999  # fraction of a warped pixel that must lie inside the image
 MULTIPLE = 1 << STAGES  # px, of which both sides of a picture must be
 
 
 class Difrint(nn.Module):
-    """The frame between two others, and the middle one's own picture brought to it."""
+    """Interpolates between two frames, and refines the result with the warped middle frame."""
 
     def __init__(self) -> None:
         super().__init__()
@@ -35,19 +34,19 @@ class Difrint(nn.Module):
         self.ResNet2 = _Detail()
 
     def forward(self, previous: Tensor, following: Tensor, own: Tensor) -> Tensor:
-        """Pictures (b, 3, h, w), RGB from 0 to 1, whose sides are multiples of 8 -> the middle one, whole."""
+        """Return the full middle frame from RGB frames (b, 3, h, w), 0 to 1, whose sides are multiples of 8."""
         middle = self.between(previous, following)
         flow = self.flow(middle, own)
         return self.ResNet2(torch.cat([middle, warped_inside(own, flow, SEEN_MIN), flow, own], dim=1))
 
     def between(self, previous: Tensor, following: Tensor) -> Tensor:
-        """The picture half-way between two."""
+        """Interpolate the frame half-way between two frames."""
         back, there = self.flow(following, previous), self.flow(previous, following)
         seen = warped_inside(previous, back / 2, SEEN_MIN), warped_inside(following, there / 2, SEEN_MIN)
         return self.UNet2(torch.cat([*seen, back, back, previous, following], dim=1))  # one flow twice, as published
 
     def flow(self, first: Tensor, second: Tensor) -> Tensor:
-        """(b, 2, h, w) px. As published, the colours are in the wrong order, and a rounded size does not scale it."""
+        """Return flow (b, 2, h, w) in px. As published, channels are swapped and resizing does not rescale it."""
         size = [-(-side // Pwc.multiple) * Pwc.multiple for side in first.shape[2:]]
         pair = (self.pwc.features(functional.interpolate(one, size, mode="nearest")) for one in (first, second))
         quarter = self.pwc.quarter_flow(*pair)
@@ -55,9 +54,9 @@ class Difrint(nn.Module):
 
 
 class SmallDifrint(nn.Module):
-    """Its U-Net alone, to be trained in minutes: it is given flow, and corrects the mean of the aligned frames.
+    """DIFRINT's U-Net alone, which trains in minutes: it receives flow and corrects the mean of the aligned frames.
 
-    A frame and two neighbours (b, 3, 8, h, w), see `neighbours` -> the whole picture (b, 3, h, w).
+    It maps a frame and two neighbours (b, 3, 8, h, w; see `neighbours`) to the filled frame (b, 3, h, w).
     """
 
     def __init__(self, width: int) -> None:
@@ -76,7 +75,7 @@ class SmallDifrint(nn.Module):
 
 
 class _Gated(nn.Module):
-    """What one branch finds, as much as the other lets through."""
+    """A gated convolution: one branch multiplied by the sigmoid of another."""
 
     def __init__(
         self, value: nn.Module, gate: nn.Module, activation: Callable[[Tensor], Tensor] = functional.relu
@@ -115,7 +114,7 @@ class _Interpolation(nn.Module):
 
 
 class _Detail(nn.Module):
-    """From the interpolated picture, the own one brought to it, flow and own picture (b, 11, h, w) to the result."""
+    """A ResNet that refines the interpolated frame from it, the warped original, flow and original (b, 11, h, w)."""
 
     def __init__(self) -> None:
         super().__init__()
@@ -134,17 +133,17 @@ class _Detail(nn.Module):
 
 
 def difrint(state: State) -> Difrint:
-    """The network with the tensors of a published file."""
+    """Build the network from its published state dict."""
     flow = with_own_names({name[4:]: tensor for name, tensor in state.items() if name.startswith("pwc.")})
     return loaded(Difrint(), {**state, **{f"pwc.{name}": tensor for name, tensor in flow.items()}})
 
 
 def small_difrint(state: State) -> SmallDifrint:
-    """The network with the tensors that `stabilize train fill` saved."""
+    """Build the network from weights saved by `stabilize train fill`."""
     return loaded(SmallDifrint(len(state.get("correction.enc0.seq.1.bias", ())) or WIDTH), state)
 
 
 def _convolutions(*widths: int, stride: int = 1) -> nn.Module:
-    """Convolutions of 3 x 3 pixels from each width to the next, the picture mirrored at its edge."""
+    """Chain 3 x 3 convolutions through `widths`, with reflection padding."""
     layers = [(nn.ReflectionPad2d(1), nn.Conv2d(a, b, 3, stride)) for a, b in pairwise(widths)]
     return nn.Sequential(*(layer for pair in layers for layer in pair))

@@ -1,8 +1,6 @@
-"""FuSta, Hybrid Neural Fusion (Liu et al., ICCV 2021): the steady picture, also beyond the frame's own edge, from many
-frames whose features are brought to it and fused.
+"""FuSta, Hybrid Neural Fusion (Liu et al., ICCV 2021): full-frame output by warping and fusing many frames' features.
 
-The layers have the names of the authors' program, and so of its published file. Their last step, which joins the result
-with the frame's own picture, is that of whoever shows it.
+The authors' last step, which composites the result with the key frame, is left to the caller.
 """
 
 from __future__ import annotations
@@ -20,19 +18,19 @@ from stabilize.nets.sampling import pixel_grid, read, splatted, warped
 from stabilize.nets.weights.state_dict import State, loaded
 
 FEATURES = (3, 8, 8, 8, 16, 16, 16, 16, 32)
-FUSED = (16, 64, 64, 32, 32, 32, 32)  # between the inputs and outputs of the other two networks
-SCALED = {1: "down", 2: "down", 4: "up", 5: "up"}  # their layers that change the size
-WIDTH_MIN = 8  # channels: fewer are no quicker
+FUSED = (16, 64, 64, 32, 32, 32, 32)  # hidden channels of the weighting and refinement networks
+SCALED = {1: "down", 2: "down", 4: "up", 5: "up"}  # their layers that resample
+WIDTH_MIN = 8  # fewer channels are no faster
 AT_ONCE_PX = 128 * 128
-MARGIN_PX = 256  # around the key frame, in which features of other frames are kept; as published
+MARGIN_PX = 256  # margin around the key frame in which other frames' features are kept, as published
 MULTIPLE = 4  # px, of which both sides of a picture must be
 
 
 class Fusta(nn.Module):
-    """Three networks: features of a frame, how much each frame counts at a pixel, and a picture from each."""
+    """Three networks: a feature encoder, per-pixel fusion weights, and a decoder for each frame."""
 
     def __init__(self, width: int = FEATURES[-1]) -> None:
-        """`width`: channels of the features; all other layers are as much narrower or wider than published."""
+        """`width` is the number of feature channels; all other layers scale with it from their published widths."""
         super().__init__()
         features, fused = ([max(n * width // FEATURES[-1], WIDTH_MIN) for n in part] for part in (FEATURES[1:], FUSED))
         self.spatialFeatureNetwork = _Layers((3, *features), gated=False)
@@ -42,23 +40,23 @@ class Fusta(nn.Module):
     def forward(
         self, frames: Tensor, to_key: Tensor, from_key: Tensor, back: Tensor, margin_px: int = MARGIN_PX
     ) -> Tensor:
-        """The steady picture (1, 3, h', w') from n frames (n, 3, h, w), RGB from 0 to 1.
+        """Return the stabilised frame (1, 3, h', w') from n RGB frames (n, 3, h, w), from 0 to 1.
 
-        The middle one is the key frame. `to_key` and `from_key` (n, 2, h, w) are the flow between each frame and it;
-        `back` (1, 2, h', w') leads from the output, which may be larger by the same on both sides, to it. All px, all
-        sides multiples of 4. What lies further than the margin from the key frame is not seen.
+        The middle one is the key frame. `to_key` and `from_key` (n, 2, h, w) are the flows between each frame and it.
+        `back` (1, 2, h', w') maps the output, which may have a symmetric margin, to the key frame. Flows are in px and
+        all sides are multiples of 4. Content beyond `margin_px` around the key frame is ignored.
         """
         seen = brought(self._encoded(frames), to_key, back, margin_px)
         pictures, confidence = self._fused(seen[None], flow_error(to_key, from_key, back)[None], len(frames) // 2)
         return (confidence.softmax(dim=1) * pictures).sum(dim=1)
 
     def of_layers(self, layers: Tensor) -> Tensor:
-        """The same (b, 3, h, w) from frames in one view with their flow (b, n, 8, h, w), see `neighbours`."""
+        """Return the filled frame (b, 3, h, w) from aligned frames and their flow (b, n, 8, h, w; see `neighbours`)."""
         pictures, confidence = self._fused(self._aligned(layers), 1 - layers[:, :, 6:7], 0)
         return (confidence.softmax(dim=1) * pictures).sum(dim=1)
 
     def _encoded(self, frames: Tensor) -> Tensor:
-        """(n, c + 3, h, w) features of frames, and the detail that is lost in them."""
+        """Return (n, c + 3, h, w): the features of the frames, and the residual detail that they lose."""
         features = self.spatialFeatureNetwork(frames)
         alone = torch.cat([features, features, torch.ones_like(frames[:, :1])], dim=1)
         return torch.cat([features, frames - self.refinementNetwork(alone)[:, :3]], dim=1)
@@ -68,7 +66,7 @@ class Fusta(nn.Module):
         return moved(torch.cat([encoded, layers[:, :, 3:4]], dim=2), layers)
 
     def _fused(self, seen: Tensor, error: Tensor, key: int) -> tuple[Tensor, Tensor]:
-        """A picture (b, n, 3, h, w) by each frame and its confidence, from aligned features, detail and mask."""
+        """Decode an image (b, n, 3, h, w) and a confidence per frame from aligned features, detail and mask."""
         features, detail, mask = seen[:, :, :-4], seen[:, :, -4:-1], seen[:, :, -1:]
         known = torch.cat([features, mask], dim=2)
         share = _of_all(self.aggregationWeightingNetwork, known, error, known[:, key, None].expand_as(known))
@@ -78,7 +76,7 @@ class Fusta(nn.Module):
 
 
 class SmallFusta(Fusta):
-    """The same layers, to be trained in minutes: flow is given, and they begin at the mean of the aligned frames."""
+    """A narrow FuSta that trains in minutes: it receives flow and starts from the mean of the aligned frames."""
 
     def __init__(self, width: int) -> None:
         super().__init__(width)
@@ -86,7 +84,7 @@ class SmallFusta(Fusta):
             zeroed(self.refinementNetwork.get_submodule(f"layer{len(FUSED)}.{last}"))
 
     def forward(self, layers: Tensor) -> Tensor:  # type: ignore[override, unused-ignore]
-        """A frame and its neighbours (b, n, 8, h, w), see `neighbours` -> the whole picture (b, 3, h, w)."""
+        """Map a frame and its neighbours (b, n, 8, h, w; see `neighbours`) to the filled frame (b, 3, h, w)."""
         seen = self._aligned(layers)
         pictures, confidence = self._fused(seen, 1 - layers[:, :, 6:7], 0)
         trust = confidence - confidence[:, :1] + by_nearness(layers[:, :, 7:])
@@ -94,12 +92,12 @@ class SmallFusta(Fusta):
 
 
 def _of_all(network: Callable[[Tensor], Tensor], *parts: Tensor) -> Tensor:
-    """What a network makes of each frame's channels (b, n, c, h, w)."""
+    """Apply a network to each frame of the concatenated `parts` (b, n, c, h, w)."""
     return network(torch.cat(parts, dim=2).flatten(0, 1)).unflatten(0, parts[0].shape[:2])
 
 
 def brought(values: Tensor, to_key: Tensor, back: Tensor, margin_px: int) -> Tensor:
-    """Values (n, c, h, w) of frames at the output's pixels, and how far a frame shows these: (n, c + 1, h', w')."""
+    """Warp per-frame values (n, c, h, w) to the output, and append a validity mask: (n, c + 1, h', w')."""
     margin = (margin_px,) * 4
     around = functional.pad(values, margin, mode="replicate")
     inside = functional.pad(torch.ones_like(values[:, :1]), margin)
@@ -110,7 +108,7 @@ def brought(values: Tensor, to_key: Tensor, back: Tensor, margin_px: int) -> Ten
 
 
 def flow_error(to_key: Tensor, from_key: Tensor, back: Tensor) -> Tensor:
-    """(n, 1, h', w') at the output's pixels: the squared distance by which flow there and back misses its start."""
+    """Return the squared forward-backward error (n, 1, h', w') at the output's pixels."""
     missed = from_key + warped(to_key, stretched(from_key, to_key))
     error = missed.square().sum(dim=1, keepdim=True)
     x, y = beyond(back, error)
@@ -120,12 +118,12 @@ def flow_error(to_key: Tensor, from_key: Tensor, back: Tensor) -> Tensor:
 
 
 def beyond(large: Tensor, small: Tensor) -> tuple[int, int]:
-    """(x, y) px by which a picture is larger than another on each side."""
+    """Return the margin (x, y), in px, by which one image exceeds another on each side."""
     return (large.shape[-1] - small.shape[-1]) // 2, (large.shape[-2] - small.shape[-2]) // 2
 
 
 def stretched(flow: Tensor, picture: Tensor) -> Tensor:
-    """A flow as the authors' program follows it in a picture: longer by one pixel in its whole size."""
+    """Scale a flow by size / (size - 1), to reproduce the sampling of the authors' code."""
     size = flow.new_tensor([picture.shape[-1], picture.shape[-2]])
     return flow * (size / (size - 1))[:, None, None]
 
@@ -137,7 +135,7 @@ class _Layers(nn.Module):
             self.add_module(f"layer{i}", _Block(inputs, outputs, gated, SCALED.get(i) if gated else None))
 
     def forward(self, x: Tensor) -> Tensor:
-        """Large frames one after the other: all at once take gigabytes. Training normalises over all."""
+        """Process large frames one at a time to save gigabytes. Training needs the whole batch for normalisation."""
         count = len(x) if self.training else max(AT_ONCE_PX // x[0, 0].numel(), 1)
         return torch.cat([self._through(part.contiguous(memory_format=torch.channels_last)) for part in x.split(count)])
 
@@ -148,7 +146,7 @@ class _Layers(nn.Module):
 
 
 class _Block(nn.Module):
-    """Two convolutions and a shortcut, and then perhaps another size."""
+    """A residual block with optional resampling."""
 
     def __init__(self, inputs: int, outputs: int, gated: bool, scaled: str | None) -> None:
         super().__init__()
@@ -165,7 +163,7 @@ class _Block(nn.Module):
 
 
 class _GatedConvolution(nn.Module):
-    """What one convolution finds, as much as another lets through."""
+    """One convolution multiplied by the sigmoid of another."""
 
     def __init__(self, inputs: int, outputs: int, kernel: int) -> None:
         super().__init__()
@@ -182,12 +180,12 @@ _SIZES: dict[str, nn.Module] = {
 
 
 def fusta(state: State) -> Fusta:
-    """The network with the tensors of a published file."""
+    """Build the network from its published state dict."""
     return loaded(Fusta(), state)
 
 
 def small_fusta(state: State) -> SmallFusta:
-    """The network with the tensors that `stabilize train fill` saved."""
+    """Build the network from weights saved by `stabilize train fill`."""
     return loaded(SmallFusta(len(state.get("spatialFeatureNetwork.layer7.ch_a.5.bias", ())) or WIDTH_MIN), state)
 
 

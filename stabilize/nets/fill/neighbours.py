@@ -1,8 +1,8 @@
-"""A frame and its neighbours in one view, as the small networks that fill are given them: layers (b, n, 8, h, w).
+"""The input of the small fill networks: a frame and its aligned neighbours, as layers (b, n, 8, h, w).
 
-The first is the frame itself, continued smoothly beyond its edge. The channels of each are its colours (3); where it
-shows something; flow from the frame to it (2), px, spread from where that is known; how well it is known there; and the
-logarithm of how many frames it is away. `rendering.neighbour_flow` makes them.
+Layer 0 is the frame itself, extrapolated smoothly beyond its edge. The channels of each layer are colour (3), a
+validity mask, flow from the frame to the layer in px (2; spread from where it is known), the confidence of that flow,
+and the logarithm of the distance in frames. `rendering.neighbour_flow` builds them.
 """
 
 from __future__ import annotations
@@ -14,37 +14,37 @@ from stabilize.nets.sampling import warped
 
 CHANNELS = [3, 1, 2, 1, 1]
 FLOW_UNIT_PX = 4.0
-NEXT_TRUST = 7.0  # logarithm of how much more the next frame counts than the smooth guess
+NEXT_TRUST = 7.0  # log weight of an adjacent frame relative to the smooth extrapolation
 TRUST_MAX = 30.0
-WHOLE = 0.99  # share of a moved pixel that a frame must show: the others would draw a line along its edge
+WHOLE = 0.99  # valid fraction that a warped pixel needs: partial pixels would draw a line along a frame's edge
 
 
 def by_nearness(away: Tensor) -> Tensor:
-    """The logarithm of how much a neighbour counts before anything is learnt: as the square of the time to it falls."""
+    """Return the prior log weight of a neighbour, whose weight falls with the square of its distance in time."""
     return NEXT_TRUST - 2 * away
 
 
 def weighed(own: Tensor, pictures: Tensor, seen: Tensor, trust: Tensor) -> Tensor:
-    """The frame itself (b, 8, h, w), and beyond its edge a mean of aligned pictures (b, n, 3, h, w).
+    """Fill the frame `own` (b, 8, h, w) beyond its edge with a weighted mean of aligned images (b, n, 3, h, w).
 
-    `seen` and `trust` (b, n, 1, h, w): where each shows something, and the logarithm of its weight.
+    `seen` and `trust` (b, n, 1, h, w) are the validity mask and the log weight of each image.
     """
     weights = (seen > WHOLE).float() * trust.clamp(max=TRUST_MAX).exp() * (1 - own[:, None, 3:4])
     return (own[:, :3] + (weights * pictures).sum(dim=1)) / (1 + weights.sum(dim=1))
 
 
 def moved(values: Tensor, layers: Tensor) -> Tensor:
-    """Values (b, n, c, h, w) of layers, brought to the frame by their flow."""
+    """Warp per-layer values (b, n, c, h, w) to the frame by the layers' flow."""
     return warped(values.flatten(0, 1), layers[:, :, 4:6].flatten(0, 1), "border").unflatten(0, values.shape[:2])
 
 
 def plainly_filled(layers: Tensor) -> Tensor:
-    """The picture (b, 3, h, w) without a network: neighbours by their spread flow, nearer ones preferred."""
+    """Fill the frame (b, 3, h, w) without a network, from the warped neighbours, preferring nearer ones."""
     others = layers[:, 1:]
     pictures, seen = moved(others[:, :, :4], others).split([3, 1], dim=2)
     return weighed(layers[:, 0], pictures, seen, by_nearness(others[:, :, 7:]))
 
 
 def around_own(layers: Tensor, made: Tensor) -> Tensor:
-    """The frame itself, and a picture (b, 3, h, w) beyond its edge."""
+    """Composite the frame over the image `made` (b, 3, h, w), which then shows only beyond the frame's edge."""
     return torch.where(layers[:, 0, 3:4] > 0, layers[:, 0, :3], made.float())

@@ -1,9 +1,8 @@
-"""OVS, Out-of-boundary View Synthesis (Xu et al., ICCV 2021): neighbours are brought to a frame by flow that goes on
-beyond its edge, between pixels that belong together.
+"""OVS, Out-of-boundary View Synthesis (Xu et al., ICCV 2021): warp neighbours by flow extended beyond the frame's edge.
 
-From the paper: after a coarse alignment, here the path's, a network finds affinities from colours, edges, masks and
-flow, and flow is propagated by them. Unlike there, each neighbour is aligned with the frame itself and not with the
-next, and the network also says how much it counts.
+As in the paper, after a coarse alignment (here by the path) a network predicts affinities from colours, edges, masks
+and flow, and they propagate the flow. Unlike in the paper, each neighbour is aligned directly with the frame rather
+than with the next neighbour, and the network also predicts its blending weight. The layers are our own.
 """
 
 from __future__ import annotations
@@ -19,14 +18,14 @@ from stabilize.nets.fill.neighbours import CHANNELS, FLOW_UNIT_PX, by_nearness, 
 from stabilize.nets.sampling import warped
 from stabilize.nets.weights.state_dict import State, loaded
 
-REDUCTION = 4  # of the size at which flow is propagated
-STRIDES = (4, 4, 2, 2, 1, 1)  # cells from one to those that it takes flow from, step by step
-AROUND = 9  # cells, itself among them
+REDUCTION = 4  # downsampling factor at which flow is propagated
+STRIDES = (4, 4, 2, 2, 1, 1)  # dilation of each propagation step, in cells
+AROUND = 9  # cells in a neighbourhood, including its centre
 MULTIPLE = 16  # px, of which both sides of a picture must be
 
 
 class Ovs(nn.Module):
-    """A frame and its neighbours (b, n, 8, h, w), see `neighbours` -> the whole picture (b, 3, h, w)."""
+    """Maps a frame and its neighbours (b, n, 8, h, w; see `neighbours`) to the filled frame (b, 3, h, w)."""
 
     def __init__(self, width: int, shuffle: bool) -> None:
         super().__init__()
@@ -47,7 +46,7 @@ class Ovs(nn.Module):
 
 
 def _told(own: Tensor, other: Tensor) -> Tensor:
-    """(b, 17, h / 4, w / 4) what the network is told of a frame and a neighbour (b, 8, h, w)."""
+    """Build the input (b, 17, h / 4, w / 4) of the affinity network from a frame and a neighbour (b, 8, h, w)."""
     picture, seen, flow, known, away = other.split(CHANNELS, dim=1)
     off = CONTRAST * (warped(picture, flow, "border") - own[:, :3])
     edges = detail(torch.stack([picture.mean(dim=1), own[:, :3].mean(dim=1)], dim=1)).abs()
@@ -58,9 +57,9 @@ def _told(own: Tensor, other: Tensor) -> Tensor:
 
 
 def propagated(values: Tensor, affinity: Tensor, known: Tensor) -> Tensor:
-    """Values (b, c, h, w) after each cell has taken, again and again, the mean of those around it.
+    """Propagate values (b, c, h, w) by repeatedly taking the weighted mean of each cell's neighbourhood.
 
-    `affinity` (b, 9, h, w) are their shares, row by row. A cell keeps its own as far as that is `known` (b, 1, h, w).
+    `affinity` (b, 9, h, w) holds the weights in row-major order. `known` (b, 1, h, w) holds cells at their values.
     """
     height, width = values.shape[2:]
     spread, shares = values, (affinity * (1 - known)).split(1, dim=1)
@@ -72,5 +71,5 @@ def propagated(values: Tensor, affinity: Tensor, known: Tensor) -> Tensor:
 
 
 def ovs(state: State) -> Ovs:
-    """The network with the tensors that `stabilize train fill` saved."""
+    """Build the network from weights saved by `stabilize train fill`."""
     return loaded(Ovs(len(state.get("affinity.first.0.bias", ())) or 16, "affinity.up.0.0.bias" in state), state)

@@ -1,7 +1,6 @@
-"""CA-UDHN, Content-Aware Unsupervised Deep Homography Estimation (Zhang et al., ECCV 2020): one homography between two
-pictures, from what a learned mask takes for content that shows the camera's motion.
+"""CA-UDHN, Content-Aware Unsupervised Deep Homography Estimation (Zhang et al., ECCV 2020).
 
-The layers have the names of the authors' program, and so of its published file.
+It estimates one homography between two images; a learned mask selects the content that follows the camera motion.
 """
 
 from __future__ import annotations
@@ -17,23 +16,23 @@ from stabilize.nets.homography import homography_between
 from stabilize.nets.sampling import pixel_grid
 from stabilize.nets.weights.state_dict import State, loaded
 
-SIZE = 360, 640  # of the pictures that it was taught on, height and width
-PATCH = slice(23, 338), slice(40, 600)  # rows and columns of them that are compared
+SIZE = 360, 640  # height and width of the training images
+PATCH = slice(23, 338), slice(40, 600)  # rows and columns that are compared
 MEAN_RGB, DEVIATION_RGB = (102.60, 113.97, 118.93), (72.45, 68.81, 69.85)
-STAGES = {64: 3, 128: 4, 256: 6, 512: 3}  # channels, and how many blocks
-MASK_SHARE = 0.5  # of a patch's highest mask value, from which it counts fully
+STAGES = {64: 3, 128: 4, 256: 6, 512: 3}  # channels -> number of blocks
+MASK_SHARE = 0.5  # fraction of a patch's peak mask value at which the mask saturates
 
 Patch = tuple[slice, slice]
 
 
 @dataclass(frozen=True)
 class Encoded:
-    """Pictures prepared for comparison."""
+    """The features of a batch of images."""
 
     features: Tensor
-    """(b, 1, h, w) of the patch, as much as the mask lets through."""
+    """(b, 1, h, w) masked features of the patch."""
     size: tuple[int, int]
-    """Height and width of the pictures as they were given."""
+    """Height and width of the input images."""
 
 
 class CaUdhn(nn.Module):
@@ -56,12 +55,12 @@ class CaUdhn(nn.Module):
         self.fc = nn.Linear(inputs, 8)
 
     def encode(self, picture: Tensor) -> Encoded:
-        """Pictures (b, 3, h, w), RGB from 0 to 255, of any size."""
+        """Encode RGB images (b, 3, h, w) of any size, from 0 to 255."""
         known = functional.interpolate(picture, SIZE, mode="bilinear", align_corners=False)
         return Encoded(self.masked(known, PATCH), (picture.shape[2], picture.shape[3]))
 
     def flow(self, first: Encoded, second: Encoded) -> Tensor:
-        """(b, 2, h, w) displacement, px, from the first pictures to the second: that of the homography."""
+        """Return the flow (b, 2, h, w), in px, of the homography from the first images to the second."""
         H_next_prev = torch.linalg.inv(self.homography(first.features, second.features, PATCH))
         height, width = first.size
         scale = torch.tensor([SIZE[1] / width, SIZE[0] / height]).to(H_next_prev)[:, None, None]
@@ -70,7 +69,7 @@ class CaUdhn(nn.Module):
         return (there[:, :2] / there[:, 2:] - here) / scale
 
     def masked(self, picture: Tensor, patch: Patch) -> Tensor:
-        """Features (b, 1, rows, cols) of a patch of pictures (b, 3, h, w), RGB from 0 to 255."""
+        """Return the masked features (b, 1, rows, cols) of a patch of RGB images (b, 3, h, w), from 0 to 255."""
         mean, deviation = (picture.new_tensor(colours)[:, None, None] for colours in (MEAN_RGB, DEVIATION_RGB))
         gray = ((picture - mean) / deviation).mean(dim=1, keepdim=True)
         mask = self.genMask(gray)[:, :, *patch]
@@ -78,7 +77,7 @@ class CaUdhn(nn.Module):
         return self.ShareFeature(gray[:, :, *patch]) * share
 
     def offsets(self, first: Tensor, second: Tensor) -> Tensor:
-        """(b, 4, 2) px by which the corners of the second patch lie elsewhere in the first picture."""
+        """Predict the offsets (b, 4, 2), in px, of the second patch's corners in the first image."""
         x = functional.relu(self.bn1(self.conv1(torch.cat([first, second], dim=1))))
         x = functional.max_pool2d(x, 3, 2, 1)
         for i in range(1, 1 + len(STAGES)):
@@ -86,7 +85,7 @@ class CaUdhn(nn.Module):
         return self.fc(x.mean(dim=(2, 3))).reshape(-1, 4, 2)
 
     def homography(self, first: Tensor, second: Tensor, patch: Patch) -> Tensor:
-        """(b, 3, 3) from px of the second pictures to px of the first, by the features of this patch."""
+        """Predict homographies (b, 3, 3) from pixels of the second images to pixels of the first."""
         rows, cols = patch
         ends = [(x, y) for x in (cols.start, cols.stop) for y in (rows.start, rows.stop)]  # upper left, then lower left
         corners = first.new_tensor([ends[0], ends[1], ends[3], ends[2]])
@@ -94,7 +93,7 @@ class CaUdhn(nn.Module):
 
 
 class _Block(nn.Module):
-    """Two convolutions and a shortcut (He et al. 2016)."""
+    """A basic residual block (He et al. 2016)."""
 
     def __init__(self, inputs: int, outputs: int, stride: int) -> None:
         super().__init__()
@@ -119,5 +118,5 @@ def _layers(widths: tuple[int, ...]) -> list[nn.Module]:
 
 
 def ca_udhn(state: State) -> CaUdhn:
-    """The network with the tensors of a published file."""
+    """Build the network from its published state dict."""
     return loaded(CaUdhn(), state)

@@ -1,6 +1,6 @@
-"""`--flow dut`: how DUT measures motion. Optical flow is read at keypoints, and a network spreads it over a mesh.
+"""DUT's motion estimation (`--flow dut`): optical flow is sampled at keypoints and propagated to a mesh.
 
-A homography that most keypoints follow is the common motion; the network adds what is left around each vertex.
+A RANSAC homography gives the global motion, and a network adds the residual motion of each vertex.
 """
 
 from __future__ import annotations
@@ -17,22 +17,22 @@ from stabilize.nets.path.dut import CELL_PX, POINTS, keypoints, mesh_motion, pro
 from stabilize.nets.sampling import pixel_grid, read
 from stabilize.nets.weights.state_dict import State
 
-GRAY = (0.299, 0.587, 0.114)  # shares of red, green and blue
+GRAY = (0.299, 0.587, 0.114)  # weights of red, green and blue
 INLIER_PX = 3.0
 
 
 @dataclass(frozen=True)
 class Encoded:
-    """A picture."""
+    """The features and keypoints of one image."""
 
     features: list[Tensor]
-    """For optical flow."""
+    """PWC-Net's feature pyramid."""
     points: Tensor
-    """(k, 2) px of its keypoints."""
+    """(k, 2) keypoints, in px."""
 
 
 class DutFlow(nn.Module):
-    """The three networks, with the members of `FlowNetwork`; for one picture at a time."""
+    """DUT's three networks as a `FlowNetwork`, with a batch size of 1."""
 
     multiple = 64
     scaled = True
@@ -42,14 +42,14 @@ class DutFlow(nn.Module):
         self.keypoints, self.propagation, self.pwc = keypoints(points), propagation(spreading), pwc(flow)
 
     def encode(self, picture: Tensor) -> Encoded:
-        """A picture (1, 3, h, w), RGB from 0 to 255."""
+        """Encode an RGB image (1, 3, h, w), from 0 to 255."""
         gray = (picture * picture.new_tensor(GRAY)[:, None, None]).sum(dim=1, keepdim=True) / 255
         best = strongest(self.keypoints(gray)).flatten().topk(POINTS).indices
         width = picture.shape[3]
         return Encoded(self.pwc.encode(picture), torch.stack([best % width, best // width], dim=1).to(picture))
 
     def flow(self, first: Encoded, second: Encoded) -> Tensor:
-        """(1, 2, h, w) displacement, px; not a number where the keypoints have no motion in common."""
+        """Return the flow (1, 2, h, w) in px; NaN if no homography fits the keypoints."""
         dense = self.pwc.flow(first.features, second.features)
         moved = read(dense, first.points[None, None])[0, :, 0].T
         before, after = (np.asarray(points.cpu()) for points in (first.points, first.points + moved))

@@ -1,4 +1,4 @@
-"""The convolutional encoder that RAFT and GMFlow share: features of one picture (He et al. 2016)."""
+"""The residual feature encoder that RAFT and GMFlow share (He et al. 2016)."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ Norm = Callable[[int], nn.Module]
 
 
 class Residual(nn.Module):
-    """Two convolutions of 3 x 3 pixels, and a shortcut."""
+    """A residual block of two 3 x 3 convolutions."""
 
     def __init__(self, inputs: int, outputs: int, stride: int, norm: Norm, bias: bool = True) -> None:
         super().__init__()
@@ -27,7 +27,7 @@ class Residual(nn.Module):
 
 
 class Bottleneck(nn.Module):
-    """A convolution of 3 x 3 pixels between two of single ones, with a quarter of the channels, and a shortcut."""
+    """A residual block of 1 x 1, 3 x 3 and 1 x 1 convolutions, with a quarter of the channels inside."""
 
     def __init__(self, inputs: int, outputs: int, stride: int, norm: Norm, bias: bool = True) -> None:
         super().__init__()
@@ -53,7 +53,7 @@ def _shortcut(inputs: int, outputs: int, stride: int, norm: Norm) -> nn.Module:
 
 
 class Encoder(nn.Module):
-    """Half the size, then three stages of two blocks each."""
+    """A stride-2 stem followed by three stages of two blocks each."""
 
     def __init__(
         self,
@@ -65,7 +65,7 @@ class Encoder(nn.Module):
         strides: Sequence[int] = (1, 2, 2),
         bias: bool = True,
     ) -> None:
-        """`widths`: channels of the three stages; `strides`: by how much each makes the picture smaller."""
+        """`widths` and `strides` are the channels and the downsampling factors of the three stages."""
         super().__init__()
         self.conv1 = nn.Conv2d(3, widths[0], 7, stride=2, padding=3, bias=bias)
         self.norm1 = norm(widths[0])
@@ -77,6 +77,6 @@ class Encoder(nn.Module):
         self.conv2 = nn.Conv2d(widths[-1], outputs, 1)
 
     def forward(self, x: Tensor) -> Tensor:
-        """(b, 3, h, w) -> (b, outputs, h / n, w / n) with n of 2 times the strides."""
+        """(b, 3, h, w) -> (b, outputs, h / n, w / n), where n is twice the product of the strides."""
         x = self.norm1(self.conv1(x)).relu()
         return self.conv2(self.layer3(self.layer2(self.layer1(x))))

@@ -1,4 +1,4 @@
-"""Optical flow between two pictures by a network: arrays in, arrays out."""
+"""Estimate optical flow between two frames with a network, on NumPy arrays."""
 
 from __future__ import annotations
 
@@ -28,21 +28,21 @@ from stabilize.settings import Device
 
 
 class FlowNetwork(Protocol):
-    """What the networks have in common."""
+    """The interface of all flow networks."""
 
     multiple: int
-    """Of which both sides of a picture must be, px."""
+    """Both image dimensions must be multiples of this, in px."""
     scaled: bool
-    """Whether pictures are brought to such a size by scaling, as their authors do, or by repeating their edge."""
+    """Whether images are resized to such dimensions, following the authors, rather than edge-padded."""
 
     def to(self, device: torch.device) -> Self:
-        """Move it to a device."""
+        """Move the network to a device."""
 
     def encode(self, picture: Tensor) -> Any:
-        """What is computed once of pictures (b, 3, h, w), RGB from 0 to 255."""
+        """Compute the reusable features of RGB images (b, 3, h, w), from 0 to 255."""
 
     def flow(self, first: Any, second: Any) -> Tensor:
-        """(b, 2, h, w) displacement, px, between encoded pictures."""
+        """Return the flow (b, 2, h, w), in px, between encoded images."""
 
 
 NETWORKS: dict[str, Callable[..., FlowNetwork]] = {
@@ -59,28 +59,25 @@ NETWORKS: dict[str, Callable[..., FlowNetwork]] = {
     "pwc-small": pwc_small,
     "multigrid": multigrid,
 }
-"""From the tensors of each file that `parts_of` names to the network."""
+"""Name -> builder, which takes the state dict of each file that `parts_of` lists."""
 
 
 def flow_network(name: str) -> FlowNetwork:
-    """With the weights that are here. Raises UsageError where there are none, InputError for damaged ones."""
+    """Load a network with its installed weights. Raises UsageError if they are missing, InputError if damaged."""
     return NETWORKS[name](*(load(weights_for(part)) for part in parts_of(name)))
 
 
 class FlowEstimator:
-    """Flow there and back. What is computed of a picture serves both of its pairs, if they come one after the other."""
+    """Bidirectional optical flow. Consecutive pairs reuse the features of the frame that they share."""
 
     def __init__(self, name: str, device: Device = "cpu") -> None:
-        """Raises UsageError where the weights or the device are not there, InputError for damaged weights."""
+        """Raises UsageError for missing weights or a missing device, and InputError for damaged weights."""
         self._device = device_of(device)
         self._network = flow_network(name).to(self._device)
         self._last: tuple[UInt8, Any] | None = None
 
     def __call__(self, first: UInt8, second: UInt8) -> tuple[Float32, Float32]:
-        """(h, w, 2) displacements, px, from the first picture to the second, and back.
-
-        Both are gray (h, w) or RGB (h, w, 3).
-        """
+        """Return the forward and backward flow (h, w, 2), in px, of gray (h, w) or RGB (h, w, 3) frames."""
         with torch.inference_mode():
             a = self._last[1] if self._last is not None and self._last[0] is first else self._encoded(first)
             b = self._encoded(second)
@@ -98,7 +95,7 @@ class FlowEstimator:
         return self._network.encode(functional.pad(pixels, padding, mode="replicate"))
 
     def _fitted(self, flow: Tensor, picture: UInt8) -> Tensor:
-        """The flow (1, 2, h, w) of what `_encoded` made, for the picture itself."""
+        """Crop or resize a flow (1, 2, h, w) from the network's input size to the frame's size."""
         height, width = picture.shape[:2]
         if not self._network.scaled:
             return flow[..., :height, :width]

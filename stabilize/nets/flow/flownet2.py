@@ -1,6 +1,6 @@
-"""FlowNet 2.0 (Ilg et al., CVPR 2017): optical flow by networks that correct one another, and three of them alone.
+"""FlowNet 2.0 (Ilg et al., CVPR 2017): a stack of flow networks, three of which also run alone.
 
-The layers have the names of NVIDIA's PyTorch program, and so of its published files.
+Layer names follow NVIDIA's PyTorch implementation and its published weights.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from stabilize.nets.blocks import leaky_conv
 from stabilize.nets.sampling import cost_volume, warped
 from stabilize.nets.weights.state_dict import State, loaded
 
-Layers = Mapping[str, tuple[int, int, int]]  # outputs, kernel, px, and stride of each convolution
+Layers = Mapping[str, tuple[int, int, int]]  # output channels, kernel size and stride of each convolution
 _COARSE: Layers = {
     **{"conv3_1": (256, 3, 1), "conv4": (512, 3, 2), "conv4_1": (512, 3, 1)},
     **{"conv5": (512, 3, 2), "conv5_1": (512, 3, 1), "conv6": (1024, 3, 2), "conv6_1": (1024, 3, 1)},
@@ -26,19 +26,19 @@ FUSION: Layers = {
     **{"conv0": (64, 3, 1), "conv1": (64, 3, 2), "conv1_1": (128, 3, 1), "conv2": (128, 3, 2), "conv2_1": (128, 3, 1)}
 }
 SMALL: Layers = {**FUSION, "conv3": (256, 3, 2), **_COARSE}
-REFINED = {5: 512, 4: 256, 3: 128, 2: 64, 1: 32, 0: 16}  # channels that come from the coarser level
-COMPARED = "conv3"  # the layer of FlowNetC whose features are compared
-REACH, STEP = 20, 2  # px of that layer
-REDIRECTED = 32  # channels of the first picture that go on beside the comparison
-FLOW_UNIT_PX = 20.0  # of the flow inside the networks
+REFINED = {5: 512, 4: 256, 3: 128, 2: 64, 1: 32, 0: 16}  # channels upsampled from the coarser level
+COMPARED = "conv3"  # the FlowNetC layer whose features are correlated
+REACH, STEP = 20, 2  # correlation radius and stride, in px of that layer
+REDIRECTED = 32  # channels of the first image that bypass the correlation
+FLOW_UNIT_PX = 20.0  # unit of the flow inside the networks
 SLOPE = 0.1
 LEVELS = 4  # scale factor between the finest level of most networks and the image
 
 
 class Refinement(nn.Module):
-    """Features from fine to coarse, and with them flow from coarse to fine.
+    """An encoder followed by coarse-to-fine flow refinement.
 
-    Level n has 1 / 2^n of the picture's size. `smooth` puts a convolution before each estimate but the coarsest.
+    Level n has 1 / 2^n of the image size. `smooth` adds a convolution before each estimate except the coarsest.
     """
 
     def __init__(self, inputs: int, layers: Layers, finest: int, *, smooth: bool = False, bias: bool = True) -> None:
@@ -65,7 +65,7 @@ class Refinement(nn.Module):
         return self.refined(self.features(x, self.layers))
 
     def features(self, x: Tensor, layers: tuple[str, ...], level: int = 0) -> dict[int, Tensor]:
-        """What these layers see in the end at each level, from features of a level on."""
+        """Run `layers` on features at `level`, and return the last output at each level."""
         found = {}
         for name in layers:
             before, x = x, self.get_submodule(name)(x)
@@ -74,7 +74,7 @@ class Refinement(nn.Module):
         return found
 
     def refined(self, features: Mapping[int, Tensor]) -> Tensor:
-        """The flow of the finest level."""
+        """Decode the flow at the finest level."""
         x = features[self.coarsest]
         flow = self.get_submodule(f"predict_flow{self.coarsest}")(x)
         for coarser, finer in pairwise(range(self.coarsest, self.finest - 1, -1)):
@@ -86,21 +86,21 @@ class Refinement(nn.Module):
 
 
 class FlowNetS(Refinement):
-    """Both pictures in one: (b, 6, h, w), and in FlowNet2 what an earlier network has found."""
+    """Flow from stacked images (b, 6, h, w); within FlowNet2 the input includes an earlier estimate."""
 
     def __init__(self, inputs: int = 6) -> None:
         super().__init__(inputs, WIDE, finest=2, bias=False)
 
 
 class FlowNetSD(Refinement):
-    """The same for small displacements."""
+    """The variant of FlowNetS for small displacements."""
 
     def __init__(self) -> None:
         super().__init__(6, SMALL, finest=2, smooth=True)
 
 
 class FlowNetC(Refinement):
-    """Features of both pictures (b, 6, h, w), compared with each other."""
+    """Flow from the correlation between the features of two stacked images (b, 6, h, w)."""
 
     def __init__(self) -> None:
         super().__init__(3, WIDE, finest=2)
@@ -119,7 +119,7 @@ class FlowNetC(Refinement):
 
 
 class FlowNet2(nn.Module):
-    """FlowNetC, corrected twice; beside it, small displacements; and the best of both at each pixel."""
+    """FlowNetC refined by two FlowNetS, fused per pixel with the small displacements of FlowNetSD."""
 
     def __init__(self) -> None:
         super().__init__()
@@ -134,15 +134,12 @@ class FlowNet2(nn.Module):
         large = whole(self.flownetc(x))
         large = whole(self.flownets_1(_with_error(x, large)))
         large = whole(self.flownets_2(_with_error(x, large)), "nearest")
-        small = whole(self.flownets_d(x), "nearest") / FLOW_UNIT_PX**2  # its unit is another than where it is alone
+        small = whole(self.flownets_d(x), "nearest") / FLOW_UNIT_PX**2  # its unit differs from the standalone network's
         return self.flownetfusion(_to_be_fused(x, small, large))
 
 
 class PairFlow(nn.Module):
-    """One of these networks with the members of `FlowNetwork`.
-
-    The mean colour of both pictures is taken off, so that nothing can be computed of one alone.
-    """
+    """A FlowNet as a `FlowNetwork`. The pair's mean colour is subtracted, so no per-image features can be reused."""
 
     multiple = 64
     scaled = False
@@ -152,37 +149,37 @@ class PairFlow(nn.Module):
         self.network = network
 
     def encode(self, picture: Tensor) -> Tensor:
-        """Pictures (b, 3, h, w), RGB from 0 to 255."""
+        """Return the RGB images (b, 3, h, w), from 0 to 255, unchanged."""
         return picture
 
     def flow(self, first: Tensor, second: Tensor) -> Tensor:
-        """(b, 2, h, w) displacement, px, from the first pictures to the second."""
+        """Return the flow (b, 2, h, w), in px, from the first images to the second."""
         mean = torch.stack([first, second]).mean(dim=(0, 3, 4))[..., None, None]
         flow = self.network(torch.cat([first - mean, second - mean], dim=1) / 255)
         return flow if isinstance(self.network, FlowNet2) else whole(flow)
 
 
 def flownet2(network: type[nn.Module], state: State) -> PairFlow:
-    """One of the networks above with the tensors of its published file."""
-    with torch.device("meta"):  # no first values for up to 162 million numbers
+    """Build one of the FlowNet variants from its published state dict."""
+    with torch.device("meta"):  # skips initialising up to 162 million parameters
         empty = network()
     return PairFlow(loaded(empty, state))
 
 
 def whole(flow: Tensor, mode: str = "bilinear") -> Tensor:
-    """The flow (b, 2, h / 4, w / 4) of a network as (b, 2, h, w), px."""
+    """Convert a network's output (b, 2, h / 4, w / 4) to full-size flow (b, 2, h, w) in px."""
     return functional.interpolate(flow, scale_factor=LEVELS, mode=mode) * FLOW_UNIT_PX
 
 
 def _with_error(pictures: Tensor, flow: Tensor) -> Tensor:
-    """Pictures, a flow, and what it leaves to be corrected: (b, 12, h, w)."""
+    """Stack the images, the warped second image, the flow and the brightness error: (b, 12, h, w)."""
     first, second = pictures.split(3, dim=1)
     seen = warped(second, flow, outside="border")
     return torch.cat([pictures, seen, flow / FLOW_UNIT_PX, _length(first - seen)], dim=1)
 
 
 def _to_be_fused(pictures: Tensor, small: Tensor, large: Tensor) -> Tensor:
-    """The first picture and two flows, how long they are and how well they fit: (b, 11, h, w)."""
+    """Stack the first image and two flows with their magnitudes and brightness errors: (b, 11, h, w)."""
     first, second = pictures.split(3, dim=1)
     flows = small, large
     errors = [_length(first - warped(second, flow, outside="border")) for flow in flows]

@@ -1,7 +1,6 @@
-"""GMFlow (Xu et al., CVPR 2022): optical flow as a global search for the features of one picture in the other.
+"""GMFlow (Xu et al., CVPR 2022): optical flow by global feature matching.
 
-Two scales: an eighth of the size, where everything is compared with everything, and a quarter, where the rest of the
-motion is looked for nearby.
+It matches globally at 1/8 of the image size, and refines the flow locally at 1/4.
 """
 
 from __future__ import annotations
@@ -18,14 +17,14 @@ from stabilize.nets.weights.state_dict import State, loaded
 
 CHANNELS = 128
 LAYERS = 6  # of the transformer
-MEAN, DEVIATION = (0.485, 0.456, 0.406), (0.229, 0.224, 0.225)  # of ImageNet's pictures, RGB from 0 to 1
-FINE_WINDOWS = 8  # per side, in which the transformer looks at the finer scale
-SEARCH_PX = 4  # at the finer scale
-SPREAD_PX = 1  # over which flow is evened out there
-FACTOR = 4  # from the finer scale to the picture
-OUTSIDE = -1e9  # likeness of what lies outside
-ROLLED = -100.0  # added to the likeness of pixels that rolling alone made neighbours
-PERIOD = 10000.0  # longest of the position's sines
+MEAN, DEVIATION = (0.485, 0.456, 0.406), (0.229, 0.224, 0.225)  # ImageNet statistics, RGB from 0 to 1
+FINE_WINDOWS = 8  # attention windows per side at the finer scale
+SEARCH_PX = 4  # matching radius at the finer scale
+SPREAD_PX = 1  # propagation radius at the finer scale
+FACTOR = 4  # upsampling from the finer scale to the image
+OUTSIDE = -1e9  # matching logit outside the image
+ROLLED = -100.0  # attention bias between pixels that only the cyclic shift made neighbours
+PERIOD = 10000.0  # longest period of the positional encoding
 
 
 class GmFlow(nn.Module):
@@ -44,12 +43,12 @@ class GmFlow(nn.Module):
         )
 
     def encode(self, picture: Tensor) -> tuple[Tensor, Tensor]:
-        """Features at an eighth and at a quarter of the size of pictures (b, 3, h, w), RGB from 0 to 255."""
+        """Return features at 1/8 and 1/4 of the size of RGB images (b, 3, h, w), from 0 to 255."""
         mean, deviation = (picture.new_tensor(values)[:, None, None] for values in (MEAN, DEVIATION))
         return self.backbone.scales((picture / 255 - mean) / deviation)
 
     def flow(self, first: tuple[Tensor, Tensor], second: tuple[Tensor, Tensor]) -> Tensor:
-        """(b, 2, h, w) displacement, px, from the first pictures to the second."""
+        """Return the flow (b, 2, h, w), in px, from the first images to the second."""
         a, b = self.transformer(first[0], second[0], 2)
         flow = self.feature_flow_attn.anywhere(a, _match(a, b))
         flow = enlarged(flow, 2)
@@ -59,7 +58,7 @@ class GmFlow(nn.Module):
 
 
 def gmflow(state: State) -> GmFlow:
-    """The network with the tensors of a published file."""
+    """Build the network from its published state dict."""
     return loaded(GmFlow(), state)
 
 
@@ -77,7 +76,7 @@ class Backbone(Encoder):
 
 
 class Attention(nn.Module):
-    """Each feature takes in what is like it among others; with an inner network after it, or without."""
+    """An attention layer, followed by a feed-forward network if `inner` is set."""
 
     def __init__(self, inner: bool) -> None:
         super().__init__()
@@ -93,7 +92,7 @@ class Attention(nn.Module):
             self.norm2 = nn.LayerNorm(CHANNELS)
 
     def forward(self, own: Tensor, other: Tensor, apart: Tensor | None) -> Tensor:
-        """Of windows (b, n, c); `apart` (b, n, n) is added to how alike two features are."""
+        """Attend from the windows `own` (b, n, c) to `other`; `apart` (b, n, n) is an additive attention mask."""
         attended = functional.scaled_dot_product_attention(
             self.q_proj(own), self.k_proj(other), self.v_proj(other), attn_mask=apart
         )
@@ -104,26 +103,26 @@ class Attention(nn.Module):
 
 
 class Block(nn.Module):
-    """Attention to the own picture, then to the other."""
+    """Self-attention followed by cross-attention to the other image."""
 
     def __init__(self) -> None:
         super().__init__()
         self.self_attn, self.cross_attn_ffn = Attention(inner=False), Attention(inner=True)
 
     def forward(self, own: Tensor, other: Tensor, apart: Tensor | None) -> Tensor:
-        """As `Attention`."""
+        """Take the same arguments as `Attention.forward`."""
         return self.cross_attn_ffn(self.self_attn(own, own, apart), other, apart)
 
 
 class Transformer(nn.Module):
-    """Features that know their surroundings, and the other picture (shifted windows: Liu et al. 2021)."""
+    """Feature enhancement by self- and cross-attention in shifted windows (Liu et al. 2021)."""
 
     def __init__(self) -> None:
         super().__init__()
         self.layers = nn.ModuleList(Block() for _ in range(LAYERS))
 
     def forward(self, first: Tensor, second: Tensor, splits: int) -> tuple[Tensor, Tensor]:
-        """Features (b, c, h, w) of both pictures, seen in `splits` x `splits` windows."""
+        """Enhance the features (b, c, h, w) of both images in `splits` x `splits` windows."""
         x = torch.cat([first, second]).permute(0, 2, 3, 1)
         count, height, width, _ = x.shape
         window = height // splits, width // splits
@@ -146,15 +145,13 @@ def _windows(x: Tensor, size: tuple[int, int]) -> Tensor:
 
 
 def _joined(windows: Tensor, shape: torch.Size, size: tuple[int, int]) -> Tensor:
-    """The way back, to pictures of a shape (b, h, w, c)."""
+    """Merge windows back into images of `shape` (b, h, w, c)."""
     rows, columns = shape[1] // size[0], shape[2] // size[1]
     return windows.view(shape[0], rows, columns, *size, shape[3]).transpose(2, 3).reshape(shape)
 
 
 def _apart(x: Tensor, window: tuple[int, int], half: tuple[int, int]) -> Tensor:
-    """(windows, n, n) added likeness, for pictures (b, h, w, c) rolled by half a window: what came from the other side
-    is no neighbour.
-    """
+    """Return the mask (windows, n, n) that separates wrapped pixels of (b, h, w, c) after a half-window shift."""
     parts = []
     for length, whole, shift in zip(x.shape[1:3], window, half, strict=True):
         place = torch.arange(length, device=x.device)
@@ -164,7 +161,7 @@ def _apart(x: Tensor, window: tuple[int, int], half: tuple[int, int]) -> Tensor:
 
 
 def _position(x: Tensor, window: tuple[int, int]) -> Tensor:
-    """(h, w, c) sines and cosines of where a pixel lies in its window (Vaswani et al. 2017), y then x."""
+    """Return the sinusoidal encoding (h, w, c) of the position in a window, y then x (Vaswani et al. 2017)."""
     quarter = CHANNELS // 4
     frequency = PERIOD ** (-torch.arange(quarter, dtype=x.dtype, device=x.device) / quarter)
     waves = []
@@ -177,20 +174,20 @@ def _position(x: Tensor, window: tuple[int, int]) -> Tensor:
 
 
 class Propagation(nn.Module):
-    """Flow from pixels that look alike: where something is hidden, nothing else tells."""
+    """Flow propagation by feature self-similarity, which supplies the flow of occluded pixels."""
 
     def __init__(self) -> None:
         super().__init__()
         self.q_proj, self.k_proj = nn.Linear(CHANNELS, CHANNELS), nn.Linear(CHANNELS, CHANNELS)
 
     def anywhere(self, features: Tensor, flow: Tensor) -> Tensor:
-        """Flow (b, 2, h, w) from the whole picture."""
+        """Propagate flow (b, 2, h, w) across the whole image."""
         query = self.q_proj(_listed(features))
         key = self.k_proj(query)  # as published: the network was trained so
         return _pictured(functional.scaled_dot_product_attention(query, key, _listed(flow)), flow)
 
     def nearby(self, features: Tensor, flow: Tensor) -> Tensor:
-        """Flow (b, 2, h, w) from the pixels around each."""
+        """Propagate flow (b, 2, h, w) within each pixel's neighbourhood."""
         query, key = (_pictured(project(_listed(features)), features) for project in (self.q_proj, self.k_proj))
         share = (cost_volume(query, key, SPREAD_PX) * CHANNELS**0.5).softmax(dim=1)
         around = functional.unfold(flow, 2 * SPREAD_PX + 1, padding=SPREAD_PX).view(len(flow), 2, -1, *flow.shape[2:])
@@ -203,19 +200,19 @@ def _listed(x: Tensor) -> Tensor:
 
 
 def _pictured(x: Tensor, like: Tensor) -> Tensor:
-    """The way back, to the height and width of another picture."""
+    """(b, h * w, c) -> (b, c, h, w), with the size of `like`."""
     return x.transpose(1, 2).unflatten(2, like.shape[2:])
 
 
 def _match(first: Tensor, second: Tensor) -> Tensor:
-    """Flow (b, 2, h, w): the mean place of what is alike, anywhere in the second picture, less the own place."""
+    """Return the flow (b, 2, h, w) to the softmax-weighted mean position of the matches in the whole second image."""
     home = pixel_grid(first)
     places = _listed(home).expand(len(first), -1, -1)
     return _pictured(functional.scaled_dot_product_attention(_listed(first), _listed(second), places), first) - home
 
 
 def _match_nearby(first: Tensor, second: Tensor) -> Tensor:
-    """Flow (b, 2, h, w) of up to `SEARCH_PX`: the mean offset of what is alike."""
+    """Return the flow (b, 2, h, w) as the softmax-weighted mean offset within `SEARCH_PX`."""
     alike = cost_volume(first, second, SEARCH_PX) * CHANNELS**0.5
     inside = cost_volume(torch.ones_like(first[:1, :1]), torch.ones_like(first[:1, :1]), SEARCH_PX) > 0
     share = alike.masked_fill(~inside, OUTSIDE).softmax(dim=1)

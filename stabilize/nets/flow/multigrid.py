@@ -1,9 +1,8 @@
-"""Depth-aware multi-grid homography (after Nie et al., IEEE TCSVT 2022), small.
+"""A small depth-aware multi-grid homography network, after Nie et al. (IEEE TCSVT 2022).
 
-As published: contextual correlation at three levels gives a homography, a better one, and a mesh of 8 x 8 cells around
-that. Unlike there, they are fitted to the matches under learned weights, not regressed by dense layers: so it learns
-in minutes, on small pictures. A learned map of what lies off the main plane stands for the depth of another network,
-and cells are bilinear.
+As published, contextual correlation at three levels gives a homography, a refined one, and a mesh of 8 x 8 cells. Here
+they are fitted to the matches with learned weights instead of regressed by dense layers, so training takes minutes on
+small images. A learned off-plane map replaces the separate depth network, and the cells are bilinear.
 """
 
 from __future__ import annotations
@@ -22,21 +21,21 @@ from stabilize.nets.weights.state_dict import State, loaded
 
 LEVELS, CELLS = 3, 8
 SHARPNESS = 10.0  # of the softmax over matches, as published
-LONG_SIDE_PX = 320  # at which it looks: the cost of the correlation grows with the fourth power
-MESH_PRIOR = 0.02  # weight with which a vertex stays on the homography
+LONG_SIDE_PX = 320  # working size: the cost of the correlation grows with its fourth power
+MESH_PRIOR = 0.02  # weight that holds a vertex to the homography
 Encoded = tuple[list[Tensor], tuple[int, int]]  # features; height and width of the picture
 
 
 @dataclass(frozen=True, slots=True)
 class Alignment:
-    """From the first pictures to the second."""
+    """The estimated motion from the first images to the second."""
 
     matches: list[Tensor]
-    """(b, 2, h, w) flow of each level before anything is fitted, in its own pixels."""
+    """(b, 2, h, w) flow at each level before fitting, in that level's pixels."""
     flows: list[Tensor]
-    """(b, 2, h, w) of both homographies and of the mesh, in pixels of the finest level."""
+    """(b, 2, h, w) flows of both homographies and of the mesh, in pixels of the finest level."""
     off_plane: Tensor
-    """(b, 1, h, w) logit of lying at another depth than most of the scene."""
+    """(b, 1, h, w) logit of lying off the scene's dominant plane."""
 
 
 class MultiGrid(nn.Module):
@@ -50,7 +49,7 @@ class MultiGrid(nn.Module):
         self.pyramid, self.decoder = Pyramid(LEVELS), Decoder(hints=3, outputs=4)
 
     def encode(self, picture: Tensor) -> Encoded:
-        """Of pictures (b, 3, h, w), RGB from 0 to 255."""
+        """Encode RGB images (b, 3, h, w), from 0 to 255."""
         height, width = picture.shape[-2:]
         scale, cell = min(LONG_SIDE_PX / max(height, width), 1), STRIDE << (LEVELS - 1)
         size = [max(round(side * scale / cell), 2) * cell for side in (height, width)]
@@ -58,13 +57,13 @@ class MultiGrid(nn.Module):
         return self.pyramid(gray), (height, width)
 
     def flow(self, first: Encoded, second: Encoded) -> Tensor:
-        """(b, 2, h, w) displacement, px, by the mesh."""
+        """Return the flow (b, 2, h, w) of the mesh, in px."""
         flow, (height, width) = self.aligned(first[0], second[0]).flows[-1], first[1]
         scale = flow.new_tensor([width / flow.shape[3], height / flow.shape[2]])
         return functional.interpolate(flow, (height, width), mode="bilinear") * scale[:, None, None]
 
     def aligned(self, first: Sequence[Tensor], second: Sequence[Tensor]) -> Alignment:
-        """By the features of both, from coarse to fine."""
+        """Align two feature pyramids from coarse to fine."""
         H_second_first = torch.eye(3).to(first[0]).expand(len(first[0]), 3, 3)
         matches, flows = [], []
         for dilation, (one, other) in enumerate(zip(first, second, strict=True), 1):
@@ -77,9 +76,9 @@ class MultiGrid(nn.Module):
         return Alignment(matches, flows, off_plane)
 
     def _matched(self, one: Tensor, other: Tensor, dilation: int) -> tuple[Tensor, Tensor, Tensor]:
-        """Flow, its weight, and the logit of another depth.
+        """Return the flow, its weight and the off-plane logit.
 
-        The correlation finds whole pixels anywhere; where they are near, the decoder does better without them.
+        The correlation finds whole-pixel matches at any distance; for small motion the decoder is better without it.
         """
         with torch.no_grad():
             found = contextual_correlation(one, other, dilation)
@@ -90,16 +89,16 @@ class MultiGrid(nn.Module):
 
 
 def contextual_correlation(first: Tensor, second: Tensor, dilation: int = 1) -> Tensor:
-    """Flow (b, 2, h, w), px: where in the whole second features (b, c, h, w) each 3 x 3 patch of the first is."""
+    """Return the flow (b, 2, h, w), in px, by matching each 3 x 3 patch of features (b, c, h, w) globally."""
     one, other = (functional.unfold(functional.normalize(x, dim=1), 3, dilation, dilation) for x in (first, second))
     match, home = (SHARPNESS * one.mT @ other).float(), pixel_grid(first)
-    # Smaller shares would be denormal numbers, which are many times slower.
+    # Smaller probabilities would be denormal numbers, which are many times slower.
     share = (match - match.amax(dim=2, keepdim=True)).clamp(min=-30).softmax(dim=2)
     return (home.flatten(2) @ share.mT).unflatten(2, first.shape[2:]) - home
 
 
 def _mesh_flow(rest: Tensor, weight: Tensor) -> Tensor:
-    """The flow (b, 2, h, w) of a mesh whose vertices move by the weighted mean of a flow in the cells around them."""
+    """Fit a mesh to a flow (b, 2, h, w): each vertex takes the weighted mean of the cells around it."""
     weight = weight / (1 + rest.detach().square().sum(dim=1, keepdim=True))
     rows, cols = (_tents(side).to(rest) for side in rest.shape[2:])
     vertices = rows @ (weight * rest) @ cols.T / (rows @ (weight + MESH_PRIOR) @ cols.T)
@@ -107,10 +106,10 @@ def _mesh_flow(rest: Tensor, weight: Tensor) -> Tensor:
 
 
 def _tents(side: int) -> Tensor:
-    """(vertices, side): the share of each vertex in each pixel."""
+    """Return the linear interpolation weights (vertices, side) of each vertex at each pixel."""
     return (1 - ((torch.arange(side) + 0.5) * CELLS / side - torch.arange(CELLS + 1)[:, None]).abs()).relu()
 
 
 def multigrid(state: State) -> MultiGrid:
-    """The network with the tensors of `stabilize train homography`."""
+    """Build the network from weights saved by `stabilize train homography`."""
     return loaded(MultiGrid(), state)

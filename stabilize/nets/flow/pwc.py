@@ -1,7 +1,4 @@
-"""PWC-Net (Sun et al., CVPR 2018): optical flow from coarse to fine, by a pyramid, warps and cost volumes.
-
-The layers have the names of the authors' PWCDCNet, and so of their published files.
-"""
+"""PWC-Net (Sun et al., CVPR 2018): coarse-to-fine flow by pyramid, warping and cost volume (the authors' PWCDCNet)."""
 
 from __future__ import annotations
 
@@ -19,11 +16,11 @@ PYRAMID = {1: 16, 2: 32, 3: 64, 4: 96, 5: 128, 6: 196}  # channels of each level
 SUFFIXES = dict.fromkeys(range(1, 6), ("a", "aa", "b")) | {6: ("aa", "a", "b")}
 DENSE = (128, 128, 96, 64, 32)  # outputs of the densely connected convolutions of a level
 CONTEXT = {1: (128, 1), 2: (128, 2), 3: (128, 4), 4: (96, 8), 5: (64, 16), 6: (32, 1)}  # outputs and dilation
-REACH = 4  # px of a level, in which features are compared
-FLOW_UNIT_PX = 20.0  # of the flow inside the network
+REACH = 4  # search radius of the cost volume, in px of a level
+FLOW_UNIT_PX = 20.0  # unit of the flow inside the network
 FINEST = 2
 SLOPE = 0.1
-SEEN_MIN = 0.9999  # share of a warped pixel that must lie inside the picture; in the authors' program
+SEEN_MIN = 0.9999  # fraction of a warped pixel that must lie inside the image, as in the authors' code
 
 
 class Pwc(nn.Module):
@@ -55,11 +52,11 @@ class Pwc(nn.Module):
         self.dc_conv7 = nn.Conv2d(inputs, 2, 3, padding=1)
 
     def encode(self, picture: Tensor) -> list[Tensor]:
-        """Features of levels 1 to 6 of pictures (b, 3, h, w), RGB from 0 to 255."""
+        """Return the features at levels 1 to 6 of RGB images (b, 3, h, w), from 0 to 255."""
         return self.features(picture.flip(1) / 255)  # it was trained on BGR
 
     def features(self, x: Tensor) -> list[Tensor]:
-        """The same of pictures from 0 to 1, as the layers see them."""
+        """Return the feature pyramid of images that are already in the network's input format, from 0 to 1."""
         levels = []
         for level in PYRAMID:
             x = self._through(x, [f"conv{level}{suffix}" for suffix in SUFFIXES[level]])
@@ -67,11 +64,11 @@ class Pwc(nn.Module):
         return levels
 
     def flow(self, first: Sequence[Tensor], second: Sequence[Tensor]) -> Tensor:
-        """(b, 2, h, w) displacement, px, from the first pictures to the second."""
+        """Return the flow (b, 2, h, w), in px, from the first images to the second."""
         return enlarged(self.quarter_flow(first, second), 2**FINEST) * (FLOW_UNIT_PX / 2**FINEST)
 
     def quarter_flow(self, first: Sequence[Tensor], second: Sequence[Tensor]) -> Tensor:
-        """(b, 2, h / 4, w / 4), in units of 20 px of the whole picture."""
+        """Return the flow (b, 2, h / 4, w / 4) in units of 20 full-size pixels."""
         flow, x = self._estimated(6, _compared(first[5], second[5]))
         for level in range(5, FINEST - 1, -1):
             flow, hint = (self.get_submodule(f"{up}{level + 1}")(v) for up, v in (("deconv", flow), ("upfeat", x)))
@@ -97,7 +94,7 @@ PART_WORDS = ("One", "Two", "Thr", "Fou", "Fiv")
 
 
 def _names_of_sniklaus() -> dict[str, str]:
-    """What the port by Simon Niklaus calls each layer: its name -> ours."""
+    """Map the layer names of Simon Niklaus's port to ours."""
     names = {}
     for level, word in {1: "One", **LEVEL_WORDS}.items():
         for i, suffix in enumerate(SUFFIXES[level]):
@@ -112,12 +109,12 @@ def _names_of_sniklaus() -> dict[str, str]:
 
 
 def pwc(state: State) -> Pwc:
-    """The network with the tensors of a published file: the authors' or that of Simon Niklaus."""
+    """Build the network from the authors' state dict or from that of Simon Niklaus's port."""
     return loaded(Pwc(), with_own_names(state))
 
 
 def with_own_names(state: State) -> State:
-    """The tensors of either file by the names of these layers."""
+    """Convert the keys of either published state dict to our layer names."""
     names = _names_of_sniklaus()
     parts = {key: key.rpartition(".") for key in state}
     return {f"{names.get(layer, layer)}.{kind}": state[key] for key, (layer, _, kind) in parts.items()}
@@ -128,5 +125,5 @@ def _compared(first: Tensor, second: Tensor) -> Tensor:
 
 
 def warped_inside(picture: Tensor, flow: Tensor, seen_min: float) -> Tensor:
-    """Read where the flow leads; 0 where less than this share of a pixel is inside."""
+    """Backward-warp an image, and zero the pixels of which less than `seen_min` comes from inside it."""
     return warped(picture, flow) * (warped(torch.ones_like(picture[:, :1]), flow) >= seen_min)

@@ -1,7 +1,7 @@
-"""A small relative of PWC-Net, of our own: it learns in minutes and is quick on a CPU.
+"""Our own small variant of PWC-Net, which trains in minutes and is fast on a CPU.
 
-Pyramid, warps and cost volumes as there (Sun et al., CVPR 2018), but one encoder and one decoder serve all levels (Hur
-and Roth, CVPR 2019), and it sees gray.
+It has the pyramid, warping and cost volumes of Sun et al. (CVPR 2018), but works on gray images and shares one encoder
+and one decoder across all levels (Hur and Roth, CVPR 2019).
 """
 
 from __future__ import annotations
@@ -16,10 +16,10 @@ from stabilize.nets.sampling import cost_volume, resized_flow, warped
 from stabilize.nets.weights.state_dict import State, loaded
 
 LEVELS = 4
-STRIDE = 4  # px of the picture in one of the finest features
+STRIDE = 4  # image pixels per pixel of the finest features
 FEATURES, HIDDEN = 16, 32
-REACH = 2  # px of a level, in which features are compared
-NOISE_LEVELS = 4.0  # of gray: fainter contrast is not raised
+REACH = 2  # search radius of the cost volume, in px of a level
+NOISE_LEVELS = 4.0  # gray levels: fainter contrast is not amplified
 
 
 class Pyramid(nn.Module):
@@ -50,19 +50,19 @@ class Pyramid(nn.Module):
 
 
 def _contrast(gray: Tensor) -> Tensor:
-    """The difference from the surroundings, from -1 to 1: much the same in any light."""
+    """Return the local contrast, from -1 to 1, which is nearly invariant to illumination."""
     around = local_mean(functional.avg_pool2d(gray, STRIDE))
     detail = gray - functional.interpolate(around, scale_factor=STRIDE, mode="bilinear")
     return detail / (detail.abs() + 4 * NOISE_LEVELS)
 
 
 def local_mean(values: Tensor) -> Tensor:
-    """Of the 3 x 3 pixels around each."""
+    """Return the mean of each 3 x 3 neighbourhood."""
     return functional.avg_pool2d(values, 3, 1, 1, count_include_pad=False)
 
 
 class Decoder(nn.Module):
-    """Maps of what a cost volume of two features says, and some hints beside it."""
+    """Predicts `outputs` maps from the cost volume of two feature maps and `hints` extra channels."""
 
     def __init__(self, hints: int, outputs: int) -> None:
         super().__init__()
@@ -92,15 +92,15 @@ class PwcSmall(nn.Module):
         self.pyramid, self.decoder = Pyramid(LEVELS), Decoder(hints=2, outputs=2)
 
     def encode(self, picture: Tensor) -> list[Tensor]:
-        """Of pictures (b, 3, h, w), RGB from 0 to 255."""
+        """Encode RGB images (b, 3, h, w), from 0 to 255."""
         return self.pyramid(picture.mean(dim=1, keepdim=True))
 
     def flow(self, first: Sequence[Tensor], second: Sequence[Tensor]) -> Tensor:
-        """(b, 2, h, w) displacement, px, from the first pictures to the second."""
+        """Return the flow (b, 2, h, w), in px, from the first images to the second."""
         return resized_flow(self.levels(first, second)[-1], STRIDE)
 
     def levels(self, first: Sequence[Tensor], second: Sequence[Tensor]) -> list[Tensor]:
-        """The flow at each level, in its own pixels."""
+        """Return the flow at each level, in that level's pixels."""
         flows: list[Tensor] = []
         for one, other in zip(first, second, strict=True):
             flow = resized_flow(flows[-1].detach(), 2) if flows else torch.zeros_like(one[:, :2])
@@ -109,5 +109,5 @@ class PwcSmall(nn.Module):
 
 
 def pwc_small(state: State) -> PwcSmall:
-    """The network with the tensors of `stabilize train flow`."""
+    """Build the network from weights saved by `stabilize train flow`."""
     return loaded(PwcSmall(), state)

@@ -16,24 +16,24 @@ from stabilize.nets.weights.state_dict import State, loaded
 
 LEVELS = 4  # of the correlation pyramid
 ITERATIONS = 12
-REDUCTION = 8  # of the picture, by the encoders
-BLOCK_VALUES = 1 << 26  # of correlation held at once (256 MB): larger pictures are compared in blocks, each time anew
+REDUCTION = 8  # stride of the encoders
+BLOCK_VALUES = 1 << 26  # correlations held at once (256 MB): larger images are recomputed in blocks at each lookup
 
 
 @dataclass(frozen=True, slots=True)
 class Size:
-    """What tells RAFT's two networks apart: numbers of channels."""
+    """The dimensions that distinguish RAFT's small and large networks."""
 
     stages: tuple[int, int, int]
-    """Of the encoders."""
+    """Channels of the encoder stages."""
     features: int
-    """That are compared."""
+    """Channels of the correlated features."""
     hidden: int
-    """Of the recurrent state."""
+    """Channels of the recurrent state."""
     context: int
-    """Of the first picture, seen by each update."""
+    """Channels of the first image's context, which every update receives."""
     radius: int
-    """Of the window in which correlations are looked up, px of the reduced picture."""
+    """Radius of the correlation lookup, in feature pixels."""
 
 
 SMALL = Size((32, 64, 96), features=128, hidden=96, context=64, radius=3)
@@ -42,7 +42,7 @@ LARGE = Size((64, 96, 128), features=256, hidden=128, context=128, radius=4)
 
 @dataclass(frozen=True, slots=True)
 class Encoded:
-    """What is computed once of a picture, for all of its pairs."""
+    """The features of an image, shared by all of its pairs."""
 
     features: Tensor
     """(b, c, h / 8, w / 8)."""
@@ -67,12 +67,12 @@ class Raft(nn.Module):
         self.update_block = SmallUpdate(size) if small else LargeUpdate(size)
 
     def encode(self, picture: Tensor) -> Encoded:
-        """Of pictures (b, 3, h, w), RGB from 0 to 255."""
+        """Encode RGB images (b, 3, h, w), from 0 to 255."""
         picture = picture / 127.5 - 1
         return Encoded(self.fnet(picture), self.cnet(picture))
 
     def flow(self, first: Encoded, second: Encoded, iterations: int = ITERATIONS) -> Tensor:
-        """(b, 2, h, w) displacement, px, from the first pictures to the second."""
+        """Return the flow (b, 2, h, w), in px, from the first images to the second."""
         correlation = Correlation(first.features, second.features, self.size.radius)
         state, context = first.context.split([self.size.hidden, self.size.context], dim=1)
         state, context = state.tanh(), context.relu()
@@ -85,10 +85,10 @@ class Raft(nn.Module):
 
 
 class Correlation:
-    """How alike each pixel of the first features is to those around any place in the second."""
+    """The all-pairs correlation pyramid of two feature maps."""
 
     def __init__(self, first: Tensor, second: Tensor, radius: int) -> None:
-        """Both (b, c, h, w)."""
+        """Take two feature maps (b, c, h, w) and the lookup radius."""
         c = first.shape[1]
         self._levels = [second]
         for _ in range(LEVELS - 1):
@@ -99,7 +99,7 @@ class Correlation:
         self._kept = self._compared(self._blocks[0]) if len(self._blocks) == 1 else None
 
     def __call__(self, at: Tensor) -> Tensor:
-        """(b, levels * window^2, h, w) of the windows around the places (b, 2, h, w), px."""
+        """Look up the windows (b, levels * window^2, h, w) around positions (b, 2, h, w) in px."""
         b, _, h, w = at.shape
         places = _in_blocks(at.flatten(2).transpose(1, 2))
         found = [
@@ -109,11 +109,11 @@ class Correlation:
         return torch.cat(found, dim=1).transpose(1, 2).reshape(b, -1, h, w)
 
     def _compared(self, block: Tensor) -> list[Tensor]:
-        """For each level (b, n, h, w): the n pixels of a block (b, n, c) against all others."""
+        """Correlate a block of pixels (b, n, c) with each level, giving (b, n, h, w) per level."""
         return [(block @ level.flatten(2)).unflatten(2, level.shape[2:]) for level in self._levels]
 
     def _looked_up(self, compared: Sequence[Tensor], at: Tensor) -> Tensor:
-        """(b, n, levels * window^2) around places (b, n, 2)."""
+        """Sample (b, n, levels * window^2) values around positions (b, n, 2)."""
         b, n, _ = at.shape
         windows = [
             read(level.flatten(0, 1)[:, None], at.reshape(b * n, 1, 1, 2) / 2**i + self._window)
@@ -123,17 +123,17 @@ class Correlation:
 
 
 def _in_blocks(pixels: Tensor) -> Sequence[Tensor]:
-    """Parts of (b, h * w, c). An exported graph is the same for all sizes, and so has one."""
+    """Split (b, h * w, c) into blocks. An exported graph must fit all sizes, so it has a single block."""
     if torch.onnx.is_in_onnx_export():
         return [pixels]
     return pixels.split(max(1, BLOCK_VALUES // (pixels.shape[0] * pixels.shape[1])), dim=1)
 
 
 class ConvGru(nn.Module):
-    """A gated recurrent unit of convolutions (Cho et al. 2014)."""
+    """A convolutional gated recurrent unit (Cho et al. 2014)."""
 
     def __init__(self, hidden: int, inputs: int, kernels: dict[str, tuple[int, int]]) -> None:
-        """`kernels`: a suffix of the names of its convolutions, and (height, width), for each pass."""
+        """`kernels` maps the layer-name suffix of each pass to its kernel (height, width)."""
         super().__init__()
         self.passes = tuple(kernels)
         for suffix, kernel in kernels.items():
@@ -142,7 +142,7 @@ class ConvGru(nn.Module):
                 self.add_module(f"conv{gate}{suffix}", nn.Conv2d(hidden + inputs, hidden, kernel, padding=padding))
 
     def forward(self, state: Tensor, x: Tensor) -> Tensor:
-        """The next state."""
+        """Return the next hidden state."""
         for suffix in self.passes:
             update, reset, candidate = (self.get_submodule(f"conv{gate}{suffix}") for gate in "zrq")
             both = torch.cat([state, x], dim=1)
@@ -153,7 +153,7 @@ class ConvGru(nn.Module):
 
 
 class FlowHead(nn.Module):
-    """State -> change of the flow."""
+    """Predicts the flow update from the hidden state."""
 
     def __init__(self, hidden: int, inner: int) -> None:
         super().__init__()
@@ -161,15 +161,15 @@ class FlowHead(nn.Module):
         self.conv2 = nn.Conv2d(inner, 2, 3, padding=1)
 
     def forward(self, state: Tensor) -> Tensor:
-        """(b, 2, h, w)."""
+        """Return the update (b, 2, h, w)."""
         return self.conv2(self.conv1(state).relu())
 
 
 class MotionEncoder(nn.Module):
-    """Correlations and flow -> features of the motion."""
+    """Encodes correlations and flow as motion features."""
 
     def __init__(self, correlations: tuple[int, ...], flows: tuple[int, int], outputs: int) -> None:
-        """Channels: the inputs and outputs of the convolutions of the correlations, the outputs of the others."""
+        """`correlations` lists the input and output channels of that branch; the others are output channels."""
         super().__init__()
         self.convc1 = nn.Conv2d(correlations[0], correlations[1], 1)
         self.convc2 = nn.Conv2d(correlations[1], correlations[2], 3, padding=1) if len(correlations) > 2 else None
@@ -178,7 +178,7 @@ class MotionEncoder(nn.Module):
         self.conv = nn.Conv2d(correlations[-1] + flows[1], outputs, 3, padding=1)
 
     def forward(self, correlation: Tensor, flow: Tensor) -> Tensor:
-        """(b, outputs + 2, h, w)."""
+        """Return motion features (b, outputs + 2, h, w)."""
         alike = self.convc1(correlation).relu()
         if self.convc2 is not None:
             alike = self.convc2(alike).relu()
@@ -194,13 +194,13 @@ class Update(nn.Module):
     flow_head: FlowHead
 
     def forward(self, state: Tensor, context: Tensor, correlation: Tensor, flow: Tensor) -> tuple[Tensor, Tensor]:
-        """The next state, and the change of the flow."""
+        """Return the next hidden state and the flow update."""
         state = self.gru(state, torch.cat([context, self.encoder(correlation, flow)], dim=1))
         return state, self.flow_head(state)
 
 
 class SmallUpdate(Update):
-    """That of the small network, whose flow is enlarged bilinearly."""
+    """The update block of the small network, which upsamples flow bilinearly."""
 
     def __init__(self, size: Size) -> None:
         super().__init__()
@@ -209,13 +209,13 @@ class SmallUpdate(Update):
         self.flow_head = FlowHead(size.hidden, 128)
 
     def enlarged(self, flow: Tensor, state: Tensor) -> Tensor:
-        """(b, 2, h, w) at the size of the pictures."""
+        """Upsample the flow to the image size (b, 2, h, w)."""
         del state
         return enlarged(flow, REDUCTION)
 
 
 class LargeUpdate(Update):
-    """That of the large network, which learned how to enlarge its flow."""
+    """The update block of the large network, with learned convex upsampling."""
 
     def __init__(self, size: Size) -> None:
         super().__init__()
@@ -227,7 +227,7 @@ class LargeUpdate(Update):
         )
 
     def enlarged(self, flow: Tensor, state: Tensor) -> Tensor:
-        """(b, 2, h, w) at the size of the pictures."""
+        """Upsample the flow to the image size (b, 2, h, w)."""
         return enlarged_by_weights(flow, self.mask(state) / 4, REDUCTION)
 
 
@@ -258,10 +258,10 @@ def _renamed(state: State, rules: Sequence[tuple[str, str]]) -> State:
 
 
 def raft_small(state: State) -> Raft:
-    """The small network with the tensors of a published file: the authors' or torchvision's."""
+    """Build the small network from the authors' state dict or torchvision's."""
     return loaded(Raft(SMALL), _renamed(state, (*TORCHVISION_NAMES, *SMALL_NAMES)))
 
 
 def raft_large(state: State) -> Raft:
-    """The large network with the tensors of a published file: the authors' or torchvision's."""
+    """Build the large network from the authors' state dict or torchvision's."""
     return loaded(Raft(LARGE), _renamed(state, TORCHVISION_NAMES))

@@ -1,7 +1,7 @@
-"""FILM, Frame Interpolation for Large Motion (Reda et al., ECCV 2022): the picture half-way between two.
+"""FILM, Frame Interpolation for Large Motion (Reda et al., ECCV 2022): predicts the frame half-way between two.
 
-The same layers find features and flow at all coarse scales: large motion there is small motion at a finer one. The
-layers have the names of the published weights as they are converted for PyTorch; the size shows in their shapes.
+The feature and flow layers are shared across the coarse scales, where large motion looks like small motion at a finer
+one. Layer names follow the PyTorch conversion of the published weights; the width is inferred from their shapes.
 """
 
 from __future__ import annotations
@@ -20,14 +20,14 @@ PUBLISHED_WIDTH = 64
 SLOPE = 0.2
 MULTIPLE = 64  # px, of which both sides of a picture must be
 FLOW_WIDTH_MIN = 16  # channels
-FIRST_STEP = 0.5  # px for a difference of features of 1
+FIRST_STEP = 0.5  # initial flow in px per unit of feature difference
 
 
 class Film(nn.Module):
     """Two frames (b, 2, 3, h, w) from 0 to 1 -> the picture (b, 3, h, w) half-way."""
 
     def __init__(self, width: int, shuffle: bool) -> None:
-        """`width`: channels at the whole size. One that is narrower than published has 5 scales instead of 7."""
+        """`width` is the number of full-size channels. A network narrower than published has 5 scales, not 7."""
         super().__init__()
         widths = [width << i for i in range(4 if width >= PUBLISHED_WIDTH else 3)]
         self.scales = 2 * len(widths) - 1
@@ -50,7 +50,7 @@ class Film(nn.Module):
 
 
 class _Layer(nn.Module):
-    """A convolution that keeps the size; one of 2 x 2 pixels looks to the right and down."""
+    """A size-preserving convolution; a 2 x 2 kernel is padded on the right and bottom."""
 
     def __init__(self, inputs: int, outputs: int, kernel: int = 3, *, linear: bool = False) -> None:
         super().__init__()
@@ -64,14 +64,14 @@ class _Layer(nn.Module):
 
 
 class _Features(nn.Module):
-    """Of each scale: what one encoder finds at that size, in the pictures of this and of finer scales."""
+    """Cascaded features: each scale stacks the shared encoder's outputs from that image scale and finer ones."""
 
     def __init__(self, widths: list[int]) -> None:
         super().__init__()
         self.convs = nn.ModuleList(nn.Sequential(_Layer(a, b), _Layer(b, b)) for a, b in pairwise((3, *widths)))
         edges = self.get_parameter("convs.0.0.conv.weight").data  # new filters see edges, not brightness
         edges.sub_(edges.mean(dim=(2, 3), keepdim=True)).mul_(CONTRAST / 2)
-        if widths[0] < PUBLISHED_WIDTH:  # small examples are mostly rim at coarse scales, and black would be an edge
+        if widths[0] < PUBLISHED_WIDTH:  # small patches are mostly border at coarse scales, where zeros make an edge
             vars(self.get_submodule("convs.0.0.conv"))["padding_mode"] = "replicate"
 
     def forward(self, pictures: list[Tensor]) -> list[Tensor]:
@@ -93,9 +93,9 @@ class _FlowChange(nn.Module):
         self._begin_by_matching(features)
 
     def _begin_by_matching(self, features: int) -> None:
-        """A new network moves towards the neighbouring pixel at which two features differ less.
+        """Initialise the layers to move towards the neighbouring pixel with the smaller feature difference.
 
-        From random weights alone it takes thousands of rounds to find that frames are to be compared.
+        From random weights alone, the network needs thousands of steps to learn to compare the frames.
         """
         compare, oppose, smooth, hand_on, last = (layer.get_parameter("conv.weight").data for layer in self._convs)
         compare[:FLOW_WIDTH_MIN], oppose[:4], smooth[:4], hand_on[:4] = 0, 0, 0, 0
@@ -111,7 +111,7 @@ class _FlowChange(nn.Module):
 
 
 class _Flow(nn.Module):
-    """Flow (2 b, 2, h, w), px, from each frame to the other, at all scales; the finest have layers of their own."""
+    """Predicts bidirectional flow (2 b, 2, h, w), in px, at all scales. The finest scales have their own layers."""
 
     def __init__(self, widths: list[int]) -> None:
         super().__init__()
@@ -143,7 +143,7 @@ class _Fusion(nn.Module):
         self._begin_with_mean(widths[0])
 
     def _begin_with_mean(self, width: int) -> None:
-        """Three channels of a new network hand on the mean of both aligned frames: flow is learnt from the start."""
+        """Initialise three channels to pass on the mean of the aligned frames, so flow trains from the start."""
         first, second = (self.convs[-1].get_parameter(f"{i}.conv.weight").data for i in (1, 2))
         first[:3], second[:3] = 0, 0
         for colour in range(3):
@@ -161,12 +161,12 @@ class _Fusion(nn.Module):
 
 
 def _swapped(both: Tensor) -> Tensor:
-    """Of first and second frames (2 b, ...), each one's other."""
+    """Swap the first and second frames in a batch (2 b, ...)."""
     return torch.cat(both.chunk(2)[::-1])
 
 
 def film(state: State) -> Film:
-    """The network with the tensors of the published file, or those that `stabilize train between` saved."""
+    """Build the network from the published state dict, or from weights saved by `stabilize train between`."""
     names = "extract.extract_sublevels.convs.0.0", "fuse.convs.0.0", "fuse.convs.0.1"
     width, enlarged, fused = (len(state.get(f"{name}.conv.bias", ())) for name in names)
     return loaded(Film(width or PUBLISHED_WIDTH, enlarged > fused), state)

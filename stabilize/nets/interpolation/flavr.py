@@ -1,8 +1,6 @@
-"""FLAVR, Flow-Agnostic Video Representations for Fast Frame Interpolation (Kalluri et al., WACV 2023): the pictures
-between the middle ones of four frames, by convolutions over space and time.
+"""FLAVR, Flow-Agnostic Video Representations for Fast Frame Interpolation (Kalluri et al., WACV 2023).
 
-The layers have the names of the authors' program, and so of its published files. How many pictures it makes shows in
-their shapes.
+3-D convolutions predict frames between the middle two of four. Their number is inferred from the weights' shapes.
 """
 
 from __future__ import annotations
@@ -44,7 +42,7 @@ class Flavr(nn.Module):
 
 
 class _Encoder(nn.Module):
-    """Features (b, c, 4, h', w') of a half, a half, a quarter, an eighth and an eighth of the size."""
+    """Returns features (b, c, 4, h', w') at 1/2, 1/2, 1/4, 1/8 and 1/8 of the size."""
 
     def __init__(self, bias: bool) -> None:
         super().__init__()
@@ -77,7 +75,7 @@ class _Block(nn.Module):
 
 
 class _Gate(nn.Module):
-    """Each channel as strong as the means of all say."""
+    """Channel gating by globally pooled features."""
 
     def __init__(self, width: int) -> None:
         super().__init__()
@@ -96,7 +94,7 @@ def _up(inputs: int, outputs: int) -> nn.Module:
 
 
 def flavr(state: State) -> Flavr:
-    """The network with the tensors of a published file, for as many pictures as that makes."""
+    """Build the network from a published state dict, which sets the number of output frames."""
     return loaded(Flavr(len(state.get("outconv.1.bias", ())) // 3 or 1), state)
 
 

@@ -1,7 +1,4 @@
-"""RIFE (Huang et al., ECCV 2022), versions 4.6 and 4.25: the picture at any time between two.
-
-The layers have the names of the authors' program, and so of its published files. The version shows in their shapes.
-"""
+"""RIFE (Huang et al., ECCV 2022): interpolation at any time. The weights' shapes select version 4.6 or 4.25."""
 
 from __future__ import annotations
 
@@ -16,16 +13,16 @@ from stabilize.nets.sampling import warped
 from stabilize.nets.weights.state_dict import State, loaded
 
 RESIDUALS = 8  # in each block
-HINTS = 8  # channels that blocks of 4.25 hand on beside flow and mask
+HINTS = 8  # extra channels that the blocks of 4.25 pass on with the flow and mask
 SLOPE = 0.2
 MULTIPLE = 128  # px, of which both sides of a picture must be
 
 
 class Rife(nn.Module):
-    """Flow from a time between two pictures to both, from coarse to fine, and a mask of which to show."""
+    """Predicts, from coarse to fine, the flows from an intermediate time to both frames and a blending mask."""
 
     def __init__(self, widths: Sequence[int], codes: int) -> None:
-        """`widths`: channels of the blocks, from coarse to fine; `codes`: features of a picture, none before 4.7."""
+        """`widths` are the blocks' channels, coarse to fine; `codes` the encoder's channels, 0 before 4.7."""
         super().__init__()
         self.blocks, hints, seen = len(widths), HINTS if codes else 0, 2 * (3 + codes) + 1
         if codes:
@@ -35,16 +32,16 @@ class Rife(nn.Module):
             self.add_module(f"block{i}", _Block(seen + (5 + hints if i else 0), width, 13 if codes else 6))
 
     def forward(self, first: Tensor, second: Tensor, time: float, scale: float = 1.0) -> Tensor:
-        """Pictures (b, 3, h, w), RGB from 0 to 1, whose sides are multiples of 128 / scale; `time` from 0 to 1.
+        """Interpolate RGB frames (b, 3, h, w), from 0 to 1, at a `time` from 0 to 1.
 
-        With a `scale` below 1, motion is looked for in smaller pictures.
+        Their sides must be multiples of 128 / `scale`. A `scale` below 1 estimates motion at a lower resolution.
         """
         flow, mask = self.motion(first, second, time, scale)
         share = torch.sigmoid(mask)
         return _seen(first, flow, 0) * share + _seen(second, flow, 1) * (1 - share)
 
     def motion(self, first: Tensor, second: Tensor, time: float, scale: float = 1.0) -> tuple[Tensor, Tensor]:
-        """Flow (b, 4, h, w) px from that time to both pictures, and the logit (b, 1, h, w) of the first one's share."""
+        """Return the flows (b, 4, h, w) to both frames, in px, and the logit (b, 1, h, w) of the first's weight."""
         pair = [torch.cat([one, self.encode(one)], dim=1) if self.codes else one for one in (first, second)]
         when = torch.full_like(first[:, :1], time)
         reductions = [2 ** (self.blocks - 1 - i) / scale for i in range(self.blocks)]
@@ -65,7 +62,7 @@ class _Block(nn.Module):
         self.lastconv = nn.Sequential(nn.ConvTranspose2d(width, 4 * outputs, 4, 2, 1), nn.PixelShuffle(2))
 
     def forward(self, x: Tensor, flow: Tensor | None, reduction: float) -> tuple[Tensor, Tensor, Tensor]:
-        """The change of the flow, the mask's logit and hints, found in pictures smaller by a factor."""
+        """Return the flow update, the mask logit and the hints, computed at 1 / `reduction` of the size."""
         x = _resized(x, 1 / reduction)
         if flow is not None:
             x = torch.cat([x, _resized(flow, 1 / reduction) / reduction], dim=1)
@@ -100,7 +97,7 @@ class _Encoder(nn.Module):
 
 
 def rife(state: State) -> Rife:
-    """The network with the tensors of a published file. Raises InputError where they are those of something else."""
+    """Build the network from a published state dict. Raises InputError if it belongs to another network."""
     widths: list[int] = []
     while (name := f"block{len(widths)}.conv0.1.0.bias") in state:
         widths.append(len(state[name]))
@@ -111,7 +108,7 @@ def rife(state: State) -> Rife:
 
 
 def _seen(picture: Tensor, flow: Tensor, which: int) -> Tensor:
-    """The first or second picture (b, c, h, w) as it is at the time between, by the flow to it."""
+    """Warp the first or second frame (b, c, h, w) to the intermediate time."""
     return warped(picture, flow[:, 2 * which : 2 * which + 2], outside="border")
 
 

@@ -1,7 +1,4 @@
-"""RRIN, Video Frame Interpolation via Residue Refinement (Li et al., ICASSP 2020): the picture at any time between two.
-
-The layers have the names of the authors' program, and so of its published file.
-"""
+"""RRIN, Video Frame Interpolation via Residue Refinement (Li et al., ICASSP 2020): interpolation at any time."""
 
 from __future__ import annotations
 
@@ -15,13 +12,13 @@ from stabilize.nets.blocks import leaky_conv, named
 from stabilize.nets.sampling import flow_between, warped_narrowly
 from stabilize.nets.weights.state_dict import State, loaded
 
-WIDTH = 32  # channels at the whole size, twice as many at each smaller one
+WIDTH = 32  # channels at full size, doubled at each coarser level
 MULTIPLE = 32  # px, of which both sides of a picture must be
 SLOPE = 0.1
 
 
 class Rrin(nn.Module):
-    """Flow, its refinement, which picture to believe, and what to change in the end."""
+    """Four U-Nets: flow estimation, flow refinement, blending weights and a final residual."""
 
     def __init__(self) -> None:
         super().__init__()
@@ -29,12 +26,12 @@ class Rrin(nn.Module):
         self.Mask, self.final = _UNet(4, 16, 2), _UNet(4, 9, 3)
 
     def forward(self, first: Tensor, second: Tensor, time: float) -> Tensor:
-        """Pictures (b, 3, h, w), RGB from 0 to 1, whose sides are multiples of 32; `time` from 0 to 1."""
+        """Interpolate RGB frames (b, 3, h, w), 0 to 1, with sides in multiples of 32, at a `time` from 0 to 1."""
         mixed = self.mixed(first, second, time)
         return (self.final(torch.cat([first, second, mixed], dim=1)) + mixed).clamp(0, 1)
 
     def mixed(self, first: Tensor, second: Tensor, time: float) -> Tensor:
-        """The picture before its last refinement."""
+        """Return the blend of the warped frames, before the final refinement."""
         flows = self.Flow_L(torch.cat([first, second], dim=1))
         flow = torch.cat(flow_between(flows[:, :2], flows[:, 2:], time), dim=1)
         flow = flow + self.refine_flow(torch.cat([flow, first, second], dim=1))
@@ -80,5 +77,5 @@ class _Up(nn.Module):
 
 
 def rrin(state: State) -> Rrin:
-    """The network with the tensors of its published file."""
+    """Build the network from its published state dict."""
     return loaded(Rrin(), state)

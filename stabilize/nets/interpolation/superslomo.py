@@ -1,6 +1,6 @@
-"""Super SloMo (Jiang et al., CVPR 2018): the picture at any time between two.
+"""Super SloMo (Jiang et al., CVPR 2018): interpolation at any time between two frames.
 
-The layers have the names of Paliwal's program, and so of its published file, which holds two such networks.
+Layer names follow Paliwal's implementation, whose published checkpoint holds the two U-Nets separately.
 """
 
 from __future__ import annotations
@@ -19,14 +19,14 @@ SLOPE = 0.1
 
 
 class SuperSloMo(nn.Module):
-    """Flow there and back once, then what to change in it for a time, and which picture to believe."""
+    """Two U-Nets: bidirectional flow, then its refinement and a visibility map for the requested time."""
 
     def __init__(self) -> None:
         super().__init__()
         self.flow, self.change = _UNet(6, 4), _UNet(20, 5)
 
     def forward(self, first: Tensor, second: Tensor, time: float) -> Tensor:
-        """Pictures (b, 3, h, w), RGB from 0 to 1, whose sides are multiples of 32; `time` from 0 to 1."""
+        """Interpolate RGB frames (b, 3, h, w), 0 to 1, with sides in multiples of 32, at a `time` from 0 to 1."""
         mean = first.new_tensor(MEAN)[:, None, None]
         first, second = first - mean, second - mean
         flows = self.flow(torch.cat([first, second], dim=1))
@@ -72,7 +72,7 @@ class _Pair(nn.Module):
 
 
 def superslomo(flow: State, change: State) -> SuperSloMo:
-    """The network with the tensors of both parts of the published file."""
+    """Build the network from the two state dicts of the published checkpoint."""
     parts = {"flow": flow, "change": change}
     return loaded(SuperSloMo(), {f"{part}.{name}": t for part, state in parts.items() for name, t in state.items()})
 

@@ -1,7 +1,7 @@
-"""DUT (Xu et al., IEEE TIP 2022): the networks of a stabiliser that learned from unstable videos alone.
+"""The networks of DUT (Xu et al., IEEE TIP 2022), a stabiliser trained only on unstable videos.
 
-`Keypoints` finds points, `Propagation` spreads their motion over a mesh, `Smoother` says how each vertex of the mesh is
-smoothed over time. The layers have the names of the authors' program, and so of its published files.
+`Keypoints` detects points, `Propagation` spreads their motion to a mesh, and `Smoother` predicts temporal smoothing
+kernels for its vertices.
 """
 
 from __future__ import annotations
@@ -12,26 +12,26 @@ from torch.nn import functional
 
 from stabilize.nets.weights.state_dict import State, loaded
 
-SCALES = range(3, 22, 2)  # px that a layer sees
+SCALES = range(3, 22, 2)  # receptive field of each layer, in px
 WIDTH = 16
-WINDOW_PX = 15  # in which keypoints of all scales compete
-COMPETITION, CHOICE = 3.0, 100.0  # how sharply between places, and between the scales of one
+WINDOW_PX = 15  # window in which keypoints of all scales compete
+COMPETITION, CHOICE = 3.0, 100.0  # softmax sharpness over positions and over scales
 BORDER_PX = 8  # without keypoints
 POINTS = 512
 BLUR_PX, BLUR_SIGMA = 15, 0.5
-CELL_PX = 16  # of the mesh
-RESIDUAL_UNIT_PX = 20.0  # of motion inside the network
-MEDIAN = 5  # vertices along each side of the window that a median is of
-TAPS = (-3, -2, -1, 1, 2, 3)  # frames that a vertex is smoothed with
-STEADINESS = 100.0  # weight of the taps, against the path as it was
+CELL_PX = 16  # mesh spacing
+RESIDUAL_UNIT_PX = 20.0  # unit of motion inside the network
+MEDIAN = 5  # size of the median filter, in vertices
+TAPS = (-3, -2, -1, 1, 2, 3)  # frame offsets of the smoothing kernel
+STEADINESS = 100.0  # weight of the kernel relative to the original path
 ITERATIONS = 50
-SEEN_FRAMES = 6  # before and after a frame, by which its weights are found
-PART_FRAMES = 256  # of a path, whose weights are found at a time
+SEEN_FRAMES = 6  # temporal receptive field on each side of a frame
+PART_FRAMES = 256  # frames whose kernels are predicted at once
 SLOPE = 0.1
 
 
 class Keypoints(nn.Module):
-    """RF-Net's detector: which places of a gray picture are found again, at any scale."""
+    """RF-Net's multi-scale keypoint detector for gray images."""
 
     def __init__(self) -> None:
         super().__init__()
@@ -40,7 +40,7 @@ class Keypoints(nn.Module):
             self.add_module(f"insnorm{i}", nn.InstanceNorm2d(WIDTH, affine=True))
             self.add_module(f"conv_s{scale}", nn.Conv2d(WIDTH, 1, 1))
             self.add_module(f"insnorm_s{scale}", nn.InstanceNorm2d(1, affine=True))
-            self.add_module(f"conv_o{scale}", nn.Conv2d(WIDTH, 2, 1))  # of the orientation, which nothing here needs
+            self.add_module(f"conv_o{scale}", nn.Conv2d(WIDTH, 2, 1))  # orientation head, unused here
 
     def forward(self, gray: Tensor) -> Tensor:
         """Pictures (b, 1, h, w) from 0 to 1 -> scores of the same shape."""
@@ -48,7 +48,7 @@ class Keypoints(nn.Module):
         return (share * (CHOICE * share).softmax(dim=1)).sum(dim=1, keepdim=True)
 
     def shares(self, gray: Tensor) -> Tensor:
-        """(b, scales, h, w) of each place and scale, among those within a window."""
+        """Return the softmax scores (b, scales, h, w) over the positions and scales within a window."""
         x, scores = gray, []
         for i, scale in enumerate(SCALES, 1):
             y = functional.leaky_relu(self.get_submodule(f"insnorm{i}")(self.get_submodule(f"conv{i}")(x)))
@@ -62,7 +62,7 @@ class Keypoints(nn.Module):
 
 
 def strongest(score: Tensor) -> Tensor:
-    """(b, 1, h, w) scores of the best places alone, each spread a little around itself."""
+    """Keep the `POINTS` highest local maxima of the scores (b, 1, h, w), slightly blurred."""
     inner = functional.pad(score[..., BORDER_PX:-BORDER_PX, BORDER_PX:-BORDER_PX], (BORDER_PX,) * 4)
     peaks = inner * (inner >= functional.max_pool2d(inner, 5, 1, 2))
     least = peaks.flatten(1).topk(POINTS).values[:, -1]
@@ -73,7 +73,7 @@ def strongest(score: Tensor) -> Tensor:
 
 
 class Propagation(nn.Module):
-    """The motion of a mesh from that of keypoints."""
+    """Predicts the motion of mesh vertices from the motion of keypoints."""
 
     def __init__(self) -> None:
         super().__init__()
@@ -84,10 +84,10 @@ class Propagation(nn.Module):
         self.decoder = nn.Linear(64, 2, bias=False)
 
     def forward(self, distance: Tensor, residual: Tensor) -> Tensor:
-        """(v, 2) motion beyond the common one, for v vertices and k keypoints.
+        """Return the residual motion (v, 2) of v vertices from that of k keypoints.
 
-        `distance` (v, 2, k) from each vertex to each keypoint, in widths of the picture; `residual` (1, 2, k) what the
-        common motion says of these less what they did, in RESIDUAL_UNIT_PX, as is the answer.
+        `distance` (v, 2, k) leads from each vertex to each keypoint, in image widths. `residual` (1, 2, k) is the
+        global motion of the keypoints minus their measured motion; it and the result are in `RESIDUAL_UNIT_PX`.
         """
         near = _through(self.embedding(distance), self.conv1, self.conv2)
         moved = _through(self.embedding_motion(residual), self.m_conv1, self.m_conv2, self.m_conv3)
@@ -97,15 +97,15 @@ class Propagation(nn.Module):
 
 
 def mesh(height: int, width: int) -> Tensor:
-    """(rows, cols, 2) px of the vertices of a picture's mesh, x and y."""
+    """Return the x and y coordinates (rows, cols, 2) of an image's mesh vertices, in px."""
     y, x = torch.meshgrid(torch.arange(0.0, height, CELL_PX), torch.arange(0.0, width, CELL_PX), indexing="ij")
     return torch.stack([x, y], dim=-1)
 
 
 def mesh_motion(network: Propagation, points: Tensor, flow: Tensor, H: Tensor, size: tuple[int, int]) -> Tensor:
-    """(2, rows, cols) px by which the vertices of a picture of (height, width) move.
+    """Return the motion (2, rows, cols), in px, of the mesh vertices of an image of `size` (height, width).
 
-    `points` (k, 2) are its keypoints and `flow` (k, 2) their motion, px; the homography H (3, 3) is the common one.
+    `points` (k, 2) are the keypoints and `flow` (k, 2) is their motion, in px. `H` (3, 3) is the global homography.
     """
     vertices = mesh(*size).to(points)
     flat = vertices.reshape(-1, 2)
@@ -118,7 +118,7 @@ def mesh_motion(network: Propagation, points: Tensor, flow: Tensor, H: Tensor, s
 
 
 class Smoother(nn.Module):
-    """How much each vertex of a mesh follows its own path some frames before and after."""
+    """Predicts a temporal smoothing kernel for each mesh vertex and frame."""
 
     def __init__(self) -> None:
         super().__init__()
@@ -127,7 +127,7 @@ class Smoother(nn.Module):
         self.decoder, self.scale = nn.Linear(64, 2 * len(TAPS)), nn.Linear(64, 1)
 
     def forward(self, path: Tensor) -> Tensor:
-        """Paths (2, t, h, w) from 0 to 1 of a mesh's vertices, x and y -> weights (2, taps, t, h, w)."""
+        """Map the x and y paths (2, t, h, w) of the vertices, from 0 to 1, to weights (2, taps, t, h, w)."""
         x = self.embedding(path.movedim(0, -1)).movedim(-1, 0)[None]
         for layer in (self.conv1, self.conv3, self.conv2):
             x = functional.relu(layer(x))
@@ -135,9 +135,9 @@ class Smoother(nn.Module):
         return (torch.sigmoid(self.decoder(x)) * self.scale(x)).movedim(-1, 0).unflatten(0, (2, len(TAPS)))
 
     def smoothed(self, path_px: Tensor, iterations: int = ITERATIONS, every: int = 1) -> Tensor:
-        """Steady paths (2, t, h', w') of each n-th vertex either way, from those (2, t, h, w) of all.
+        """Smooth the vertex paths (2, t, h, w), and return those (2, t, h', w') of each `every`-th row and column.
 
-        Each place is drawn to itself and to those of the same vertex before and after.
+        Each iteration pulls a position towards its original value and towards its neighbours in time.
         """
         least = path_px.min()
         reach = (path_px - least).max() + 1e-5
@@ -162,22 +162,22 @@ class Smoother(nn.Module):
 
 
 def keypoints(state: State) -> Keypoints:
-    """The detector with the tensors of its published file."""
+    """Build the keypoint detector from its published state dict."""
     return loaded(Keypoints(), {name.removeprefix("det."): tensor for name, tensor in state.items()})
 
 
 def propagation(state: State) -> Propagation:
-    """The network with the tensors of its published file."""
+    """Build the propagation network from its published state dict."""
     return loaded(Propagation(), state)
 
 
 def smoother(state: State) -> Smoother:
-    """The network with the tensors of its published file."""
+    """Build the smoothing network from its published state dict."""
     return loaded(Smoother(), state)
 
 
 def _moved(points: Tensor, H: Tensor) -> Tensor:
-    """Points (k, 2) through a homography."""
+    """Apply a homography to points (k, 2)."""
     x = torch.cat([points, torch.ones_like(points[:, :1])], dim=1) @ H.T
     return x[:, :2] / x[:, 2:]
 

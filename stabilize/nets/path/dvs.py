@@ -1,8 +1,4 @@
-"""DVS, Deep Online Fused Video Stabilization (Shi et al., WACV 2022): how a virtual camera turns, by the turns of the
-real one and by optical flow.
-
-The layers have the names of the authors' program, and so of their published file.
-"""
+"""DVS, Deep Online Fused Video Stabilization (Shi et al., WACV 2022): a virtual camera from gyro data and flow."""
 
 from __future__ import annotations
 
@@ -17,16 +13,16 @@ from stabilize.core import Float
 from stabilize.nets.blocks import named
 from stabilize.nets.weights.state_dict import State, loaded
 
-TURNS = 23  # quaternions at each step: 21 of the real camera, 2 of the virtual one
-CODE = 64  # numbers that stand for the flow
+TURNS = 23  # input quaternions per step: 21 of the real camera and 2 of the virtual one
+CODE = 64  # size of the flow embedding
 MEMORY = 512
 CHANNELS = (8, 16, 32, 64, 128)
-LENGTH_MIN = 1e-6  # of an output that is a rotation
+LENGTH_MIN = 1e-6  # shorter outputs are treated as the identity rotation
 Memory = tuple[tuple[Tensor, Tensor], ...]  # (h, c) of each layer
 
 
 class TurnNet(nn.Module):
-    """The next turn of the virtual camera, as a unit quaternion (x, y, z, w)."""
+    """An LSTM that predicts the next rotation of the virtual camera, as a unit quaternion (x, y, z, w)."""
 
     def __init__(self, inputs: int = 4 * TURNS + CODE, memory: int = MEMORY) -> None:
         super().__init__()
@@ -35,7 +31,7 @@ class TurnNet(nn.Module):
         self.fcs = nn.ModuleList(named("fc", nn.Linear(*sizes)) for sizes in ((memory, memory // 2), (memory // 2, 4)))
 
     def forward(self, turns: Tensor, memory: Memory | None) -> tuple[Tensor, Memory]:
-        """From (batch, inputs) numbers and the memory of the step before, None at the first."""
+        """Advance one step from features (batch, inputs) and the previous LSTM state, which is None at first."""
         state, value = [], turns
         for i, layer in enumerate(self.rnns):
             state.append(layer.get_submodule("LSTM")(value, None if memory is None else memory[i]))
@@ -47,7 +43,7 @@ class TurnNet(nn.Module):
 
 
 def _net_for(state: State) -> TurnNet:
-    """A network of the size of these weights; of the published size, where they are those of something else."""
+    """Return a network sized for these weights, or of the published size if they belong to another network."""
     first = state.get("rnns.0.LSTM.weight_ih")
     return TurnNet() if first is None or first.ndim != 2 else TurnNet(first.shape[1], first.shape[0] // 4)
 
@@ -57,7 +53,7 @@ def _convolution(inputs: int, outputs: int) -> nn.Module:
 
 
 class FlowCode(nn.Module):
-    """Numbers (batch, 64) that stand for flow there and back (batch, 4, 270, 480), px over the picture's size."""
+    """Embeds forward and backward flow (batch, 4, 270, 480), normalised by the image size, as (batch, 64)."""
 
     def __init__(self) -> None:
         super().__init__()
@@ -75,16 +71,16 @@ class FlowCode(nn.Module):
 
 
 class Dvs:
-    """Both networks, and what they remember from step to step."""
+    """Both DVS networks, with the LSTM state that they carry between steps."""
 
     def __init__(self, turns: State, flow: State | None) -> None:
-        """`flow` is None for weights that were trained without flow. Raises InputError for other weights."""
+        """`flow` is None for weights that were trained without flow. Raises InputError if the weights do not fit."""
         self._turns = loaded(_net_for(turns), turns)
         self._code = None if flow is None else loaded(FlowCode(), flow)
         self._memory: Memory | None = None
 
     def __call__(self, turns: Float, flow: Callable[[], Float]) -> Float:
-        """The next turn (4,), from the turns before and around (92,), and flow there and back (4, 270, 480)."""
+        """Return the next rotation (4,) from the pose history (92,) and the bidirectional flow (4, 270, 480)."""
         with torch.inference_mode():
             value = torch.tensor(turns, dtype=torch.float32)[None]
             if self._code is not None:

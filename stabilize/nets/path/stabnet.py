@@ -1,6 +1,6 @@
-"""StabNet (Wang et al., IEEE TIP 2019): how a mesh over each frame is to be warped, from steady frames before it.
+"""StabNet (Wang et al., IEEE TIP 2019): predicts a mesh warp for each frame from earlier stabilised frames.
 
-The layers have the names of DUT's authors' copy of the network, and so of its published file.
+Layer names follow the reimplementation by DUT's authors and its published weights.
 """
 
 from __future__ import annotations
@@ -16,17 +16,17 @@ from torch.nn import functional
 from stabilize.nets.homography import homography_between
 from stabilize.nets.weights.state_dict import State, loaded
 
-SIZE = 288, 512  # of the frames, height and width
-HISTORY = (1, 2, 4, 8, 16, 32)  # frames before the present one that the network sees
-VERTICES = 5  # of the mesh, along each side
-REACH = 1 / 0.8  # of a vertex from the centre, in halves of the frame
+SIZE = 288, 512  # height and width of the input frames
+HISTORY = (1, 2, 4, 8, 16, 32)  # offsets of the earlier frames that the network sees
+VERTICES = 5  # mesh vertices per side
+REACH = 1 / 0.8  # largest distance of a vertex from the centre, in half frames
 BLOCKS = ((256, 3), (512, 4), (1024, 6), (2048, 3))  # outputs and count of units
 REGRESSOR = (2048, 2048, 1024, 512, 2 * VERTICES**2)
 REGULAR = 1e-4  # added to the equations of a cell's homography, as published
 
 
 class StabNet(nn.Module):
-    """ResNet-50 (second version) and a regressor."""
+    """ResNet-50 v2 followed by a regressor."""
 
     def __init__(self) -> None:
         super().__init__()
@@ -35,16 +35,16 @@ class StabNet(nn.Module):
         self.regressor = nn.Sequential(*layers[:-1])
 
     def forward(self, x: Tensor) -> Tensor:
-        """(b, 5, 5, 2) places, -1 to 1 over the frame, that the output shows at the vertices of an even mesh.
+        """Return the source positions (b, 5, 5, 2) of a regular output mesh; the frame spans -1 to 1.
 
-        Frames (b, 13, 288, 512): where the steady ones before are black, these themselves, and the present one, gray
-        from -.5 to .5.
+        The input (b, 13, 288, 512) stacks the border masks of the earlier stabilised frames, those frames, and the
+        current frame. Frames are gray, from -0.5 to 0.5.
         """
         moved = self.regressor(self.resnet50(x).mean(dim=(2, 3))).view(-1, VERTICES, VERTICES, 2)
         return (even_mesh(moved) + moved).clamp(-REACH, REACH)
 
     def follow(self, frames: Iterable[Tensor]) -> Iterator[Tensor]:
-        """The vertices (5, 5, 2) of each frame (288, 512), gray from -.5 to .5; what they show is seen later on."""
+        """Yield the vertices (5, 5, 2) of each gray frame (288, 512), -0.5 to 0.5, feeding the output back."""
         past: deque[tuple[Tensor, Tensor]] = deque(maxlen=max(HISTORY))
         for frame in frames:
             past.extend([(torch.zeros_like(frame), frame)] * (0 if past else max(HISTORY)))
@@ -98,18 +98,18 @@ class _Features(nn.Module):
 
 
 def stabnet(state: State) -> StabNet:
-    """The network with the tensors of its published file."""
+    """Build the network from its published state dict."""
     return loaded(StabNet(), state)
 
 
 def even_mesh(like: Tensor) -> Tensor:
-    """(5, 5, 2) x and y of the vertices of an even mesh, -1 to 1."""
+    """Return the x and y coordinates (5, 5, 2) of a regular mesh, from -1 to 1."""
     along = torch.linspace(-1, 1, VERTICES, dtype=like.dtype, device=like.device)
     return torch.stack(torch.meshgrid(along, along, indexing="xy"), dim=-1)
 
 
 def places(vertices: Tensor) -> tuple[Tensor, Tensor]:
-    """x and y (b, 288, 512), -1 to 1, that the output shows at each pixel: by a homography in each cell of the mesh."""
+    """Return the source x and y (b, 288, 512), -1 to 1, of each output pixel, using one homography per mesh cell."""
     x, y = (torch.linspace(-1, 1, side, dtype=vertices.dtype, device=vertices.device) for side in SIZE[::-1])
     pixels = torch.stack([*torch.meshgrid(x, y, indexing="xy"), torch.ones(SIZE).to(vertices)])
     regular, found = even_mesh(vertices), vertices.new_empty(len(vertices), 2, *SIZE)
@@ -124,7 +124,7 @@ def places(vertices: Tensor) -> tuple[Tensor, Tensor]:
 
 
 def shown(frames: Tensor, x: Tensor, y: Tensor) -> tuple[Tensor, Tensor]:
-    """The output of frames (b, 288, 512), and 1 where it lies beyond them. A place is a little off, as published."""
+    """Sample frames (b, 288, 512), with the slight offset of the published code. Also return the outside mask."""
     height, width = SIZE
     at_x, at_y = (x + 1) * width / 2, (y + 1) * height / 2
     left, top = at_x.floor(), at_y.floor()

@@ -1,8 +1,8 @@
 """An online stabiliser after Xu et al., Deep Video Stabilization Using Adversarial Networks (Pacific Graphics 2018).
 
-As published, spatial transformers at several levels of an encoder give the affine warp of a frame, by five steady
-frames before it. The layers are our own, and small: the transformers align the frame with each of the five by cost
-volumes, and a linear layer makes one warp of these. Warps (..., 3, 3) lead from the output to the frame, in units.
+As published, spatial transformers at several encoder levels predict a frame's affine warp from five earlier stabilised
+frames. The layers are our own and small: cost volumes align the frame with each of the five, and a linear layer
+combines the results. Warps (..., 3, 3) map the output to the input frame, in units.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ from stabilize.nets.weights.state_dict import State, loaded
 PAST, LEVELS = 5, 3
 MULTIPLE_PX = STRIDE << (LEVELS - 1)
 LONG_SIDE_PX = 256
-AWAY_MAX = 0.25  # of any entry of a warp from the identity: beyond, too little of the frame is seen to find back
+AWAY_MAX = 0.25  # largest deviation of a warp entry from the identity: beyond it, too little overlap remains
 
 
 class Xu2018(nn.Module):
@@ -33,9 +33,9 @@ class Xu2018(nn.Module):
         self.mix = nn.Parameter(torch.zeros(PAST))
 
     def forward(self, frame: Tensor, past: Sequence[Tensor], before: Tensor) -> tuple[Tensor, list[Tensor]]:
-        """The warps of frames (b, 1, h, w), by those `before` and the features of steady frames (b * 5), newest first.
+        """Predict the warps of frames (b, 1, h, w) from the previous warps and the features of past outputs.
 
-        Also the flow from each steady frame to the frame that each level saw, in its own pixels.
+        `past` has b * 5 entries per level, newest first. Also returns each level's flow from them, in its own pixels.
         """
         warps, flows = before.repeat_interleave(PAST, dim=0), []
         for steady, features in zip(past, self.pyramid(frame), strict=True):
@@ -47,13 +47,13 @@ class Xu2018(nn.Module):
         return self._mixed(warps.unflatten(0, (-1, PAST))), flows
 
     def _mixed(self, warps: Tensor) -> Tensor:
-        """From the newest steady view, some way towards the frame as filmed, and on as the steady views have moved."""
+        """Start at the newest stabilised view, move towards the input frame, and continue the recent motion."""
         newest = warps[:, :1]
         ways = torch.cat([torch.eye(3).to(warps) - newest, warps[:, :-1] - warps[:, 1:]], dim=1)
         return newest[:, 0] + (self.mix[:, None, None] * ways).sum(dim=1)
 
     def follow(self, frames: Iterable[Tensor]) -> Iterator[Tensor]:
-        """The warp (3, 3) of each frame (h, w) of a shot; what it makes are the steady frames of the next ones."""
+        """Yield the warp (3, 3) of each frame (h, w) of a shot, feeding the stabilised frames back."""
         warp = identity = torch.eye(3)[None]
         past: deque[list[Tensor]] = deque(maxlen=PAST)
         for gray in frames:
@@ -66,10 +66,10 @@ class Xu2018(nn.Module):
 
 
 def transformed(frames: Tensor, warps: Tensor) -> Tensor:
-    """The output of frames (b, c, h, w)."""
+    """Apply warps to frames (b, c, h, w)."""
     return warped(frames, homography_flow(warps, frames), "border")
 
 
 def xu2018(state: State) -> Xu2018:
-    """The network with the tensors of `stabilize train path --net xu2018`."""
+    """Build the network from weights saved by `stabilize train path --net xu2018`."""
     return loaded(Xu2018(), state)

@@ -1,7 +1,6 @@
-"""EDVR, Video Restoration with Enhanced Deformable Convolutional Networks (Wang et al., CVPRW 2019): the middle one of
-some frames, sharper or larger.
+"""EDVR, Video Restoration with Enhanced Deformable Convolutional Networks (Wang et al., CVPRW 2019).
 
-The layers have the names of BasicSR, and so of its published files. Which of its versions it is shows in their shapes.
+It deblurs or upscales the middle frame of a window. Layer names follow BasicSR; the weights' shapes select the version.
 """
 
 from __future__ import annotations
@@ -15,16 +14,16 @@ from torch.nn import functional
 from stabilize.nets.sampling import pixel_grid, read
 from stabilize.nets.weights.state_dict import State, loaded
 
-GROUPS = 8  # of channels that move together
+GROUPS = 8  # deformable groups: channels that share offsets
 TAPS = 9  # of a convolution of 3 x 3 pixels
-SHOWN_WIDTH = 64  # channels at the size of the output
+SHOWN_WIDTH = 64  # channels at the output resolution
 SLOPE = 0.1
-MULTIPLE = 16  # px, of which both sides of a picture must be where it comes out in its own size; 4 where it is enlarged
+MULTIPLE = 16  # both frame dimensions must be multiples of this for deblurring; upscaling needs only 4
 
 
 @dataclass(frozen=True)
 class Version:
-    """What the published networks differ in."""
+    """The hyperparameters that distinguish the published networks."""
 
     width: int
     """Channels."""
@@ -32,9 +31,9 @@ class Version:
     extracting: int
     """Residual blocks before the frames are aligned."""
     reconstructing: int
-    """Blocks after."""
+    """Residual blocks after the fusion."""
     deblurs: bool
-    """The frames are blurred and come out in their own size; else they are enlarged by 4."""
+    """Whether it deblurs at the input size; otherwise it upscales by 4."""
 
 
 class Edvr(nn.Module):
@@ -64,7 +63,7 @@ class Edvr(nn.Module):
         return self.conv_last(_leaky(self.conv_hr(x))) + (middle if self.version.deblurs else _enlarged(middle, 4))
 
     def aligned(self, frames: Tensor) -> Tensor:
-        """(b, n, width, h', w') features of the frames, where the middle one shows the same."""
+        """Return the features (b, n, width, h', w') of all frames, aligned to the middle one."""
         count = frames.shape[1]
         levels = [level.unflatten(0, (-1, count)) for level in self._levels(frames.flatten(0, 1))]
         middle = [level[:, count // 2] for level in levels]
@@ -88,7 +87,7 @@ class _Residual(nn.Module):
 
 
 class _Deblurring(nn.Module):
-    """Features of a quarter of the size, from three scales of that."""
+    """The pre-deblur module: a three-level pyramid that outputs features at a quarter of the size."""
 
     def __init__(self, width: int) -> None:
         super().__init__()
@@ -111,7 +110,7 @@ class _Deblurring(nn.Module):
 
 
 class _Deformed(nn.Module):
-    """A convolution whose taps other features move and weigh, at each pixel (Zhu et al., CVPR 2019)."""
+    """A modulated deformable convolution (Zhu et al., CVPR 2019)."""
 
     def __init__(self, width: int) -> None:
         super().__init__()
@@ -132,7 +131,7 @@ class _Deformed(nn.Module):
 
 
 class _Alignment(nn.Module):
-    """Features of a frame moved to where the middle one shows the same, from coarse to fine."""
+    """Pyramid, cascading and deformable (PCD) alignment of a frame's features to the middle frame."""
 
     def __init__(self, width: int) -> None:
         super().__init__()
@@ -148,7 +147,7 @@ class _Alignment(nn.Module):
         self.cas_dcnpack = _Deformed(width)
 
     def forward(self, levels: list[Tensor], middle: list[Tensor]) -> Tensor:
-        """From features of three sizes, largest first."""
+        """Align features at three scales, largest first."""
         moved, hints = self._coarsest(levels[2], middle[2])
         for i in (1, 0):
             name = f"l{i + 1}"
@@ -168,7 +167,7 @@ class _Alignment(nn.Module):
 
 
 class _Fusion(nn.Module):
-    """Frames weighed by how alike they are to the middle one, then places by what is found around them."""
+    """Temporal and spatial attention (TSA) fusion of the aligned features."""
 
     def __init__(self, width: int, frames: int) -> None:
         super().__init__()
@@ -197,7 +196,7 @@ class _Fusion(nn.Module):
 
 
 def edvr(state: State) -> Edvr:
-    """The network with the tensors of a published file; those of something else do not fit the smallest version."""
+    """Build the network from a published state dict. Other weights fail to load into the smallest version."""
     bias, fused = state.get("conv_l2_1.bias"), state.get("fusion.feat_fusion.weight")
     width = 64 if bias is None else len(bias)
     frames = 5 if fused is None else fused.shape[1] // width

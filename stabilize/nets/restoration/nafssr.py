@@ -1,8 +1,6 @@
-"""NAFSSR, Stereo Image Super-Resolution Using NAFNet (Chu et al., CVPRW 2022): both eyes' pictures, larger and sharper,
-each by what the other shows in the same row.
+"""NAFSSR, Stereo Image Super-Resolution Using NAFNet (Chu et al., CVPRW 2022).
 
-The layers have the names of the authors' program, and so of its published files. Which of its versions it is shows in
-their shapes.
+Each view is upscaled with attention to the same row of the other view. The weights' shapes select the version.
 """
 
 from __future__ import annotations
@@ -17,12 +15,12 @@ from torch.nn import functional
 from stabilize.nets.blocks import named
 from stabilize.nets.weights.state_dict import State, loaded
 
-SURROUND_PX = 45, 135  # height, width of what the mean of a channel is taken of (Chu et al., ECCV 2022)
-BAND_ROWS = 16  # in which the eyes are compared at once: each takes memory by the square of its width
+SURROUND_PX = 45, 135  # height and width of the local pooling window (Chu et al., ECCV 2022)
+BAND_ROWS = 16  # rows per attention batch: the memory of each grows with the square of the width
 
 
 class Nafssr(nn.Module):
-    """Pictures of the left and the right eye (2, 3, h, w), RGB from 0 to 1 -> both, larger by a factor."""
+    """Upscales the left and right RGB views (2, 3, h, w), from 0 to 1, by `factor`."""
 
     def __init__(self, width: int, blocks: int, factor: int) -> None:
         super().__init__()
@@ -41,7 +39,7 @@ def _stage(width: int) -> nn.Module:
 
 
 class _Block(nn.Module):
-    """Convolutions without an activation function: half of the channels weighs the others."""
+    """A NAFBlock: instead of an activation function, half of the channels gates the other half."""
 
     def __init__(self, width: int) -> None:
         super().__init__()
@@ -59,7 +57,7 @@ class _Block(nn.Module):
 
 
 class _BothEyes(nn.Module):
-    """What each eye sees in the places of the same row that look alike to the other."""
+    """Stereo cross-attention between the same rows of both views."""
 
     def __init__(self, width: int) -> None:
         super().__init__()
@@ -68,7 +66,7 @@ class _BothEyes(nn.Module):
         self.beta, self.gamma = (nn.Parameter(torch.zeros(1, width, 1, 1)) for _ in range(2))
 
     def forward(self, x: Tensor) -> Tensor:
-        if torch.onnx.is_in_onnx_export():  # the number of bands would be that of one height for ever
+        if torch.onnx.is_in_onnx_export():  # tracing would freeze the number of bands
             return self._rows(x)
         return torch.cat([self._rows(band) for band in x.split(BAND_ROWS, dim=2)], dim=2)
 
@@ -82,7 +80,7 @@ class _BothEyes(nn.Module):
 
 
 class _Norm(nn.Module):
-    """Mean 0 and variance 1 over the channels of each pixel."""
+    """Layer normalisation over the channels of each pixel."""
 
     def __init__(self, width: int) -> None:
         super().__init__()
@@ -99,7 +97,7 @@ def _gated(x: Tensor) -> Tensor:
 
 
 def _around(x: Tensor) -> Tensor:
-    """Means (b, c, h, w) of what surrounds each pixel; near the edge, of the nearest whole surround."""
+    """Return local means (b, c, h, w). Near the edge, the nearest window that fits inside the frame is used."""
     if torch.onnx.is_in_onnx_export():  # a traced pooling kernel is constant, and fails on a smaller frame
         return _window_means(_window_means(x, 2, SURROUND_PX[0]), 3, SURROUND_PX[1])
     height, width = (min(most, side) for most, side in zip(SURROUND_PX, x.shape[2:], strict=True))
@@ -117,7 +115,7 @@ def _window_means(x: Tensor, axis: int, size: int) -> Tensor:
 
 
 def nafssr(state: State) -> Nafssr:
-    """The network with the tensors of a published file, of any of its sizes."""
+    """Build the network from a published state dict of any size."""
     blocks = len({name.split(".")[1] for name in state if name.startswith("body.")})
     width, enlarged = (len(state.get(name, ())) for name in ("intro.bias", "up.0.bias"))
     return loaded(Nafssr(width or 48, blocks, isqrt(enlarged // 3) or 2), state)

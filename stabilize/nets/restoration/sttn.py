@@ -1,8 +1,7 @@
-"""STTN, Spatio-Temporal Transformer Network for Video Restoration (Kim et al., ECCV 2018): the middle one of five
-frames, sharper.
+"""STTN, Spatio-Temporal Transformer Network for Video Restoration (Kim et al., ECCV 2018): deblurs one of five frames.
 
-From the paper: a U-Net finds flow over space and time, a trilinear sampler follows it, residual blocks restore. So that
-minutes of training suffice, these work at half the size, on a mean of the sampled pictures with learnt shares.
+As in the paper, a U-Net predicts spatio-temporal flow, a trilinear sampler follows it, and residual blocks restore the
+frame. To train in minutes, our blocks work at half size on a learned weighted mean of the sampled frames.
 """
 
 from __future__ import annotations
@@ -16,7 +15,7 @@ from stabilize.nets.sampling import pixel_grid
 from stabilize.nets.weights.state_dict import State, loaded
 
 FRAMES = 5
-OTHERS = (0, 1, 3, 4)  # the frames at which the sampled pictures begin
+OTHERS = (0, 1, 3, 4)  # the frame at which each sampler starts
 RESIDUALS = 3
 MULTIPLE = 16  # px, of which both sides of a picture must be
 FLOW_UNITS = 1.0, 1.0, 0.1  # px, px, frames
@@ -46,7 +45,7 @@ class Sttn(nn.Module):
         return mixed + self.last(x) / (4 * CONTRAST)
 
     def _flow(self, middle: Tensor, others: Tensor) -> Tensor:
-        """(b, 4, 3, h, w) px across, px down, and the frame in which each pixel of the middle one is seen."""
+        """Predict (b, 4, 3, h, w): the x and y offsets in px and the frame index for each pixel of the middle frame."""
         pairs = torch.cat([CONTRAST * (others - middle[:, None]), detail(middle)[:, None].expand_as(others)], dim=2)
         features = self.pair(pairs.flatten(0, 1)).unflatten(0, (-1, len(OTHERS))).flatten(1, 2)
         flow = functional.interpolate(self.flow(features).float(), scale_factor=4, mode="bilinear")
@@ -54,7 +53,7 @@ class Sttn(nn.Module):
         return start + flow.unflatten(1, (-1, 3)) * flow.new_tensor(FLOW_UNITS)[:, None, None]
 
     def _mixed(self, middle: Tensor, others: Tensor) -> Tensor:
-        """A mean of the middle frame and the sampled ones (b, 4, 3, h, w), by how sharp and how alike they are."""
+        """Average the middle frame and the sampled ones (b, 4, 3, h, w), weighted by sharpness and similarity."""
         own, other = middle.mean(dim=1, keepdim=True), others.flatten(0, 1).mean(dim=1, keepdim=True)
         own = own.repeat_interleave(len(OTHERS), dim=0)
         off = CONTRAST * (other - own)
@@ -67,9 +66,9 @@ class Sttn(nn.Module):
 
 
 def sampled(frames: Tensor, flow: Tensor) -> Tensor:
-    """Pictures (b, k, c, h, w) read between the pixels and the times of frames (b, n, c, h, w).
+    """Sample images (b, k, c, h, w) trilinearly in space and time from frames (b, n, c, h, w).
 
-    `flow` (b, k, 3, h, w) is px across, px down, and the number of the frame.
+    `flow` (b, k, 3, h, w) holds the x and y offsets in px and the frame index.
     """
     count, _, height, width = frames.shape[1:]
     x, y = (pixel_grid(flow)[:, None] + flow[:, :, :2]).unbind(2)
@@ -79,5 +78,5 @@ def sampled(frames: Tensor, flow: Tensor) -> Tensor:
 
 
 def sttn(state: State) -> Sttn:
-    """The network with the tensors that `stabilize train restore` saved."""
+    """Build the network from weights saved by `stabilize train restore`."""
     return loaded(Sttn(len(state.get("first.bias", ())) or 32, "last.0.bias" in state), state)

@@ -1,6 +1,6 @@
-"""Weights on this machine: one folder of checkpoints, each with its hash beside it, which is compared on every use.
+"""The local store of network weights: a folder of checkpoints, each with a hash that is verified on every use.
 
-Only `load` needs torch.
+Only `load` needs PyTorch.
 """
 
 from __future__ import annotations
@@ -42,12 +42,12 @@ PICKLE_ERRORS = (
 
 
 def folder() -> Path:
-    """The folder of the weights: STABILIZE_WEIGHTS, else in the user's folder for caches."""
+    """Return the weights folder: STABILIZE_WEIGHTS, or else one in the user's cache folder."""
     return cache_folder("weights", FOLDER_VARIABLE)
 
 
 def make_folder() -> Path:
-    """Return the folder, made where it is missing. Raises OutputError."""
+    """Create the weights folder if necessary, and return it. Raises OutputError."""
     home = folder()
     try:
         home.mkdir(parents=True, exist_ok=True)
@@ -58,18 +58,18 @@ def make_folder() -> Path:
 
 
 def find(entry: Checkpoint) -> Path | None:
-    """Return the file of a checkpoint, None if it is not here."""
+    """Return the file of a checkpoint, or None if it is not installed."""
     file = folder() / f"{entry.name}.pth"
     return file if os.path.isfile(file) else None  # Path.is_file raises where the folder cannot be read
 
 
 def stored_files() -> list[Path]:
-    """Return the files of all checkpoints that are here."""
+    """Return the files of all installed checkpoints."""
     return [file for file in map(find, CHECKPOINTS) if file is not None]
 
 
 def path_of(name: str) -> Path:
-    """Return the file of a checkpoint. Raises UsageError, with the commands that get it, if it is not here."""
+    """Return the file of a checkpoint. Raises UsageError, with installation commands, if it is missing."""
     entry = checkpoint(name)
     file = find(entry)
     if file is None:
@@ -78,9 +78,9 @@ def path_of(name: str) -> Path:
 
 
 def weights_for(network: str) -> str:
-    """Return the name of the checkpoint to use for a network: one's own, else the first in the table that is here.
+    """Return the name of a network's checkpoint: the user's own, or else the first installed one in the table.
 
-    Raises UsageError, with the commands that get one, if none is.
+    Raises UsageError, with installation commands, if none is installed.
     """
     fitting = [entry for entry in CHECKPOINTS if entry.network == network]
     for entry in sorted(fitting, key=lambda one: not isinstance(one.origin, Trained)):
@@ -90,13 +90,13 @@ def weights_for(network: str) -> str:
 
 
 def require_weights(network: str) -> None:
-    """Raise UsageError, with the commands that get them, if weights that a network needs are not here."""
+    """Raise UsageError, with installation commands, if any weights that a network needs are missing."""
     for part in parts_of(network):
         weights_for(part)
 
 
 def require_network(network: str, device: Device) -> None:
-    """Raise UsageError, with what helps, where a network cannot run: PyTorch, its weights and the device are needed."""
+    """Raise UsageError, with advice, unless PyTorch, the network's weights and the device are all available."""
     require_torch(f"the network {network}")
     require_weights(network)
     device_of(device)
@@ -110,7 +110,7 @@ def _advice(entry: Checkpoint) -> str:
 
 
 def by_hand(entry: Checkpoint, origin: Page | Trained) -> str:
-    """How a person gets weights that no program can download."""
+    """Return instructions for obtaining weights that cannot be downloaded automatically."""
     then = f"then run `stabilize weights import {entry.name} FILE`"
     if isinstance(origin, Trained):
         return f"train them by `stabilize train {origin.words} -o FILE`, {then}"
@@ -118,11 +118,10 @@ def by_hand(entry: Checkpoint, origin: Page | Trained) -> str:
 
 
 def store(entry: Checkpoint, file: Path, *, exact: bool) -> str | None:
-    """Copy a checkpoint into the folder, out of its archive if `file` is that. Replaces an earlier one.
+    """Install a checkpoint from a file or archive. Return how it differs from the published file, or None.
 
-    Earlier weights that are not the published ones may be trained, and are kept (`backups`).
-    Returns how it differs from the published one, None if it does not. With `exact` that is an InputError, and nothing
-    is stored. Raises InputError and OutputError for files that cannot be read and written.
+    Earlier weights are replaced, with a backup unless they are the published ones, because they may be trained. With
+    `exact`, a difference is an InputError and nothing is stored. Raises InputError and OutputError for I/O failures.
     """
     with file_errors():
         data = _unpacked(entry, file, read_bytes(file, MAX_BYTES, "checkpoint"))
@@ -178,7 +177,7 @@ def _hash_file(file: Path) -> Path:
 
 
 def read(name: str) -> bytes:
-    """Return the content of a checkpoint. Raises UsageError if it is not here, InputError if it was changed."""
+    """Return the bytes of a checkpoint. Raises UsageError if it is missing, and InputError if it was modified."""
     file, entry = path_of(name), checkpoint(name)
     with file_errors():
         data = read_bytes(file, MAX_BYTES, "checkpoint")
@@ -190,7 +189,7 @@ def read(name: str) -> bytes:
 
 
 def is_here(entry: Checkpoint) -> bool:
-    """Whether the published file itself is here, undamaged."""
+    """Return whether the published file is installed and intact."""
     try:
         return entry.difference(read(entry.name)) is None
     except (InputError, UsageError):
@@ -198,11 +197,10 @@ def is_here(entry: Checkpoint) -> bool:
 
 
 def load(name: str, part: str | None = None) -> dict[str, Tensor]:
-    """Return the tensors of a checkpoint, on the CPU, by their names in the published file, without `module.` in front.
+    """Load the state dict of a checkpoint on the CPU, without the `module.` prefix. No code in the file is executed.
 
-    `part` is the name of one network of a file that holds several; no tensors where it is not there.
-    Raises UsageError if the checkpoint or torch is not here, InputError if the file was changed or is no checkpoint.
-    Nothing in the file is ever run.
+    `part` selects one network of a file that holds several; the result is empty if it is absent. Raises UsageError if
+    the checkpoint or PyTorch is missing, and InputError if the file was modified or is not a checkpoint.
     """
     data = read(name)
     torch = torch_for("a network")
@@ -220,7 +218,7 @@ def load(name: str, part: str | None = None) -> dict[str, Tensor]:
 
 
 def _content(data: bytes, pickled: bool, torch: Any) -> Any:
-    """What a checkpoint holds; of a pickled module its tensors."""
+    """Deserialise a checkpoint. Of a pickled module, return only the tensors."""
     if is_safetensors(data):
         return safetensors_of(data)
     try:
@@ -234,7 +232,7 @@ def _content(data: bytes, pickled: bool, torch: Any) -> Any:
 
 
 def tensors_of(content: Any) -> dict[str, Any]:
-    """Return the tensors of what a training program has saved: as they are, or beside its own notes."""
+    """Extract the state dict from a checkpoint, where it may be nested beside training metadata."""
     for key in ("state_dict", "model", "params"):
         if isinstance(content, Mapping) and isinstance(content.get(key), Mapping):
             content = content[key]

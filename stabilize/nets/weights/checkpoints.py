@@ -1,4 +1,4 @@
-"""Published weights of the networks: where they are, what they are known by, and their licences."""
+"""The table of published weights, with their sources, hashes and licences."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from stabilize.errors import UsageError
 
 @dataclass(frozen=True)
 class Address:
-    """A file on the web, or a member of the zip archive that it is."""
+    """A file to download, or a `member` of a zip archive to download."""
 
     url: str
     member: str | None = None
@@ -27,14 +27,14 @@ class Package:
     size: int
     member: str
     pip_options: tuple[str, ...] = ()
-    """That choose one wheel, of a package that has none for some versions of Python or some machines."""
+    """Options that select one wheel, for a package that lacks wheels for some Python versions or platforms."""
 
 
 @dataclass(frozen=True)
 class Page:
-    """Where only a person with a browser can save the file; `file` is its name if the page has several.
+    """A web page from which the user must download the checkpoint, or an archive that contains it as `member`.
 
-    It is the checkpoint, or an archive that has it as `member`.
+    `file` is the name of the download if the page offers several.
     """
 
     url: str
@@ -44,7 +44,7 @@ class Page:
 
 @dataclass(frozen=True)
 class Trained:
-    """Nothing is published that fits: the user makes the file, by `stabilize train` and these words."""
+    """Weights that are not published: the user creates them with `stabilize train` and the arguments `words`."""
 
     words: str
     member: None = None
@@ -54,8 +54,8 @@ class Trained:
 class Checkpoint:
     """Published weights of a network.
 
-    `size` is in bytes. `sha256` is that of the file itself, not of the archive around it; where it is not known, git's
-    name of the content may be (`git_blob`). `hash_from` says who states them. None: not known.
+    `size` is in bytes. `sha256` is the hash of the file itself, not of its archive; if it is unknown, the git blob ID
+    (`git_blob`) may be known instead. `hash_from` names the source of these values. None means unknown.
     """
 
     name: str
@@ -69,10 +69,10 @@ class Checkpoint:
     git_blob: str | None = None
     hash_from: str | None = None
     pickled: bool = False
-    """Whether the file is a whole module of the authors' program, not its tensors by name."""
+    """Whether the file is a whole pickled module rather than a state dict."""
 
     def difference(self, data: bytes) -> str | None:
-        """Say how a file differs from the published one; None where nothing that is known speaks against it."""
+        """Describe how a file differs from the published one, or return None if all known values match."""
         if self.size is not None and len(data) != self.size:
             return f"it has {len(data)} bytes instead of {self.size}"
         if self.sha256 is not None and (found := hashlib.sha256(data).hexdigest()) != self.sha256:
@@ -83,7 +83,7 @@ class Checkpoint:
 
 
 def trained(name: str, words: str, paper: str) -> Checkpoint:
-    """The entry of a network that users train themselves; `paper` is an address."""
+    """Return the entry of a network that users train themselves; `paper` is its URL or citation."""
     return Checkpoint(name, name.removesuffix("-own"), Trained(words), paper, "trained by you")
 
 
@@ -349,12 +349,12 @@ CHECKPOINTS = (
     ),
 )
 
-# What consists of several networks that are published in files of their own.
+# Methods that consist of several separately published networks.
 _PARTS = {"dut": ("dut-keypoints", "dut-propagation", "pwc"), "fusta": ("fusta", "raft")}
 
 
 def parts_of(network: str) -> tuple[str, ...]:
-    """The networks whose weights a network needs: in most cases its own alone."""
+    """Return the networks whose weights a network needs; usually only its own."""
     return _PARTS.get(network, (network,))
 
 

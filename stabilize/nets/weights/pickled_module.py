@@ -1,4 +1,4 @@
-"""Checkpoints that are a whole pickled module: its tensors are taken out, and nothing of its program is looked up."""
+"""Extract the tensors of a pickled torch module without importing or running any of its code."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from torch import Tensor
 from torch._utils import _rebuild_parameter, _rebuild_tensor_v2
 from torch.serialization import SourceChangeWarning
 
-CALLED = {  # all that a file may have called; what else it names stands for its data only
+CALLED = {  # the only callables that a file may use; any other name becomes a `_Held`
     ("collections", "OrderedDict"): OrderedDict,
     ("builtins", "set"): set,
     ("torch._utils", "_rebuild_tensor_v2"): _rebuild_tensor_v2,
@@ -25,7 +25,7 @@ CALLED = {  # all that a file may have called; what else it names stands for its
 
 
 class _Held:
-    """In place of an object of any class: what it held."""
+    """A placeholder for an object of any class, which keeps only its state."""
 
     dump_patches = False  # PyTorch asks for it where the file has the source of a class
 
@@ -42,17 +42,14 @@ class _Unpickler(pickle.Unpickler):
 
 
 def module_tensors(data: bytes) -> dict[str, Tensor]:
-    """The tensors of a pickled module by the names that its own `state_dict` gives them.
-
-    Raises `pickle.UnpicklingError` and what `torch.load` raises where the file is none.
-    """
+    """Return the state dict of a pickled module. Raises `pickle.UnpicklingError` or an error of `torch.load`."""
     if tarfile.is_tarfile(io.BytesIO(data)):
         raise pickle.UnpicklingError("an archive, which would have to be unpacked")
     reader = SimpleNamespace(  # what PyTorch uses of the module `pickle`
         __name__=__name__, Unpickler=_Unpickler, load=lambda file, **options: _Unpickler(file, **options).load()
     )
     with warnings.catch_warnings():
-        warnings.simplefilter("ignore", SourceChangeWarning)  # that this is not the authors' program
+        warnings.simplefilter("ignore", SourceChangeWarning)  # the authors' source code is absent
         content = torch.load(io.BytesIO(data), map_location="cpu", pickle_module=reader, weights_only=False)
     return dict(_named(content, ""))
 

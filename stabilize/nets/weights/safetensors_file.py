@@ -1,4 +1,4 @@
-"""Weights as model hubs have them."""
+"""Read weights in the safetensors format."""
 
 from __future__ import annotations
 
@@ -11,12 +11,12 @@ if TYPE_CHECKING:
 
 
 def is_safetensors(data: bytes) -> bool:
-    """Whether a file begins with the length of a header in JSON, and that."""
+    """Return whether the data starts with a header length followed by a JSON header."""
     return data[8:9] == b"{" and int.from_bytes(data[:8], "little") < len(data)
 
 
 def safetensors_of(data: bytes) -> dict[str, Tensor]:
-    """The tensors by name. Raises ValueError if the file is damaged, UsageError without the library."""
+    """Return the tensors by name. Raises ValueError for a damaged file, and UsageError without the library."""
     require_package("safetensors", "a file of safetensors", "nets")
     from safetensors import SafetensorError
     from safetensors.torch import load

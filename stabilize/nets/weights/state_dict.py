@@ -1,4 +1,4 @@
-"""Networks with the tensors of a published file."""
+"""Check a state dict against a network, and load it."""
 
 from __future__ import annotations
 
@@ -14,8 +14,9 @@ Network = TypeVar("Network", bound=nn.Module)
 
 
 def loaded(network: Network, state: State) -> Network:
-    """The network, ready for use. What the file has beyond it is left out: layers that only training needs, and second
-    names of the same tensors. Raises InputError where one is missing or of another shape.
+    """Load a state dict and return the network, frozen for inference. Raises InputError as `check_fit` does.
+
+    Extra keys are ignored: they are training-only layers or aliases of shared tensors.
     """
     check_fit(network, state)
     own = network.state_dict()
@@ -24,7 +25,7 @@ def loaded(network: Network, state: State) -> Network:
 
 
 def check_fit(network: nn.Module, state: State) -> None:
-    """Raise InputError where a tensor of the network is missing or of another shape."""
+    """Raise InputError if a tensor of the network is missing from `state` or has another shape."""
     own = network.state_dict()
     wrong = [name for name, tensor in own.items() if name not in state or state[name].shape != tensor.shape]
     if wrong:
