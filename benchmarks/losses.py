@@ -16,18 +16,18 @@ import numpy as np
 import torch
 from torch import Tensor
 
-from stabilize.nets.path.dvs import TURNS, TurnNet
+from stabilize.nets.path.dvs import TURNS, RotationNet
 from stabilize.training.cameras import camera_maker
 from stabilize.training.dvs import (
     FLOW_NUMBERS,
     LOSS_WEIGHTS,
     RECORDING_STEPS,
-    first_net,
+    dvs_task,
+    initial_network,
+    initial_state,
     outside,
-    recorded,
-    start,
-    toured,
-    turn_task,
+    roll_out,
+    to_recording,
 )
 from stabilize.training.task import Plan
 from stabilize.training.trainer import train
@@ -64,19 +64,19 @@ STUDIES: Mapping[str, Study] = {
 }
 
 
-def judged(net: TurnNet) -> tuple[float, float, float, float]:
+def judged(net: RotationNet) -> tuple[float, float, float, float]:
     """Acceleration over the real camera's: of all, along the axis that shakes more, along the other; time outside."""
     torch.manual_seed(SEED)
-    recording = recorded(camera_maker([])(np.random.default_rng(SEED), CAMERAS, RECORDING_STEPS))
+    recording = to_recording(camera_maker([])(np.random.default_rng(SEED), CAMERAS, RECORDING_STEPS))
     with torch.no_grad():
-        tour, _ = toured(net, recording, start(CAMERAS))
+        rollout, _ = roll_out(net, recording, initial_state(CAMERAS))
     settled = slice(SETTLED_STEPS, None)
-    before = _accelerations(tour.real_turn[settled])
-    after = _accelerations(tour.turn[settled])
+    before = _accelerations(rollout.real_turn[settled])
+    after = _accelerations(rollout.turn[settled])
     more = before.argmax(dim=1, keepdim=True)
     ratios = [(after.gather(1, axis) / before.gather(1, axis)).median() for axis in (more, 1 - more)]
     whole = (after.norm(dim=1) / before.norm(dim=1)).median()
-    return float(whole), float(ratios[0]), float(ratios[1]), float(outside(tour.away[settled]))
+    return float(whole), float(ratios[0]), float(ratios[1]), float(outside(rollout.away[settled]))
 
 
 def _accelerations(turn: Tensor) -> Tensor:
@@ -94,8 +94,8 @@ def main(words: Sequence[str] | None = None) -> int:
     print("|---|---|---|---|---|---|", flush=True)
     for name in given.names:
         study, began_s = STUDIES[name], time.process_time()
-        state = train(turn_task(camera_maker([]), study.weights, told_flow=study.told_flow), Plan(given.rounds)).weights
-        net = first_net(4 * TURNS + FLOW_NUMBERS * study.told_flow)
+        state = train(dvs_task(camera_maker([]), study.weights, told_flow=study.told_flow), Plan(given.rounds)).weights
+        net = initial_network(4 * TURNS + FLOW_NUMBERS * study.told_flow)
         net.load_state_dict(state)
         figures = " | ".join(f"{figure:.3f}" for figure in judged(net))
         print(f"| {name} | {figures} | {(time.process_time() - began_s) / 60:.1f} |", flush=True)

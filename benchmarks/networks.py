@@ -64,7 +64,7 @@ def built(name: str) -> Any:
         "gmflow": gmflow.GmFlow,
         "pwc-small": pwc_small.PwcSmall,
         "multigrid": multigrid.MultiGrid,
-        "dvs": dvs.TurnNet,
+        "dvs": dvs.RotationNet,
         "xu2018": xu2018.Xu2018,
         "yu2020": yu2020.Yu2020,
     }

@@ -32,8 +32,8 @@ from stabilize import Config
 from stabilize.core import FrameGeometry, StablePath
 from stabilize.errors import UsageError
 from stabilize.nets.fill import difrint, fusta
-from stabilize.nets.fill.neighbours import plainly_filled
-from stabilize.nets.frame_network import KINDS, PictureNetwork
+from stabilize.nets.fill.neighbours import baseline_fill
+from stabilize.nets.frame_network import KINDS, FrameNetwork
 from stabilize.nets.interpolation import film, flavr, rife, rrin, superslomo
 from stabilize.nets.restoration import edvr, nafssr
 from stabilize.nets.weights import require_weights
@@ -44,7 +44,7 @@ from stabilize.rendering.network_fill import completed, from_layers, with_networ
 from stabilize.rendering.renderer import output_frames
 from stabilize.rendering.restore import restored
 from stabilize.settings import RenderConfig
-from stabilize.training.frame_tasks import STUDENTS, untrained
+from stabilize.training.frame_tasks import STUDENTS, network_factory
 from stabilize.video.decode.reader import read_frames
 from stabilize.video.probe import probe
 from stabilize.video.span import Span
@@ -93,12 +93,12 @@ def _rendered(
 
 def _plain_mean(network: object, layers: Any, time: float) -> Any:
     """Where the small networks begin: what they gain over this, they have learnt."""
-    return plainly_filled(layers)
+    return baseline_fill(layers)
 
 
 def fill(names: Sequence[Any], clips: Sequence[str]) -> None:
     """The table, and the page with each clip's frame that has most to fill."""
-    own, mean = COMPOSERS["fill"], PictureNetwork(replace(KINDS["ovs"], apply=_plain_mean), torch.nn.Identity())
+    own, mean = COMPOSERS["fill"], FrameNetwork(replace(KINDS["ovs"], apply=_plain_mean), torch.nn.Identity())
     composers = {"our fill": own, "plain mean": completed(own, partial(from_layers, mean, mean.kind.frames - 1))}
     composers |= {name: with_network(own, name, "cpu") for name in names}
     _row("PSNR dB, flicker, gradient, s a frame", *composers)
@@ -187,8 +187,8 @@ def _cost(name: str, published: bool) -> list[str]:
     kind = KINDS[name]
     frames = np.random.default_rng(1).random((kind.frames, *SIZE[::-1], kind.channels), np.float32)
     before_kb = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss
-    build = PUBLISHED[name] if published else untrained(name, None, None, False)
-    network = PictureNetwork(kind, build().eval())
+    build = PUBLISHED[name] if published else network_factory(name, None, None, False)
+    network = FrameNetwork(kind, build().eval())
     told, start_s = network.cost(SIZE), process_time()
     network(frames)
     seconds, used_kb = process_time() - start_s, resource.getrusage(resource.RUSAGE_SELF).ru_maxrss - before_kb

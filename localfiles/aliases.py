@@ -20,9 +20,57 @@ class Today:
     """What has changed, for the warning, where that is more than the name."""
 
 
+def _renamed(**names: str) -> dict[str, Today]:
+    return {old: Today(new) for old, new in names.items()}
+
+
 OLD_NAMES: Mapping[str, Mapping[str, Today]] = {
     "stabilize.config": {"WarpConfig": Today("RenderConfig")},
     "stabilize.config.Config": {"warp": Today("render")},
+    "stabilize.nets.fill.fusta": _renamed(brought="warp_to_output", beyond="margin_between", stretched="rescale_flow"),
+    "stabilize.nets.fill.neighbours": _renamed(
+        by_nearness="prior_log_weight",
+        weighed="blend_neighbours",
+        moved="warp_layers",
+        plainly_filled="baseline_fill",
+        around_own="composite",
+    ),
+    "stabilize.nets.fill.ovs": _renamed(propagated="propagate"),
+    "stabilize.nets.flow.flownet2": _renamed(whole="upsample_flow"),
+    "stabilize.nets.flow.pwc": _renamed(with_own_names="convert_keys", warped_inside="masked_warp"),
+    "stabilize.nets.frame_network": _renamed(
+        PictureNetwork="FrameNetwork",
+        picture_network="load_frame_network",
+        by_halving="bisect_interval",
+        pair_by_pair="apply_to_pairs",
+    ),
+    "stabilize.nets.onnx_runtime": _renamed(Exported="OnnxModel"),
+    "stabilize.nets.path.dut": _renamed(strongest="select_peaks"),
+    "stabilize.nets.path.dvs": _renamed(TurnNet="RotationNet"),
+    "stabilize.nets.path.stabnet": _renamed(places="sampling_grid", shown="sample_frames"),
+    "stabilize.nets.path.xu2018": _renamed(transformed="warp_frames"),
+    "stabilize.nets.quantisation": _renamed(round_as_int8="prepare_qat"),
+    "stabilize.nets.restoration.sttn": _renamed(sampled="sample_trilinear"),
+    "stabilize.nets.weights.state_dict": _renamed(loaded="load_weights"),
+    "stabilize.training.cameras": _renamed(picture_paths="view_paths"),
+    "stabilize.training.datasets": _renamed(PictureSet="ImageDataset", picture_set="find_dataset"),
+    "stabilize.training.datasets.ImageDataset": _renamed(taught="train"),
+    "stabilize.training.dvs": _renamed(
+        turn_task="dvs_task",
+        first_net="initial_network",
+        recorded="to_recording",
+        start="initial_state",
+        recalled="reset_lost",
+        toured="roll_out",
+    ),
+    "stabilize.training.frame_tasks": _renamed(untrained="network_factory", picture_task="frame_task"),
+    "stabilize.training.losses": _renamed(Tour="Rollout"),
+    "stabilize.training.quaternions": _renamed(rotated="rotate"),
+    "stabilize.training.scenes": _renamed(exposed="jitter_exposure", filmed_pairs="real_pairs"),
+    "stabilize.training.shots.Footage": _renamed(taught="train"),
+    "stabilize.training.task.Plan": _renamed(rounds="steps", share="fraction_done"),
+    "stabilize.training.task.Task": _renamed(figure="val_metric", figure_name="val_metric_name", rate="learning_rate"),
+    "stabilize.training.xu2018": _renamed(steady_task="xu2018_task"),
     "stabilize.settings.path.FuseConfig": {
         "doubt": Today("unused_doubt", "has no effect any more: all measured steps count alike"),
     },

@@ -100,7 +100,7 @@ def _exported(net: str, int8: bool, clip: Path | None, shown: bool) -> tuple[byt
         if footage is None:
             return model, compare(network, model, [pattern(network, COMPARED_PX)] * COMPARISONS)
         if int8:
-            model = to_int8(model, _examples(network, footage.taught, CALIBRATIONS, CALIBRATION_PX))
+            model = to_int8(model, _examples(network, footage.train, CALIBRATIONS, CALIBRATION_PX))
             report("export", 2, 3)
         return model, compare(network, model, _examples(network, footage.held_out, COMPARISONS, COMPARED_PX))
 

@@ -106,12 +106,12 @@ def _train(use: str, *, loss: list[str] | None, quiet: bool, as_json: bool, **fi
         return
     if as_json:
         log = [asdict(line) for line in result.log]
-        say_json({"output": job.output, "network": task.name, "held_out": task.figure_name, "log": log})
+        say_json({"output": job.output, "network": task.name, "held_out": task.val_metric_name, "log": log})
         return
     say(job.output)
     first, last = result.log[0], result.log[-1]
     after = f"{last.held_out:.4g} after {last.round} rounds ({duration(last.seconds)})"
-    note(f"held-out {task.figure_name}: {first.held_out:.4g} at first, {after}")
+    note(f"held-out {task.val_metric_name}: {first.held_out:.4g} at first, {after}")
     note(f"to use it: stabilize weights import {task.name} {job.output}, then stabilize run {use}")
 
 

@@ -56,5 +56,5 @@ class Process:
 
 def launched_as() -> Process:
     """Describe this process from the variables of `torchrun`; without them it is the only one."""
-    told = [os.environ.get(name, "") for name in ("RANK", "LOCAL_RANK", "WORLD_SIZE")]
-    return Process(*map(int, told)) if all(value.isdecimal() for value in told) else Process()
+    values = [os.environ.get(name, "") for name in ("RANK", "LOCAL_RANK", "WORLD_SIZE")]
+    return Process(*map(int, values)) if all(value.isdecimal() for value in values) else Process()

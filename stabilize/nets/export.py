@@ -22,8 +22,8 @@ from localfiles.leftovers import temporary_folder
 from stabilize.core import Float32
 from stabilize.errors import OutputError
 from stabilize.nets.flow.estimator import FlowNetwork, flow_network
-from stabilize.nets.frame_network import KINDS, picture_network
-from stabilize.nets.onnx_runtime import Exported, padded_side
+from stabilize.nets.frame_network import KINDS, load_frame_network
+from stabilize.nets.onnx_runtime import OnnxModel, padded_side
 from stabilize.nets.quantisation import HEAD_CHANNELS_MAX
 
 OPSET = 20  # the first that samples volumes
@@ -75,7 +75,7 @@ def _swapped(encoded: Any) -> Any:
 class _HalfWay(nn.Module):
     def __init__(self, name: str) -> None:
         super().__init__()
-        self.kind, self.network = KINDS[name], picture_network(name).network
+        self.kind, self.network = KINDS[name], load_frame_network(name).network
 
     def forward(self, frames: Tensor) -> Tensor:
         return self.kind.apply(self.network, frames, 0.5).clamp(0, 1)
@@ -173,7 +173,7 @@ def to_int8(model: bytes, examples: Sequence[Float32]) -> bytes:
 
 def compare(network: Exportable, model: bytes, examples: Sequence[Float32]) -> Comparison:
     """Compare a model with its network; times are the minimum over the examples. Raises InputError if it fails."""
-    exported, rows = Exported(model, "the exported network"), []
+    exported, rows = OnnxModel(model, "the exported network"), []
     for frames in examples:
         began_s = time.perf_counter()
         found = exported(frames)

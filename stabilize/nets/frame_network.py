@@ -31,7 +31,7 @@ MEMORY_PROBE_PX, TIME_PROBE_PX = 128, 256  # image sizes at which a network's co
 LAYER = sum(CHANNELS)
 
 
-def _whole(network: nn.Module, frames: Tensor, time: float) -> Tensor:
+def _apply_to_stack(network: nn.Module, frames: Tensor, time: float) -> Tensor:
     return network(frames)
 
 
@@ -51,7 +51,7 @@ def _flavr(network: flavr.Flavr, frames: Tensor, time: float) -> Tensor:
     return frames[:, 2 if step else 1] if step in {0, steps} else network(frames)[:, step - 1]
 
 
-def by_halving(network: Callable[[Tensor], Tensor], frames: Tensor, time: float) -> Tensor:
+def bisect_interval(network: Callable[[Tensor], Tensor], frames: Tensor, time: float) -> Tensor:
     """Interpolate with a midpoint network by bisecting the interval, to the nearest sixteenth."""
     first, second = frames.unbind(1)
     time = round(time * 2**HALVINGS) / 2**HALVINGS
@@ -70,12 +70,12 @@ def _difrint(network: nn.Module, frames: Tensor, time: float) -> Tensor:
     return network(previous, following, own)
 
 
-def pair_by_pair(network: nn.Module, eyes: Tensor, time: float = 0.5) -> Tensor:
+def apply_to_pairs(network: nn.Module, eyes: Tensor, time: float = 0.5) -> Tensor:
     """Apply a stereo network to each of the pairs (b, 2, 3, h, w), and return (2 b, 3, h', w')."""
     return torch.cat([network(pair) for pair in eyes])
 
 
-def _file(build: Callable[[State], nn.Module]) -> Callable[[str], nn.Module]:
+def _from_checkpoint(build: Callable[[State], nn.Module]) -> Callable[[str], nn.Module]:
     """Wrap a builder to take a checkpoint's name. The keys show whether the network was trained in YUV."""
 
     def built(name: str) -> nn.Module:
@@ -101,7 +101,7 @@ class Kind:
     """Number of input frames."""
     multiple: int
     """Both frame dimensions must be multiples of this, in px."""
-    apply: Callable[..., Tensor] = _whole
+    apply: Callable[..., Tensor] = _apply_to_stack
     """apply(network, frames (b, n, c, h, w), time) returns the image (b, 3, h, w)."""
     channels: int = 3
     beyond: Literal["constant", "replicate"] = "replicate"
@@ -109,23 +109,23 @@ class Kind:
 
 
 KINDS: dict[str, Kind] = {
-    "difrint": Kind("fill", _file(difrint.difrint), 3, difrint.MULTIPLE, _difrint),
-    "difrint-small": Kind("fill", _file(difrint.small_difrint), 3, difrint.MULTIPLE, channels=LAYER),
-    "fusta": Kind("fill", _file(fusta.fusta), 11, fusta.MULTIPLE, lambda net, x, _: net.of_layers(x), LAYER),
-    "fusta-small": Kind("fill", _file(fusta.small_fusta), 7, fusta.MULTIPLE, channels=LAYER),
-    "ovs": Kind("fill", _file(ovs.ovs), 7, ovs.MULTIPLE, channels=LAYER),
-    "film": Kind("between", _file(film.film), 2, film.MULTIPLE, by_halving),
-    "flavr": Kind("between", _file(flavr.flavr), flavr.FRAMES, flavr.MULTIPLE, _flavr),
-    "rife": Kind("between", _file(rife.rife), 2, rife.MULTIPLE, _rife, beyond="constant"),
-    "rrin": Kind("between", _file(rrin.rrin), 2, rrin.MULTIPLE, _pair),
+    "difrint": Kind("fill", _from_checkpoint(difrint.difrint), 3, difrint.MULTIPLE, _difrint),
+    "difrint-small": Kind("fill", _from_checkpoint(difrint.small_difrint), 3, difrint.MULTIPLE, channels=LAYER),
+    "fusta": Kind("fill", _from_checkpoint(fusta.fusta), 11, fusta.MULTIPLE, lambda net, x, _: net.of_layers(x), LAYER),
+    "fusta-small": Kind("fill", _from_checkpoint(fusta.small_fusta), 7, fusta.MULTIPLE, channels=LAYER),
+    "ovs": Kind("fill", _from_checkpoint(ovs.ovs), 7, ovs.MULTIPLE, channels=LAYER),
+    "film": Kind("between", _from_checkpoint(film.film), 2, film.MULTIPLE, bisect_interval),
+    "flavr": Kind("between", _from_checkpoint(flavr.flavr), flavr.FRAMES, flavr.MULTIPLE, _flavr),
+    "rife": Kind("between", _from_checkpoint(rife.rife), 2, rife.MULTIPLE, _rife, beyond="constant"),
+    "rrin": Kind("between", _from_checkpoint(rrin.rrin), 2, rrin.MULTIPLE, _pair),
     "superslomo": Kind("between", _superslomo, 2, superslomo.MULTIPLE, _pair),
-    "edvr": Kind("restore", _file(edvr.edvr), 5, edvr.MULTIPLE, _own_size),
-    "sttn": Kind("restore", _file(sttn.sttn), sttn.FRAMES, sttn.MULTIPLE),
-    "nafssr": Kind("stereo", _file(nafssr.nafssr), 2, 1, pair_by_pair),
+    "edvr": Kind("restore", _from_checkpoint(edvr.edvr), 5, edvr.MULTIPLE, _own_size),
+    "sttn": Kind("restore", _from_checkpoint(sttn.sttn), sttn.FRAMES, sttn.MULTIPLE),
+    "nafssr": Kind("stereo", _from_checkpoint(nafssr.nafssr), 2, 1, apply_to_pairs),
 }
 
 
-class PictureNetwork:
+class FrameNetwork:
     """A network on its device."""
 
     def __init__(self, kind: Kind, network: nn.Module, device: Device = "cpu") -> None:
@@ -176,6 +176,6 @@ class PictureNetwork:
             return np.ascontiguousarray(made.flatten(0, 1).permute(1, 2, 0).cpu().numpy())
 
 
-def picture_network(name: str, device: Device = "cpu") -> PictureNetwork:
+def load_frame_network(name: str, device: Device = "cpu") -> FrameNetwork:
     """Load a network. Raises UsageError for missing weights or a missing device, InputError for damaged weights."""
-    return PictureNetwork(KINDS[name], KINDS[name].build(weights_for(name)), device)
+    return FrameNetwork(KINDS[name], KINDS[name].build(weights_for(name)), device)

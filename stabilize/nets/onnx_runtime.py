@@ -27,7 +27,7 @@ def padded_side(side_px: int, multiple: int) -> int:
     return -(-max(side_px, SIDE_MIN_PX) // multiple) * multiple
 
 
-class Exported:
+class OnnxModel:
     """An ONNX model on the CPU. Raises InputError, mentioning `name`, if it cannot be loaded or run."""
 
     def __init__(self, model: bytes, name: object) -> None:
@@ -63,7 +63,7 @@ class ExportedFlow:
 
     def __init__(self, file: Path) -> None:
         with file_errors():
-            self._network = Exported(read_bytes(file, MAX_BYTES, "network"), file)
+            self._network = OnnxModel(read_bytes(file, MAX_BYTES, "network"), file)
         if self._network.output != "flow":
             raise InputError(f"{file}: is no network of optical flow: `stabilize export pwc-small` writes one")
 

@@ -48,11 +48,11 @@ def people_net() -> PeopleNet | None:
         changed_ns = file.stat().st_mtime_ns
     except OSError:
         return None
-    return _loaded(file, changed_ns)
+    return _load_verified(file, changed_ns)
 
 
 @lru_cache(maxsize=1)
-def _loaded(file: Path, changed_ns: int) -> PeopleNet:
+def _load_verified(file: Path, changed_ns: int) -> PeopleNet:
     from stabilize.nets.weights import read
     from stabilize.nets.weights.checkpoints import checkpoint
 

@@ -17,7 +17,7 @@ WEIGHT_MAX = 64  # 7 bits, because sums of 8-bit products saturate on CPUs witho
 HEAD_CHANNELS_MAX = 4  # convolutions this narrow output flow or colours, and are not quantised
 
 
-def round_as_int8(network: nn.Module) -> None:
+def prepare_qat(network: nn.Module) -> None:
     """Add int8 fake quantisation to the convolutions. Raises UsageError without torchao or without convolutions."""
     require_package("torchao", "train --int8", "export")
     from torchao.quantization import pt2e
@@ -36,8 +36,8 @@ def round_as_int8(network: nn.Module) -> None:
             averaging_constant=1,
         )
         device = layer.weight.device
-        vars(layer)["forward"] = partial(_rounded, layer, values.to(device), weights.to(device))
+        vars(layer)["forward"] = partial(_quantised_forward, layer, values.to(device), weights.to(device))
 
 
-def _rounded(layer: nn.Conv2d, values: nn.Module, weights: nn.Module, given: Tensor) -> Tensor:
+def _quantised_forward(layer: nn.Conv2d, values: nn.Module, weights: nn.Module, given: Tensor) -> Tensor:
     return values(layer._conv_forward(values(given.float()), weights(layer.weight), layer.bias).float())

@@ -40,10 +40,10 @@ def _cost(name: str, size: tuple[int, int], time: float, device: Device) -> Cost
     require_network(name, device)
     from stabilize.nets.cost import Cost, seconds_of
     from stabilize.nets.flow.estimator import FlowEstimator
-    from stabilize.nets.frame_network import picture_network
+    from stabilize.nets.frame_network import load_frame_network
     from stabilize.nets.onnx_runtime import SIDE_MIN_PX
 
-    network = picture_network(name, device)
+    network = load_frame_network(name, device)
     cost = network.cost(size, time)
     if name != "fusta":
         return cost

@@ -113,9 +113,9 @@ def from_layers(network: Callable[[Float32], Float32], neighbours: int, view: Vi
 
 
 def _small(name: FillNet, device: Device) -> Complete:
-    from stabilize.nets.frame_network import picture_network
+    from stabilize.nets.frame_network import load_frame_network
 
-    network = picture_network(name, device)
+    network = load_frame_network(name, device)
     return partial(from_layers, network, network.kind.frames - 1)
 
 
@@ -124,9 +124,9 @@ def _difrint(device: Device) -> Complete:
 
     Where they show nothing, the output without a network stands in, as do earlier results in the authors' iterations.
     """
-    from stabilize.nets.frame_network import picture_network
+    from stabilize.nets.frame_network import load_frame_network
 
-    network = picture_network("difrint", device)
+    network = load_frame_network("difrint", device)
 
     def complete(view: View) -> Float32:
         neighbours, missing = _neighbours(view)

@@ -47,9 +47,9 @@ def restored(composer: Composer, name: RestoreNet, device: Device) -> Composer:
 
 
 def _network(name: RestoreNet, device: Device) -> Callable[[Float32], Float32]:
-    from stabilize.nets.frame_network import picture_network  # imported late: it needs PyTorch
+    from stabilize.nets.frame_network import load_frame_network  # imported late: it needs PyTorch
 
-    return picture_network(name, device)
+    return load_frame_network(name, device)
 
 
 NETWORKS: dict[RestoreNet, Callable[[Device], Callable[[Float32], Float32]]] = {

@@ -91,9 +91,9 @@ def _levelled(field: WarpField, disparity: Float32, size: tuple[int, int]) -> Wa
 
 def restored_together(composer: Composer, packing: Packing, device: Device) -> Composer:
     """The same composer of whole frames; NAFSSR restores each eye by what the other one shows."""
-    from stabilize.nets.frame_network import picture_network  # imported late: it needs PyTorch
+    from stabilize.nets.frame_network import load_frame_network  # imported late: it needs PyTorch
 
-    network, alone = picture_network("nafssr", device), Lock()  # one frame at a time: each takes all cores
+    network, alone = load_frame_network("nafssr", device), Lock()  # one frame at a time: each takes all cores
 
     def fill(window: Window, slot: Slot, path: StablePath, out: Frame, warp: Warp) -> None:
         composer.fill(window, slot, path, out, warp)

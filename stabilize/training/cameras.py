@@ -105,7 +105,7 @@ def make_cameras(rng: np.random.Generator, count: int, steps: int, step_s: float
     return Cameras(orientation.as_quat().reshape(count, steps, 4), np.moveaxis(way, 0, -1))
 
 
-def picture_paths(rng: np.random.Generator, count: int, frames: int) -> Float:
+def view_paths(rng: np.random.Generator, count: int, frames: int) -> Float:
     """Draw (count, frames, 3) viewing directions of synthetic cameras: x and y in units, roll in radians."""
     cameras = make_cameras(rng, count, frames, FRAME_S)
     angles = Rotation.from_quat(cameras.orientation.reshape(-1, 4)).inv().as_euler("YXZ").reshape(count, frames, 3)

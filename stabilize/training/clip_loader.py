@@ -69,15 +69,15 @@ def read_footage(
         if progress:
             progress("read", done, len(files[::step]))
     footage = _with_end_held_out(usable[0], run) if len(usable) == 1 else _with_clips_held_out(usable)
-    if not footage.taught:
+    if not footage.train:
         names = ", ".join(map(str, sources))
         raise InputError(f"{names}: too little to learn from: give clips with at least {2 * run} frames without a cut")
     return footage
 
 
 def _with_clips_held_out(usable: list[list[UInt8]]) -> Footage:
-    taught = [shot for index, shots in enumerate(usable[::-1]) if index % HELD_OUT_EVERY for shot in shots]
-    return Footage(taught, [shot for shots in usable[::-HELD_OUT_EVERY] for shot in shots])
+    train = [shot for index, shots in enumerate(usable[::-1]) if index % HELD_OUT_EVERY for shot in shots]
+    return Footage(train, [shot for shots in usable[::-HELD_OUT_EVERY] for shot in shots])
 
 
 def _with_end_held_out(shots: list[UInt8], run: int) -> Footage:

@@ -12,6 +12,7 @@ import av
 import numpy as np
 
 from localfiles import read_bytes, read_text
+from localfiles.old_names import takes_old_names
 from localfiles.videos import MAX_PIXELS
 from stabilize.core import UInt8
 from stabilize.errors import InputError, file_errors
@@ -52,19 +53,20 @@ class Scene:
     stereo: bool = False
 
 
+@takes_old_names
 @dataclass(frozen=True, slots=True)
-class PictureSet:
+class ImageDataset:
     """The training and held-out scenes of a dataset."""
 
     layout: str
-    taught: Sequence[Scene]
+    train: Sequence[Scene]
     held_out: Sequence[Scene]
 
 
 Parts = dict[str, list[Scene]]  # by the dataset's split name: train, val or test
 
 
-def picture_set(folder: Path) -> PictureSet | None:
+def find_dataset(folder: Path) -> ImageDataset | None:
     """Return the dataset in a folder, or None for an unknown layout. Raises InputError if it is incomplete."""
     for layout, find in (("Vimeo-90k", _vimeo), ("REDS", _reds), ("GoPro", _gopro), ("Flickr1024", _flickr)):
         parts = {name: scenes for name, scenes in find(folder).items() if scenes}
@@ -72,12 +74,12 @@ def picture_set(folder: Path) -> PictureSet | None:
             continue
         tested = next((parts[name] for name in TESTED if name in parts), None)
         if tested and "train" in parts:
-            return PictureSet(layout, parts["train"], tested)
+            return ImageDataset(layout, parts["train"], tested)
         scenes = [scene for part in parts.values() for scene in part]
         if len(scenes) < 2:
             raise InputError(f"{folder}: has one scene in the layout of {layout}; a second is needed, to be held out")
-        taught = [scene for index, scene in enumerate(scenes) if index % HELD_OUT_EVERY]
-        return PictureSet(layout, taught, scenes[::HELD_OUT_EVERY])
+        train = [scene for index, scene in enumerate(scenes) if index % HELD_OUT_EVERY]
+        return ImageDataset(layout, train, scenes[::HELD_OUT_EVERY])
     return None
 
 
@@ -88,11 +90,11 @@ def _vimeo(folder: Path) -> Parts:
         if listed := re.fullmatch(r"(tri|sep)_(train|test)list\.txt", name):
             names = [f"im{number + 1}.png" for number in range(VIMEO_FRAMES[listed[1]])]
             home = entries.get("sequences", folder / "sequences")
-            parts[listed[2]] = [Scene(Files(one, names)) for one in _listed(file, home)]
+            parts[listed[2]] = [Scene(Files(one, names)) for one in _listed_scenes(file, home)]
     return parts
 
 
-def _listed(file: Path, home: Path) -> Iterable[Path]:
+def _listed_scenes(file: Path, home: Path) -> Iterable[Path]:
     with file_errors():
         lines = read_text(file, LIST_BYTES_MAX, "list").replace("\\", "/").splitlines()
     for number, name in enumerate(map(str.strip, lines), 1):
@@ -110,7 +112,7 @@ def _reds(folder: Path) -> Parts:
         for part in ("train", *TESTED) if home == folder else (name,):
             sharp, blurred = (_entries(home).get(f"{part}_{kind}") for kind in ("sharp", "blur"))
             if sharp:
-                parts[part] = [_paired(one, blurred and blurred / one.name) for one in _folders(sharp)]
+                parts[part] = [_paired_scene(one, blurred and blurred / one.name) for one in _folders(sharp)]
     return parts
 
 
@@ -118,7 +120,7 @@ def _gopro(folder: Path) -> Parts:
     """train/GOPR0372_07_00/sharp/000047.png beside blur, and the same of test."""
     scenes = {name: map(_entries, _folders(home)) for name, home in _parts(folder).items()}
     return {
-        name: [_paired(one["sharp"], one.get("blur", one.get("blur_gamma"))) for one in part if "sharp" in one]
+        name: [_paired_scene(one["sharp"], one.get("blur", one.get("blur_gamma"))) for one in part if "sharp" in one]
         for name, part in scenes.items()
     }
 
@@ -129,7 +131,7 @@ def _flickr(folder: Path) -> Parts:
 
 
 def _eyes(folder: Path) -> Iterable[Scene]:
-    names = {Path(name).stem.lower(): name for name in _pictures(folder)}
+    names = {Path(name).stem.lower(): name for name in _image_names(folder)}
     for stem, left in names.items():
         if stem.endswith("_l"):
             if (right := names.get(f"{stem[:-1]}r")) is None:
@@ -137,11 +139,11 @@ def _eyes(folder: Path) -> Iterable[Scene]:
             yield Scene(Files(folder, (left, right)), stereo=True)
 
 
-def _paired(sharp: Path, blurred: Path | None) -> Scene:
-    names = _pictures(sharp)
+def _paired_scene(sharp: Path, blurred: Path | None) -> Scene:
+    names = _image_names(sharp)
     if not names:
         raise InputError(f"{sharp}: has no pictures")
-    if blurred and (missing := set(names) - set(_pictures(blurred))):
+    if blurred and (missing := set(names) - set(_image_names(blurred))):
         raise InputError(f"{blurred}: {min(missing)} is missing, which {sharp} has")
     return Scene(Files(sharp, names), Files(blurred, names) if blurred else None)
 
@@ -165,7 +167,7 @@ def _folders(folder: Path) -> list[Path]:
     return [entry for entry in _entries(folder).values() if entry.is_dir()]
 
 
-def _pictures(folder: Path) -> list[str]:
+def _image_names(folder: Path) -> list[str]:
     return [entry.name for entry in _entries(folder).values() if entry.suffix.lower() in SUFFIXES]
 
 

@@ -13,9 +13,9 @@ import numpy as np
 import torch
 from torch import Tensor
 
-from stabilize.nets.path.dvs import TURNS, Memory, TurnNet
+from stabilize.nets.path.dvs import TURNS, Memory, RotationNet
 from stabilize.training.cameras import CameraMaker, Cameras, camera_maker
-from stabilize.training.losses import CROP, LOSSES, Tour, corners
+from stabilize.training.losses import CROP, LOSSES, Rollout, corners
 from stabilize.training.quaternions import canonical, conjugate, product
 from stabilize.training.task import HELD_OUT_SEED, Batch, Task
 
@@ -63,20 +63,20 @@ class Virtual:
     """The LSTM state."""
 
 
-def turn_task(cameras: CameraMaker, weights: Mapping[str, float], *, told_flow: bool = False) -> Task:
+def dvs_task(cameras: CameraMaker, weights: Mapping[str, float], *, told_flow: bool = False) -> Task:
     """Return the task with these loss weights. It is validated on synthetic cameras."""
     stretches = _Stretches(cameras, [name for name, weight in weights.items() if weight])
-    unseen = recorded(camera_maker([])(np.random.default_rng(HELD_OUT_SEED), CAMERAS, RECORDING_STEPS))
+    unseen = to_recording(camera_maker([])(np.random.default_rng(HELD_OUT_SEED), CAMERAS, RECORDING_STEPS))
     return Task(
         name="dvs",
-        network=lambda: first_net(4 * TURNS + FLOW_NUMBERS * told_flow),
+        network=lambda: initial_network(4 * TURNS + FLOW_NUMBERS * told_flow),
         batch=stretches.batch,
         losses=stretches.losses,
         weights=weights,
         held_out=((unseen.ahead[: 2 * STRETCH_STEPS], unseen.shift[: 2 * STRETCH_STEPS]),),
-        figure=_outside_percent,
-        figure_name="time outside the crop, %",
-        rate=RATE,
+        val_metric=_outside_percent,
+        val_metric_name="time outside the crop, %",
+        learning_rate=RATE,
     )
 
 
@@ -90,21 +90,21 @@ class _Stretches:
 
     def batch(self, rng: np.random.Generator) -> Batch:
         if not self._waiting:
-            whole = recorded(self._cameras(rng, CAMERAS, RECORDING_STEPS))
+            whole = to_recording(self._cameras(rng, CAMERAS, RECORDING_STEPS))
             self._waiting, self._virtual = [whole.part(i * STRETCH_STEPS) for i in range(STRETCHES)], None
         stretch = self._waiting.pop(0)
         return stretch.ahead, stretch.shift
 
-    def losses(self, net: TurnNet, batch: Batch) -> dict[str, Tensor]:
-        tour, virtual = toured(net, Recording(*batch), self._virtual or start(CAMERAS, batch[0].device))
-        self._virtual = recalled(virtual)
-        return {name: LOSSES[name](tour) for name in self._names}
+    def losses(self, net: RotationNet, batch: Batch) -> dict[str, Tensor]:
+        rollout, virtual = roll_out(net, Recording(*batch), self._virtual or initial_state(CAMERAS, batch[0].device))
+        self._virtual = reset_lost(virtual)
+        return {name: LOSSES[name](rollout) for name in self._names}
 
 
-def _outside_percent(net: TurnNet, batch: Batch) -> Tensor:
+def _outside_percent(net: RotationNet, batch: Batch) -> Tensor:
     """Measure the time outside the crop: an untrained camera is stable already, but does not stay in the frame."""
-    tour, _ = toured(net, Recording(*batch), start(CAMERAS, batch[0].device))
-    return 100 * outside(tour.away[STRETCH_STEPS:])
+    rollout, _ = roll_out(net, Recording(*batch), initial_state(CAMERAS, batch[0].device))
+    return 100 * outside(rollout.away[STRETCH_STEPS:])
 
 
 def outside(away: Tensor) -> Tensor:
@@ -112,9 +112,9 @@ def outside(away: Tensor) -> Tensor:
     return (corners(conjugate(away), 1 - CROP).abs() > 1).any(dim=-1).any(dim=-1).float().mean()
 
 
-def first_net(inputs: int) -> TurnNet:
+def initial_network(inputs: int) -> RotationNet:
     """Return a new network whose output is close to the identity rotation."""
-    net = TurnNet(inputs, MEMORY)
+    net = RotationNet(inputs, MEMORY)
     weight, bias = net.fcs[1].parameters()
     with torch.no_grad():
         weight.mul_(0.06)
@@ -122,7 +122,7 @@ def first_net(inputs: int) -> TurnNet:
     return net
 
 
-def recorded(cameras: Cameras) -> Recording:
+def to_recording(cameras: Cameras) -> Recording:
     """Convert camera motion to the network's inputs at each step."""
     real = torch.tensor(cameras.orientation, dtype=torch.float32).transpose(0, 1)
     now = torch.arange(REACH_STEPS + 1, len(real) - REACH_STEPS)
@@ -131,36 +131,36 @@ def recorded(cameras: Cameras) -> Recording:
     return Recording(canonical(product(around, conjugate(real[now - 1])[:, :, None])), shift[now - 1])
 
 
-def start(count: int, device: torch.device | None = None) -> Virtual:
+def initial_state(count: int, device: torch.device | None = None) -> Virtual:
     """Return stationary virtual cameras with small random deviations from the real ones."""
     half = START_RAD / 2 * torch.randn(count, 3).clamp(-1, 1)
     away = torch.nn.functional.normalize(torch.cat([half, torch.ones(count, 1)], dim=1), dim=1).to(device)
     return Virtual(away, away.new_tensor(NOTHING).expand(count, 4), None)
 
 
-def recalled(virtual: Virtual) -> Virtual:
+def reset_lost(virtual: Virtual) -> Virtual:
     """Reset the cameras that deviate too far: there no loss has a useful gradient, and all would learn to rest."""
     lost = virtual.away[:, :3].norm(dim=1, keepdim=True) > LOST_RAD / 2
-    fresh = start(len(virtual.away), virtual.away.device)
+    fresh = initial_state(len(virtual.away), virtual.away.device)
     return Virtual(
         torch.where(lost, fresh.away, virtual.away), torch.where(lost, fresh.turn, virtual.turn), virtual.memory
     )
 
 
-def toured(net: TurnNet, recording: Recording, virtual: Virtual) -> tuple[Tour, Virtual]:
+def roll_out(net: RotationNet, recording: Recording, virtual: Virtual) -> tuple[Rollout, Virtual]:
     """Run the network over a recording. Return the rollout and the final state of the virtual cameras."""
     away, turn, memory = virtual.away, virtual.turn, virtual.memory
     turns, aways = [turn], [away]
     told_flow = net.inputs > 4 * TURNS
     for ahead, shift in zip(recording.ahead, recording.shift, strict=True):
         before = canonical(away)  # relative to the previous real pose, like all the inputs
-        told = [ahead.flatten(1), canonical(product(conjugate(turn), before)), before, *([shift] if told_flow else [])]
-        turn, memory = net(torch.cat(told, dim=1), memory)
+        inputs = [ahead.flatten(1), canonical(product(conjugate(turn), before)), before]
+        turn, memory = net(torch.cat([*inputs, shift] if told_flow else inputs, dim=1), memory)
         away = product(product(turn, before), conjugate(ahead[:, REACH_STEPS]))
         turns.append(turn)
         aways.append(away)
     turn_of, away_of = torch.stack(turns), torch.stack(aways)
-    tour = Tour(
+    rollout = Rollout(
         turn=turn_of[1:],
         turn_before=turn_of[:-1],
         away=away_of[1:],
@@ -170,4 +170,4 @@ def toured(net: TurnNet, recording: Recording, virtual: Virtual) -> tuple[Tour, 
         shift=recording.shift,
     )
     last = tuple((h.detach(), c.detach()) for h, c in memory or ())
-    return tour, Virtual(away.detach(), turn.detach(), last)
+    return rollout, Virtual(away.detach(), turn.detach(), last)

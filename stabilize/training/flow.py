@@ -18,7 +18,7 @@ from stabilize.nets.flow.pwc_small import PwcSmall
 from stabilize.nets.flow.raft import SMALL, Raft
 from stabilize.nets.sampling import resized_flow, warped
 from stabilize.training.photometric import census, masked_mean
-from stabilize.training.scenes import Pairs, filmed_pairs, generated_pairs, textures
+from stabilize.training.scenes import Pairs, generated_pairs, real_pairs, textures
 from stabilize.training.shots import Footage
 from stabilize.training.task import HELD_OUT_SEED, Batch, Task
 
@@ -42,13 +42,13 @@ def flow_task(name: str, footage: Footage | None, weights: Mapping[str, float]) 
     self_supervised = footage is not None and any(weight for loss, weight in weights.items() if loss != "truth")
 
     def batch(rng: np.random.Generator) -> Batch:
-        pairs, flow, _ = generated_pairs(scenes.taught, rng, GENERATED, PAIRS)
-        return pairs, flow, filmed_pairs(scenes.taught, rng, FILMED, PAIRS.side_px) if self_supervised else pairs[:0]
+        pairs, flow, _ = generated_pairs(scenes.train, rng, GENERATED, PAIRS)
+        return pairs, flow, real_pairs(scenes.train, rng, FILMED, PAIRS.side_px) if self_supervised else pairs[:0]
 
     def losses(net: Network, batch: Batch) -> dict[str, Tensor]:
         pairs, true, filmed = batch
         known = {"truth": level_error(_levels(net, pairs), true)} if weights["truth"] else {}
-        return known | (_without_truth(net, filmed) if self_supervised else {})
+        return known | (_unsupervised_means(net, filmed) if self_supervised else {})
 
     unseen = generated_pairs(scenes.held_out, np.random.default_rng(HELD_OUT_SEED), HELD_OUT, PAIRS)
     return Task(name, network, batch, losses, weights, (unseen,), end_point_error, "end-point error, px", rate)
@@ -77,7 +77,7 @@ def level_error(flows: Sequence[Tensor], true: Tensor) -> Tensor:
     return torch.stack(errors).mean()
 
 
-def _without_truth(net: Network, pairs: Tensor) -> dict[str, Tensor]:
+def _unsupervised_means(net: Network, pairs: Tensor) -> dict[str, Tensor]:
     """Average the unsupervised losses over all levels: census reaches 1 px, so large motion needs coarse levels."""
     both_ways, found = torch.cat([pairs, pairs.flip(1)]), []
     levels = _levels(net, both_ways)

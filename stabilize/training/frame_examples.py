@@ -69,7 +69,7 @@ def restore_example(scene: Scene, rng: Generator, side_px: int) -> Example:
     places = _motions(frames) @ _window(frames, rng, side_px)
     given = _views(frames, places, side_px)[[1, 2, 0, 3, 4]]
     if scene.blurred is None:
-        return Example(_spoilt(given, rng), given[2:3])
+        return Example(_degrade(given, rng), given[2:3])
     true = scene.sharp[indices[:1]]
     if true.shape[1:] != frames.shape[1:]:
         raise InputError(f"{scene.blurred.folder}: its pictures are of another size than the sharp ones")
@@ -109,7 +109,7 @@ def _edges(rng: Generator, count: int, side_px: int) -> Float32:
     return np.asarray(x * np.cos(angles) + y * np.sin(angles) < reach, np.float32)
 
 
-def _spoilt(frames: Float32, rng: Generator) -> Float32:
+def _degrade(frames: Float32, rng: Generator) -> Float32:
     longest_px = rng.uniform(0, BLUR_PX) * (rng.random() > UNSPOILT_SHARE)
     factor = rng.uniform(*ENLARGED) if rng.random() > UNSPOILT_SHARE else 1.0
     noise, side_px = rng.uniform(0, NOISE_LEVELS) / 255, frames.shape[1]

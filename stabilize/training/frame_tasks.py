@@ -16,11 +16,11 @@ from stabilize.nets.blocks import InYuv, zeroed
 from stabilize.nets.fill.difrint import SmallDifrint
 from stabilize.nets.fill.fusta import SmallFusta
 from stabilize.nets.fill.ovs import Ovs
-from stabilize.nets.frame_network import KINDS, Kind, PictureNetwork, pair_by_pair, picture_network
+from stabilize.nets.frame_network import KINDS, FrameNetwork, Kind, apply_to_pairs, load_frame_network
 from stabilize.nets.interpolation.film import Film
 from stabilize.nets.restoration.nafssr import Nafssr
 from stabilize.nets.restoration.sttn import Sttn
-from stabilize.training.datasets import PictureSet, Scene
+from stabilize.training.datasets import ImageDataset, Scene
 from stabilize.training.frame_examples import STEREO_FACTOR, Draw
 from stabilize.training.perceptual import Classifier, gram, laplacian, perceptual
 from stabilize.training.photometric import census, charbonnier, masked_mean
@@ -59,7 +59,7 @@ STUDENTS = {
 }
 
 
-def untrained(name: str, width: int | None, shuffle: bool | None, yuv: bool) -> Callable[[], nn.Module]:
+def network_factory(name: str, width: int | None, shuffle: bool | None, yuv: bool) -> Callable[[], nn.Module]:
     """Return a constructor of the network; None selects a default. Raises UsageError for an unsupported option."""
     student = STUDENTS[name]
     if shuffle is not None and student.shuffle is None:
@@ -72,12 +72,12 @@ def untrained(name: str, width: int | None, shuffle: bool | None, yuv: bool) -> 
     return (lambda: InYuv(build())) if yuv else build
 
 
-def teacher_of(name: str, teacher: str) -> PictureNetwork:
+def teacher_of(name: str, teacher: str) -> FrameNetwork:
     """Load a teacher for the network `name`. Raises UsageError if it has another job or no installed weights."""
     able = [other for other, kind in KINDS.items() if kind.job == KINDS[name].job]
     if teacher not in able:
         raise UsageError(f"--teacher {teacher}: {name} can learn from {', '.join(able)}")
-    return picture_network(teacher)
+    return load_frame_network(teacher)
 
 
 @dataclass(frozen=True, slots=True)
@@ -86,7 +86,7 @@ class Losses:
 
     weights: Mapping[str, float]
     classifier: Classifier | None = None
-    teacher: PictureNetwork | None = None
+    teacher: FrameNetwork | None = None
 
     def __post_init__(self) -> None:
         if self.classifier is None and (self.weights["perceptual"] or self.weights["gram"]):
@@ -109,16 +109,16 @@ class Losses:
         if self.teacher:
             self.teacher.network.to(given.device)
             with torch.no_grad(), torch.autocast(given.device.type, enabled=False):
-                taught = self.teacher.of_batch(_looked_at(self.teacher.kind, given))
-            same_size = functional.interpolate(taught, true.shape[2:], mode="area")
+                distilled = self.teacher.of_batch(_select_frames(self.teacher.kind, given))
+            same_size = functional.interpolate(distilled, true.shape[2:], mode="area")
             losses["distillation"] = charbonnier(made, same_size, counts)
         return losses
 
 
-def picture_task(
+def frame_task(
     name: str,
     network: Callable[[], nn.Module],
-    scenes: PictureSet,
+    scenes: ImageDataset,
     draw: Draw,
     losses: Losses,
     *,
@@ -131,22 +131,22 @@ def picture_task(
     rng = np.random.default_rng(HELD_OUT_SEED)
 
     def made(network: nn.Module, given: Tensor) -> Tensor:
-        return pair_by_pair(network, given) if kind.job == "stereo" else network(_looked_at(kind, given))
+        return apply_to_pairs(network, given) if kind.job == "stereo" else network(_select_frames(kind, given))
 
-    def figure(network: nn.Module, batch: Batch) -> Tensor:
+    def val_metric(network: nn.Module, batch: Batch) -> Tensor:
         given, true, counts = batch
         return 255 * _rms(made(network, given).clamp(0, 1), true, counts)
 
     return Task(
         name=name,
         network=network,
-        batch=partial(drawn, scenes.taught),
+        batch=partial(drawn, scenes.train),
         losses=lambda network, batch: losses(made(network, batch[0]), batch),
         weights=losses.weights,
         held_out=tuple(drawn(scenes.held_out, rng) for _ in range(HELD_OUT_BATCHES)),
-        figure=figure,
-        figure_name="RMS error, levels of 255",
-        rate=student.rate,
+        val_metric=val_metric,
+        val_metric_name="RMS error, levels of 255",
+        learning_rate=student.rate,
     )
 
 
@@ -154,7 +154,7 @@ def _rms(made: Tensor, true: Tensor, counts: Tensor) -> Tensor:
     return (masked_mean((made - true).square(), counts) + 1e-12).sqrt()
 
 
-def _looked_at(kind: Kind, given: Tensor) -> Tensor:
+def _select_frames(kind: Kind, given: Tensor) -> Tensor:
     """Select the nearest frames of the examples (b, n, c, h, w), as many as the network takes."""
     first = (given.shape[1] - kind.frames) // 2 if kind.job == "between" else 0
     return given[:, first : first + kind.frames]

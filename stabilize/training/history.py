@@ -23,7 +23,7 @@ def history_csv(log: Sequence[Entry]) -> str:
 
 def history_html(task: Task, log: Sequence[Entry]) -> str:
     """Return a page that plots the validation metric and each loss over time."""
-    curves = {f"Held-out {task.figure_name}": [(line.seconds, line.held_out) for line in log]}
+    curves = {f"Held-out {task.val_metric_name}": [(line.seconds, line.held_out) for line in log]}
     for name in _loss_names(log):
         curves[f"Loss: {name}"] = [(line.seconds, line.losses[name]) for line in log if name in line.losses]
     parts = [_head(task.name, log[-1]), f"<style>{STYLE}</style>\n<h1>{_title(task.name, log[-1])}</h1>"]

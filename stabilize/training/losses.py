@@ -13,7 +13,7 @@ import torch
 from torch import Tensor
 
 from stabilize.training.cameras import FOCAL
-from stabilize.training.quaternions import conjugate, product, rotated
+from stabilize.training.quaternions import conjugate, product, rotate
 
 HALF_HEIGHT = 9 / 16
 CROP = 0.2  # fraction of the width that may be cropped: the default of `stabilize run`
@@ -27,7 +27,7 @@ DIFFERENCE_WEIGHTS = (10.0, 1.0, 100.0)  # first, second and third differences
 
 
 @dataclass(frozen=True, slots=True)
-class Tour:
+class Rollout:
     """The motion of virtual and real cameras. The leading axes are (steps, cameras); rotations are quaternions."""
 
     turn: Tensor
@@ -46,66 +46,66 @@ class Tour:
     """(2) image shift since the previous step that is not caused by rotation, as tangents."""
 
 
-Loss = Callable[[Tour], Tensor]
+Loss = Callable[[Rollout], Tensor]
 
 
-def follow(tour: Tour) -> Tensor:
+def follow(rollout: Rollout) -> Tensor:
     """Penalise the distance from the current and nearby poses of the real camera."""
-    seen = product(tour.away, tour.real_turn)[:, :, None]
-    middle = tour.real_ahead.shape[2] // 2
-    near = tour.real_ahead[:, :, middle - FOLLOWED_STEPS : middle + FOLLOWED_STEPS + 1]
+    seen = product(rollout.away, rollout.real_turn)[:, :, None]
+    middle = rollout.real_ahead.shape[2] // 2
+    near = rollout.real_ahead[:, :, middle - FOLLOWED_STEPS : middle + FOLLOWED_STEPS + 1]
     return 10 * (seen - near).square().mean(dim=(0, 1, 3)).sum()
 
 
-def angle(tour: Tour) -> Tensor:
+def angle(rollout: Rollout) -> Tensor:
     """Penalise deviations from the real camera beyond `FREE_DEG`."""
-    away = 2 * torch.atan2(tour.away[..., :3].norm(dim=-1) + 1e-9, tour.away[..., 3].abs())
+    away = 2 * torch.atan2(rollout.away[..., :3].norm(dim=-1) + 1e-9, rollout.away[..., 3].abs())
     return (away * torch.sigmoid(100 * (away - torch.pi / 180 * FREE_DEG))).mean()
 
 
-def smooth(tour: Tour) -> Tensor:
+def smooth(rollout: Rollout) -> Tensor:
     """Penalise angular velocity."""
-    return 10 * (tour.turn - tour.turn.new_tensor([0, 0, 0, 1])).square().mean()
+    return 10 * (rollout.turn - rollout.turn.new_tensor([0, 0, 0, 1])).square().mean()
 
 
-def even(tour: Tour) -> Tensor:
+def even(rollout: Rollout) -> Tensor:
     """Penalise angular acceleration."""
-    return 200 * (tour.turn - tour.turn_before).square().mean()
+    return 200 * (rollout.turn - rollout.turn_before).square().mean()
 
 
-def visible(tour: Tour) -> Tensor:
+def visible(rollout: Rollout) -> Tensor:
     """Penalise corners of the real frame that leave the view, now or if the current rotation continues."""
-    away, inside = product(tour.away, tour.real_turn), 1 - 2 * INSET[1]
-    middle, total = tour.real_ahead.shape[2] // 2, tour.turn.new_zeros(())
+    away, inside = product(rollout.away, rollout.real_turn), 1 - 2 * INSET[1]
+    middle, total = rollout.real_ahead.shape[2] // 2, rollout.turn.new_zeros(())
     for steps, weight in zip(AHEAD_STEPS, AHEAD_WEIGHTS, strict=True):
         if steps:
-            away = product(tour.turn, product(tour.turn, away))
-        from_real = product(away, conjugate(tour.real_ahead[:, :, middle + steps]))
+            away = product(rollout.turn, product(rollout.turn, away))
+        from_real = product(away, conjugate(rollout.real_ahead[:, :, middle + steps]))
         outside = (corners(from_real, 1 - 2 * INSET[0]).abs() - inside).relu() / 2
         total = total + weight * outside.square().sum(-1).amax(-1).clamp(max=1).mean()
     return 2 * total
 
 
-def picture(tour: Tour) -> Tensor:
+def picture(rollout: Rollout) -> Tensor:
     """Penalise visual motion in the output, including the optical flow that rotation does not explain."""
-    points = _grid(tour.turn)
-    before = _seen(tour.away_before, points)
-    after = _seen(tour.away, rotated(tour.real_turn[:, :, None], points) + _flat(tour.shift))
+    points = _grid(rollout.turn)
+    before = _project(rollout.away_before, points)
+    after = _project(rollout.away, rotate(rollout.real_turn[:, :, None], points) + _flat(rollout.shift))
     return 0.1 * ((after - before) / 2).square().sum(-1).mean(-1).clamp(max=1).mean()
 
 
-def barrier(tour: Tour) -> Tensor:
+def barrier(rollout: Rollout) -> Tensor:
     """Penalise crop windows that approach or cross the edge of the frame."""
-    window = corners(conjugate(tour.away), 1 - CROP)
+    window = corners(conjugate(rollout.away), 1 - CROP)
     room = (window.abs() - (1 - CROP)) / CROP  # 1 at the limit
     excess = (room - EASE).relu()
     return (excess.square() / (1 + excess)).sum(dim=(-1, -2)).mean()  # linear far outside
 
 
-def differences(tour: Tour) -> Tensor:
+def differences(rollout: Rollout) -> Tensor:
     """Penalise the L1 norms of angular velocity, acceleration and jerk."""
-    first = tour.turn[..., :3]
-    second = first - tour.turn_before[..., :3]
+    first = rollout.turn[..., :3]
+    second = first - rollout.turn_before[..., :3]
     third = second[1:] - second[:-1]
     parts = zip(DIFFERENCE_WEIGHTS, (first, second, third), strict=True)
     return sum((weight * part.abs().mean() for weight, part in parts), start=first.new_zeros(()))
@@ -119,12 +119,12 @@ LOSSES: Mapping[str, Loss] = {
 def corners(turn: Tensor, share: float) -> Tensor:
     """Return the corners (..., 4, 2) of a window scaled by `share` after a rotation; the frame spans -1 to 1."""
     signs = turn.new_tensor([[-1, -1], [1, -1], [1, 1], [-1, 1]]) * turn.new_tensor([1, HALF_HEIGHT]) * share / FOCAL
-    return _seen(turn, torch.cat([signs, torch.ones_like(signs[:, :1])], dim=1))
+    return _project(turn, torch.cat([signs, torch.ones_like(signs[:, :1])], dim=1))
 
 
-def _seen(turn: Tensor, rays: Tensor) -> Tensor:
+def _project(turn: Tensor, rays: Tensor) -> Tensor:
     """Project rays (..., k, 3) after a rotation; the frame spans -1 to 1."""
-    ray = rotated(turn[..., None, :], rays)
+    ray = rotate(turn[..., None, :], rays)
     return ray[..., :2] / ray[..., 2:].clamp(min=0.1) * FOCAL / ray.new_tensor([1, HALF_HEIGHT])
 
 

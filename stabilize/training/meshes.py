@@ -14,7 +14,7 @@ from stabilize.nets.flow.pwc_small import STRIDE
 from stabilize.nets.sampling import pixel_grid, resized_flow, warped
 from stabilize.training.flow import end_point_error, level_error
 from stabilize.training.photometric import charbonnier
-from stabilize.training.scenes import Pairs, filmed_pairs, generated_pairs, textures
+from stabilize.training.scenes import Pairs, generated_pairs, real_pairs, textures
 from stabilize.training.shots import Footage
 from stabilize.training.task import HELD_OUT_SEED, Batch, Task
 
@@ -30,8 +30,8 @@ def mesh_task(footage: Footage | None, weights: Mapping[str, float]) -> Task:
     scenes = textures(footage)
 
     def batch(rng: np.random.Generator) -> Batch:
-        pairs, flow, things = generated_pairs(scenes.taught, rng, GENERATED, PAIRS)
-        filmed = [filmed_pairs(footage.taught, rng, FILMED, PAIRS.side_px)] if footage else []
+        pairs, flow, things = generated_pairs(scenes.train, rng, GENERATED, PAIRS)
+        filmed = [real_pairs(footage.train, rng, FILMED, PAIRS.side_px)] if footage else []
         return torch.cat([pairs, *filmed]), flow, things
 
     unseen = generated_pairs(scenes.held_out, np.random.default_rng(HELD_OUT_SEED), HELD_OUT, PAIRS)

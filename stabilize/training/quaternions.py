@@ -18,7 +18,7 @@ def conjugate(turn: Tensor) -> Tensor:
     return turn * turn.new_tensor([-1, -1, -1, 1])
 
 
-def rotated(turn: Tensor, vector: Tensor) -> Tensor:
+def rotate(turn: Tensor, vector: Tensor) -> Tensor:
     """Rotate vectors (..., 3)."""
     axis, value = torch.broadcast_tensors(turn[..., :3], vector)
     twice = 2 * torch.linalg.cross(axis, value)

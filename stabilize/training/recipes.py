@@ -17,7 +17,7 @@ from stabilize.rendering.neighbour_flow import with_flow
 from stabilize.runtime.progress import StageProgress
 from stabilize.training import cameras, dvs, flow, frame_examples, frame_tasks, meshes, xu2018, yu2020
 from stabilize.training.clip_loader import read_footage
-from stabilize.training.datasets import PictureSet, Scene, picture_set
+from stabilize.training.datasets import ImageDataset, Scene, find_dataset
 from stabilize.training.job import Say, TrainingJob
 from stabilize.training.perceptual import Classifier
 from stabilize.training.shots import Footage
@@ -31,7 +31,7 @@ WEIGHTS_NAMES = {"film": "film-own", "nafssr": "nafssr-own"}  # so that they do 
 MOTION_RECIPES = {
     **{net: (partial(flow.flow_task, net), flow.LOSS_WEIGHTS, 2, LONG_SIDE_PX) for net in flow.NETWORKS},
     "multigrid": (meshes.mesh_task, meshes.LOSS_WEIGHTS, 2, multigrid.LONG_SIDE_PX),
-    "xu2018": (xu2018.steady_task, xu2018.LOSS_WEIGHTS, 1, XU2018_SIDE_PX),
+    "xu2018": (xu2018.xu2018_task, xu2018.LOSS_WEIGHTS, 1, XU2018_SIDE_PX),
     "yu2020": (yu2020.warp_task, yu2020.LOSS_WEIGHTS, WINDOW + 1, 2 * yu2020.FLOW_SIDE_PX),
 }
 """Network -> task factory, default loss weights, shortest usable shot in frames, and long side of the frames in px."""
@@ -58,7 +58,7 @@ def _dvs_task(job: TrainingJob, warn: Say) -> Task:
         raise UsageError("dvs learns from gyroscope logs (--logs), not from clips; --net xu2018 and yu2020 do")
     weights = job.loss_weights(dvs.LOSS_WEIGHTS)
     recordings = recorded_turns(job.logs, cameras.STEP_S, dvs.RECORDING_STEPS, warn) if job.logs else []
-    return dvs.turn_task(cameras.camera_maker(recordings), weights)
+    return dvs.dvs_task(cameras.camera_maker(recordings), weights)
 
 
 def _frame_task(job: TrainingJob, read: Callable[..., Footage], note: Say) -> Task:
@@ -67,7 +67,7 @@ def _frame_task(job: TrainingJob, read: Callable[..., Footage], note: Say) -> Ta
     for option, size, multiple in sizes:
         if size and size % multiple:
             raise UsageError(f"{option} {size}: give a multiple of {multiple}")
-    network, losses = frame_tasks.untrained(job.net, job.width, job.shuffle, job.yuv), _frame_losses(job)
+    network, losses = frame_tasks.network_factory(job.net, job.width, job.shuffle, job.yuv), _frame_losses(job)
     neighbours = min(NEIGHBOURS_MAX, kind.frames - 1)
     draws: dict[str, frame_examples.Draw] = {
         "fill": partial(frame_examples.fill_example, neighbours=neighbours, with_flow=with_flow),
@@ -76,7 +76,7 @@ def _frame_task(job: TrainingJob, read: Callable[..., Footage], note: Say) -> Ta
         "stereo": frame_examples.stereo_example,
     }
     scenes, draw = _read_scenes(job, read, note), draws[kind.job]
-    task = frame_tasks.picture_task(job.net, network, scenes, draw, losses, batch=job.batch, side_px=job.patch)
+    task = frame_tasks.frame_task(job.net, network, scenes, draw, losses, batch=job.batch, side_px=job.patch)
     return replace(task, name=WEIGHTS_NAMES.get(job.net, job.net))
 
 
@@ -91,29 +91,29 @@ def _frame_losses(job: TrainingJob) -> frame_tasks.Losses:
     return frame_tasks.Losses(weights, classifier, teacher)
 
 
-def _read_scenes(job: TrainingJob, read: Callable[..., Footage], note: Say) -> PictureSet:
+def _read_scenes(job: TrainingJob, read: Callable[..., Footage], note: Say) -> ImageDataset:
     """Merge the scenes of all datasets and clips."""
     if not job.data:
         raise UsageError(f"{job.net} needs training data: give videos or a dataset")
-    found = {source: picture_set(source) for source in job.data}
+    found = {source: find_dataset(source) for source in job.data}
     for source, one in found.items():
         _check_dataset(source, one, stereo=KINDS[job.net].job == "stereo")
         if one:
-            note(f"{source}: {one.layout}, {len(one.taught)} scenes to learn from, {len(one.held_out)} held out")
-    train = [scene for one in found.values() if one for scene in one.taught]
+            note(f"{source}: {one.layout}, {len(one.train)} scenes to learn from, {len(one.held_out)} held out")
+    train = [scene for one in found.values() if one for scene in one.train]
     held_out = [scene for one in found.values() if one for scene in one.held_out]
     if clips := [source for source, one in found.items() if one is None]:
         footage = read(clips, SCENE_FRAMES_MIN)
-        train += map(Scene, footage.taught)
+        train += map(Scene, footage.train)
         held_out += map(Scene, footage.held_out)
-    return PictureSet("all", train, held_out)
+    return ImageDataset("all", train, held_out)
 
 
-def _check_dataset(source: Path, found: PictureSet | None, stereo: bool) -> None:
-    has_pairs = found is not None and found.taught[0].stereo
+def _check_dataset(source: Path, found: ImageDataset | None, stereo: bool) -> None:
+    has_pairs = found is not None and found.train[0].stereo
     if stereo and not has_pairs:
         raise UsageError(f"{source}: nafssr learns from stereo pairs: give a folder of 001_L.png, 001_R.png and so on")
     if has_pairs and not stereo:
         raise UsageError(f"{source}: has stereo pairs, not frames: they are for `train restore --net nafssr`")
-    if found and not stereo and min(len(one.sharp) for one in (*found.taught, *found.held_out)) < SCENE_FRAMES_MIN:
+    if found and not stereo and min(len(one.sharp) for one in (*found.train, *found.held_out)) < SCENE_FRAMES_MIN:
         raise InputError(f"{source}: has a scene of fewer than {SCENE_FRAMES_MIN} frames: take it out")

@@ -48,7 +48,7 @@ def train_network(
     from stabilize.training.trainer import train
 
     task = build_task(job, warn, note, progress)
-    task = replace(task, rate=job.rate or task.rate)
+    task = replace(task, learning_rate=job.rate or task.learning_rate)
     steps = job.rounds or (None if job.minutes else DEFAULT_STEPS)
     plan = Plan(steps, job.minutes and 60 * job.minutes, job.seed, job.device, job.bf16, job.int8)
     start = read_snapshot(job.output, task.name) if job.resume else read_weights(job.start) if job.start else None

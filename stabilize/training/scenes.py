@@ -32,11 +32,11 @@ def textures(footage: Footage | None) -> Footage:
     """Return the textures for synthetic scenes: the footage, or dead-leaves images if there is none."""
     if footage:
         return footage
-    paintings = [_painting(np.random.default_rng(seed))[None] for seed in range(PAINTINGS)]
+    paintings = [_dead_leaves(np.random.default_rng(seed))[None] for seed in range(PAINTINGS)]
     return Footage(paintings[4:], paintings[:4])
 
 
-def _painting(rng: np.random.Generator) -> UInt8:
+def _dead_leaves(rng: np.random.Generator) -> UInt8:
     """Draw a dead-leaves image: overlapping shapes of all sizes have natural statistics (Lee et al., IJCV 2001)."""
     gray = np.full((PAINTING_PX, PAINTING_PX), 128, np.uint8)
     contrast = rng.uniform(10, 60)
@@ -58,7 +58,7 @@ def gray_frames(shots: Shots, rng: np.random.Generator, count: int, side_px: int
     return np.stack([cv2.cvtColor(frame, cv2.COLOR_RGB2GRAY) for frame in frames]).astype(np.float32)
 
 
-def filmed_pairs(shots: Shots, rng: np.random.Generator, count: int, side_px: int) -> torch.Tensor:
+def real_pairs(shots: Shots, rng: np.random.Generator, count: int, side_px: int) -> torch.Tensor:
     """Draw patches (count, 2, side, side) of adjacent real frames."""
     return torch.from_numpy(np.stack([gray_frames(shots, rng, 2, side_px) for _ in range(count)]))
 
@@ -81,7 +81,7 @@ def _pair(shots: Shots, rng: np.random.Generator, kind: Pairs) -> tuple[Float32,
             cv2.fillPoly(mask, [corners.round().astype(np.int32)], (index,))
         shown, moved = _layer(shots, rng, side, H_second_first)
         pictures, flow = np.where(things == index, shown, pictures), np.where(things[0] == index, moved, flow)
-    return exposed(pictures, rng), flow, (things[:1] > 0).astype(np.float32)
+    return jitter_exposure(pictures, rng), flow, (things[:1] > 0).astype(np.float32)
 
 
 def _motion(rng: np.random.Generator, side_px: int, shift_px: float) -> Float:
@@ -106,7 +106,7 @@ def views(shots: Shots, rng: np.random.Generator, side_px: int, H_view_plane: Fl
     return np.stack([cv2.warpPerspective(texture, H @ laid, size, borderMode=cv2.BORDER_REFLECT) for H in H_view_plane])
 
 
-def exposed(pictures: Float32, rng: np.random.Generator) -> Float32:
+def jitter_exposure(pictures: Float32, rng: np.random.Generator) -> Float32:
     """Apply a random gain and noise to each of the images (n, h, w)."""
     noise = rng.uniform(0, NOISE_LEVELS_MAX) * rng.standard_normal(pictures.shape, np.float32)
     return pictures * rng.normal(1, EXPOSURE_CHANGE, (len(pictures), 1, 1)).astype(np.float32) + noise

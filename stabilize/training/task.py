@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
+from localfiles.old_names import takes_old_names
 from stabilize.settings import Device
 
 if TYPE_CHECKING:
@@ -17,6 +18,7 @@ Batch = tuple["Tensor", ...]
 HELD_OUT_SEED = (0, 0, 0, 1)  # differs from the seed of every training step
 
 
+@takes_old_names
 @dataclass(frozen=True, slots=True)
 class Task:
     """A network with its data and losses. The trainer moves the network and the batches to the device."""
@@ -33,19 +35,20 @@ class Task:
     """Weight of each loss."""
     held_out: tuple[Batch, ...]
     """Validation batches."""
-    figure: Callable[[Any, Batch], Tensor]
+    val_metric: Callable[[Any, Batch], Tensor]
     """Validation metric of (network, batch); lower is better. Its mean over `held_out` is logged."""
-    figure_name: str
+    val_metric_name: str
     """Name and unit of the metric, such as "end-point error, px"."""
-    rate: float = 1e-3
+    learning_rate: float = 1e-3
     """Peak learning rate."""
 
 
+@takes_old_names
 @dataclass(frozen=True, slots=True)
 class Plan:
     """The length and settings of a training run. It ends at the first of two limits, which include a resumed part."""
 
-    rounds: int | None = None
+    steps: int | None = None
     """Number of optimiser steps."""
     limit_s: float | None = None
     """Time limit. It makes the result depend on the machine's speed."""
@@ -57,12 +60,12 @@ class Plan:
     """Whether to train with the fake quantisation that matches `export --int8`."""
 
     def __post_init__(self) -> None:
-        if not self.rounds and not self.limit_s:
+        if not self.steps and not self.limit_s:
             raise ValueError("a plan needs rounds or a time")
 
-    def share(self, rounds: int, spent_s: float) -> float:
+    def fraction_done(self, rounds: int, spent_s: float) -> float:
         """Return the completed fraction of the run; 1 or more at the end."""
-        return max(rounds / (self.rounds or np.inf), spent_s / (self.limit_s or np.inf))
+        return max(rounds / (self.steps or np.inf), spent_s / (self.limit_s or np.inf))
 
 
 @dataclass(frozen=True, slots=True)

@@ -18,7 +18,7 @@ from torch import Tensor, distributed, nn
 
 from stabilize.errors import UsageError
 from stabilize.nets.devices import device_of, launched_as
-from stabilize.nets.quantisation import round_as_int8
+from stabilize.nets.quantisation import prepare_qat
 from stabilize.nets.weights.state_dict import check_fit
 from stabilize.training.task import Batch, Entry, Plan, Snapshot, Task
 
@@ -40,35 +40,35 @@ def train(
 
     Raises UsageError if the device is unavailable or training diverges, and InputError if `start` does not fit.
     """
-    with _joined(plan) as device, torch.random.fork_rng(devices=[]):
+    with _process_group(plan) as device, torch.random.fork_rng(devices=[]):
         learner = _Learner(task, plan, device, start)
-        log = list(start.log) if start and start.log else [Entry(0, 0.0, learner.figure(), {})]
+        log = list(start.log) if start and start.log else [Entry(0, 0.0, learner.val_metric(), {})]
         done, began_s = log[-1].round, time.monotonic() - log[-1].seconds
-        share, losses = plan.share(done, log[-1].seconds), []
+        share, losses = plan.fraction_done(done, log[-1].seconds), []
         while share < 1:
-            losses.append(learner.step(done, task.rate * _rate_share(done, share)))
-            done, spent_s = done + 1, _agreed(time.monotonic() - began_s, device)
-            before, share = share, plan.share(done, spent_s)
+            losses.append(learner.step(done, task.learning_rate * _rate_factor(done, share)))
+            done, spent_s = done + 1, _broadcast(time.monotonic() - began_s, device)
+            before, share = share, plan.fraction_done(done, spent_s)
             if int(share * ENTRIES) > int(before * ENTRIES) or spent_s > log[-1].seconds + ENTRY_INTERVAL_S:
-                log.append(Entry(done, spent_s, learner.figure(), _means(losses)))
+                log.append(Entry(done, spent_s, learner.val_metric(), _means(losses)))
                 losses.clear()
                 keep(learner.snapshot(log))
             progress(done, round(done / min(share, 1)))
         return learner.snapshot(log)
 
 
-def _rate_share(done: int, share: float) -> float:
+def _rate_factor(done: int, share: float) -> float:
     falling = LAST_RATE_SHARE + (1 - LAST_RATE_SHARE) * (1 + math.cos(math.pi * share)) / 2
     return min((done + 1) / WARM_ROUNDS, 1) * falling
 
 
-def _means(rounds: list[dict[str, float]]) -> dict[str, float]:
-    names = dict.fromkeys(name for losses in rounds for name in losses)
-    return {name: float(np.mean([losses[name] for losses in rounds if name in losses])) for name in names}
+def _means(steps: list[dict[str, float]]) -> dict[str, float]:
+    names = dict.fromkeys(name for losses in steps for name in losses)
+    return {name: float(np.mean([losses[name] for losses in steps if name in losses])) for name in names}
 
 
 @contextmanager
-def _joined(plan: Plan) -> Iterator[torch.device]:
+def _process_group(plan: Plan) -> Iterator[torch.device]:
     """Join the process group of `torchrun`, if there is one, and yield this process's device."""
     device, process = device_of(plan.device), launched_as()
     if process.count == 1:
@@ -84,7 +84,7 @@ def _joined(plan: Plan) -> Iterator[torch.device]:
         distributed.destroy_process_group()
 
 
-def _agreed(value: float, device: torch.device) -> float:
+def _broadcast(value: float, device: torch.device) -> float:
     """Broadcast the value of rank 0: by their own clocks, the processes would stop at different steps."""
     if launched_as().count == 1:
         return value
@@ -123,7 +123,7 @@ class _Learner:
         if start and start.optimiser:
             self._optimiser.load_state_dict(deepcopy(start.optimiser))
         if plan.int8:
-            round_as_int8(self._network)
+            prepare_qat(self._network)
         self._objective: nn.Module = _Objective(task, self._network).train()
         if launched_as().count > 1:
             self._objective = nn.parallel.DistributedDataParallel(self._objective, find_unused_parameters=True)
@@ -138,19 +138,20 @@ class _Learner:
         self._optimiser.zero_grad()
         total.backward()
         if not nn.utils.clip_grad_norm_(self._network.parameters(), GRADIENT_MAX).isfinite():
-            raise UsageError(f"the training diverged in round {index + 1}: try a --rate below {self._task.rate:g}")
+            advice = f"try a --rate below {self._task.learning_rate:g}"
+            raise UsageError(f"the training diverged in round {index + 1}: {advice}")
         self._optimiser.param_groups[0]["lr"] = rate
         self._optimiser.step()
         return losses
 
-    def figure(self) -> float:
+    def val_metric(self) -> float:
         """Return the mean validation metric of the held-out batches."""
         self._network.eval()
         torch.default_generator.manual_seed(0)
         with torch.no_grad():
-            figures = [float(self._task.figure(self._network, self._placed(batch))) for batch in self._task.held_out]
+            values = [float(self._task.val_metric(self._network, self._placed(batch))) for batch in self._task.held_out]
         self._network.train()
-        return float(np.mean(figures))
+        return float(np.mean(values))
 
     def snapshot(self, log: list[Entry]) -> Snapshot:
         """Return a copy of the state, which later steps do not change."""

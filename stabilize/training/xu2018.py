@@ -15,11 +15,11 @@ from torch import Tensor, nn
 
 from stabilize.core import Float
 from stabilize.nets.homography import homography_flow
-from stabilize.nets.path.xu2018 import LONG_SIDE_PX, PAST, Xu2018, transformed
-from stabilize.training.cameras import picture_paths
+from stabilize.nets.path.xu2018 import LONG_SIDE_PX, PAST, Xu2018, warp_frames
+from stabilize.training.cameras import view_paths
 from stabilize.training.flow import level_error
 from stabilize.training.photometric import charbonnier
-from stabilize.training.scenes import exposed, textures, views
+from stabilize.training.scenes import jitter_exposure, textures, views
 from stabilize.training.shots import Footage, Shots
 from stabilize.training.task import HELD_OUT_SEED, Batch, Task
 
@@ -54,26 +54,26 @@ class WithDiscriminator(Xu2018):
         return torch.func.functional_call(self.discriminator, weights, changes).float()
 
 
-def steady_task(footage: Footage | None, weights: Mapping[str, float]) -> Task:
+def xu2018_task(footage: Footage | None, weights: Mapping[str, float]) -> Task:
     """Return the task. Footage supplies the textures of the planes."""
     scenes = textures(footage)
     unseen = _examples(scenes.held_out, HELD_OUT, np.random.default_rng(HELD_OUT_SEED))
-    batch, figure_name = partial(_examples, scenes.taught, EXAMPLES), "distance from the steady view, px"
-    return Task("xu2018", WithDiscriminator, batch, _losses, weights, (unseen,), _figure, figure_name, RATE)
+    batch, val_metric_name = partial(_examples, scenes.train, EXAMPLES), "distance from the steady view, px"
+    return Task("xu2018", WithDiscriminator, batch, _losses, weights, (unseen,), _val_metric, val_metric_name, RATE)
 
 
 def _examples(shots: Shots, count: int, rng: np.random.Generator) -> Batch:
     """Draw images (count, 7, h, w): the shaky frame, then the stable frames, newest first. Also return the warps
     (count, 6, 3, 3) from the shaky frame to those, and the warp (count, 3, 3) of the previous frame.
     """
-    shaky = picture_paths(rng, count, FRAMES) * [LONG_SIDE_PX / SIDE_PX, LONG_SIDE_PX / SIDE_PX, 1]
+    shaky = view_paths(rng, count, FRAMES) * [LONG_SIDE_PX / SIDE_PX, LONG_SIDE_PX / SIDE_PX, 1]
     shaky -= shaky[:, -1:]
     warps = _rigid(_on_gimbal(shaky)[:, : -PAST - 2 : -1])
     before = np.linalg.inv(_rigid(shaky[:, -2])) @ warps[:, 1]
     T_px_unit = np.array([[SIDE_PX, 0, SIDE_PX - 1], [0, SIDE_PX, SIDE_PX - 1], [0, 0, 2]]) / 2
     H_view_frame = T_px_unit @ np.linalg.inv(T_px_unit @ warps)
-    pictures = np.stack([exposed(views(shots, rng, SIDE_PX, np.stack([np.eye(3), *H])), rng) for H in H_view_frame])
-    return tuple(torch.tensor(part, dtype=torch.float32) for part in (pictures, warps, before))
+    images = [jitter_exposure(views(shots, rng, SIDE_PX, np.stack([np.eye(3), *H])), rng) for H in H_view_frame]
+    return tuple(torch.tensor(part, dtype=torch.float32) for part in (np.stack(images), warps, before))
 
 
 def _on_gimbal(shaky: Float) -> Float:
@@ -92,7 +92,7 @@ def _rigid(poses: Float) -> Float:
     return np.stack([cos, -sin, x, sin, cos, y, none, none, none + 1], axis=-1).reshape(*x.shape, 3, 3)
 
 
-def _answer(net: Xu2018, batch: Batch) -> tuple[Tensor, list[Tensor]]:
+def _predict(net: Xu2018, batch: Batch) -> tuple[Tensor, list[Tensor]]:
     pictures, _, before = batch
     return net(pictures[:, :1], net.pyramid(pictures[:, 2:].flatten(0, 1)[:, None]), before)
 
@@ -103,16 +103,16 @@ def _distance_px(warp: Tensor, batch: Batch) -> Tensor:
     return (homography_flow(warp, pictures) - homography_flow(warps[:, 0], pictures)).norm(dim=1).mean(dim=(1, 2))
 
 
-def _figure(net: Xu2018, batch: Batch) -> Tensor:
-    return _distance_px(_answer(net, batch)[0], batch).mean()
+def _val_metric(net: Xu2018, batch: Batch) -> Tensor:
+    return _distance_px(_predict(net, batch)[0], batch).mean()
 
 
 def _losses(net: WithDiscriminator, batch: Batch) -> dict[str, Tensor]:
     frame, true, past = batch[0].split([1, 1, PAST], dim=1)
-    warp, flows = _answer(net, batch)
-    made = transformed(frame, warp)
+    warp, flows = _predict(net, batch)
+    made = warp_frames(frame, warp)
     # Resample the real frame like the generated one, or the discriminator could tell them apart by sharpness.
-    real = net.steadiness(transformed(frame, batch[1][:, 0]), past, learning=True)
+    real = net.steadiness(warp_frames(frame, batch[1][:, 0]), past, learning=True)
     return {
         "warp": _distance_px(warp, batch).log1p().mean(),
         "alignment": level_error(flows, homography_flow(batch[1][:, 1:].flatten(0, 1), flows[-1])),

@@ -15,7 +15,7 @@ from stabilize.core import Float, UInt8
 from stabilize.fields.flow import dense_flow
 from stabilize.fields.grid import node_positions
 from stabilize.nets.path.yu2020 import NODES, WINDOW, Yu2020
-from stabilize.training.cameras import picture_paths
+from stabilize.training.cameras import view_paths
 from stabilize.training.shots import Footage
 from stabilize.training.task import HELD_OUT_SEED, Batch, Task
 
@@ -27,11 +27,11 @@ RATE = 1e-2
 
 def warp_task(footage: Footage | None, weights: Mapping[str, float]) -> Task:
     """Return the task. Windows come from synthetic cameras; with footage, half of them use its optical flow."""
-    parts = (footage.taught, footage.held_out) if footage else ((), ())
-    taught, held_out = ([_flows(shot) for shot in shots] for shots in parts)
+    parts = (footage.train, footage.held_out) if footage else ((), ())
+    train, held_out = ([_flows(shot) for shot in shots] for shots in parts)
     unseen = _windows(held_out, HELD_OUT, np.random.default_rng(HELD_OUT_SEED))
-    batch = partial(_windows, taught, EXAMPLES)
-    return Task("yu2020", Yu2020, batch, _losses, weights, (unseen,), _figure, "share of acceleration left", RATE)
+    batch = partial(_windows, train, EXAMPLES)
+    return Task("yu2020", Yu2020, batch, _losses, weights, (unseen,), _val_metric, "share of acceleration left", RATE)
 
 
 def _flows(shot: UInt8) -> Float:
@@ -44,7 +44,7 @@ def _flows(shot: UInt8) -> Float:
 
 def _windows(filmed: Sequence[Float], count: int, rng: np.random.Generator) -> Batch:
     """Draw windows of flow (count, 2, 20, nodes, nodes), each normalised to an RMS shake of 1."""
-    steps = np.diff(picture_paths(rng, count, 3 * WINDOW)[:, : WINDOW + 1], axis=1)
+    steps = np.diff(view_paths(rng, count, 3 * WINDOW)[:, : WINDOW + 1], axis=1)
     (x, y, roll), nodes = np.moveaxis(steps, -1, 0)[..., None, None], node_positions(NODES, NODES, (1, 1))
     flows = np.stack([x - roll * nodes[..., 1], y + roll * nodes[..., 0]], axis=1)
     for index in range(count // 2 if filmed else 0):
@@ -68,7 +68,7 @@ def _roughness(warps: Tensor) -> Tensor:
     return (_rms(warps.diff(n=2, dim=3)) + _rms(warps.diff(n=2, dim=4))).mean()
 
 
-def _figure(net: Yu2020, batch: Batch) -> Tensor:
+def _val_metric(net: Yu2020, batch: Batch) -> Tensor:
     left = batch[0] - net(batch[0]).diff(dim=2)
     return (_rms(left.diff(dim=2)) / _rms(batch[0].diff(dim=2))).mean()
 

@@ -13,15 +13,15 @@ from torch import Tensor, nn
 from torch.nn import functional
 
 from stabilize.nets.blocks import CONTRAST, detail, zeroed
-from stabilize.nets.fill.neighbours import around_own, moved, plainly_filled
-from stabilize.nets.flow.pwc import FLOW_UNIT_PX, Pwc, warped_inside, with_own_names
-from stabilize.nets.weights.state_dict import State, loaded
+from stabilize.nets.fill.neighbours import baseline_fill, composite, warp_layers
+from stabilize.nets.flow.pwc import FLOW_UNIT_PX, Pwc, convert_keys, masked_warp
+from stabilize.nets.weights.state_dict import State, load_weights
 
 WIDTH = 32  # channels between the layers
 STAGES = 3  # each halves the size
 RESIDUALS = 5
 SEEN_MIN = 0.999  # fraction of a warped pixel that must lie inside the image
-MULTIPLE = 1 << STAGES  # px, of which both sides of a picture must be
+MULTIPLE = 1 << STAGES  # both frame dimensions must be multiples of this
 
 
 class Difrint(nn.Module):
@@ -37,12 +37,12 @@ class Difrint(nn.Module):
         """Return the full middle frame from RGB frames (b, 3, h, w), 0 to 1, whose sides are multiples of 8."""
         middle = self.between(previous, following)
         flow = self.flow(middle, own)
-        return self.ResNet2(torch.cat([middle, warped_inside(own, flow, SEEN_MIN), flow, own], dim=1))
+        return self.ResNet2(torch.cat([middle, masked_warp(own, flow, SEEN_MIN), flow, own], dim=1))
 
     def between(self, previous: Tensor, following: Tensor) -> Tensor:
         """Interpolate the frame half-way between two frames."""
         back, there = self.flow(following, previous), self.flow(previous, following)
-        seen = warped_inside(previous, back / 2, SEEN_MIN), warped_inside(following, there / 2, SEEN_MIN)
+        seen = masked_warp(previous, back / 2, SEEN_MIN), masked_warp(following, there / 2, SEEN_MIN)
         return self.UNet2(torch.cat([*seen, back, back, previous, following], dim=1))  # one flow twice, as published
 
     def flow(self, first: Tensor, second: Tensor) -> Tensor:
@@ -65,13 +65,13 @@ class SmallDifrint(nn.Module):
         zeroed(self.correction.get_submodule(f"dec{STAGES + 1}.seq.3"))
 
     def forward(self, layers: Tensor) -> Tensor:
-        mean, others = plainly_filled(layers), layers[:, 1:]
-        off = CONTRAST * (moved(others[:, :, :3], others) - mean[:, None]) * others[:, :, 3:4]
+        mean, others = baseline_fill(layers), layers[:, 1:]
+        off = CONTRAST * (warp_layers(others[:, :, :3], others) - mean[:, None]) * others[:, :, 3:4]
         guess = CONTRAST * (layers[:, 0, :3] - mean)
-        told = torch.cat(
+        stacked = torch.cat(
             [off.flatten(1, 2), others[:, :, 4:6].flatten(1, 2) / FLOW_UNIT_PX, guess, detail(mean)], dim=1
         )
-        return around_own(layers, mean + self.correction(told))
+        return composite(layers, mean + self.correction(stacked))
 
 
 class _Gated(nn.Module):
@@ -88,7 +88,7 @@ class _Gated(nn.Module):
 
 
 class _Interpolation(nn.Module):
-    """A U-Net from two warped pictures, flow and the pictures themselves (b, 16, h, w) to one picture."""
+    """A U-Net from two warped frames, flow and the frames themselves (b, 16, h, w) to one frame."""
 
     def __init__(self, width: int = WIDTH) -> None:
         super().__init__()
@@ -134,13 +134,13 @@ class _Detail(nn.Module):
 
 def difrint(state: State) -> Difrint:
     """Build the network from its published state dict."""
-    flow = with_own_names({name[4:]: tensor for name, tensor in state.items() if name.startswith("pwc.")})
-    return loaded(Difrint(), {**state, **{f"pwc.{name}": tensor for name, tensor in flow.items()}})
+    flow = convert_keys({name[4:]: tensor for name, tensor in state.items() if name.startswith("pwc.")})
+    return load_weights(Difrint(), {**state, **{f"pwc.{name}": tensor for name, tensor in flow.items()}})
 
 
 def small_difrint(state: State) -> SmallDifrint:
     """Build the network from weights saved by `stabilize train fill`."""
-    return loaded(SmallDifrint(len(state.get("correction.enc0.seq.1.bias", ())) or WIDTH), state)
+    return load_weights(SmallDifrint(len(state.get("correction.enc0.seq.1.bias", ())) or WIDTH), state)
 
 
 def _convolutions(*widths: int, stride: int = 1) -> nn.Module:

@@ -13,9 +13,9 @@ from torch import Tensor, nn
 from torch.nn import functional
 
 from stabilize.nets.blocks import zeroed
-from stabilize.nets.fill.neighbours import by_nearness, moved, weighed
+from stabilize.nets.fill.neighbours import blend_neighbours, prior_log_weight, warp_layers
 from stabilize.nets.sampling import pixel_grid, read, splatted, warped
-from stabilize.nets.weights.state_dict import State, loaded
+from stabilize.nets.weights.state_dict import State, load_weights
 
 FEATURES = (3, 8, 8, 8, 16, 16, 16, 16, 32)
 FUSED = (16, 64, 64, 32, 32, 32, 32)  # hidden channels of the weighting and refinement networks
@@ -23,7 +23,7 @@ SCALED = {1: "down", 2: "down", 4: "up", 5: "up"}  # their layers that resample
 WIDTH_MIN = 8  # fewer channels are no faster
 AT_ONCE_PX = 128 * 128
 MARGIN_PX = 256  # margin around the key frame in which other frames' features are kept, as published
-MULTIPLE = 4  # px, of which both sides of a picture must be
+MULTIPLE = 4  # both frame dimensions must be multiples of this
 
 
 class Fusta(nn.Module):
@@ -46,7 +46,7 @@ class Fusta(nn.Module):
         `back` (1, 2, h', w') maps the output, which may have a symmetric margin, to the key frame. Flows are in px and
         all sides are multiples of 4. Content beyond `margin_px` around the key frame is ignored.
         """
-        seen = brought(self._encoded(frames), to_key, back, margin_px)
+        seen = warp_to_output(self._encoded(frames), to_key, back, margin_px)
         pictures, confidence = self._fused(seen[None], flow_error(to_key, from_key, back)[None], len(frames) // 2)
         return (confidence.softmax(dim=1) * pictures).sum(dim=1)
 
@@ -62,16 +62,16 @@ class Fusta(nn.Module):
         return torch.cat([features, frames - self.refinementNetwork(alone)[:, :3]], dim=1)
 
     def _aligned(self, layers: Tensor) -> Tensor:
-        encoded = _of_all(self._encoded, layers[:, :, :3])
-        return moved(torch.cat([encoded, layers[:, :, 3:4]], dim=2), layers)
+        encoded = _apply_per_frame(self._encoded, layers[:, :, :3])
+        return warp_layers(torch.cat([encoded, layers[:, :, 3:4]], dim=2), layers)
 
     def _fused(self, seen: Tensor, error: Tensor, key: int) -> tuple[Tensor, Tensor]:
         """Decode an image (b, n, 3, h, w) and a confidence per frame from aligned features, detail and mask."""
         features, detail, mask = seen[:, :, :-4], seen[:, :, -4:-1], seen[:, :, -1:]
         known = torch.cat([features, mask], dim=2)
-        share = _of_all(self.aggregationWeightingNetwork, known, error, known[:, key, None].expand_as(known))
+        share = _apply_per_frame(self.aggregationWeightingNetwork, known, error, known[:, key, None].expand_as(known))
         pooled = (share.softmax(dim=1) * features).sum(dim=1, keepdim=True).expand_as(features)
-        pictures, confidence = _of_all(self.refinementNetwork, features, pooled, mask).split([3, 1], dim=2)
+        pictures, confidence = _apply_per_frame(self.refinementNetwork, features, pooled, mask).split([3, 1], dim=2)
         return pictures + detail * mask, confidence
 
 
@@ -87,42 +87,42 @@ class SmallFusta(Fusta):
         """Map a frame and its neighbours (b, n, 8, h, w; see `neighbours`) to the filled frame (b, 3, h, w)."""
         seen = self._aligned(layers)
         pictures, confidence = self._fused(seen, 1 - layers[:, :, 6:7], 0)
-        trust = confidence - confidence[:, :1] + by_nearness(layers[:, :, 7:])
-        return weighed(layers[:, 0], pictures[:, 1:], seen[:, 1:, -1:], trust[:, 1:])
+        trust = confidence - confidence[:, :1] + prior_log_weight(layers[:, :, 7:])
+        return blend_neighbours(layers[:, 0], pictures[:, 1:], seen[:, 1:, -1:], trust[:, 1:])
 
 
-def _of_all(network: Callable[[Tensor], Tensor], *parts: Tensor) -> Tensor:
+def _apply_per_frame(network: Callable[[Tensor], Tensor], *parts: Tensor) -> Tensor:
     """Apply a network to each frame of the concatenated `parts` (b, n, c, h, w)."""
     return network(torch.cat(parts, dim=2).flatten(0, 1)).unflatten(0, parts[0].shape[:2])
 
 
-def brought(values: Tensor, to_key: Tensor, back: Tensor, margin_px: int) -> Tensor:
+def warp_to_output(values: Tensor, to_key: Tensor, back: Tensor, margin_px: int) -> Tensor:
     """Warp per-frame values (n, c, h, w) to the output, and append a validity mask: (n, c + 1, h', w')."""
     margin = (margin_px,) * 4
     around = functional.pad(values, margin, mode="replicate")
     inside = functional.pad(torch.ones_like(values[:, :1]), margin)
     over_key = splatted(torch.cat([around, inside], dim=1), functional.pad(to_key, margin, mode="replicate"))
-    first = back.new_tensor(beyond(over_key, back))[:, None, None]
-    at = pixel_grid(back) + first + stretched(back, over_key)
+    first = back.new_tensor(margin_between(over_key, back))[:, None, None]
+    at = pixel_grid(back) + first + rescale_flow(back, over_key)
     return read(over_key, at.permute(0, 2, 3, 1).expand(len(values), -1, -1, -1))
 
 
 def flow_error(to_key: Tensor, from_key: Tensor, back: Tensor) -> Tensor:
     """Return the squared forward-backward error (n, 1, h', w') at the output's pixels."""
-    missed = from_key + warped(to_key, stretched(from_key, to_key))
+    missed = from_key + warped(to_key, rescale_flow(from_key, to_key))
     error = missed.square().sum(dim=1, keepdim=True)
-    x, y = beyond(back, error)
+    x, y = margin_between(back, error)
     inner = back[..., y : y + error.shape[-2], x : x + error.shape[-1]]
-    steady = warped(error, stretched(inner, error).expand(len(error), -1, -1, -1))
+    steady = warped(error, rescale_flow(inner, error).expand(len(error), -1, -1, -1))
     return functional.pad(steady, (x, x, y, y), mode="replicate")
 
 
-def beyond(large: Tensor, small: Tensor) -> tuple[int, int]:
+def margin_between(large: Tensor, small: Tensor) -> tuple[int, int]:
     """Return the margin (x, y), in px, by which one image exceeds another on each side."""
     return (large.shape[-1] - small.shape[-1]) // 2, (large.shape[-2] - small.shape[-2]) // 2
 
 
-def stretched(flow: Tensor, picture: Tensor) -> Tensor:
+def rescale_flow(flow: Tensor, picture: Tensor) -> Tensor:
     """Scale a flow by size / (size - 1), to reproduce the sampling of the authors' code."""
     size = flow.new_tensor([picture.shape[-1], picture.shape[-2]])
     return flow * (size / (size - 1))[:, None, None]
@@ -181,12 +181,12 @@ _SIZES: dict[str, nn.Module] = {
 
 def fusta(state: State) -> Fusta:
     """Build the network from its published state dict."""
-    return loaded(Fusta(), state)
+    return load_weights(Fusta(), state)
 
 
 def small_fusta(state: State) -> SmallFusta:
     """Build the network from weights saved by `stabilize train fill`."""
-    return loaded(SmallFusta(len(state.get("spatialFeatureNetwork.layer7.ch_a.5.bias", ())) or WIDTH_MIN), state)
+    return load_weights(SmallFusta(len(state.get("spatialFeatureNetwork.layer7.ch_a.5.bias", ())) or WIDTH_MIN), state)
 
 
 def _convolution(inputs: int, outputs: int, kernel: int) -> nn.Module:

@@ -19,12 +19,12 @@ TRUST_MAX = 30.0
 WHOLE = 0.99  # valid fraction that a warped pixel needs: partial pixels would draw a line along a frame's edge
 
 
-def by_nearness(away: Tensor) -> Tensor:
+def prior_log_weight(away: Tensor) -> Tensor:
     """Return the prior log weight of a neighbour, whose weight falls with the square of its distance in time."""
     return NEXT_TRUST - 2 * away
 
 
-def weighed(own: Tensor, pictures: Tensor, seen: Tensor, trust: Tensor) -> Tensor:
+def blend_neighbours(own: Tensor, pictures: Tensor, seen: Tensor, trust: Tensor) -> Tensor:
     """Fill the frame `own` (b, 8, h, w) beyond its edge with a weighted mean of aligned images (b, n, 3, h, w).
 
     `seen` and `trust` (b, n, 1, h, w) are the validity mask and the log weight of each image.
@@ -33,18 +33,18 @@ def weighed(own: Tensor, pictures: Tensor, seen: Tensor, trust: Tensor) -> Tenso
     return (own[:, :3] + (weights * pictures).sum(dim=1)) / (1 + weights.sum(dim=1))
 
 
-def moved(values: Tensor, layers: Tensor) -> Tensor:
+def warp_layers(values: Tensor, layers: Tensor) -> Tensor:
     """Warp per-layer values (b, n, c, h, w) to the frame by the layers' flow."""
     return warped(values.flatten(0, 1), layers[:, :, 4:6].flatten(0, 1), "border").unflatten(0, values.shape[:2])
 
 
-def plainly_filled(layers: Tensor) -> Tensor:
+def baseline_fill(layers: Tensor) -> Tensor:
     """Fill the frame (b, 3, h, w) without a network, from the warped neighbours, preferring nearer ones."""
     others = layers[:, 1:]
-    pictures, seen = moved(others[:, :, :4], others).split([3, 1], dim=2)
-    return weighed(layers[:, 0], pictures, seen, by_nearness(others[:, :, 7:]))
+    pictures, seen = warp_layers(others[:, :, :4], others).split([3, 1], dim=2)
+    return blend_neighbours(layers[:, 0], pictures, seen, prior_log_weight(others[:, :, 7:]))
 
 
-def around_own(layers: Tensor, made: Tensor) -> Tensor:
+def composite(layers: Tensor, made: Tensor) -> Tensor:
     """Composite the frame over the image `made` (b, 3, h, w), which then shows only beyond the frame's edge."""
     return torch.where(layers[:, 0, 3:4] > 0, layers[:, 0, :3], made.float())

@@ -14,14 +14,14 @@ from torch import Tensor, nn
 from torch.nn import functional
 
 from stabilize.nets.blocks import CONTRAST, UNet, detail
-from stabilize.nets.fill.neighbours import CHANNELS, FLOW_UNIT_PX, by_nearness, weighed
+from stabilize.nets.fill.neighbours import CHANNELS, FLOW_UNIT_PX, blend_neighbours, prior_log_weight
 from stabilize.nets.sampling import warped
-from stabilize.nets.weights.state_dict import State, loaded
+from stabilize.nets.weights.state_dict import State, load_weights
 
 REDUCTION = 4  # downsampling factor at which flow is propagated
 STRIDES = (4, 4, 2, 2, 1, 1)  # dilation of each propagation step, in cells
 AROUND = 9  # cells in a neighbourhood, including its centre
-MULTIPLE = 16  # px, of which both sides of a picture must be
+MULTIPLE = 16  # both frame dimensions must be multiples of this
 
 
 class Ovs(nn.Module):
@@ -35,28 +35,28 @@ class Ovs(nn.Module):
         count = layers.shape[1] - 1
         others = layers[:, 1:].flatten(0, 1)
         _, _, flow, known, away = functional.avg_pool2d(others, REDUCTION).split(CHANNELS, dim=1)
-        found = self.affinity(_told(layers[:, 0].repeat_interleave(count, dim=0), others)).float()
+        found = self.affinity(_affinity_features(layers[:, 0].repeat_interleave(count, dim=0), others)).float()
         affinity, change, kept, trust = found.split([AROUND, 2, 1, 1], dim=1)
         start = torch.cat([2 * torch.sigmoid(kept) * flow + change, trust], dim=1)
-        spread = propagated(start, affinity.softmax(dim=1), known)
-        spread = torch.cat([spread[:, :2], spread[:, 2:] + trust + by_nearness(away)], dim=1)
+        spread = propagate(start, affinity.softmax(dim=1), known)
+        spread = torch.cat([spread[:, :2], spread[:, 2:] + trust + prior_log_weight(away)], dim=1)
         flow, trust = functional.interpolate(spread, scale_factor=REDUCTION, mode="bilinear").split([2, 1], dim=1)
         moved = torch.cat([warped(others[:, :4], flow, "border"), trust], dim=1)
-        return weighed(layers[:, 0], *moved.unflatten(0, (-1, count)).split([3, 1, 1], dim=2))
+        return blend_neighbours(layers[:, 0], *moved.unflatten(0, (-1, count)).split([3, 1, 1], dim=2))
 
 
-def _told(own: Tensor, other: Tensor) -> Tensor:
+def _affinity_features(own: Tensor, other: Tensor) -> Tensor:
     """Build the input (b, 17, h / 4, w / 4) of the affinity network from a frame and a neighbour (b, 8, h, w)."""
     picture, seen, flow, known, away = other.split(CHANNELS, dim=1)
     off = CONTRAST * (warped(picture, flow, "border") - own[:, :3])
     edges = detail(torch.stack([picture.mean(dim=1), own[:, :3].mean(dim=1)], dim=1)).abs()
     misfit = 2 * off.abs().mean(dim=1, keepdim=True) * own[:, 3:4]
-    told = [2 * picture - 1, off, edges, misfit, own[:, 3:4], seen, known, away - 1, flow / FLOW_UNIT_PX]
-    small = torch.cat([functional.avg_pool2d(part, REDUCTION) for part in told], dim=1)
+    stacked = [2 * picture - 1, off, edges, misfit, own[:, 3:4], seen, known, away - 1, flow / FLOW_UNIT_PX]
+    small = torch.cat([functional.avg_pool2d(part, REDUCTION) for part in stacked], dim=1)
     return torch.cat([small[:, :-2], small[:, -2:].tanh(), small[:, -2:].abs().log1p()], dim=1)
 
 
-def propagated(values: Tensor, affinity: Tensor, known: Tensor) -> Tensor:
+def propagate(values: Tensor, affinity: Tensor, known: Tensor) -> Tensor:
     """Propagate values (b, c, h, w) by repeatedly taking the weighted mean of each cell's neighbourhood.
 
     `affinity` (b, 9, h, w) holds the weights in row-major order. `known` (b, 1, h, w) holds cells at their values.
@@ -72,4 +72,4 @@ def propagated(values: Tensor, affinity: Tensor, known: Tensor) -> Tensor:
 
 def ovs(state: State) -> Ovs:
     """Build the network from weights saved by `stabilize train fill`."""
-    return loaded(Ovs(len(state.get("affinity.first.0.bias", ())) or 16, "affinity.up.0.0.bias" in state), state)
+    return load_weights(Ovs(len(state.get("affinity.first.0.bias", ())) or 16, "affinity.up.0.0.bias" in state), state)

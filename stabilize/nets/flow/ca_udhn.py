@@ -14,7 +14,7 @@ from torch.nn import functional
 
 from stabilize.nets.homography import homography_between
 from stabilize.nets.sampling import pixel_grid
-from stabilize.nets.weights.state_dict import State, loaded
+from stabilize.nets.weights.state_dict import State, load_weights
 
 SIZE = 360, 640  # height and width of the training images
 PATCH = slice(23, 338), slice(40, 600)  # rows and columns that are compared
@@ -36,7 +36,7 @@ class Encoded:
 
 
 class CaUdhn(nn.Module):
-    """ResNet-34 over the masked features of both pictures."""
+    """ResNet-34 over the masked features of both images."""
 
     multiple = 1
     scaled = True
@@ -119,4 +119,4 @@ def _layers(widths: tuple[int, ...]) -> list[nn.Module]:
 
 def ca_udhn(state: State) -> CaUdhn:
     """Build the network from its published state dict."""
-    return loaded(CaUdhn(), state)
+    return load_weights(CaUdhn(), state)

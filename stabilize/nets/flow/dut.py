@@ -13,7 +13,7 @@ import torch
 from torch import Tensor, nn
 
 from stabilize.nets.flow.pwc import pwc
-from stabilize.nets.path.dut import CELL_PX, POINTS, keypoints, mesh_motion, propagation, strongest
+from stabilize.nets.path.dut import CELL_PX, POINTS, keypoints, mesh_motion, propagation, select_peaks
 from stabilize.nets.sampling import pixel_grid, read
 from stabilize.nets.weights.state_dict import State
 
@@ -44,7 +44,7 @@ class DutFlow(nn.Module):
     def encode(self, picture: Tensor) -> Encoded:
         """Encode an RGB image (1, 3, h, w), from 0 to 255."""
         gray = (picture * picture.new_tensor(GRAY)[:, None, None]).sum(dim=1, keepdim=True) / 255
-        best = strongest(self.keypoints(gray)).flatten().topk(POINTS).indices
+        best = select_peaks(self.keypoints(gray)).flatten().topk(POINTS).indices
         width = picture.shape[3]
         return Encoded(self.pwc.encode(picture), torch.stack([best % width, best // width], dim=1).to(picture))
 

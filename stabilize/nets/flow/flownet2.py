@@ -14,7 +14,7 @@ from torch.nn import functional
 
 from stabilize.nets.blocks import leaky_conv
 from stabilize.nets.sampling import cost_volume, warped
-from stabilize.nets.weights.state_dict import State, loaded
+from stabilize.nets.weights.state_dict import State, load_weights
 
 Layers = Mapping[str, tuple[int, int, int]]  # output channels, kernel size and stride of each convolution
 _COARSE: Layers = {
@@ -130,12 +130,12 @@ class FlowNet2(nn.Module):
         self.flownetfusion = Refinement(11, FUSION, finest=0, smooth=True)
 
     def forward(self, x: Tensor) -> Tensor:
-        """Both pictures (b, 6, h, w) -> flow (b, 2, h, w), px."""
-        large = whole(self.flownetc(x))
-        large = whole(self.flownets_1(_with_error(x, large)))
-        large = whole(self.flownets_2(_with_error(x, large)), "nearest")
-        small = whole(self.flownets_d(x), "nearest") / FLOW_UNIT_PX**2  # its unit differs from the standalone network's
-        return self.flownetfusion(_to_be_fused(x, small, large))
+        """Both images (b, 6, h, w) -> flow (b, 2, h, w), px."""
+        large = upsample_flow(self.flownetc(x))
+        large = upsample_flow(self.flownets_1(_with_error(x, large)))
+        large = upsample_flow(self.flownets_2(_with_error(x, large)), "nearest")
+        small = upsample_flow(self.flownets_d(x), "nearest") / FLOW_UNIT_PX**2  # another unit than when standalone
+        return self.flownetfusion(_fusion_input(x, small, large))
 
 
 class PairFlow(nn.Module):
@@ -156,17 +156,17 @@ class PairFlow(nn.Module):
         """Return the flow (b, 2, h, w), in px, from the first images to the second."""
         mean = torch.stack([first, second]).mean(dim=(0, 3, 4))[..., None, None]
         flow = self.network(torch.cat([first - mean, second - mean], dim=1) / 255)
-        return flow if isinstance(self.network, FlowNet2) else whole(flow)
+        return flow if isinstance(self.network, FlowNet2) else upsample_flow(flow)
 
 
 def flownet2(network: type[nn.Module], state: State) -> PairFlow:
     """Build one of the FlowNet variants from its published state dict."""
     with torch.device("meta"):  # skips initialising up to 162 million parameters
         empty = network()
-    return PairFlow(loaded(empty, state))
+    return PairFlow(load_weights(empty, state))
 
 
-def whole(flow: Tensor, mode: str = "bilinear") -> Tensor:
+def upsample_flow(flow: Tensor, mode: str = "bilinear") -> Tensor:
     """Convert a network's output (b, 2, h / 4, w / 4) to full-size flow (b, 2, h, w) in px."""
     return functional.interpolate(flow, scale_factor=LEVELS, mode=mode) * FLOW_UNIT_PX
 
@@ -178,7 +178,7 @@ def _with_error(pictures: Tensor, flow: Tensor) -> Tensor:
     return torch.cat([pictures, seen, flow / FLOW_UNIT_PX, _length(first - seen)], dim=1)
 
 
-def _to_be_fused(pictures: Tensor, small: Tensor, large: Tensor) -> Tensor:
+def _fusion_input(pictures: Tensor, small: Tensor, large: Tensor) -> Tensor:
     """Stack the first image and two flows with their magnitudes and brightness errors: (b, 11, h, w)."""
     first, second = pictures.split(3, dim=1)
     flows = small, large

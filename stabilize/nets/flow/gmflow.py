@@ -13,7 +13,7 @@ from torch.nn import functional
 
 from stabilize.nets.flow.encoder import Encoder
 from stabilize.nets.sampling import cost_volume, enlarged, enlarged_by_weights, pixel_grid, warped
-from stabilize.nets.weights.state_dict import State, loaded
+from stabilize.nets.weights.state_dict import State, load_weights
 
 CHANNELS = 128
 LAYERS = 6  # of the transformer
@@ -28,7 +28,7 @@ PERIOD = 10000.0  # longest period of the positional encoding
 
 
 class GmFlow(nn.Module):
-    """Flow between two pictures whose sides are multiples of 64, so that the windows of both scales fit."""
+    """Flow between two images whose sides are multiples of 64, so that the windows of both scales fit."""
 
     multiple = 64
     scaled = True
@@ -59,7 +59,7 @@ class GmFlow(nn.Module):
 
 def gmflow(state: State) -> GmFlow:
     """Build the network from its published state dict."""
-    return loaded(GmFlow(), state)
+    return load_weights(GmFlow(), state)
 
 
 class Backbone(Encoder):
@@ -128,12 +128,12 @@ class Transformer(nn.Module):
         window = height // splits, width // splits
         x = x + _position(x, window).repeat(splits, splits, 1)
         half = window[0] // 2, window[1] // 2
-        apart = _apart(x, window, half).repeat(count, 1, 1)
+        apart = _shift_mask(x, window, half).repeat(count, 1, 1)
         for i, layer in enumerate(self.layers):
             shift, mask = (half, apart) if i % 2 else ((0, 0), None)
             own = x.roll((-shift[0], -shift[1]), dims=(1, 2))
             seen = layer(_windows(own, window), _windows(own.roll(count // 2, dims=0), window), mask)
-            x = _joined(seen, x.shape, window).roll(shift, dims=(1, 2))
+            x = _merge_windows(seen, x.shape, window).roll(shift, dims=(1, 2))
         a, b = x.permute(0, 3, 1, 2).chunk(2)
         return a, b
 
@@ -144,13 +144,13 @@ def _windows(x: Tensor, size: tuple[int, int]) -> Tensor:
     return parts.transpose(2, 3).flatten(0, 2).flatten(1, 2)
 
 
-def _joined(windows: Tensor, shape: torch.Size, size: tuple[int, int]) -> Tensor:
+def _merge_windows(windows: Tensor, shape: torch.Size, size: tuple[int, int]) -> Tensor:
     """Merge windows back into images of `shape` (b, h, w, c)."""
     rows, columns = shape[1] // size[0], shape[2] // size[1]
     return windows.view(shape[0], rows, columns, *size, shape[3]).transpose(2, 3).reshape(shape)
 
 
-def _apart(x: Tensor, window: tuple[int, int], half: tuple[int, int]) -> Tensor:
+def _shift_mask(x: Tensor, window: tuple[int, int], half: tuple[int, int]) -> Tensor:
     """Return the mask (windows, n, n) that separates wrapped pixels of (b, h, w, c) after a half-window shift."""
     parts = []
     for length, whole, shift in zip(x.shape[1:3], window, half, strict=True):
@@ -182,24 +182,24 @@ class Propagation(nn.Module):
 
     def anywhere(self, features: Tensor, flow: Tensor) -> Tensor:
         """Propagate flow (b, 2, h, w) across the whole image."""
-        query = self.q_proj(_listed(features))
+        query = self.q_proj(_to_tokens(features))
         key = self.k_proj(query)  # as published: the network was trained so
-        return _pictured(functional.scaled_dot_product_attention(query, key, _listed(flow)), flow)
+        return _to_image(functional.scaled_dot_product_attention(query, key, _to_tokens(flow)), flow)
 
     def nearby(self, features: Tensor, flow: Tensor) -> Tensor:
         """Propagate flow (b, 2, h, w) within each pixel's neighbourhood."""
-        query, key = (_pictured(project(_listed(features)), features) for project in (self.q_proj, self.k_proj))
+        query, key = (_to_image(project(_to_tokens(features)), features) for project in (self.q_proj, self.k_proj))
         share = (cost_volume(query, key, SPREAD_PX) * CHANNELS**0.5).softmax(dim=1)
         around = functional.unfold(flow, 2 * SPREAD_PX + 1, padding=SPREAD_PX).view(len(flow), 2, -1, *flow.shape[2:])
         return (share[:, None] * around).sum(dim=2)
 
 
-def _listed(x: Tensor) -> Tensor:
+def _to_tokens(x: Tensor) -> Tensor:
     """(b, c, h, w) -> (b, h * w, c)."""
     return x.flatten(2).transpose(1, 2)
 
 
-def _pictured(x: Tensor, like: Tensor) -> Tensor:
+def _to_image(x: Tensor, like: Tensor) -> Tensor:
     """(b, h * w, c) -> (b, c, h, w), with the size of `like`."""
     return x.transpose(1, 2).unflatten(2, like.shape[2:])
 
@@ -207,8 +207,9 @@ def _pictured(x: Tensor, like: Tensor) -> Tensor:
 def _match(first: Tensor, second: Tensor) -> Tensor:
     """Return the flow (b, 2, h, w) to the softmax-weighted mean position of the matches in the whole second image."""
     home = pixel_grid(first)
-    places = _listed(home).expand(len(first), -1, -1)
-    return _pictured(functional.scaled_dot_product_attention(_listed(first), _listed(second), places), first) - home
+    places = _to_tokens(home).expand(len(first), -1, -1)
+    matched = functional.scaled_dot_product_attention(_to_tokens(first), _to_tokens(second), places)
+    return _to_image(matched, first) - home
 
 
 def _match_nearby(first: Tensor, second: Tensor) -> Tensor:

@@ -17,13 +17,13 @@ from torch.nn import functional
 from stabilize.nets.flow.pwc_small import REACH, STRIDE, Decoder, Pyramid, local_mean
 from stabilize.nets.homography import fitted_homography, homography_flow
 from stabilize.nets.sampling import pixel_grid, warped
-from stabilize.nets.weights.state_dict import State, loaded
+from stabilize.nets.weights.state_dict import State, load_weights
 
 LEVELS, CELLS = 3, 8
 SHARPNESS = 10.0  # of the softmax over matches, as published
 LONG_SIDE_PX = 320  # working size: the cost of the correlation grows with its fourth power
 MESH_PRIOR = 0.02  # weight that holds a vertex to the homography
-Encoded = tuple[list[Tensor], tuple[int, int]]  # features; height and width of the picture
+Encoded = tuple[list[Tensor], tuple[int, int]]  # features; height and width of the image
 
 
 @dataclass(frozen=True, slots=True)
@@ -39,7 +39,7 @@ class Alignment:
 
 
 class MultiGrid(nn.Module):
-    """The motion of a mesh between two pictures of any size."""
+    """The motion of a mesh between two images of any size."""
 
     multiple = 1
     scaled = True
@@ -112,4 +112,4 @@ def _tents(side: int) -> Tensor:
 
 def multigrid(state: State) -> MultiGrid:
     """Build the network from weights saved by `stabilize train homography`."""
-    return loaded(MultiGrid(), state)
+    return load_weights(MultiGrid(), state)

@@ -10,7 +10,7 @@ from torch.nn import functional
 
 from stabilize.nets.blocks import leaky_conv
 from stabilize.nets.sampling import cost_volume, enlarged, warped
-from stabilize.nets.weights.state_dict import State, loaded
+from stabilize.nets.weights.state_dict import State, load_weights
 
 PYRAMID = {1: 16, 2: 32, 3: 64, 4: 96, 5: 128, 6: 196}  # channels of each level, of 1 / 2^level of the size
 SUFFIXES = dict.fromkeys(range(1, 6), ("a", "aa", "b")) | {6: ("aa", "a", "b")}
@@ -24,7 +24,7 @@ SEEN_MIN = 0.9999  # fraction of a warped pixel that must lie inside the image, 
 
 
 class Pwc(nn.Module):
-    """Flow between two pictures whose sides are multiples of 64."""
+    """Flow between two images whose sides are multiples of 64."""
 
     multiple = 64
     scaled = True
@@ -69,11 +69,11 @@ class Pwc(nn.Module):
 
     def quarter_flow(self, first: Sequence[Tensor], second: Sequence[Tensor]) -> Tensor:
         """Return the flow (b, 2, h / 4, w / 4) in units of 20 full-size pixels."""
-        flow, x = self._estimated(6, _compared(first[5], second[5]))
+        flow, x = self._estimated(6, _correlate(first[5], second[5]))
         for level in range(5, FINEST - 1, -1):
             flow, hint = (self.get_submodule(f"{up}{level + 1}")(v) for up, v in (("deconv", flow), ("upfeat", x)))
-            seen = warped_inside(second[level - 1], flow * (FLOW_UNIT_PX / 2**level), self.seen_min)
-            known = torch.cat([_compared(first[level - 1], seen), first[level - 1], flow, hint], dim=1)
+            seen = masked_warp(second[level - 1], flow * (FLOW_UNIT_PX / 2**level), self.seen_min)
+            known = torch.cat([_correlate(first[level - 1], seen), first[level - 1], flow, hint], dim=1)
             flow, x = self._estimated(level, known)
         return flow + self.dc_conv7(self._through(x, [f"dc_conv{i}" for i in CONTEXT]))
 
@@ -110,20 +110,20 @@ def _names_of_sniklaus() -> dict[str, str]:
 
 def pwc(state: State) -> Pwc:
     """Build the network from the authors' state dict or from that of Simon Niklaus's port."""
-    return loaded(Pwc(), with_own_names(state))
+    return load_weights(Pwc(), convert_keys(state))
 
 
-def with_own_names(state: State) -> State:
+def convert_keys(state: State) -> State:
     """Convert the keys of either published state dict to our layer names."""
     names = _names_of_sniklaus()
     parts = {key: key.rpartition(".") for key in state}
     return {f"{names.get(layer, layer)}.{kind}": state[key] for key, (layer, _, kind) in parts.items()}
 
 
-def _compared(first: Tensor, second: Tensor) -> Tensor:
+def _correlate(first: Tensor, second: Tensor) -> Tensor:
     return functional.leaky_relu(cost_volume(first, second, REACH), SLOPE)
 
 
-def warped_inside(picture: Tensor, flow: Tensor, seen_min: float) -> Tensor:
+def masked_warp(picture: Tensor, flow: Tensor, seen_min: float) -> Tensor:
     """Backward-warp an image, and zero the pixels of which less than `seen_min` comes from inside it."""
     return warped(picture, flow) * (warped(torch.ones_like(picture[:, :1]), flow) >= seen_min)

@@ -13,7 +13,7 @@ from torch import Tensor, nn
 from torch.nn import functional
 
 from stabilize.nets.sampling import cost_volume, resized_flow, warped
-from stabilize.nets.weights.state_dict import State, loaded
+from stabilize.nets.weights.state_dict import State, load_weights
 
 LEVELS = 4
 STRIDE = 4  # image pixels per pixel of the finest features
@@ -23,7 +23,7 @@ NOISE_LEVELS = 4.0  # gray levels: fainter contrast is not amplified
 
 
 class Pyramid(nn.Module):
-    """Features of gray pictures (b, 1, h, w), 0 to 255, from coarse to fine. Their mean square is 1 at each pixel."""
+    """Features of gray images (b, 1, h, w), 0 to 255, from coarse to fine. Their mean square is 1 at each pixel."""
 
     def __init__(self, levels: int) -> None:
         super().__init__()
@@ -82,7 +82,7 @@ class Decoder(nn.Module):
 
 
 class PwcSmall(nn.Module):
-    """Flow between two pictures whose sides are multiples of 32."""
+    """Flow between two images whose sides are multiples of 32."""
 
     multiple = STRIDE << (LEVELS - 1)
     scaled = False
@@ -110,4 +110,4 @@ class PwcSmall(nn.Module):
 
 def pwc_small(state: State) -> PwcSmall:
     """Build the network from weights saved by `stabilize train flow`."""
-    return loaded(PwcSmall(), state)
+    return load_weights(PwcSmall(), state)

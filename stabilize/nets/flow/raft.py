@@ -12,7 +12,7 @@ from torch.nn import functional
 
 from stabilize.nets.flow.encoder import Bottleneck, Encoder, Residual
 from stabilize.nets.sampling import enlarged, enlarged_by_weights, pixel_grid, read
-from stabilize.nets.weights.state_dict import State, loaded
+from stabilize.nets.weights.state_dict import State, load_weights
 
 LEVELS = 4  # of the correlation pyramid
 ITERATIONS = 12
@@ -51,7 +51,7 @@ class Encoded:
 
 
 class Raft(nn.Module):
-    """Flow between two pictures whose sides are multiples of 8."""
+    """Flow between two images whose sides are multiples of 8."""
 
     multiple = REDUCTION
     scaled = False
@@ -251,7 +251,7 @@ TORCHVISION_NAMES = (
 SMALL_NAMES = ((r"\.gru\.conv(.)1", r".gru.conv\1"),)  # it has one pass only, which the authors do not number
 
 
-def _renamed(state: State, rules: Sequence[tuple[str, str]]) -> State:
+def _convert_keys(state: State, rules: Sequence[tuple[str, str]]) -> State:
     for pattern, name in rules:
         state = {re.sub(pattern, name, key): value for key, value in state.items()}
     return state
@@ -259,9 +259,9 @@ def _renamed(state: State, rules: Sequence[tuple[str, str]]) -> State:
 
 def raft_small(state: State) -> Raft:
     """Build the small network from the authors' state dict or torchvision's."""
-    return loaded(Raft(SMALL), _renamed(state, (*TORCHVISION_NAMES, *SMALL_NAMES)))
+    return load_weights(Raft(SMALL), _convert_keys(state, (*TORCHVISION_NAMES, *SMALL_NAMES)))
 
 
 def raft_large(state: State) -> Raft:
     """Build the large network from the authors' state dict or torchvision's."""
-    return loaded(Raft(LARGE), _renamed(state, TORCHVISION_NAMES))
+    return load_weights(Raft(LARGE), _convert_keys(state, TORCHVISION_NAMES))

@@ -14,17 +14,17 @@ from torch.nn import functional
 
 from stabilize.nets.blocks import CONTRAST, zeroed
 from stabilize.nets.sampling import warped
-from stabilize.nets.weights.state_dict import State, loaded
+from stabilize.nets.weights.state_dict import State, load_weights
 
 PUBLISHED_WIDTH = 64
 SLOPE = 0.2
-MULTIPLE = 64  # px, of which both sides of a picture must be
+MULTIPLE = 64  # both frame dimensions must be multiples of this
 FLOW_WIDTH_MIN = 16  # channels
 FIRST_STEP = 0.5  # initial flow in px per unit of feature difference
 
 
 class Film(nn.Module):
-    """Two frames (b, 2, 3, h, w) from 0 to 1 -> the picture (b, 3, h, w) half-way."""
+    """Two frames (b, 2, 3, h, w) from 0 to 1 -> the frame (b, 3, h, w) half-way."""
 
     def __init__(self, width: int, shuffle: bool) -> None:
         """`width` is the number of full-size channels. A network narrower than published has 5 scales, not 7."""
@@ -136,9 +136,9 @@ class _Fusion(nn.Module):
         self.shuffle = shuffle
         aligned = [2 * (3 + features + 2) for features in accumulate(widths)]
         self.convs = nn.ModuleList()
-        for coarser, width, told in reversed(list(zip((*widths[1:], aligned[-1]), widths, aligned, strict=True))):
+        for coarser, width, skip_width in reversed(list(zip((*widths[1:], aligned[-1]), widths, aligned, strict=True))):
             up = _Layer(coarser, 4 * width if shuffle else width, 2, linear=True)
-            self.convs.append(nn.Sequential(up, _Layer(told + width, width), _Layer(width, width)))
+            self.convs.append(nn.Sequential(up, _Layer(skip_width + width, width), _Layer(width, width)))
         self.output_conv = zeroed(nn.Conv2d(widths[0], 3, 1))
         self._begin_with_mean(widths[0])
 
@@ -169,4 +169,4 @@ def film(state: State) -> Film:
     """Build the network from the published state dict, or from weights saved by `stabilize train between`."""
     names = "extract.extract_sublevels.convs.0.0", "fuse.convs.0.0", "fuse.convs.0.1"
     width, enlarged, fused = (len(state.get(f"{name}.conv.bias", ())) for name in names)
-    return loaded(Film(width or PUBLISHED_WIDTH, enlarged > fused), state)
+    return load_weights(Film(width or PUBLISHED_WIDTH, enlarged > fused), state)

@@ -10,17 +10,17 @@ from torch import Tensor, nn
 from torch.nn import functional
 
 from stabilize.nets.blocks import named
-from stabilize.nets.weights.state_dict import State, loaded
+from stabilize.nets.weights.state_dict import State, load_weights
 
 FRAMES = 4
-MULTIPLE = 8  # px, of which both sides of a picture must be
+MULTIPLE = 8  # both frame dimensions must be multiples of this
 SLOPE = 0.2
 WIDTHS = (64, 128, 256, 512)  # channels of the encoder's layers
 STRIDES = (1, 2, 2, 1)
 
 
 class Flavr(nn.Module):
-    """Frames (b, 4, 3, h, w), RGB from 0 to 1 -> the pictures (b, n, 3, h, w) between the second and the third."""
+    """Frames (b, 4, 3, h, w), RGB from 0 to 1 -> the frames (b, n, 3, h, w) between the second and the third."""
 
     def __init__(self, pictures: int) -> None:
         super().__init__()
@@ -95,7 +95,7 @@ def _up(inputs: int, outputs: int) -> nn.Module:
 
 def flavr(state: State) -> Flavr:
     """Build the network from a published state dict, which sets the number of output frames."""
-    return loaded(Flavr(len(state.get("outconv.1.bias", ())) // 3 or 1), state)
+    return load_weights(Flavr(len(state.get("outconv.1.bias", ())) // 3 or 1), state)
 
 
 def _leaky(x: Tensor) -> Tensor:

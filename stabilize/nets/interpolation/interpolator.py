@@ -7,7 +7,7 @@ from collections.abc import Sequence
 import numpy as np
 
 from stabilize.core import Float32
-from stabilize.nets.frame_network import picture_network
+from stabilize.nets.frame_network import load_frame_network
 from stabilize.settings import Device
 
 
@@ -16,7 +16,7 @@ class FrameInterpolator:
 
     def __init__(self, name: str = "rife", device: Device = "cpu") -> None:
         """Raises UsageError for missing weights or a missing device, and InputError for damaged weights."""
-        self._network = picture_network(name, device)
+        self._network = load_frame_network(name, device)
         self.reach = self._network.kind.frames // 2
 
     def __call__(self, frames: Sequence[Float32], time: float) -> Float32:

@@ -10,12 +10,12 @@ from torch.nn import functional
 
 from stabilize.errors import InputError
 from stabilize.nets.sampling import warped
-from stabilize.nets.weights.state_dict import State, loaded
+from stabilize.nets.weights.state_dict import State, load_weights
 
 RESIDUALS = 8  # in each block
 HINTS = 8  # extra channels that the blocks of 4.25 pass on with the flow and mask
 SLOPE = 0.2
-MULTIPLE = 128  # px, of which both sides of a picture must be
+MULTIPLE = 128  # both frame dimensions must be multiples of this
 
 
 class Rife(nn.Module):
@@ -38,7 +38,7 @@ class Rife(nn.Module):
         """
         flow, mask = self.motion(first, second, time, scale)
         share = torch.sigmoid(mask)
-        return _seen(first, flow, 0) * share + _seen(second, flow, 1) * (1 - share)
+        return _warp_to_time(first, flow, 0) * share + _warp_to_time(second, flow, 1) * (1 - share)
 
     def motion(self, first: Tensor, second: Tensor, time: float, scale: float = 1.0) -> tuple[Tensor, Tensor]:
         """Return the flows (b, 4, h, w) to both frames, in px, and the logit (b, 1, h, w) of the first's weight."""
@@ -47,9 +47,9 @@ class Rife(nn.Module):
         reductions = [2 ** (self.blocks - 1 - i) / scale for i in range(self.blocks)]
         flow, mask, hints = self.get_submodule("block0")(torch.cat([*_by_kind(pair), when], dim=1), None, reductions[0])
         for i in range(1, self.blocks):
-            seen = [_seen(one, flow, k) for k, one in enumerate(pair)]
-            told = torch.cat([*_by_kind(seen), when, mask, *([hints] if self.codes else [])], dim=1)
-            change, found, hints = self.get_submodule(f"block{i}")(told, flow, reductions[i])
+            seen = [_warp_to_time(one, flow, k) for k, one in enumerate(pair)]
+            stacked = torch.cat([*_by_kind(seen), when, mask, *([hints] if self.codes else [])], dim=1)
+            change, found, hints = self.get_submodule(f"block{i}")(stacked, flow, reductions[i])
             flow, mask = flow + change, found if self.codes else mask + found
         return flow, mask
 
@@ -57,7 +57,7 @@ class Rife(nn.Module):
 class _Block(nn.Module):
     def __init__(self, inputs: int, width: int, outputs: int) -> None:
         super().__init__()
-        self.conv0 = nn.Sequential(_halved(inputs, width // 2), _halved(width // 2, width))
+        self.conv0 = nn.Sequential(_strided_conv(inputs, width // 2), _strided_conv(width // 2, width))
         self.convblock = nn.Sequential(*(_Residual(width) for _ in range(RESIDUALS)))
         self.lastconv = nn.Sequential(nn.ConvTranspose2d(width, 4 * outputs, 4, 2, 1), nn.PixelShuffle(2))
 
@@ -81,7 +81,7 @@ class _Residual(nn.Module):
 
 
 class _Encoder(nn.Module):
-    """Features (b, codes, h, w) of a picture."""
+    """Features (b, codes, h, w) of a frame."""
 
     def __init__(self, codes: int) -> None:
         super().__init__()
@@ -104,16 +104,16 @@ def rife(state: State) -> Rife:
     if not widths:
         raise InputError("the weights do not fit RIFE 4: there is no block0.conv0.1.0.bias")
     codes = state.get("encode.cnn3.bias")
-    return loaded(Rife(widths, 0 if codes is None else len(codes)), state)
+    return load_weights(Rife(widths, 0 if codes is None else len(codes)), state)
 
 
-def _seen(picture: Tensor, flow: Tensor, which: int) -> Tensor:
+def _warp_to_time(picture: Tensor, flow: Tensor, which: int) -> Tensor:
     """Warp the first or second frame (b, c, h, w) to the intermediate time."""
     return warped(picture, flow[:, 2 * which : 2 * which + 2], outside="border")
 
 
 def _by_kind(pair: Sequence[Tensor]) -> list[Tensor]:
-    """The colours of both pictures, then their features."""
+    """The colours of both frames, then their features."""
     return [one[:, :3] for one in pair] + [one[:, 3:] for one in pair]
 
 
@@ -121,5 +121,5 @@ def _resized(x: Tensor, factor: float) -> Tensor:
     return functional.interpolate(x, scale_factor=factor, mode="bilinear", align_corners=False)
 
 
-def _halved(inputs: int, outputs: int) -> nn.Module:
+def _strided_conv(inputs: int, outputs: int) -> nn.Module:
     return nn.Sequential(nn.Conv2d(inputs, outputs, 3, 2, 1), nn.LeakyReLU(SLOPE))

@@ -10,10 +10,10 @@ from torch.nn import functional
 
 from stabilize.nets.blocks import leaky_conv, named
 from stabilize.nets.sampling import flow_between, warped_narrowly
-from stabilize.nets.weights.state_dict import State, loaded
+from stabilize.nets.weights.state_dict import State, load_weights
 
 WIDTH = 32  # channels at full size, doubled at each coarser level
-MULTIPLE = 32  # px, of which both sides of a picture must be
+MULTIPLE = 32  # both frame dimensions must be multiples of this
 SLOPE = 0.1
 
 
@@ -78,4 +78,4 @@ class _Up(nn.Module):
 
 def rrin(state: State) -> Rrin:
     """Build the network from its published state dict."""
-    return loaded(Rrin(), state)
+    return load_weights(Rrin(), state)

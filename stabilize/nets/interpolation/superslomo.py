@@ -10,11 +10,11 @@ from torch import Tensor, nn
 from torch.nn import functional
 
 from stabilize.nets.sampling import flow_between, warped_narrowly
-from stabilize.nets.weights.state_dict import State, loaded
+from stabilize.nets.weights.state_dict import State, load_weights
 
 MEAN = (0.429, 0.431, 0.397)  # of the colours, RGB
 WIDTHS = (32, 64, 128, 256, 512, 512)  # channels at each size, from the whole to 1 / 32
-MULTIPLE = 32  # px, of which both sides of a picture must be
+MULTIPLE = 32  # both frame dimensions must be multiples of this
 SLOPE = 0.1
 
 
@@ -32,8 +32,8 @@ class SuperSloMo(nn.Module):
         flows = self.flow(torch.cat([first, second], dim=1))
         to_first, to_second = flow_between(flows[:, :2], flows[:, 2:], time)
         seen = warped_narrowly(second, to_second), warped_narrowly(first, to_first)
-        told = torch.cat([first, second, flows, to_second, to_first, *seen], dim=1)
-        by_first, by_second, belief = self.change(told).split([2, 2, 1], dim=1)
+        stacked = torch.cat([first, second, flows, to_second, to_first, *seen], dim=1)
+        by_first, by_second, belief = self.change(stacked).split([2, 2, 1], dim=1)
         share = (1 - time) * torch.sigmoid(belief), time * torch.sigmoid(-belief)
         seen = warped_narrowly(first, to_first + by_first), warped_narrowly(second, to_second + by_second)
         return (share[0] * seen[0] + share[1] * seen[1]) / (share[0] + share[1]) + mean
@@ -73,8 +73,8 @@ class _Pair(nn.Module):
 
 def superslomo(flow: State, change: State) -> SuperSloMo:
     """Build the network from the two state dicts of the published checkpoint."""
-    parts = {"flow": flow, "change": change}
-    return loaded(SuperSloMo(), {f"{part}.{name}": t for part, state in parts.items() for name, t in state.items()})
+    parts = ("flow", flow), ("change", change)
+    return load_weights(SuperSloMo(), {f"{part}.{name}": t for part, state in parts for name, t in state.items()})
 
 
 def _leaky(x: Tensor) -> Tensor:

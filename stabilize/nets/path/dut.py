@@ -10,7 +10,7 @@ import torch
 from torch import Tensor, nn
 from torch.nn import functional
 
-from stabilize.nets.weights.state_dict import State, loaded
+from stabilize.nets.weights.state_dict import State, load_weights
 
 SCALES = range(3, 22, 2)  # receptive field of each layer, in px
 WIDTH = 16
@@ -43,7 +43,7 @@ class Keypoints(nn.Module):
             self.add_module(f"conv_o{scale}", nn.Conv2d(WIDTH, 2, 1))  # orientation head, unused here
 
     def forward(self, gray: Tensor) -> Tensor:
-        """Pictures (b, 1, h, w) from 0 to 1 -> scores of the same shape."""
+        """Images (b, 1, h, w) from 0 to 1 -> scores of the same shape."""
         share = self.shares(gray)
         return (share * (CHOICE * share).softmax(dim=1)).sum(dim=1, keepdim=True)
 
@@ -61,7 +61,7 @@ class Keypoints(nn.Module):
         return power / (functional.conv2d(power, ones, padding=WINDOW_PX // 2) + 1e-8)
 
 
-def strongest(score: Tensor) -> Tensor:
+def select_peaks(score: Tensor) -> Tensor:
     """Keep the `POINTS` highest local maxima of the scores (b, 1, h, w), slightly blurred."""
     inner = functional.pad(score[..., BORDER_PX:-BORDER_PX, BORDER_PX:-BORDER_PX], (BORDER_PX,) * 4)
     peaks = inner * (inner >= functional.max_pool2d(inner, 5, 1, 2))
@@ -110,9 +110,9 @@ def mesh_motion(network: Propagation, points: Tensor, flow: Tensor, H: Tensor, s
     vertices = mesh(*size).to(points)
     flat = vertices.reshape(-1, 2)
     distance = (points + flow)[None] - flat[:, None]
-    residual = (_moved(points, H) - points - flow) / RESIDUAL_UNIT_PX
+    residual = (_project(points, H) - points - flow) / RESIDUAL_UNIT_PX
     away = network(distance.mT / size[1], residual.T[None]) * RESIDUAL_UNIT_PX
-    motion = (_moved(flat, H) - flat - away).T.reshape(1, 2, *vertices.shape[:2])
+    motion = (_project(flat, H) - flat - away).T.reshape(1, 2, *vertices.shape[:2])
     around = functional.pad(motion, (MEDIAN // 2,) * 4, mode="reflect")
     return around.unfold(2, MEDIAN, 1).unfold(3, MEDIAN, 1).flatten(4).median(dim=4).values[0]
 
@@ -163,20 +163,20 @@ class Smoother(nn.Module):
 
 def keypoints(state: State) -> Keypoints:
     """Build the keypoint detector from its published state dict."""
-    return loaded(Keypoints(), {name.removeprefix("det."): tensor for name, tensor in state.items()})
+    return load_weights(Keypoints(), {name.removeprefix("det."): tensor for name, tensor in state.items()})
 
 
 def propagation(state: State) -> Propagation:
     """Build the propagation network from its published state dict."""
-    return loaded(Propagation(), state)
+    return load_weights(Propagation(), state)
 
 
 def smoother(state: State) -> Smoother:
     """Build the smoothing network from its published state dict."""
-    return loaded(Smoother(), state)
+    return load_weights(Smoother(), state)
 
 
-def _moved(points: Tensor, H: Tensor) -> Tensor:
+def _project(points: Tensor, H: Tensor) -> Tensor:
     """Apply a homography to points (k, 2)."""
     x = torch.cat([points, torch.ones_like(points[:, :1])], dim=1) @ H.T
     return x[:, :2] / x[:, 2:]

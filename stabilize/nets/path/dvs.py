@@ -11,7 +11,7 @@ from torch.nn import functional
 
 from stabilize.core import Float
 from stabilize.nets.blocks import named
-from stabilize.nets.weights.state_dict import State, loaded
+from stabilize.nets.weights.state_dict import State, load_weights
 
 TURNS = 23  # input quaternions per step: 21 of the real camera and 2 of the virtual one
 CODE = 64  # size of the flow embedding
@@ -21,7 +21,7 @@ LENGTH_MIN = 1e-6  # shorter outputs are treated as the identity rotation
 Memory = tuple[tuple[Tensor, Tensor], ...]  # (h, c) of each layer
 
 
-class TurnNet(nn.Module):
+class RotationNet(nn.Module):
     """An LSTM that predicts the next rotation of the virtual camera, as a unit quaternion (x, y, z, w)."""
 
     def __init__(self, inputs: int = 4 * TURNS + CODE, memory: int = MEMORY) -> None:
@@ -42,10 +42,10 @@ class TurnNet(nn.Module):
         return torch.where(length > LENGTH_MIN, value / length.clamp(min=LENGTH_MIN), none), tuple(state)
 
 
-def _net_for(state: State) -> TurnNet:
+def _net_for(state: State) -> RotationNet:
     """Return a network sized for these weights, or of the published size if they belong to another network."""
     first = state.get("rnns.0.LSTM.weight_ih")
-    return TurnNet() if first is None or first.ndim != 2 else TurnNet(first.shape[1], first.shape[0] // 4)
+    return RotationNet() if first is None or first.ndim != 2 else RotationNet(first.shape[1], first.shape[0] // 4)
 
 
 def _convolution(inputs: int, outputs: int) -> nn.Module:
@@ -75,8 +75,8 @@ class Dvs:
 
     def __init__(self, turns: State, flow: State | None) -> None:
         """`flow` is None for weights that were trained without flow. Raises InputError if the weights do not fit."""
-        self._turns = loaded(_net_for(turns), turns)
-        self._code = None if flow is None else loaded(FlowCode(), flow)
+        self._turns = load_weights(_net_for(turns), turns)
+        self._code = None if flow is None else load_weights(FlowCode(), flow)
         self._memory: Memory | None = None
 
     def __call__(self, turns: Float, flow: Callable[[], Float]) -> Float:

@@ -14,7 +14,7 @@ from torch import Tensor, nn
 from torch.nn import functional
 
 from stabilize.nets.homography import homography_between
-from stabilize.nets.weights.state_dict import State, loaded
+from stabilize.nets.weights.state_dict import State, load_weights
 
 SIZE = 288, 512  # height and width of the input frames
 HISTORY = (1, 2, 4, 8, 16, 32)  # offsets of the earlier frames that the network sees
@@ -50,7 +50,7 @@ class StabNet(nn.Module):
             past.extend([(torch.zeros_like(frame), frame)] * (0 if past else max(HISTORY)))
             black, steady = zip(*(past[-before] for before in HISTORY), strict=True)
             vertices = self(torch.stack([*black, *steady, frame])[None])
-            picture, outside = shown(frame[None], *places(vertices))
+            picture, outside = sample_frames(frame[None], *sampling_grid(vertices))
             past.append((outside[0], picture[0] - outside[0]))
             yield vertices[0]
 
@@ -99,7 +99,7 @@ class _Features(nn.Module):
 
 def stabnet(state: State) -> StabNet:
     """Build the network from its published state dict."""
-    return loaded(StabNet(), state)
+    return load_weights(StabNet(), state)
 
 
 def even_mesh(like: Tensor) -> Tensor:
@@ -108,7 +108,7 @@ def even_mesh(like: Tensor) -> Tensor:
     return torch.stack(torch.meshgrid(along, along, indexing="xy"), dim=-1)
 
 
-def places(vertices: Tensor) -> tuple[Tensor, Tensor]:
+def sampling_grid(vertices: Tensor) -> tuple[Tensor, Tensor]:
     """Return the source x and y (b, 288, 512), -1 to 1, of each output pixel, using one homography per mesh cell."""
     x, y = (torch.linspace(-1, 1, side, dtype=vertices.dtype, device=vertices.device) for side in SIZE[::-1])
     pixels = torch.stack([*torch.meshgrid(x, y, indexing="xy"), torch.ones(SIZE).to(vertices)])
@@ -123,7 +123,7 @@ def places(vertices: Tensor) -> tuple[Tensor, Tensor]:
     return found[:, 0], found[:, 1]
 
 
-def shown(frames: Tensor, x: Tensor, y: Tensor) -> tuple[Tensor, Tensor]:
+def sample_frames(frames: Tensor, x: Tensor, y: Tensor) -> tuple[Tensor, Tensor]:
     """Sample frames (b, 288, 512), with the slight offset of the published code. Also return the outside mask."""
     height, width = SIZE
     at_x, at_y = (x + 1) * width / 2, (y + 1) * height / 2

@@ -16,7 +16,7 @@ from torch import Tensor, nn
 from stabilize.nets.flow.pwc_small import STRIDE, Decoder, Pyramid
 from stabilize.nets.homography import fitted_homography, homography_flow
 from stabilize.nets.sampling import warped
-from stabilize.nets.weights.state_dict import State, loaded
+from stabilize.nets.weights.state_dict import State, load_weights
 
 PAST, LEVELS = 5, 3
 MULTIPLE_PX = STRIDE << (LEVELS - 1)
@@ -61,15 +61,15 @@ class Xu2018(nn.Module):
             if past:
                 warp = self(frame, [torch.cat(level) for level in zip(*past, strict=True)], warp)[0]
                 warp = identity + (warp - identity).clamp(-AWAY_MAX, AWAY_MAX)
-            past.extendleft([self.pyramid(transformed(frame, warp))] * (1 if past else PAST))
+            past.extendleft([self.pyramid(warp_frames(frame, warp))] * (1 if past else PAST))
             yield warp[0]
 
 
-def transformed(frames: Tensor, warps: Tensor) -> Tensor:
+def warp_frames(frames: Tensor, warps: Tensor) -> Tensor:
     """Apply warps to frames (b, c, h, w)."""
     return warped(frames, homography_flow(warps, frames), "border")
 
 
 def xu2018(state: State) -> Xu2018:
     """Build the network from weights saved by `stabilize train path --net xu2018`."""
-    return loaded(Xu2018(), state)
+    return load_weights(Xu2018(), state)

@@ -11,7 +11,7 @@ import torch
 from torch import Tensor, nn
 from torch.nn import functional
 
-from stabilize.nets.weights.state_dict import State, loaded
+from stabilize.nets.weights.state_dict import State, load_weights
 
 WINDOW = 20  # flows per window
 NODES = 8  # grid nodes per side
@@ -45,4 +45,4 @@ class Yu2020(nn.Module):
 
 def yu2020(state: State) -> Yu2020:
     """Build the network from weights saved by `stabilize train path --net yu2020`."""
-    return loaded(Yu2020(), state)
+    return load_weights(Yu2020(), state)

@@ -12,7 +12,7 @@ from torch import Tensor, nn
 from torch.nn import functional
 
 from stabilize.nets.sampling import pixel_grid, read
-from stabilize.nets.weights.state_dict import State, loaded
+from stabilize.nets.weights.state_dict import State, load_weights
 
 GROUPS = 8  # deformable groups: channels that share offsets
 TAPS = 9  # of a convolution of 3 x 3 pixels
@@ -70,7 +70,7 @@ class Edvr(nn.Module):
         return torch.stack([self.pcd_align([level[:, i] for level in levels], middle) for i in range(count)], dim=1)
 
     def _levels(self, x: Tensor) -> list[Tensor]:
-        """Features of each picture, of whole, half and quarter size."""
+        """Features of each frame, of whole, half and quarter size."""
         x = self.conv_1x1(self.predeblur(x)) if self.version.deblurs else _leaky(self.conv_first(x))
         first = self.feature_extraction(x)
         second = _leaky(self.conv_l2_2(_leaky(self.conv_l2_1(first))))
@@ -109,7 +109,7 @@ class _Deblurring(nn.Module):
         return first
 
 
-class _Deformed(nn.Module):
+class _DeformableConv(nn.Module):
     """A modulated deformable convolution (Zhu et al., CVPR 2019)."""
 
     def __init__(self, width: int) -> None:
@@ -141,10 +141,10 @@ class _Alignment(nn.Module):
             {level: _convolution(width if level == "l3" else twice, width) for level in levels}
         )
         self.offset_conv3 = nn.ModuleDict({level: _convolution(width, width) for level in levels[:2]})
-        self.dcn_pack = nn.ModuleDict({level: _Deformed(width) for level in levels})
+        self.dcn_pack = nn.ModuleDict({level: _DeformableConv(width) for level in levels})
         self.feat_conv = nn.ModuleDict({level: _convolution(twice, width) for level in levels[:2]})
         self.cas_offset_conv1, self.cas_offset_conv2 = _convolution(twice, width), _convolution(width, width)
-        self.cas_dcnpack = _Deformed(width)
+        self.cas_dcnpack = _DeformableConv(width)
 
     def forward(self, levels: list[Tensor], middle: list[Tensor]) -> Tensor:
         """Align features at three scales, largest first."""
@@ -203,7 +203,7 @@ def edvr(state: State) -> Edvr:
     before, after = (
         len({name.split(".")[1] for name in state if name.startswith(part)}) for part in ("feature_ext", "reconstr")
     )
-    return loaded(Edvr(Version(width, frames, before, after, "conv_1x1.bias" in state)), state)
+    return load_weights(Edvr(Version(width, frames, before, after, "conv_1x1.bias" in state)), state)
 
 
 def _convolution(inputs: int, outputs: int, stride: int = 1) -> nn.Conv2d:

@@ -13,7 +13,7 @@ from torch import Tensor, nn
 from torch.nn import functional
 
 from stabilize.nets.blocks import named
-from stabilize.nets.weights.state_dict import State, loaded
+from stabilize.nets.weights.state_dict import State, load_weights
 
 SURROUND_PX = 45, 135  # height and width of the local pooling window (Chu et al., ECCV 2022)
 BAND_ROWS = 16  # rows per attention batch: the memory of each grows with the square of the width
@@ -35,7 +35,7 @@ class Nafssr(nn.Module):
 
 
 def _stage(width: int) -> nn.Module:
-    return named("module", nn.Sequential(OrderedDict(blk=_Block(width), fusion=_BothEyes(width))))
+    return named("module", nn.Sequential(OrderedDict(blk=_Block(width), fusion=_CrossAttention(width))))
 
 
 class _Block(nn.Module):
@@ -52,11 +52,11 @@ class _Block(nn.Module):
 
     def forward(self, x: Tensor) -> Tensor:
         seen = _gated(self.conv2(self.conv1(self.norm1(x))))
-        x = x + self.beta * self.conv3(seen * self.sca["1"](_around(seen)))
+        x = x + self.beta * self.conv3(seen * self.sca["1"](_local_means(seen)))
         return x + self.gamma * self.conv5(_gated(self.conv4(self.norm2(x))))
 
 
-class _BothEyes(nn.Module):
+class _CrossAttention(nn.Module):
     """Stereo cross-attention between the same rows of both views."""
 
     def __init__(self, width: int) -> None:
@@ -96,7 +96,7 @@ def _gated(x: Tensor) -> Tensor:
     return one * other
 
 
-def _around(x: Tensor) -> Tensor:
+def _local_means(x: Tensor) -> Tensor:
     """Return local means (b, c, h, w). Near the edge, the nearest window that fits inside the frame is used."""
     if torch.onnx.is_in_onnx_export():  # a traced pooling kernel is constant, and fails on a smaller frame
         return _window_means(_window_means(x, 2, SURROUND_PX[0]), 3, SURROUND_PX[1])
@@ -118,4 +118,4 @@ def nafssr(state: State) -> Nafssr:
     """Build the network from a published state dict of any size."""
     blocks = len({name.split(".")[1] for name in state if name.startswith("body.")})
     width, enlarged = (len(state.get(name, ())) for name in ("intro.bias", "up.0.bias"))
-    return loaded(Nafssr(width or 48, blocks, isqrt(enlarged // 3) or 2), state)
+    return load_weights(Nafssr(width or 48, blocks, isqrt(enlarged // 3) or 2), state)

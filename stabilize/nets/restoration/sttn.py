@@ -12,12 +12,12 @@ from torch.nn import functional
 
 from stabilize.nets.blocks import CONTRAST, UNet, convolution, detail, enlarging, zeroed
 from stabilize.nets.sampling import pixel_grid
-from stabilize.nets.weights.state_dict import State, loaded
+from stabilize.nets.weights.state_dict import State, load_weights
 
 FRAMES = 5
 OTHERS = (0, 1, 3, 4)  # the frame at which each sampler starts
 RESIDUALS = 3
-MULTIPLE = 16  # px, of which both sides of a picture must be
+MULTIPLE = 16  # both frame dimensions must be multiples of this
 FLOW_UNITS = 1.0, 1.0, 0.1  # px, px, frames
 
 
@@ -38,7 +38,7 @@ class Sttn(nn.Module):
 
     def forward(self, frames: Tensor) -> Tensor:
         middle = frames[:, FRAMES // 2]
-        mixed = self._mixed(middle, sampled(frames, self._flow(middle, frames[:, list(OTHERS)])))
+        mixed = self._mixed(middle, sample_trilinear(frames, self._flow(middle, frames[:, list(OTHERS)])))
         x = self.first(torch.cat([detail(mixed), CONTRAST * (mixed - middle), mixed - 0.5], dim=1))
         for block in self.blocks:
             x = x + block(x)
@@ -65,7 +65,7 @@ class Sttn(nn.Module):
         return middle + (shares[:, :, None] * (others - middle[:, None])).sum(dim=1)
 
 
-def sampled(frames: Tensor, flow: Tensor) -> Tensor:
+def sample_trilinear(frames: Tensor, flow: Tensor) -> Tensor:
     """Sample images (b, k, c, h, w) trilinearly in space and time from frames (b, n, c, h, w).
 
     `flow` (b, k, 3, h, w) holds the x and y offsets in px and the frame index.
@@ -79,4 +79,4 @@ def sampled(frames: Tensor, flow: Tensor) -> Tensor:
 
 def sttn(state: State) -> Sttn:
     """Build the network from weights saved by `stabilize train restore`."""
-    return loaded(Sttn(len(state.get("first.bias", ())) or 32, "last.0.bias" in state), state)
+    return load_weights(Sttn(len(state.get("first.bias", ())) or 32, "last.0.bias" in state), state)

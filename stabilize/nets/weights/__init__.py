@@ -124,7 +124,7 @@ def store(entry: Checkpoint, file: Path, *, exact: bool) -> str | None:
     `exact`, a difference is an InputError and nothing is stored. Raises InputError and OutputError for I/O failures.
     """
     with file_errors():
-        data = _unpacked(entry, file, read_bytes(file, MAX_BYTES, "checkpoint"))
+        data = _extract(entry, file, read_bytes(file, MAX_BYTES, "checkpoint"))
         known_format = data.startswith(_CHECKPOINT_STARTS) or is_safetensors(data)
         if not known_format and hashlib.sha256(data).hexdigest() != entry.sha256:
             raise InputError(f"{file}: is not a checkpoint of PyTorch; was a web page saved in its place?")
@@ -155,7 +155,7 @@ def _back_up(entry: Checkpoint, file: Path, replacement: bytes) -> None:
     write_bytes(next(name for name in names if not os.path.lexists(name)), data)
 
 
-def _unpacked(entry: Checkpoint, file: Path, data: bytes) -> bytes:
+def _extract(entry: Checkpoint, file: Path, data: bytes) -> bytes:
     """Return the checkpoint in its archive, or `data` if that is no such archive. New checkpoints are zip files too."""
     wanted = entry.origin.member
     if wanted is None or not zipfile.is_zipfile(io.BytesIO(data)):

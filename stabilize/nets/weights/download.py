@@ -80,7 +80,7 @@ def _fetch_address(entry: Checkpoint, address: Address, progress: ByteProgress) 
         raise UsageError(f"{entry.name}: {address.url} is not encrypted, and no hash is known to check it by; {own}")
     part = make_folder() / f"{entry.name}.part"
     whole = entry.size if address.member is None else None
-    with _held_alone(part):
+    with _exclusive_lock(part):
         keep = False
         try:
             if not is_here(entry):  # another process may have fetched it while this one waited
@@ -95,7 +95,7 @@ def _fetch_address(entry: Checkpoint, address: Address, progress: ByteProgress) 
 
 
 @contextmanager
-def _held_alone(part: Path) -> Iterator[None]:
+def _exclusive_lock(part: Path) -> Iterator[None]:
     """Hold an exclusive lock on the partial file, waiting for other downloads. Raises OutputError."""
     if fcntl is None:
         yield
@@ -123,7 +123,7 @@ def _download(url: str, part: Path, limit: int, progress: ByteProgress) -> None:
     before = -1
     while (done := _size(part)) > before:
         before = done
-        with _answer(url, done) as answer:
+        with _request(url, done) as answer:
             if _receive(answer, part, limit, progress):
                 return
     advice = "the same command goes on from there"
@@ -167,7 +167,7 @@ def _chunks(answer: HTTPResponse) -> Iterator[bytes]:
         return
 
 
-def _answer(url: str, start: int) -> Any:
+def _request(url: str, start: int) -> Any:
     """Request a file from byte `start` onwards."""
     headers = {"User-Agent": "stabilize"} | ({"Range": f"bytes={start}-"} if start else {})
     opener = build_opener(_SafeRedirects)
@@ -175,7 +175,7 @@ def _answer(url: str, start: int) -> Any:
         return opener.open(Request(url, headers=headers), timeout=TIMEOUT_S)
     except HTTPError as error:
         if error.code == RANGE_REFUSED and start:
-            return _answer(url, 0)
+            return _request(url, 0)
         kind = BrokenTransferError if error.code >= 500 else InputError  # 5xx: trouble that may pass
         raise kind(f"{url}: the server answers {error.code} ({error.reason})") from error
     except (OSError, HTTPException) as error:

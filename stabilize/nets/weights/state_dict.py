@@ -13,7 +13,7 @@ State = Mapping[str, Tensor]  # tensors by name
 Network = TypeVar("Network", bound=nn.Module)
 
 
-def loaded(network: Network, state: State) -> Network:
+def load_weights(network: Network, state: State) -> Network:
     """Load a state dict and return the network, frozen for inference. Raises InputError as `check_fit` does.
 
     Extra keys are ignored: they are training-only layers or aliases of shared tensors.

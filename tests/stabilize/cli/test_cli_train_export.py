@@ -130,11 +130,11 @@ def test_an_exported_network_says_the_same_at_another_size(name: str) -> None:
     from stabilize.nets.export import compare, exportable, pattern, to_onnx
     from stabilize.nets.flow import pwc, pwc_small, raft
     from stabilize.nets.weights.checkpoints import CHECKPOINTS
-    from stabilize.training.frame_tasks import untrained
+    from stabilize.training.frame_tasks import network_factory
 
     torch.manual_seed(0)
     flows: dict[str, Any] = {"pwc-small": pwc_small.PwcSmall, "pwc": pwc.Pwc, "raft": lambda: raft.Raft(raft.LARGE)}
-    made = (flows.get(name) or untrained(name, None, None, False))()
+    made = (flows.get(name) or network_factory(name, None, None, False))()
     for weight in made.parameters():
         if not weight.any():  # a last layer of zeros would hide all others
             torch.nn.init.normal_(weight, std=0.02)

@@ -25,8 +25,8 @@ from stabilize.path.rotation import RotationPath
 
 torch = pytest.importorskip("torch")
 
-from stabilize.nets.path.dvs import Dvs, FlowCode, TurnNet  # noqa: E402
-from stabilize.nets.weights.state_dict import loaded  # noqa: E402
+from stabilize.nets.path.dvs import Dvs, FlowCode, RotationNet  # noqa: E402
+from stabilize.nets.weights.state_dict import load_weights  # noqa: E402
 from stabilize.path.dvs_compat import turns_by_frame  # noqa: E402
 from stabilize.path.learned import picture_flow  # noqa: E402
 from tests.stabilize.nets.formula import weights_by_formula  # noqa: E402
@@ -70,10 +70,10 @@ def assert_same(found: Any, expected: np.ndarray) -> None:
 
 @pytest.mark.parametrize("with_flow", [True, False])
 def test_the_network_says_what_the_original_says(vectors: dict[str, np.ndarray], with_flow: bool) -> None:
-    turns: Any = loaded(
-        TurnNet(156 if with_flow else 92), by_formula("state_dict" if with_flow else "state_dict_no_flow")
+    turns: Any = load_weights(
+        RotationNet(156 if with_flow else 92), by_formula("state_dict" if with_flow else "state_dict_no_flow")
     )
-    code: Any = loaded(FlowCode(), by_formula("unet"))
+    code: Any = load_weights(FlowCode(), by_formula("unet"))
     memory = None
     for step in range(6):
         told = torch.tensor(vectors["net_x"][:, step])

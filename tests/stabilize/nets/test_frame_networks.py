@@ -12,14 +12,14 @@ torch = pytest.importorskip("torch")
 from stabilize.errors import InputError, UsageError  # noqa: E402
 from stabilize.nets import weights  # noqa: E402
 from stabilize.nets.cost import BEYOND_TENSORS, allowed_bytes, memory_of  # noqa: E402
-from stabilize.nets.fill.ovs import propagated  # noqa: E402
-from stabilize.nets.frame_network import KINDS, PictureNetwork, by_halving, picture_network  # noqa: E402
+from stabilize.nets.fill.ovs import propagate  # noqa: E402
+from stabilize.nets.frame_network import KINDS, FrameNetwork, bisect_interval, load_frame_network  # noqa: E402
 from stabilize.nets.interpolation.film import Film  # noqa: E402
-from stabilize.nets.restoration.sttn import sampled  # noqa: E402
+from stabilize.nets.restoration.sttn import sample_trilinear  # noqa: E402
 from stabilize.nets.weights.checkpoints import checkpoint  # noqa: E402
 from stabilize.rendering.forecast import network_costs  # noqa: E402
 from stabilize.settings import RenderConfig  # noqa: E402
-from stabilize.training.frame_tasks import untrained  # noqa: E402
+from stabilize.training.frame_tasks import network_factory  # noqa: E402
 from stabilize.training.perceptual import Classifier, gram, laplacian, perceptual  # noqa: E402
 from tests.stabilize.training.test_datasets import texture  # noqa: E402
 
@@ -34,18 +34,18 @@ def _alone(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
 def test_the_sampler_reads_between_frames() -> None:
     frames, flow = torch.rand(1, 5, 3, 6, 8), torch.tensor([2, 1, 3.25])[:, None, None].expand(1, 1, 3, 6, 8)
     expected = (0.75 * frames[:, 3] + 0.25 * frames[:, 4])[..., 1:, 2:]
-    torch.testing.assert_close(sampled(frames, flow)[:, 0, :, :-1, :-2], expected)
+    torch.testing.assert_close(sample_trilinear(frames, flow)[:, 0, :, :-1, :-2], expected)
 
 
 def test_flow_is_propagated_along_affinity_and_not_across() -> None:
     values, known, affinity = torch.zeros(1, 1, 2, 12), torch.zeros(1, 1, 2, 12), torch.zeros(1, 9, 2, 12)
     values[0, 0, :, 0], known[..., 0], affinity[:, 3] = torch.tensor([5.0, -2.0]), 1, 1  # each belongs to its left
-    assert propagated(values, affinity, known)[0, 0].tolist() == [[5.0] * 12, [-2.0] * 12]
+    assert propagate(values, affinity, known)[0, 0].tolist() == [[5.0] * 12, [-2.0] * 12]
 
 
 @pytest.mark.parametrize("time", [0.01, 0.25, 1 / 3, 0.5, 0.8, 0.99])
 def test_halving_reaches_any_time(time: float) -> None:
-    made = by_halving(lambda pair: pair.mean(dim=1), torch.tensor([[0.0, 1.0]]), time)
+    made = bisect_interval(lambda pair: pair.mean(dim=1), torch.tensor([[0.0, 1.0]]), time)
     assert float(made) == pytest.approx(time, abs=1 / 32)
 
 
@@ -62,7 +62,7 @@ def test_the_names_and_shapes_of_film_make_a_file_of_the_published_size(tmp_path
     pytest.importorskip("safetensors.torch").save_file(Film(64, False).half().state_dict(), tmp_path / "film")
     assert (tmp_path / "film").stat().st_size == 68_882_302  # of the published weights, converted to float16
     weights.store(checkpoint("film"), tmp_path / "film", exact=False)
-    assert picture_network("film").of_batch(torch.rand(1, 2, 3, 30, 50)).shape == (1, 3, 30, 50)
+    assert load_frame_network("film").of_batch(torch.rand(1, 2, 3, 30, 50)).shape == (1, 3, 30, 50)
 
 
 @pytest.mark.parametrize(
@@ -76,27 +76,27 @@ def test_the_names_and_shapes_of_film_make_a_file_of_the_published_size(tmp_path
     ],
 )
 def test_a_file_says_how_its_network_was_made(name: str, shuffle: bool | None, yuv: bool, tmp_path: Path) -> None:
-    network, kind = untrained(name, 16, shuffle, yuv)().eval().requires_grad_(False), KINDS[name]
+    network, kind = network_factory(name, 16, shuffle, yuv)().eval().requires_grad_(False), KINDS[name]
     for parameter in network.parameters():
         parameter.add_(0.01 * torch.randn_like(parameter))
     torch.save(network.state_dict(), tmp_path / "own.pth")
     weights.store(checkpoint(name), tmp_path / "own.pth", exact=False)
     frames = torch.rand(1, kind.frames, kind.channels, 19, 27)
     frames[:, :, 3:4], frames[:, 0, 3:4] = 1, 0
-    made = picture_network(name).of_batch(frames)
+    made = load_frame_network(name).of_batch(frames)
     assert made.shape == (1, 3, 19, 27)
-    torch.testing.assert_close(made, PictureNetwork(kind, network).of_batch(frames))
+    torch.testing.assert_close(made, FrameNetwork(kind, network).of_batch(frames))
 
 
 @pytest.mark.slow
 def test_with_little_memory_a_network_gives_the_same_in_tiles(monkeypatch: pytest.MonkeyPatch) -> None:
-    network, world = untrained("sttn", 16, None, False)().requires_grad_(False), texture(400) / np.float32(255)
+    network, world = network_factory("sttn", 16, None, False)().requires_grad_(False), texture(400) / np.float32(255)
     for parameter in network.parameters():
         parameter.add_(0.02 * torch.randn_like(parameter))
     frames = np.stack([world[:100, x : x + 390] for x in range(5)]).astype(np.float32)
-    whole = PictureNetwork(KINDS["sttn"], network)(frames)
+    whole = FrameNetwork(KINDS["sttn"], network)(frames)
     monkeypatch.setenv("STABILIZE_NETWORK_GB", "0.01")
-    tiled = PictureNetwork(KINDS["sttn"], network)
+    tiled = FrameNetwork(KINDS["sttn"], network)
     assert tiled.cost((390, 100)).tiles > 1 and np.abs(tiled(frames) - whole).max() < 1 / 255
 
 
@@ -137,7 +137,7 @@ def test_a_vgg_is_read_from_its_tensors_alone(tmp_path: Path) -> None:
 
 
 def test_the_forecast_grows_with_the_picture_until_it_is_tiled(tmp_path: Path) -> None:
-    torch.save(untrained("sttn", 8, None, False)().state_dict(), tmp_path / "own.pth")
+    torch.save(network_factory("sttn", 8, None, False)().state_dict(), tmp_path / "own.pth")
     weights.store(checkpoint("sttn"), tmp_path / "own.pth", exact=False)
     config = RenderConfig(restore="sttn", device="cpu")
     small, large = (network_costs(config, size, 1)["sttn"] for size in ((320, 180), (7680, 4320)))

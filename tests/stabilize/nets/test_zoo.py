@@ -17,7 +17,7 @@ import pytest
 torch = pytest.importorskip("torch")
 
 from stabilize.nets.fill.difrint import difrint  # noqa: E402
-from stabilize.nets.fill.fusta import brought, flow_error, fusta  # noqa: E402
+from stabilize.nets.fill.fusta import flow_error, fusta, warp_to_output  # noqa: E402
 from stabilize.nets.flow.ca_udhn import ca_udhn  # noqa: E402
 from stabilize.nets.flow.estimator import NETWORKS  # noqa: E402
 from stabilize.nets.interpolation.flavr import flavr  # noqa: E402
@@ -25,7 +25,7 @@ from stabilize.nets.interpolation.rife import rife  # noqa: E402
 from stabilize.nets.interpolation.rrin import rrin  # noqa: E402
 from stabilize.nets.interpolation.superslomo import superslomo  # noqa: E402
 from stabilize.nets.path import stabnet  # noqa: E402
-from stabilize.nets.path.dut import keypoints, mesh_motion, propagation, smoother, strongest  # noqa: E402
+from stabilize.nets.path.dut import keypoints, mesh_motion, propagation, select_peaks, smoother  # noqa: E402
 from stabilize.nets.restoration.edvr import edvr  # noqa: E402
 from stabilize.nets.restoration.nafssr import nafssr  # noqa: E402
 from tests.stabilize.nets.formula import Gain, weights_by_formula  # noqa: E402
@@ -126,7 +126,7 @@ def full_frame_by_fusion() -> Case:
         features = net.spatialFeatureNetwork(frames)
         yield "feat_frame0", features[:1, ::4]
         wide = torch.nn.functional.pad(back, (256,) * 4, mode="replicate")
-        seen = brought(features, to_key, wide, 256)
+        seen = warp_to_output(features, to_key, wide, 256)
         told = torch.cat([seen[:1], flow_error(to_key, from_key, wide)[:1], seen[2:3]], dim=1)
         yield "agg_in_frame0_ch", told[:, [0, 5, 31, 32, 33, 34, 50, 66], 232:-232, 232:-232]
         yield "out_fov0_no_seamless", net(frames, to_key, from_key, back)
@@ -141,7 +141,7 @@ def stabiliser() -> Iterator[Case]:
     def points(net: Any, vectors: Vectors) -> Answers:
         score = net(torch.tensor(vectors["gray"])[:, None] / 255)
         yield "rfdet_score", score[:, 0]
-        yield "rfdet_processed", strongest(score)[:, 0]
+        yield "rfdet_processed", select_peaks(score)[:, 0]
 
     def motion(net: Any, vectors: Vectors) -> Answers:
         names = ("mp_kp_yx", "mp_flow_xy", "mp_homography")
@@ -171,10 +171,10 @@ def online_stabiliser() -> Case:
         frames = torch.tensor(vectors["gray_low"].repeat(4, 1).repeat(4, 2)) / 255 - 0.5
         vertices = net(torch.cat([torch.tensor(masks).float(), frames])[None])
         yield "vertices", vertices
-        x, y = stabnet.places(vertices)
+        x, y = stabnet.sampling_grid(vertices)
         yield "x_map", x[0, ::4, ::4]
         yield "y_map", y[0, ::4, ::4]
-        picture, black = stabnet.shown(frames[-1:], x, y)
+        picture, black = stabnet.sample_frames(frames[-1:], x, y)
         yield "black", black[0, ::2, ::2]
         yield "out", picture[0, ::2, ::2]
 

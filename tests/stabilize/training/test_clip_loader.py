@@ -33,7 +33,7 @@ def test_clips_are_cut_where_the_scene_changes_and_one_is_held_out(tmp_path: Pat
     (tmp_path / "c.mp4").write_text("no video")
     warnings: list[str] = []
     footage = read_footage([tmp_path, tmp_path / "b.mp4"], 5, 1000, 640, warn=warnings.append)
-    assert [len(shot) for shot in footage.taught] == [9, 12]
+    assert [len(shot) for shot in footage.train] == [9, 12]
     assert [shot.shape for shot in footage.held_out] == [(7, 96, 160, 3)]
     assert len(warnings) == 1 and "c.mp4" in warnings[0]
 
@@ -41,7 +41,7 @@ def test_clips_are_cut_where_the_scene_changes_and_one_is_held_out(tmp_path: Pat
 def test_of_one_clip_the_end_is_held_out(tmp_path: Path) -> None:
     clip = write_shots(tmp_path / "a.mp4", 50)
     footage = read_footage([clip], 2, 40, 80, warn=pytest.fail)
-    assert [shot.shape for shot in (*footage.taught, *footage.held_out)] == [(32, 48, 80, 3), (8, 48, 80, 3)]
+    assert [shot.shape for shot in (*footage.train, *footage.held_out)] == [(32, 48, 80, 3), (8, 48, 80, 3)]
     with pytest.raises(InputError, match="at least 60 frames"):
         read_footage([clip], 30, 40, 80, warn=pytest.fail)
 

@@ -10,7 +10,7 @@ import pytest
 
 from stabilize.errors import InputError
 from stabilize.rendering.neighbour_flow import with_flow
-from stabilize.training.datasets import Scene, picture_set
+from stabilize.training.datasets import Scene, find_dataset
 from stabilize.training.frame_examples import between_example, fill_example, restore_example
 
 TAUGHT, HELD_OUT, BLURRED = 10, 100, 200  # the red of a scene's first picture
@@ -36,8 +36,8 @@ def test_vimeo_with_lists_from_windows(kind: str, count: int, encoding: str, tmp
     for part, red in (("train", TAUGHT), ("test", HELD_OUT)):
         write(tmp_path / f"sequences/00001/{red}", [f"im{i + 1}.png" for i in range(count)], red)
         (tmp_path / f"{kind}_{part}list.txt").write_bytes(f"00001\\{red} \r\n\r\n".encode(encoding))
-    found = picture_set(tmp_path)
-    assert found and [reds(one) for one in (*found.taught, *found.held_out)] == [
+    found = find_dataset(tmp_path)
+    assert found and [reds(one) for one in (*found.train, *found.held_out)] == [
         list(range(first, first + count)) for first in (TAUGHT, HELD_OUT)
     ]
 
@@ -50,20 +50,20 @@ def test_blurred_frames_are_given_and_sharp_ones_true(layout: str, pattern: str,
     for part, red in (("train", TAUGHT), (tested, HELD_OUT)):
         for kind, level in (("sharp", red), ("blur", BLURRED)):
             write(tmp_path / pattern.format(part, kind), ["9.png", "10.png", "11.PNG", "._9.png"], level)
-    found = picture_set(tmp_path)
+    found = find_dataset(tmp_path)
     assert found and found.layout == layout and reds(found.held_out[0]) == [100, 101, 102]
-    example = restore_example(found.taught[0], np.random.default_rng(0), 32)
+    example = restore_example(found.train[0], np.random.default_rng(0), 32)
     np.testing.assert_allclose(255 * (example.given[2] - example.true[0])[..., 0], BLURRED - TAUGHT, atol=0.01)
     (tmp_path / pattern.format("train", "blur") / "10.png").unlink()
     with pytest.raises(InputError, match=r"10\.png is missing"):
-        picture_set(tmp_path)
+        find_dataset(tmp_path)
 
 
 def test_pairs_without_a_part_for_tests_hold_some_out(tmp_path: Path) -> None:
     for number in range(3):
         write(tmp_path / "Train", [f"00{number}_L.png", f"00{number}_R.png"], 10 * number)
-    found = picture_set(tmp_path)
-    assert found and list(map(reds, found.taught)) == [[10, 11], [20, 21]] and reds(found.held_out[0]) == [0, 1]
+    found = find_dataset(tmp_path)
+    assert found and list(map(reds, found.train)) == [[10, 11], [20, 21]] and reds(found.held_out[0]) == [0, 1]
     (tmp_path / "Train/000_R.png").write_bytes(b"\x89PNG\r\n\x1a\n cut off")
     with pytest.raises(InputError, match=r"000_R\.png: not a picture"):
         reds(found.held_out[0])
@@ -72,10 +72,10 @@ def test_pairs_without_a_part_for_tests_hold_some_out(tmp_path: Path) -> None:
 @pytest.mark.parametrize("line", ["00001/0002", "../sequences"])
 def test_a_list_that_names_no_scene_is_refused(line: str, tmp_path: Path) -> None:
     (tmp_path / "sequences").mkdir()
-    assert picture_set(tmp_path) is None
+    assert find_dataset(tmp_path) is None
     (tmp_path / "tri_trainlist.txt").write_text(f"\n{line}\n")
     with pytest.raises(InputError, match="line 2"):
-        picture_set(tmp_path)
+        find_dataset(tmp_path)
 
 
 def shaken() -> Scene:

@@ -16,9 +16,9 @@ from stabilize.nets.path.dvs import Dvs  # noqa: E402
 from stabilize.path.dvs_compat import turns_by_frame  # noqa: E402
 from stabilize.path.learned import STEP_S, Flow, poses_between, turns_by_time  # noqa: E402
 from stabilize.training.cameras import HANDLINGS, Cameras, camera_maker, make_cameras, noise  # noqa: E402
-from stabilize.training.dvs import RECORDING_STEPS, first_net, recorded, start, toured, turn_task  # noqa: E402
-from stabilize.training.losses import LOSSES, Tour  # noqa: E402
-from stabilize.training.quaternions import canonical, conjugate, product, rotated  # noqa: E402
+from stabilize.training.dvs import RECORDING_STEPS, dvs_task, initial_network, initial_state, roll_out, to_recording  # noqa: E402
+from stabilize.training.losses import LOSSES, Rollout  # noqa: E402
+from stabilize.training.quaternions import canonical, conjugate, product, rotate  # noqa: E402
 from stabilize.training.task import Plan  # noqa: E402
 from stabilize.training.trainer import train  # noqa: E402
 from tests.stabilize.nets.test_dvs import by_formula, flow_of  # noqa: E402
@@ -42,11 +42,11 @@ def test_quaternions_are_those_of_scipy() -> None:
     qa, qb, v = (torch.tensor(value) for value in (a.as_quat(), b.as_quat(), vector))
     assert (Rotation.from_quat(product(qa, qb).numpy()) * (a * b).inv()).magnitude().max() < 1e-9
     assert (Rotation.from_quat(conjugate(qa).numpy()) * a).magnitude().max() < 1e-9
-    np.testing.assert_allclose(rotated(qa, v).numpy(), a.apply(vector), atol=1e-9)
+    np.testing.assert_allclose(rotate(qa, v).numpy(), a.apply(vector), atol=1e-9)
 
 
 @pytest.fixture(scope="module")
-def original() -> tuple[Tour, np.ndarray]:
+def original() -> tuple[Rollout, np.ndarray]:
     """How the virtual camera of the original's clip turned, and the losses that its authors' program printed."""
     with np.load(VECTORS) as data:
         vectors = dict(data)
@@ -66,25 +66,25 @@ def original() -> tuple[Tour, np.ndarray]:
     turn, before = product(seen, conjugate(around[:, 22])), product(around[:, 22], conjugate(around[:, 21]))
     away = product(seen, conjugate(around[:, 10]))
     parts = (turn, before, away, away, around[:, 10], around[:, :21], torch.zeros(len(turn), 2))
-    return Tour(*(part[:, None] for part in parts)), vectors["losses"]
+    return Rollout(*(part[:, None] for part in parts)), vectors["losses"]
 
 
 @pytest.mark.skipif(not VECTORS.exists(), reason="../shared/data/nets is not here")
 @pytest.mark.parametrize("name, column", [("follow", 0), ("angle", 1), ("smooth", 2), ("even", 3), ("visible", 4)])
-def test_losses_are_those_of_the_original(original: tuple[Tour, np.ndarray], name: str, column: int) -> None:
-    tour, expected = original
+def test_losses_are_those_of_the_original(original: tuple[Rollout, np.ndarray], name: str, column: int) -> None:
+    rollout, expected = original
     for step in range(len(expected)):
-        part = Tour(*(getattr(tour, field.name)[step : step + 1] for field in fields(Tour)))
+        part = Rollout(*(getattr(rollout, field.name)[step : step + 1] for field in fields(Rollout)))
         assert float(LOSSES[name](part)) == pytest.approx(float(expected[step, column]), rel=0.02, abs=1e-5)
 
 
 @pytest.mark.parametrize("name", sorted(LOSSES))
 def test_a_still_camera_beside_a_still_one_costs_nothing(name: str) -> None:
-    still = recorded(Cameras(np.tile([0.0, 0, 0, 1], (3, 40, 1)), np.zeros((3, 40, 2))))
+    still = to_recording(Cameras(np.tile([0.0, 0, 0, 1], (3, 40, 1)), np.zeros((3, 40, 2))))
     count = len(still.ahead)
     turn = STILL.expand(count, 3, 4)
-    tour = Tour(turn, turn, turn, turn, still.ahead[:, :, 10], still.ahead, still.shift)
-    assert float(LOSSES[name](tour)) == pytest.approx(0, abs=1e-6)
+    rollout = Rollout(turn, turn, turn, turn, still.ahead[:, :, 10], still.ahead, still.shift)
+    assert float(LOSSES[name](rollout)) == pytest.approx(0, abs=1e-6)
 
 
 def test_cameras_shake_as_they_are_handled() -> None:
@@ -100,15 +100,15 @@ def test_cameras_shake_as_they_are_handled() -> None:
 @pytest.mark.slow
 def test_it_learns_to_be_steadier_than_the_real_camera() -> None:
     weights = {"follow": 1.0, "smooth": 1.0, "even": 1.0, "barrier": 0.1}
-    state = train(turn_task(camera_maker([]), weights), Plan(40, seed=1)).weights
-    net = first_net(92)
-    recording = recorded(make_cameras(np.random.default_rng(9), 32, RECORDING_STEPS, STEP_S))
+    state = train(dvs_task(camera_maker([]), weights), Plan(40, seed=1)).weights
+    net = initial_network(92)
+    recording = to_recording(make_cameras(np.random.default_rng(9), 32, RECORDING_STEPS, STEP_S))
 
     def cost() -> float:
         with torch.no_grad():
-            _, virtual = toured(net, recording.part(0), start(32))
-            tour, _ = toured(net, recording.part(50), virtual)
-            return sum(weight * float(LOSSES[name](tour)) for name, weight in weights.items())
+            _, virtual = roll_out(net, recording.part(0), initial_state(32))
+            rollout, _ = roll_out(net, recording.part(50), virtual)
+            return sum(weight * float(LOSSES[name](rollout)) for name, weight in weights.items())
 
     untrained = cost()
     net.load_state_dict(state)

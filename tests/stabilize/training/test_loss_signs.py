@@ -11,7 +11,7 @@ from scipy.spatial.transform import Rotation
 
 torch = pytest.importorskip("torch")
 
-from stabilize.nets.frame_network import KINDS, PictureNetwork  # noqa: E402
+from stabilize.nets.frame_network import KINDS, FrameNetwork  # noqa: E402
 from stabilize.training import frame_tasks as picture_tasks  # noqa: E402
 from stabilize.training import losses  # noqa: E402
 from tests.stabilize.training.test_small_networks import TASKS  # noqa: E402
@@ -33,7 +33,7 @@ def test_an_image_loss_grows_with_the_error(name):
     true, noise = torch.rand(1, 3, 32, 32), torch.randn(1, 3, 32, 32)
     kind = KINDS["sttn"]
     image_losses = picture_tasks.Losses(
-        dict.fromkeys(picture_tasks.LOSSES, 1.0), lambda image: [image], PictureNetwork(kind, FirstFrame())
+        dict.fromkeys(picture_tasks.LOSSES, 1.0), lambda image: [image], FrameNetwork(kind, FirstFrame())
     )
     batch = true[:, None].expand(-1, kind.frames, -1, -1, -1), true, torch.ones(1, 1, 32, 32)
     error = torch.tensor(0.1, requires_grad=True)
@@ -61,5 +61,5 @@ def test_every_camera_loss_of_an_erratic_camera_is_positive(name):
         quaternions = Rotation.from_rotvec(rng.normal(0, 0.2, (np.prod(shape), 3))).as_quat()
         return torch.tensor(quaternions).reshape(*shape, 4)
 
-    tour = losses.Tour(*(rotations(4, 3) for _ in range(5)), rotations(4, 3, 21), torch.zeros(4, 3, 2))
-    assert losses.LOSSES[name](tour) > 0
+    rollout = losses.Rollout(*(rotations(4, 3) for _ in range(5)), rotations(4, 3, 21), torch.zeros(4, 3, 2))
+    assert losses.LOSSES[name](rollout) > 0

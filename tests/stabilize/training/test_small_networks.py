@@ -30,7 +30,7 @@ FOOTAGE = Footage([SHOT], [SHOT[:, ::-1]])
 TASKS = {
     "pwc-small": partial(flow.flow_task, "pwc-small", FOOTAGE, flow.LOSS_WEIGHTS),
     "multigrid": partial(meshes.mesh_task, FOOTAGE, meshes.LOSS_WEIGHTS),
-    "xu2018": partial(steady_frames.steady_task, FOOTAGE, steady_frames.LOSS_WEIGHTS),
+    "xu2018": partial(steady_frames.xu2018_task, FOOTAGE, steady_frames.LOSS_WEIGHTS),
     "yu2020": partial(warp_fields.warp_task, FOOTAGE, warp_fields.LOSS_WEIGHTS),
 }
 

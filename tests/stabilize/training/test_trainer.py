@@ -37,9 +37,9 @@ TASK = Task(
     losses=lambda network, batch: {"error": error(network, batch), "size": network.weight.square().sum()},
     weights={"error": 1.0, "size": 0.0},
     held_out=(examples(np.random.default_rng(99)),),
-    figure=error,
-    figure_name="squared error",
-    rate=0.1,
+    val_metric=error,
+    val_metric_name="squared error",
+    learning_rate=0.1,
 )
 
 
@@ -98,7 +98,7 @@ def test_it_learns_through_rounding() -> None:
     levels = replace(
         TASK,
         network=lambda: torch.nn.Conv2d(2, 8, 1),
-        figure=lambda network, batch: torch.tensor(len(network(batch[0]).unique())),
+        val_metric=lambda network, batch: torch.tensor(len(network(batch[0]).unique())),
     )
     result = train(levels, Plan(100, int8=True))
     assert result.log[-1].held_out <= 256 < train(levels, Plan(1)).log[-1].held_out
