@@ -40,7 +40,7 @@ HALF_LONG_PX = 320.0  # half the long side of a picture of 640, the unit of a pa
 CROP_BREATHING = 0.5  # %, the most that the crop may add
 SMOOTH_S, LONG_SMOOTH_S = 0.5, 2.0
 SPEED_SMOOTH_S = 0.1  # of the scale, before its speed is taken: quicker changes are the estimate's noise
-MOTION_SOURCES = ("core.py", "matches.py")  # of `stabilize`, beside `motion`: a change of them makes old motions void
+MOTION_SOURCES = ("core/__init__.py", "core/matches.py")  # a change in these or in `motion` invalidates cached motions
 
 
 @dataclass(frozen=True, slots=True)
