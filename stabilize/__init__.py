@@ -80,15 +80,15 @@ def __dir__() -> list[str]:
 
 
 class _MovedModules:
-    """Find released modules that have moved. As the last finder, it is asked only for what does not exist."""
+    """Find released modules that have moved. It runs first, or a moved package would load its modules twice."""
 
     @staticmethod
     def find_spec(name: str, path: object = None, target: object = None) -> ModuleSpec | None:
-        if not name.startswith("stabilize."):
+        if not name.startswith("stabilize.") or name.endswith(".__main__"):  # the current folder is still in sys.path
             return None
         from localfiles.old_names import moved_module_spec
 
         return moved_module_spec(name)
 
 
-sys.meta_path.append(_MovedModules())
+sys.meta_path.insert(0, _MovedModules())

@@ -61,6 +61,16 @@ def test_pickles_that_name_an_old_path_load():
     assert pickle.loads(b"cstabilize.report\nReport\n.") is Report  # noqa: S301
 
 
+@pytest.mark.filterwarnings("ignore::localfiles.old_names.OldNameWarning")
+def test_a_module_of_a_moved_package_is_loaded_once():
+    from stabilize.nets.training.task import Plan as OldPlan
+
+    from stabilize.training.task import Plan
+
+    assert OldPlan is Plan
+    assert Plan(rounds=4).share(1, 0.0) == Plan(steps=4).fraction_done(1, 0.0) == 0.25
+
+
 def test_an_unknown_module_is_an_import_error():
     with pytest.raises(ModuleNotFoundError, match=r"stabilize\.video\.nothing"):
         importlib.import_module("stabilize.video.nothing")
