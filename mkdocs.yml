@@ -28,6 +28,7 @@ nav:
       - Hand-over to editors: editors.md
       - People in front: people.md
       - Slow motion and hyperlapse: slow-motion.md
+      - Recordings in chapters: chapters.md
       - 3-D video: stereo.md
       - Black bars and overlays: overlays.md
       - Questions and answers: faq.md

@@ -137,14 +137,14 @@ def batch(
 
 def steady_clips(request: Request, quiet: bool, as_json: bool, **limits: Any) -> None:
     """Stabilise all clips into a folder, show the results, and raise BatchError where any failed."""
-    _steady(_job_finder(request, quiet)(), _folder(request.output), quiet, as_json, request.logs, **limits)
+    _steady(_job_finder(request, quiet or as_json)(), _folder(request.output), quiet, as_json, request.logs, **limits)
 
 
 def watch_clips(request: Request, quiet: bool, as_json: bool, **limits: Any) -> None:
     """Steady the clips of folders as they arrive. Ends only by a signal."""
     from stabilize.batches.watch import arriving
 
-    for jobs in arriving(_job_finder(request, quiet)):
+    for jobs in arriving(_job_finder(request, quiet or as_json)):
         try:
             _steady(jobs, _folder(request.output), quiet, as_json, request.logs, **limits)
         except BatchError as error:

@@ -13,8 +13,10 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
+from localfiles.collisions import File
 from localfiles.leftovers import temporary_folder
 from localfiles.terminal import complain
+from stabilize.cli.chapters import Join, find_chapters, joined_video, suggest_join
 from stabilize.cli.commands import Gyro, Json, Mask, Output, Overwrite, Quiet, Scheduler, require_video
 from stabilize.cli.forecast import say_forecast
 from stabilize.cli.inputs import PIPE, Input, base_name, describe, find_sequence, source_files, video_file
@@ -38,7 +40,7 @@ Inputs = Annotated[
     list[Path] | None,
     typer.Argument(
         metavar="IN...",
-        help="The video, or numbered pictures as img%04d.png; several videos are steadied as by `batch`.",
+        help="The video, or an image sequence such as img%04d.png. Several videos run as a batch; see --join.",
         show_default=False,
     ),
 ]
@@ -81,6 +83,7 @@ def run(
     *,
     choices: Choices,
     output: Output = None,
+    join: Join = False,
     preview: Preview = None,
     compare: Compare = None,
     mask: Mask = None,
@@ -95,22 +98,27 @@ def run(
     """Stabilise a video; audio, metadata and everything else in the file is kept."""
     config = choices.resolve()
     source = require_video(sources[0] if sources else None)
-    pictures = find_sequence(sources or [])
+    silent = quiet or as_json
+    chapters = find_chapters(sources or [], silent) if join else []
+    source, pictures = (chapters[0], None) if join else (source, find_sequence(sources or []))
     from stabilize.pipeline.plan import plan_run
     from stabilize.pipeline.request import Request
 
     request = Request(output, gyro=gyro, mask=mask, compare=compare, workers=workers, scheduler=scheduler)
     request = replace(request, cached=cached, preview=preview is not None)
-    if pictures is None and (len(sources or ()) > 1 or os.path.isdir(source)):
+    if not join and pictures is None and (len(sources or ()) > 1 or os.path.isdir(source)):
         _run_several(sources or [], config, request, choices.file, quiet=quiet, as_json=as_json)
         return
     if output is None:
         name = _default_output(source, pictures, config, request)
         request = replace(request, target=name, replaces_preview=request.preview)
-    with open_source(source, pictures, config, request, [choices.file], quiet=quiet) as (found, request):
+    with open_source(source, pictures, config, request, [choices.file], quiet=silent, chapters=chapters) as opened:
+        found, request = opened
+        if found.file == source and not (join or silent):
+            suggest_join(source)
         plan = plan_run(found.file, config, request)
         if preview is not None:
-            plan = _plan_preview(plan, preview, silent=quiet or as_json)
+            plan = _plan_preview(plan, preview, silent=silent)
         write_clip(plan, quiet, as_json)
 
 
@@ -120,13 +128,15 @@ def open_source(
     pictures: Pictures | None,
     config: Config,
     request: Request,
-    others: Sequence[Path | None],
+    others: Sequence[File],
     *,
     quiet: bool,
+    chapters: Sequence[Path] = (),
 ) -> Iterator[tuple[Input, Request]]:
     """Refuse what can be refused without the video, then provide the source as a video file.
 
     `others` are the other files that the command reads. The request comes back with the numbers of an image sequence.
+    `chapters` are the files to join, of which `source` is the first.
     """
     from stabilize.pipeline.plan import check_outputs, with_output_rate
     from stabilize.pipeline.rules import check_rules
@@ -138,11 +148,16 @@ def open_source(
     if str(source) != PIPE:
         base_name(source, pictures)  # a missing video is reported before anything about the outputs
     gyro = None if request.gyro is None else Path(request.gyro)
+    others = [*others, *(file for chapter in chapters[1:] for file in source_files(chapter, None, config))]
     check_outputs([*others, *source_files(source, pictures, config, gyro)], request, config.encode.overwrite)
     for line in () if pictures is None else describe(pictures, config, quiet):
         complain(line)
     prepare_process()
-    with _from_stdin(target) if str(source) == PIPE else video_file(source, pictures, target, config) as found:
+    if chapters:
+        opened = joined_video(chapters, target, quiet)
+    else:
+        opened = _from_stdin(target) if str(source) == PIPE else video_file(source, pictures, target, config)
+    with opened as found:
         yield found, request
 
 

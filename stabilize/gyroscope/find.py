@@ -45,8 +45,8 @@ def candidate_logs(
     if log is not None:
         return _with_warnings([_given(select_log(log, video) if os.path.isdir(log) else log, video, options)])
     may_contain_log = tracks is None or any(t.kind == "data" and t.tag not in NO_TELEMETRY_TAGS for t in tracks)
-    chapters = read_manifest(video).chapters
-    candidates = chapter_logs(chapters, options) if chapters else iter(find_logs(video, options, may_contain_log))
+    is_joined = bool(read_manifest(video).chapters)
+    candidates = chapter_logs(video, options) if is_joined else find_logs(video, options, may_contain_log)
     first = next(candidates, None)
     return None if first is None else _with_warnings(chain((first,), candidates))
 

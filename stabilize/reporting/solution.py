@@ -11,6 +11,7 @@ from dataclasses import dataclass, fields, replace
 from localfiles.reading import PathLike
 from stabilize.path.measure import Evidence, SolvedPath
 from stabilize.reporting.report import Report
+from stabilize.video.chapters.manifest import read_manifest
 from stabilize.video.encode.notes import merge_notes
 from stabilize.video.probe import MediaInfo
 
@@ -43,8 +44,9 @@ class Solution:
     ) -> Report:
         """Return the report, given the duration, warnings and frame count (by default the path's) of the rendering."""
         path, summary = self.path, self.evidence
+        joined = read_manifest(info.path)
         return Report(
-            source=os.fspath(info.path),
+            source=joined.chapters[0].file if joined.chapters else os.fspath(info.path),
             target=os.fspath(target),
             mask=None if mask is None else os.fspath(mask),
             frames=len(path.timeline) if frames is None else frames,
@@ -53,7 +55,7 @@ class Solution:
             margin=path.margin,
             **{fact.name: getattr(summary, fact.name) for fact in fields(summary) if fact.name != "notes"},
             seconds=self.seconds | seconds,
-            warnings=merge_notes(dict.fromkeys((*summary.notes, *notes))),
+            warnings=merge_notes(dict.fromkeys((*joined.warnings, *summary.notes, *notes))),
         )
 
 

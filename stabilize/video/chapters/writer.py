@@ -20,7 +20,7 @@ from stabilize.video.encode.streams import clean_metadata
 from stabilize.video.metadata.matroska import set_pixel_aspect
 from stabilize.video.probe import Track
 
-_ENCODABLE = ("aac", "ac3", "eac3", "mp2", "mp3", "opus", "flac", "alac", "pcm_")  # prefixes of audio codec names
+_ENCODABLE = ("aac", "ac3", "eac3", "mp2", "mp3", "opus", "flac", "alac")
 _MILLISECOND = Fraction(1, 1000)
 
 
@@ -71,11 +71,8 @@ def _is_bitmap(packet: Any) -> bool:
 
 def _audio_codec(track: Track, container: Container) -> str:
     """Return the codec in which audio is spliced: its own, if it has an encoder whose delay the container can state."""
-    return (
-        track.codec
-        if container.sound_times and track.codec.startswith(_ENCODABLE)
-        else container.sound[track.is_lossless]
-    )
+    is_kept = track.codec.startswith("pcm_") or (container.sound_times and track.codec in _ENCODABLE)
+    return track.codec if is_kept else container.sound[track.is_lossless]
 
 
 def write_joined(

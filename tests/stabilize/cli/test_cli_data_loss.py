@@ -33,6 +33,7 @@ WRITERS = {
         ("a.mp4 --compare o.mkv", "o.mkv", "a.mp4 a.csv"),
         ("a.mp4 -o o%04d.png", "o0007.png", "a.mp4"),
         ("seq -o o.mkv", "o.mkv", FRAMES),
+        ("b.mp4 a.mp4 --join -o o.mkv", "o.mkv", "a.mp4 b.mp4 a.csv"),
         ("a.mp4 b.mp4 -o out --config my.toml", "out/a.mp4", "b.mp4 my.toml"),
     ],
     "analyse": [("a.mp4 -o o.npz --config my.toml", "o.npz", "a.mp4 my.toml"), ("seq -o o.npz", "o.npz", FRAMES)],
