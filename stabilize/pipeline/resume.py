@@ -7,15 +7,16 @@ the input. An uninterrupted run without workers is a single task, so it decodes 
 from __future__ import annotations
 
 import math
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from concurrent.futures import FIRST_EXCEPTION, Executor, wait
 from dataclasses import dataclass
 from itertools import groupby
-from typing import Protocol
+from typing import Protocol, TypeVar
 
 from stabilize.runtime.progress import RESUME, FrameProgress, StageProgress
 from stabilize.storage.checkpoints import Checkpoints, Defects
 
+T = TypeVar("T")
 POLL_S = 1.0  # at which the progress of workers is looked up
 
 
@@ -82,6 +83,23 @@ def complete_stage(
     if _has_warnings(done):  # they count frames of the whole input, so it is decoded once more
         return task(range(checkpoints.count, checkpoints.count), False, None)
     return tuple(dict.fromkeys(warnings))
+
+
+def by_checkpoint(items: Iterable[tuple[int, T]], numbers: range, count: int) -> Iterator[tuple[int, Iterator[T]]]:
+    """Yield each of the `numbers` with its items, which may be none, and which the caller must consume.
+
+    `items` are (number, item) in order. The last of the `count` checkpoints also gets those with higher numbers.
+    """
+    rest = iter(items)
+    ahead = next(rest, None)
+
+    def take(number: int) -> Iterator[T]:
+        nonlocal ahead
+        while ahead is not None and (ahead[0] <= number or number == count - 1):
+            yield ahead[1]
+            ahead = next(rest, None)
+
+    return ((number, take(number)) for number in numbers)
 
 
 def _usable(checkpoints: Checkpoints) -> dict[int, Defects]:

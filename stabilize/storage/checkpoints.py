@@ -20,7 +20,8 @@ import msgspec
 from localfiles.leftovers import remove_abandoned, temporary_folder, try_lock
 from localfiles.reading import PathLike
 from localfiles.writing import write_bytes
-from stabilize.errors import file_errors
+from stabilize.errors import ClusterError, OutputError, file_errors
+from stabilize.video.encode.mux import output_errors
 
 SUFFIX = ".stabilize-resume"
 LOCK_NAME = "stabilize-resume.txt"
@@ -29,6 +30,7 @@ LOCK_TEXT = (
     b"the end. You can delete it when no run is in progress.\n"
 )
 RESUME_NOTE = f"the same command continues from the work saved beside the output, in the folder *{SUFFIX}"
+KEPT_NOTE = f"the finished work is saved beside the output, in the folder *{SUFFIX}"  # after errors that would recur
 OWN_NAME = re.compile(r"[a-z]+-[0-9a-f]{32}-\d+\.(?:checkpoint|json)")
 NAME_BYTES_MAX = 200  # of the output's name in that of the folder; file systems allow 255
 _READ_BYTES = 1 << 20
@@ -69,8 +71,8 @@ class Checkpoints:
 
     def commit(self, number: int, defects: Defects) -> None:
         """Mark a checkpoint as finished, once its data is written. Raises OutputError."""
-        receipt = msgspec.json.encode(_Receipt(_checksum(self.file(number)), defects))
-        with file_errors():
+        with output_errors(self.folder), file_errors():
+            receipt = msgspec.json.encode(_Receipt(_checksum(self.file(number)), defects))
             write_bytes(self.file(number).with_suffix(".json"), receipt, overwrite=True)
 
     def finished(self) -> dict[int, Defects]:
@@ -129,9 +131,10 @@ class CheckpointFolder:
         self._stack.__exit__(kind, error, None)
 
     def stage(self, name: str, key: str, count: int) -> Checkpoints:
-        """Return the valid checkpoints of a stage, and delete its others. Raises OutputError, OSError."""
+        """Return the valid checkpoints of a stage, and delete its others. Raises OutputError."""
         checkpoints = Checkpoints(self._path or self._open(), name, key, count)
-        checkpoints.discard_invalid()
+        with output_errors(checkpoints.folder):
+            checkpoints.discard_invalid()
         return checkpoints
 
     def _open(self) -> Path:
@@ -173,7 +176,8 @@ def _held(folder: Path, lock: int) -> Iterator[Path]:
         with suppress(OSError):
             is_kept = any(file.suffix == ".json" for file in _own_files(folder))
         if is_kept:
-            error.add_note(RESUME_NOTE)
+            may_pass = isinstance(error, OutputError | ClusterError) or not isinstance(error, Exception)
+            error.add_note(RESUME_NOTE if may_pass else KEPT_NOTE)
         raise
     finally:
         remove_abandoned(folder)

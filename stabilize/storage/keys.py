@@ -14,6 +14,7 @@ import scipy
 from localfiles.reading import PathLike
 from stabilize import __version__, kernels
 from stabilize.nets.person_segmentation import people_net
+from stabilize.nets.weights import stored_files
 from stabilize.storage.motion_file import fingerprint
 from stabilize.video.probe import MediaInfo
 
@@ -39,3 +40,8 @@ def result_key(info: MediaInfo, *facts: object) -> str:
 def file_state(file: PathLike) -> object:
     """Return a file's fingerprint and, since that covers only both ends, its modification time."""
     return fingerprint(file), os.stat(file).st_mtime_ns
+
+
+def weights_state() -> object:
+    """Return name, size and modification time of the stored network weights."""
+    return [(file.name, file.stat().st_size, file.stat().st_mtime_ns) for file in stored_files()]

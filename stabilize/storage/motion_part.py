@@ -5,7 +5,7 @@ Only the code that wrote such a file reads it, so the format has no migrations.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator
 from pathlib import Path
 from typing import Any
 
@@ -20,21 +20,23 @@ from stabilize.storage.archive import FileKind, read_archive, write_archive
 MOTION_PART = FileKind(1, "a checkpoint of an analysis", "run the command again", "frames")
 
 
-def save_motion_part(frames: Sequence[FrameMotion], geometry: FrameGeometry, file: Path) -> None:
+def save_motion_part(frames: Iterable[FrameMotion], geometry: FrameGeometry, file: Path) -> None:
     """Save all that `motion.records.collect` takes from the frames. Raises OutputError."""
-    rows, matches = np.zeros(len(frames), _row_type(geometry)), [np.zeros(0, MATCH)]
-    for index, (row, frame) in enumerate(zip(rows, frames, strict=True)):
+    row_type, rows, matches = _row_type(geometry), bytearray(), bytearray()
+    for index, frame in enumerate(frames):
+        row = np.zeros((), row_type)
         row["pts"], row["sharpness"] = frame.pts, frame.sharpness
-        if frame.motion is None:
-            continue
-        row["has_motion"], row["pair"], row["mesh"] = True, pair_row(frame), frame.motion.mesh
-        row["cover"] = 0 if frame.followed.cover is None else frame.followed.cover
-        row["match_residual"] = NO_MATCHES if frame.match_residual is None else frame.match_residual
-        if frame.matches is not None:
-            matches.append(match_rows(index, frame))
-    arrays = {"frames": rows, "matches": np.concatenate(matches)}
-    as_bytes = {name: array.view(np.uint8).reshape(-1, array.itemsize) for name, array in arrays.items()}
-    write_archive(file, MOTION_PART, {}, as_bytes)
+        if frame.motion is not None:
+            row["has_motion"], row["pair"], row["mesh"] = True, pair_row(frame), frame.motion.mesh
+            row["cover"] = 0 if frame.followed.cover is None else frame.followed.cover
+            row["match_residual"] = NO_MATCHES if frame.match_residual is None else frame.match_residual
+        rows += row.tobytes()
+        matches += b"" if frame.matches is None else match_rows(index, frame).tobytes()
+    arrays = {
+        "frames": np.frombuffer(rows, np.uint8).reshape(-1, row_type.itemsize),
+        "matches": np.frombuffer(matches, np.uint8).reshape(-1, MATCH.itemsize),
+    }
+    write_archive(file, MOTION_PART, {}, arrays)
 
 
 def load_motion_part(file: Path, geometry: FrameGeometry) -> Iterator[FrameMotion]:

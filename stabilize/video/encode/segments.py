@@ -114,7 +114,7 @@ class SegmentWriter:
 
 def join_segments(
     info: MediaInfo,
-    segments: Iterable[PathLike],
+    segments: Iterable[PathLike | SegmentFile],
     target: PathLike,
     config: EncodeConfig | None = None,
     size: tuple[int, int] | None = None,
@@ -129,7 +129,7 @@ def join_segments(
     its own for each frame; such frames are delayed as by one encoder.
     """
     plan = plan_output(info, target, config, size)
-    files = [SegmentFile(path) for path in segments]
+    files = [file if isinstance(file, SegmentFile) else SegmentFile(file) for file in segments]
     result = OutputFile(info, plan)
     with _open_encoder(plan) as encoder:
         expected = _head(plan, encoder)
