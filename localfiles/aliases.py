@@ -83,6 +83,10 @@ OLD_NAMES: Mapping[str, Mapping[str, Today]] = {
         "duration_s": Today("stabilize.pipeline.analysis:duration_s"),
         "check_output": Today("stabilize.pipeline.legacy:check_output"),
     },
+    "stabilize.pipeline.motion_cache": {
+        "measure_once": Today("measure_cached"),
+        "kept_motion": Today("load_cached_motion"),
+    },
     "stabilize.pipeline.parts": {
         "stabilize_in_parts": Today("stabilize.pipeline:stabilize_in_parts"),
     },
@@ -98,7 +102,7 @@ OLD_NAMES: Mapping[str, Mapping[str, Today]] = {
         "steady_frames": Today("stabilize.pipeline.legacy:steady_frames"),
         "output_size": Today("stabilize.pipeline.legacy:output_size"),
         "check_networks": Today("stabilize.pipeline.legacy:check_networks"),
-        "render_part": Today("stabilize.pipeline.parts:render_part"),
+        "render_part": Today("stabilize.pipeline.legacy:render_part"),
     },
     "stabilize.rendering.between": {"check_between": Today("stabilize.pipeline.legacy:check_networks")},
     "stabilize.rendering.network_fill": {"check_fill_net": Today("stabilize.pipeline.legacy:check_networks")},

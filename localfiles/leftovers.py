@@ -76,13 +76,31 @@ def _lock_new(handle: int, path: Path) -> bool:
     return False
 
 
-def try_lock(handle: int) -> bool:
-    """Lock an open file until it is closed. Return False if it is locked already; True also where locks are missing."""
+def open_lock(path: Path, text: bytes) -> int | None:
+    """Lock a file, which is created with `text` if needed, and return the descriptor that holds the lock.
+
+    Returns None if the file is locked already or cannot be opened. On a system without locks, it is only opened.
+    """
+    try:
+        handle = os.open(path, os.O_CREAT | os.O_RDWR | getattr(os, "O_NOFOLLOW", 0), 0o666)
+    except OSError:
+        return None
+    with suppress(OSError):
+        # Its last holder may have deleted it between `open` and the lock.
+        if _try_lock(handle) and os.path.samestat(os.fstat(handle), os.stat(path)):
+            with suppress(OSError):  # a full disk
+                os.write(handle, b"" if os.fstat(handle).st_size else text)
+            return handle
+    os.close(handle)
+    return None
+
+
+def _try_lock(handle: int) -> bool:
     try:
         if fcntl is not None:
             fcntl.flock(handle, fcntl.LOCK_EX | fcntl.LOCK_NB)
     except OSError as error:
-        return not isinstance(error, BlockingIOError)
+        return not isinstance(error, BlockingIOError)  # other errors: no locks on this file system
     return True
 
 

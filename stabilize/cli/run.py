@@ -213,7 +213,7 @@ def _default_output(source: Path, pictures: Pictures | None, config: Config, req
 
 def _plan_preview(plan: RunPlan, text: str, *, silent: bool) -> RunPlan:
     """Return the plan for `--preview SECONDS[@TIME]`, given that of the whole video."""
-    from stabilize.pipeline.motion_cache import kept_motion
+    from stabilize.pipeline.motion_cache import load_cached_motion
     from stabilize.pipeline.plan import plan_run
     from stabilize.pipeline.preview import preview_config
 
@@ -223,7 +223,9 @@ def _plan_preview(plan: RunPlan, text: str, *, silent: bool) -> RunPlan:
         raise UsageError(f"--preview {text}: give seconds, up to {PREVIEW_S_MAX}, as 5, or 5@1:23 for a place")
     info, request = plan.source, plan.request
     assert request.target is not None
-    cached = (kept_motion(info, plan.config, matches) for matches in (True, False) if request.cached and at_s is None)
+    cached = (
+        load_cached_motion(info, plan.config, matches) for matches in (True, False) if request.cached and at_s is None
+    )
     motion = next((one for one in cached if one is not None), None)
     config = preview_config(info, length_s, at_s, plan.config, motion, request.target)
     if not silent:

@@ -132,6 +132,9 @@ def stabilize_video(
     to overwrite it), settings that its container does not allow, a `gyro` that cannot be read, a lens to correct that
     nothing tells, and a backend that is not installed.
 
+    A video of more than a minute keeps checkpoints in a folder beside `target`, from which the same call continues
+    after an interruption.
+
     Several threads of a process may each call this function. OpenCV's threads are left as they are; it is faster
     without them (`cv2.setNumThreads(1)`).
     """
@@ -149,7 +152,7 @@ def stabilize_in_parts(
     progress: StageProgress | None = None,
     gyro: PathLike | None = None,
 ) -> Report:
-    """Like `stabilize_video`, on the workers of an `executor`; the output is encoded in up to `segments` segments."""
+    """Like `stabilize_video`, on the workers of an `executor`; the work is divided into `segments` tasks."""
     plan = plan_run(source, config, Request(target, gyro=gyro, workers=segments))
     return Clip(plan, progress, executor=executor).write()
 

@@ -2,22 +2,31 @@
 
 from __future__ import annotations
 
+from collections.abc import Generator, Iterable
+from contextlib import closing
+from dataclasses import dataclass
+
 from stabilize.config import Config
-from stabilize.core import Motion
+from stabilize.core import FrameGeometry, Motion
 from stabilize.gyroscope.stretches import compared_stretches
-from stabilize.motion.estimate import estimate_motion
-from stabilize.motion.records import Heard
+from stabilize.motion.estimate import estimate_frames
+from stabilize.motion.observation import FrameMotion
+from stabilize.motion.records import Heard, collect
 from stabilize.motion.sources import SOURCES, further_sources
-from stabilize.motion.stream import picture_size
+from stabilize.motion.stream import Shown, picture_size
 from stabilize.pipeline.online import frames_ahead
 from stabilize.runtime import spool
 from stabilize.runtime.parallel import prefetch
-from stabilize.runtime.progress import StageProgress
+from stabilize.runtime.progress import FrameProgress, StageProgress
+from stabilize.storage.input_files import setting_files
+from stabilize.storage.keys import result_key
+from stabilize.storage.motion_file import fingerprint
 from stabilize.video.decode.open_input import OpenInput
-from stabilize.video.decode.reader import read_luma, read_rgb
+from stabilize.video.decode.reader import FrameReader, read_luma, read_rgb
 from stabilize.video.metadata.side_data import check_flat
 from stabilize.video.metadata.stereo import one_eye
 from stabilize.video.probe import MediaInfo
+from stabilize.video.span import WHOLE, Span
 from stabilize.video.stereo_packing import packed_size
 
 READERS = {"gray": read_luma, "rgb": read_rgb}
@@ -37,20 +46,67 @@ def measure(
     motion is final.
     """
     info = source.info if isinstance(source, OpenInput) else source
-    video, stereo = one_eye(info.video), info.video.stereo
-    if not config.motion.flat:
-        check_flat(info.path, video.marks)
-    read = READERS[SOURCES[config.motion.flow].needs.pixels]
-    size = packed_size(picture_size(video.geometry, config.motion), stereo)
-    keep = compared_stretches(duration_s(info)) if matches else None
-    with read(source, size) as reader, prefetch(reader, READ_AHEAD_FRAMES) as frames:
-        report = (lambda done: progress("analyse", done, video.frames)) if progress else None
-        most, form = motion_look_ahead(config), (video.geometry, video.time_base, config.motion)
-        motion = estimate_motion(
-            frames, *form, progress=report, keep=keep, look_ahead_max=most, heard=heard, eyes=stereo
+    analyser = Analyser(info, config, matches)
+    on_frame = (lambda done: progress("analyse", done, info.video.frames)) if progress else None
+    with (
+        analyser.open_reader(source=source) as reader,
+        prefetch(reader, READ_AHEAD_FRAMES) as images,
+        closing(analyser.estimate(images, on_frame)) as frames,
+    ):
+        motion = collect((frame for _, frame in frames), analyser.geometry, info.video.time_base, heard)
+    return motion, (*reader.report.warnings, *analyser.warnings(motion))
+
+
+@dataclass(frozen=True, slots=True)
+class Analyser:
+    """The steps of the analysis of one video. Raises UsageError for a 360-degree video."""
+
+    info: MediaInfo
+    config: Config
+    matches: bool
+    """Whether the matches for the synchronisation with a gyroscope log are stored."""
+
+    def __post_init__(self) -> None:
+        if not self.config.motion.flat:
+            check_flat(self.info.path, self.info.video.marks)
+
+    @property
+    def geometry(self) -> FrameGeometry:
+        """The geometry of the motion: that of one eye for stereo video."""
+        return one_eye(self.info.video).geometry
+
+    def open_reader(self, span: Span = WHOLE, source: MediaInfo | OpenInput | None = None) -> FrameReader[Shown]:
+        """Return a reader of (pts, image) in the size and pixel format of the analysis."""
+        read = READERS[SOURCES[self.config.motion.flow].needs.pixels]
+        size = packed_size(picture_size(self.geometry, self.config.motion), self.info.video.stereo)
+        return read(source or self.info, size, span)
+
+    def estimate(
+        self, images: Iterable[Shown], progress: FrameProgress | None, first_pts: int | None = None
+    ) -> Generator[tuple[int, FrameMotion]]:
+        """Yield the motion of each frame with the number of its part; see `estimate_frames`."""
+        return estimate_frames(
+            images,
+            self.geometry,
+            self.info.video.time_base,
+            self.config.motion,
+            progress=progress,
+            keep=compared_stretches(duration_s(self.info)) if self.matches else None,
+            look_ahead_max=motion_look_ahead(self.config),
+            eyes=self.info.video.stereo,
+            first_pts=first_pts,
         )
-        _, absent = further_sources(config.motion.flow, config.motion.device)
-        return motion, (*reader.report.warnings, *absent, *spool.memory_warning(motion.mesh))
+
+    def warnings(self, motion: Motion) -> tuple[str, ...]:
+        """Return the warnings that are not about the input."""
+        _, absent = further_sources(self.config.motion.flow, self.config.motion.device)
+        return (*absent, *spool.memory_warning(motion.mesh))
+
+
+def analysis_key(info: MediaInfo, config: Config, matches: bool, *facts: object) -> str:
+    """Return the key (`storage.keys`) of the motion that `measure` would return. Raises InputError, OSError."""
+    files = [fingerprint(file) for file in setting_files(config, "motion")]
+    return result_key(info, config.motion, files, motion_look_ahead(config), matches, facts)
 
 
 def motion_look_ahead(config: Config) -> int | None:

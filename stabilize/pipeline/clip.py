@@ -4,8 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 from concurrent.futures import Executor
-from contextlib import ExitStack, closing, suppress
-from functools import partial
+from contextlib import ExitStack, closing, contextmanager, suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Generic, TypeVar, cast
 
@@ -18,14 +17,18 @@ from stabilize.gyroscope.find import candidate_logs
 from stabilize.motion.records import Heard
 from stabilize.pipeline import sinks
 from stabilize.pipeline.analysis import measure
-from stabilize.pipeline.motion_cache import measure_once
+from stabilize.pipeline.motion_cache import through_cache
+from stabilize.pipeline.parts import has_parts, measure_in_parts
 from stabilize.pipeline.plan import RunPlan
+from stabilize.pipeline.resume import Workers
+from stabilize.pipeline.segments import plan_segments, render_in_segments
 from stabilize.pipeline.solving import solve_with
 from stabilize.rendering.renderer import FrameRenderer
 from stabilize.reporting.report import Report
 from stabilize.reporting.solution import Solution, timed
 from stabilize.runtime import heap, spool
 from stabilize.runtime.progress import StageProgress
+from stabilize.storage.checkpoints import CheckpointFolder
 from stabilize.video.decode.open_input import OpenInput, reopen
 from stabilize.video.probe import MediaInfo
 
@@ -77,7 +80,9 @@ class Clip:
         self.plan, self.info, self.config, self.progress = plan, plan.info, plan.config, progress
         self.notes: tuple[str, ...] = ()
         """Warnings of the analysis and the synchronisation so far."""
-        self._analysis, self._on_frame, self._executor = analysis, on_frame, executor
+        self._analysis, self._on_frame = analysis, on_frame
+        self._workers = None if executor is None else Workers(executor, plan.request.workers)
+        self._folder: CheckpointFolder | None = None
         self._input: MediaInfo | OpenInput = plan.info
         self._seconds: dict[str, float] = {}
         vars(self).update({name: saved for name, saved in (("motion", motion), ("solution", solution)) if saved})
@@ -91,16 +96,13 @@ class Clip:
     @lazy
     def motion(self) -> Motion:
         """The visual motion. Raises InputError, MotionError."""
-        arguments = self._input, self.config, self.progress, self.logs is not None
         with timed(self._seconds, "analyse"):
             if self._analysis is not None:
-                motion, notes = self._analysis(*arguments)
-            elif self._executor is not None:
-                from stabilize.pipeline.parts import analyse_in_parts
-
-                motion, notes = analyse_in_parts(self._executor, *arguments)
+                motion, notes = self._analysis(self._input, self.config, self.progress, self.logs is not None)
+            elif self.plan.request.cached:
+                motion, notes = through_cache(self.info, self.config, self.logs is not None, self._measure)
             else:
-                motion, notes = (measure_once if self.plan.request.cached else measure)(*arguments, self._on_frame)
+                motion, notes = self._measure()
         self.notes += notes
         return motion
 
@@ -146,15 +148,12 @@ class Clip:
         """Check the outputs, run all stages, write the outputs, and return the report."""
         plan, target = self.plan, self.plan.request.target
         assert target is not None
-        with spool.use_folder_of(target):
+        with spool.use_folder_of(target), ExitStack() as stack:
             with reopen(self.info) as self._input:  # the analysis reads on from the same open file
                 sinks.check_sinks(plan, self._input)
+                stack.enter_context(self._resumable())
                 solution = self.solution
             self._release()
-            if self._executor is not None:
-                from stabilize.pipeline.parts import render_in_segments
-
-                rendering = partial(render_in_segments, self._executor, plan.request.workers)
             with timed(self._seconds, "render"):
                 if rendering is None:
                     frames, notes = self.render(solution.path)
@@ -167,6 +166,35 @@ class Clip:
 
     def render(self, path: StablePath) -> tuple[int, tuple[str, ...]]:
         """Render a path into the sinks. Returns the number of frames and the warnings."""
+        with self._resumable():
+            segments = plan_segments(self.plan, path, self._workers)
+            if self._folder is None or segments is None:
+                return self._render_in_one_pass(path)
+            frames, workers = self._frame_count(path), self._workers and (self._workers, self.solution)
+            return render_in_segments(
+                self.plan, path, segments, self._folder, frames=frames, progress=self.progress, workers=workers
+            )
+
+    @contextmanager
+    def _resumable(self) -> Iterator[None]:
+        """In this context the stages of a long video keep checkpoints beside the output, if that is a video file."""
+        target = self.plan.request.target
+        if self._folder is not None or target is None or not self.plan.request.is_video_file:
+            yield
+            return
+        try:
+            with CheckpointFolder(target) as self._folder:
+                yield
+        finally:
+            self._folder = None
+
+    def _measure(self) -> tuple[Motion, tuple[str, ...]]:
+        arguments = self.config, self.progress, self.logs is not None
+        if self._folder is None or self._on_frame is not None or not has_parts(self.info):
+            return measure(self._input, *arguments, self._on_frame)
+        return measure_in_parts(self.info, *arguments, folder=self._folder, workers=self._workers)
+
+    def _render_in_one_pass(self, path: StablePath) -> tuple[int, tuple[str, ...]]:
         plan, done = self.plan, 0
         renderer = FrameRenderer(self.info, path, self.config.render, masks=plan.request.mask is not None)
         total = self._frame_count(path)

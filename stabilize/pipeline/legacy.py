@@ -6,6 +6,7 @@ Only the alias table (`localfiles.aliases`) refers to this module.
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
+from contextlib import closing
 from dataclasses import replace
 
 from localfiles import collisions
@@ -23,6 +24,8 @@ from stabilize.rendering.renderer import FrameRenderer
 from stabilize.runtime.progress import FrameProgress
 from stabilize.settings import Border, EncodeConfig, RenderConfig
 from stabilize.video.decode.open_input import OpenInput
+from stabilize.video.encode.plan import OutputPlan
+from stabilize.video.encode.segments import SegmentWriter
 from stabilize.video.frame import Frame
 from stabilize.video.probe import MediaInfo, VideoInfo
 
@@ -39,6 +42,16 @@ def render_video(
 ) -> tuple[str, ...]:
     step = None if progress is None else lambda stage, done, total: progress(done)
     return render(info, path, target, _config_of(info, render=config, encode=encode), step, mask=mask)
+
+
+def render_part(
+    path: StablePath, part: slice, segment: PathLike, plan: OutputPlan, config: RenderConfig
+) -> tuple[str, ...]:
+    renderer = FrameRenderer(plan.info, path, config)
+    with SegmentWriter(segment, plan) as writer, closing(renderer.frames(part)) as frames:
+        for frame in frames:
+            writer.write(frame)
+    return renderer.warnings
 
 
 def steady_frames(info: MediaInfo, path: StablePath, config: RenderConfig) -> Iterator[Frame]:

@@ -1,145 +1,92 @@
-"""One long video over many workers: analysed and rendered in parts, and joined without encoding again.
-
-The motion is the same as in one process, and so are the frames that the encoders are handed. Workers need the files by
-the same paths; frames never travel.
-"""
+"""Analyse a long video with a checkpoint for each part (`motion.parts`). The motion is that of `analysis.measure`."""
 
 from __future__ import annotations
 
-import math
-from collections.abc import Sequence
-from concurrent.futures import Executor, Future, as_completed
+from collections import deque
 from contextlib import closing
-from itertools import pairwise
-from pathlib import Path
-from typing import TypeVar
+from dataclasses import dataclass, replace
+from itertools import dropwhile
 
-from localfiles.leftovers import temporary_folder
-from localfiles.reading import PathLike
+from localfiles.old_names import keep_old_names
 from stabilize.config import Config
-from stabilize.core import Motion, StablePath
-from stabilize.errors import file_errors
-from stabilize.gyroscope.stretches import compared_stretches
-from stabilize.motion.estimate import estimate_part
-from stabilize.motion.observation import FrameMotion
-from stabilize.motion.parts import PART_S, WARM_UP_S
+from stabilize.core import Motion
+from stabilize.motion.parts import part_count, warm_up_pts
 from stabilize.motion.records import collect
-from stabilize.motion.sources import SOURCES
-from stabilize.motion.stream import picture_size
-from stabilize.pipeline import analysis
-from stabilize.rendering.renderer import FrameRenderer
-from stabilize.reporting.solution import Solution
+from stabilize.pipeline.analysis import READ_AHEAD_FRAMES, Analyser, analysis_key, duration_s
+from stabilize.pipeline.resume import Workers, by_checkpoint, complete_stage
 from stabilize.runtime.parallel import prefetch
-from stabilize.runtime.progress import StageProgress
-from stabilize.settings import RenderConfig
+from stabilize.runtime.progress import FrameProgress, StageProgress
+from stabilize.storage.checkpoints import CheckpointFolder, Checkpoints, Defects
 from stabilize.storage.input_files import with_absolute_files
-from stabilize.storage.path_file import load_path, save_path
-from stabilize.video.decode.open_input import OpenInput
-from stabilize.video.encode.plan import OutputPlan, plan_output
-from stabilize.video.encode.segments import SegmentWriter, join_segments
-from stabilize.video.metadata.side_data import check_flat
+from stabilize.storage.keys import weights_state
+from stabilize.storage.motion_file import load_motion, save_motion
+from stabilize.storage.motion_part import load_motion_part, save_motion_part
 from stabilize.video.probe import MediaInfo
-from stabilize.video.span import Span
+from stabilize.video.span import WHOLE
 
-T = TypeVar("T")
-SEGMENT_FRAMES_MIN = 250  # each begins with a key frame, which costs some bytes
-
-
-def analyse_in_parts(
-    executor: Executor, source: MediaInfo | OpenInput, config: Config, progress: StageProgress | None, matches: bool
-) -> tuple[Motion, tuple[str, ...]]:
-    """Like `analysis.measure`."""
-    info = source.info if isinstance(source, OpenInput) else source
-    count, config = math.ceil(analysis.duration_s(info) / PART_S), with_absolute_files(config)
-    if count > 1 and not config.motion.is_undivided and not info.is_part and info.video.stereo is None:
-        if not config.motion.flat:
-            check_flat(info.path, info.video.marks)
-        first_pts = _first_pts(info, config)
-        tasks = [executor.submit(_analyse_part, info, config, first_pts, n, count) for n in range(count)]
-        parts = _in_order(tasks, "analyse", info.video.frames, progress)
-        if not any(is_repaired for _, is_repaired, _ in parts):
-            frames = (frame for part, _, _ in parts for frame in part)
-            notes = tuple(dict.fromkeys(note for _, _, notes in parts for note in notes))
-            return collect(frames, info.video.geometry, info.video.time_base), notes
-    return analysis.measure(source, config, progress, matches)
+keep_old_names(__name__)
 
 
-def _first_pts(info: MediaInfo, config: Config) -> int:
-    read = analysis.READERS[SOURCES[config.motion.flow].needs.pixels]
-    with read(info, picture_size(info.video.geometry, config.motion)) as reader:
-        return next(reader)[0]
+def has_parts(info: MediaInfo) -> bool:
+    """Return whether a video is long enough to be analysed with checkpoints."""
+    return part_count(duration_s(info)) > 1
 
 
-def _analyse_part(
-    info: MediaInfo, config: Config, first_pts: int, number: int, count: int
-) -> tuple[list[FrameMotion], bool, tuple[str, ...]]:
-    """The motion of a part, whether times were repaired, and warnings."""
-    video = info.video
-    start = first_pts + math.floor((number * PART_S - WARM_UP_S) / video.time_base) if number else None
-    size, read = picture_size(video.geometry, config.motion), analysis.READERS[SOURCES[config.motion.flow].needs.pixels]
-    keep = compared_stretches(analysis.duration_s(info))
-    is_last = number == count - 1
-    with read(info, size, Span(start)) as reader, prefetch(reader, analysis.READ_AHEAD_FRAMES) as pictures:
-        frames = estimate_part(
-            *(pictures, video.geometry, video.time_base, config.motion, keep),
-            first_pts=first_pts,
-            number=number,
-            is_last=is_last,
-            look_ahead_max=analysis.motion_look_ahead(config),
-        )
-        return frames, bool(reader.report.repaired_pts), reader.report.warnings if is_last else ()
-
-
-def render_in_segments(  # noqa: PLR0917
-    executor: Executor,
-    segments: int,
+def measure_in_parts(
     info: MediaInfo,
-    solution: Solution,
-    target: PathLike,
     config: Config,
     progress: StageProgress | None,
-) -> tuple[str, ...]:
-    """Write the output by way of segments, in a folder beside it. Returns warnings."""
-    path, frames = solution.path, len(solution.path.timeline)
-    config = with_absolute_files(config)
-    count = max(1, min(segments, frames // SEGMENT_FRAMES_MIN))
-    borders = [frames * i // count for i in range(count + 1)]
-    plan = plan_output(info, target, config.encode, FrameRenderer(info, path, config.render).size)
-    with file_errors(), temporary_folder(Path(target).absolute().parent) as place:
-        saved, files = place / "path.npz", [place / f"{number}.segment" for number in range(count)]
-        save_path(path, solution.evidence, saved)
-        tasks = [
-            executor.submit(_render_part, saved, slice(*ends), file, plan, config)
-            for ends, file in zip(pairwise(borders), files, strict=True)
-        ]
-        warnings = _in_order(tasks, "render", frames, progress)
-        joined = join_segments(info, files, target, config.encode, plan.size)
-    return tuple(dict.fromkeys((*(note for notes in warnings for note in notes), *joined)))
+    matches: bool,
+    *,
+    folder: CheckpointFolder,
+    workers: Workers | None = None,
+) -> tuple[Motion, tuple[str, ...]]:
+    """Measure the motion like `analysis.measure`, but only of the parts that have no checkpoint in the `folder`.
+
+    An analysis that cannot be divided (`MotionConfig.is_undivided`) has one checkpoint, at its end.
+    """
+    analyser, is_whole = Analyser(info, with_absolute_files(config), matches), config.motion.is_undivided
+    key = analysis_key(info, analyser.config, matches, weights_state())
+    checkpoints = folder.stage("analyse", key, 1 if is_whole else part_count(duration_s(info)))
+    task = _AnalysisTask(analyser, checkpoints)
+    warnings = complete_stage(checkpoints, task, info.video.frames, None if is_whole else workers, progress)
+    if is_whole:
+        motion = load_motion(checkpoints.file(0))[0]
+    else:
+        parts = (load_motion_part(checkpoints.file(number), analyser.geometry) for number in range(checkpoints.count))
+        motion = collect((frame for part in parts for frame in part), analyser.geometry, info.video.time_base)
+    return motion, (*warnings, *analyser.warnings(motion))
 
 
-def _render_part(saved: Path, part: slice, segment: Path, plan: OutputPlan, config: Config) -> tuple[str, ...]:
-    return render_part(load_path(saved)[0], part, segment, plan, config.render)
+@dataclass(frozen=True, slots=True)
+class _AnalysisTask:
+    """A `resume.Task` that analyses parts."""
 
+    analyser: Analyser
+    checkpoints: Checkpoints
 
-def render_part(
-    path: StablePath, part: slice, segment: PathLike, plan: OutputPlan, config: RenderConfig
-) -> tuple[str, ...]:
-    """Write the frames `part` of the path to a segment of the output that `plan` describes. Returns warnings."""
-    renderer = FrameRenderer(plan.info, path, config)
-    with SegmentWriter(segment, plan) as writer, closing(renderer.frames(part)) as frames:
-        for frame in frames:
-            writer.write(frame)
-    return renderer.warnings
-
-
-def _in_order(tasks: Sequence[Future[T]], stage: str, frames: int, progress: StageProgress | None) -> list[T]:
-    """The results of all tasks; the others are not begun once one has failed."""
-    try:
-        for done, task in enumerate(as_completed(tasks), start=1):
-            task.result()
-            if progress:
-                progress(stage, frames * done // len(tasks), frames)
-        return [task.result() for task in tasks]
-    finally:
-        for task in tasks:
-            task.cancel()
+    def __call__(self, numbers: range, seek: bool, progress: FrameProgress | None) -> tuple[str, ...]:
+        analyser, info, video = self.analyser, self.analyser.info, self.analyser.info.video
+        with analyser.open_reader() as reader:
+            if not numbers:
+                deque(reader, maxlen=0)
+                return reader.report.warnings
+            first_pts = next(reader)[0] if numbers.start else None
+        start, skipped, span = None, 0, WHOLE
+        if first_pts is not None:
+            start = warm_up_pts(numbers.start, first_pts, video.time_base)
+            skipped = round((start - first_pts) * video.time_base * video.average_rate)
+            if seek:
+                span = replace(info.span, start=start if info.span.stop is None else min(start, info.span.stop))
+        on_frame = (lambda done: progress(skipped + done)) if progress else None
+        with analyser.open_reader(span) as reader, prefetch(reader, READ_AHEAD_FRAMES) as images:
+            needed = dropwhile(lambda image: start is not None and image[0] < start, images)
+            with closing(analyser.estimate(needed, on_frame, first_pts)) as frames:
+                for number, part in by_checkpoint(frames, numbers, self.checkpoints.count):
+                    file = self.checkpoints.file(number)
+                    if analyser.config.motion.is_undivided:  # a tracked subject revises earlier frames
+                        save_motion(collect(part, analyser.geometry, video.time_base), file)
+                    else:
+                        save_motion_part(part, analyser.geometry, file)
+                    self.checkpoints.commit(number, Defects(reader.has_defects(), reader.report.repaired_pts > 0))
+        return reader.report.warnings

@@ -64,7 +64,7 @@ def complete_stage(
     done, warnings = _usable(checkpoints), list[str]()
     if done and progress:
         progress(RESUME + checkpoints.stage, frames * len(done) // checkpoints.count, frames)
-    on_frame = (lambda count: progress(checkpoints.stage, count, frames)) if progress else None
+    on_frame = (lambda count: progress(checkpoints.stage, min(count, frames or count), frames)) if progress else None
     if workers is not None and not any(defects.has_repaired_pts for defects in done.values()):
         missing = [number for number in range(checkpoints.count) if number not in done]
         ranges = _ranges(missing, math.ceil(len(missing) / workers.count))

@@ -9,7 +9,7 @@ from stabilize.config import Config, entries
 from stabilize.errors import UsageError
 from stabilize.path.solvers import FRAME_SOLVERS
 from stabilize.pipeline.request import Purpose, Request
-from stabilize.settings import Border, PartConfig, PathConfig, RenderConfig
+from stabilize.settings import Border, PathConfig, RenderConfig
 from stabilize.settings.live import LIVE_SETTINGS
 from stabilize.settings.schema import brief
 
@@ -23,7 +23,6 @@ class Run:
     request: Request
     render: RenderConfig
     path: PathConfig
-    part: PartConfig
     border: Border | None = None
     """The border of the saved path, or else of the settings."""
     stereo: bool | None = None
@@ -59,13 +58,8 @@ RULES = (
     ),
     Rule(
         WHOLE_RUN,
-        lambda run: run.request.workers > 1 and (run.part != PartConfig() or run.request.preview),
-        "--workers renders whole videos: leave --start, --end and --preview out",
-    ),
-    Rule(
-        WHOLE_RUN,
-        lambda run: run.request.workers > 1 and run.render.has_own_times,
-        "--slow, --speed, --fps and --hyperlapse are rendered by one process: leave --workers out",
+        lambda run: run.request.workers > 1 and run.request.preview,
+        "--preview is rendered by one process: leave --workers out",
     ),
     Rule(
         RENDERING,
@@ -172,7 +166,7 @@ def check_rules(
     unused = sorted(name for name in request.named - INVERSE_SETTINGS if name.startswith("render."))
     if request.purpose == "inverse" and unused:
         raise UsageError(f"{unused[0]} has no effect with --inverse, which restores the frames of the original")
-    run = Run(request, config.render, config.path, config.part, border, stereo, reshaped)
+    run = Run(request, config.render, config.path, border, stereo, reshaped)
     for rule in RULES:
         if request.purpose in rule.purposes and rule.applies(run):
             raise UsageError(rule.message.format(render=config.render, path=config.path))

@@ -43,6 +43,11 @@ def without_doubles(sources: Iterable[SourceFrame], shots: Sequence[slice]) -> I
     yield from waiting
 
 
+def frames_needed(count: int) -> int:
+    """Return how many input frames beside a part make `count` of its neighbours the same as in a whole pass."""
+    return (count + CADENCE_FRAMES_MAX + 2) * (REPEATS_MAX + 1)  # a cadence, the duplicate that ends it, and its window
+
+
 def _runs(sources: Iterable[SourceFrame], shots: Sequence[slice]) -> Iterator[list[SourceFrame]]:
     """Each frame with those that repeat it."""
     run: list[SourceFrame] = []

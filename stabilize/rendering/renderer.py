@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+from collections import deque
 from collections.abc import Generator, Iterable, Iterator, Sequence
+from contextlib import closing
 from dataclasses import dataclass, replace
 from functools import partial
 
@@ -13,7 +15,7 @@ from stabilize.rendering.bars import ActiveAreas, BarLayout, bar_layout, inside_
 from stabilize.rendering.between import with_between
 from stabilize.rendering.compose import COMPOSERS, Composer
 from stabilize.rendering.deblur import deblurred
-from stabilize.rendering.doubles import without_doubles
+from stabilize.rendering.doubles import frames_needed, without_doubles
 from stabilize.rendering.mask import OWN, with_masks
 from stabilize.rendering.matching import Matching, SourceFrame, check_video
 from stabilize.rendering.network_fill import with_network
@@ -28,7 +30,7 @@ from stabilize.settings import RenderConfig
 from stabilize.video.buffers import new_frame
 from stabilize.video.decode.active_area import aligned, within
 from stabilize.video.decode.open_input import OpenInput
-from stabilize.video.decode.reader import FrameFormat, read_frames
+from stabilize.video.decode.reader import FrameFormat, FrameReader, read_frames
 from stabilize.video.frame import Frame
 from stabilize.video.metadata.stereo import one_eye
 from stabilize.video.probe import MediaInfo
@@ -59,6 +61,7 @@ class FrameRenderer:
         self.warnings = (*(() if self.info is info else (ONE_PICTURE,)), *_rate_warnings(self.output, path, config))
         """Complete when `frames` has ended."""
         self._config = config
+        self._input: tuple[FrameReader[Frame], Matching | ActiveAreas] | None = None
         self._masks: list[dict[int, Frame]] = [{} for _ in range(2 if self.info.video.stereo else 1) if masks]
 
     def frames(self, part: slice | None = None, source: OpenInput | None = None) -> Generator[Frame]:
@@ -68,19 +71,44 @@ class FrameRenderer:
             part: Indices of the path's frames; the result is the same as that part of a whole pass.
             source: The open input, whose other tracks are passed on to a writer; by default it is opened here.
         """
+        with closing(self.frames_with_source(part, source)) as frames:
+            yield from (frame for _, frame in frames)
+
+    def frames_with_source(
+        self, part: slice | None = None, source: OpenInput | None = None, *, seek: bool = True
+    ) -> Generator[tuple[int, Frame]]:
+        """Like `frames`, each with the timestamp of the input frame to which it belongs.
+
+        Without `seek`, the frames before the part are decoded too, so that the warnings and repaired timestamps are
+        those of a whole pass.
+        """
         info, path, config, framing = self.info, self.path, self._config, self._framing
         warp = open_backend(config, info.video.colour.chroma_location)
-        composer = _composer(info, path, config, framing, self._masks)
+        composer, schedule = _composer(info, path, config, framing, self._masks), _schedule(self.output, path, config)
         if part is None:
-            own, reading = WHOLE, read_frames(source or info, form=self._form)
+            own, around, reading = WHOLE, WHOLE, read_frames(source or info, form=self._form)
         else:
-            own, around = _spans(info, path, part, composer)
-            reading = read_frames(info, around, self._form)
+            own, around = _spans(info, path, part, composer, config)
+            reading = read_frames(info, around if seek else replace(around, start=info.span.start), self._form)
+        sources_pts: deque[int] = deque()
+
+        def recorded(centre: SourceFrame, following: SourceFrame | None) -> Sequence[Slot]:
+            slots = schedule(centre, following)
+            sources_pts.extend([centre.frame.pts] * len(slots))
+            return slots
+
         with prefetch(reading, FRAMES_AHEAD) as decoded:
-            matching, sources = _sources(decoded, info, path, config, framing)
-            schedule = _schedule(self.output, path, config)
-            yield from output_frames(sources, path, warp, composer, schedule, own, self.size)
+            matching, sources = _sources(decoded, info, path, config, framing, around)
+            self._input = reading, matching
+            with closing(output_frames(sources, path, warp, composer, recorded, own, self.size)) as frames:
+                yield from ((sources_pts.popleft(), frame) for frame in frames)
         self.warnings = (*reading.report.warnings, *self.warnings, *matching.warnings, *composer.warnings())
+
+    def input_defects(self) -> tuple[bool, bool]:
+        """Return whether the input that was read so far causes a warning, and whether timestamps were repaired."""
+        assert self._input is not None
+        reading, matching = self._input
+        return reading.has_defects() or bool(matching.warnings), reading.report.repaired_pts > 0
 
     def pop_mask(self, pts: int) -> Frame:
         """Return the mask of the output frame with this timestamp, and forget it."""
@@ -90,14 +118,21 @@ class FrameRenderer:
         return eyes[0] if self._framing is None else padded_mask(eyes[0], self._framing.output_bars, OWN)
 
 
-def _spans(info: MediaInfo, path: StablePath, part: slice, composer: Composer) -> tuple[Span, Span]:
-    """Return the timestamps of a part of the path, and those of all frames that the composer needs for it."""
+def _spans(
+    info: MediaInfo, path: StablePath, part: slice, composer: Composer, config: RenderConfig
+) -> tuple[Span, Span]:
+    """Return the timestamps of a part of the path, and those of all frames that are needed to render it."""
     pts = path.timeline.pts
-    first = max(part.start - composer.before, 0)
-    beyond = min(part.stop + frames_ahead(composer.after), len(pts) - 1)
-    start, stop = (None if index in {0, len(pts)} else int(pts[index]) for index in (part.start, part.stop))
-    around = int(pts[first]) if first else info.span.start, info.span.stop if stop is None else int(pts[beyond]) + 1
-    return Span(start, stop), Span(*around)
+    before, after = max(composer.before, 1), frames_ahead(composer.after)  # one before: for what changes at the border
+    if config.has_new_pictures:
+        before, after = frames_needed(before), frames_needed(after)
+    first, beyond = part.start - before, part.stop + after
+    around = Span(
+        int(pts[first]) if first > 0 else info.span.start, int(pts[beyond]) + 1 if beyond < len(pts) else info.span.stop
+    )
+    if part.start == part.stop:
+        return Span(0, 0), around
+    return Span(*(None if index in {0, len(pts)} else int(pts[index]) for index in (part.start, part.stop))), around
 
 
 def _rate_warnings(output: MediaInfo, path: StablePath, config: RenderConfig) -> tuple[str, ...]:
@@ -123,14 +158,20 @@ def _as_measured(info: MediaInfo, path: StablePath, config: RenderConfig) -> Med
     return info
 
 
-def _sources(
-    frames: Iterable[Frame], info: MediaInfo, path: StablePath, config: RenderConfig, framing: BarLayout | None
+def _sources(  # noqa: PLR0917
+    frames: Iterable[Frame],
+    info: MediaInfo,
+    path: StablePath,
+    config: RenderConfig,
+    framing: BarLayout | None,
+    needed: Span = WHOLE,
 ) -> tuple[Matching | ActiveAreas, Iterable[SourceFrame]]:
     """Return the matcher that places decoded frames on the path, and the source frames for the composer."""
     frames = frames if config.hyperlapse is None else chosen_frames(frames, path.timeline)
     matching = Matching(frames, path.timeline, str(info.path))
-    sources = matching if framing is None else ActiveAreas(matching, framing, config.pin_overlays)
-    return sources, without_doubles(sources, path.shots) if config.has_new_pictures else sources
+    checked = matching if framing is None else ActiveAreas(matching, framing, config.pin_overlays)
+    sources = (source for source in checked if needed.contains(source.frame.pts))
+    return checked, without_doubles(sources, path.shots) if config.has_new_pictures else sources
 
 
 def chosen_frames(frames: Iterable[Frame], timeline: Timeline) -> Iterator[Frame]:

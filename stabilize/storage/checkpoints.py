@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import os
 import re
-import stat
 import zlib
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager, suppress
@@ -17,9 +16,9 @@ from pathlib import Path
 
 import msgspec
 
-from localfiles.leftovers import remove_abandoned, temporary_folder, try_lock
+from localfiles import write_bytes
+from localfiles.leftovers import open_lock, remove_abandoned, temporary_folder
 from localfiles.reading import PathLike
-from localfiles.writing import write_bytes
 from stabilize.errors import ClusterError, OutputError, file_errors
 from stabilize.video.encode.mux import output_errors
 
@@ -149,22 +148,10 @@ class CheckpointFolder:
 
 def _acquire(folder: Path) -> int | None:
     """Create the folder if needed and return the descriptor that locks it; None if it cannot be used."""
-    try:
-        with suppress(FileExistsError):
-            folder.mkdir()
-        if not stat.S_ISDIR(folder.lstat().st_mode):
-            return None
-        lock = os.open(folder / LOCK_NAME, os.O_CREAT | os.O_RDWR | getattr(os, "O_NOFOLLOW", 0), 0o666)
-    except OSError:
-        return None
     with suppress(OSError):
-        # A run that has just ended may have deleted the file between `open` and the lock.
-        if try_lock(lock) and os.path.samestat(os.fstat(lock), os.stat(folder / LOCK_NAME)):
-            if not os.fstat(lock).st_size:
-                os.write(lock, LOCK_TEXT)
-            return lock
-    os.close(lock)
-    return None
+        folder.mkdir()
+    is_folder = os.path.isdir(folder) and not os.path.islink(folder)
+    return open_lock(folder / LOCK_NAME, LOCK_TEXT) if is_folder else None
 
 
 @contextmanager

@@ -17,7 +17,7 @@ from stabilize import Config, stabilize_video
 from stabilize.cli.boundary import run_process
 from stabilize.config import with_settings
 from stabilize.errors import UsageError
-from stabilize.pipeline.motion_cache import FOLDER_VARIABLE, kept_motion, measure_once
+from stabilize.pipeline.motion_cache import FOLDER_VARIABLE, load_cached_motion, measure_cached
 from stabilize.pipeline.preview import preview_config, proposed_preset
 from stabilize.rendering.side_by_side import write_side_by_side
 from stabilize.rendering.size import scaled_size
@@ -189,23 +189,23 @@ def test_a_preview_shows_where_the_camera_shakes_most(tmp_path: Path) -> None:
 def test_an_analysis_is_kept_for_the_next_run(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     info, config, calls = part_of(probe(CLIP), PartConfig(0, 0.5)), Config(), []
     monkeypatch.setenv(FOLDER_VARIABLE, str(tmp_path / "motions"))
-    measure = measure_once.__globals__["measure"]
+    measure = measure_cached.__globals__["measure"]
 
     def counted(*words: Any) -> Any:
         calls.append(words)
         return measure(*words)
 
     monkeypatch.setattr("stabilize.pipeline.motion_cache.measure", counted)
-    first, _ = measure_once(info, config)
-    again, _ = measure_once(info, config)
+    first, _ = measure_cached(info, config)
+    again, _ = measure_cached(info, config)
     assert len(calls) == 1
     np.testing.assert_array_equal(first.H_next_prev, again.H_next_prev)
-    measure_once(info, with_settings(config, ["motion.mesh=false"]))
-    measure_once(part_of(probe(CLIP), PartConfig(0, 0.6)), config)
+    measure_cached(info, with_settings(config, ["motion.mesh=false"]))
+    measure_cached(part_of(probe(CLIP), PartConfig(0, 0.6)), config)
     assert len(calls) == 3
     for file in (tmp_path / "motions").iterdir():
         file.write_bytes(b"damaged")
-    measure_once(info, config)
+    measure_cached(info, config)
     assert len(calls) == 4
 
 
@@ -214,15 +214,15 @@ def test_another_file_with_the_same_ends_has_a_motion_of_its_own(
 ) -> None:
     """The fingerprint of a file knows its first and last MiB only."""
     monkeypatch.setenv(FOLDER_VARIABLE, str(tmp_path / "motions"))
-    monkeypatch.setattr("stabilize.pipeline.motion_cache.fingerprint", lambda path: "the same")
+    monkeypatch.setattr("stabilize.storage.keys.fingerprint", lambda path: "the same")
     first, other = (tmp_path / name for name in ("first.mp4", "other.mp4"))
     for file in (first, other):
         file.write_bytes(CLIP.read_bytes())
-    measure_once(part_of(probe(first), PartConfig(0, 0.3)), Config())
-    assert kept_motion(part_of(probe(first), PartConfig(0, 0.3)), Config()) is not None
-    assert kept_motion(part_of(probe(other), PartConfig(0, 0.3)), Config()) is None
+    measure_cached(part_of(probe(first), PartConfig(0, 0.3)), Config())
+    assert load_cached_motion(part_of(probe(first), PartConfig(0, 0.3)), Config()) is not None
+    assert load_cached_motion(part_of(probe(other), PartConfig(0, 0.3)), Config()) is None
     os.utime(first, (1, 1))
-    assert kept_motion(part_of(probe(first), PartConfig(0, 0.3)), Config()) is None
+    assert load_cached_motion(part_of(probe(first), PartConfig(0, 0.3)), Config()) is None
 
 
 def test_combinations_that_cannot_work_are_refused(tmp_path: Path) -> None:

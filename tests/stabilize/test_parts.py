@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from concurrent.futures import Executor, Future, ThreadPoolExecutor
+from dataclasses import asdict
 from fractions import Fraction
 from pathlib import Path
 from typing import Any
@@ -17,6 +18,9 @@ from stabilize.config import with_settings
 from stabilize.errors import OutputError
 from stabilize.motion.estimate import estimate_motion
 from stabilize.pipeline import analyse, parts, stabilize_in_parts, stabilize_video
+from stabilize.pipeline.resume import Workers
+from stabilize.pipeline.source import select_video
+from stabilize.storage.checkpoints import CheckpointFolder
 from stabilize.video.decode.reader import read_frames
 from stabilize.video.probe import probe
 from tests.generated import generated_frames
@@ -38,10 +42,9 @@ def threads() -> Iterator[Executor]:
 
 @pytest.fixture
 def short_parts(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Parts of .8 s after a warm-up of .2 s."""
-    for module in (parts, motion.parts):
-        monkeypatch.setattr(module, "PART_S", 0.8)
-        monkeypatch.setattr(module, "WARM_UP_S", 0.2)
+    """Parts of 0.8 s after a warm-up of 0.2 s."""
+    monkeypatch.setattr(motion.parts, "PART_S", 0.8)
+    monkeypatch.setattr(motion.parts, "WARM_UP_S", 0.2)
 
 
 def pictures(file: Path) -> list[tuple[int, int, tuple[bytes, ...]]]:
@@ -54,7 +57,7 @@ def pictures(file: Path) -> list[tuple[int, int, tuple[bytes, ...]]]:
 def test_frames_and_motion_are_those_of_one_process(  # noqa: PLR0917
     tmp_path: Path, threads: Executor, monkeypatch: pytest.MonkeyPatch, segments: int, border: str, frames: int
 ) -> None:
-    monkeypatch.setattr(parts, "SEGMENT_FRAMES_MIN", 5)
+    monkeypatch.setattr("stabilize.pipeline.segments.GOP_FRAMES", 5)
     clip = write_small("walk", tmp_path / "walk.mp4", frames, (160, 96))
     config = with_settings(Config(), ["encode.codec=ffv1", f"path.border={border}"])
     whole = stabilize_video(clip, tmp_path / "whole.mkv", config)
@@ -78,14 +81,18 @@ class _Counted(Executor):
 
 @pytest.mark.slow
 @pytest.mark.usefixtures("short_parts")
-def test_parts_have_the_motion_of_the_whole_though_states_differ(clip: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_parts_have_the_motion_of_the_whole_though_states_differ(
+    clip: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     config, executor = Config(), _Counted()
-    found, _ = parts._analyse(executor, probe(clip), config, None, matches=True)
+    with CheckpointFolder(tmp_path / "out.mp4") as folder:
+        workers = Workers(executor, 3)
+        found, _ = parts.measure_in_parts(
+            select_video(clip, config), config, None, True, folder=folder, workers=workers
+        )
     assert executor.tasks == 3
     whole = analyse(clip, config)
-    for name in ("H_next_prev", "status", "mesh", "coverage", "sharpness"):
-        np.testing.assert_array_equal(getattr(found, name), getattr(whole, name))
-    np.testing.assert_array_equal(found.matches.next_unit, whole.matches.next_unit)
+    np.testing.assert_equal(asdict(found), asdict(whole))
     monkeypatch.setattr(motion.parts, "PART_S", 100.0)
     assert not np.array_equal(analyse(clip, config).H_next_prev, whole.H_next_prev), "the test could not fail"
 
@@ -115,7 +122,7 @@ def test_an_output_that_exists_is_refused_and_nothing_is_left(clip: Path, tmp_pa
 def test_a_part_of_a_video_by_several_workers(
     clip: Path, tmp_path: Path, threads: Executor, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(parts, "SEGMENT_FRAMES_MIN", 5)
+    monkeypatch.setattr("stabilize.pipeline.segments.GOP_FRAMES", 5)
     config = with_settings(Config(), ["encode.codec=ffv1", "part.start_s=0.5", "part.end_s=1.1"])
     stabilize_video(clip, tmp_path / "whole.mkv", config)
     stabilize_in_parts(clip, tmp_path / "parts.mkv", config, threads, segments=2)

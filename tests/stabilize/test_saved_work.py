@@ -14,7 +14,8 @@ import pytest
 from stabilize import pipeline
 from stabilize.cli.boundary import run
 from stabilize.config import Config
-from stabilize.pipeline import motion_cache as kept_motions
+from stabilize.pipeline import motion_cache
+from stabilize.storage import keys
 from stabilize.storage.archive import read_archive
 from stabilize.storage.motion_file import MOTION, load_motion
 from stabilize.storage.path_file import load_path
@@ -32,18 +33,18 @@ def test_a_kept_motion_is_of_the_code_that_would_measure_it(
     clip: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Of the reader as much as of the measuring, and of the libraries."""
-    monkeypatch.setenv(kept_motions.FOLDER_VARIABLE, str(tmp_path / "motions"))
-    shutil.copytree(kept_motions.CODE, tmp_path / "code", ignore=shutil.ignore_patterns("__pycache__"))
-    monkeypatch.setattr(kept_motions, "CODE", tmp_path / "code")
+    monkeypatch.setenv(motion_cache.FOLDER_VARIABLE, str(tmp_path / "motions"))
+    shutil.copytree(keys.CODE, tmp_path / "code", ignore=shutil.ignore_patterns("__pycache__"))
+    monkeypatch.setattr(keys, "CODE", tmp_path / "code")
     info = probe(clip)
-    kept_motions.measure_once(info, Config())
-    assert kept_motions.kept_motion(info, Config()) is not None
+    motion_cache.measure_cached(info, Config())
+    assert motion_cache.load_cached_motion(info, Config()) is not None
     with monkeypatch.context() as other:
         other.setattr("cv2.__version__", "5.9.9")
-        assert kept_motions.kept_motion(info, Config()) is None
-    assert kept_motions.kept_motion(info, Config()) is not None
+        assert motion_cache.load_cached_motion(info, Config()) is None
+    assert motion_cache.load_cached_motion(info, Config()) is not None
     os.utime(tmp_path / "code" / "video" / "decode" / "reader.py", (1, 1))  # an earlier one is another one, too
-    assert kept_motions.kept_motion(info, Config()) is None
+    assert motion_cache.load_cached_motion(info, Config()) is None
 
 
 def appears_meanwhile(target: Path, function: Callable[..., Any]) -> Callable[..., Any]:
@@ -84,10 +85,10 @@ def test_a_file_that_appears_meanwhile_is_not_replaced(
 
 
 def test_the_cache_counts_and_evicts_only_its_own_files(tmp_path, monkeypatch):
-    monkeypatch.setattr(kept_motions, "save_motion", lambda _, file: file.write_bytes(b"12"))
-    monkeypatch.setattr(kept_motions, "BYTES_MAX", 4)
+    monkeypatch.setattr(motion_cache, "save_motion", lambda _, file: file.write_bytes(b"12"))
+    monkeypatch.setattr(motion_cache, "BYTES_MAX", 4)
     (tmp_path / "mine.npz").write_bytes(bytes(100))
     for digit in "abc":
-        kept_motions._keep(None, tmp_path / f"{digit * 32}.npz")
+        motion_cache._store(None, tmp_path / f"{digit * 32}.npz")
     assert (tmp_path / "mine.npz").exists() and (tmp_path / f"{'c' * 32}.npz").exists()
     assert len(list(tmp_path.glob("*.npz"))) == 3

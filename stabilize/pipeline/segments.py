@@ -1,0 +1,141 @@
+"""Render a long video in segments, each of them a checkpoint, and join them without encoding again.
+
+The encoder gets the same frames as in one pass, but starts each segment with a key frame.
+"""
+
+from __future__ import annotations
+
+from bisect import bisect_right
+from contextlib import ExitStack, closing
+from dataclasses import dataclass, replace
+from fractions import Fraction
+from pathlib import Path
+
+import numpy as np
+
+from localfiles.leftovers import temporary_folder
+from stabilize.core import StablePath
+from stabilize.errors import file_errors
+from stabilize.pipeline.plan import RunPlan
+from stabilize.pipeline.resume import Workers, by_checkpoint, complete_stage
+from stabilize.rendering.renderer import FrameRenderer
+from stabilize.reporting.solution import Solution
+from stabilize.runtime.progress import FrameProgress, StageProgress
+from stabilize.settings import RenderConfig
+from stabilize.storage.checkpoints import CheckpointFolder, Checkpoints, Defects
+from stabilize.storage.keys import result_key, weights_state
+from stabilize.storage.path_file import load_path, path_digest, save_path
+from stabilize.video.encode.plan import OutputPlan, plan_output
+from stabilize.video.encode.segments import SegmentFile, SegmentWriter, join_segments
+from stabilize.video.probe import MediaInfo
+
+ONE_PASS_S = 60.0  # of output, up to which one process writes it directly
+SEGMENT_S = 30.0  # of output, at most; the last segment may be half as long again
+GOP_FRAMES = 250  # of x264 and x265: segments of whole groups of pictures need no extra key frames
+
+
+@dataclass(frozen=True, slots=True)
+class Segments:
+    """How an output is divided."""
+
+    borders: tuple[int, ...]
+    """Index on the path's timeline at which each segment starts, and the length of the timeline."""
+    length: int
+    """Output frames in each segment but the last; approximate with frame interpolation."""
+    digest: str
+    """Hash of the path."""
+
+
+def plan_segments(plan: RunPlan, path: StablePath, workers: Workers | None) -> Segments | None:
+    """Divide the output of a run into segments; None if it is written in one pass."""
+    timeline, pace, rate = path.timeline, plan.output.pace, plan.output.video.average_rate
+    if not plan.request.is_video_file or plan.request.mask is not None:
+        return None
+    first_s, last_s = (pace.shown(int(pts) * timeline.time_base) for pts in timeline.pts[[0, -1]])
+    is_resampled = plan.config.render.has_new_pictures and plan.config.render.hyperlapse is None
+    frames = round((last_s - first_s) * rate) + 1 if is_resampled else len(timeline)
+    digest = path_digest(path) if workers is not None or frames > ONE_PASS_S * rate else None
+    if digest is None:
+        return None
+    length = max(1, int(SEGMENT_S * rate))
+    length -= length % GOP_FRAMES if length > GOP_FRAMES else 0
+    if workers is not None:
+        length = min(length, max(GOP_FRAMES, frames // workers.count))
+    starts = list(range(length, frames - length // 2, length))
+    if is_resampled:
+        input_s = [pace.filmed(first_s + (start - Fraction(1, 2)) / rate) for start in starts]
+        starts = np.searchsorted(timeline.pts, [float(time_s / timeline.time_base) for time_s in input_s]).tolist()
+    return Segments(tuple(sorted({0, *starts, len(timeline)})), length, digest)
+
+
+def render_in_segments(
+    plan: RunPlan,
+    path: StablePath,
+    segments: Segments,
+    folder: CheckpointFolder,
+    *,
+    frames: int,
+    progress: StageProgress | None = None,
+    workers: tuple[Workers, Solution] | None = None,
+) -> tuple[int, tuple[str, ...]]:
+    """Render the segments that have no checkpoint in the `folder`, and join all of them to the output.
+
+    Args:
+        plan: The run.
+        path: The solved path.
+        segments: Result of `plan_segments`.
+        folder: For the checkpoints.
+        frames: Expected number of output frames, for `progress`.
+        progress: Called with the stage, the frames done and their total.
+        workers: Those that render, and the solution with the `path`, which they read from a temporary file.
+
+    Returns:
+        The number of frames written, and the warnings.
+    """
+    info, config, target = plan.info, plan.config, plan.request.target
+    assert target is not None
+    renderer = FrameRenderer(info, path, config.render)
+    output = plan_output(renderer.output, target, config.encode, renderer.size)
+    settings = config.render, replace(config.encode, overwrite=False), output.encoding.options, output.info.origin
+    key = result_key(info, segments, settings, weights_state())
+    checkpoints = folder.stage("render", key, len(segments.borders) - 1)
+    task = _RenderTask(info, path, config.render, output, segments, checkpoints)
+    with ExitStack() as stack:
+        if workers is not None:
+            with file_errors():
+                saved = stack.enter_context(temporary_folder(checkpoints.folder)) / "path.npz"
+            save_path(workers[1].path, workers[1].evidence, saved)
+            task = replace(task, path=saved)
+        warnings = complete_stage(checkpoints, task, frames, workers and workers[0], progress)
+    files = [SegmentFile(checkpoints.file(number)) for number in range(checkpoints.count)]
+    joined = join_segments(renderer.output, files, target, config.encode, renderer.size, check_order=False)
+    return sum(len(file.times) for file in files), tuple(dict.fromkeys((*warnings, *renderer.warnings, *joined)))
+
+
+@dataclass(frozen=True, slots=True)
+class _RenderTask:
+    """A `resume.Task` that renders and encodes segments."""
+
+    info: MediaInfo
+    path: StablePath | Path
+    config: RenderConfig
+    output: OutputPlan
+    segments: Segments
+    checkpoints: Checkpoints
+
+    def __call__(self, numbers: range, seek: bool, progress: FrameProgress | None) -> tuple[str, ...]:
+        path = load_path(self.path)[0] if isinstance(self.path, Path) else self.path
+        renderer, borders = FrameRenderer(self.info, path, self.config), self.segments.borders
+        starts_pts, done = path.timeline.pts[list(borders[1:-1])].tolist(), numbers.start * self.segments.length
+        part = slice(borders[numbers.start], borders[numbers.stop])
+        with closing(renderer.frames_with_source(part, seek=seek)) as frames:
+            numbered = ((bisect_right(starts_pts, source_pts), frame) for source_pts, frame in frames)
+            for number, segment in by_checkpoint(numbered, numbers, self.checkpoints.count):
+                with SegmentWriter(self.checkpoints.file(number), self.output) as writer:
+                    for frame in segment:
+                        writer.write(frame)
+                        done += 1
+                        if progress:
+                            progress(done)
+                self.checkpoints.commit(number, Defects(*renderer.input_defects()))
+        return renderer.warnings

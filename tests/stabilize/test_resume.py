@@ -1,0 +1,168 @@
+"""An interrupted run continues from its checkpoints, with the frames, timestamps and warnings of one pass."""
+
+import os
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager
+
+import av
+import pytest
+
+from stabilize import Config
+from stabilize.cli.boundary import run
+from stabilize.config import with_settings
+from stabilize.pipeline import analyse, render, segments, solve, stabilize_in_parts, stabilize_video
+from stabilize.storage.checkpoints import Checkpoints, resume_folder
+from stabilize.video.decode.reader import read_frames
+from tests.short_clips import small_pictures
+
+FRAMES, SIZE = 48, (96, 54)
+
+
+@pytest.fixture(autouse=True)
+def short_checkpoints(monkeypatch):
+    """Analysis parts of 18 frames and segments of 12, at 30 frames/s."""
+    monkeypatch.setattr("stabilize.motion.parts.PART_S", 0.6)
+    monkeypatch.setattr("stabilize.motion.parts.WARM_UP_S", 0.1)
+    monkeypatch.setattr(segments, "ONE_PASS_S", 0.4)
+    monkeypatch.setattr(segments, "SEGMENT_S", 0.41)
+
+
+def write_clip(file, shown=range(FRAMES), edit=lambda number, packet: packet):
+    """Write these frames of a walk with a key frame every 6; `edit` may change or drop each packet."""
+    images = list(small_pictures("walk", max(shown) + 1, SIZE))
+    with av.open(str(file), "w") as out:
+        stream = out.add_stream("libx264", rate=30, options={"preset": "ultrafast", "g": "6"})
+        stream.width, stream.height = SIZE
+        packets = [p for n in shown for p in stream.encode(av.VideoFrame.from_ndarray(images[n]))]
+        for number, packet in enumerate([*packets, *stream.encode(None)]):
+            out.mux(edit(number, packet) or [])
+    return file
+
+
+@pytest.fixture(scope="module")
+def clip(tmp_path_factory):
+    return write_clip(tmp_path_factory.mktemp("clip") / "in.mp4")
+
+
+def lossless(*settings):
+    return with_settings(Config(), ["encode.codec=ffv1", *settings])
+
+
+def decoded(file):
+    return [(frame.pts, frame.duration, [plane.tobytes() for plane in frame.planes]) for frame in read_frames(file)]
+
+
+def in_one_pass(source, target, config):
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(segments, "ONE_PASS_S", 60)
+        patch.setattr("stabilize.pipeline.clip.has_parts", lambda info: False)
+        return stabilize_video(source, target, config)
+
+
+@contextmanager
+def interrupted(stage, count):
+    """Expect a run that is interrupted as soon as a stage has so many checkpoints."""
+    commit = Checkpoints.commit
+
+    def commit_and_stop(self, number, defects):
+        commit(self, number, defects)
+        if (self.stage, number + 1) == (stage, count):
+            raise KeyboardInterrupt
+
+    with pytest.MonkeyPatch.context() as patch, pytest.raises(KeyboardInterrupt):
+        patch.setattr(Checkpoints, "commit", commit_and_stop)
+        yield
+
+
+def check_resumed(source, folder, config, stops=(("render", 2),), suffix=".mkv"):
+    """Interrupt a run at each stop, finish it, compare it with one pass, and return its report and progress."""
+    target, whole, steps = folder / f"resumed{suffix}", folder / f"whole{suffix}", []
+    for stop in stops:
+        with interrupted(*stop):
+            stabilize_video(source, target, config)
+        assert not target.exists()
+    report = stabilize_video(source, target, config, lambda *step: steps.append(step))
+    expected = in_one_pass(source, whole, config)
+    assert (report.frames, report.warnings) == (expected.frames, expected.warnings)
+    assert decoded(target) == decoded(whole)
+    assert not resume_folder(target).exists()
+    assert any(stage == f"resume {stops[-1][0]}" for stage, _, _ in steps)
+    return report, steps
+
+
+def test_the_analysis_continues_at_the_warm_up_of_its_next_part(clip, tmp_path):
+    _, steps = check_resumed(clip, tmp_path, lossless("part.start_s=0.1"), [("analyse", 1)])
+    assert [done for stage, done, _ in steps if stage == "analyse"] == list(range(18 - 3 + 1, FRAMES - 3 + 1))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("setting", ["render.hyperlapse=2", "motion.reference=true"])
+def test_other_kinds_of_run_resume(clip, tmp_path, setting):
+    _, steps = check_resumed(clip, tmp_path, lossless(setting), [("render", 1)])
+    assert "analyse" not in {stage for stage, _, _ in steps}
+    assert next(done for stage, done, _ in steps if stage == "render") == 12 + 1
+
+
+@pytest.mark.slow
+def test_interpolation_across_duplicate_frames_resumes(tmp_path):
+    source = write_clip(tmp_path / "in.mp4", [4 * number // 5 for number in range(60)])
+    check_resumed(source, tmp_path, lossless("render.fps=36"), [("render", 4)])
+
+
+def restart_timestamps(number, packet):
+    packet.pts = packet.dts = packet.pts + 200 * (number < 20)
+    return packet
+
+
+@pytest.mark.slow
+def test_repaired_timestamps_and_their_warning_survive_resuming_and_workers(tmp_path):
+    first = write_clip(tmp_path / "a.ts", range(20), restart_timestamps)
+    source = tmp_path / "in.ts"
+    source.write_bytes(first.read_bytes() + write_clip(tmp_path / "b.ts", range(20, FRAMES)).read_bytes())
+    report, _ = check_resumed(source, tmp_path, lossless(), [("render", 3)])
+    assert any("time stamp" in warning for warning in report.warnings)
+    with ThreadPoolExecutor(1) as pool:
+        shared = stabilize_in_parts(source, tmp_path / "shared.mkv", lossless(), pool, segments=4)
+    assert shared.warnings == report.warnings
+    assert decoded(tmp_path / "shared.mkv") == decoded(tmp_path / "whole.mkv")
+
+
+def test_frames_that_were_lost_before_the_interruption_are_reported(tmp_path):
+    def damage(number, packet):
+        if number == 5:
+            packet.update(b"\0\0\1\x41" + b"\xff" * 2 + b"\0" * (packet.size - 6))
+        return packet
+
+    report, _ = check_resumed(write_clip(tmp_path / "in.mp4", edit=damage), tmp_path, lossless())
+    assert any("could not be decoded" in warning for warning in report.warnings), report.warnings
+
+
+@pytest.mark.slow
+def test_segments_are_reused_only_for_the_same_input_path_and_settings(clip, tmp_path):
+    target, motion = tmp_path / "out.mp4", analyse(clip)
+    path, config = solve(motion), with_settings(Config(), ["encode.preset=ultrafast"])
+
+    def is_resumed(source, other_path, *settings):
+        with interrupted("render", 1):
+            render(clip, path, target, config)
+        stages = []
+        render(source, other_path, target, with_settings(config, settings), lambda stage, *_: stages.append(stage))
+        target.unlink()
+        return "resume render" in stages
+
+    copy = tmp_path / "copy.mp4"
+    copy.write_bytes(clip.read_bytes())
+    assert not is_resumed(copy, path)
+    os.utime(copy, ns=(0, clip.stat().st_mtime_ns))
+    assert is_resumed(copy, solve(motion), "encode.overwrite=true")
+    assert not is_resumed(clip, path, "encode.crf=30")
+    assert not is_resumed(clip, solve(motion, with_settings(Config(), ["path.max_crop=0.02"])))
+
+
+def test_the_command_says_that_it_resumes(clip, tmp_path, capfd):
+    target = tmp_path / "out.mkv"
+    with interrupted("render", 2):
+        stabilize_video(clip, target, lossless())
+    assert run(["run", str(clip), "-o", str(target), "--codec", "ffv1", "--no-cache"]) == 0
+    assert "resuming an interrupted run: render is 50 % done" in capfd.readouterr().err
+    assert list(tmp_path.iterdir()) == [target]
