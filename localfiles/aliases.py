@@ -118,6 +118,31 @@ OLD_NAMES: Mapping[str, Mapping[str, Today]] = {
         "FrameEncoder": Today("stabilize.video.encode.encoder:FrameEncoder"),
         "ordinary_scheduling": Today("stabilize.video.encode.encoder:ordinary_scheduling"),
     },
+    "stabilize.video.encode.losses": {"Fate": Today("Retention"), "fates": Today("check_retention")},
+    "stabilize.video.metadata.side_data": {
+        "Marks": Today("SideDataInfo"),
+        "UNMARKED": Today("EMPTY"),
+        "marks_of": Today("parse_side_data"),
+        "hdr_of": Today("parse_hdr"),
+        "side_data_of": Today("frame_side_data"),
+    },
+    "stabilize.video.metadata.recording_time": {
+        "moved_tags": Today("shift_time_tags"),
+        "later_date": Today("shift_date"),
+        "later_timecode": Today("shift_timecode"),
+    },
+    "stabilize.video.metadata.stereo": {
+        "with_mark": Today("add_frame_packing"),
+        "holds_mark": Today("can_store_layout"),
+    },
+    "stabilize.video.encode.streams": {"tags_of": Today("output_tags"), "position_of": Today("gps_position")},
+    "stabilize.video.encode.constant_rate": {
+        "EvenTimes": Today("ConstantRateFrames"),
+        "even_rate": Today("constant_frame_rate"),
+    },
+    "stabilize.video.encode.sequence_writer": {"PictureOutput": Today("ImageSequenceWriter")},
+    "stabilize.video.encode.subtitles": {"TextConverter": Today("SubtitleConverter")},
+    "stabilize.video.encode.remux": {"part_times": Today("trim_range_s")},
     "metrics.model.Judgement": {"says": Today("notes")},
     "metrics.model.Judgement.scores": {
         "shake_walk": Today("vibration_walk"),

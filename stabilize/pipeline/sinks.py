@@ -27,8 +27,8 @@ from stabilize.storage.input_files import run_inputs
 from stabilize.video.buffers import crop_frame
 from stabilize.video.decode.active_area import within
 from stabilize.video.decode.open_input import OpenInput
-from stabilize.video.encode.constant_rate import EvenTimes, even_rate
-from stabilize.video.encode.sequence_writer import PictureOutput
+from stabilize.video.encode.constant_rate import ConstantRateFrames, constant_frame_rate
+from stabilize.video.encode.sequence_writer import ImageSequenceWriter
 from stabilize.video.encode.writer import VideoWriter
 from stabilize.video.encode.y4m_writer import Y4mOutput
 from stabilize.video.frame import Frame
@@ -61,7 +61,7 @@ def check_sinks(plan: RunPlan, source: OpenInput) -> None:
     if request.is_video_file:
         VideoWriter(replace(source, info=plan.output), request.target, config.encode, plan.size).dry_run()
     elif request.is_sequence:
-        PictureOutput(Path(request.target), video, request.frame_numbers, config.encode.overwrite)
+        ImageSequenceWriter(Path(request.target), video, request.frame_numbers, config.encode.overwrite)
     if request.mask is not None:
         mask_writer(plan.output, request.mask, plan.size, config.encode.overwrite).dry_run()
     if request.compare is not None:
@@ -83,13 +83,13 @@ def open_sinks(plan: RunPlan, renderer: FrameRenderer, source: OpenInput, stack:
     request, encode, output = plan.request, plan.config.encode, renderer.output
     assert request.target is not None
     if request.is_sequence:
-        return [PictureOutput(Path(request.target), output.video, request.frame_numbers, encode.overwrite)]
+        return [ImageSequenceWriter(Path(request.target), output.video, request.frame_numbers, encode.overwrite)]
     if request.is_pipe:
         if not plan.config.render.has_own_times:
-            rate = even_rate(renderer.path.timeline, output.video.average_rate)
+            rate = constant_frame_rate(renderer.path.timeline, output.video.average_rate)
             output = replace(output, video=replace(output.video, average_rate=rate, variable_rate=False))
         pipe = stack.enter_context(Y4mOutput(replace(source, info=output), renderer.size))
-        return [_ConstantRate(pipe, EvenTimes((), output.video.time_base, output.video.average_rate))]
+        return [_ConstantRate(pipe, ConstantRateFrames((), output.video.time_base, output.video.average_rate))]
     writer = stack.enter_context(VideoWriter(replace(source, info=output), request.target, encode, renderer.size))
     if request.mask is None:
         return [writer]
@@ -126,7 +126,7 @@ class _ConstantRate:
     """Repeat or drop frames for a sink that has no timestamps."""
 
     sink: Sink
-    clock: EvenTimes
+    clock: ConstantRateFrames
 
     @property
     def warnings(self) -> tuple[str, ...]:

@@ -193,12 +193,12 @@ class RenderConfig(Settings):
 
     @property
     def has_own_times(self) -> bool:
-        """Whether the output has frames at other times than the input."""
+        """Whether the output has other timestamps than the input."""
         return self.has_new_pictures or self.hyperlapse is not None
 
     @property
     def has_new_pictures(self) -> bool:
-        """Whether the output shows moments between the frames."""
+        """Whether the output needs frame interpolation."""
         return self.hyperlapse is None and (self.slow != 1 or self.speed != 1 or self.fps is not None)
 
 

@@ -1,4 +1,4 @@
-"""Find out what is in a file: tracks, pixel format, times, colour and HDR tags. Reads a few packets and one frame."""
+"""Probe a file for its tracks, pixel format, timing and metadata. Reads a few packets and decodes one frame."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ from stabilize.video.metadata.camera_date import camera_date_tags
 from stabilize.video.metadata.colour import FULL_RANGE, LIMITED_RANGE, Colour
 from stabilize.video.metadata.description import StreamDescription, describe_streams
 from stabilize.video.metadata.samsung import slow_motion_ranges
-from stabilize.video.metadata.side_data import UNMARKED, Hdr, Marks, hdr_of, marks_of, side_data_of
+from stabilize.video.metadata.side_data import EMPTY, Hdr, SideDataInfo, frame_side_data, parse_hdr, parse_side_data
 from stabilize.video.span import WHOLE, Span
 from stabilize.video.speed import AS_FILMED, Pace
 from stabilize.video.stereo_packing import Packing
@@ -63,9 +63,9 @@ class Track:
     start_s: Fraction = Fraction(0)
     """Time of the first packet in s."""
     packet_s: Fraction = Fraction(0)
-    """Length of each packet of sound in s; 0: any."""
+    """Duration of each audio packet in s; 0: variable."""
     is_lossless: bool = False
-    """Whether it is sound without any loss, by its codec."""
+    """Whether its codec is a lossless audio codec."""
     is_late: bool = False
     """Whether it is audio of a stream that had no packet at the beginning, so that `start_s` is unknown."""
 
@@ -126,10 +126,10 @@ class VideoInfo:
     """Whether the bitstream holds closed captions."""
     interlacing: Interlacing | None = None
     """How it is deinterlaced; None: not decided (`decode.interlace_detection`), and frames are read as they are."""
-    marks: Marks = UNMARKED
-    """What else the file says of its pictures."""
+    marks: SideDataInfo = EMPTY
+    """Dolby Vision, projection, stereo layout and other side data."""
     stereo: Packing | None = None
-    """How two eyes lie in its frames; None: they are one picture, or that is not decided (`video.metadata.stereo`)."""
+    """Stereo layout; None: a single view, or not decided yet (`video.metadata.stereo`)."""
     bars: Bars | None = None
     """What lies around the active area; None: not decided (`video.decode.active_area`), and whole frames are used."""
 
@@ -170,9 +170,9 @@ class MediaInfo:
     is_previewed: bool = field(default=False, kw_only=True)
     """Whether the output is tagged as a preview, which the next one may replace."""
     pace: Pace = AS_FILMED
-    """From the clock of the file to that of all other times here (`video.retiming`)."""
+    """Speed map from the clock of the file to that of all other times here (`video.retiming`)."""
     pitch: Pitch = "keep"
-    """What becomes of sound at that pace."""
+    """Whether the pitch of retimed audio is kept."""
     slow_motion_s: tuple[tuple[float, float], ...] = ()
     """(start, end) in s of the ranges that a Samsung phone has marked for slow playback."""
 
@@ -196,7 +196,7 @@ def probe(path: PathLike) -> MediaInfo:
 
 @dataclass(frozen=True, slots=True)
 class Sample:
-    """What was decoded of a video track to describe it. Frames are PyAV's."""
+    """The data read from a video track to describe it. Frames are PyAV's."""
 
     tagged: Any
     """First frame by the stream's own decoder, which has all its tags."""
@@ -205,13 +205,13 @@ class Sample:
     times: list[int]
     """Presentation times of packets, in order."""
     starts_s: dict[int, Fraction] = field(default_factory=dict)
-    """First presentation times of the other streams, by index; what only prepares a decoder counts."""
+    """First presentation times of the other streams, by index; priming packets count."""
     key_frame: bytes = b""
     """The first key frame as stored, which may hold the recording date."""
 
 
 def describe(container: Any, stream: Any, path: PathLike, sample: Sample, size_bytes: int = 0) -> MediaInfo:
-    """Say what is in an open container. Raises `InputError` for frames of an unusable size."""
+    """Describe an open container. Raises `InputError` for frames of an unusable size."""
     descriptions = describe_streams(container)
     check_size(sample.decoded.width, sample.decoded.height, path)
     duration, demuxer = container.duration or 0, container.format.name
@@ -233,9 +233,9 @@ def describe(container: Any, stream: Any, path: PathLike, sample: Sample, size_b
 
 
 def _origin(container: Any, time_base: Fraction, first: int) -> int:
-    """Return the time of the earliest picture or sound; 0 if it lies before 0, as what only prepares a decoder does.
+    """Return the earliest video or audio timestamp, but at least 0: negative ones belong to decoder priming.
 
-    Cameras, broadcasts and streams count on from where they were switched on, and players subtract this.
+    The clock of cameras, broadcasts and streams starts when they are switched on, and players subtract this offset.
     """
     tracks = (s for s in container.streams if s.type in ("video", "audio") and not is_cover(s))
     starts = [s.start_time * Fraction(s.time_base) for s in tracks if s.start_time is not None]
@@ -288,7 +288,7 @@ def _decode_first(decoder: Any, packet: Any) -> Any:
 
 def _video_info(stream: Any, sample: Sample, description: StreamDescription) -> VideoInfo:
     tagged, decoded = sample.tagged, sample.decoded
-    side_data = side_data_of(tagged)
+    side_data = frame_side_data(tagged)
     matrix = side_data.get(SideData.DISPLAYMATRIX)
     # Convert to Fraction: arithmetic of PyAV 19's rationals rounds to 32 bits.
     time_base = Fraction(stream.time_base)
@@ -310,10 +310,10 @@ def _video_info(stream: Any, sample: Sample, description: StreamDescription) -> 
         rotation=_rotation(struct.unpack("=9i", matrix)) if matrix else 0,
         display_matrix=struct.unpack("=9i", matrix) if matrix else None,
         colour=_colour(tagged, description.line),
-        hdr=hdr_of(side_data),
+        hdr=parse_hdr(side_data),
         interlaced=tagged.interlaced_frame,
         closed_captions=SideData.A53_CC in side_data,
-        marks=marks_of(side_data, description.side_data, bool(stream.disposition & Disposition.multilayer)),
+        marks=parse_side_data(side_data, description.side_data, bool(stream.disposition & Disposition.multilayer)),
     )
 
 
@@ -354,7 +354,7 @@ def _colour(frame: Any, description: str) -> Colour:
 
 def _track(stream: Any, description: str, starts_s: dict[int, Fraction]) -> Track:
     context = stream.codec_context
-    is_sound = stream.type == "audio" and context is not None
+    is_audio = stream.type == "audio" and context is not None
     tag = re.search(r"\((\S{4}) / 0x[0-9A-F]+\)", description)
     return Track(
         index=stream.index,
@@ -365,8 +365,8 @@ def _track(stream: Any, description: str, starts_s: dict[int, Fraction]) -> Trac
         title=stream.metadata.get("title", "") or stream.metadata.get("handler_name", ""),
         is_cover=is_cover(stream),
         start_s=starts_s.get(stream.index, Fraction(stream.start_time or 0) * Fraction(stream.time_base or 0)),
-        packet_s=Fraction(context.frame_size, context.sample_rate) if is_sound and context.sample_rate else Fraction(0),
-        is_lossless=is_sound and context.codec.lossless,
+        packet_s=Fraction(context.frame_size, context.sample_rate) if is_audio and context.sample_rate else Fraction(0),
+        is_lossless=is_audio and context.codec.lossless,
     )
 
 

@@ -1,4 +1,4 @@
-"""A video on the clock of an output that is slower or faster, or has another frame rate."""
+"""Describe a video on the clock of an output with another speed or frame rate."""
 
 from __future__ import annotations
 
@@ -13,11 +13,11 @@ from stabilize.video.probe import MediaInfo
 from stabilize.video.span import Span
 from stabilize.video.speed import Time, pace_of
 
-TICKS_MIN = 100  # from one frame to the next, where they may be at any time
+TICKS_MIN = 100  # per frame interval at a variable frame rate
 
 
 def retimed(info: MediaInfo, config: RenderConfig) -> MediaInfo:
-    """What the output is written from: the file, as though it had been recorded at that pace and rate.
+    """Return `info` as if the video had been recorded at the speed and frame rate of the output.
 
     All times of frames at the new rate are multiples of its time base exactly; those of the input are, where the speed
     does not change. Raises UsageError for settings that contradict each other, or make too many frames.
@@ -59,6 +59,6 @@ def retimed(info: MediaInfo, config: RenderConfig) -> MediaInfo:
 
 
 def _common_unit(first: Fraction, second: Fraction) -> Fraction:
-    """The longest time of which both are multiples."""
+    """Return the greatest common divisor of two durations."""
     ticks = gcd(first.numerator * second.denominator, second.numerator * first.denominator)
     return Fraction(ticks, first.denominator * second.denominator)

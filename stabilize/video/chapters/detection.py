@@ -18,7 +18,7 @@ import av
 
 from stabilize.errors import InputError
 from stabilize.video.decode.container import open_container, pick_video
-from stabilize.video.metadata.recording_time import later_timecode
+from stabilize.video.metadata.recording_time import shift_timecode
 
 # GOPR0123, GP010123, ... up to HERO5; GH010123, GH020123, ... later, where the second letter names the encoding.
 _GOPRO = re.compile(r"(?:GOPR|G([PHXLS])(\d\d))(\d{4})", re.ASCII | re.IGNORECASE)
@@ -118,7 +118,7 @@ def _continues(first: Path, second: Path, before: _Header | None, after: _Header
     if before.timecode and after.timecode and before.timecode != after.timecode:
         frames = round(before.duration_s * before.rate)
         near = range(frames - TIMECODE_FRAMES_MAX, frames + TIMECODE_FRAMES_MAX + 1)
-        return after.timecode in (later_timecode(before.timecode, count, round(before.rate)) for count in near)
+        return after.timecode in (shift_timecode(before.timecode, count, round(before.rate)) for count in near)
     return None
 
 

@@ -1,4 +1,4 @@
-"""Which encoder writes which codec, with what settings and pixel format."""
+"""Choose the encoder, its pixel format and its options."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Frames at even times, for formats that have no others (Y4M)."""
+"""Convert to a constant frame rate, for formats without timestamps (Y4M)."""
 
 from __future__ import annotations
 
@@ -10,13 +10,13 @@ import numpy as np
 from stabilize.core import Timeline
 from stabilize.video.frame import Frame
 
-LATE_FRAMES_MAX = 0.8  # by which a frame may be off; more than half, so that unsteady clocks change nothing
+LATE_FRAMES_MAX = 0.8  # by which a frame may be off; more than half, so that timestamp jitter changes nothing
 PAUSE_STEPS_MIN = 1.5  # an interval longer than so many usual ones is a pause
 SAME_RATE = 0.01  # by which the usual interval may differ from the average one in a video of constant rate
 
 
-class EvenTimes:
-    """The iterator of `frames`, of which one that lasts is shown again and one that comes too soon is left out."""
+class ConstantRateFrames:
+    """An iterable that duplicates and drops `frames` to reach `rate`, in frames/s."""
 
     def __init__(self, frames: Iterable[Frame], time_base: Fraction, rate: Fraction) -> None:
         self._frames = frames
@@ -43,7 +43,7 @@ class EvenTimes:
 
     @property
     def warnings(self) -> tuple[str, ...]:
-        """What was changed so far."""
+        """A warning with the numbers of frames duplicated and dropped so far."""
         if not (self.repeated or self.left_out):
             return ()
         return (
@@ -52,8 +52,8 @@ class EvenTimes:
         )
 
 
-def even_rate(timeline: Timeline, average: Fraction) -> Fraction:
-    """Frames per second that suit a video: the average, or the usual one where pauses make that lower."""
+def constant_frame_rate(timeline: Timeline, average: Fraction) -> Fraction:
+    """Return the output rate in frames/s: the average, or the typical rate if pauses lower the average."""
     steps = np.diff(timeline.pts)
     if not len(steps):
         return average

@@ -1,6 +1,6 @@
-"""Which tracks each output container takes: an allow-list, since one unsupported track makes the muxer fail.
+"""Describe the output containers, and decide which tracks are copied, converted or left out.
 
-The losses that a run names and the table in docs/files.md come from it.
+The descriptions are allow-lists, since one unsupported track makes the muxer fail. docs/files.md is built from them.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ _TEXT_SUBTITLES = frozenset({"subrip", "ass", "ssa", "webvtt", "text"})
 _TEXTS = _TEXT_SUBTITLES | {"mov_text"}
 _BITMAP_SUBTITLES = frozenset({"dvd_subtitle", "hdmv_pgs_subtitle", "dvb_subtitle"})
 _MILLISECOND = Fraction(1, 1000)
-_IN_STEP_S = Fraction(1, 1000)  # sound that is later or earlier by no more is in step: Matroska knows no finer times
+_IN_SYNC_S = Fraction(1, 1000)  # largest audio offset that counts as in sync: the resolution of Matroska
 _TELEMETRY = frozenset({"gpmd"})  # GoPro's telemetry
 # Tracks that every clip of a camera has, that no output can hold and that players do not need, by four-character code.
 _AUXILIARY_DATA = {"mebx": "Apple's timed metadata", "fdsc": "GoPro's file recovery data"}
@@ -72,11 +72,11 @@ class Container:
     audio_tracks_max: int | None = None
     """Largest number of audio tracks; None: no limit."""
     sound: tuple[str, str] = ("aac", "aac")
-    """Audio codecs to which sound is converted that it cannot hold: ordinary sound, and sound without any loss."""
+    """Codecs to which unsupported audio is converted: one for lossy sources, one for lossless sources."""
     text: str = ""
-    """Codec to which subtitles are converted that are text, but not in one that it holds; "": none."""
+    """Codec to which unsupported text subtitles are converted; "": none."""
     sound_times: bool = True
-    """Whether sound has times. Without, all of it begins with the video."""
+    """Whether it stores audio timestamps. Without them, audio starts with the video."""
 
     @property
     def is_matroska(self) -> bool:
@@ -89,7 +89,7 @@ class Container:
         return self.muxer in ("mp4", "mov")
 
     def without_tracks(self) -> Container:
-        """The same for the main video alone."""
+        """Return the container restricted to the main video track."""
         none: frozenset[str] = frozenset()
         fewer = replace(self, audio=none, subtitle=none, data=none, sound=("", ""), text="")
         return replace(fewer, attachments=False, covers=False, chapters=False, lacks=self.lacks | {"timecode"})
@@ -261,7 +261,7 @@ def is_regenerated(track: Track, container: Container) -> bool:
 
 @dataclass(frozen=True, slots=True)
 class TrackPlan:
-    """What becomes of a track other than the main video."""
+    """The handling of a track other than the main video."""
 
     track: Track
     """The track."""
@@ -279,7 +279,7 @@ class TrackPlan:
 
 
 def check_tracks(info: MediaInfo, container: Container) -> list[TrackPlan]:
-    """Return what becomes of all tracks but the main video."""
+    """Plan the handling of every track except the main video."""
     checked, audio_tracks = [], 0
     has_plain_audio = any(track.kind == "audio" and track.tag != _SPATIAL_AUDIO for track in info.tracks)
     for track in info.tracks:
@@ -296,7 +296,7 @@ def check_tracks(info: MediaInfo, container: Container) -> list[TrackPlan]:
                 reason = f"{container.muxer} holds no more than {container.audio_tracks_max} audio track"
             else:
                 is_retimed = not info.pace.is_as_filmed
-                reason = "its speed is changed" if is_retimed else reason or _out_of_step(track, info, container)
+                reason = "its speed is changed" if is_retimed else reason or _sync_problem(track, info, container)
                 codec = container.sound[track.is_lossless] if reason else ""
                 is_lossless_cut = info.is_part and track.is_lossless and codec.startswith("pcm")
                 note = f"audio is written as {codec}" if codec and (is_retimed or is_lossless_cut) else ""
@@ -306,11 +306,11 @@ def check_tracks(info: MediaInfo, container: Container) -> list[TrackPlan]:
     return checked
 
 
-def _out_of_step(track: Track, info: MediaInfo, container: Container) -> str | None:
-    """Return why a copy would not be in step with the video, if the container has no times for sound."""
+def _sync_problem(track: Track, info: MediaInfo, container: Container) -> str | None:
+    """Return why copied audio would be out of sync in a container without audio timestamps, or None."""
     if container.sound_times:
         return None
     late_s = track.start_s - info.origin_s
     late_s = late_s if late_s > 0 or not track.packet_s else late_s % track.packet_s  # packets before 0 are left out
-    is_in_step = abs(late_s) <= _IN_STEP_S and not info.is_part
-    return None if is_in_step else f"{container.muxer} stores no times of sound"
+    is_in_sync = abs(late_s) <= _IN_SYNC_S and not info.is_part
+    return None if is_in_sync else f"{container.muxer} stores no audio timestamps"

@@ -19,8 +19,9 @@ _UNORDERED_FRAMES_MAX = 2
 
 @contextmanager
 def ordinary_scheduling() -> Iterator[None]:
-    """What happens within leaves the process as it is: for root, SVT-AV1 makes it a real-time one as it opens, beside
-    which hardly anything else on the machine would run.
+    """Restore the scheduling policy of the process at the end of the context.
+
+    As root, SVT-AV1 switches to real-time scheduling when it opens, which starves other processes.
     """
     if not hasattr(os, "sched_getscheduler"):  # not Linux
         yield
@@ -34,7 +35,7 @@ def ordinary_scheduling() -> Iterator[None]:
 
 
 class FrameEncoder:
-    """Encodes the video track: frames with times of the input to packets with those of the output, from its origin."""
+    """Encodes frames with input timestamps to packets with output timestamps, which start at the origin."""
 
     def __init__(self, output: Any, plan: OutputPlan) -> None:
         video = plan.info.video

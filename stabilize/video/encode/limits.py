@@ -1,4 +1,4 @@
-"""The largest and the longest output. Settings that are valid one by one can multiply to more than any run finishes."""
+"""Limit the size and length of an output. Settings that are valid alone can multiply to a run that never ends."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Write packets of all tracks, tags and chapters to a file that gets its name when it is complete."""
+"""Mux the tracks, tags and chapters into a file that gets its final name when it is complete."""
 
 from __future__ import annotations
 
@@ -22,8 +22,8 @@ from stabilize.video.decode.open_input import OpenInput, reopen
 from stabilize.video.encode.encoder import FrameEncoder, ordinary_scheduling
 from stabilize.video.encode.notes import merge_notes
 from stabilize.video.encode.plan import OutputPlan
-from stabilize.video.encode.remux import TrackCopy, part_times
-from stabilize.video.encode.streams import copy_tags, embedded_date, open_output, position_of
+from stabilize.video.encode.remux import TrackCopy, trim_range_s
+from stabilize.video.encode.streams import copy_tags, embedded_date, gps_position, open_output
 from stabilize.video.metadata.camera_date import add_avi_date, add_mdpm_date
 from stabilize.video.metadata.matroska import set_pixel_aspect
 from stabilize.video.metadata.quicktime import add_ambient_light, add_position, add_stereo
@@ -78,7 +78,7 @@ class OutputFile:
             if self._recording:
                 self._recording.checkpoint()
             if self._plan.info.is_part:
-                ends_s = (float(self._plan.info.pace.filmed(end_s)) for end_s in part_times(self._plan.info))
+                ends_s = (float(self._plan.info.pace.filmed(end_s)) for end_s in trim_range_s(self._plan.info))
                 copy.start(FileTracks(source.container, copy.indices, *ends_s))
             elif isinstance(self._source, OpenInput):
                 source.tracks.indices = copy.indices
@@ -109,7 +109,7 @@ class OutputFile:
     def __exit__(
         self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
     ) -> None:
-        if kind is not None:  # of whoever uses this, such as one of reading
+        if kind is not None:  # the caller's own error, such as a read error
             self._stack.__exit__(kind, error, trace)
             return
         with self._errors():
@@ -174,13 +174,13 @@ class OutputFile:
         if self._date and container.muxer == "avi" and not add_avi_date(file, self._date):
             yield "the recording date"
         if container.is_quicktime:
-            position = position_of(info.metadata)
+            position = gps_position(info.metadata)
             if position and not add_position(file, position):
                 yield "the position"
             if light and not add_ambient_light(file, light):
                 yield "the ambient light"
             if stereo and not stereo.right_first and not add_stereo(file, stereo.side_by_side):
-                yield "the mark of 3-D"
+                yield "the 3-D metadata"
 
 
 @contextmanager

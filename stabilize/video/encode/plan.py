@@ -12,9 +12,9 @@ from stabilize.video.encode.bit_rate import target_bit_rate
 from stabilize.video.encode.codecs import Encoding, choose_encoding
 from stabilize.video.encode.containers import Container, check_tracks, container_of
 from stabilize.video.encode.limits import check_output_size
-from stabilize.video.encode.losses import fates
+from stabilize.video.encode.losses import check_retention
 from stabilize.video.encode.notes import NOTE, merge_notes
-from stabilize.video.metadata.stereo import with_mark
+from stabilize.video.metadata.stereo import add_frame_packing
 from stabilize.video.probe import MediaInfo
 
 LATE_S = 1.0  # after the first frame, from which a recording does not wait for audio
@@ -23,7 +23,7 @@ _DESCRIBED_BY_PACKETS = {"ac3", "eac3", "truehd"}  # their MP4 header is made fr
 
 @dataclass(frozen=True, slots=True)
 class OutputPlan:
-    """How an output will be written, from the video, the name of the output and the settings."""
+    """The container, encoding and losses of one output file."""
 
     info: MediaInfo
     """The input; its origin is that of the output."""
@@ -48,7 +48,7 @@ class OutputPlan:
 
 
 def _on_ticks(info: MediaInfo) -> MediaInfo:
-    """Move the origin to the next frame, for containers that count frames: they round the times of the others to it."""
+    """Move the origin to the next frame, for containers whose timestamps are frame numbers."""
     video = info.video
     first, step = round(video.start_s / float(video.time_base)), 1 / (video.average_rate * video.time_base)
     return replace(info, origin=info.origin + round((first - info.origin) % step))
@@ -67,8 +67,8 @@ def plan_output(
     container = container_of(target)
     info = _on_ticks(info) if container.time_base == 0 else info
     encoding = choose_encoding(config, info.video, container, size, target_bit_rate(config, info))
-    encoding = with_mark(encoding, info.video.stereo)
-    lost = [item for item in fates(info, container, encoding) if not item.is_kept]
+    encoding = add_frame_packing(encoding, info.video.stereo)
+    lost = [item for item in check_retention(info, container, encoding) if not item.is_kept]
     messages = [*encoding.notes, *(NOTE + item.note if item.note else item.loss for item in lost)]
     messages += [NOTE + track.note for track in check_tracks(info, container) if track.note]
     details = [text.removeprefix(NOTE) for text in encoding.notes if text.startswith(NOTE)]

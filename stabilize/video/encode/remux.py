@@ -1,4 +1,4 @@
-"""Copy the other tracks, packet by packet, in step with the video that is written."""
+"""Copy or convert the tracks other than the main video, interleaved with the video that is written."""
 
 from __future__ import annotations
 
@@ -12,13 +12,13 @@ import av
 from stabilize.video.audio.transcode import SoundConverter
 from stabilize.video.decode.open_input import reopen
 from stabilize.video.encode.containers import Container, TrackPlan, check_tracks, is_regenerated
-from stabilize.video.encode.streams import tags_of
-from stabilize.video.encode.subtitles import TextConverter
+from stabilize.video.encode.streams import output_tags
+from stabilize.video.encode.subtitles import SubtitleConverter
 from stabilize.video.probe import MediaInfo, Track
 from stabilize.video.speed import Pace
 from stabilize.video.tracks import TrackPackets
 
-FINE_TICKS = 1000  # in one of a track whose times are stretched
+FINE_TICKS = 1000  # per tick of a retimed track
 _COVER_TYPES = {"mjpeg": (".jpg", "image/jpeg"), "png": (".png", "image/png")}
 
 
@@ -38,16 +38,16 @@ class TrackCopy:
         # Matroska has no negative times. Its demuxer derives them from a delay that the copied track keeps.
         from_matroska = info.container.startswith("matroska") and container.sound_times
         self._keep_negative = container.negative_times or from_matroska
-        self._keeps_priming = container.negative_times or container.is_matroska  # of new sound
+        self._keeps_priming = container.negative_times or container.is_matroska  # of re-encoded audio
         self._is_fragmented = recording and container.is_quicktime
         self._adts: dict[int, Any] = {}
         self._failed_packets: dict[int, int] = {}
         self._targets: dict[int, Any] = {}
         self._packets: TrackPackets | None = None
-        self._start_s, self._stop_s = part_times(info)
+        self._start_s, self._stop_s = trim_range_s(info)
         self._covers = {track.index for track in info.tracks if track.is_cover}
-        self._sounds: dict[int, SoundConverter] = {}
-        self._texts: dict[int, TextConverter] = {}
+        self._audio: dict[int, SoundConverter] = {}
+        self._subtitles: dict[int, SubtitleConverter] = {}
         for plan in check_tracks(info, container):
             if plan.is_lost:
                 self._warn(plan, "is left out")
@@ -85,26 +85,26 @@ class TrackCopy:
         self._add_tags(target, stream)
 
     def _add_tags(self, target: Any, stream: Any) -> None:
-        target.metadata.update(tags_of(stream.metadata, self._info))
+        target.metadata.update(output_tags(stream.metadata, self._info))
         target.disposition = stream.disposition
         self._targets[stream.index] = target
 
     def _convert(self, stream: Any, plan: TrackPlan) -> None:
-        """Have the sound or the texts of a track encoded anew."""
+        """Set up the conversion of an audio or subtitle track."""
         index = stream.index
         try:
             if plan.track.kind == "audio":
                 pace = self._info.pace
                 ends_s = Fraction(pace.filmed(self._info.origin_s)), pace.filmed(self._stop_s)
                 sound = SoundConverter(stream, self._output, plan.codec, *ends_s, pace, self._info.pitch)
-                self._sounds[index] = sound
+                self._audio[index] = sound
             else:
-                self._texts[index] = TextConverter(stream, self._output, plan.codec)
+                self._subtitles[index] = SubtitleConverter(stream, self._output, plan.codec)
         except (av.FFmpegError, ValueError) as error:
             self.warnings.append(f"{_describe(plan.track)} is left out: {plan.reason}, and {error}")
             return
         self._warn(plan, f"is written as {plan.codec}")
-        self._add_tags((self._sounds.get(index) or self._texts[index]).stream, stream)
+        self._add_tags((self._audio.get(index) or self._subtitles[index]).stream, stream)
 
     def _attach(self, stream: Any, track: Track) -> None:
         """Copy a cover image as an attachment, as Matroska stores it."""
@@ -125,8 +125,8 @@ class TrackCopy:
         self._copy_due(None)
         if self._packets is not None and self._packets.is_cut_short:
             self.warnings.append("the other tracks end early: the file is damaged or truncated")
-        for converter in self._sounds.values():
-            self._write_sound(converter.finish())
+        for converter in self._audio.values():
+            self._write_audio(converter.finish())
         self._report_failures()
 
     def _copy_due(self, time_s: Fraction | None) -> None:
@@ -135,8 +135,8 @@ class TrackCopy:
 
     def _copy(self, packet: Any) -> None:
         index = packet.stream_index
-        if index in self._sounds:
-            self._write_sound(self._sounds[index].convert(packet))
+        if index in self._audio:
+            self._write_audio(self._audio[index].convert(packet))
             return
         if not self._info.pace.is_as_filmed:
             stretch_packet(packet, self._info.pace)
@@ -149,7 +149,7 @@ class TrackCopy:
         if packet.size == 2 and packet.stream.name == "mov_text":
             return  # end of a text: the muxer writes its own
         try:
-            written = self._texts[index].convert(packet) if index in self._texts else packet
+            written = self._subtitles[index].convert(packet) if index in self._subtitles else packet
             if index in self._adts:
                 time_base = packet.time_base
                 (written,) = self._adts[index].filter(packet)
@@ -160,13 +160,13 @@ class TrackCopy:
         except (av.ArgumentError, av.InvalidDataError):
             self._failed_packets[index] = self._failed_packets.get(index, 0) + 1
 
-    def _write_sound(self, packets: Iterable[Any]) -> None:
+    def _write_audio(self, packets: Iterable[Any]) -> None:
         for packet in packets:
             if packet.pts >= 0 or self._keeps_priming:
                 self._output.mux(packet)
 
     def _fit_into_part(self, packet: Any) -> bool:
-        """Whether a packet lies in the part. Texts that span an end are cut there."""
+        """Return whether a packet lies in the selected range, and clip subtitles to it."""
         if packet.pts is None:
             return False
         begin_s = packet.pts * packet.time_base
@@ -185,14 +185,14 @@ class TrackCopy:
         self._failed_packets.clear()
 
 
-def part_times(info: MediaInfo) -> tuple[Fraction, Fraction | float]:
-    """Where the part of the file that is used begins and ends, s on the clock of `info`."""
+def trim_range_s(info: MediaInfo) -> tuple[Fraction, Fraction | float]:
+    """Return the start and end of the selected range in s, on the clock of `info`."""
     span, time_base = info.span, info.video.time_base
     return (span.start or 0) * time_base, math.inf if span.stop is None else span.stop * time_base
 
 
 def stretch_packet(packet: Any, pace: Pace) -> None:
-    """Change the times of a packet of the file to those at a pace."""
+    """Retime a packet in place: map its timestamps and duration to the output speed."""
     unit, fine = packet.time_base, packet.time_base / FINE_TICKS
     begin, end = packet.pts, None if packet.pts is None else packet.pts + (packet.duration or 0)
     packet.pts, stop, packet.dts = (
@@ -202,7 +202,7 @@ def stretch_packet(packet: Any, pace: Pace) -> None:
 
 
 def shift_packet(packet: Any, start_s: Fraction) -> None:
-    """Make the time `start_s` that of the beginning."""
+    """Subtract `start_s` from the timestamps of a packet, in place."""
     ticks = round(start_s / packet.time_base)
     if packet.pts is not None:
         packet.pts -= ticks

@@ -1,4 +1,4 @@
-"""Frames as numbered pictures: out%04d.png."""
+"""Write frames as an image sequence, such as out%04d.png."""
 
 from __future__ import annotations
 
@@ -17,15 +17,15 @@ from stabilize.video.frame import Frame
 from stabilize.video.image_sequence import numbered, numbered_like
 from stabilize.video.probe import VideoInfo
 
-DEEP_SUFFIXES = (".png", ".tif", ".tiff", ".jp2")  # of pictures with up to 16 bits
+DEEP_SUFFIXES = (".png", ".tif", ".tiff", ".jp2")  # formats with up to 16 bits
 FLAT_SUFFIXES = (".jpg", ".jpeg")
 
 
-class PictureOutput:
-    """Writes each frame to a file of its own, upright, in RGB; without transparency.
+class ImageSequenceWriter:
+    """Writes each frame to its own file, upright, as RGB without alpha.
 
-    `numbers` are those of the pictures that the video was made of; without any they begin at 1. Raises UsageError for
-    another kind of file, OutputError where there are such pictures already.
+    `numbers` are the frame numbers of an input sequence; by default they start at 1. Raises UsageError for an
+    unsupported image format, OutputError if files of the sequence exist.
     """
 
     warnings: tuple[str, ...] = ()
@@ -33,7 +33,7 @@ class PictureOutput:
     def __init__(self, pattern: Path, video: VideoInfo, numbers: Sequence[int] = (), overwrite: bool = False) -> None:
         suffix = pattern.suffix.lower()
         if suffix not in (*DEEP_SUFFIXES, *FLAT_SUFFIXES):
-            raise UsageError(f"{pattern}: pictures are written as {', '.join((*DEEP_SUFFIXES, *FLAT_SUFFIXES))}")
+            raise UsageError(f"{pattern}: images are written as {', '.join((*DEEP_SUFFIXES, *FLAT_SUFFIXES))}")
         self._pattern, self._video, self._overwrite = pattern, video, overwrite
         self._numbers = chain(numbers, count(numbers[-1] + 1 if numbers else 1))
         self._is_deep = video.layout.bits > 8 and suffix in DEEP_SUFFIXES
@@ -44,13 +44,13 @@ class PictureOutput:
             )
 
     def write(self, frame: Frame) -> None:
-        """Write the next picture. Raises OutputError."""
+        """Write the next image. Raises OutputError."""
         colour = self._video.colour
         picture: Any = picture_of(frame, "bgr48le" if self._is_deep else "bgr24", colour.matrix, colour.range)
         upright = np.ascontiguousarray(np.rot90(picture, -self._video.rotation // 90))
         done, data = cv2.imencode(self._pattern.suffix, upright)
         target = numbered(self._pattern, next(self._numbers))
         if not done:
-            raise OutputError(f"{target}: cannot be written as a picture")
+            raise OutputError(f"{target}: cannot be encoded as an image")
         with file_errors():
             write_bytes(target, data.tobytes(), overwrite=self._overwrite)

@@ -17,7 +17,7 @@ from localfiles.videos import METADATA_OPTIONS
 from stabilize.video.encode.codecs import Encoding
 from stabilize.video.encode.containers import Container
 from stabilize.video.metadata.colour import FULL_RANGE, LIMITED_RANGE, Colour
-from stabilize.video.metadata.recording_time import moved_tags, recording_date
+from stabilize.video.metadata.recording_time import recording_date, shift_time_tags
 from stabilize.video.pixel_formats import LAYOUTS
 from stabilize.video.probe import MediaInfo, VideoInfo
 
@@ -54,20 +54,20 @@ def clean_metadata(metadata: dict[str, str]) -> dict[str, str]:
     return cleaned
 
 
-def tags_of(metadata: dict[str, str], info: MediaInfo) -> dict[str, str]:
-    """Return the metadata of a track or container as it is true of the part that is used."""
-    return moved_tags(clean_metadata(metadata), info.skipped_s, info.video.average_rate)
+def output_tags(metadata: dict[str, str], info: MediaInfo) -> dict[str, str]:
+    """Return the tags of a track or container for the output, with dates and timecode at the start of its range."""
+    return shift_time_tags(clean_metadata(metadata), info.skipped_s, info.video.average_rate)
 
 
-def position_of(metadata: dict[str, str]) -> str | None:
-    """Return where a video was filmed, in ISO 6709, from the metadata of its container."""
+def gps_position(metadata: dict[str, str]) -> str | None:
+    """Return the recording location in ISO 6709 from container tags, or None."""
     return next((text for key, text in metadata.items() if _POSITION.fullmatch(key) or key == _APPLE_POSITION), None)
 
 
 def embedded_date(info: MediaInfo, container: Container, encoding: Encoding) -> datetime | None:
     """Return the recording date of the output if it is embedded by `camera_date`, because the muxer writes none."""
     is_embedded = container.muxer == "avi" or (container.muxer == "mpegts" and encoding.encoder.codec == "h264")
-    return recording_date(tags_of(info.metadata, info)) if is_embedded else None
+    return recording_date(output_tags(info.metadata, info)) if is_embedded else None
 
 
 @contextmanager
@@ -161,7 +161,7 @@ def copy_tags(output: Any, stream: Any, source: Any, info: MediaInfo, container:
     original = source.streams[info.video.index]
     stream.disposition = original.disposition & ~Disposition.multilayer
     for target, tags in ((stream, original.metadata), (output, info.metadata)):
-        target.metadata.update(tags_of(tags, info))
+        target.metadata.update(output_tags(tags, info))
     if info.container == "avi" and _DAY.fullmatch(day := info.metadata.get("date", "")):
         output.metadata.setdefault("creation_time", f"{day}T12:00:00Z")  # noon is the same day in nearly every zone
     if info.is_previewed:
@@ -179,7 +179,7 @@ def copy_tags(output: Any, stream: Any, source: Any, info: MediaInfo, container:
 
 
 def _chapters_of_part(chapters: list[Any], info: MediaInfo) -> Iterator[Any]:
-    """Those that lie in the part of the file that is used, by the clock of the output."""
+    """Yield the chapters within the selected range, on the clock of the output."""
     start_s = info.origin_s
     for chapter in chapters:
         unit = chapter["time_base"]

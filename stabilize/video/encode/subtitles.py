@@ -1,12 +1,12 @@
-"""Write the texts of subtitles in the codec of another container."""
+"""Convert text subtitles to the codec of another container."""
 
 from __future__ import annotations
 
 from typing import Any
 
 
-class TextConverter:
-    """Converts the packets of a track of text. Raises FFmpeg's errors for texts that cannot be read."""
+class SubtitleConverter:
+    """Converts the packets of a text subtitle track. Raises FFmpeg's errors for unreadable subtitles."""
 
     def __init__(self, source: Any, output: Any, codec: str) -> None:
         self._decoder = source.codec_context
@@ -17,7 +17,7 @@ class TextConverter:
         self._encoder.subtitle_header = self._decoder.subtitle_header
 
     def convert(self, packet: Any) -> Any:
-        """Return the packet with the same times; None if there is no text in it."""
+        """Return the converted packet with the same timestamps, or None if it has no text."""
         texts = self._decoder.decode2(packet)
         if texts is None or not len(texts):
             return None

@@ -1,4 +1,4 @@
-"""FFmpeg's own description of a file in words, the only place where some of what it knows can be read."""
+"""Parse FFmpeg's text dump of a file, the only source of some stream properties in PyAV."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ _SIDE_DATA = re.compile(r" {6}(\S[^:]*): (.*)")
 
 @dataclass(frozen=True, slots=True)
 class StreamDescription:
-    """What FFmpeg says of a stream."""
+    """The part of FFmpeg's dump that describes one stream."""
 
     line: str = ""
     """Codec, code, pixel format, colours and rates."""

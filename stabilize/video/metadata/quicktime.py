@@ -18,7 +18,7 @@ _FIRST_ENTRY = (b"moov", b"trak", b"mdia", b"minf", b"stbl", b"stsd", b"")  # th
 
 
 def add_position(path: Path, position: str) -> bool:
-    """Write where a video was filmed (ISO 6709, as in +48.8577+002.2950/) to where phones and players look for it.
+    """Write the recording location (ISO 6709, as in +48.8577+002.2950/) to the box that phones and players read.
 
     Returns False if the file is not laid out as expected.
     """
@@ -27,12 +27,12 @@ def add_position(path: Path, position: str) -> bool:
 
 
 def add_ambient_light(path: Path, light: tuple[int, int, int]) -> bool:
-    """Write the light of the room that the colours were made for (see `Marks`). Returns False like `add_position`."""
+    """Write the ambient viewing environment (see `SideDataInfo`). Returns False like `add_position`."""
     return _add(path, _FIRST_ENTRY, _box(b"amve", struct.pack(">IHH", *light)))
 
 
 def add_stereo(path: Path, side_by_side: bool) -> bool:
-    """Write how the eyes lie, the left one first (Spherical Video V2). Returns False like `add_position`."""
+    """Write the stereo layout, left eye first (Spherical Video V2). Returns False like `add_position`."""
     return _add(path, _FIRST_ENTRY, _box(b"st3d", struct.pack(">IB", 0, 2 if side_by_side else 1)))
 
 

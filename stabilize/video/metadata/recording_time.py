@@ -1,4 +1,4 @@
-"""When a video was recorded, by its tags: the date and the timecode of a part that begins later."""
+"""Parse the recording date in tags, and shift dates and timecodes to the start of a trimmed output."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from fractions import Fraction
 
 _DATES = ("creation_time", "com.apple.quicktime.creationdate", "date_recorded", "date")
 _ISO_DATE = re.compile(r"\d{4}-\d\d-\d\d([T ])\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:?\d\d)?")
-_DROPPED_RATES = (30, 60)  # frames a second, of whose numbers 2 or 4 are left out each minute but the tenth
+_DROPPED_RATES = (30, 60)  # drop-frame rates: 2 or 4 numbers are skipped in each minute except every tenth
 _TICK = Fraction(1, 1000)  # of a frame: what rounding may put a time before a frame
 
 
@@ -31,23 +31,23 @@ def recording_date(tags: Mapping[str, str]) -> datetime | None:
     return created and created.replace(tzinfo=created.tzinfo or UTC).astimezone(zone)
 
 
-def moved_tags(tags: Mapping[str, str], late_s: Fraction, rate: Fraction) -> dict[str, str]:
-    """Return tags for a part that begins `late_s` after the start; `rate` is in frames/s."""
+def shift_time_tags(tags: Mapping[str, str], late_s: Fraction, rate: Fraction) -> dict[str, str]:
+    """Return tags with their dates and timecode advanced by `late_s` seconds; `rate` is in frames/s."""
     if not late_s:
         return dict(tags)
     moved = {}
     for key, text in tags.items():
         if key.lower() in _DATES:
-            moved[key] = later_date(text, late_s)
+            moved[key] = shift_date(text, late_s)
         elif key.lower() == "timecode":
-            moved[key] = later_timecode(text, math.ceil(late_s * rate - _TICK), round(rate))
+            moved[key] = shift_timecode(text, math.ceil(late_s * rate - _TICK), round(rate))
         else:
             moved[key] = text
     return moved
 
 
-def later_date(text: str, late_s: Fraction) -> str:
-    """Return an ISO date with time, later by so many seconds and written the same way, or any other text as it is."""
+def shift_date(text: str, late_s: Fraction) -> str:
+    """Advance an ISO 8601 date and time by `late_s` seconds, in the same format. Other text is returned unchanged."""
     match = _ISO_DATE.fullmatch(text)
     if match is None:
         return text
@@ -58,10 +58,10 @@ def later_date(text: str, late_s: Fraction) -> str:
     return text
 
 
-def later_timecode(text: str, frames: int, rate: int) -> str:
-    """Return an SMPTE timecode (HH:MM:SS:FF, ; if numbers are dropped) later by so many frames, or other text as it is.
+def shift_timecode(text: str, frames: int, rate: int) -> str:
+    """Advance an SMPTE timecode (HH:MM:SS:FF, with ; for drop-frame) by `frames`. Other text is returned unchanged.
 
-    `rate` is the number of frames that a second is counted in.
+    `rate` is the nominal number of frames per second.
     """
     match = re.fullmatch(r"(\d\d):(\d\d):(\d\d)([:;.])(\d{2,3})", text)
     if match is None or rate < 1:

@@ -1,4 +1,4 @@
-"""What a file says of its pictures beyond their colours: HDR, Dolby Vision, 360 degrees, 3-D."""
+"""Parse the side data of a video stream: HDR10, Dolby Vision, 360-degree projection and stereo layout."""
 
 from __future__ import annotations
 
@@ -24,8 +24,8 @@ _FRAME_SIDE_DATA = (
     SideData.A53_CC,
     SideData.STEREO3D,
 )
-_TURN = 1 << 16  # 1 in the first two columns of a display matrix
-_TURNS = {0: (_TURN, 0), 90: (0, _TURN), 180: (-_TURN, 0), 270: (0, -_TURN)}  # (cos, sin) of clockwise degrees
+_ONE = 1 << 16  # 1 in the first two columns of a display matrix
+_ROTATIONS = {0: (_ONE, 0), 90: (0, _ONE), 180: (-_ONE, 0), 270: (0, -_ONE)}  # (cos, sin) of clockwise degrees
 _V360_INPUTS = {"half equirectangular": "hequirect", "cubemap": "c3x2", "fisheye": "fisheye"}  # FFmpeg's filter
 _FLAT = ("", "rectilinear")  # projections
 SIDE_BY_SIDE, TOP_AND_BOTTOM, INVERTED = "side by side", "top and bottom", " (inverted)"  # FFmpeg's words
@@ -45,28 +45,28 @@ class Hdr:
 
 
 @dataclass(frozen=True, slots=True)
-class Marks:
-    """What players do with the pictures, other than colours, HDR10 and rotation."""
+class SideDataInfo:
+    """Side data that affects playback, other than HDR10 and rotation."""
 
     dynamic_hdr: str = ""
     """Name of metadata for each scene or frame, other than Dolby Vision's; "": none."""
     dolby_vision: str = ""
     """Profile of Dolby Vision and, after a dot, what its base layer is without it; "": none."""
     projection: str = ""
-    """FFmpeg's name of how a 360-degree picture is laid out; "": the picture is flat."""
+    """FFmpeg's name of the 360-degree projection; "": the video is flat."""
     stereo: str = ""
-    """FFmpeg's words for how the views of a 3-D video are arranged; "": there is one view."""
+    """FFmpeg's name of the stereo layout; "": there is one view."""
     ambient_light: tuple[int, int, int] | None = None
-    """Light of the room that the colours were made for: 1/10000 lux, and (x, y) of its colour in 1/50000."""
+    """Ambient viewing environment: illuminance in 1/10000 lux, and chromaticity (x, y) in 1/50000."""
     multiview: bool = False
     """Whether the stream has a second view in another layer (MV-HEVC), which is not decoded."""
 
 
-UNMARKED = Marks()
+EMPTY = SideDataInfo()
 
 
-def check_flat(path: Path, marks: Marks) -> None:
-    """Raise `InputError` for a 360-degree video: what moves alike in the scene does not in its picture."""
+def check_flat(path: Path, marks: SideDataInfo) -> None:
+    """Raise `InputError` for a 360-degree video, whose motion no planar model describes."""
     if marks.projection:
         view = f"v360={_V360_INPUTS.get(marks.projection, 'e')}:flat:yaw=0:h_fov=100:v_fov=68:w=1920:h=1080"
         raise InputError(
@@ -75,21 +75,21 @@ def check_flat(path: Path, marks: Marks) -> None:
         )
 
 
-def side_data_of(frame: Any) -> dict[SideData, bytes]:
+def frame_side_data(frame: Any) -> dict[SideData, bytes]:
     """Return the side data of an av.VideoFrame that is used here."""
     try:
         return {kind: bytes(frame.side_data[kind]) for kind in _FRAME_SIDE_DATA if kind in frame.side_data}
     except ValueError:  # PyAV 18 refuses all of it if one kind is newer than itself, as Exif and the views of MV-HEVC
-        cos, sin = _TURNS[-frame.rotation % 360 // 90 * 90]
+        cos, sin = _ROTATIONS[-frame.rotation % 360 // 90 * 90]
         matrix = struct.pack("=9i", cos, sin, 0, -sin, cos, 0, 0, 0, 1 << 30)
         return {SideData.DISPLAYMATRIX: matrix} if frame.rotation else {}
 
 
-def marks_of(side_data: dict[SideData, bytes], stated: dict[str, str], multiview: bool = False) -> Marks:
-    """Return the marks of a stream, from the side data of its first frame and what FFmpeg states of the stream."""
+def parse_side_data(side_data: dict[SideData, bytes], stated: dict[str, str], multiview: bool = False) -> SideDataInfo:
+    """Combine the side data of the first frame with that of the stream, `stated` in FFmpeg's dump."""
     vision = re.search(r"profile: (\d+),.*compatibility id: (\d+)", stated.get("DOVI configuration record", ""))
     projection, stereo = stated.get("Spherical Mapping", ""), stated.get("Stereo 3D", "")
-    return Marks(
+    return SideDataInfo(
         dynamic_hdr=next((name for kind, name in _DYNAMIC_HDR.items() if kind in side_data), ""),
         dolby_vision=f"{vision[1]}.{vision[2]}".removesuffix(".0") if vision else "",
         projection="" if projection in _FLAT else projection,
@@ -100,7 +100,7 @@ def marks_of(side_data: dict[SideData, bytes], stated: dict[str, str], multiview
 
 
 def _stereo(stated: str, data: bytes | None) -> str:
-    """By the container, or else by the codec."""
+    """Return the stereo layout from the container, or else from the bitstream."""
     if stated or data is None:
         kind, inverted = stated.split(", ", maxsplit=1)[0].removesuffix(INVERTED), INVERTED in stated
     else:
@@ -109,7 +109,7 @@ def _stereo(stated: str, data: bytes | None) -> str:
     return "" if kind in ("", "2D") else kind + INVERTED * inverted
 
 
-def hdr_of(side_data: dict[SideData, bytes]) -> Hdr | None:
+def parse_hdr(side_data: dict[SideData, bytes]) -> Hdr | None:
     """Return the HDR10 metadata in the side data of a frame."""
     display = side_data.get(SideData.MASTERING_DISPLAY_METADATA)
     light = side_data.get(SideData.CONTENT_LIGHT_LEVEL)

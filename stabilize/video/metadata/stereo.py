@@ -1,4 +1,4 @@
-"""Whether a video has two eyes in each frame, by its marks and the settings; and how an output says so."""
+"""Determine the stereo layout of an input from its metadata and the settings, and signal it in the output."""
 
 from __future__ import annotations
 
@@ -13,11 +13,11 @@ from stabilize.video.metadata.side_data import INVERTED, SIDE_BY_SIDE, TOP_AND_B
 from stabilize.video.probe import MediaInfo, VideoInfo
 from stabilize.video.stereo_packing import Packing
 
-SHAPES = 1.0, 2.5  # width over height of what is filmed in 3-D, from square to cinema: other eyes are squeezed
+SHAPES = 1.0, 2.5  # plausible aspect ratios of a view, from square to cinema; others are squeezed
 
 
 def with_stereo(info: MediaInfo, config: DecodeConfig) -> MediaInfo:
-    """The same file, whose eyes are steadied as one if it has two. Raises UsageError where it is to, and cannot."""
+    """Return `info` with its stereo layout. Raises UsageError if the requested layout does not fit the video."""
     video = info.video
     marked = video.marks.stereo.removesuffix(INVERTED)
     kind = {"sbs": SIDE_BY_SIDE, "tab": TOP_AND_BOTTOM, "off": ""}.get(config.stereo, marked)
@@ -30,9 +30,9 @@ def with_stereo(info: MediaInfo, config: DecodeConfig) -> MediaInfo:
 
 
 def _obstacle(video: VideoInfo, kind: str, packing: Packing) -> str:
-    """Why a video cannot be divided into eyes; "": it can."""
+    """Return why the frames cannot be split into two views, or "" if they can."""
     if not kind:
-        return "has no mark of 3-D; say how its eyes lie: --stereo sbs or --stereo tab"
+        return "has no 3-D metadata; give its stereo layout: --stereo sbs or --stereo tab"
     if kind not in (SIDE_BY_SIDE, TOP_AND_BOTTOM):
         return f"has its eyes as '{kind}'; put them side by side first, with ffmpeg's filter stereo3d"
     if video.geometry.lies_on_its_side:
@@ -54,7 +54,7 @@ def _is_squeezed(video: VideoInfo, packing: Packing, config: DecodeConfig) -> bo
 
 
 def one_eye(video: VideoInfo) -> VideoInfo:
-    """The video that each eye sees: motion and path are of this one."""
+    """Return the video of a single view, to which motion and path refer."""
     if video.stereo is None:
         return video
     across, down = video.stereo.counts
@@ -63,16 +63,16 @@ def one_eye(video: VideoInfo) -> VideoInfo:
     return replace(video, width=width, height=height, sample_aspect_ratio=aspect, stereo=None)
 
 
-def with_mark(encoding: Encoding, packing: Packing | None) -> Encoding:
-    """The same encoding; H.264 says itself how the eyes lie, which television sets read."""
+def add_frame_packing(encoding: Encoding, packing: Packing | None) -> Encoding:
+    """Add the frame packing SEI, which television sets read, to an H.264 encoding of a stereo video."""
     if packing is None or not _codec_holds(encoding, packing):
         return encoding
     params = encoding.options.get("x264-params"), f"frame-packing={3 if packing.side_by_side else 4}"
     return replace(encoding, options={**encoding.options, "x264-params": ":".join(filter(None, params))})
 
 
-def holds_mark(container: Container, encoding: Encoding, packing: Packing) -> bool:
-    """Whether an output can say how its eyes lie."""
+def can_store_layout(container: Container, encoding: Encoding, packing: Packing) -> bool:
+    """Return whether the container or the codec can signal a stereo layout."""
     in_box = container.is_quicktime and not packing.right_first
     return container.is_matroska or in_box or _codec_holds(encoding, packing)
 

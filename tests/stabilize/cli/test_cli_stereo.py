@@ -70,7 +70,7 @@ def test_the_stereo_mode_of_matroska_is_kept(tmp_path, cli, mode):
 def test_the_mark_is_kept_or_its_loss_is_said(tmp_path, cli, *, mode, name, options, mark):
     result = cli("run", _marked(tmp_path / "in.mkv", mode), "-o", tmp_path / name, *options.split())
     assert probe(tmp_path / name).video.marks.stereo == mark
-    assert ("mark of a 3-D video" in result.out) == (not mark)
+    assert ("3-D metadata" in result.out) == (not mark)
 
 
 @pytest.mark.parametrize(

@@ -8,16 +8,16 @@ import numpy as np
 import pytest
 
 from stabilize.core import Timeline
-from stabilize.video.encode.constant_rate import EvenTimes, even_rate
+from stabilize.video.encode.constant_rate import ConstantRateFrames, constant_frame_rate
 from stabilize.video.frame import Frame
 from stabilize.video.pixel_formats import LAYOUTS
 
 MS = Fraction(1, 1000)
 
 
-def shown(times_ms: list[int], rate: int) -> tuple[list[int], EvenTimes]:
+def shown(times_ms: list[int], rate: int) -> tuple[list[int], ConstantRateFrames]:
     plane = (np.zeros((2, 2), np.uint8),)
-    even = EvenTimes((Frame(ms, LAYOUTS["gray"], plane) for ms in times_ms), MS, Fraction(rate))
+    even = ConstantRateFrames((Frame(ms, LAYOUTS["gray"], plane) for ms in times_ms), MS, Fraction(rate))
     return [frame.pts for frame in even], even
 
 
@@ -49,7 +49,7 @@ def test_jitter_changes_nothing_and_bursts_are_thinned():
 
 def test_pauses_do_not_lower_the_rate():
     pts = np.concatenate([np.arange(100) * 40, 20000 + np.arange(100) * 40])
-    assert even_rate(Timeline(pts, MS), Fraction(200, 24)) == 25
-    assert even_rate(Timeline(np.round(np.arange(200) * 1001 / 60).astype(int), MS), Fraction(60000, 1001)) == Fraction(
-        60000, 1001
-    )
+    assert constant_frame_rate(Timeline(pts, MS), Fraction(200, 24)) == 25
+    assert constant_frame_rate(
+        Timeline(np.round(np.arange(200) * 1001 / 60).astype(int), MS), Fraction(60000, 1001)
+    ) == Fraction(60000, 1001)

@@ -15,7 +15,7 @@ from stabilize.settings import PartConfig
 from stabilize.video.decode.reader import read_frames
 from stabilize.video.decode.trim import part_of
 from stabilize.video.encode.writer import VideoWriter
-from stabilize.video.metadata.recording_time import later_date, later_timecode
+from stabilize.video.metadata.recording_time import shift_date, shift_timecode
 from stabilize.video.probe import probe
 from tests.stabilize.video.boxes import add, box, found
 from tests.stabilize.video.clipmaker import write
@@ -34,13 +34,13 @@ def labels(rate: int, dropped: int) -> Any:
 def test_timecodes_are_counted_as_defined(rate: int, dropped: int) -> None:
     names = list(islice(labels(rate, dropped), 36_000))
     for start, frames in ((0, 0), (0, 1799), (0, 1800), (1799, 1), (17981, 1), (5, 20000), (12345, 23456)):
-        assert later_timecode(names[start], frames, rate) == names[start + frames]
+        assert shift_timecode(names[start], frames, rate) == names[start + frames]
 
 
 def test_what_is_no_time_stays() -> None:
-    assert later_timecode("reel 7", 5, 25) == "reel 7"
+    assert shift_timecode("reel 7", 5, 25) == "reel 7"
     for text in ("2024", "2024-05-01", "yesterday", "2024-02-31T12:00:00Z"):
-        assert later_date(text, Fraction(5)) == text
+        assert shift_date(text, Fraction(5)) == text
 
 
 @pytest.mark.parametrize(
@@ -51,7 +51,7 @@ def test_what_is_no_time_stays() -> None:
     ],
 )
 def test_dates_move_as_they_are_written(before: str, after: str) -> None:
-    assert later_date(before, Fraction(5, 2)) == after
+    assert shift_date(before, Fraction(5, 2)) == after
 
 
 def test_a_part_has_its_own_date_and_timecode(tmp_path: Path) -> None:

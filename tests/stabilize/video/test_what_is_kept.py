@@ -17,7 +17,7 @@ from av.codec.codec import UnknownCodecError
 
 from stabilize.settings import DecodeConfig
 from stabilize.video.encode.containers import check_tracks
-from stabilize.video.encode.losses import fates
+from stabilize.video.encode.losses import check_retention
 from stabilize.video.encode.plan import plan_output
 from stabilize.video.metadata.stereo import with_stereo
 from stabilize.video.probe import MediaInfo, probe
@@ -53,7 +53,7 @@ def said(thing: Thing, info: MediaInfo, suffix: str) -> str:
     if thing.what in ("audio", "subtitle", "data"):
         (track,) = (of for of in check_tracks(plan.info, plan.container) if of.track.kind == thing.what)
         return "kept" if track.reason is None else CODEC_NAMES[track.codec] if track.codec else "lost"
-    kept = {fate.what: fate.is_kept for fate in fates(plan.info, plan.container, plan.encoding)}
+    kept = {fate.what: fate.is_kept for fate in check_retention(plan.info, plan.container, plan.encoding)}
     return "kept" if not thing.what or kept[thing.what] else "lost"
 
 
