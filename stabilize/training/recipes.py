@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -28,7 +28,7 @@ SCENE_FRAMES_MIN = 3
 NEIGHBOURS_MAX = 3  # neighbouring frames in a fill example
 WIDTH_MULTIPLE, PATCH_MULTIPLE = 8, 32
 WEIGHTS_NAMES = {"film": "film-own", "nafssr": "nafssr-own"}  # so that they do not replace the published weights
-MOTION_RECIPES = {
+MOTION_RECIPES: dict[str, tuple[Callable[..., Task], Mapping[str, float], int, int]] = {
     **{net: (partial(flow.flow_task, net), flow.LOSS_WEIGHTS, 2, LONG_SIDE_PX) for net in flow.NETWORKS},
     "multigrid": (meshes.mesh_task, meshes.LOSS_WEIGHTS, 2, multigrid.LONG_SIDE_PX),
     "xu2018": (xu2018.xu2018_task, xu2018.LOSS_WEIGHTS, 1, XU2018_SIDE_PX),
