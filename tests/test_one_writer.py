@@ -39,6 +39,7 @@ ALLOWED = {  # (file, what it calls): why that reaches no path of a user
     ("stabilize/rendering/mask.py", "VideoWriter"): "the same",
     ("stabilize/runtime/spool.py", "np.memmap"): "a temporary file without a name",
     ("stabilize/video/metadata/matroska.py", "path.open"): "the pending file of a VideoWriter",
+    ("stabilize/video/metadata/camera_date.py", "path.open"): "the same",
     ("stabilize/video/chapters/writer.py", "av.open"): "joined chapters, in a temporary folder",
     ("stabilize/video/image_sequence.py", "av.open"): "numbered pictures as one video, in a temporary folder",
     ("stabilize/video/metadata/quicktime.py", "path.open"): "the same",
@@ -83,6 +84,8 @@ def _writes(call: ast.Call) -> bool:
     if last == "open":
         return _name(call) == "os.open" or not _only_reads(_mode(call))
     if last == "replace":  # of a path or of `os`; a string's takes two arguments, and `dataclasses` gives a name
+        if any(keyword.arg == "tzinfo" for keyword in call.keywords):  # of a datetime
+            return False
         return is_method and (_name(call) == "os.replace" or len(call.args) + len(call.keywords) == 1)
     ours = {"write_text", "write_bytes"}  # as plain names, those of localfiles
     return last in WRITERS and (is_method or last not in ours)
