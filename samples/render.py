@@ -58,18 +58,18 @@ class _View:
 
     def mapped(self, maps: Float, region: tuple[slice, slice]) -> tuple[Float32, Float32, Float32]:
         """The three coordinates of maps (lines, 3, 3) applied to the rays of a region."""
-        region_rays = self.rays[region]
+        x, y, z = (plane[region] for plane in self.rays)
         lines = maps.astype(np.float32)
         if len(lines) > 1:
             lines = lines[region[0], None] if self.spec.shutter.lines == "rows" else lines[None, region[1]]
-        x, y, z = (region_rays[..., i] for i in range(3))
         out = [lines[..., i, 0] * x + lines[..., i, 1] * y + lines[..., i, 2] * z for i in range(3)]
         return out[0], out[1], out[2]
 
 
 def _rays(spec: ClipSpec, centre: Float) -> Float32:
+    """Return the ray of every pixel, (3, height, width)."""
     y, x = np.mgrid[: spec.height, : spec.width].astype(float)
-    return rays(spec.lens, np.stack([x, y], axis=-1), centre).astype(np.float32)
+    return np.ascontiguousarray(np.moveaxis(rays(spec.lens, np.stack([x, y], axis=-1), centre), -1, 0), np.float32)
 
 
 WHOLE = (slice(None), slice(None))
@@ -121,7 +121,9 @@ def _paint(view: _View, image: Float32, surface: Surface) -> None:
         alpha = per_channel(cover * colour[..., 3] / np.float32(255), 3)
         colour = np.asarray(cv2.merge(cv2.split(colour)[:3]))
     under = image[region]
-    under += covered * colour - alpha * under
+    colour *= covered
+    colour -= alpha * under
+    under += colour
 
 
 def _colour(view: _View, surface: Surface, place: tuple[Float32, Float32, Float32], pose: Pose) -> Float32:

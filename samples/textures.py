@@ -8,12 +8,14 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import dataclass
-from itertools import pairwise
+from functools import lru_cache
+from itertools import pairwise, product
 from typing import Any
 
 import cv2
 import numpy as np
 from numpy.typing import NDArray
+from scipy import fft
 
 Float32 = NDArray[np.float32]
 Rng = np.random.Generator
@@ -40,13 +42,14 @@ class Atlas:
         low = np.floor(level)
         share = level - low
         u, v = self._inside(u + np.float32(0.5), self.width), self._inside(v + np.float32(0.5), self.height)
-        fine = self._look_up(u, v, low)
+        colour = self._look_up(u, v, low)
         left, top, width, height = cv2.boundingRect((share > 0).view(np.uint8))
-        if not width:
-            return fine
-        box, colour = np.s_[top : top + height, left : left + width], fine.astype(np.float64)
-        step = self._look_up(u[box], v[box], np.minimum(low[box] + 1, last)) - fine[box]
-        colour[box] += per_channel(share[box].astype(np.float64), fine.shape[2]) * step
+        if width:
+            box = np.s_[top : top + height, left : left + width]
+            step = self._look_up(u[box], v[box], np.minimum(low[box] + 1, last))
+            step -= colour[box]
+            step *= per_channel(share[box], colour.shape[2])
+            colour[box] += step
         return colour
 
     def _inside(self, texels: Float32, size: int) -> Float32:
@@ -59,7 +62,7 @@ class Atlas:
 
     def _look_up(self, u: Float32, v: Float32, level: Float32) -> Float32:
         """Colour of whole levels, at coordinates from the corner of level 0."""
-        index = level.astype(np.intp)
+        index = np.intp(level.flat[0]) if level.min() == level.max() else level.astype(np.intp)
         scale = np.exp2(-np.arange(len(self.origin), dtype=np.float32)).take(index)
         half = np.float32(0.5)
         x = u * scale - half + self.origin[:, 0].take(index)
@@ -98,13 +101,19 @@ def noise(rng: Rng, height: int, width: int, slope: float, shortest_px: float = 
     """Periodic noise of zero mean and unit deviation: amplitude falls as frequency^-slope, nothing finer than
     `shortest_px`.
     """
-    spectrum = np.fft.rfft2(rng.standard_normal((height, width)))
+    spectrum = fft.rfft2(rng.standard_normal((height, width)).astype(np.float32))
+    spectrum *= _noise_gain(height, width, slope, shortest_px)
+    field = fft.irfft2(spectrum, (height, width), overwrite_x=True)
+    return np.asarray(field / field.std(), np.float32)
+
+
+@lru_cache(maxsize=24)
+def _noise_gain(height: int, width: int, slope: float, shortest_px: float) -> Float32:
     frequency = np.hypot(np.fft.fftfreq(height)[:, None], np.fft.rfftfreq(width)[None])
     frequency[0, 0] = 1.0
     gain = frequency**-slope * np.exp(-((frequency * shortest_px) ** 2))
     gain[0, 0] = 0.0
-    field = np.fft.irfft2(spectrum * gain, (height, width))
-    return np.asarray(field / field.std(), np.float32)
+    return np.asarray(np.where(gain < 1e-20, 0, gain), np.float32)  # denormal numbers are slow
 
 
 def muted(rng: Rng, low: float, high: float, tint: float = 0.15) -> Float32:
@@ -113,7 +122,7 @@ def muted(rng: Rng, low: float, high: float, tint: float = 0.15) -> Float32:
 
 
 def _filled(size: tuple[int, int], colour: Float32) -> Float32:
-    return np.full((*size, 3), colour, np.float32)
+    return np.tile(np.full((size[1], 3), colour, np.float32), (size[0], 1, 1))
 
 
 def _finish(image: Float32, blur_px: float = 0.8) -> Float32:
@@ -126,7 +135,7 @@ def _finish(image: Float32, blur_px: float = 0.8) -> Float32:
 def facade(rng: Rng, size: int = 1024) -> Float32:
     """A house front: plaster, storeys, windows with frames and sills, each lit its own way."""
     wall = muted(rng, 110, 190)
-    image = _filled((size, size), wall) * (1 + 0.06 * noise(rng, size, size, 1.0))[..., None]
+    image = _filled((size, size), wall) * per_channel(1 + 0.06 * noise(rng, size, size, 1.0), 3)
     storeys, columns = 4, int(rng.integers(4, 7))
     step_y, step_x = size // storeys, size // columns
     frame = muted(rng, 200, 235, 0.05)
@@ -134,7 +143,7 @@ def facade(rng: Rng, size: int = 1024) -> Float32:
         cv2.rectangle(image, (0, row * step_y), (size, row * step_y + 14), (wall * 0.7).tolist(), -1)
         for column in range(columns):
             _window(rng, image, (column * step_x, row * step_y, step_x, step_y), frame)
-    image *= 1 + 0.05 * noise(rng, size, size, 0.5)[..., None]
+    image *= per_channel(1 + 0.05 * noise(rng, size, size, 0.5), 3)
     return _finish(image)
 
 
@@ -165,7 +174,7 @@ def bricks(rng: Rng, size: int = 1024) -> Float32:
         x, y = rng.integers(40, size - 300, 2).tolist()
         w, h = rng.integers(120, 250, 2).tolist()
         _poster(rng, image, (x, y, w, h))
-    image *= 1 + 0.09 * noise(rng, size, size, 0.8)[..., None]
+    image *= per_channel(1 + 0.09 * noise(rng, size, size, 0.8), 3)
     return _finish(image)
 
 
@@ -193,31 +202,33 @@ def paving(rng: Rng, size: int = 1024) -> Float32:
         cv2.ellipse(
             image, (int(x), int(y)), (int(radius), int(radius) // 2), angle, 0, 360, leaf.tolist(), -1, cv2.LINE_AA
         )
-    image *= 1 + (0.10 * noise(rng, size, size, 1.4) + 0.06 * noise(rng, size, size, 0.3))[..., None]
+    image *= per_channel(1 + (0.10 * noise(rng, size, size, 1.4) + 0.06 * noise(rng, size, size, 0.3)), 3)
     return _finish(image)
 
 
 def mural(rng: Rng, size: int = 2048, shapes: int = 2600) -> Float32:
     """Corners of every scale everywhere: overlapping polygons and discs under grain."""
     image = _filled((size, size), np.array([128, 126, 122], np.float32))
-    image += 30 * noise(rng, size, size, 1.3)[..., None]
+    image += per_channel(30 * noise(rng, size, size, 1.3), 3)
     for scale in np.geomspace(0.1, 0.005, shapes):
         centre, radius = rng.uniform(0, size, 2), scale * size * rng.uniform(0.6, 1.4)
         corners = int(rng.integers(3, 6))
         angle = np.sort(rng.uniform(0, 2 * np.pi, corners)) if corners > 3 else rng.uniform(0, 7) + np.arange(3) * 2.1
         shape = centre + radius * np.stack([np.cos(angle), np.sin(angle)], axis=1)
         _draw_periodic(image, shape, muted(rng, 30, 230, 0.35))
-    image *= 1 + 0.08 * noise(rng, size, size, 0.8)[..., None]
+    image *= per_channel(1 + 0.08 * noise(rng, size, size, 0.8), 3)
     return _finish(image)
 
 
 def _draw_periodic(image: Float32, corners: NDArray[np.float64], colour: Float32) -> None:
     size = image.shape[0]
-    for dx in (-size, 0, size):
-        for dy in (-size, 0, size):
-            moved = corners + np.array([dx, dy])
-            if (moved.max(0) > 0).all() and (moved.min(0) < size).all():
-                cv2.fillPoly(image, [np.round(moved * 16).astype(np.int32)], colour.tolist(), cv2.LINE_AA, shift=4)
+    shifts = (
+        [shift for shift in (-size, 0, size) if max(axis) + shift > 0 and min(axis) + shift < size]
+        for axis in corners.T.tolist()
+    )
+    for shift in product(*shifts):
+        moved = np.round((corners + shift) * 16).astype(np.int32)
+        cv2.fillPoly(image, [moved], colour.tolist(), cv2.LINE_AA, shift=4)
 
 
 def plain(rng: Rng, size: int = 1024) -> Float32:
@@ -231,7 +242,7 @@ def panorama(rng: Rng, height: int = 1024, width: int = 4096) -> Float32:
     rows = np.linspace(0, 1, height, dtype=np.float32)[:, None, None]
     image = (1 - rows) * np.array([70, 120, 190], np.float32) + rows * np.array([225, 225, 215], np.float32)
     image = np.ascontiguousarray(np.repeat(image, width, axis=1), np.float32)
-    clouds = np.clip(noise(rng, height, width, 1.7) * 0.7, 0, 1)[..., None]
+    clouds = per_channel(np.clip(noise(rng, height, width, 1.7) * 0.7, 0, 1), 3)
     image += clouds * (245 - image)
     column = np.arange(width)
     for rise, shade in ((70, 150), (40, 110)):
@@ -241,7 +252,7 @@ def panorama(rng: Rng, height: int = 1024, width: int = 4096) -> Float32:
     for _ in range(110):
         _tower(rng, image, int(rng.uniform(0, width)), height // 2 + 30)
     image[height // 2 + 30 :] = muted(rng, 100, 130)
-    image *= 1 + 0.04 * noise(rng, height, width, 0.7)[..., None]
+    image *= per_channel(1 + 0.04 * noise(rng, height, width, 0.7), 3)
     return _finish(image, 0.7)
 
 
