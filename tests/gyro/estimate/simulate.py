@@ -9,6 +9,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field, replace
 
 import numpy as np
+from scipy.interpolate import CubicSpline
 from scipy.spatial.transform import Rotation
 
 from gyro.estimate.tracks import Tracks
@@ -106,21 +107,30 @@ class World:
         return p + self.rotation(t).apply([0, 0, self.lever])
 
 
-def _project(scene: Scene, world: World, points: np.ndarray, t: np.ndarray) -> np.ndarray:
-    camera = world.rotation(t).inv().apply(points - world.position(t))
+def _pose_table(scene: Scene, world: World) -> CubicSpline:
+    """R_world_cam (9), position (3) and lens shift (2) by time: within 0.001 px of the closed form, and far quicker."""
+    t = np.arange(-1, scene.duration_s + 1, 0.004)
+    R_world_cam = world.rotation(t).as_matrix().reshape(-1, 9)
+    return CubicSpline(t, np.hstack([R_world_cam, world.position(t), world.lens_shift(t)]))
+
+
+def _project(scene: Scene, poses: CubicSpline, points: np.ndarray, t: np.ndarray) -> np.ndarray:
+    t = t.clip(poses.x[0], poses.x[-1])  # only points far outside the frame are seen at other times
+    R_world_cam, position, lens_shift = np.split(poses(t), [9, 12], axis=1)
+    camera = np.einsum("nij,ni->nj", R_world_cam.reshape(-1, 3, 3), points - position)
     x: np.ndarray = camera[:, :2] / camera[:, 2:]
     x = x * (1 + scene.k1 * np.sum(x**2, axis=1, keepdims=True))
     focal_px = scene.focal_px * scene.zoom ** (t[:, None] / scene.duration_s)
-    return np.asarray((x + world.lens_shift(t)) * focal_px + [(scene.width - 1) / 2, (scene.height - 1) / 2])
+    return np.asarray((x + lens_shift) * focal_px + [(scene.width - 1) / 2, (scene.height - 1) / 2])
 
 
-def _see(scene: Scene, world: World, points: np.ndarray, frame_s: np.ndarray) -> np.ndarray:
+def _see(scene: Scene, poses: CubicSpline, points: np.ndarray, frame_s: np.ndarray) -> np.ndarray:
     """Where features are seen in frames at these times: the mean of where each was while its line was exposed."""
     t = frame_s
     # Gauss-Legendre quadrature over the exposure
     shutter, share = (np.sqrt(0.15) * np.array([-1, 0, 1]), (5, 8, 5)) if scene.exposure_s else (np.zeros(1), (1,))
     for _ in range(4):  # each brings it closer by the share of the readout in which the picture moves by its height
-        seen = [_project(scene, world, points, t + since) for since in shutter * scene.exposure_s]
+        seen = [_project(scene, poses, points, t + since) for since in shutter * scene.exposure_s]
         px = np.average(seen, axis=0, weights=share)
         line = px[:, 0] / (scene.width - 1) if scene.columns else px[:, 1] / (scene.height - 1)
         t = frame_s + scene.readout_s * (line - 0.5)
@@ -136,10 +146,11 @@ def tracks(scene: Scene) -> Tracks:
     px = rng.uniform(0, size - 1, (len(pair), 2))
     ray = np.column_stack([(px - (size - 1) / 2) / scene.focal_px, np.ones(len(px))])
     depth = 1 / rng.uniform(1 / scene.depth_m[1], 1 / scene.depth_m[0], (len(px), 1))
-    points = world.rotation(times[pair]).apply(ray * depth) + world.position(times[pair])
+    points = world.rotation(times)[pair].apply(ray * depth) + world.position(times)[pair]
     crowd = rng.random((len(px), 1)) < scene.movers
     moved = points + crowd * rng.normal(0, (0.04, 0.004, 0.02), points.shape)
-    prev, next_ = _see(scene, world, points, times[pair]), _see(scene, world, moved, times[pair + 1])
+    poses = _pose_table(scene, world)
+    prev, next_ = _see(scene, poses, points, times[pair]), _see(scene, poses, moved, times[pair + 1])
     inside = np.all((prev >= 0) & (prev < size) & (next_ >= 0) & (next_ < size), axis=1)
     wild = rng.random((len(px), 1)) < scene.outliers
     next_ += rng.normal(0, scene.noise_px, next_.shape) + wild * rng.normal(0, 8, next_.shape)

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from functools import cache
+
 import numpy as np
 import pytest
 
@@ -14,6 +16,7 @@ pytestmark = pytest.mark.slow
 SCENE = Scene(motion="hand", duration_s=8.0, features=80, focal_px=560.0, readout_s=0.01, translate=False, seed=3)
 
 
+@cache
 def found(**fields: object) -> SyncResult:
     """A synchronisation that accepts the log, with its offset right within 3 standard errors."""
     scene = simulate.changed(SCENE, **fields)
