@@ -14,6 +14,8 @@ from typing import Any
 import pytest
 
 from stabilize.cli.app import command
+from tests.fuzz.server import Server
+from tests.pasted import run_pasted
 from tests.short_clips import SMALL, TWO_SECONDS, write_small
 
 ROOT = Path(__file__).parents[1]
@@ -72,18 +74,8 @@ def test_commands_can_be_pasted(page: str, clips: Path) -> None:
     for name in ("walk", "handheld"):  # filling the frame takes long, and no command here needs a log
         write_small(name, clips / f"{name}.mp4", 20, SMALL)
     script = "\n".join(text for kind, text in blocks(ROOT / "docs" / page) if kind == "sh")
-    program = f'stabilize() {{ {shlex.quote(sys.executable)} -m stabilize "$@"; }}\n'
-    script = script.replace("stabilize run ", "stabilize run -y ")
-    done = subprocess.run(
-        ["bash", "-e", "-u"],
-        input=program + script,
-        capture_output=True,
-        text=True,
-        check=False,
-        cwd=clips,
-        timeout=1200,
-    )
-    assert done.returncode == 0, done.stderr[-2000:]
+    with Server() as server:
+        run_pasted(script.replace("stabilize run ", "stabilize run -y "), clips, server)
 
 
 @pytest.mark.slow

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import re
 import shutil
-import subprocess
 import sys
 from pathlib import Path
 from typing import Any
@@ -16,12 +15,13 @@ import pytest
 from stabilize import pipeline
 from stabilize.config import Config
 from stabilize.core import Motion
+from tests.fuzz.server import Server
+from tests.pasted import run_pasted
 from tests.short_clips import SMALL, TWO_SECONDS, write_small
 
 ROOT = Path(__file__).parents[1]
 README = (ROOT / "README.md").read_text()
 BLOCKS = re.findall(r"^```(\w*)\n(.*?)^```$", README, re.MULTILINE | re.DOTALL)
-RUN = {"sh": ["bash", "-e", "-u"], "python": ["bash", "-c", ". ../.venv/bin/activate && exec python -"]}
 
 
 @pytest.fixture
@@ -31,7 +31,7 @@ def clone(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
         pytest.skip("the tests run outside a virtual environment")
     monkeypatch.setenv("STABILIZE_MOTIONS", str(tmp_path / "motions"))  # users have the cache of analyses
     home = tmp_path / "clone"
-    ignored = shutil.ignore_patterns(".*", "__pycache__", "out", "build", "dist", "*.egg-info", "tests")
+    ignored = shutil.ignore_patterns(".*", "out", "build", "dist", "*.egg-info", "tests")
     shutil.copytree(ROOT, home, ignore=ignored)
     for clip in (ROOT / "samples" / "clips").glob("*.mp4"):  # two seconds of small frames show the same
         write_small(clip.stem, home / "samples" / "clips" / clip.name, TWO_SECONDS, SMALL)
@@ -51,11 +51,10 @@ def test_no_block_is_of_an_unknown_kind() -> None:
 @pytest.mark.timeout(1500)
 def test_everything_in_the_readme_can_be_pasted(clone: Path) -> None:
     before = {p for p in clone.rglob("*") if "out" not in p.parts and ".venv" not in p.parts}
-    for kind, block in BLOCKS:
-        if kind:
-            folder = clone / "out" if kind == "python" else clone
-            done = subprocess.run(RUN[kind], input=block, capture_output=True, text=True, check=False, cwd=folder)
-            assert done.returncode == 0, f"{block}\n{done.stdout[-1500:]}\n{done.stderr[-1500:]}"
+    with Server() as server:
+        for kind, block in BLOCKS:
+            script = block if kind == "sh" else f"cd out\n. ../.venv/bin/activate\npython - <<'END'\n{block}END\n"
+            run_pasted(script, clone, server)
     made = {p.name for p in (clone / "out").iterdir()}
     named = set(
         re.findall(r"(?:-o|--report|->) (?:out/)?([\w.]+)", "".join(block for kind, block in BLOCKS if kind == "sh"))

@@ -36,6 +36,7 @@ LIBRARIES = [
     "gyro.estimate",
     "gyro.readers",
     "gyro.lens",
+    "rich.table",
 ]
 COMMANDS = ["run", "analyse", "solve", "render", "info", "metrics", "score", "gyro", "calibrate"]
 
@@ -107,7 +108,7 @@ def serve() -> None:
     from stabilize.cli.app import _load
 
     for name in COMMANDS:  # building a command takes longer than most tests of it
-        _load(name)
+        _load(name).make_context(name, [], resilient_parsing=True)
     gc.freeze()  # what is loaded stays shared with the children
     answers = os.fdopen(os.dup(1), "wb")
     for line in sys.stdin.buffer:

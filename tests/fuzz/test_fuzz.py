@@ -53,7 +53,7 @@ def test_sound_files_pass(tmp_path):
 def test_the_campaign_sees_what_is_wrong(tmp_path, monkeypatch):
     """A limit that no run keeps makes every run a failure."""
     monkeypatch.setattr("fuzz.campaign.PEAK_MIB", 1)
-    failures = list(Campaign(SEED, 2, keep=tmp_path).failures())
+    failures = list(Campaign(SEED, 2, keep=tmp_path, jobs=1).failures())
     assert [f.number for f in failures] == [0, 1] and "MiB" in failures[0].reasons[0]
     assert (tmp_path / f"{SEED}-0" / "plain.mp4").exists()
 
@@ -61,7 +61,8 @@ def test_the_campaign_sees_what_is_wrong(tmp_path, monkeypatch):
 @pytest.mark.slow
 @pytest.mark.timeout(900)
 def test_no_mutant_breaks_the_command_line():
-    failures = [f"{f.number}: {f.reasons} {f.words} {f.ended.err[-200:]!r}" for f in Campaign(SEED, 100).failures()]
+    campaign = Campaign(SEED, 100, jobs=1)
+    failures = [f"{f.number}: {f.reasons} {f.words} {f.ended.err[-200:]!r}" for f in campaign.failures()]
     assert not failures, f"seed {SEED}\n" + "\n".join(failures)
 
 
