@@ -7,20 +7,24 @@ gate_baseline.json by more than its tolerance.
 from __future__ import annotations
 
 import argparse
+import io
 import json
 import os
 import sys
 import tempfile
 from collections.abc import Iterator, Sequence
 from concurrent.futures import ProcessPoolExecutor
+from contextlib import redirect_stderr
 from pathlib import Path
 
-import cv2
 import numpy as np
+
+from stabilize.cli.boundary import run
+from stabilize.runtime.parallel import prepare_process
 
 from . import judge
 from .gate_cases import CASES
-from .peers import CLIPS, Encoder, ours
+from .peers import CLIPS, Encoder, PeerError, ours, run_arguments
 from .tracks import track_acceleration
 
 Results = dict[str, float]
@@ -44,14 +48,25 @@ TOLERANCES_MIN = {
 }
 
 
+def _stabilise(source: Path, output: Path, options: Sequence[str]) -> None:
+    """Run the command line in this process, because starting one would add half to its time. Raises PeerError."""
+    if "STABILIZE_COMMAND" in os.environ:
+        ours(source, output, ENCODER, options)
+        return
+    with redirect_stderr(io.StringIO()) as messages:
+        code = run(run_arguments(source, output, ENCODER, options))
+    if code:
+        raise PeerError(f"stabilize run ended with {code}: {messages.getvalue()}")
+
+
 def measure(name: str, crf: int = INPUT_CRF) -> Results:
     """Build the input of a case, stabilise it and measure the output."""
     case = CASES[name]
     with tempfile.TemporaryDirectory() as folder:
         source, output = case.scene.write(Path(folder, "input.mp4"), crf), Path(folder, "output.mp4")
-        ours(source, output, ENCODER, ("--no-cache", *case.options))
+        _stabilise(source, output, ("--no-cache", *case.options))
         tracks = track_acceleration(output, case.region)
-        views = [judge.visible_share(H) for H in judge.placements(source, output, VIEW_EVERY)]
+        views = [judge.visible_share(H) for H in judge.placements(source, output, VIEW_EVERY, quick=True)]
         if not tracks.tracked or not views:
             return dict.fromkeys(TOLERANCES_MIN, np.nan)
         return {
@@ -115,7 +130,7 @@ def main(arguments: Sequence[str]) -> int:
     baseline: Baseline = json.loads(BASELINE.read_text())
     failed, measured = [], []
     print(f"{'case':22}" + "".join(f"{metric:>13}" for metric in TOLERANCES_MIN))
-    with ProcessPoolExecutor(args.jobs, initializer=cv2.setNumThreads, initargs=(1,)) as pool:
+    with ProcessPoolExecutor(args.jobs, initializer=prepare_process) as pool:
         for name, results in zip(args.cases, pool.map(measure, args.cases), strict=True):
             print(f"{name:22}" + "".join(f"{value:13.3f}" for value in results.values()), flush=True)
             worse = list(regressions(results, baseline[name])) if name in baseline else ["has no baseline"]

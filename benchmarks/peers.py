@@ -100,9 +100,14 @@ def ours(source: Path, target: Path, encoder: Encoder, options: Sequence[str] = 
 def our_command(source: Path, target: Path, encoder: Encoder, options: Sequence[str] = ()) -> list[str]:
     """The command line; STABILIZE_COMMAND replaces `python -m stabilize`."""
     program = os.environ.get("STABILIZE_COMMAND", f"{sys.executable} -m stabilize").split()
+    return [*program, *run_arguments(source, target, encoder, options)]
+
+
+def run_arguments(source: Path, target: Path, encoder: Encoder, options: Sequence[str] = ()) -> list[str]:
+    """The arguments of `stabilize` for a run."""
     settings = ("encode.codec=h264", f"encode.crf={encoder.crf}", f"encode.preset={encoder.preset}")
     encode = [word for setting in settings for word in ("--set", setting)]
-    return [*program, "run", str(source), "-o", str(target), "--overwrite", "--quiet", *encode, *options]
+    return ["run", str(source), "-o", str(target), "--overwrite", "--quiet", *encode, *options]
 
 
 @contextmanager
