@@ -112,6 +112,7 @@ def test_an_impossible_file_name_is_an_input_error(
     tmp_path: Path, log: Path, command: Command, monkeypatch: pytest.MonkeyPatch, name: str
 ) -> None:
     monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr("gyro.readers.folders.FOLDERS_MAX", 20)  # below "/" are those of the whole machine
     for words in (
         ("gyro", "info", name),
         ("gyro", "sync", name),

@@ -12,7 +12,7 @@ from numpy.typing import NDArray
 
 from metrics.model import Judgement
 
-SIZE = (320, 192)
+SIZE, SMALL = (320, 192), (224, 136)
 Map = NDArray[np.float64]  # (3, 3), frame px to scene px
 Frame = NDArray[np.uint8]  # (height, width), gray
 
@@ -35,6 +35,13 @@ def view(H_scene_frame: Map, size: tuple[int, int] = SIZE, scale: float = 1.0) -
         columns = AMPLITUDES * np.exp(1j * (np.outer(y, down) + start + PHASES))
         waves = (columns @ np.exp(1j * np.outer(across, x))).imag
     return np.asarray(np.clip(128 + waves, 16, 235).round(), np.uint8)
+
+
+def small_view(H_scene_frame: Map, scale: float = 1.0) -> Frame:
+    """The middle of `view`, of size SMALL: long clips are scored in half the time."""
+    corner = np.eye(3)
+    corner[:2, 2] = (np.array(SIZE) - SMALL) / 2
+    return view(H_scene_frame @ corner, SMALL, scale)
 
 
 def about_centre(matrix: Map, size: tuple[int, int] = SIZE) -> Map:

@@ -9,7 +9,6 @@ import os
 import shutil
 from collections.abc import Iterator
 from pathlib import Path
-from typing import Any
 
 import numpy as np
 import pytest
@@ -25,6 +24,7 @@ from metrics.dataset.summary import as_dict, summary_tables
 from metrics.errors import DatasetError
 from metrics.tables import Table, as_csv, as_latex, as_markdown
 from tests.metrics import judge_scenes as scenes
+from tests.metrics.crash import judge_or_crash
 
 
 def touch(root: Path, *names: str) -> None:
@@ -221,14 +221,6 @@ def test_the_key_depends_only_on_content_and_mode(dataset: Path, tmp_path: Path)
     assert state.fingerprint(moved, "robust") != state.fingerprint(job, "robust")
 
 
-def _kill(out: str, ref: str, mode: str) -> tuple[dict[str, Any], str]:
-    import os
-
-    if Path(out).stem == "deadly":
-        os._exit(9)
-    return {"scores": {}}, ""
-
-
 @pytest.mark.slow
 def test_a_crashed_process_loses_only_its_own_clip(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     (tmp_path / "finished").mkdir()
@@ -236,7 +228,7 @@ def test_a_crashed_process_loses_only_its_own_clip(tmp_path: Path, monkeypatch: 
     for file in files:
         file.write_bytes(b"video")
     jobs = [Job("m", "", file.stem, file, file) for file in files]
-    monkeypatch.setattr(run, "_judge", _kill)
+    monkeypatch.setattr(run, "_judge", judge_or_crash)
     monkeypatch.setattr(state, "fingerprint", lambda job, mode: job.clip)
     outcomes = run.score_dataset(jobs, "robust", tmp_path / "finished", run.processes(2))
     assert [o.judgement is None for o in outcomes] == [False, True, False]

@@ -12,18 +12,18 @@ from metrics.judging import judge
 from metrics.model import Judgement
 from metrics.robust.motion import between, detect
 from tests.metrics import judge_scenes as scenes
-from tests.metrics.judge_scenes import SHAKE_HZ, SIZE, figure, similarity, view, write
+from tests.metrics.judge_scenes import SHAKE_HZ, SIZE, SMALL, figure, similarity, small_view, view, write
 
 PX = 1920 / SIZE[0]
 
 
 def shaken_frames(amplitude_px: float, fps: int, seconds: float, scale: float = 1.0) -> list[scenes.Frame]:
     at = scenes.shake(amplitude_px)
-    return [view(similarity(*at(i / fps)), scale=scale) for i in range(round(seconds * fps))]
+    return [small_view(similarity(*at(i / fps)), scale=scale) for i in range(round(seconds * fps))]
 
 
 def moving(path: Path, camera: Callable[[float], scenes.Map], seconds: float = 5.0, fps: int = 30) -> Judgement:
-    return judge(write(path, (view(camera(i / fps)) for i in range(round(seconds * fps))), fps=fps))
+    return judge(write(path, (small_view(camera(i / fps)) for i in range(round(seconds * fps))), fps=fps))
 
 
 @pytest.fixture(scope="module")
@@ -95,7 +95,7 @@ def test_a_static_clip_scores_one(clips: Path) -> None:
 @pytest.mark.slow
 def test_a_static_clip_with_noise_scores_almost_one(clips: Path) -> None:
     rng = np.random.default_rng(0)
-    frame = view(similarity()).astype(float)
+    frame = small_view(similarity()).astype(float)
     noisy = (np.clip(frame + rng.normal(0, 4, frame.shape), 0, 255).astype(np.uint8) for _ in range(130))
     assert figure(judge(write(clips / "noisy.mkv", noisy)), "stability") > 0.995
 
@@ -117,7 +117,7 @@ def test_a_pan_is_not_shake_and_hides_none(clips: Path) -> None:
 
 @pytest.mark.slow
 def test_a_cut_is_not_shake(clips: Path) -> None:
-    frames = [view(similarity(900 * (i >= 75), 500 * (i >= 75))) for i in range(150)]
+    frames = [small_view(similarity(900 * (i >= 75), 500 * (i >= 75))) for i in range(150)]
     found = judge(write(clips / "cut.mkv", frames))
     assert figure(found, "stability") > 0.98
     assert found["stability"].failures <= 1
@@ -136,9 +136,9 @@ def test_a_cut_from_a_pan_to_a_still_is_not_shake(clips: Path) -> None:
 @pytest.mark.parametrize("fps", [24, 30, 60])
 def test_vibration_of_10_hz_has_its_amplitude_at_every_frame_rate(clips: Path, fps: int) -> None:
     amplitude_px = 1.0
-    frames = (view(similarity(amplitude_px * np.sin(2 * np.pi * 10 * i / fps))) for i in range(5 * fps))
+    frames = (small_view(similarity(amplitude_px * np.sin(2 * np.pi * 10 * i / fps))) for i in range(5 * fps))
     found = judge(write(clips / f"ten_hz_{fps}.mkv", frames, fps=fps))
-    truth = amplitude_px / np.sqrt(2) * 1920 / SIZE[0]
+    truth = amplitude_px / np.sqrt(2) * 1920 / SMALL[0]
     assert figure(found, "vibration") == pytest.approx(truth, rel=0.02)
 
 

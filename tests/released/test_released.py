@@ -33,7 +33,7 @@ ROOT = Path(__file__).parents[2]
 SAVED = Path(__file__).parent
 VERSIONS = sorted(file.parent.name for file in SAVED.glob("*/record.json"))
 GONE = {"track_frames", "track_video"}  # of gyro.estimate, without documentation: `gyro` decodes no video any more
-ANY_FRAME_SIZE = {"ee707d0", "ba5d727"}  # versions whose programs get smaller copies of the clips
+SMALL_WALK = {"ee707d0": (240, (160, 90)), "ba5d727": (TWO_SECONDS, SMALL)}  # frames and size that a program accepts
 Names = dict[str, set[str]]
 
 
@@ -55,9 +55,9 @@ def saved(pattern: str) -> list[Any]:
 def test_a_program_runs_to_its_end(program: Path, tmp_path: Path) -> None:
     for file in (ROOT / "samples" / "clips").iterdir():
         shutil.copy(file, tmp_path)
-    if program.parent.name in ANY_FRAME_SIZE:
-        write_small("walk", tmp_path / "walk.mp4", 240, SMALL)
-        write_small("handheld", tmp_path / "handheld.mp4", TWO_SECONDS, SMALL)
+    if program.parent.name in SMALL_WALK:
+        write_small("walk", tmp_path / "walk.mp4", *SMALL_WALK[program.parent.name])
+        write_small("handheld", tmp_path / "handheld.mp4", 10, SMALL)
     shutil.copy(program, tmp_path / "program.py")
     where = os.environ | {"PYTHONPATH": str(ROOT)}
     words = [sys.executable, "program.py"]

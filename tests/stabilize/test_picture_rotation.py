@@ -16,11 +16,11 @@ from scipy.optimize import minimize_scalar
 from scipy.spatial.transform import Rotation
 
 import samples
-from stabilize import Config, analyse, solve, stabilize_video
+from stabilize import Config, analyse, render, solve, stabilize_video
 from stabilize.core import Motion
 from stabilize.path.rotation import RotationPath
 from stabilize.settings import EncodeConfig, GyroConfig, PathConfig
-from tests.generated import generated_clip
+from tests.generated import generated_clip, motion_of
 
 F_PX, WIDTH, HEIGHT = 520.0, 640, 360
 MIDDLE = np.array([(WIDTH - 1) / 2, (HEIGHT - 1) / 2])
@@ -35,7 +35,7 @@ def clip() -> Path:
 
 @pytest.fixture(scope="module")
 def motion(clip: Path) -> Motion:
-    return analyse(clip)
+    return motion_of(clip)
 
 
 def _config(path: PathConfig = STILL, **known: object) -> Config:
@@ -96,13 +96,14 @@ def test_focal_length_and_orientations_are_those_of_the_camera(motion: Motion) -
 
 
 @pytest.mark.slow
-def test_the_output_stands_still_and_differs_from_the_input_by_rotations(clip: Path, tmp_path: Path) -> None:
+def test_the_output_stands_still_and_differs_from_the_input_by_rotations(clip, motion, tmp_path):
     turned, flat = tmp_path / "rotation.mp4", tmp_path / "l1.mp4"
     encode = EncodeConfig(preset="veryfast")
     report = stabilize_video(clip, turned, replace(_config(), encode=encode))
     assert not report.gyro_used
     assert any("focal length of" in warning and "estimated" in warning for warning in report.warnings)
-    stabilize_video(clip, flat, Config(path=replace(STILL, solver="l1"), encode=encode))
+    l1 = Config(path=replace(STILL, solver="l1"), encode=encode)
+    render(clip, solve(motion, l1), flat, l1)
     before, after, similar = (_frames(path) for path in (clip, turned, flat))
     assert _steps_px(after) < 0.15 * _steps_px(before)
     tilts = Rotation.from_matrix(samples.truth(SPEC).R_world_cam).magnitude()

@@ -29,24 +29,24 @@ def pictures() -> Path:
 
 @cache
 def rays_of(model: str, coefficients: tuple[float, ...]) -> np.ndarray:
-    """Return a ray for each point of a grid finer than the pixels, by OpenCV and not by the code under test."""
+    """Return the ray (x, y) at z = 1 of each point of a fine grid, by OpenCV and not by the code under test."""
     fine = (np.arange(SIZE[0] * FINE) + 0.5) / FINE - 0.5, (np.arange(SIZE[1] * FINE) + 0.5) / FINE - 0.5
     pixels = np.stack(np.meshgrid(*fine), axis=-1).reshape(-1, 1, 2)
     undistort = cv2.fisheye.undistortPoints if model == "opencv_fisheye" else cv2.undistortPoints
     xy = undistort(pixels, TRUE_K, np.array(coefficients)).reshape(SIZE[1] * FINE, SIZE[0] * FINE, 2)
-    return np.concatenate([xy, np.ones_like(xy[..., :1])], axis=-1)
+    return xy.astype(np.float32)
 
 
+@cache
 def draw(model: str, coefficients: tuple[float, ...], pose: tuple[tuple[int, ...], tuple[float, ...]]) -> np.ndarray:
     """Render a 10 x 7 board: each ray is intersected with the plane of the board."""
     rays, origin = rays_of(model, coefficients), np.array(pose[1])
     R = Rotation.from_euler("xyz", pose[0], degrees=True).as_matrix()
-    depth = (origin @ R[:, 2]) / (rays @ R[:, 2])
-    board = (rays * depth[..., None] - origin) @ R[:, :2] + (4.0, 2.5)  # squares; inner corners at whole numbers
-    cell = np.floor(board).astype(int)
-    inside = (board[..., 0] > -1) & (board[..., 0] < 9) & (board[..., 1] > -1) & (board[..., 1] < 6)
-    ink = np.where(inside & ((cell[..., 0] + cell[..., 1]) % 2 == 0), 20.0, 235.0)
-    return np.asarray(ink.reshape(SIZE[1], FINE, SIZE[0], FINE).mean(axis=(1, 3)), dtype=np.uint8)
+    # (s, t, 1) is proportional to H ray; s and t are in squares, with inner corners at whole numbers
+    H = np.array([[1, 0, 4], [0, 1, 2.5], [0, 0, 1]]) @ np.linalg.inv(np.column_stack([R[:, :2], origin]))
+    s, t = (axis.astype(np.int16) for axis in cv2.split(np.floor(cv2.perspectiveTransform(rays, H).clip(-9, 19))))
+    black = (s >= -1) & (s < 9) & (t >= -1) & (t < 6) & ((s + t) & 1 == 0)
+    return cv2.resize(np.where(black, np.float32(20), np.float32(235)), SIZE, interpolation=cv2.INTER_AREA).astype("u1")
 
 
 POSES = [

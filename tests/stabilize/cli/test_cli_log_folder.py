@@ -46,7 +46,8 @@ def test_match_writes_a_list_for_a_batch(card: Path, cli: Callable[..., CommandR
 @pytest.mark.slow
 def test_a_batch_uses_the_logs_of_a_folder(card: Path, cli: Callable[..., CommandResult]) -> None:
     clip = card / "clips" / "shutter.mp4"
-    result = cli("batch", clip, "--logs", card / "logs", "-o", card / "steady", "--json")
+    short = ("--set", "part.end_s=2", "--set", "encode.preset=ultrafast")
+    result = cli("batch", clip, "--logs", card / "logs", "-o", card / "steady", "--json", *short)
     assert result.code == 0, result.err
     assert json.loads(result.out)["report"]["gyro_used"]
 

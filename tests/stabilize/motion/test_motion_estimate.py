@@ -24,6 +24,7 @@ from stabilize.nets.weights import store
 from stabilize.nets.weights.checkpoints import checkpoint
 from stabilize.settings import MotionConfig
 from tests.generated import generated_frames
+from tests.short_clips import small_pictures
 
 RATE = 90_000
 RAFT_SMALL = Path(__file__).parents[4] / "shared" / "data" / "nets" / "raft-small.pth"
@@ -134,6 +135,7 @@ def _motion_at_half_size(name: str, duration_s: float) -> Motion:
     spec = CLIPS[name]
     lens = replace(spec.lens, f_px=spec.lens.f_px / 2)
     spec = replace(spec, width=spec.width // 2, height=spec.height // 2, lens=lens, duration_s=duration_s)
+    spec = replace(spec, cuts=tuple(cut for cut in spec.cuts if cut[0] < duration_s))  # later scenes are not drawn
     return _estimate([cv2.cvtColor(picture, cv2.COLOR_RGB2GRAY) for _, picture in generated_frames(spec)])
 
 
@@ -232,15 +234,19 @@ def test_points_that_no_model_fits_carry_none(monkeypatch: pytest.MonkeyPatch) -
     assert (motion.status == PairStatus.NO_CONSENSUS).all()
 
 
+def _motion_of_walk() -> Motion:
+    return _estimate([cv2.cvtColor(frame, cv2.COLOR_RGB2GRAY) for frame in small_pictures("walk", 30, (640, 360))])
+
+
 @pytest.mark.slow
 def test_the_mesh_never_folds() -> None:
-    motion = _motion("walk", 1.0)
+    motion = _motion_of_walk()
     assert min(least_stretch(m, motion.geometry.half_extent) for m in motion.mesh) > 0.2
 
 
 @pytest.mark.slow
 def test_the_same_video_gives_the_same_motion() -> None:
-    a, b = _motion("walk", 1.0), _motion("walk", 1.0)
+    a, b = _motion_of_walk(), _motion_of_walk()
     np.testing.assert_array_equal(a.H_next_prev, b.H_next_prev)
     np.testing.assert_array_equal(a.mesh, b.mesh)
 

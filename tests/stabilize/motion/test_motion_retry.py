@@ -45,17 +45,16 @@ def scene(seed: int) -> np.ndarray:
     return picture
 
 
+@cache
 def shaken(seed: int, frames: int = 14) -> tuple[list[np.ndarray], list[np.ndarray]]:
     """Pictures, and where each is in the scene (x, y): shaken by 25 px a frame, and blurred, each along its own way."""
     rng = np.random.default_rng(seed)
     at = np.array([180.0, 180.0]) + rng.uniform(-25, 25, (frames, 2))
-    pictures = []
+    pictures, world = [], scene(seed).astype(np.float32)
     for i, (x, y) in enumerate(at):
         angle, length = rng.uniform(0, np.pi), BLUR_PX * rng.uniform(0.6, 1)
         ways = np.linspace(-0.5, 0.5, 23)[:, None] * length * np.array([np.cos(angle), np.sin(angle)])
-        crops = [
-            cv2.getRectSubPix(scene(seed).astype(np.float32), (WIDTH, HEIGHT), centre_of(x, y, way)) for way in ways
-        ]
+        crops = [cv2.getRectSubPix(world, (WIDTH, HEIGHT), centre_of(x, y, way)) for way in ways]
         noise = np.random.default_rng(1000 * seed + i).normal(0, 1.5, (HEIGHT, WIDTH))
         pictures.append(np.clip(np.mean(crops, axis=0) + noise, 0, 255).astype(np.uint8))
     return pictures, [b - a for a, b in pairwise(at)]

@@ -17,7 +17,7 @@ def weights_by_formula(shapes: Shapes, gain: Gain = lambda name: 1.0) -> dict[st
     """Tensors by name, `gain(name)` times as large where they are of more than one dimension."""
     import torch
 
-    return {name: torch.tensor(_values(name, shape, gain(name))) for name, shape in shapes.items()}
+    return {name: torch.from_numpy(_values(name, shape, gain(name))) for name, shape in shapes.items()}
 
 
 def _values(name: str, shape: list[int], gain: float) -> np.ndarray:

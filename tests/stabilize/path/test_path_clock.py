@@ -45,7 +45,7 @@ def test_a_clock_that_runs_too_fast_is_read_as_30_frames_per_second() -> None:
 
 @pytest.mark.slow
 def test_the_clock_is_read_once_per_video_and_not_once_per_shot() -> None:
-    """What belongs to the whole video is worked out once: 2000 shots of one film see its clock as often as one does."""
+    """What belongs to the whole video is worked out once: 40 shots of one film see its clock as often as one does."""
     reads = 0
 
     class Counted(Timeline):
@@ -57,7 +57,7 @@ def test_the_clock_is_read_once_per_video_and_not_once_per_shot() -> None:
             reads += 1
             return super().time_s
 
-    frames = 400
+    frames = 80
     shots = tuple(slice(start, start + 2) for start in range(0, frames, 2))
     camera = replace(
         camera_of(np.tile([1.0, 0, 0, 0], (frames - 1, 1)), shots=shots),

@@ -8,7 +8,6 @@ from fractions import Fraction
 import numpy as np
 import pytest
 
-import samples
 from stabilize.config import Config, with_settings
 from stabilize.core import Float, FrameGeometry, Motion, MotionModel, Timeline
 from stabilize.errors import UsageError
@@ -17,17 +16,16 @@ from stabilize.motion.estimate import estimate_motion
 from stabilize.motion.mesh import mesh_shape
 from stabilize.path.crop import margins
 from stabilize.pipeline.online import solve_online
-from tests.generated import generated_frames
+from tests.short_clips import small_pictures
 
 GEOMETRY, TIME_BASE = FrameGeometry(240, 136), Fraction(1, 30)
 
 
 @pytest.fixture(scope="module")
 def motion() -> Motion:
-    """Five seconds of walking, with a cut."""
-    spec = replace(samples.CLIPS["walk"], width=240, height=136, duration_s=5.0, lens=samples.Lens(195), gyro=None)
-    spec = replace(spec, cuts=((3.0, "far"),), audio=False)
-    grays = (np.ascontiguousarray(picture[..., 1]) for _, picture in generated_frames(spec))
+    """Three seconds of walking, a cut, and two seconds of another scene."""
+    frames = [*small_pictures("walk", 90, (240, 136)), *small_pictures("handheld", 60, (240, 136))]
+    grays = (np.ascontiguousarray(frame[..., 1]) for frame in frames)
     found = estimate_motion(enumerate(grays), GEOMETRY, TIME_BASE, Config().motion)
     assert len(found.shots) == 2
     return found

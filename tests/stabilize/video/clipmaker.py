@@ -17,6 +17,7 @@ import av
 import numpy as np
 
 BITS = 6  # of the bar code: 64 frames
+_PLAIN: dict[str, bytes] = {}
 
 
 def picture(number: int, pix_fmt: str = "yuv420p", width: int = 96, height: int = 64) -> av.VideoFrame:
@@ -89,6 +90,17 @@ class Clip:
 def write(path: Path, clip: Clip | None = None, **changes: Any) -> Path:
     """Write a clip and return its path."""
     clip = clip or Clip(**changes)
+    if path.suffix not in (".mp4", ".mkv") or repr(clip) != repr(Clip(frames=clip.frames, audio=clip.audio)):
+        return _encode(path, clip)
+    key = repr((path.suffix, clip.frames, clip.audio))  # most tests ask for one of a few plain clips
+    if key in _PLAIN:
+        path.write_bytes(_PLAIN[key])
+    else:
+        _PLAIN[key] = _encode(path, clip).read_bytes()
+    return path
+
+
+def _encode(path: Path, clip: Clip) -> Path:
     with av.open(str(path), "w", format=clip.format, container_options=clip.container_options) as out:
         stream = out.add_stream(clip.codec, rate=clip.rate, time_base=clip.time_base, options=clip.options)
         assert isinstance(stream, av.VideoStream)
