@@ -143,6 +143,27 @@ OLD_NAMES: Mapping[str, Mapping[str, Today]] = {
     "stabilize.video.encode.sequence_writer": {"PictureOutput": Today("ImageSequenceWriter")},
     "stabilize.video.encode.subtitles": {"TextConverter": Today("SubtitleConverter")},
     "stabilize.video.encode.remux": {"part_times": Today("trim_range_s")},
+    "stabilize.video.decode.trim": {"glimpses": Today("sample_frames")},
+    "stabilize.video.decode.deinterlace": {
+        "whole_pictures": Today("deinterlace_frames"),
+        "ready": Today("pull_frames"),
+    },
+    "stabilize.video.decode.downscale": {"shrunk": Today("downscale_plane")},
+    "stabilize.video.speed": {
+        "Pace": Today("TimeMap"),
+        "pace_of": Today("build_time_map"),
+        "AS_FILMED": Today("NORMAL_SPEED"),
+    },
+    "stabilize.video.audio.tempo": {"PacedSound": Today("AudioRetimer")},
+    "stabilize.video.audio.transcode": {"SoundConverter": Today("AudioTranscoder")},
+    "stabilize.video.image_sequence": {
+        "Pictures": Today("ImageSequence"),
+        "find_pictures": Today("find_images"),
+        "numbered_like": Today("expand_pattern"),
+        "write_pictures": Today("write_sequence_video"),
+    },
+    "stabilize.video.buffers": {"picture_of": Today("frame_to_ndarray")},
+    "stabilize.video.decode.interlace_detection": {"as_flagged": Today("with_flagged_interlacing")},
     "metrics.model.Judgement": {"says": Today("notes")},
     "metrics.model.Judgement.scores": {
         "shake_walk": Today("vibration_walk"),

@@ -1,4 +1,4 @@
-"""Inputs that are no video file yet: numbered pictures."""
+"""Provide an input as a video file: an image sequence becomes a temporary video."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from stabilize.errors import file_errors
 
 if TYPE_CHECKING:
     from stabilize.config import Config
-    from stabilize.video.image_sequence import Pictures
+    from stabilize.video.image_sequence import ImageSequence
 
 PIPE = "-"  # standard input or output
 
@@ -26,24 +26,24 @@ class Input:
     """A video file to read, and what its results are named after."""
 
     file: Path
-    """Of pictures, a temporary one."""
+    """A temporary file for an image sequence or joined chapters."""
     name: Path
-    """The file itself; of pictures, a name beside them, or beside their folder."""
-    pictures: Pictures | None = None
+    """The file itself, the first chapter, or a name beside the images or their folder."""
+    pictures: ImageSequence | None = None
 
 
 @contextmanager
-def video_file(source: Path, pictures: Pictures | None, output: Path | None, config: Config) -> Iterator[Input]:
-    """The source itself, or the video that its pictures are made into, in a temporary folder near the output."""
+def video_file(source: Path, pictures: ImageSequence | None, output: Path | None, config: Config) -> Iterator[Input]:
+    """Yield the source itself, or a temporary video of its images near the output."""
     if pictures is None:
         yield Input(source, source)
         return
-    from stabilize.video.image_sequence import write_pictures
+    from stabilize.video.image_sequence import write_sequence_video
 
     name = base_name(source, pictures)
     with file_errors(), temporary_folder(scratch_parent(output or name)) as folder:
         file = folder / f"{pictures.stem} {pictures.numbers[0]} to {pictures.numbers[-1]}.mov"
-        write_pictures(pictures, config.decode.fps, file)
+        write_sequence_video(pictures, config.decode.fps, file)
         yield Input(file, name, pictures)
 
 
@@ -53,7 +53,7 @@ def scratch_parent(output: Path) -> Path | None:
     return folder if os.access(folder, os.W_OK) else None
 
 
-def base_name(source: Path, pictures: Pictures | None) -> Path:
+def base_name(source: Path, pictures: ImageSequence | None) -> Path:
     """Return the path that default outputs are named after (`Input.name`). Raises InputError for a missing video."""
     if pictures is None:
         with file_errors():
@@ -63,7 +63,7 @@ def base_name(source: Path, pictures: Pictures | None) -> Path:
     return place.with_suffix(".mp4") if os.path.isdir(source) else place / f"{pictures.stem}.mp4"
 
 
-def source_files(source: Path, pictures: Pictures | None, config: Config, gyro: Path | None = None) -> list[File]:
+def source_files(source: Path, pictures: ImageSequence | None, config: Config, gyro: Path | None = None) -> list[File]:
     """Return all files that are read for a video, an image sequence or standard input."""
     from stabilize.storage.input_files import run_inputs
 
@@ -72,11 +72,11 @@ def source_files(source: Path, pictures: Pictures | None, config: Config, gyro: 
     return [STDIN if str(source) == PIPE else None, *run_inputs(source, config, gyro)]
 
 
-def find_sequence(sources: Sequence[Path]) -> Pictures | None:
-    """The numbered pictures that are meant; None for videos, and for a folder with any below it."""
-    from stabilize.video.image_sequence import find_pictures
+def find_sequence(sources: Sequence[Path]) -> ImageSequence | None:
+    """Return the image sequence that the sources name; None for videos, and for a folder that holds any."""
+    from stabilize.video.image_sequence import find_images
 
-    return None if _is_folder_of_videos(sources) else find_pictures(sources)
+    return None if _is_folder_of_videos(sources) else find_images(sources)
 
 
 def _is_folder_of_videos(sources: Sequence[Path]) -> bool:
@@ -88,8 +88,8 @@ def _is_folder_of_videos(sources: Sequence[Path]) -> bool:
     return len(sources) > 1 or any(Path(name).suffix.lower() in VIDEO_SUFFIXES for name in below)
 
 
-def describe(pictures: Pictures, config: Config, quiet: bool) -> Iterator[str]:
-    """What is read, for the user; with `quiet` only what is missing."""
+def describe(pictures: ImageSequence, config: Config, quiet: bool) -> Iterator[str]:
+    """Yield the messages that describe an image sequence; with `quiet`, only the warnings."""
     from stabilize.video.image_sequence import DEFAULT_FPS
 
     fps = config.decode.fps

@@ -33,7 +33,7 @@ if TYPE_CHECKING:
     from stabilize.pipeline.plan import RunPlan
     from stabilize.pipeline.request import Request
     from stabilize.reporting.solution import Solution
-    from stabilize.video.image_sequence import Pictures
+    from stabilize.video.image_sequence import ImageSequence
 
 PREVIEW_S_MAX = 600
 Inputs = Annotated[
@@ -125,7 +125,7 @@ def run(
 @contextmanager
 def open_source(
     source: Path,
-    pictures: Pictures | None,
+    pictures: ImageSequence | None,
     config: Config,
     request: Request,
     others: Sequence[File],
@@ -202,7 +202,7 @@ def _run_several(
     batch.steady_clips(clips, quiet, as_json, scheduler=request.scheduler)
 
 
-def _default_output(source: Path, pictures: Pictures | None, config: Config, request: Request) -> Path:
+def _default_output(source: Path, pictures: ImageSequence | None, config: Config, request: Request) -> Path:
     from stabilize.video.encode.containers import default_output
 
     if str(source) == PIPE:

@@ -25,7 +25,7 @@ from stabilize.rendering.size import DISTORTION_MAX
 from stabilize.runtime.parallel import cores, map_in_order
 from stabilize.runtime.progress import StageProgress
 from stabilize.video.buffers import new_frame, plane_views
-from stabilize.video.decode.active_area import active_part, aligned
+from stabilize.video.decode.active_area import active_part, align_bars
 from stabilize.video.decode.open_input import reopen
 from stabilize.video.decode.reader import read_frames
 from stabilize.video.encode.writer import VideoWriter
@@ -104,7 +104,7 @@ def _bars_of_edit(edited: MediaInfo, path: StablePath) -> Bars:
     turn_deg = (geometry.rotation or 0) - video.rotation
     bars = Bars(turned_sides(geometry.bars.sides, turn_deg))
     stored = FrameGeometry(*maps.turned_size(maps.filmed_size(path), video.rotation)).inside(bars)
-    return aligned(scaled_bars(stored, size, video.layout), size, video.layout)
+    return align_bars(scaled_bars(stored, size, video.layout), size, video.layout)
 
 
 def _check_shape(edited: MediaInfo, path: StablePath) -> None:

@@ -16,7 +16,7 @@ from stabilize.core import Float32, PairStatus, UInt8
 from stabilize.motion.mesh import Shape
 from stabilize.motion.observation import Observation
 from stabilize.motion.pair import failed
-from stabilize.video.decode.downscale import shrunk
+from stabilize.video.decode.downscale import downscale_plane
 
 THUMBNAIL_PX = (64, 36)  # width, height
 SAME_CORRELATION = 0.55  # from which two thumbnails show the same scene
@@ -29,7 +29,7 @@ FLASH_FRAMES = 3
 
 def thumbnail(gray: UInt8) -> UInt8:
     """A small copy, (36, 64)."""
-    return shrunk(gray, THUMBNAIL_PX)
+    return downscale_plane(gray, THUMBNAIL_PX)
 
 
 def likeness(a: UInt8, b: UInt8) -> float:

@@ -23,7 +23,7 @@ from stabilize.pipeline.analysis import duration_s
 from stabilize.runtime.parallel import prefetch
 from stabilize.settings import MotionConfig, PartConfig
 from stabilize.settings.regions import SEPARATOR
-from stabilize.video.decode.trim import glimpses
+from stabilize.video.decode.trim import sample_frames
 from stabilize.video.encode.containers import container_of
 from stabilize.video.encode.streams import PREVIEW_KEY
 from stabilize.video.probe import MediaInfo, probe
@@ -97,7 +97,7 @@ def shakes(info: MediaInfo, places: int = PLACES, overlays: Sequence[Box] = ()) 
     video, found = info.video, []
     # An excerpt is too short to detect overlays in.
     look = replace(LOOK, ignore=SEPARATOR.join(",".join(map(str, box)) for box in overlays[:OVERLAYS_MAX]) or None)
-    with prefetch(glimpses(info, places, PLACE_FRAMES, picture_size(video.geometry, LOOK)), 1) as seen:
+    with prefetch(sample_frames(info, places, PLACE_FRAMES, picture_size(video.geometry, LOOK)), 1) as seen:
         for frames in seen:
             with suppress(MotionError, UsageError):  # the overlays may leave too little
                 motion = estimate_motion(frames, video.geometry, video.time_base, look)
@@ -121,7 +121,7 @@ def detected_overlays(info: MediaInfo) -> list[Box]:
     """The overlays at a few places of a video; they are seen only where the camera moves."""
     geometry = info.video.geometry
     size = picture_size(geometry, MotionConfig())
-    return overlay_boxes(glimpses(info, OVERLAY_PLACES, EXCERPT_FRAMES, size), geometry)
+    return overlay_boxes(sample_frames(info, OVERLAY_PLACES, EXCERPT_FRAMES, size), geometry)
 
 
 def _accelerations(motion: Motion) -> np.ndarray:

@@ -18,7 +18,7 @@ from stabilize.rendering.matching import Matching, SourceFrame
 from stabilize.rendering.schedule import Slot
 from stabilize.rendering.size import resized
 from stabilize.rendering.window import Window
-from stabilize.video.decode.active_area import active_part, aligned
+from stabilize.video.decode.active_area import active_part, align_bars
 from stabilize.video.decode.bar_detection import BLACK_MAX
 from stabilize.video.frame import Frame, PixelLayout
 
@@ -140,7 +140,7 @@ def scaled_bars(geometry: FrameGeometry, size: Size, layout: PixelLayout) -> Bar
     left, top, right, bottom = (
         int((side - rim) * factor + 0.5) for side, rim, factor in zip(bars.sides, bars.rim, factors, strict=True)
     )
-    scaled = aligned(Bars((left, top, right, bottom)), size, layout)
+    scaled = align_bars(Bars((left, top, right, bottom)), size, layout)
     return scaled if min(scaled.inner_size(size)) > 0 else NO_BARS
 
 

@@ -28,7 +28,7 @@ from stabilize.rendering.window import Window, frames_ahead, windows
 from stabilize.runtime.parallel import cores, map_in_order, prefetch
 from stabilize.settings import RenderConfig
 from stabilize.video.buffers import new_frame
-from stabilize.video.decode.active_area import aligned, within
+from stabilize.video.decode.active_area import align_bars, within
 from stabilize.video.decode.open_input import OpenInput
 from stabilize.video.decode.reader import FrameFormat, FrameReader, read_frames
 from stabilize.video.frame import Frame
@@ -153,7 +153,7 @@ def _as_measured(info: MediaInfo, path: StablePath, config: RenderConfig) -> Med
         raise MotionError(f"the path was not solved for --hyperlapse {config.hyperlapse}: render with --motion instead")
     shown = replace(one_eye(info.video), time_base=video.time_base / (config.hyperlapse or 1))
     check_video(replace(info, video=shown), path)
-    if aligned(bars := path.geometry.bars, (made.width, made.height), video.layout) != bars:
+    if align_bars(bars := path.geometry.bars, (made.width, made.height), video.layout) != bars:
         raise MotionError(f"{info.path}: the saved active area does not fit its pixel format; analyse it again")
     return info
 

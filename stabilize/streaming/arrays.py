@@ -23,7 +23,7 @@ from stabilize.pipeline.request import Request
 from stabilize.rendering.renderer import FrameRenderer
 from stabilize.streaming.frames import planned_frames
 from stabilize.streaming.sources import raw_info
-from stabilize.video.buffers import picture_of
+from stabilize.video.buffers import frame_to_ndarray
 from stabilize.video.decode.active_area import given_bars, within
 from stabilize.video.frame import Frame, PixelLayout, PlaneLayout
 from stabilize.video.probe import MediaInfo
@@ -115,7 +115,7 @@ def _converter(info: MediaInfo, pixels: Pixels) -> Callable[[Frame], Any]:
         raise UsageError(f"pixels must be {', '.join(FORMATS)} or native, not {pixels!r:.40}")
     name, video = FORMATS[pixels], info.video
     colour, quarter_turns = video.colour, -video.rotation // 90
-    return lambda frame: np.rot90(picture_of(frame, name, colour.matrix, colour.range), quarter_turns)
+    return lambda frame: np.rot90(frame_to_ndarray(frame, name, colour.matrix, colour.range), quarter_turns)
 
 
 def _frames(

@@ -19,7 +19,7 @@ from stabilize.settings import DecodeConfig
 from stabilize.streaming.newest import SilenceError
 from stabilize.streaming.packets import LivePackets, first_frame
 from stabilize.video.decode.container import pick_video
-from stabilize.video.decode.interlace_detection import as_flagged, with_interlacing
+from stabilize.video.decode.interlace_detection import with_flagged_interlacing, with_interlacing
 from stabilize.video.decode.open_input import OpenInput
 from stabilize.video.decode.reader import read_frames
 from stabilize.video.frame import Frame
@@ -161,7 +161,7 @@ def _stream(open_container: Callable[[], Any], name: str, breaks_off: bool = Fal
     try:
         stream = pick_video(container, name)
         packets = LivePackets(container, name, breaks_off)
-        info = as_flagged(describe(container, stream, name, first_frame(packets, stream, name)))
+        info = with_flagged_interlacing(describe(container, stream, name, first_frame(packets, stream, name)))
         late = packets.late_tracks({track.index for track in info.tracks if track.kind == "audio"}, AUDIO_WAIT_PACKETS)
         info = replace(info, tracks=tuple(replace(track, is_late=track.index in late) for track in info.tracks))
     except BaseException:

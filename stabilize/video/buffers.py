@@ -1,4 +1,4 @@
-"""Between numpy and PyAV: the planes of an av.VideoFrame as arrays, and pixel format conversion."""
+"""Expose the planes of an av.VideoFrame as NumPy arrays, and convert pixel formats."""
 
 from __future__ import annotations
 
@@ -8,6 +8,7 @@ from typing import Any
 import av
 import numpy as np
 
+from localfiles.old_names import keep_old_names
 from stabilize.video.frame import Frame, PixelLayout, Plane
 from stabilize.video.pixel_formats import LAYOUTS, native_layout
 
@@ -113,8 +114,11 @@ def _new_buffer(planes: Any, layout: PixelLayout, size: tuple[int, int]) -> Any:
     return copy.buffer
 
 
-def picture_of(frame: Frame, pix_fmt: str, matrix: int, colour_range: int) -> Any:
-    """The pixels of a frame as an array in one of FFmpeg's packed formats, by its colour tags."""
+def frame_to_ndarray(frame: Frame, pix_fmt: str, matrix: int, colour_range: int) -> Any:
+    """Convert a frame to an array in one of FFmpeg's packed formats, using the given colour matrix and range."""
     buffer = _reusable_buffer(frame) or _new_buffer(frame.planes, frame.layout, frame.size)
     buffer.colorspace, buffer.color_range = matrix, colour_range
     return buffer.to_ndarray(format=pix_fmt)
+
+
+keep_old_names(__name__)

@@ -1,7 +1,7 @@
-"""Numbered pictures as a video: img%03d.png, a folder of them, or their names one by one.
+"""Read an image sequence as a video: a pattern such as img%03d.png, a folder, or a list of files.
 
-Their data is copied as it is into one temporary file, with a rate. From there on it is a video like any other, which
-can be read twice and in parts.
+The images are copied without re-encoding into one temporary file with a frame rate, which all stages then read like
+any other video.
 """
 
 from __future__ import annotations
@@ -36,8 +36,8 @@ TELEVISION_RATES = [Fraction(rate * 1000, 1001) for rate in (24, 30, 48, 60, 120
 
 
 @dataclass(frozen=True, slots=True)
-class Pictures:
-    """Pictures in the order of their numbers."""
+class ImageSequence:
+    """Numbered images, sorted by number."""
 
     pattern: Path
     """Their common name, with a placeholder such as %04d."""
@@ -47,31 +47,31 @@ class Pictures:
 
     @property
     def stem(self) -> str:
-        """The name without number and suffix."""
+        """The common name, without the number and the suffix."""
         return PLACEHOLDER.sub("", self.pattern.stem).strip(" _-.") or self.pattern.absolute().parent.name
 
     @property
     def missing(self) -> int:
-        """How many numbers are left out, where most pictures follow one another."""
+        """How many numbers are missing, given the most common step between them."""
         steps = [b - a for a, b in zip(self.numbers, self.numbers[1:], strict=False)]
         usual = max(set(steps), key=steps.count, default=1)
         return sum(max(step // usual - 1, 0) for step in steps)
 
 
 def is_pattern(path: PathLike) -> bool:
-    """Whether a name stands for numbered pictures, and not for a file that is called so."""
+    """Return whether a path is the pattern of an image sequence, and not an existing file."""
     name = os.path.basename(path)
     return len(PLACEHOLDER.findall(name)) == 1 and Path(name).suffix.lower() in SUFFIXES and not os.path.exists(path)
 
 
-def find_pictures(sources: Sequence[Path]) -> Pictures | None:
-    """The pictures of a pattern, a folder or a list of names; None where these are anything else.
+def find_images(sources: Sequence[Path]) -> ImageSequence | None:
+    """Return the image sequence that a pattern, a folder or a list of files names; None for any other input.
 
-    Raises InputError where a pattern has no pictures, UsageError for several sequences.
+    Raises InputError if a pattern matches no image, UsageError if there are several sequences.
     """
     first = sources[0]
     if len(sources) == 1 and is_pattern(first):
-        found = numbered_like(first)
+        found = expand_pattern(first)
         if found is None:
             raise InputError(f"{first}: there are no such pictures")
         return found
@@ -90,8 +90,8 @@ def find_pictures(sources: Sequence[Path]) -> Pictures | None:
     return found_all[0]
 
 
-def numbered_like(pattern: Path) -> Pictures | None:
-    """The pictures that a pattern stands for; None where there are none."""
+def expand_pattern(pattern: Path) -> ImageSequence | None:
+    """Return the existing images that match a pattern; None if there are none."""
     before, after = (re.escape(part) for part in PLACEHOLDER.sub("\0", pattern.name).split("\0"))
     name = re.compile(f"{before}(\\d{{1,18}}){after}", re.ASCII | re.DOTALL)
     folder = pattern.parent
@@ -108,13 +108,13 @@ def numbered(pattern: Path, number: int) -> Path:
 
 def sequence_outputs(pattern: Path, first: int = 1) -> list[Path]:
     """Return the first file of an output sequence, and all existing files that later frames could replace."""
-    found = numbered_like(pattern) if os.access(pattern.parent, os.R_OK) else None
+    found = expand_pattern(pattern) if os.access(pattern.parent, os.R_OK) else None
     existing = () if found is None else zip(found.numbers, found.files, strict=True)
     return [numbered(pattern, first), *(file for n, file in existing if n > first and file == numbered(pattern, n))]
 
 
-def _sequences(files: Iterable[Path]) -> list[Pictures]:
-    """Numbered pictures by what else is in their names."""
+def _sequences(files: Iterable[Path]) -> list[ImageSequence]:
+    """Group numbered images by the rest of their names."""
     groups: dict[tuple[Path, str, str], list[tuple[int, Path]]] = {}
     for file in files:
         parts = NUMBERED.fullmatch(file.stem)
@@ -128,19 +128,19 @@ def _placeholder(before: str, after: str, group: list[tuple[int, Path]]) -> str:
     return f"%0{lengths.pop()}d" if len(lengths) == 1 and lengths != {1} else "%d"
 
 
-def _in_order(pattern: Path, group: list[tuple[int, Path]]) -> Pictures:
+def _in_order(pattern: Path, group: list[tuple[int, Path]]) -> ImageSequence:
     numbers, files = zip(*sorted(group), strict=True)
-    return Pictures(pattern, numbers, files)
+    return ImageSequence(pattern, numbers, files)
 
 
 def exact_rate(fps: float) -> Fraction:
-    """Pictures per second: 29.97 is 30000/1001."""
+    """Return a frame rate as a fraction: 29.97 becomes 30000/1001."""
     near = (rate for rate in TELEVISION_RATES if abs(fps - float(rate)) < 0.006)
     return next(near, Fraction(fps).limit_denominator(1000))
 
 
-def write_pictures(pictures: Pictures, fps: float | None, target: Path) -> None:
-    """Write a video file of pictures, with the data of each as it is. Raises InputError and OutputError."""
+def write_sequence_video(pictures: ImageSequence, fps: float | None, target: Path) -> None:
+    """Copy the images into a video file without re-encoding them. Raises InputError and OutputError."""
     rate = exact_rate(fps or DEFAULT_FPS)
     options = {"video_track_timescale": str(rate.numerator)}
     with output_errors(target), av.open(str(target), "w", format="mov", container_options=options) as output:
@@ -159,7 +159,7 @@ def write_pictures(pictures: Pictures, fps: float | None, target: Path) -> None:
 
 
 def _add_stream(output: Any, data: bytes, file: Path) -> Any:
-    """A video track for pictures like this one."""
+    """Add a video stream in the format of this image."""
     try:
         with av.open(io.BytesIO(data), options=DECODE_OPTIONS) as container:
             return output.add_stream_from_template(container.streams.video[0])

@@ -34,7 +34,7 @@ from stabilize.video.metadata.description import StreamDescription, describe_str
 from stabilize.video.metadata.samsung import slow_motion_ranges
 from stabilize.video.metadata.side_data import EMPTY, Hdr, SideDataInfo, frame_side_data, parse_hdr, parse_side_data
 from stabilize.video.span import WHOLE, Span
-from stabilize.video.speed import AS_FILMED, Pace
+from stabilize.video.speed import NORMAL_SPEED, TimeMap
 from stabilize.video.stereo_packing import Packing
 
 _SAMPLE_PACKETS = 240  # enough to tell whether the frame rate varies
@@ -169,7 +169,7 @@ class MediaInfo:
     """How much of the file lies before the part that is used, in s."""
     is_previewed: bool = field(default=False, kw_only=True)
     """Whether the output is tagged as a preview, which the next one may replace."""
-    pace: Pace = AS_FILMED
+    pace: TimeMap = NORMAL_SPEED
     """Speed map from the clock of the file to that of all other times here (`video.retiming`)."""
     pitch: Pitch = "keep"
     """Whether the pitch of retimed audio is kept."""

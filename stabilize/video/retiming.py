@@ -11,7 +11,7 @@ from stabilize.video.encode.limits import check_frame_ratio
 from stabilize.video.image_sequence import exact_rate
 from stabilize.video.probe import MediaInfo
 from stabilize.video.span import Span
-from stabilize.video.speed import Time, pace_of
+from stabilize.video.speed import Time, build_time_map
 
 TICKS_MIN = 100  # per frame interval at a variable frame rate
 
@@ -24,7 +24,7 @@ def retimed(info: MediaInfo, config: RenderConfig) -> MediaInfo:
     """
     if not config.has_own_times:
         return info
-    video, pace = info.video, pace_of(config, info.origin_s)
+    video, pace = info.video, build_time_map(config, info.origin_s)
     rate = video.average_rate if config.fps is None else exact_rate(config.fps)
     unit = _common_unit(video.time_base * pace.keys[0][1], 1 / rate)
     if config.variable_rate:

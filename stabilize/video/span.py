@@ -1,4 +1,4 @@
-"""A part of a video, and where in the file to start decoding it so that its frames are the same as in a full read."""
+"""A range of frames, and seeking to it so that the frames are the same as in a full read."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""How long moments of a file last in an output: slow motion, and a speed that changes on the way."""
+"""Map input time to output time for slow motion and speed ramps."""
 
 from __future__ import annotations
 
@@ -9,22 +9,22 @@ from functools import cached_property
 
 from stabilize.settings import RenderConfig
 
-BISECTIONS = 48  # of the time between two key frames: far below a sample of sound
+BISECTIONS = 48  # of the time between two key frames: far below one audio sample
 Time = Fraction | float  # s; a float only where it is infinite
 
 
 @dataclass(frozen=True)  # no slots: they leave no place for what is cached
-class Pace:
-    """From times of a file to those of an output and back, in s; 0 is 0 in both."""
+class TimeMap:
+    """A monotonic map between input time and output time, in s, that maps 0 to 0."""
 
     keys: tuple[tuple[Fraction, Fraction], ...] = ((Fraction(0), Fraction(1)),)
-    """Times in the file, in order, and how many times as long a moment lasts then.
+    """Key frames in order: the input time, and the slow-motion factor there.
 
-    In between that changes smoothly (3 u^2 - 2 u^3); before the first and after the last it stays."""
+    The factor is interpolated by smoothstep (3 u^2 - 2 u^3), and is constant outside the key frames."""
 
     @property
     def is_as_filmed(self) -> bool:
-        """Whether nothing lasts longer or shorter."""
+        """Whether the speed is unchanged throughout."""
         return all(slowness == 1 for _, slowness in self.keys)
 
     @cached_property
@@ -37,7 +37,7 @@ class Pace:
         return tuple(stretches)
 
     def shown(self, time: Time) -> Time:
-        """When a moment of the file is shown."""
+        """Return the output time of an input time."""
         number = bisect_right(self.keys, time, key=lambda key: key[0]) - 1
         return self._shown(max(number, 0), time)
 
@@ -51,7 +51,7 @@ class Pace:
         return even + length * change * (share**3 - share**4 / 2)
 
     def filmed(self, time: Time) -> Time:
-        """What moment of the file is shown at a time of the output."""
+        """Return the input time of an output time."""
         number = max(bisect_right(self._stretches, time, key=lambda stretch: stretch[1]) - 1, 0)
         begin, shown, slowness, change = self._stretches[number]
         if not change or time <= shown:
@@ -63,14 +63,14 @@ class Pace:
         return Fraction(low)
 
 
-AS_FILMED = Pace()
+NORMAL_SPEED = TimeMap()
 
 
-def pace_of(config: RenderConfig, start_s: Fraction) -> Pace:
-    """The pace of the settings, whose key frames count from a time of the file."""
+def build_time_map(config: RenderConfig, start_s: Fraction) -> TimeMap:
+    """Return the time map of the settings, whose key frames count from the input time `start_s`."""
     keys = config.speed if isinstance(config.speed, tuple) else ((0.0, config.speed),)
     slow = _simple(config.slow) / (config.hyperlapse or 1)
-    return Pace(tuple((start_s + _simple(at_s), slow / _simple(speed)) for at_s, speed in keys))
+    return TimeMap(tuple((start_s + _simple(at_s), slow / _simple(speed)) for at_s, speed in keys))
 
 
 def _simple(number: float) -> Fraction:

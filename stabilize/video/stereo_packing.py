@@ -1,4 +1,4 @@
-"""How the two eyes of a stereo video lie in one frame."""
+"""The stereo layout: how the views of both eyes are packed into one frame."""
 
 from __future__ import annotations
 
@@ -12,41 +12,41 @@ from stabilize.video.frame import Frame, Plane
 
 @dataclass(frozen=True, slots=True)
 class Packing:
-    """Two pictures of the same size in a frame."""
+    """Two views of the same size in one frame."""
 
     side_by_side: bool
-    """Whether they are beside each other; else one is above the other."""
+    """Whether the views are side by side; otherwise they are top and bottom."""
     right_first: bool = False
-    """Whether the right eye's is at the left, or at the top."""
+    """Whether the right view is at the left or at the top."""
     squeezed: bool = False
     """Whether players stretch each to the size of the whole frame, although the pixel aspect does not say so."""
 
     @property
     def counts(self) -> tuple[int, int]:
-        """Pictures across and down."""
+        """Number of views horizontally and vertically."""
         return (2, 1) if self.side_by_side else (1, 2)
 
     @property
     def name(self) -> str:
-        """Matroska's."""
+        """Matroska's name of the layout."""
         places = ("left", "right") if self.side_by_side else ("top", "bottom")
         return "_".join(places[::-1] if self.right_first else places)
 
     def halves(self, picture: Plane) -> list[Plane]:
-        """Views of the left and the right eye's part of a picture (rows, cols, ...)."""
+        """Return the left and the right view of an image (rows, cols, ...), without a copy."""
         return np.split(picture, 2, axis=int(self.side_by_side))[:: -1 if self.right_first else 1]
 
     def eyes(self, frame: Frame) -> list[Frame]:
-        """Views of the left and the right eye's part of a frame."""
+        """Return the left and the right view of a frame, without a copy."""
         return [replace(frame, planes=planes) for planes in zip(*map(self.halves, frame.planes), strict=True)]
 
     def joined(self, eyes: Sequence[Frame]) -> Frame:
-        """The frame of the left and the right eye's."""
+        """Pack the left and the right view into one frame."""
         planes = zip(*(eye.planes for eye in eyes[:: -1 if self.right_first else 1]), strict=True)
         return replace(eyes[0], planes=tuple(np.concatenate(both, axis=int(self.side_by_side)) for both in planes))
 
 
 def packed_size(size: tuple[int, int], packing: Packing | None) -> tuple[int, int]:
-    """(width, height) of a frame whose eyes each have a size; of a video with one eye, that size."""
+    """Return the (width, height) of a frame whose views each have this size; for a mono video, that size."""
     across, down = packing.counts if packing else (1, 1)
     return size[0] * across, size[1] * down

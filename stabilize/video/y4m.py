@@ -1,7 +1,7 @@
-"""Y4M, the format of pipes between video programs: a line of text, then raw frames.
+"""Read and write Y4M, the format of pipes between video programs: a header line, then raw frames.
 
-Read and written here because FFmpeg's own reader holds each frame back until the next one begins, which a live picture
-cannot wait for. The header goes through as it is, with whatever it says of colours.
+FFmpeg's own reader holds each frame back until the next one begins, which adds latency to live video. The header is
+passed through unchanged, including its colour tags.
 """
 
 from __future__ import annotations
@@ -40,7 +40,7 @@ Y4M_NAMES = {layout: name for name, layout in FORMAT_OF.items()} | {
 
 @dataclass(frozen=True, slots=True)
 class Y4mHeader:
-    """The first line."""
+    """The header line of a Y4M stream."""
 
     line: bytes
     """As it was read, without its end."""
@@ -55,7 +55,7 @@ class Y4mHeader:
 
 
 def nearest_format(layout: PixelLayout) -> str:
-    """The pixel format of Y4M that loses least of another; it has no transparency, and chroma in planes of its own."""
+    """Return the Y4M pixel format closest to another one. Y4M is planar and has no alpha."""
     plain = layout.name.replace("yuvj", "yuv")
     if plain in Y4M_NAMES:
         return plain
@@ -65,7 +65,7 @@ def nearest_format(layout: PixelLayout) -> str:
 
 
 def header_of(video: VideoInfo, size: tuple[int, int], pix_fmt: str) -> bytes:
-    """The first line for frames of a video in another size, in one of the formats of Y4M."""
+    """Return the header for frames of a video in another size and a Y4M pixel format."""
     aspect, rate = video.sample_aspect_ratio, video.average_rate
     words = [f"YUV4MPEG2 W{size[0]} H{size[1]} F{rate.numerator}:{rate.denominator} Ip"]
     siting = SITING_NAMES.get(video.colour.chroma_location, "") if pix_fmt == "yuv420p" else ""
@@ -75,7 +75,7 @@ def header_of(video: VideoInfo, size: tuple[int, int], pix_fmt: str) -> bytes:
 
 
 def resized_header(header: Y4mHeader, size: tuple[int, int]) -> bytes:
-    """The same line for frames of another size, with whatever else it says."""
+    """Return the same header with another frame size."""
     sides = {b"W": size[0], b"H": size[1]}
     return b" ".join(
         word[:1] + str(sides[word[:1]]).encode() if number and word[:1] in sides else word
@@ -84,7 +84,7 @@ def resized_header(header: Y4mHeader, size: tuple[int, int]) -> bytes:
 
 
 def parse_header(line: bytes) -> Y4mHeader:
-    """Raises InputError where the line is damaged, or names a format that is not supported."""
+    """Parse a header line. Raises InputError if it is damaged or names an unsupported format."""
     words = {word[:1]: word[1:] for word in line.decode("latin-1").split(" ")[1:] if word}
     try:
         size = int(words["W"]), int(words["H"])
@@ -107,12 +107,12 @@ def _pixel_format(match: re.Match[str]) -> str:
 
 
 def read_header(stream: BufferedIOBase) -> Y4mHeader:
-    """Read the first line. Raises InputError."""
+    """Read the header line of a stream. Raises InputError."""
     return parse_header(stream.readline(LINE_BYTES_MAX).rstrip(b"\n"))
 
 
 def read_y4m(stream: BufferedIOBase, header: Y4mHeader) -> Iterator[Frame]:
-    """The frames after a header, each as soon as its last byte is there. One that is cut off at the end is left out."""
+    """Yield the frames after the header, each as soon as it is complete. A truncated last frame is dropped."""
     layout, (width, height) = header.layout, (header.geometry.width, header.geometry.height)
     count = 0
     while stream.readline(LINE_BYTES_MAX).startswith(FRAME):
@@ -124,7 +124,7 @@ def read_y4m(stream: BufferedIOBase, header: Y4mHeader) -> Iterator[Frame]:
 
 
 def plain_frame(layout: PixelLayout, width: int, height: int, pts: int) -> Frame:
-    """A frame in plain arrays without padding, not yet filled."""
+    """Allocate an uninitialised frame whose planes have no padding."""
     shapes = (layout.plane_shape(i, width, height) for i in range(len(layout.planes)))
     return Frame(pts, layout, tuple(np.empty(shape, layout.dtype) for shape in shapes))
 
@@ -137,7 +137,7 @@ def write_frame(stream: RawIOBase, frame: Frame) -> None:
 
 
 def write_all(stream: RawIOBase, data: bytes | memoryview) -> None:
-    """Write to a stream that may take less at once, or nothing yet."""
+    """Write all data to a stream that may be non-blocking or accept partial writes."""
     rest = memoryview(data)
     while rest:
         written = stream.write(rest)

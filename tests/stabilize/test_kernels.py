@@ -17,7 +17,7 @@ from stabilize.motion.sources import PicturePair, prepare
 from stabilize.motion.sources.klt import klt
 from stabilize.rendering.planes import CpuWarp
 from stabilize.settings import RenderConfig
-from stabilize.video.decode.downscale import shrunk
+from stabilize.video.decode.downscale import downscale_plane
 from stabilize.video.frame import Frame
 from stabilize.video.pixel_formats import LAYOUTS
 
@@ -109,7 +109,7 @@ def test_arrays_that_do_not_fit_are_refused(out):
 def test_means_of_blocks_are_those_of_opencv(side):
     plane = np.random.default_rng(0).integers(256, size=(9 * side, 40 * side), dtype=np.uint8)[::-1, : 37 * side]
     plane[:side] = 255
-    np.testing.assert_array_equal(*with_and_without(lambda: shrunk(plane, (37, 9))))
+    np.testing.assert_array_equal(*with_and_without(lambda: downscale_plane(plane, (37, 9))))
 
 
 @built

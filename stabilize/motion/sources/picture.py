@@ -8,7 +8,7 @@ import cv2
 import numpy as np
 
 from stabilize.core import Float, Float32, UInt8
-from stabilize.video.decode.downscale import shrunk
+from stabilize.video.decode.downscale import downscale_plane
 
 COARSE = 4  # factor of the picture on which a large common shift is looked for
 COARSE_MIN_PX = 8  # side of that picture
@@ -35,7 +35,7 @@ class Picture:
 def prepare(gray: UInt8, faint: bool = False, rgb: UInt8 | None = None) -> Picture:
     """The picture with everything that following needs of it."""
     size = (max(gray.shape[1] // COARSE, COARSE_MIN_PX), max(gray.shape[0] // COARSE, COARSE_MIN_PX))
-    coarse = shrunk(gray, size).astype("float32")
+    coarse = downscale_plane(gray, size).astype("float32")
     mean, deviation = cv2.meanStdDev(coarse)
     return Picture(gray, coarse, float(mean.item()), float(deviation.item()), faint, rgb)
 

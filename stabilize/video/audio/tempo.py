@@ -1,8 +1,8 @@
-"""Sound in step with pictures that pass slower or faster, at the same pitch or at the one that follows from it.
+"""Retime audio to follow a speed change, with its pitch either kept or scaled by the speed.
 
-To keep the pitch, sound is put together from pieces that overlap. Each begins where the moment is that is shown, or up
-to SEARCH_S beside it, where it continues the one before best (WSOLA, Verhelst and Roelands 1993). FFmpeg's filter for
-this knows no speed that changes, and drifts from pictures where it is set anew on the way.
+The pitch is kept by overlap-add. Each block starts within SEARCH_S of its nominal input time, where it best continues
+the previous block (WSOLA, Verhelst and Roelands 1993). FFmpeg's atempo filter has no speed ramps, and drifts from the
+video when it is reconfigured during a stream.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ import numpy as np
 
 from stabilize.core import Float, Float32
 from stabilize.settings import Pitch
-from stabilize.video.speed import Pace
+from stabilize.video.speed import TimeMap
 
 BLOCK_S = 0.02  # in which one piece passes into the next: some periods of a voice
 SEARCH_S = 0.0065  # half a period of the lowest voice, either way
@@ -24,10 +24,10 @@ SINC_ZEROS = 16  # of the kernel that reads between samples, either way
 SILENCE = 1e-6
 
 
-class PacedSound:
-    """Sound (channels, n) at a pace. Its first sample is of the time `start_s` of the file."""
+class AudioRetimer:
+    """Retimes audio (channels, n) by a time map. The first sample is at the input time `start_s`."""
 
-    def __init__(self, pace: Pace, start_s: Fraction, rate_hz: int, pitch: Pitch) -> None:
+    def __init__(self, pace: TimeMap, start_s: Fraction, rate_hz: int, pitch: Pitch) -> None:
         self._pace, self._start_s, self._rate_hz = pace, start_s, rate_hz
         self._block, self._search = (max(1, round(rate_hz * s)) for s in (BLOCK_S, SEARCH_S))
         self._made = self._as_from_tape if pitch == "follow" else self._joined
@@ -38,7 +38,7 @@ class PacedSound:
         self._first = 0  # number of the first sample that is held
 
     def add(self, samples: Float32) -> Iterator[Float32]:
-        """Yield what is ready."""
+        """Take more input samples, and yield the output samples that are complete."""
         if self._held is None:
             self._first = -self._reach(1.0)
             self._held = np.zeros((len(samples), -self._first))
@@ -54,7 +54,7 @@ class PacedSound:
             self._held, self._first = self._held[:, spent:], self._first + spent
 
     def finish(self) -> Iterator[Float32]:
-        """Yield the rest."""
+        """Yield the remaining output samples."""
         if self._held is None:
             return
         ends_s = self._start_s, self._start_s + Fraction(self._taken, self._rate_hz)

@@ -1,4 +1,4 @@
-"""Encode sound anew that a container cannot hold as it is, or not in step with the pictures."""
+"""Re-encode audio that is retimed or spliced, or that a container cannot hold in its codec or in sync."""
 
 from __future__ import annotations
 
@@ -11,8 +11,8 @@ import av
 import numpy as np
 
 from stabilize.settings import Pitch
-from stabilize.video.audio.tempo import PacedSound
-from stabilize.video.speed import AS_FILMED, Pace
+from stabilize.video.audio.tempo import AudioRetimer
+from stabilize.video.speed import NORMAL_SPEED, TimeMap
 
 _ENCODERS = {"opus": "libopus", "mp3": "libmp3lame"}  # FFmpeg's, where not named as the codec
 _BITS_PER_S = 96_000  # per channel: no difference is heard from the usual sound of cameras
@@ -23,12 +23,12 @@ _LENGTH_S_MAX = 1 << 30
 _READY_S = 0.5  # decoded before sound that is used, so that decoders have settled
 
 
-class SoundConverter:
-    """Converts the packets of a track. Time 0 of its output is `start_s` of the input; it ends before `stop_s`.
+class AudioTranscoder:
+    """Re-encodes one audio track, from the input time `start_s`, which becomes 0, up to `stop_s`.
 
-    It passes at the `pace`, whose times are those of the input.
+    `pace` maps input time to output time.
 
-    Raises FFmpeg's errors and ValueError for sound that cannot be decoded or encoded.
+    Raises FFmpeg's errors and ValueError for audio that cannot be decoded or encoded.
     """
 
     def __init__(  # noqa: PLR0917
@@ -38,7 +38,7 @@ class SoundConverter:
         codec: str,
         start_s: Fraction,
         stop_s: Fraction | float,
-        pace: Pace = AS_FILMED,
+        pace: TimeMap = NORMAL_SPEED,
         pitch: Pitch = "keep",
     ) -> None:
         name = _ENCODERS.get(codec, codec)
@@ -54,14 +54,14 @@ class SoundConverter:
         length_s = _LENGTH_S_MAX if math.isinf(stop_s) else Fraction(stop_s) - start_s
         self._samples_max = round(length_s * self._rate)
         context = self.stream.codec_context
-        self._paced = None if pace.is_as_filmed else PacedSound(pace, start_s, self._rate, pitch)
+        self._paced = None if pace.is_as_filmed else AudioRetimer(pace, start_s, self._rate, pitch)
         self._format = context.format if self._paced is None else av.AudioFormat("fltp")
         self._width = 1 if self._format.is_planar else context.layout.nb_channels  # of a sample in an array
         self._form: tuple[Any, ...] = ()
         self._written = 0
 
     def convert(self, packet: Any) -> Iterator[Any]:
-        """Yield the packets that are ready. Damaged ones are replaced by silence."""
+        """Decode a packet and yield the encoded packets that are ready. Damaged audio becomes silence."""
         if packet.pts is not None and packet.pts * packet.time_base < self._start_s - Fraction(_READY_S):
             return
         try:

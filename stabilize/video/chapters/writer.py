@@ -10,7 +10,7 @@ from typing import Any
 import av
 
 from localfiles.videos import METADATA_OPTIONS
-from stabilize.video.audio.transcode import SoundConverter
+from stabilize.video.audio.transcode import AudioTranscoder
 from stabilize.video.chapters.compatibility import joined_container
 from stabilize.video.chapters.timeline import Placement, decoding_times, place_audio, read_packets
 from stabilize.video.decode.open_input import reopen
@@ -38,7 +38,7 @@ class _JoinedTrack:
         self._last_s: Fraction | None = None
         self.converter = None
         if self._stops_s:
-            self.converter = SoundConverter(stream, output, _audio_codec(track, container), Fraction(0), 0)
+            self.converter = AudioTranscoder(stream, output, _audio_codec(track, container), Fraction(0), 0)
         self._target = self.converter.stream if self.converter else output.add_stream_from_template(stream)
         self._target.metadata.update(clean_metadata(stream.metadata))
         self._target.disposition = stream.disposition

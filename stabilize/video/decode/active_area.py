@@ -42,7 +42,7 @@ def with_bars(info: MediaInfo, config: DecodeConfig, part: PartConfig) -> MediaI
         return info
     else:
         with closing(_sampled_frames(part_of(info, part))) as frames:
-            bars = aligned(detect_bars(frames), (video.width, video.height), video.layout)
+            bars = align_bars(detect_bars(frames), (video.width, video.height), video.layout)
     return within(info, bars)
 
 
@@ -63,7 +63,7 @@ def given_bars(config: DecodeConfig, whole: FrameGeometry, layout: PixelLayout) 
             f"a side inside the frame, which is {across}x{down}"
         )
     sides = turned_sides((x, y, across - x - width, down - y - height), -(whole.rotation or 0))
-    return aligned(Bars(sides), (whole.width, whole.height), layout)
+    return align_bars(Bars(sides), (whole.width, whole.height), layout)
 
 
 def check_area(info: MediaInfo, measured: FrameGeometry, config: DecodeConfig, remove_bars: bool = False) -> None:
@@ -91,7 +91,7 @@ def area_notes(geometry: FrameGeometry) -> tuple[str, ...]:
     return (f"the video has black bars: the area {area_text(geometry)} is stabilised ({options})",)
 
 
-def aligned(bars: Bars, size: tuple[int, int], layout: PixelLayout) -> Bars:
+def align_bars(bars: Bars, size: tuple[int, int], layout: PixelLayout) -> Bars:
     """Shrink the active area of a frame (width, height) to whole chroma samples and even px; the rim grows as much."""
     step = max(2, *(1 << max(plane.width_shift, plane.height_shift) for plane in layout.planes))
     left, top, right, bottom = bars.sides

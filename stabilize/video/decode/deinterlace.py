@@ -1,6 +1,6 @@
-"""Interlaced video: whole pictures made of fields, by FFmpeg's filter bwdif.
+"""Deinterlace video with FFmpeg's bwdif filter.
 
-A picture needs the frames beside its own, so reading a part begins one frame earlier.
+The filter needs both neighbours of a frame, so reading a range begins one frame earlier.
 """
 
 from __future__ import annotations
@@ -18,29 +18,29 @@ Order = Literal["auto", "tff", "bff"]
 
 @dataclass(frozen=True, slots=True)
 class Interlacing:
-    """What becomes of the fields of a video."""
+    """Whether and how a video is deinterlaced."""
 
     made_whole: bool = False
-    """Whether each frame is a mix of two moments that are taken apart."""
+    """Whether the frames are deinterlaced."""
     per_field: bool = False
-    """Whether each field becomes a picture: twice as many as frames, in half the time base of the track."""
+    """Whether each field becomes a frame, which doubles the frame rate and halves the time base."""
     order: Order = "auto"
     """Which field is shown first: tff the top one, bff the bottom one, auto whichever each frame names."""
     note: str = ""
-    """For the user."""
+    """Message for the user."""
 
     @property
     def ticks(self) -> int:
-        """Ticks of the pictures' times in one of the track."""
+        """Ticks of the output timestamps in one tick of the track."""
         return 2 if self.per_field else 1
 
 
-def whole_pictures(
+def deinterlace_frames(
     frames: Iterator[tuple[int, Any]], time_base: Fraction, interlacing: Interlacing
 ) -> Iterator[tuple[int, Any]]:
-    """Pictures (pts, av.VideoFrame) of frames with increasing pts, all in one format.
+    """Yield progressive (pts, av.VideoFrame) for interlaced frames of one format with increasing pts.
 
-    A picture depends on its own frame and those before and after; the first of all lacks the one before.
+    Each output frame depends on its input frame and both neighbours; the very first has no previous one.
     """
     graph: Any = None
     for pts, frame in frames:
@@ -65,8 +65,8 @@ def _graph(frame: Any, time_base: Fraction, interlacing: Interlacing) -> Any:
     return graph
 
 
-def ready(graph: Any) -> Iterator[Any]:
-    """The frames that can be taken out of a graph."""
+def pull_frames(graph: Any) -> Iterator[Any]:
+    """Yield the frames that a filter graph has ready."""
     with suppress(av.BlockingIOError, av.EOFError):
         while True:
             yield graph.vpull()
@@ -75,6 +75,6 @@ def ready(graph: Any) -> Iterator[Any]:
 def _pictures(graph: Any, interlacing: Interlacing) -> Iterator[tuple[int, Any]]:
     """Those that are ready; the filter counts in half the time base of its input."""
     halves = 2 // interlacing.ticks
-    for picture in ready(graph):
+    for picture in pull_frames(graph):
         picture.duration = (picture.duration or 0) // halves
         yield picture.pts // halves, picture

@@ -1,4 +1,4 @@
-"""A plane in a smaller size, by area averaging."""
+"""Downscale an image plane by area averaging."""
 
 from __future__ import annotations
 
@@ -9,8 +9,8 @@ from stabilize import kernels
 from stabilize.video.frame import Plane
 
 
-def shrunk(plane: Plane, size: tuple[int, int]) -> Plane:
-    """A new plane of `size` (width, height)."""
+def downscale_plane(plane: Plane, size: tuple[int, int]) -> Plane:
+    """Return a copy of a plane, resized to `size` (width, height) in px."""
     side = plane.shape[1] // size[0]
     in_blocks = plane.shape == (side * size[1], side * size[0])
     if in_blocks and kernels.takes(plane) and 2 < side <= kernels.compiled.MEAN_SIDE_MAX:

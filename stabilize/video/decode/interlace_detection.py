@@ -1,7 +1,7 @@
-"""Whether frames are whole pictures or two fields of different moments: by the picture, as flags are often wrong.
+"""Detect interlacing from the image content, because the flags are often wrong.
 
-Cameras that film 25 or 30 whole pictures a second store them as interlaced; capture cards and editing programs store
-fields as if they were whole pictures.
+Cameras store 25p and 30p footage as interlaced; capture cards and editors store interlaced footage with progressive
+flags.
 """
 
 from __future__ import annotations
@@ -15,8 +15,8 @@ import av
 
 from stabilize.core import UInt8
 from stabilize.settings import DecodeConfig
-from stabilize.video.decode.deinterlace import Interlacing, Order, ready
-from stabilize.video.decode.trim import glimpses
+from stabilize.video.decode.deinterlace import Interlacing, Order, pull_frames
+from stabilize.video.decode.trim import sample_frames
 from stabilize.video.probe import MediaInfo, VideoInfo
 
 PLACES, PLACE_FRAMES = 4, 6
@@ -27,7 +27,7 @@ SURE_FRAMES, SURE_SHARE = 8, 0.9  # that must show the contrary of what the flag
 
 
 def with_interlacing(info: MediaInfo, config: DecodeConfig) -> MediaInfo:
-    """The same file, of which whole pictures are read. Its frames are looked at where they may be interlaced."""
+    """Return the same file with its deinterlacing decided. Frames are examined if they may be interlaced."""
     video = info.video
     if video.interlacing is not None or info.is_part:
         return info
@@ -38,8 +38,8 @@ def with_interlacing(info: MediaInfo, config: DecodeConfig) -> MediaInfo:
     return replace(info, video=replace(video, interlacing=found), origin=info.origin * found.ticks)
 
 
-def as_flagged(info: MediaInfo) -> MediaInfo:
-    """The same for video that can be read only once: whole pictures are made where the first frame says so."""
+def with_flagged_interlacing(info: MediaInfo) -> MediaInfo:
+    """Decide deinterlacing by the first frame's flag alone, for video that can be read only once."""
     note = "the video is interlaced: each frame becomes a whole picture" if info.video.interlaced else ""
     return replace(info, video=replace(info.video, interlacing=Interlacing(info.video.interlaced, note=note)))
 
@@ -74,7 +74,7 @@ def _shown_order(info: MediaInfo) -> str:
     """What the pictures show beyond doubt: "tff", "bff" or "progressive"; "" where they are still, or differ."""
     size = min(info.video.width, WIDTH_MAX), info.video.height
     votes: Counter[str] = Counter()
-    for frames in glimpses(info, PLACES, PLACE_FRAMES, size, quick=True):
+    for frames in sample_frames(info, PLACES, PLACE_FRAMES, size, quick=True):
         votes.update({kind: _count([gray for _, gray in frames], kind) for kind in ("tff", "bff", "progressive")})
         if not info.video.interlaced and votes["progressive"] > (1 - SURE_SHARE) * PLACES * PLACE_FRAMES:
             break  # the other places cannot outvote the flags any more
@@ -97,4 +97,4 @@ def _count(grays: list[UInt8], kind: str) -> int:
         frame.pts, frame.time_base = number, Fraction(1, 25)
         graph.vpush(frame)
     graph.vpush(None)
-    return sum(1 for _ in ready(graph))
+    return sum(1 for _ in pull_frames(graph))

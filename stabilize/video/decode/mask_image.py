@@ -1,4 +1,4 @@
-"""Read a mask image, as people save one from an image editor."""
+"""Read a mask that was saved from an image editor."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from stabilize.video.image_sequence import DECODE_OPTIONS, PICTURE_BYTES_MAX
 
 
 def read_mask_image(file: Path) -> NDArray[np.bool_]:
-    """The selected pixels (h, w): the opaque ones of an image with transparency, else the bright ones.
+    """Return the selected pixels (h, w): the opaque ones of an image with alpha, otherwise the bright ones.
 
     Raises InputError.
     """

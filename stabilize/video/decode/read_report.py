@@ -1,4 +1,4 @@
-"""What a reader of frames says of the file."""
+"""Counts of the frames and defects that a reader has found, and their warnings."""
 
 from __future__ import annotations
 

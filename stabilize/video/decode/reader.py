@@ -25,8 +25,8 @@ from stabilize.errors import InputError
 from stabilize.video.buffers import convert_decoded, frame_layout, plane_views
 from stabilize.video.decode.completeness import DecodeRecord, Missing
 from stabilize.video.decode.container import check_size, decoder_of, open_container, pick_video
-from stabilize.video.decode.deinterlace import Interlacing, whole_pictures
-from stabilize.video.decode.downscale import shrunk
+from stabilize.video.decode.deinterlace import Interlacing, deinterlace_frames
+from stabilize.video.decode.downscale import downscale_plane
 from stabilize.video.decode.open_input import OpenInput, check_unchanged, reopen
 from stabilize.video.decode.read_report import ReadReport
 from stabilize.video.decode.timestamps import PresentationClock, nominal_step, repair_times
@@ -140,7 +140,7 @@ class FrameReader(Generic[T]):
         try:
             pictures = self._frames_with_times(container, stream, decoder, seeks)
             if self._interlacing.made_whole:
-                pictures = whole_pictures(pictures, Fraction(stream.time_base), self._interlacing)
+                pictures = deinterlace_frames(pictures, Fraction(stream.time_base), self._interlacing)
             for pts, frame in pictures:
                 if self._span.stop is not None and pts >= self._span.stop:
                     break
@@ -395,7 +395,7 @@ def _bars_of(source: Source) -> Bars:
 
 def to_gray8(luma: Plane, layout: PixelLayout, size: tuple[int, int]) -> UInt8:
     """Return a luma plane resized to `size` (width, height) in px and reduced to 8 bits; always a new array."""
-    reduced = shrunk(luma, size)
+    reduced = downscale_plane(luma, size)
     shift = layout.bits + layout.lsb_shift - 8
     if shift:
         reduced = np.minimum((reduced.astype(np.uint32) + (1 << shift >> 1)) >> shift, 255)

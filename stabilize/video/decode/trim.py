@@ -1,4 +1,4 @@
-"""A part of a video by the clock of a player, for `--start` and `--end`."""
+"""Trim a video by playback time, for `--start` and `--end`, and sample frames from it."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ SHORT_PIXELS = 300e6  # of all frames of a video that is looked through from beg
 
 
 def part_of(info: MediaInfo, config: PartConfig) -> MediaInfo:
-    """The same file, of which only a part is read and written. Raises UsageError where there is nothing in it."""
+    """Return the same file, limited to the selected time range. Raises UsageError if the range is empty."""
     if info.is_part or (config.start_s == 0 and config.end_s is None):
         return info
     video, end_s = info.video, math.inf if config.end_s is None else config.end_s
@@ -42,12 +42,12 @@ def part_of(info: MediaInfo, config: PartConfig) -> MediaInfo:
     return replace(used, origin=start, skipped_s=(start - info.origin) * video.time_base)
 
 
-def glimpses(
+def sample_frames(
     info: MediaInfo, places: int, frames: int, size: tuple[int, int], *, quick: bool = False
 ) -> Iterator[list[tuple[int, UInt8]]]:
-    """A few frames at so many evenly spread places, as `read_luma` gives them, but roughly.
+    """Yield short runs of (pts, gray image) from evenly spaced places, decoded quickly and inexactly.
 
-    In a long video, or if it is to be `quick`, they begin at key frames where there are any.
+    In a long video, or with `quick`, the runs begin at key frames.
     """
     video = info.video
     is_short = not quick and 0 < video.frames * video.width * video.height < SHORT_PIXELS

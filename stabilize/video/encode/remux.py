@@ -9,13 +9,13 @@ from typing import Any
 
 import av
 
-from stabilize.video.audio.transcode import SoundConverter
+from stabilize.video.audio.transcode import AudioTranscoder
 from stabilize.video.decode.open_input import reopen
 from stabilize.video.encode.containers import Container, TrackPlan, check_tracks, is_regenerated
 from stabilize.video.encode.streams import output_tags
 from stabilize.video.encode.subtitles import SubtitleConverter
 from stabilize.video.probe import MediaInfo, Track
-from stabilize.video.speed import Pace
+from stabilize.video.speed import TimeMap
 from stabilize.video.tracks import TrackPackets
 
 FINE_TICKS = 1000  # per tick of a retimed track
@@ -46,7 +46,7 @@ class TrackCopy:
         self._packets: TrackPackets | None = None
         self._start_s, self._stop_s = trim_range_s(info)
         self._covers = {track.index for track in info.tracks if track.is_cover}
-        self._audio: dict[int, SoundConverter] = {}
+        self._audio: dict[int, AudioTranscoder] = {}
         self._subtitles: dict[int, SubtitleConverter] = {}
         for plan in check_tracks(info, container):
             if plan.is_lost:
@@ -96,7 +96,7 @@ class TrackCopy:
             if plan.track.kind == "audio":
                 pace = self._info.pace
                 ends_s = Fraction(pace.filmed(self._info.origin_s)), pace.filmed(self._stop_s)
-                sound = SoundConverter(stream, self._output, plan.codec, *ends_s, pace, self._info.pitch)
+                sound = AudioTranscoder(stream, self._output, plan.codec, *ends_s, pace, self._info.pitch)
                 self._audio[index] = sound
             else:
                 self._subtitles[index] = SubtitleConverter(stream, self._output, plan.codec)
@@ -191,7 +191,7 @@ def trim_range_s(info: MediaInfo) -> tuple[Fraction, Fraction | float]:
     return (span.start or 0) * time_base, math.inf if span.stop is None else span.stop * time_base
 
 
-def stretch_packet(packet: Any, pace: Pace) -> None:
+def stretch_packet(packet: Any, pace: TimeMap) -> None:
     """Retime a packet in place: map its timestamps and duration to the output speed."""
     unit, fine = packet.time_base, packet.time_base / FINE_TICKS
     begin, end = packet.pts, None if packet.pts is None else packet.pts + (packet.duration or 0)

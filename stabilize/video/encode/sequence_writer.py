@@ -12,9 +12,9 @@ import numpy as np
 
 from localfiles.writing import write_bytes
 from stabilize.errors import OutputError, UsageError, file_errors
-from stabilize.video.buffers import picture_of
+from stabilize.video.buffers import frame_to_ndarray
 from stabilize.video.frame import Frame
-from stabilize.video.image_sequence import numbered, numbered_like
+from stabilize.video.image_sequence import expand_pattern, numbered
 from stabilize.video.probe import VideoInfo
 
 DEEP_SUFFIXES = (".png", ".tif", ".tiff", ".jp2")  # formats with up to 16 bits
@@ -37,7 +37,7 @@ class ImageSequenceWriter:
         self._pattern, self._video, self._overwrite = pattern, video, overwrite
         self._numbers = chain(numbers, count(numbers[-1] + 1 if numbers else 1))
         self._is_deep = video.layout.bits > 8 and suffix in DEEP_SUFFIXES
-        existing = None if overwrite else numbered_like(pattern)
+        existing = None if overwrite else expand_pattern(pattern)
         if existing is not None:
             raise OutputError(
                 f"{existing.files[0]}: already exists: use --overwrite to replace it, or choose another name"
@@ -46,7 +46,7 @@ class ImageSequenceWriter:
     def write(self, frame: Frame) -> None:
         """Write the next image. Raises OutputError."""
         colour = self._video.colour
-        picture: Any = picture_of(frame, "bgr48le" if self._is_deep else "bgr24", colour.matrix, colour.range)
+        picture: Any = frame_to_ndarray(frame, "bgr48le" if self._is_deep else "bgr24", colour.matrix, colour.range)
         upright = np.ascontiguousarray(np.rot90(picture, -self._video.rotation // 90))
         done, data = cv2.imencode(self._pattern.suffix, upright)
         target = numbered(self._pattern, next(self._numbers))

@@ -11,7 +11,7 @@ import numpy as np
 import pytest
 
 from stabilize.video.decode.reader import read_frames
-from stabilize.video.image_sequence import exact_rate, find_pictures
+from stabilize.video.image_sequence import exact_rate, find_images
 from stabilize.video.probe import probe
 from tests.stabilize.video.clipmaker import number_of, picture
 
@@ -99,7 +99,7 @@ def test_pictures_are_written_with_the_numbers_of_the_input(suffix, deep, tmp_pa
 
 def test_pictures_of_a_video_begin_at_one(clip: Path, tmp_path: Path, cli: Callable[..., object]) -> None:
     assert cli("run", clip, "-o", tmp_path / "v%d.png", *STILL).code == 0  # type: ignore[attr-defined]
-    found = find_pictures([tmp_path / "v%d.png"])
+    found = find_images([tmp_path / "v%d.png"])
     assert found is not None and found.numbers == tuple(range(1, 13))
 
 
@@ -118,4 +118,4 @@ def test_the_other_commands_read_pictures_too(tmp_path, monkeypatch, cli):
 
 
 def test_a_name_longer_than_any_file_has_is_no_picture() -> None:
-    assert find_pictures([Path("n" * 300 + ".png")]) is None
+    assert find_images([Path("n" * 300 + ".png")]) is None

@@ -14,7 +14,7 @@ import stabilize
 from stabilize.cli.boundary import run
 from stabilize.config import Config, load_config, with_settings
 from stabilize.errors import UsageError
-from stabilize.video.buffers import picture_of
+from stabilize.video.buffers import frame_to_ndarray
 from stabilize.video.decode.reader import read_frames
 from tests.short_clips import small_pictures, write_small
 
@@ -44,7 +44,7 @@ def cut_clip(clip):
 
 
 def decoded(file):
-    return np.array([picture_of(frame, "rgb24", 2, 0) for frame in read_frames(file)])
+    return np.array([frame_to_ndarray(frame, "rgb24", 2, 0) for frame in read_frames(file)])
 
 
 @pytest.fixture

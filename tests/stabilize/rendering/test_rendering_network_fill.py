@@ -22,7 +22,7 @@ from stabilize.rendering.network_view import View
 from stabilize.rendering.renderer import output_frames
 from stabilize.rendering.rgb import as_frame, as_rgb, levels_of
 from stabilize.settings import RenderConfig
-from stabilize.video.buffers import new_frame, picture_of
+from stabilize.video.buffers import frame_to_ndarray, new_frame
 from stabilize.video.frame import Frame
 from stabilize.video.pixel_formats import LAYOUTS
 from tests.stabilize.rendering.rendering_scene import ShiftPath, picture, world
@@ -47,7 +47,7 @@ def test_colours_are_those_that_ffmpeg_sees(name: str, colour_range: int) -> Non
     for plane, level in zip(frame.planes, (120, 100, 150), strict=True):
         plane[:] = level
     found = as_rgb(frame, levels_of(frame), (32, 16))
-    expected = picture_of(frame, "rgb24", BT709, colour_range)
+    expected = frame_to_ndarray(frame, "rgb24", BT709, colour_range)
     np.testing.assert_allclose(found * 255, expected, atol=1.5)
 
 

@@ -17,12 +17,12 @@ from stabilize.core import Timeline
 from stabilize.rendering.matching import SourceFrame
 from stabilize.rendering.schedule import at_even_times
 from stabilize.settings import PartConfig, Pitch, RenderConfig
-from stabilize.video.audio.tempo import PacedSound
+from stabilize.video.audio.tempo import AudioRetimer
 from stabilize.video.decode.reader import read_frames
 from stabilize.video.encode.writer import VideoWriter
 from stabilize.video.probe import probe
 from stabilize.video.retiming import retimed
-from stabilize.video.speed import Pace, pace_of
+from stabilize.video.speed import TimeMap, build_time_map
 from tests.stabilize.video.clipmaker import decoded, write
 from tests.stabilize.video.in_step import RATE_HZ, SECONDS, heard, sweep, write_in_step
 
@@ -81,13 +81,13 @@ def test_slow_sound_keeps_its_pitch_and_its_place(tmp_path: Path, slow: float) -
         assert EARLY_S < _loud_s(sound, frequency_hz) - slow * _loud_s(known, frequency_hz) < LATE_S
 
 
-def _heard_at(pace: Pace, pitch: Pitch, claps_s: np.ndarray, length_s: int, rate_hz: int) -> tuple[np.ndarray, int]:
+def _heard_at(pace: TimeMap, pitch: Pitch, claps_s: np.ndarray, length_s: int, rate_hz: int) -> tuple[np.ndarray, int]:
     """When claps are heard at a pace, and how many samples the sound has then."""
     sound, t = np.zeros((2, length_s * rate_hz), np.float32), np.arange(-0.005, 0.005, 1 / rate_hz)
     for at_s in claps_s:
         first = round((at_s - 0.005) * rate_hz)
         sound[:, first : first + len(t)] = np.sin(9600 * t) * np.cos(np.pi * t / 0.01) ** 2
-    paced = PacedSound(pace, Fraction(0), rate_hz, pitch)
+    paced = AudioRetimer(pace, Fraction(0), rate_hz, pitch)
     parts = [one for part in np.array_split(sound, 7 * length_s, axis=1) for one in paced.add(part)]
     energy = np.concatenate([*parts, *paced.finish()], axis=1)[0].astype(float) ** 2
     at_s, found = np.arange(len(energy)) / rate_hz, []
@@ -97,12 +97,12 @@ def _heard_at(pace: Pace, pitch: Pitch, claps_s: np.ndarray, length_s: int, rate
     return np.array(found), len(energy)
 
 
-EVEN, RAMP = Pace(((Fraction(0), Fraction(4)),)), Pace(((Fraction(0), Fraction(1)), (Fraction(2), Fraction(4))))
+EVEN, RAMP = TimeMap(((Fraction(0), Fraction(4)),)), TimeMap(((Fraction(0), Fraction(1)), (Fraction(2), Fraction(4))))
 
 
 @pytest.mark.parametrize("pitch, off_s", [("keep", 0.03), ("follow", 0.0005)])
-@pytest.mark.parametrize("pace", [EVEN, RAMP, Pace(((Fraction(0), Fraction(1, 3)),))])
-def test_claps_are_heard_when_hands_meet(pace: Pace, pitch: Pitch, off_s: float) -> None:
+@pytest.mark.parametrize("pace", [EVEN, RAMP, TimeMap(((Fraction(0), Fraction(1, 3)),))])
+def test_claps_are_heard_when_hands_meet(pace: TimeMap, pitch: Pitch, off_s: float) -> None:
     late_s, samples = _heard_at(pace, pitch, np.array([0.7, 1.5, 2.3]), 3, 16000)
     assert np.abs(late_s).max() < off_s
     assert samples == round(pace.shown(Fraction(3)) * 16000)
@@ -112,13 +112,13 @@ def test_sound_as_filmed_passes_unchanged() -> None:
     """Before and after slow motion, what is heard is what was recorded."""
     sound = np.random.default_rng(1).normal(size=(1, 16000)).astype(np.float32)
     for pitch in ("keep", "follow"):
-        paced = PacedSound(Pace(), Fraction(0), 16000, pitch)
+        paced = AudioRetimer(TimeMap(), Fraction(0), 16000, pitch)
         heard_again = np.concatenate([*paced.add(sound), *paced.finish()], axis=1)
         assert heard_again.shape == sound.shape and np.abs(heard_again - sound).max() < 1e-3
 
 
 def test_a_speed_changes_smoothly_and_back() -> None:
-    pace = pace_of(RenderConfig(speed=((0.0, 1.0), (2.5, 0.25), (4.0, 1.0))), Fraction(0))
+    pace = build_time_map(RenderConfig(speed=((0.0, 1.0), (2.5, 0.25), (4.0, 1.0))), Fraction(0))
     times_s = [Fraction(k, 50) for k in range(300)]
     shown_s = np.array([float(pace.shown(t)) for t in times_s])
     assert np.abs([float(pace.filmed(pace.shown(t)) - t) for t in times_s]).max() < 1e-9
@@ -132,7 +132,7 @@ def test_pictures_and_sound_follow_a_ramp(tmp_path: Path) -> None:
     render = RenderConfig(speed=((0.2, 1.0), (0.8, 0.25)))
     times = _write(write_in_step(tmp_path / "in.mp4"), tmp_path / "out.mp4", render)
     assert times == [Fraction(n, 25) for n in range(len(times))]
-    pace, sound, known = pace_of(render, Fraction(0)), heard(tmp_path / "out.mp4"), sweep(SECONDS)
+    pace, sound, known = build_time_map(render, Fraction(0)), heard(tmp_path / "out.mp4"), sweep(SECONDS)
     assert len(times) == ceil(pace.shown(Fraction(len(_times(tmp_path / "in.mp4")), 25)) * 25)
     for frequency_hz in (700.0, 1200.0, 1700.0, 2400.0):
         expected_s = pace.shown(_loud_s(known, frequency_hz))
