@@ -8,7 +8,7 @@ from pathlib import Path
 
 from stabilize.errors import InputError, UsageError
 from stabilize.video.decode.open_input import reopen
-from stabilize.video.encode.containers import CONTAINERS, Container, is_regenerated, refusal
+from stabilize.video.encode.containers import CONTAINERS, Container, TrackPlan, check_tracks, is_regenerated, refusal
 from stabilize.video.probe import MediaInfo, Track, probe
 
 _START_CODES = (b"\0\0\1", b"\0\0\0\1")
@@ -59,11 +59,11 @@ def joined_container(info: MediaInfo) -> tuple[str, Container]:
     return suffix, CONTAINERS[suffix]
 
 
-def lost_tracks(chapter: ChapterFile) -> list[Track]:
+def lost_tracks(chapter: ChapterFile) -> list[TrackPlan]:
     """Return the tracks of a chapter that the joined file does not have."""
-    info, (_, container) = chapter.info, joined_container(chapter.info)
-    others = (one for one in info.tracks if one.index != info.video.index and one not in chapter.tracks)
-    return [one for one in others if not is_regenerated(one, container)]
+    _, container = joined_container(chapter.info)
+    others = (one for one in check_tracks(chapter.info, container) if one.track not in chapter.tracks)
+    return [one for one in others if not is_regenerated(one.track, container)]
 
 
 def video_format(info: MediaInfo) -> dict[str, str]:

@@ -18,6 +18,7 @@ import av
 
 from stabilize.errors import InputError
 from stabilize.video.decode.container import open_container, pick_video
+from stabilize.video.metadata.camera_date import camera_date_tags
 from stabilize.video.metadata.recording_time import shift_timecode
 
 # GOPR0123, GP010123, ... up to HERO5; GH010123, GH020123, ... later, where the second letter names the encoding.
@@ -151,7 +152,8 @@ def _read_header(file: Path) -> _Header | None:
         with open_container(file) as container:
             video = pick_video(container, file)
             coded, time_base = video.codec_context, Fraction(video.time_base)
-            tags = {key.lower(): text for one in (container, video) for key, text in one.metadata.items()}
+            dated = camera_date_tags(container.metadata, file, container.format.name, coded.name, b"")
+            tags = {key.lower(): text for key, text in (dated | video.metadata).items()}
             return _Header(
                 format=(coded.name, coded.width, coded.height, coded.pix_fmt, len(container.streams.audio)),
                 start_s=float((video.start_time or 0) * time_base),

@@ -25,6 +25,7 @@ from stabilize.video.chapters.detection import continues, in_recording_order
 from stabilize.video.chapters.manifest import JoinedChapter, Manifest, write_manifest
 from stabilize.video.chapters.timeline import Placement
 from stabilize.video.chapters.writer import write_joined
+from stabilize.video.encode.notes import NOTE
 from stabilize.video.probe import probe
 
 CHAPTERS_MAX = 10_000
@@ -114,10 +115,11 @@ def _counter(progress: StageProgress | None, stage: str, total: int) -> Callable
 
 
 def _warnings(placements: Sequence[Placement], reencoded: Sequence[int]) -> Iterator[str]:
-    for track in compatibility.lost_tracks(placements[0].scan.chapter):
-        yield f"track {track.index} ({track.kind}, {track.tag or track.codec}) is left out: it cannot be joined"
+    for lost in compatibility.lost_tracks(placements[0].scan.chapter):
+        name = f"track {lost.track.index} ({lost.track.kind}, {lost.track.tag or lost.track.codec})"
+        yield NOTE + lost.note if lost.note else f"{name} is left out: it cannot be joined"
     for index in reencoded:
-        yield f"track {index} (audio) is re-encoded to stay in sync: it has gaps or overlaps between the chapters"
+        yield f"{NOTE}audio track {index} is re-encoded to stay in sync, because it has gaps or overlaps at the joins"
     for first, second in pairwise(one.scan.chapter.info.path for one in placements):
         if continues(first, second) is False:
             yield f"{second.name} does not continue {first.name}, by its name or recording time; check the order"

@@ -17,7 +17,9 @@ from stabilize.video.decode.open_input import reopen
 from stabilize.video.encode.containers import Container
 from stabilize.video.encode.remux import shift_packet
 from stabilize.video.encode.streams import clean_metadata
+from stabilize.video.metadata.camera_date import add_avi_date
 from stabilize.video.metadata.matroska import set_pixel_aspect
+from stabilize.video.metadata.recording_time import recording_date
 from stabilize.video.probe import Track
 
 _ENCODABLE = ("aac", "ac3", "eac3", "mp2", "mp3", "opus", "flac", "alac")
@@ -112,6 +114,8 @@ def write_joined(
             track.finish()
     if container.is_matroska and first.info.video.sample_aspect_ratio != 1:
         set_pixel_aspect(target, first.info.video.sample_aspect_ratio)
+    if container.muxer == "avi" and (date := recording_date(first.info.metadata)):
+        add_avi_date(target, date)
     return [one.index for one, track in zip(first.tracks, tracks, strict=True) if track.converter is not None]
 
 
