@@ -29,6 +29,7 @@ nav:
       - People in front: people.md
       - Slow motion and hyperlapse: slow-motion.md
       - Recordings in chapters: chapters.md
+      - Resuming an interrupted run: resume.md
       - 3-D video: stereo.md
       - Black bars and overlays: overlays.md
       - Questions and answers: faq.md

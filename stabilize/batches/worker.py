@@ -26,7 +26,7 @@ from stabilize.batches.jobs import Job
 from stabilize.errors import StabilizeError, file_errors
 from stabilize.reporting.report import Report
 from stabilize.runtime.parallel import prepare_process
-from stabilize.runtime.progress import StageProgress
+from stabilize.runtime.progress import RESUME, StageProgress
 
 PROGRESS_INTERVAL_S = 0.2
 STOP_INTERVAL_S = 0.2  # at which a clip's owner is asked whether it is still wanted
@@ -148,7 +148,7 @@ def _run(job: Job, out: BinaryIO) -> Ended:
     def progress(stage: str, done: int, total: int) -> None:
         nonlocal last_s
         now_s = time.monotonic()
-        if now_s - last_s > PROGRESS_INTERVAL_S:
+        if now_s - last_s > PROGRESS_INTERVAL_S or stage.startswith(RESUME):
             last_s = now_s
             _send(out, Progress(stage, done, total))
 

@@ -15,9 +15,11 @@ from localfiles.terminal import complain, say, say_json
 from localfiles.text import clean
 from stabilize.cli.commands import Json, Overwrite, Quiet, Scheduler
 from stabilize.cli.options import Choices, with_settings_options
-from stabilize.cli.progress import on_terminal, progress
+from stabilize.cli.progress import on_terminal, progress, resume_message
+from stabilize.cli.signals import Interrupted
 from stabilize.cli.tune import Browser, Port, check_libraries, tune_batch
 from stabilize.errors import StabilizeError, UsageError
+from stabilize.runtime.progress import RESUME
 
 # The library is imported inside the functions, so that --help is fast.
 if TYPE_CHECKING:
@@ -215,8 +217,15 @@ def _steady(jobs: list[Job], output: Path, quiet: bool, as_json: bool, logs: Pat
 
     jobs = _with_logs(jobs, logs, not (quiet or as_json))
     counts = {"done": 0, "kept": 0, "failed": 0}
-    with _progress(len(jobs), not (quiet or as_json)) as (step, clip_done):
-        for result in run_batch(jobs, output, progress=step, **limits):
+    with _resume_note(jobs), _progress(len(jobs), not (quiet or as_json)) as (step, clip_done):
+
+        def report(job: Job, stage: str, done: int, total: int) -> None:
+            if stage.startswith(RESUME) and not (quiet or as_json):
+                complain(f"{job.source}: {resume_message(stage, done, total)}")
+            elif step:
+                step(job, stage, done, total)
+
+        for result in run_batch(jobs, output, progress=report, **limits):
             counts[result.status] += 1
             clip_done(result)
             _show(result, quiet, as_json)
@@ -224,6 +233,19 @@ def _steady(jobs: list[Job], output: Path, quiet: bool, as_json: bool, logs: Pat
         say(f"{counts['done']} done, {counts['kept']} done before, {counts['failed']} failed; {output / PAGE}")
     if counts["failed"]:
         raise BatchError(f"{counts['failed']} of {len(jobs)} clips failed; run the same command to try them again")
+
+
+@contextmanager
+def _resume_note(jobs: list[Job]) -> Iterator[None]:
+    """After a stop signal, say how to continue if a clip has left checkpoints; its process cannot say so."""
+    from stabilize.storage.checkpoints import RESUME_NOTE, resume_folder
+
+    try:
+        yield
+    except Interrupted as interrupt:
+        if any(resume_folder(job.target).exists() for job in jobs):
+            interrupt.add_note(RESUME_NOTE)
+        raise
 
 
 def _show(result: Result, quiet: bool, as_json: bool) -> None:

@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import os
-import shutil
 import sys
+import zlib
 from collections.abc import Iterator, Sequence
-from contextlib import AbstractContextManager, contextmanager, nullcontext
+from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress
 from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
@@ -242,5 +242,10 @@ def _from_stdin(output: Path) -> Iterator[Input]:
     with file_errors(), temporary_folder(folder) as place:
         file = place / "standard input"
         with output_errors(output), file.open("wb") as stream:
-            shutil.copyfileobj(sys.stdin.buffer, stream, 1 << 20)
+            checksum = 0
+            while data := sys.stdin.buffer.read(1 << 20):
+                stream.write(data)
+                checksum = zlib.crc32(data, checksum)
+        with suppress(OSError):  # checkpoints recognise their input by its modification time, among other things
+            os.utime(file, (checksum >> 1, checksum >> 1))
         yield Input(file, file)

@@ -160,8 +160,8 @@ class Clip:
                 else:
                     frames = self._frame_count(solution.path)
                     notes = rendering(self.info, solution, target, self.config, self.progress)
-            if plan.request.compare is not None:
-                sinks.write_comparison(plan, self.progress)
+        if plan.request.compare is not None:  # the output is complete, and its checkpoints are removed
+            sinks.write_comparison(plan, self.progress)
         return solution.report(self.info, target, self._seconds, notes, plan.request.mask, frames=frames)
 
     def render(self, path: StablePath) -> tuple[int, tuple[str, ...]]:
@@ -170,7 +170,8 @@ class Clip:
             segments = plan_segments(self.plan, path, self._workers)
             if self._folder is None or segments is None:
                 return self._render_in_one_pass(path)
-            frames, workers = self._frame_count(path), self._workers and (self._workers, self.solution)
+            frames = self._frame_count(path)
+            workers = None if self._workers is None else (self._workers, self.solution)
             return render_in_segments(
                 self.plan, path, segments, self._folder, frames=frames, progress=self.progress, workers=workers
             )
