@@ -9,6 +9,7 @@ time of a whole run. `--overhead` compares a whole run with one that has no chec
 from __future__ import annotations
 
 import argparse
+import json
 import resource
 import signal
 import subprocess
@@ -23,6 +24,13 @@ from stabilize.video.decode.reader import read_frames
 CLIP = Path(__file__).parents[1] / "samples" / "clips" / "walk.mp4"
 KILLED_AT, RESUMED_MAX = 0.8, 0.4  # of the CPU time of a whole run
 MAIN = "from stabilize.cli import main; main()"
+KILL = """import os, threading, time
+def kill():
+    while time.process_time() < {}:
+        time.sleep(0.1)
+    os.kill(os.getpid(), 9)
+threading.Thread(target=kill, daemon=True).start()
+"""
 WITHOUT_CHECKPOINTS = (
     "import stabilize.cli; from stabilize.motion import parts; from stabilize.pipeline import segments; "
     "parts.PART_S = segments.ONE_PASS_S = 1e9; "
@@ -38,13 +46,14 @@ def write_input(target: Path, minutes: float, fps: int, height: int) -> None:
     subprocess.run(["ffmpeg", "-v", "error", *inputs, "-filter_complex", loop, *output], check=True)
 
 
-def run_s(source: Path, target: Path, setup: str = "", limit_s: int | None = None) -> float:
-    """Run the command and return its CPU time. At `limit_s` of it, the system kills the process."""
+def run_s(source: Path, target: Path, setup: str = "", limit_s: float | None = None) -> float:
+    """Run the command and return its CPU time. At `limit_s` of it, it is killed. Its report is saved as .json."""
     if limit_s is not None:
-        setup += f"import resource; resource.setrlimit(resource.RLIMIT_CPU, ({limit_s}, {limit_s})); "
+        setup += KILL.format(limit_s)
     before_s = sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2])
-    command = [sys.executable, "-c", setup + MAIN, "run", str(source), "-o", str(target), "--no-cache", "-q"]
-    code = subprocess.run(command, check=False).returncode
+    command = [sys.executable, "-c", setup + MAIN, "run", str(source), "-o", str(target), "--no-cache", "--json"]
+    with target.with_suffix(".json").open("w") as report:
+        code = subprocess.run(command, stdout=report, check=False).returncode
     if code != (0 if limit_s is None else -signal.SIGKILL):
         raise SystemExit(f"the run ended with exit code {code}")
     return float(sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2]) - before_s)
@@ -71,8 +80,10 @@ def main(arguments: Sequence[str]) -> int:
             is_met = [frame[:2] for frame in frames_of(whole)] == [frame[:2] for frame in frames_of(other)]
             size = whole.stat().st_size / other.stat().st_size - 1
             print(f"{whole_s:.1f} s, {plain_s:.1f} s without checkpoints; size {size:+.2%}; same timestamps: {is_met}")
+            shake = [json.loads(file.with_suffix(".json").read_text())["shake_after"] for file in (whole, other)]
+            print(f"remaining shake {shake[0]:.4g}, {shake[1]:.4g} without checkpoints")
             return 0 if is_met else 1
-        killed_s = run_s(source, other, limit_s=round(KILLED_AT * whole_s))
+        killed_s = run_s(source, other, limit_s=KILLED_AT * whole_s)
         resumed_s = run_s(source, other)
         is_same = frames_of(whole) == frames_of(other)
         print(

@@ -19,6 +19,7 @@ from stabilize.pipeline import sinks
 from stabilize.pipeline.analysis import measure
 from stabilize.pipeline.motion_cache import through_cache
 from stabilize.pipeline.parts import has_parts, measure_in_parts
+from stabilize.pipeline.path_checkpoint import solve_with_checkpoint
 from stabilize.pipeline.plan import RunPlan
 from stabilize.pipeline.resume import Workers
 from stabilize.pipeline.segments import plan_segments, render_in_segments
@@ -133,6 +134,12 @@ class Clip:
     @lazy
     def solution(self) -> Solution:
         """The stabilised path, with the warnings and durations of all stages so far. Raises like `solve`."""
+        has_own_motion = self._analysis is not None or "motion" in vars(self)  # which no key describes
+        if self._folder is None or has_own_motion or not has_parts(self.info):
+            return self._solve()
+        return solve_with_checkpoint(self.plan, self._folder, self._solve, self.progress)
+
+    def _solve(self) -> Solution:
         if self.config.path.lens_correction > 0 and self.config.gyro.lens is None and self.logs is None:
             from stabilize.gyroscope.corrected import NO_LENS
 

@@ -99,7 +99,7 @@ def test_the_analysis_continues_at_the_warm_up_of_its_next_part(clip, tmp_path):
 @pytest.mark.parametrize("setting", ["render.hyperlapse=2", "motion.reference=true"])
 def test_other_kinds_of_run_resume(clip, tmp_path, setting):
     _, steps = check_resumed(clip, tmp_path, lossless(setting), [("render", 1)])
-    assert "analyse" not in {stage for stage, _, _ in steps}
+    assert {stage for stage, _, _ in steps} == {"resume solve", "resume render", "render"}
     assert next(done for stage, done, _ in steps if stage == "render") == 12 + 1
 
 
@@ -157,6 +157,15 @@ def test_segments_are_reused_only_for_the_same_input_path_and_settings(clip, tmp
     assert is_resumed(copy, solve(motion), "encode.overwrite=true")
     assert not is_resumed(clip, path, "encode.crf=30")
     assert not is_resumed(clip, solve(motion, with_settings(Config(), ["path.max_crop=0.02"])))
+
+
+@pytest.mark.slow
+def test_other_path_settings_reuse_only_the_analysis(clip, tmp_path):
+    target, stages = tmp_path / "out.mkv", []
+    with interrupted("render", 1):
+        stabilize_video(clip, target, lossless())
+    stabilize_video(clip, target, lossless("path.max_crop=0.02"), lambda stage, *_: stages.append(stage))
+    assert set(stages) == {"resume analyse", "solve", "render"}
 
 
 def test_the_command_says_that_it_resumes(clip, tmp_path, capfd):

@@ -12,7 +12,7 @@ import os
 import struct
 from collections.abc import Iterable, Iterator
 from contextlib import ExitStack, contextmanager
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, dataclass, replace
 from pathlib import Path
 from types import TracebackType
 from typing import Any, BinaryIO, Self, get_args
@@ -202,6 +202,11 @@ def _reorder_delay(times: NDArray[np.int64]) -> int:
 @contextmanager
 def _open_encoder(plan: OutputPlan) -> Iterator[FrameEncoder]:
     """Open the encoder of a plan without a file."""
+    if plan.encoding.encoder.library == "libx264":
+        # With AVX-512, x264's output otherwise depends on what the process did before, so a resumed run would differ.
+        options = plan.encoding.options
+        params = ":".join(filter(None, (options.get("x264-params"), "cpu-independent=1")))
+        plan = replace(plan, encoding=replace(plan.encoding, options={**options, "x264-params": params}))
     with open_output(io.BytesIO(), plan.info, plan.container) as output:
         yield FrameEncoder(output, plan)
 
