@@ -72,10 +72,10 @@ class AudioTranscoder:
             if frame.pts is not None:
                 yield from self._encode_at(frame)
 
-    def splice(self, stop_s: Fraction | float) -> None:
-        """Continue with audio of another file, which is placed exactly at its timestamps and ends before `stop_s`."""
-        self._splice_samples = self._samples
-        self._samples_max = round(min(stop_s - self._start_s, _LENGTH_S_MAX) * self._rate)
+    def splice(self, offset_s: Fraction, stop_s: Fraction | float) -> None:
+        """Continue with audio of another file, placed exactly at its timestamps plus `offset_s`, up to `stop_s`."""
+        self._start_s, self._splice_samples = -offset_s, self._samples
+        self._samples_max = round(min(stop_s, _LENGTH_S_MAX) * self._rate)
 
     def finish(self) -> Iterator[Any]:
         """Yield the remaining packets."""

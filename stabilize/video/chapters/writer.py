@@ -48,16 +48,17 @@ class _JoinedTrack:
     def start_chapter(self, number: int) -> None:
         self._offset_s = self._offsets_s[number]
         if self.converter is not None:
-            self.converter.splice(self._stops_s[number])
+            self.converter.splice(self._offset_s, self._stops_s[number])
 
     def write(self, packet: Any) -> None:
         if packet.pts is None or (packet.size == 2 and packet.stream.name == "mov_text"):
             return  # the muxer ends each subtitle itself
-        shift_packet(packet, -self._offset_s)
-        time_s = packet.pts * Fraction(packet.time_base)
         if self.converter is not None:
             self._output.mux(list(self.converter.convert(packet)))
-        elif self._last_s is None or time_s > self._last_s or (time_s == self._last_s and _is_bitmap(packet)):
+            return
+        shift_packet(packet, -self._offset_s)
+        time_s = packet.pts * Fraction(packet.time_base)
+        if self._last_s is None or time_s > self._last_s or (time_s == self._last_s and _is_bitmap(packet)):
             self._last_s, packet.dts, packet.stream = time_s, packet.pts, self._target
             self._output.mux(packet)
 

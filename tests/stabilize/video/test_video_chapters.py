@@ -84,7 +84,7 @@ def audio_lag_s(sound, frame):
         (".mts", "ac3", 0),
         (".mkv", "aac", 0),
         (".mov", "pcm_s16le", 500),
-        (".avi", "pcm_s16le", 2000),
+        (".avi", "adpcm_ima_wav", 2000),
     ],
 )
 def test_separately_encoded_audio_stays_in_sync(tmp_path, suffix, audio, extra_samples):
