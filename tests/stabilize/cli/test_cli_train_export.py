@@ -12,13 +12,14 @@ from typing import Any
 import numpy as np
 import pytest
 
-from stabilize import Config, analyse, solve
+from stabilize import Config, solve
 from stabilize.cli.boundary import run_process
 from stabilize.cli.export import FLOWS, PICTURES
 from stabilize.config import with_settings
 from stabilize.reporting.path_plot import acceleration_px
 from stabilize.storage.motion_file import load_motion
 from stabilize.video.probe import probe
+from tests.generated import motion_of
 from tests.short_clips import write_small
 
 torch = pytest.importorskip("torch")
@@ -42,6 +43,7 @@ def with_onnx(monkeypatch: pytest.MonkeyPatch) -> None:
     for package in ("onnx", "onnxruntime"):
         pytest.importorskip(package)
     monkeypatch.setattr("stabilize.nets.onnx_runtime.usable_cores", lambda: 1)  # idle threads would spin
+    monkeypatch.setattr("stabilize.nets.export.TRIED_PX", (200, 136))
 
 
 def run(line: str, *more: object) -> int:
@@ -65,7 +67,7 @@ def test_a_resumed_training_gives_a_solver_that_steadies(clip: Path, capfd: pyte
     assert [int(row["round"]) for row in csv.DictReader(Path("a.csv").read_text().splitlines())] == rounds
     assert Path("a.html").read_text().count("<polyline") == 4  # held out, the total and two losses
     assert run("weights import yu2020 a.pth") == 0
-    before, after = acceleration_px(solve(analyse(clip), with_settings(Config(), ["path.solver=yu2020"])))
+    before, after = acceleration_px(solve(motion_of(clip), with_settings(Config(), ["path.solver=yu2020"])))
     assert after < 0.4 * before
 
 
@@ -77,7 +79,7 @@ def test_the_output_stays_inside_the_frame_whatever_xu2018_says(clip: Path) -> N
     wild = Xu2018()
     torch.nn.init.constant_(wild.mix, -3)
     store("xu2018", wild)
-    path = solve(analyse(clip), with_settings(Config(), ["path.solver=xu2018"]), video=probe(clip))
+    path = solve(motion_of(clip), with_settings(Config(), ["path.solver=xu2018"]), video=probe(clip))
     shown = np.array([path.field(frame, time_s).source_px for frame, time_s in enumerate(path.timeline.time_s)])
     assert (shown > -0.51).all() and (shown < (239.51, 135.51)).all() and path.width_share.min() < 0.9
 
@@ -119,15 +121,15 @@ def test_a_flow_in_int8_finds_the_motion_without_pytorch(clip: Path, monkeypatch
     words = ["analyse", str(clip), "--end", "0.13", "--flow", "raft-small.onnx", "-o", "a.npz"]
     subprocess.run([sys.executable, "-c", program, *words], check=True)
     found = load_motion("a.npz")[0].H_next_prev[:, :2, 2]
-    tracked = analyse(clip).H_next_prev[: len(found), :2, 2]
+    tracked = motion_of(clip).H_next_prev[: len(found), :2, 2]
     assert np.abs(found - tracked).mean() < 0.25 * np.abs(tracked).mean()
 
 
 @pytest.mark.slow
 @pytest.mark.usefixtures("with_onnx")
 @pytest.mark.parametrize("name", [name for name in FLOWS + PICTURES if name not in ("raft-small", "rife")])
-def test_an_exported_network_says_the_same_at_another_size(name: str) -> None:
-    from stabilize.nets.export import compare, exportable, pattern, to_onnx
+def test_an_exported_network_says_the_same_at_another_size(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    from stabilize.nets import export
     from stabilize.nets.flow import pwc, pwc_small, raft
     from stabilize.nets.weights.checkpoints import CHECKPOINTS
     from stabilize.training.frame_tasks import network_factory
@@ -139,7 +141,15 @@ def test_an_exported_network_says_the_same_at_another_size(name: str) -> None:
         if not weight.any():  # a last layer of zeros would hide all others
             torch.nn.init.normal_(weight, std=0.02)
     store(next(entry.name for entry in CHECKPOINTS if entry.network == name), made)
-    network = exportable(name)
-    model = to_onnx(network)
-    for size in [(250, 140), (128, 128)][: 1 + (name == "nafssr")]:  # its pooling window is wider than the second
-        assert compare(network, model, [pattern(network, size)]).error < 0.01
+    comparisons, compare = [], export.compare
+
+    def watched(*arguments):
+        comparisons.append(compare(*arguments))
+        return comparisons[-1]
+
+    monkeypatch.setattr(export, "compare", watched)  # the export tries its file at TRIED_PX
+    network = export.exportable(name)
+    model = export.to_onnx(network)
+    if name == "nafssr":  # its pooling window is wider than this frame
+        watched(network, model, [export.pattern(network, (128, 128))])
+    assert comparisons and all(one.error < 0.01 for one in comparisons)

@@ -20,6 +20,8 @@ def _sets(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     torch.set_num_threads(1)
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("STABILIZE_WEIGHTS", str(tmp_path / "weights"))
+    for constant in ("MEMORY_PROBE_PX", "TIME_PROBE_PX"):  # of the frames on which a forecast tries a network
+        monkeypatch.setattr(f"stabilize.nets.frame_network.{constant}", 32)
     world = texture()
     for top in (0, 100):
         names = [*(f"reds/train_sharp/{top}/{i}.png" for i in range(5)), *(f"pairs/{top}_{eye}.png" for eye in "LR")]
@@ -59,15 +61,13 @@ def test_what_is_trained_runs_and_teaches(words: str, cli: Any, clip: Path, monk
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", ["difrint", "fusta", "edvr", "flavr"])
-def test_a_network_of_the_published_shape_is_foretold(name: str, cli: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_network_of_the_published_shape_is_foretold(name: str, cli: Any) -> None:
     from benchmarks.picture_networks import PUBLISHED
     from stabilize.nets.flow.raft import LARGE, Raft
     from stabilize.nets.weights.checkpoints import CHECKPOINTS, parts_of
     from stabilize.rendering.forecast import network_costs
     from stabilize.settings import RenderConfig
 
-    for constant in ("MEMORY_PROBE_PX", "TIME_PROBE_PX"):
-        monkeypatch.setattr(f"stabilize.nets.frame_network.{constant}", 32)
     for part in parts_of(name):
         torch.save((Raft(LARGE) if part == "raft" else PUBLISHED[part]()).state_dict(), "random.pth")
         cli("weights", "import", next(one.name for one in CHECKPOINTS if one.network == part), "random.pth")
@@ -81,6 +81,7 @@ def test_a_network_of_the_published_shape_is_foretold(name: str, cli: Any, monke
 def test_the_held_out_error_falls_also_when_rounded_to_int8(cli: Any, monkeypatch: pytest.MonkeyPatch) -> None:
     pytest.importorskip("torchao")
     monkeypatch.setattr("stabilize.training.frame_tasks.HELD_OUT_BATCHES", 4)
+    monkeypatch.setattr("stabilize.training.trainer.ENTRIES", 1)  # each entry evaluates the held-out examples
     done = cli("train", "restore", "reds", "-o", "own.pth", "--rounds", 80, "--patch", 32, "--int8", "--json")
     log = json.loads(done.out)["log"]
     assert log[-1]["held_out"] < 0.9 * log[0]["held_out"]
