@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
+from stabilize.video.encode.notes import NOTE
+
 
 @dataclass(frozen=True, slots=True)
 class ReadReport:
@@ -37,7 +39,7 @@ class ReadReport:
             (self.damaged, "damaged frames, decoded as far as possible"),
             (self.lost, "damaged frames that could not be decoded and are missing"),
             (self.gaps, "frames that are missing where the file is damaged, about"),
-            (self.hidden, "frames left out, as the edit list of the file hides them (a cut, or damage)"),
+            (self.hidden, f"{NOTE}frames left out because the input was trimmed with an edit list"),
             (self.repaired_pts, "frames without a valid time stamp, interpolated from their neighbours"),
             (self.rescaled, "frames of another size than the first, scaled to its size"),
             (self.converted, "frames in an unsupported pixel format, converted"),
