@@ -207,7 +207,8 @@ class Clip:
         renderer = FrameRenderer(self.info, path, self.config.render, masks=plan.request.mask is not None)
         total = self._frame_count(path)
         outputs: list[sinks.Sink] = []
-        with suppress(BrokenPipeError), ExitStack() as stack:  # the reader of a pipe may have seen enough
+        closed_early = (BrokenPipeError,) if plan.request.is_pipe else ()  # its reader may have seen enough
+        with suppress(*closed_early), ExitStack() as stack:
             source = stack.enter_context(reopen(renderer.info))
             outputs = sinks.open_sinks(plan, renderer, source, stack)
             for done, frame in enumerate(stack.enter_context(closing(renderer.frames(source=source))), start=1):

@@ -2,154 +2,19 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection
-from dataclasses import dataclass
+from collections.abc import Collection
 
 from stabilize.config import Config, entries
 from stabilize.errors import UsageError
 from stabilize.path.solvers import FRAME_SOLVERS
 from stabilize.pipeline.request import Purpose, Request
-from stabilize.settings import Border, PathConfig, RenderConfig
+from stabilize.settings import Border
 from stabilize.settings.live import LIVE_SETTINGS
 from stabilize.settings.schema import brief
 
 INVERSE_SETTINGS = {"render.interpolation", "render.backend", "render.device"}  # of its section, all that it reads
-
-
-@dataclass(frozen=True, slots=True)
-class Run:
-    """What the rules test. Facts that need the video are None until it has been probed."""
-
-    request: Request
-    render: RenderConfig
-    path: PathConfig
-    border: Border | None = None
-    """The border of the saved path, or else of the settings."""
-    stereo: bool | None = None
-    """Whether the frames hold two views."""
-    reshaped: bool | None = None
-    """Whether the output has another aspect ratio than the frame, or a margin around it."""
-
-
-@dataclass(frozen=True, slots=True)
-class Rule:
-    """An unsupported combination."""
-
-    purposes: tuple[Purpose, ...]
-    """The entry points to which it applies."""
-    applies: Callable[[Run], object]
-    message: str
-    """Why it is refused and what to do; `{render.between}` and the like are filled in from the `Run`."""
-
-
-WHOLE_RUN: tuple[Purpose, ...] = ("run", "tune")
-RENDERING: tuple[Purpose, ...] = (*WHOLE_RUN, "render")
-PINNING = "--pin-overlays is not possible with {}: {}; leave one of them out"
-RULES = (
-    Rule(
-        WHOLE_RUN,
-        lambda run: run.request.scheduler is not None and run.request.workers == 1,
-        "--scheduler needs --workers N, the number of segments in which the video is rendered",
-    ),
-    Rule(
-        WHOLE_RUN,
-        lambda run: run.request.workers > 1 and run.request.mask is not None,
-        "--mask and --workers cannot be used together",
-    ),
-    Rule(
-        WHOLE_RUN,
-        lambda run: run.request.workers > 1 and run.request.preview,
-        "--preview is rendered by one process: leave --workers out",
-    ),
-    Rule(
-        RENDERING,
-        lambda run: (
-            (run.request.is_pipe or run.request.is_sequence)
-            and (run.request.mask or run.request.compare or run.request.preview or run.request.workers > 1)
-        ),
-        "--mask, --preview, --compare and --workers cannot be used with a pipe or an image sequence",
-    ),
-    Rule(
-        WHOLE_RUN,
-        lambda run: run.request.compare is not None and run.render.has_own_times,
-        "--compare shows frames of the same time: leave --slow, --speed, --fps and --hyperlapse out",
-    ),
-    Rule(
-        WHOLE_RUN,
-        lambda run: run.request.mask is not None and run.border == "crop",
-        "--mask needs an output that shows more than its frame: add --full-frame or --frame expand",
-    ),
-    Rule(
-        RENDERING,
-        lambda run: run.render.hyperlapse and (run.render.slow != 1 or run.render.speed != 1),
-        "--hyperlapse sets the speed itself: leave --slow and --speed out",
-    ),
-    Rule(
-        WHOLE_RUN,
-        lambda run: run.render.hyperlapse and run.path.solver != "l1",
-        "--hyperlapse is stabilised by the solver l1: leave --solver {path.solver} out",
-    ),
-    Rule(
-        WHOLE_RUN,
-        lambda run: run.stereo and run.path.solver in FRAME_SOLVERS,
-        "the solver '{path.solver}' does not support 3-D video: choose another one, or add --stereo off",
-    ),
-    Rule(
-        WHOLE_RUN,
-        lambda run: run.render.fill_net and run.border not in (None, "fill"),
-        "--fill-net {render.fill_net} fills the border of the frame: add --border fill",
-    ),
-    Rule(
-        WHOLE_RUN,
-        lambda run: run.render.between != "flow" and not run.render.has_new_pictures,
-        "--between {render.between} interpolates frames: add --slow, --speed or --fps",
-    ),
-    Rule(
-        RENDERING,
-        lambda run: run.render.restore == "nafssr" and run.stereo is False,
-        "--restore nafssr needs both eyes of a 3-D video: add --stereo sbs or --stereo tab",
-    ),
-    Rule(
-        RENDERING,
-        lambda run: run.render.pin_overlays and run.reshaped,
-        PINNING.format("--aspect, --frame expand or an --output-size of another shape", "the overlay would not fit"),
-    ),
-    Rule(
-        RENDERING,
-        lambda run: run.render.pin_overlays and run.stereo,
-        PINNING.format("stereo video", "the overlay would get the wrong depth"),
-    ),
-    Rule(
-        RENDERING,
-        lambda run: run.render.pin_overlays and run.render.has_own_times,
-        PINNING.format("--slow, --speed, --output-fps or --hyperlapse", "it needs the input's own frames"),
-    ),
-    Rule(
-        RENDERING,
-        lambda run: run.render.pin_overlays and run.render.fill_net,
-        PINNING.format("--fill-net", "the network would copy the overlay into the border"),
-    ),
-    Rule(
-        ("tune",),
-        lambda run: run.render.hyperlapse,
-        "the page shows all frames: give --hyperlapse to `stabilize run`",
-    ),
-    Rule(
-        ("handover",),
-        lambda run: run.render.hyperlapse,
-        "no file for editors holds a hyperlapse: leave render.hyperlapse out, or use `run`",
-    ),
-    Rule(
-        ("handover",),
-        lambda run: run.stereo,
-        "the video is 3-D, and no file for editors holds two eyes: use `run`",
-    ),
-    Rule(
-        ("inverse",),
-        lambda run: run.stereo,
-        "the edited video is 3-D, and --inverse takes one view: export one eye of the edit",
-    ),
-)
+RUN: tuple[Purpose, ...] = ("run", "tune")
+RENDER: tuple[Purpose, ...] = (*RUN, "render")
 
 
 def check_rules(
@@ -158,18 +23,74 @@ def check_rules(
     *,
     border: Border | None = None,
     stereo: bool | None = None,
-    reshaped: bool | None = None,
+    reshaped: bool = False,
 ) -> None:
-    """Raise UsageError for the first unsupported combination. The keyword arguments are those of `Run`."""
+    """Raise UsageError for the first unsupported combination.
+
+    The keyword arguments need the video, so an early call leaves them out, and the rules that test them pass.
+
+    Args:
+        config: The settings.
+        request: The outputs and the entry point.
+        border: The border of the saved path, or else of the settings.
+        stereo: Whether the frames hold two views.
+        reshaped: Whether the output has another aspect ratio than the frame, or a margin around it.
+    """
     if request.purpose == "live":
         check_live_settings(config, request.named)
-    unused = sorted(name for name in request.named - INVERSE_SETTINGS if name.startswith("render."))
-    if request.purpose == "inverse" and unused:
-        raise UsageError(f"{unused[0]} has no effect with --inverse, which restores the frames of the original")
-    run = Run(request, config.render, config.path, border, stereo, reshaped)
-    for rule in RULES:
-        if request.purpose in rule.purposes and rule.applies(run):
-            raise UsageError(rule.message.format(render=config.render, path=config.path))
+    render, solver, parallel = config.render, config.path.solver, request.workers > 1
+    pinned, hyperlapse = render.pin_overlays, render.hyperlapse is not None
+    not_a_file = request.is_pipe or request.is_sequence
+    unused = min((name for name in request.named - INVERSE_SETTINGS if name.startswith("render.")), default=None)
+    pinning = "--pin-overlays is not possible with {}: {}; leave one of them out".format
+    # The entry points, the combination, and why it is refused.
+    rules: tuple[tuple[tuple[Purpose, ...], object, str], ...] = (
+        (RUN, request.scheduler is not None and not parallel,
+         "--scheduler needs --workers N, the number of segments in which the video is rendered"),
+        (RUN, parallel and request.mask,
+         "--mask and --workers cannot be used together"),
+        (RUN, parallel and request.preview,
+         "--preview is rendered by one process: leave --workers out"),
+        (RENDER, not_a_file and (request.mask or request.compare or request.preview or parallel),
+         "--mask, --preview, --compare and --workers cannot be used with a pipe or an image sequence"),
+        (RUN, request.compare and render.has_own_times,
+         "--compare shows frames of the same time: leave --slow, --speed, --fps and --hyperlapse out"),
+        (RUN, request.mask and border == "crop",
+         "--mask needs an output that shows more than its frame: add --full-frame or --frame expand"),
+        (RENDER, hyperlapse and (render.slow != 1 or render.speed != 1),
+         "--hyperlapse sets the speed itself: leave --slow and --speed out"),
+        (RUN, hyperlapse and solver != "l1",
+         f"--hyperlapse is stabilised by the solver l1: leave --solver {solver} out"),
+        (RUN, stereo and solver in FRAME_SOLVERS,
+         f"the solver '{solver}' does not support 3-D video: choose another one, or add --stereo off"),
+        (RUN, render.fill_net and border not in (None, "fill"),
+         f"--fill-net {render.fill_net} fills the border of the frame: add --border fill"),
+        (RUN, render.between != "flow" and not render.has_new_pictures,
+         f"--between {render.between} interpolates frames: add --slow, --speed or --fps"),
+        (RENDER, render.restore == "nafssr" and stereo is False,
+         "--restore nafssr needs both eyes of a 3-D video: add --stereo sbs or --stereo tab"),
+        (RENDER, pinned and reshaped,
+         pinning("--aspect, --frame expand or an --output-size of another shape", "the overlay would not fit")),
+        (RENDER, pinned and stereo,
+         pinning("stereo video", "the overlay would get the wrong depth")),
+        (RENDER, pinned and render.has_own_times,
+         pinning("--slow, --speed, --output-fps or --hyperlapse", "it needs the input's own frames")),
+        (RENDER, pinned and render.fill_net,
+         pinning("--fill-net", "the network would copy the overlay into the border")),
+        (("tune",), hyperlapse,
+         "the page shows all frames: give --hyperlapse to `stabilize run`"),
+        (("handover",), hyperlapse,
+         "no file for editors holds a hyperlapse: leave render.hyperlapse out, or use `run`"),
+        (("handover",), stereo,
+         "the video is 3-D, and no file for editors holds two eyes: use `run`"),
+        (("inverse",), stereo,
+         "the edited video is 3-D, and --inverse takes one view: export one eye of the edit"),
+        (("inverse",), unused,
+         f"{unused} has no effect with --inverse, which restores the frames of the original"),
+    )  # fmt: skip
+    for purposes, applies, message in rules:
+        if applies and request.purpose in purposes:
+            raise UsageError(message)
 
 
 def check_live_settings(config: Config, named: Collection[str] = ()) -> None:

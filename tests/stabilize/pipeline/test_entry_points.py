@@ -106,8 +106,6 @@ def entry_points(tmp_path, capfdbinary, monkeypatch):
     ],
 )
 def test_same_result(entry_points, clip, settings, shape):
-    if len(settings) == 2:
-        del entry_points["workers"]
     results = {name: call(clip, [*settings, LOSSLESS]) for name, call in entry_points.items()}
     expected = results["video"]
     assert expected.frames.shape[:3] == shape
@@ -141,8 +139,6 @@ def test_same_warnings_of_a_damaged_input(entry_points, cut_clip):
 )
 def test_same_error_before_any_work(entry_points, clip, settings, named, monkeypatch):
     monkeypatch.setattr("stabilize.pipeline.clip.Clip.motion", property(lambda _: pytest.fail("analysed")))
-    if "render.hyperlapse=2" in settings:
-        del entry_points["workers"]
     errors = {name: call(clip, settings).error for name, call in entry_points.items()}
     assert named in errors["video"]
     assert errors == dict.fromkeys(entry_points, errors["video"])
