@@ -81,7 +81,7 @@ def main(arguments: Sequence[str]) -> int:
             size = whole.stat().st_size / other.stat().st_size - 1
             print(f"{whole_s:.1f} s, {plain_s:.1f} s without checkpoints; size {size:+.2%}; same timestamps: {is_met}")
             shake = [json.loads(file.with_suffix(".json").read_text())["shake_after"] for file in (whole, other)]
-            print(f"remaining shake {shake[0]:.4g}, {shake[1]:.4g} without checkpoints")
+            print(f"remaining shake {shake[0]}; {shake[1]} without checkpoints")
             return 0 if is_met else 1
         killed_s = run_s(source, other, limit_s=KILLED_AT * whole_s)
         resumed_s = run_s(source, other)

@@ -12,12 +12,13 @@ from collections import deque
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, field, replace
 from fractions import Fraction
+from itertools import pairwise
 
 from stabilize.motion.observation import FrameMotion
 from stabilize.motion.stream import MotionStream, View
 
 PART_S = 60.0  # also the most analysis that an interrupted run loses
-WARM_UP_S = 2.0  # by which a state starts before its part
+WARM_UP_S = 2.0  # by which a state starts before its part, and ends after it
 
 
 @dataclass(slots=True)
@@ -80,6 +81,9 @@ def in_parts(
             stream = begin(first_pts)
             # After a seek there are no matches with the previous frame, so the state never gets them.
             open_parts.append(_Part(number, stream, deque(stream.push(replace(view, matches=None)))))
+        for part, follower in pairwise(open_parts):
+            if time_s(view.pts) >= follower.number * PART_S + WARM_UP_S:  # its look-ahead would last 10 s or more
+                part.frames.extend(part.stream.finish())
         yield from ready()
     for part in open_parts:
         part.frames.extend(part.stream.finish())

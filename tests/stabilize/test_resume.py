@@ -127,6 +127,7 @@ def test_repaired_timestamps_and_their_warning_survive_resuming_and_workers(tmp_
     assert decoded(tmp_path / "shared.mkv") == decoded(tmp_path / "whole.mkv")
 
 
+@pytest.mark.slow
 def test_frames_that_were_lost_before_the_interruption_are_reported(tmp_path):
     def damage(number, packet):
         if number == 5:
@@ -168,6 +169,7 @@ def test_other_path_settings_reuse_only_the_analysis(clip, tmp_path):
     assert set(stages) == {"resume analyse", "solve", "render"}
 
 
+@pytest.mark.slow
 def test_the_command_says_that_it_resumes(clip, tmp_path, capfd):
     target = tmp_path / "out.mkv"
     with interrupted("render", 2):
