@@ -1,3 +1,4 @@
+PYTHON ?= python3
 PY := .venv/bin/python
 STAMP := .venv/.installed
 # Python compiles what is imported, which is a small part of what is installed.
@@ -9,7 +10,7 @@ QUIET := PYTHONWARNINGS='ignore:Editable installation'
 .PHONY: install install-nets test-weights run test test-slow test-by-hand gate lint types check samples settings site gallery clean
 
 $(STAMP): pyproject.toml constraints.txt setup.py $(wildcard stabilize/kernels/*.[ch])
-	test -x $(PY) || python3 -m venv .venv
+	test -x $(PY) || $(PYTHON) -m venv .venv
 	$(PIP) --upgrade pip
 	$(QUIET) $(PIP) --editable '.[dev]' --constraint constraints.txt
 	touch $@
@@ -38,7 +39,7 @@ test-by-hand: $(STAMP)  ## what takes minutes, after a change of what it tests
 	$(PY) -m pytest -m by_hand -n auto --dist worksteal
 
 gate: $(STAMP)  ## the quality gate: the default run on real clips, against the committed baseline
-	$(PY) -m benchmarks.gate
+	OPENBLAS_NUM_THREADS=1 $(PY) -m benchmarks.gate
 
 lint: $(STAMP)
 	$(PY) -m ruff check .
