@@ -17,7 +17,7 @@ import samples
 from gyro.errors import GyroError, LensError
 from gyro.estimate import LensShift, OrientationTrack
 from gyro.lens import Lens
-from stabilize import analyse, rotation_of, stabilize_video
+from stabilize import rotation_of, stabilize_video
 from stabilize.config import Config
 from stabilize.core import FrameGeometry, Motion, MotionModel, PairStatus, Timeline
 from stabilize.fields.grid import node_positions, sample
@@ -25,6 +25,7 @@ from stabilize.gyroscope.fields import rotation_fields
 from stabilize.gyroscope.match import SyncedGyro
 from stabilize.gyroscope.rotation import camera_rotation
 from stabilize.settings import GyroConfig
+from tests import generated
 
 CLIP = Path(__file__).parents[2] / "samples" / "clips" / "handheld.mp4"
 FRAMES, FINE_HZ = 12, 1000
@@ -142,7 +143,7 @@ def test_a_file_with_only_the_name_of_a_log_causes_a_note(tmp_path: Path) -> Non
     with pytest.raises(GyroError):  # it is an error only where it is named
         rotation_of(clip, motion, tmp_path / "clip.csv")
     shutil.copy(CLIP.with_suffix(".csv"), tmp_path / "clip_gyro.csv")
-    fields, notes = rotation_of(clip, analyse(clip))
+    fields, notes = rotation_of(clip, generated.motion_of(clip))
     assert fields is not None and fields.known.any()
     assert len(notes) == 1 and notes[0].startswith(message)
 
@@ -182,7 +183,7 @@ def test_the_lens_log_of_a_recording_is_used(tmp_path: Path) -> None:
 @pytest.mark.slow
 def test_progress_of_synchronisation() -> None:
     seen: list[tuple[str, int, int]] = []
-    motion = analyse(CLIP)
+    motion = generated.motion_of(CLIP)
     fields, _ = rotation_of(CLIP, motion, config=Config(), progress=lambda *step: seen.append(step))
     assert fields is not None
     assert seen[-1] == ("gyro", len(motion.timeline), len(motion.timeline))
