@@ -74,6 +74,7 @@ def test_only_robust_has_a_report(judged: Judgement) -> None:
         report_page(replace(judged, mode="dvs"))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("look", NAMES)
 @pytest.mark.usefixtures("page")
 class TestInChromium:

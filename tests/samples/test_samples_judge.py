@@ -31,6 +31,7 @@ def test_homography_is_the_true_one_to_a_tenth_of_a_pixel(small: ClipSpec) -> No
         assert np.linalg.norm(error, axis=2).mean() < 0.1
 
 
+@pytest.mark.slow
 def test_images_of_different_places_have_no_homography(small: ClipSpec) -> None:
     first, other = (grays(replace(small, seed=seed, duration_s=0.04))[0] for seed in (3, 4))
     assert judge.homography(first, other) is None

@@ -83,6 +83,7 @@ def test_a_disk_without_room_for_the_ledger_is_an_output_error(tmp_path):
     assert done.returncode == 4 and f"{LEDGER}: cannot be written" in done.stderr and "resume" in done.stderr
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("when", ["waiting", "submitting"])
 def test_a_run_that_loses_its_scheduler_ends_with_exit_code_8(when, tmp_path, monkeypatch, capsys):
     distributed = pytest.importorskip("distributed")

@@ -24,6 +24,7 @@ each_lens = pytest.mark.parametrize("lens", LENSES.values(), ids=LENSES)
 points = st.lists(st.tuples(st.floats(-0.7, 0.7), st.floats(-0.55, 0.55)), min_size=1, max_size=20).map(np.array)
 
 
+@pytest.mark.slow
 @each_lens
 @settings(max_examples=60, deadline=None)
 @given(xy=points)
@@ -40,6 +41,7 @@ def test_pixels_and_rays_are_inverse(lens, xy):
     np.testing.assert_allclose(back, rays / np.linalg.norm(rays, axis=1, keepdims=True), atol=1e-8)
 
 
+@pytest.mark.slow
 @each_lens
 @settings(max_examples=60, deadline=None)
 @given(xy=points)

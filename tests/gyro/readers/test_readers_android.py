@@ -47,6 +47,7 @@ def events_of(spelling):
     ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "spelling, container", [*((name, "lines") for name in SPELLINGS), *(("numbers", name) for name in CONTAINERS)]
 )

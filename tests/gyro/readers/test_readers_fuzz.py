@@ -115,6 +115,7 @@ def test_the_seed_files_are_valid(tmp_path, name):
     assert len(log.time_s) >= 15 and not log.damage
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", [name for name in READERS if name != "telemetry"])
 @FUZZ
 @given(data=st.data())

@@ -267,6 +267,7 @@ def test_an_unknown_unit_is_marked_for_the_video(tmp_path: Path) -> None:
     assert any("--gyro-units" in note for note in log.notes)
 
 
+@pytest.mark.slow
 @pytest.mark.skipif(not REPORTS.exists(), reason=f"{REPORTS} is absent")
 def test_logs_of_public_reports() -> None:
     """Each is the motion of the sample walk; those without a motion say why."""

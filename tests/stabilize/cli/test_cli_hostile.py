@@ -37,6 +37,7 @@ def test_an_unreadable_input_is_refused_in_one_line(command, name, tmp_path, cli
     assert content(tmp_path) == before
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", hostile.READABLE)
 def test_readable_frames_of_damaged_files_are_kept(name, tmp_path, cli, content):
     path = hostile.READABLE[name](tmp_path)

@@ -113,6 +113,7 @@ def test_no_frames_are_missing_with_a_variable_rate(
     assert (report.frames, report.lost, report.gaps, report.missing, report.hidden) == (FRAMES, 0, 0, 0, 0)
 
 
+@pytest.mark.slow
 @pytest.mark.skipif(not DATA.is_dir(), reason="../shared/data is not there")
 @pytest.mark.parametrize("path", CLIPS, ids=lambda path: path.name)
 def test_no_frames_are_missing_in_real_clips(path: Path) -> None:
