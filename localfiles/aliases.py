@@ -65,6 +65,10 @@ OLD_NAMES: Mapping[str, Mapping[str, Today]] = {
     ),
     "stabilize.training.frame_tasks": _renamed(untrained="network_factory", picture_task="frame_task"),
     "stabilize.training.losses": _renamed(Tour="Rollout"),
+    **{
+        f"stabilize.training.losses.{loss}": _renamed(tour="rollout")
+        for loss in ("follow", "angle", "smooth", "even", "visible", "picture", "barrier", "differences")
+    },
     "stabilize.training.quaternions": _renamed(rotated="rotate"),
     "stabilize.training.scenes": _renamed(exposed="jitter_exposure", filmed_pairs="real_pairs"),
     "stabilize.training.shots.Footage": _renamed(taught="train"),

@@ -24,12 +24,20 @@ from stabilize.storage.motion_part import load_motion_part, save_motion_part
 from stabilize.video.probe import MediaInfo
 from stabilize.video.span import WHOLE
 
+# A damaged header can state any duration, and parts beyond the real end would each get an empty checkpoint.
+CHECKPOINTS_MAX, INPUT_BYTES_PER_CHECKPOINT = 1440, 2048
+
 keep_old_names(__name__)
 
 
 def has_parts(info: MediaInfo) -> bool:
     """Return whether a video is long enough to be analysed with checkpoints."""
-    return part_count(duration_s(info)) > 1
+    return _checkpoint_count(info) > 1
+
+
+def _checkpoint_count(info: MediaInfo) -> int:
+    """Return the number of checkpoints; the last one holds all parts from its own on."""
+    return min(part_count(duration_s(info)), CHECKPOINTS_MAX, 1 + info.size_bytes // INPUT_BYTES_PER_CHECKPOINT)
 
 
 def measure_in_parts(
@@ -47,7 +55,7 @@ def measure_in_parts(
     """
     analyser, is_whole = Analyser(info, with_absolute_files(config), matches), config.motion.is_undivided
     key = analysis_key(info, analyser.config, matches, weights_state())
-    checkpoints = folder.stage("analyse", key, 1 if is_whole else part_count(duration_s(info)))
+    checkpoints = folder.stage("analyse", key, 1 if is_whole else _checkpoint_count(info))
     task = _AnalysisTask(analyser, checkpoints)
     warnings = complete_stage(checkpoints, task, info.video.frames, None if is_whole else workers, progress)
     if is_whole:

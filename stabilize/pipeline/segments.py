@@ -5,10 +5,13 @@ The encoder gets the same frames as in one pass, but starts each segment with a 
 
 from __future__ import annotations
 
+import shutil
 from bisect import bisect_right
+from collections.abc import Callable
 from contextlib import ExitStack, closing
 from dataclasses import dataclass, replace
 from fractions import Fraction
+from itertools import accumulate
 from pathlib import Path
 
 import numpy as np
@@ -25,12 +28,14 @@ from stabilize.settings import RenderConfig
 from stabilize.storage.checkpoints import CheckpointFolder, Checkpoints, Defects
 from stabilize.storage.keys import result_key, weights_state
 from stabilize.storage.path_file import load_path, path_digest, save_path
+from stabilize.video.encode.mux import output_errors
 from stabilize.video.encode.plan import OutputPlan, plan_output
 from stabilize.video.encode.segments import SegmentFile, SegmentWriter, join_segments
 from stabilize.video.probe import MediaInfo
 
 ONE_PASS_S = 60.0  # of output, up to which one process writes it directly
 SEGMENT_S = 30.0  # of output, at most; the last segment may be half as long again
+JOIN_ROOM = 1.25  # size of the output relative to its segments: it also has the other tracks
 GOP_FRAMES = 250  # of x264 and x265: segments of whole groups of pictures need no extra key frames
 
 
@@ -108,8 +113,30 @@ def render_in_segments(
             task = replace(task, path=saved)
         warnings = complete_stage(checkpoints, task, frames, workers and workers[0], progress)
     files = [SegmentFile(checkpoints.file(number)) for number in range(checkpoints.count)]
-    joined = join_segments(renderer.output, files, target, config.encode, renderer.size, check_order=False)
+    copied = _after_copy(files, checkpoints.folder, progress)
+    form = renderer.output, files, target, config.encode, renderer.size
+    joined = join_segments(*form, check_order=False, on_segment=copied)
     return sum(len(file.times) for file in files), tuple(dict.fromkeys((*warnings, *renderer.warnings, *joined)))
+
+
+def _after_copy(
+    files: list[SegmentFile], folder: Path, progress: StageProgress | None
+) -> Callable[[SegmentFile], None]:
+    """Return the step after each segment of the join: report it, and delete it if the disk cannot hold all twice."""
+    sizes, free = [file.path.stat().st_size for file in files], shutil.disk_usage(folder).free
+    # With too little room even for that, the join fails and every segment is kept for the next attempt.
+    deletes = JOIN_ROOM * max(sizes) < free < JOIN_ROOM * sum(sizes)
+    frames = [len(file.times) for file in files]
+    done = accumulate(frames)
+
+    def copied(file: SegmentFile) -> None:
+        if deletes:
+            with output_errors(folder):
+                file.path.unlink()
+        if progress:
+            progress("mux", next(done), sum(frames))
+
+    return copied
 
 
 @dataclass(frozen=True, slots=True)

@@ -73,8 +73,8 @@ def live(
     rate = 1 / Fraction(1 / fps).limit_denominator(1_000_000)
     info = raw_info(Y4mHeader(b"", first.layout, FrameGeometry(*first.size), rate, "left"))
     info = within(info, given_bars(config.decode, info.video.geometry, first.layout))
-    # The focal length is for `turns`; the rules refuse every setting of a gyro log.
-    plan = plan_run(info, replace(config, gyro=replace(config.gyro, focal_px=None)), Request(purpose="live"))
+    # The other sections say how files are read, which does not concern arrays.
+    plan = plan_run(info, Config(motion=config.motion, path=config.path, render=config.render), Request(purpose="live"))
     plan, turn_of = replace(plan, config=config), None if turns is None else known.pop
     for frame in planned_frames(plan, chain([first], rest), fixed_size=False, gray=_gray, turn_of=turn_of):
         yield frame.planes[0]

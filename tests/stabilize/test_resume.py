@@ -3,6 +3,8 @@
 import os
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
+from dataclasses import replace
+from types import SimpleNamespace
 
 import av
 import pytest
@@ -13,6 +15,7 @@ from stabilize.config import with_settings
 from stabilize.pipeline import analyse, render, segments, solve, stabilize_in_parts, stabilize_video
 from stabilize.storage.checkpoints import Checkpoints, resume_folder
 from stabilize.video.decode.reader import read_frames
+from stabilize.video.probe import probe
 from tests.short_clips import small_pictures
 
 FRAMES, SIZE = 48, (96, 54)
@@ -177,3 +180,30 @@ def test_the_command_says_that_it_resumes(clip, tmp_path, capfd):
     assert run(["run", str(clip), "-o", str(target), "--codec", "ffv1", "--no-cache"]) == 0
     assert "resuming an interrupted run: render is 50 % done" in capfd.readouterr().err
     assert list(tmp_path.iterdir()) == [target]
+
+
+def test_a_disk_that_cannot_hold_the_output_twice_loses_each_segment_once_it_is_copied(clip, tmp_path, monkeypatch):
+    target, left = tmp_path / "out.mkv", []
+
+    def sizes():
+        return [file.stat().st_size for file in resume_folder(target).glob("render-*.checkpoint")]
+
+    def progress(stage, done, total):
+        left.extend([(done, len(sizes()))] if stage == "mux" else [])
+
+    disk = SimpleNamespace(disk_usage=lambda _: SimpleNamespace(free=sum(sizes()) / 2))
+    monkeypatch.setattr(segments, "shutil", disk)
+    stabilize_video(clip, target, lossless(), progress)
+    assert left == [(12, 3), (24, 2), (36, 1), (48, 0)]
+    assert len(decoded(target)) == FRAMES and not resume_folder(target).exists()
+
+
+def test_a_wrong_duration_in_the_header_does_not_multiply_the_checkpoints(clip, tmp_path):
+    info, counts = probe(clip), []
+    stated = replace(info, duration_s=3e6, video=replace(info.video, frames=90_000_000))
+
+    def progress(stage, done, total):
+        counts.append(len([*resume_folder(tmp_path / "out.mkv").glob("analyse-*.checkpoint")]))
+
+    assert stabilize_video(stated, tmp_path / "out.mkv", lossless(), progress).frames == FRAMES
+    assert 2 <= max(counts) <= 1 + info.size_bytes // 2048

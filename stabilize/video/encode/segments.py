@@ -10,7 +10,7 @@ import io
 import json
 import os
 import struct
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import ExitStack, contextmanager
 from dataclasses import asdict, dataclass, replace
 from pathlib import Path
@@ -120,13 +120,14 @@ def join_segments(
     size: tuple[int, int] | None = None,
     *,
     check_order: bool = True,
+    on_segment: Callable[[SegmentFile], None] | None = None,
 ) -> tuple[str, ...]:
     """Join consecutive segments to one file, with the other tracks of the input, without encoding. Returns warnings.
 
     `config` and `size` must be those that the segments were planned with. Raises `UsageError` if a segment has other
     settings or does not follow the previous one, `InputError` if one cannot be read, `OutputError` if the file cannot
     be written. Without `check_order` timestamps may overlap, as they do where a coarse time base (AVI) has no tick of
-    its own for each frame; such frames are delayed as by one encoder.
+    its own for each frame; such frames are delayed as by one encoder. `on_segment` is called after each is copied.
     """
     plan = plan_output(info, target, config, size)
     files = [file if isinstance(file, SegmentFile) else SegmentFile(file) for file in segments]
@@ -141,6 +142,8 @@ def join_segments(
     with result:
         for file in files:
             result.write(_with_times(file.packets(), times, result.encoder))
+            if on_segment:
+                on_segment(file)
     return result.warnings
 
 

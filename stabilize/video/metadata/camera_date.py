@@ -108,7 +108,10 @@ def _avi_date(path: Path) -> datetime | None:
         return None
     with path.open("rb") as file:
         head = re.split(b"LIST....movi", file.read(_AVI_HEAD_BYTES), maxsplit=1, flags=re.DOTALL)[0]
-    for text in (head.partition(b"IDIT")[2][4:68], head):
+    without_tags = head
+    if info := re.search(b"LIST(....)INFO", head, flags=re.DOTALL):  # a date in a comment is not the camera's
+        without_tags = head[: info.start()] + head[info.end(1) + int.from_bytes(info[1], "little") :]
+    for text in (head.partition(b"IDIT")[2][4:68], without_tags):
         for found in (*_NUMERIC.finditer(text), *_CTIME.finditer(text)):
             name, hour = found["month"].decode().lower(), int(found["hour"])
             month = _MONTHS.index(name) + 1 if name in _MONTHS else name

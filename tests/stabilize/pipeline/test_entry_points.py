@@ -172,3 +172,17 @@ def test_live_arrays_refuse_what_the_command_refuses(clip, setting, capfd):
     with pytest.raises(UsageError) as refusal:
         next(stabilize.live(small_pictures("walk", 2, SIZE), with_settings(Config(), [setting])))
     assert capfd.readouterr().err == f"stabilize: {refusal.value}\n"
+
+
+def test_live_arrays_ignore_the_settings_for_reading_files():
+    config = with_settings(Config(), ["decode.fps=30", "gyro.nudge_ms=5", "part.end_s=2"])
+    assert len([*stabilize.live(small_pictures("walk", 2, SIZE), config)]) == 2
+
+
+def test_a_broken_pipe_of_the_progress_is_an_error_for_a_file(clip, tmp_path):
+    def progress(stage, done, total):
+        if stage == "render":
+            raise BrokenPipeError
+
+    with pytest.raises(BrokenPipeError):
+        stabilize.stabilize_video(clip, tmp_path / "out.mkv", with_settings(Config(), ["part.end_s=0.2"]), progress)
