@@ -166,6 +166,8 @@ def _job_finder(request: Request, quiet: bool) -> Callable[[], list[Job]]:
     def find() -> list[Job]:
         jobs = find_jobs(request.sources, folder, request.config, note=note, join=request.join)
         check_jobs(jobs, folder, inputs, request.logs)
+        for job in () if quiet else (job for job in jobs if job.videos[1:]):
+            note(f"{job.source} is joined with {', '.join(file.name for file in job.videos[1:])}")
         if not (request.join or quiet) and (pair := chapter_pair(tuple(job.source for job in jobs))):
             note(f"{pair[0]} and {pair[1].name} look like chapters of one recording; --join avoids a jump between them")
         return jobs
@@ -238,13 +240,13 @@ def _steady(jobs: list[Job], output: Path, quiet: bool, as_json: bool, logs: Pat
 @contextmanager
 def _resume_note(jobs: list[Job]) -> Iterator[None]:
     """After a stop signal, say how to continue if a clip has left checkpoints; its process cannot say so."""
-    from stabilize.storage.checkpoints import RESUME_NOTE, resume_folder
+    from stabilize.storage.checkpoints import RESUME_NOTE, SUFFIX, resume_folder
 
     try:
         yield
     except Interrupted as interrupt:
         if any(resume_folder(job.target).exists() for job in jobs):
-            interrupt.add_note(RESUME_NOTE)
+            interrupt.add_note(RESUME_NOTE.format(f"*{SUFFIX}"))
         raise
 
 

@@ -111,17 +111,18 @@ def analyse(
     with file_errors():
         check_files([choices.file, *source_files(source, pictures, config)], [target], overwrite)
     opened = context.with_resource(video_file(source, pictures, output, config))
-    from stabilize import pipeline
     from stabilize.cli.progress import progress
     from stabilize.cli.summary import show_motion
+    from stabilize.pipeline.analysis import measure
+    from stabilize.pipeline.source import select_video
     from stabilize.runtime import spool
     from stabilize.storage.motion_file import fingerprint, save_motion
 
-    info = pipeline.select_video(opened.file, config)  # first: it refuses pipes, which hashing would wait for
+    info = select_video(opened.file, config)  # first: it refuses pipes, which hashing would wait for
     origin = fingerprint(info.path)
     prepare_process()
     with spool.use_folder_of(target), progress(not (quiet or as_json)) as step:
-        motion, warnings = pipeline.measure(info, config, step)
+        motion, warnings = measure(info, config, step)
     save_motion(motion, target, origin, overwrite=overwrite)
     show_motion(motion, source, target, warnings, quiet, as_json)
 
@@ -142,9 +143,10 @@ def solve(
     config = choices.resolve()
     if motion is None:
         raise UsageError("the motion file is missing (MOTION): the output of `stabilize analyse`")
-    from stabilize import pipeline
     from stabilize.cli.progress import progress
     from stabilize.cli.summary import show_path
+    from stabilize.pipeline import solve_motion
+    from stabilize.pipeline.source import select_video
     from stabilize.runtime import spool
     from stabilize.storage.input_files import run_inputs
     from stabilize.storage.motion_file import fingerprint, load_motion
@@ -157,12 +159,12 @@ def solve(
     elif video is None:
         raise UsageError(f"{motion}: says nothing of the size and the times of the frames: add --video IN")
     else:
-        loaded, origin = saved.motion_of(motion, pipeline.select_video(video, config), config), fingerprint(video)
+        loaded, origin = saved.motion_of(motion, select_video(video, config), config), fingerprint(video)
     target = output or motion.with_name(f"{motion.stem.removesuffix('_motion')}_path.npz")
     with file_errors():
         check_files([motion, choices.file, *run_inputs(video, config, gyro)], [target], overwrite)
     with spool.use_folder_of(target), progress(not (quiet or as_json)) as step:
-        solution = pipeline.solve_motion(loaded, config, video=video, gyro=gyro, progress=step)
+        solution = solve_motion(loaded, config, video=video, gyro=gyro, progress=step)
         save_path(solution.path, solution.evidence, target, origin, overwrite=overwrite)
     show_path(solution, motion, target, quiet, as_json)
 

@@ -187,7 +187,7 @@ def measure_tracks(info: MediaInfo) -> Tracks:
     """Matches between the frames of a video, from the same analysis that `run` uses."""
     from stabilize.config import Config
     from stabilize.gyroscope.match import motion_tracks
-    from stabilize.pipeline import measure
+    from stabilize.pipeline.analysis import measure
     from stabilize.settings import MotionConfig
 
     motion, _ = measure(info, Config(motion=MotionConfig(mesh=False)))

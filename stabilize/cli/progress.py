@@ -44,7 +44,9 @@ def _announcing_resume(report: StageProgress) -> StageProgress:
 
 def resume_message(stage: str, done: int, total: int) -> str:
     """Return the line for a progress call whose stage starts with RESUME."""
-    return f"resuming an interrupted run: {stage.removeprefix(RESUME)} is {100 * done // max(total, 1)} % done"
+    name, percent = stage.removeprefix(RESUME), 100 * done // max(total, 1)
+    state = "reusing the solved path" if name == "solve" else f"{name} is {percent} % done"
+    return f"resuming an interrupted run: {state}"
 
 
 def on_terminal() -> bool:

@@ -132,7 +132,8 @@ def _spans(
     )
     if part.start == part.stop:
         return Span(0, 0), around
-    return Span(*(None if index in {0, len(pts)} else int(pts[index]) for index in (part.start, part.stop))), around
+    start, stop = (None if index in {0, len(pts)} else int(pts[index]) for index in (part.start, part.stop))
+    return Span(start, stop), around
 
 
 def _rate_warnings(output: MediaInfo, path: StablePath, config: RenderConfig) -> tuple[str, ...]:

@@ -28,8 +28,8 @@ LOCK_TEXT = (
     b"This folder holds the finished work of a `stabilize` run. The same command continues from it and removes it at\n"
     b"the end. You can delete it when no run is in progress.\n"
 )
-RESUME_NOTE = f"the same command continues from the work saved beside the output, in the folder *{SUFFIX}"
-KEPT_NOTE = f"the finished work is saved beside the output, in the folder *{SUFFIX}"  # after errors that would recur
+RESUME_NOTE = "the same command continues from the work saved beside the output, in the folder {}"
+KEPT_NOTE = "the finished work is saved beside the output, in the folder {}"  # after errors that would recur
 OWN_NAME = re.compile(r"[a-z]+-[0-9a-f]{32}-\d+\.(?:checkpoint|json)")
 NAME_BYTES_MAX = 200  # of the output's name in that of the folder; file systems allow 255
 _READ_BYTES = 1 << 20
@@ -164,7 +164,7 @@ def _held(folder: Path, lock: int) -> Iterator[Path]:
             is_kept = any(file.suffix == ".json" for file in _own_files(folder))
         if is_kept:
             may_pass = isinstance(error, OutputError | ClusterError) or not isinstance(error, Exception)
-            error.add_note(RESUME_NOTE if may_pass else KEPT_NOTE)
+            error.add_note((RESUME_NOTE if may_pass else KEPT_NOTE).format(folder.name))
         raise
     finally:
         remove_abandoned(folder)

@@ -26,7 +26,7 @@ from stabilize.settings import Pitch
 from stabilize.video.buffers import BT709, frame_layout
 from stabilize.video.decode.container import check_size, decoder_of, is_cover, open_container, pick_video
 from stabilize.video.decode.deinterlace import Interlacing
-from stabilize.video.decode.timestamps import nominal_step
+from stabilize.video.decode.timestamps import nominal_step, stated_rate
 from stabilize.video.frame import PixelLayout
 from stabilize.video.metadata.camera_date import camera_date_tags
 from stabilize.video.metadata.colour import FULL_RANGE, LIMITED_RANGE, Colour
@@ -292,7 +292,7 @@ def _video_info(stream: Any, sample: Sample, description: StreamDescription) -> 
     matrix = side_data.get(SideData.DISPLAYMATRIX)
     # Convert to Fraction: arithmetic of PyAV 19's rationals rounds to 32 bits.
     time_base = Fraction(stream.time_base)
-    rate = Fraction(stream.average_rate or stream.guessed_rate or 1 / (nominal_step(stream) * time_base))
+    rate = Fraction(stated_rate(stream) or 1 / (nominal_step(stream) * time_base))
     return VideoInfo(
         index=stream.index,
         codec=stream.codec_context.codec.canonical_name,

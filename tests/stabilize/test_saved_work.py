@@ -74,7 +74,7 @@ def test_a_file_that_appears_meanwhile_is_not_replaced(
     motion, path = tmp_path / "motion.npz", tmp_path / "path.npz"
     analyse, solve = ["analyse", str(clip), "-q", "-o", str(motion)], ["solve", str(motion), "-q", "-o", str(path)]
     with monkeypatch.context() as other:
-        other.setattr(pipeline, "measure", appears_meanwhile(motion, pipeline.measure))
+        other.setattr(pipeline.analysis, "measure", appears_meanwhile(motion, pipeline.measure))
         assert run(analyse) == 4 and motion.read_text() == "of another program"
         assert "already exists" in capsys.readouterr().err
         assert run([*analyse, "--overwrite"]) == 0 and len(load_motion(motion)[0].timeline) == 12

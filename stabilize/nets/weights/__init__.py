@@ -65,6 +65,8 @@ def find(entry: Checkpoint) -> Path | None:
 
 def stored_files() -> list[Path]:
     """Return the files of all installed checkpoints."""
+    if not os.path.isdir(folder()):  # as for most users; every run asks
+        return []
     return [file for file in map(find, CHECKPOINTS) if file is not None]
 
 

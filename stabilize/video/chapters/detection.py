@@ -120,7 +120,12 @@ def _continues(first: Path, second: Path, before: _Header | None, after: _Header
         frames = round(before.duration_s * before.rate)
         near = range(frames - TIMECODE_FRAMES_MAX, frames + TIMECODE_FRAMES_MAX + 1)
         return after.timecode in (shift_timecode(before.timecode, count, round(before.rate)) for count in near)
-    return None
+    return False if is_same_series(first, second) and name_order(second) < name_order(first) else None
+
+
+def is_same_series(first: Path, second: Path) -> bool:
+    """Return whether two files lie in one folder and their names differ only in numbers."""
+    return _series(first) == _series(second)
 
 
 def _neighbours(files: Iterable[Path]) -> list[tuple[Path, Path]]:

@@ -35,6 +35,7 @@ class ReadReport:
     @property
     def warnings(self) -> tuple[str, ...]:
         """One sentence for each defect; none for an intact file."""
+        is_uniform = self.converted >= self.frames  # the format of the video, such as the 4:1:1 of DV, is no defect
         notes = [
             (self.damaged, "damaged frames, decoded as far as possible"),
             (self.lost, "damaged frames that could not be decoded and are missing"),
@@ -42,7 +43,7 @@ class ReadReport:
             (self.hidden, f"{NOTE}frames left out because the input was trimmed with an edit list"),
             (self.repaired_pts, "frames without a valid time stamp, interpolated from their neighbours"),
             (self.rescaled, "frames of another size than the first, scaled to its size"),
-            (self.converted, "frames in an unsupported pixel format, converted"),
+            (self.converted, NOTE * is_uniform + "frames in an unsupported pixel format, converted"),
         ]
         sentences = [f"{text}: {count}" for count, text in notes if count]
         if self.failure or self.missing:

@@ -12,9 +12,14 @@ _LOOK_AHEAD_FRAMES = 16  # frames that wait for a valid time; bounds the memory
 _RESTART_FRAMES_MIN = 100  # a larger step back is a restart of the time, not a single wrong one
 
 
+def stated_rate(stream: Any) -> Any:
+    """Return the frame rate of a stream, or None. The average that FFmpeg gives for raw DV is the rate of its clock."""
+    return (stream.container.format.name != "dv" and stream.average_rate) or stream.guessed_rate
+
+
 def nominal_step(stream: Any) -> int:
     """Return the interval between frames at the stream's frame rate, in its time base, at least 1."""
-    rate = stream.average_rate or stream.guessed_rate
+    rate = stated_rate(stream)
     return max(1, round(1 / (Fraction(rate) * stream.time_base))) if rate else 1
 
 

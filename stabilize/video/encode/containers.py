@@ -299,7 +299,7 @@ def check_tracks(info: MediaInfo, container: Container) -> list[TrackPlan]:
                 reason = "its speed is changed" if is_retimed else reason or _sync_problem(track, info, container)
                 codec = container.sound[track.is_lossless] if reason else ""
                 is_lossless_cut = info.is_part and track.is_lossless and codec.startswith("pcm")
-                note = f"audio is written as {codec}" if codec and (is_retimed or is_lossless_cut) else ""
+                note = f"audio is re-encoded as {codec}" if codec and (is_retimed or is_lossless_cut) else ""
         if reason and track.codec in _TEXTS:
             codec = container.text
         checked.append(TrackPlan(track, reason, codec, note))

@@ -10,6 +10,7 @@ from stabilize import Config, find_jobs
 from stabilize.batches.run import check_jobs
 from stabilize.cli.chapters import find_chapters
 from stabilize.errors import UsageError
+from stabilize.video.chapters.detection import continues
 from tests.stabilize.video import clipmaker
 
 
@@ -63,3 +64,10 @@ def test_batch_joins_or_suggests_it(cli, card, tmp_path):
     (tmp_path / "out" / "stabilize-batch.jsonl").unlink()
     (tmp_path / "out" / "stabilize-batch.jsonl").mkdir()  # ends the run after its notes
     assert cli("batch", card[0].parent, "-o", tmp_path / "out").err.count("--join") == 1
+
+
+def test_names_alone_can_contradict_a_join(tmp_path):
+    first, second, _ = (clipmaker.write(tmp_path / name, frames=2) for name in ("trip 1.mp4", "trip 2.mp4", "dog.mp4"))
+    assert (continues(first, second), continues(second, first)) == (None, False)
+    with pytest.raises(UsageError, match=r"does not continue dog\.mp4"):
+        find_chapters([tmp_path], quiet=True)

@@ -187,7 +187,7 @@ def test_an_iphone_clip_gives_one_note(tmp_path):
 def test_retimed_audio_and_spatial_audio_are_notes(tmp_path):
     info = probe(write(tmp_path / "in.mp4", audio=[{}, {}]))
     writer = VideoWriter(retimed(info, RenderConfig(speed=2)), tmp_path / "out.mp4")
-    assert writer.warnings == ("note: audio is written as aac",)
+    assert writer.warnings == ("note: audio is re-encoded as aac",)
     spatial = Track(3, "audio", "unknown", "apac")
     assert "spatial audio" in plan_output(replace(info, tracks=(*info.tracks, spatial)), "out.mov").warnings[0]
 
@@ -200,3 +200,20 @@ def test_lost_telemetry_is_still_a_warning(tmp_path, code, suffix):
 
 def test_notes_are_merged_behind_the_warnings():
     assert merge_notes(["note: a; b", "first", "note: b", "second", "note: c"]) == ("first", "second", "note: a; b; c")
+
+
+def test_raw_dv_has_its_frame_rate_and_no_defect(tmp_path):
+    source = write_dv(tmp_path / "in.dv")
+    video = probe(source).video
+    assert (video.average_rate, video.frames) == (Fraction(30000, 1001), 2)
+    with read_frames(source) as frames:
+        assert len([*frames]) == 2
+    assert all(warning.startswith("note: ") for warning in frames.report.warnings)
+
+
+def test_a_date_in_an_avi_comment_is_not_the_recording_date(tmp_path):
+    def setup(out, _):
+        out.metadata["comment"] = "copied 2023-05-06 11:22"
+
+    source = write(tmp_path / "in.avi", frames=2, setup=setup, **AVI)
+    assert "creation_time" not in probe(source).metadata
