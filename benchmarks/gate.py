@@ -66,7 +66,7 @@ def measure(name: str, crf: int = INPUT_CRF) -> Results:
         source, output = case.scene.write(Path(folder, "input.mp4"), crf), Path(folder, "output.mp4")
         _stabilise(source, output, ("--no-cache", *case.options))
         tracks = track_acceleration(output, case.region)
-        views = [judge.visible_share(H) for H in judge.placements(source, output, VIEW_EVERY, quick=True)]
+        views = [judge.visible_share(H) for H in judge.placements(source, output, VIEW_EVERY)]
         if not tracks.tracked or not views:
             return dict.fromkeys(TOLERANCES_MIN, np.nan)
         return {

@@ -7,7 +7,6 @@ middle of the picture goes from frame to frame; roll and scale are running sums 
 from __future__ import annotations
 
 from collections.abc import Iterator
-from contextlib import suppress
 from dataclasses import dataclass
 from itertools import zip_longest
 from pathlib import Path
@@ -256,9 +255,9 @@ def _rms(vectors: Float) -> float:
     return float(np.sqrt(np.mean(np.sum(vectors**2, axis=1)))) if len(vectors) else float("nan")
 
 
-def placements(before: Path, after: Path, every: int = 10, *, quick: bool = False) -> list[Float]:
+def placements(before: Path, after: Path, every: int = 10) -> list[Float]:
     """For every k-th frame: the homography that takes pixels of the output picture to the input's, both with a long
-    side of 640. `quick` is passed to `registered`.
+    side of 640.
     """
     found = []
     for index, (first, second) in enumerate(zip_longest(frames(before), frames(after))):
@@ -266,7 +265,7 @@ def placements(before: Path, after: Path, every: int = 10, *, quick: bool = Fals
             break
         if index % every == 0:
             try:
-                found.append((registered(second, first, quick=quick), second.shape, first.shape))
+                found.append((registered(second, first), second.shape, first.shape))
             except UnregisteredError:
                 continue
     return [_normalised(*item) for item in found]
@@ -281,29 +280,15 @@ def _normalised(H: Float, shape_out: tuple[int, int], shape_in: tuple[int, int])
     return np.asarray(np.linalg.inv(to_px(shape_in)) @ H @ to_px(shape_out))
 
 
-def registered(picture: Gray, reference: Gray, *, quick: bool = False) -> Float:
-    """Lay an output frame over its input frame: SIFT, then corners tracked from there. Raises UnregisteredError.
-
-    `quick` tries SIFT at half the size first, which takes a quarter of the time.
-    """
-    if quick:
-        with suppress(UnregisteredError):
-            halves = (np.asarray(cv2.pyrDown(image), np.uint8) for image in (picture, reference))
-            rough = np.diag([2, 2, 1]) @ _by_features(*halves) @ np.diag([0.5, 0.5, 1])
-            if (refined := _refined(rough, picture, reference)) is not None:
-                return refined
+def registered(picture: Gray, reference: Gray) -> Float:
+    """Lay an output frame over its input frame: SIFT, then corners tracked from there. Raises UnregisteredError."""
     rough = _by_features(picture, reference)
-    refined = _refined(rough, picture, reference)
-    return rough if refined is None else refined
-
-
-def _refined(rough: Float, picture: Gray, reference: Gray) -> Float | None:
     height, width = reference.shape
     aligned = cv2.warpPerspective(
         picture, rough, (width, height), flags=cv2.INTER_CUBIC, borderMode=cv2.BORDER_REPLICATE
     )
     fine = homography(np.asarray(aligned, np.uint8), reference)
-    return None if fine is None else np.asarray(fine @ rough)
+    return rough if fine is None else np.asarray(fine @ rough)
 
 
 def _by_features(picture: Gray, reference: Gray) -> Float:
