@@ -19,7 +19,6 @@ from stabilize.pipeline import sinks
 from stabilize.pipeline.analysis import measure
 from stabilize.pipeline.motion_cache import through_cache
 from stabilize.pipeline.parts import has_parts, measure_in_parts
-from stabilize.pipeline.path_checkpoint import solve_with_checkpoint
 from stabilize.pipeline.plan import RunPlan
 from stabilize.pipeline.resume import Workers
 from stabilize.pipeline.segments import plan_segments, render_in_segments
@@ -85,7 +84,7 @@ class Clip:
         self._workers = None if executor is None else Workers(executor, plan.request.workers)
         self._folder: CheckpointFolder | None = None
         self._input: MediaInfo | OpenInput = plan.info
-        self._seconds: dict[str, float] = {}
+        self._seconds: dict[str, float] = {} if motion is None else {"analyse": 0.0}
         vars(self).update({name: saved for name, saved in (("motion", motion), ("solution", solution)) if saved})
 
     @lazy
@@ -137,6 +136,8 @@ class Clip:
         has_own_motion = self._analysis is not None or "motion" in vars(self)  # which no key describes
         if self._folder is None or has_own_motion or not has_parts(self.info):
             return self._solve()
+        from stabilize.pipeline.path_checkpoint import solve_with_checkpoint  # imported late: path files load SciPy
+
         return solve_with_checkpoint(self.plan, self._folder, self._solve, self.progress)
 
     def _solve(self) -> Solution:

@@ -27,7 +27,6 @@ from stabilize.runtime.progress import FrameProgress, StageProgress
 from stabilize.settings import RenderConfig
 from stabilize.storage.checkpoints import CheckpointFolder, Checkpoints, Defects
 from stabilize.storage.keys import result_key, weights_state
-from stabilize.storage.path_file import load_path, path_digest, save_path
 from stabilize.video.encode.mux import output_errors
 from stabilize.video.encode.plan import OutputPlan, plan_output
 from stabilize.video.encode.segments import SegmentFile, SegmentWriter, join_segments
@@ -59,8 +58,11 @@ def plan_segments(plan: RunPlan, path: StablePath, workers: Workers | None) -> S
     first_s, last_s = (pace.shown(int(pts) * timeline.time_base) for pts in timeline.pts[[0, -1]])
     is_resampled = plan.config.render.has_new_pictures and plan.config.render.hyperlapse is None
     frames = round((last_s - first_s) * rate) + 1 if is_resampled else len(timeline)
-    digest = path_digest(path) if workers is not None or frames > ONE_PASS_S * rate else None
-    if digest is None:
+    if workers is None and frames <= ONE_PASS_S * rate:
+        return None
+    from stabilize.storage.path_file import path_digest  # imported late: it loads SciPy
+
+    if (digest := path_digest(path)) is None:
         return None
     length = max(1, int(SEGMENT_S * rate))
     length -= length % GOP_FRAMES if length > GOP_FRAMES else 0
@@ -107,6 +109,8 @@ def render_in_segments(
     task = _RenderTask(info, path, config.render, output, segments, checkpoints)
     with ExitStack() as stack:
         if workers is not None:
+            from stabilize.storage.path_file import save_path
+
             with file_errors():
                 saved = stack.enter_context(temporary_folder(checkpoints.folder)) / "path.npz"
             save_path(workers[1].path, workers[1].evidence, saved)
@@ -151,6 +155,8 @@ class _RenderTask:
     checkpoints: Checkpoints
 
     def __call__(self, numbers: range, seek: bool, progress: FrameProgress | None) -> tuple[str, ...]:
+        from stabilize.storage.path_file import load_path
+
         path = load_path(self.path)[0] if isinstance(self.path, Path) else self.path
         renderer, borders = FrameRenderer(self.info, path, self.config), self.segments.borders
         starts_pts, done = path.timeline.pts[list(borders[1:-1])].tolist(), numbers.start * self.segments.length

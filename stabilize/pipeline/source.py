@@ -43,11 +43,13 @@ def with_saved_part(config: Config, info: MediaInfo, saved: Timeline) -> Config:
     frames outside that part.
     """
     used, part, time_base = part_of(info, config.part), config.part, info.video.time_base
-    if (time_base / saved.time_base).denominator != 1:  # another clock, which the renderer refuses with its reason
+    speed_up = time_base / saved.time_base
+    if speed_up.denominator != 1:  # another clock, which the renderer refuses with its reason
         return config
     first, last = int(saved.pts[0]), int(saved.pts[-1])
     # A hyperlapse may leave out the frames of its last step.
-    beyond = last + (1 if saved.time_base == time_base else math.ceil(1.5 * (last - first) / max(len(saved) - 1, 1)))
+    step = (last - first) / (len(saved) - 1) if len(saved) > 1 else speed_up / (info.video.average_rate * time_base)
+    beyond = last + (1 if speed_up == 1 else math.ceil(1.5 * step))
     earliest, following = _first_pts(info, used.span.start), _first_pts(info, beyond)
     before = earliest is not None and earliest < first
     after = following is not None and used.span.contains(following)

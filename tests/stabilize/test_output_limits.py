@@ -29,7 +29,7 @@ def no_analysis(monkeypatch):
     def fail(*_, **__):
         pytest.fail("the analysis began before the refusal")
 
-    monkeypatch.setattr("stabilize.pipeline.analysis.estimate_motion", fail)
+    monkeypatch.setattr("stabilize.pipeline.analysis.estimate_frames", fail)
 
 
 def lasting(seconds):

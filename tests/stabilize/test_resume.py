@@ -102,7 +102,7 @@ def test_the_analysis_continues_at_the_warm_up_of_its_next_part(clip, tmp_path):
 @pytest.mark.parametrize("setting", ["render.hyperlapse=2", "motion.reference=true"])
 def test_other_kinds_of_run_resume(clip, tmp_path, setting):
     _, steps = check_resumed(clip, tmp_path, lossless(setting), [("render", 1)])
-    assert {stage for stage, _, _ in steps} == {"resume solve", "resume render", "render"}
+    assert {stage for stage, _, _ in steps} == {"resume solve", "resume render", "render", "mux"}
     assert next(done for stage, done, _ in steps if stage == "render") == 12 + 1
 
 
@@ -169,7 +169,7 @@ def test_other_path_settings_reuse_only_the_analysis(clip, tmp_path):
     with interrupted("render", 1):
         stabilize_video(clip, target, lossless())
     stabilize_video(clip, target, lossless("path.max_crop=0.02"), lambda stage, *_: stages.append(stage))
-    assert set(stages) == {"resume analyse", "solve", "render"}
+    assert set(stages) == {"resume analyse", "solve", "render", "mux"}
 
 
 @pytest.mark.slow

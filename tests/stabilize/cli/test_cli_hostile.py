@@ -101,7 +101,7 @@ def test_the_input_is_never_the_output(command, name, clip, cli, content):
 @pytest.fixture
 def no_work(monkeypatch):
     """The test fails if the analysis starts."""
-    monkeypatch.setattr("stabilize.pipeline.analysis.estimate_motion", lambda *_: pytest.fail("the analysis began"))
+    monkeypatch.setattr("stabilize.pipeline.analysis.estimate_frames", lambda *_: pytest.fail("the analysis began"))
 
 
 @pytest.mark.parametrize(
