@@ -171,7 +171,7 @@ def test_samsung_slow_motion_markers_are_named(tmp_path, distance, is_valid):
 
 
 def test_spatial_video_warns_of_its_second_view(tmp_path):
-    source = write(tmp_path / "in.mov", frames=2, codec="libx265", options={"x265-params": "log-level=none"})
+    source = write(tmp_path / "in.mov", frames=6, codec="libx265", options={"x265-params": "log-level=none"})
     add(source, (*ENTRY[:-1], b"hev1"), box(b"lhvC", bytes.fromhex("01f000fccf01 260001 0004 4c01ff80")))  # filler data
     (warning,) = rewrite(source, tmp_path / "out.mov", preset="ultrafast").warnings
     assert warning.startswith("the second view") and not probe(tmp_path / "out.mov").video.marks.multiview
