@@ -56,7 +56,7 @@ def plan_segments(plan: RunPlan, path: StablePath, workers: Workers | None) -> S
     if not plan.request.is_video_file or plan.request.mask is not None:
         return None
     first_s, last_s = (pace.shown(int(pts) * timeline.time_base) for pts in timeline.pts[[0, -1]])
-    is_resampled = plan.config.render.has_new_pictures and plan.config.render.hyperlapse is None
+    is_resampled = plan.config.render.has_new_pictures
     frames = round((last_s - first_s) * rate) + 1 if is_resampled else len(timeline)
     if workers is None and frames <= ONE_PASS_S * rate:
         return None
