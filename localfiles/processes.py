@@ -16,7 +16,7 @@ from concurrent.futures import Executor, ProcessPoolExecutor
 from contextlib import contextmanager
 from multiprocessing import get_context
 from multiprocessing.connection import Connection
-from typing import Any, BinaryIO
+from typing import Any
 
 
 @contextmanager
@@ -44,7 +44,7 @@ def _begin(owner: Connection, prepare: Callable[[], object] | None) -> None:
 
 
 def start_python(program: str, **streams: Any) -> subprocess.Popen[bytes]:
-    """Start Python on a program whose standard input ends with this process: it calls `end_with` or `owned_message`.
+    """Start Python on a program whose standard input ends with this process: it calls `end_with_input` first.
 
     It has the modules that this process has, never those of the current folder, and ignores Ctrl-C, which reaches this
     process, too. `streams` are those of `subprocess.Popen`.
@@ -53,11 +53,21 @@ def start_python(program: str, **streams: Any) -> subprocess.Popen[bytes]:
     return subprocess.Popen([sys.executable, "-P", "-c", start], stdin=subprocess.PIPE, **streams)
 
 
-def owned_message(stream: BinaryIO, clean_up_s: float) -> bytes:
-    """Return the one message of this process's owner, and end this process as soon as the stream ends."""
-    message = stream.read(int(stream.readline()))
-    end_with(stream.read, clean_up_s)
+def owned_message(clean_up_s: float) -> bytes:
+    """Read the owner's one message from standard input, then call `end_with_input`."""
+    message = sys.stdin.buffer.read(int(sys.stdin.buffer.readline()))
+    end_with_input(clean_up_s)
     return message
+
+
+def end_with_input(clean_up_s: float = 0.0) -> None:
+    """End this process when its standard input ends, like `end_with`. Other code finds standard input empty."""
+    # On Windows a pending read blocks every other call on that pipe, and a DLL with its own C runtime, such as numpy's
+    # OpenBLAS, inspects standard input while it loads. So the pipe moves to a descriptor that nothing else knows.
+    pipe = os.dup(0)
+    with open(os.devnull, "rb") as null:
+        os.dup2(null.fileno(), 0)
+    end_with(lambda: os.read(pipe, 1), clean_up_s)
 
 
 def end_with(wait_for_owner: Callable[[], object], clean_up_s: float = 0.0) -> None:

@@ -57,7 +57,7 @@ def steadied(job: Job, is_stopped: Callable[[], bool], progress: Callable[[Progr
     """Steady a clip in a process of its own, and wait for it; `is_stopped` says when it is no longer wanted."""
     start_s, over = time.monotonic(), threading.Event()
     program = (
-        f"from localfiles.processes import owned_message; job = owned_message(sys.stdin.buffer, {CLEAN_UP_S}); "
+        f"from localfiles.processes import owned_message; job = owned_message({CLEAN_UP_S}); "
         "from stabilize.batches.worker import main; main(job)"
     )
     with start_python(program, stdout=subprocess.PIPE) as process:
