@@ -59,7 +59,7 @@ gallery: $(STAMP)  ## regenerate the animations of the README and the gallery
 	$(PY) -m benchmarks.gallery
 
 clean:
-	rm -rf .venv out site build dist *.egg-info tests/.generated stabilize/kernels/*.so
+	rm -rf .venv out site build dist *.egg-info tests/.generated stabilize/kernels/*.so stabilize/kernels/*.pyd
 
 settings: $(STAMP)  ## write docs/settings.md from the descriptions in stabilize/settings/
 	$(PY) -m stabilize.config > docs/settings.md

@@ -1,17 +1,47 @@
 """The compiled kernels; all else is in pyproject.toml. Where they cannot be built, the package works without them."""
 
+from copy import copy
 from pathlib import Path
 
 from setuptools import Extension, setup
+from setuptools.command.build_ext import build_ext
 
+FOLDER = Path("stabilize/kernels")
+ENTRY = (FOLDER / "module.c").as_posix()  # it checks the processor, so it must run on all of them
 KERNELS = Extension(
     "stabilize.kernels._compiled",
-    sorted(file.as_posix() for file in Path("stabilize/kernels").glob("*.c")),
-    depends=["stabilize/kernels/kernels.h"],
-    extra_compile_args=["-O3", "-fno-math-errno", "-fopenmp-simd"],
+    sorted(file.as_posix() for file in FOLDER.glob("*.c")),
+    depends=sorted(file.as_posix() for file in FOLDER.glob("*.h")),
     define_macros=[("Py_LIMITED_API", "0x030B0000")],
     py_limited_api=True,
     optional=True,
 )
 
-setup(ext_modules=[KERNELS], options={"bdist_wheel": {"py_limited_api": "cp311"}})
+# No flag of gcc or clang names a processor, so that one call can build both halves of a universal2 module.
+UNIX_FLAGS = ["-O3", "-fno-math-errno"]
+FLAGS = {
+    "unix": UNIX_FLAGS,
+    # On Windows, gcc spills AVX registers with aligned moves to a stack that it has not aligned (gcc bug 54412).
+    "mingw32": [*UNIX_FLAGS, "-DMS_WIN64", "-Wa,-muse-unaligned-vector-move"],
+    # Link-time code generation could inline AVX2 code into the entry.
+    "msvc": ["/std:c11", "/O2", "/GL-"],
+}
+
+
+class BuildKernels(build_ext):
+    """Choose the flags once the compiler is known."""
+
+    def build_extension(self, ext):
+        kind, ext = self.compiler.compiler_type, copy(ext)
+        ext.extra_compile_args = FLAGS.get(kind, UNIX_FLAGS)
+        if kind == "msvc" and self.plat_name == "win-amd64":  # MSVC enables AVX2 for a file, not for a function
+            loops, ext.sources = [source for source in ext.sources if source != ENTRY], [ENTRY]
+            flags = [*ext.extra_compile_args, "/arch:AVX2"]
+            ext.extra_objects = self.compiler.compile(loops, output_dir=self.build_temp, extra_postargs=flags)
+            ext.depends = [*ext.depends, *loops]
+        super().build_extension(ext)
+
+
+if __name__ == "__main__":
+    options = {"bdist_wheel": {"py_limited_api": "cp311"}}
+    setup(ext_modules=[KERNELS], cmdclass={"build_ext": BuildKernels}, options=options)

@@ -1,7 +1,7 @@
 """Compiled inner loops: what OpenCV, numpy and scipy compute, in a fraction of their time.
 
-They need a C compiler at installation and a processor with AVX2. Whoever calls one asks `USED` first, or `takes` for
-planes, and the library otherwise; the two differ by rounding.
+They need a C compiler at installation and a processor with AVX2 or NEON. Whoever calls one asks `USED` first, or
+`takes` for planes, and the library otherwise; the two differ by rounding.
 """
 
 from __future__ import annotations

@@ -6,6 +6,7 @@ from numpy.typing import NDArray
 
 from stabilize.core import Float, Float32, UInt8
 
+INSTRUCTION_SET: str
 LANES: int
 SIDE_MAX: int
 WINDOW: int

@@ -11,14 +11,15 @@ INLINE void add_scaled(double *restrict sums, const double *restrict values, dou
 }
 
 INLINE double dot(const double *a, const double *b, int count) {
-    __m256d four = _mm256_setzero_pd();
-    double sum = 0;
-    for (; count >= 4; count -= 4) four += _mm256_loadu_pd(a + count - 4) * _mm256_loadu_pd(b + count - 4);
+    F64 sums = all_f64(0);
+    double sum = 0, four[4];
+    for (; count >= 4; count -= 4) sums = plus_product_f64(sums, load_f64(a + count - 4), load_f64(b + count - 4));
+    store_f64(four, sums);
     while (count--) sum += a[count] * b[count];
     return sum + (four[0] + four[1]) + (four[2] + four[3]);
 }
 
-AVX2 int band_factorise(Array band) {
+KERNEL int band_factorise(Array band) {
     for (int j = 0; j < band.rows; j++) {
         double *column = ROW(double, band, j);
         if (!(column[0] > 0)) return 0;
@@ -30,7 +31,7 @@ AVX2 int band_factorise(Array band) {
     return 1;
 }
 
-AVX2 void band_solve(Array factor, double *x) {
+KERNEL void band_solve(Array factor, double *x) {
     for (int j = 0; j < factor.rows; j++) {
         const double *column = ROW(double, factor, j);
         x[j] *= 1 / column[0];
@@ -42,7 +43,7 @@ AVX2 void band_solve(Array factor, double *x) {
     }
 }
 
-AVX2 void band_multiply(Array band, const double *x, double *sums) {
+KERNEL void band_multiply(Array band, const double *x, double *sums) {
     for (int j = 0; j < band.rows; j++) {
         const double *column = ROW(double, band, j);
         sums[j] += dot(column, x + j, reach(band, j));

@@ -7,7 +7,7 @@
 INLINE void exchange_row(Array gray, int row, int32_t *kept, int32_t *sums) {
     const uint8_t *a = ROW(uint8_t, gray, row - 1), *b = ROW(uint8_t, gray, row), *c = ROW(uint8_t, gray, row + 1);
     ptrdiff_t cols = gray.cols;
-#pragma omp simd
+    INDEPENDENT
     for (ptrdiff_t i = 1; i < cols - 1; i++) {
         int16_t dx = a[i + 1] - a[i - 1] + 2 * (b[i + 1] - b[i - 1]) + c[i + 1] - c[i - 1];
         int16_t dy = c[i - 1] - a[i - 1] + 2 * (c[i] - a[i]) + c[i + 1] - a[i + 1];
@@ -17,7 +17,7 @@ INLINE void exchange_row(Array gray, int row, int32_t *kept, int32_t *sums) {
     }
 }
 
-INLINE float of_block(const int32_t *sums) { return sums[-2] + sums[-1] + sums[0] + sums[1] + sums[2]; }
+INLINE float of_block(const int32_t *sums) { return (float)(sums[-2] + sums[-1] + sums[0] + sums[1] + sums[2]); }
 
 /* The best of some columns, the first in the order of reading; they begin anew. */
 INLINE void close_cell(float *strengths, const int32_t *places, int count, float *best, int32_t *place) {
@@ -27,7 +27,7 @@ INLINE void close_cell(float *strengths, const int32_t *places, int count, float
             *best = strengths[i], *place = places[i];
 }
 
-AVX2 void strongest_corners(Array gray, int margin, Array best, Array places, void *scratch) {
+KERNEL void strongest_corners(Array gray, int margin, Array best, Array places, void *scratch) {
     ptrdiff_t cols = gray.cols;
     int height = gray.rows / best.rows, width = gray.cols / best.cols, read = 0;
     int32_t *kept = scratch, *sums = kept + 3 * cols * BLOCK, *column_place = sums + 3 * cols;
@@ -35,7 +35,7 @@ AVX2 void strongest_corners(Array gray, int margin, Array best, Array places, vo
     for (int row = 0; row < height * best.rows; row++) {
         if (row >= margin && row < gray.rows - margin) {
             while (read < row + BLOCK / 2) read++, exchange_row(gray, read, kept + 3 * cols * (read % BLOCK), sums);
-#pragma omp simd
+            INDEPENDENT
             for (ptrdiff_t i = margin; i < cols - margin; i++) {
                 float xx = of_block(sums + i), xy = of_block(sums + cols + i), yy = of_block(sums + 2 * cols + i);
                 float strength = (xx + yy - sqrtf((xx - yy) * (xx - yy) + 4 * xy * xy)) * SCALE, before = column_best[i];

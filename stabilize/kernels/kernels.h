@@ -1,24 +1,44 @@
-/* The inner loops that most of a run is spent in. They know nothing of Python; module.c checks what they are given. */
+/* The inner loops that most of a run is spent in. They know nothing of Python; module.c checks what they are given.
+ *
+ * They are C11 without variable-length arrays, for gcc, clang and MSVC. Intrinsics appear only in the two vector headers.
+ * Every function is marked KERNEL, INLINE or NOT_INLINE.
+ */
 #pragma once
 
-#include <immintrin.h>
 #include <math.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
 
-/* Only marked functions use AVX2, so that the module can be loaded, and refuse, on a processor without it. */
-#define AVX2 __attribute__((target("avx2,fma")))
-#define INLINE AVX2 __attribute__((always_inline)) static inline
-#define LANES 16 /* numbers of 16 bits in a register */
+#if defined(__GNUC__) || defined(__clang__)
+#define INLINE KERNEL __attribute__((always_inline)) static inline
+#define NOT_INLINE KERNEL __attribute__((noinline)) static
+#else
+#define INLINE static __forceinline
+#define NOT_INLINE static __declspec(noinline)
+#endif
 
-#define all _mm256_set1_epi16
-#define add _mm256_add_epi16
-#define sub _mm256_sub_epi16
-#define mul _mm256_mulhrs_epi16 /* rounded product / 2^15 */
+/* Before a loop whose iterations do not depend on each other, so that the compiler may vectorise it. */
+#if defined(__clang__)
+#define INDEPENDENT _Pragma("clang loop vectorize(assume_safety)")
+#elif defined(__GNUC__)
+#define INDEPENDENT _Pragma("GCC ivdep")
+#else
+#define INDEPENDENT __pragma(loop(ivdep))
+#endif
 
-INLINE __m256i plus_product(__m256i sum, __m256i a, __m256i b) { return _mm256_add_epi32(sum, _mm256_madd_epi16(a, b)); }
+#if defined(__aarch64__) || defined(_M_ARM64)
+#define X86_64 0
+#include "vector_neon.h"
+#elif defined(__x86_64__) || defined(_M_X64)
+#define X86_64 1
+#include "vector_avx2.h"
+#else
+#error "the kernels need x86-64 or ARM64"
+#endif
+
+#define LANES 16 /* of an I16 */
 
 /* A two-dimensional array whose rows are contiguous; `stride` is in bytes. */
 typedef struct {

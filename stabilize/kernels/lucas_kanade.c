@@ -7,8 +7,8 @@
 
 /* A window of the earlier picture, in lanes 1 to WINDOW; the gradients of all others are 0. */
 typedef struct {
-    __m256i levels[WINDOW + 2]; /* * 128, with a row above and one below */
-    __m256i dx[WINDOW], dy[WINDOW]; /* levels * 32 a pixel */
+    I16 levels[WINDOW + 2]; /* * 128, with a row above and one below */
+    I16 dx[WINDOW], dy[WINDOW]; /* levels * 32 a pixel */
     float xx, xy, yy;
 } Patch;
 
@@ -18,63 +18,56 @@ INLINE int touches(Array picture, float x, float y) {
            y < picture.rows - 2 * BORDER + HALF;
 }
 
-INLINE __m256i between(__m256i first, __m256i second, __m256i share) { return add(first, mul(sub(second, first), share)); }
+INLINE I16 between(I16 first, I16 second, I16 share) { return add(first, mul(sub(second, first), share)); }
 
-INLINE __m256i loaded(const uint8_t *at) {
-    return _mm256_slli_epi16(_mm256_cvtepu8_epi16(_mm_loadu_si128((const __m128i *)at)), 7);
-}
+INLINE I16 loaded(const uint8_t *at) { return shift_left(load_u8(at), 7); }
 
 /* So many rows around a point, bilinear. */
-INLINE void read_rows(Array picture, float x, float y, int count, __m256i *rows) {
+INLINE void read_rows(Array picture, float x, float y, int count, I16 *rows) {
     float left = floorf(x), top = floorf(y);
-    __m256i right = all((int16_t)((x - left) * 32767)), below = all((int16_t)((y - top) * 32767));
+    I16 right = all((int16_t)((x - left) * 32767)), below = all((int16_t)((y - top) * 32767));
     const uint8_t *at = ROW(uint8_t, picture, (int)top + BORDER - count / 2) + (int)left + BORDER - HALF - 1;
-    __m256i upper = between(loaded(at), loaded(at + 1), right);
+    I16 upper = between(loaded(at), loaded(at + 1), right);
     for (int row = 0; row < count; row++) {
         at += picture.stride;
-        __m256i lower = between(loaded(at), loaded(at + 1), right);
+        I16 lower = between(loaded(at), loaded(at + 1), right);
         rows[row] = between(upper, lower, below);
         upper = lower;
     }
 }
 
-INLINE __m256i from_left(__m256i row) { return _mm256_alignr_epi8(row, _mm256_permute2x128_si256(row, row, 0x08), 14); }
-INLINE __m256i from_right(__m256i row) { return _mm256_alignr_epi8(_mm256_permute2x128_si256(row, row, 0x81), row, 2); }
-
-INLINE __m256i scharr(__m256i before, __m256i middle, __m256i after) {
+INLINE I16 scharr(I16 before, I16 middle, I16 after) {
     return add(add(mul(before, all(3 << 8)), mul(after, all(3 << 8))), mul(middle, all(10 << 8)));
 }
 
-INLINE float total(__m256i sums) {
-    __m256 eight = _mm256_cvtepi32_ps(sums);
-    __m128 four = _mm256_castps256_ps128(eight) + _mm256_extractf128_ps(eight, 1), two = four + _mm_movehl_ps(four, four);
-    return two[0] + two[1];
-}
+INLINE float total(I32 sums) { return total_f32(to_f32(sums)); }
 
 /* How much of a sample lies in the picture, of 32767: what is mirrored beyond the edge moves the wrong way. */
-INLINE __m256i inside(float first, int size) {
-    __m256i halves[2];
+INLINE I16 inside(float first, int size) {
+    static const float lanes[8] = {0, 1, 2, 3, 8, 9, 10, 11};
+    I32 shares[2];
     for (int i = 0; i < 2; i++) {
-        __m256 at = _mm256_setr_ps(0, 1, 2, 3, 8, 9, 10, 11) + (first + 4 * i);
-        __m256 share = _mm256_max_ps(_mm256_min_ps(at + 1, (float)size - at), _mm256_setzero_ps());
-        halves[i] = _mm256_cvtps_epi32(share * 32767);
+        F32 at = add_f32(load_f32(lanes), all_f32(first + 4 * i));
+        F32 share = maximum_f32(minimum_f32(add_f32(at, all_f32(1)), sub_f32(all_f32((float)size), at)), all_f32(0));
+        shares[i] = round_to_i32(mul_f32(share, all_f32(32767)));
     }
-    return _mm256_packs_epi32(halves[0], halves[1]);
+    return narrow_halves(shares[0], shares[1]);
 }
 
 /* 0 where the window has too little texture to be followed. */
 INLINE int read_patch(Array picture, float x, float y, Patch *patch) {
-    __m256i *levels = patch->levels, across[WINDOW + 2], xx = all(0), xy = all(0), yy = all(0);
-    __m256i window = _mm256_setr_epi16(0, -1, -1, -1, -1, -1, -1, -1, -1, -1, -1, -1, -1, -1, 0, 0);
-    __m256i of_cols = window & inside(x - HALF - 1, picture.cols - 2 * BORDER);
+    static const int16_t window[LANES] = {0, -1, -1, -1, -1, -1, -1, -1, -1, -1, -1, -1, -1, -1, 0, 0};
+    I16 *levels = patch->levels, across[WINDOW + 2];
+    I32 xx = all_i32(0), xy = xx, yy = xx;
+    I16 of_cols = bit_and(load(window), inside(x - HALF - 1, picture.cols - 2 * BORDER));
     int16_t of_rows[LANES];
-    _mm256_storeu_si256((__m256i *)of_rows, inside(y - HALF, picture.rows - 2 * BORDER));
+    store(of_rows, inside(y - HALF, picture.rows - 2 * BORDER));
     read_rows(picture, x, y, WINDOW + 2, levels);
     for (int row = 0; row < WINDOW + 2; row++) across[row] = sub(from_right(levels[row]), from_left(levels[row]));
     for (int row = 0; row < WINDOW; row++) {
-        __m256i down = sub(levels[row + 2], levels[row]), weight = mul(of_cols, all(of_rows[row]));
-        __m256i dx = patch->dx[row] = mul(scharr(across[row], across[row + 1], across[row + 2]), weight);
-        __m256i dy = patch->dy[row] = mul(scharr(from_left(down), down, from_right(down)), weight);
+        I16 down = sub(levels[row + 2], levels[row]), weight = mul(of_cols, all(of_rows[row]));
+        I16 dx = patch->dx[row] = mul(scharr(across[row], across[row + 1], across[row + 2]), weight);
+        I16 dy = patch->dy[row] = mul(scharr(from_left(down), down, from_right(down)), weight);
         xx = plus_product(xx, dx, dx), xy = plus_product(xy, dx, dy), yy = plus_product(yy, dy, dy);
     }
     float a = patch->xx = total(xx), b = patch->xy = total(xy), c = patch->yy = total(yy);
@@ -85,10 +78,11 @@ INLINE int read_patch(Array picture, float x, float y, Patch *patch) {
 INLINE int descend(const Patch *patch, Array picture, float *at, int iterations, float step_min) {
     float inverse = 1 / (patch->xx * patch->yy - patch->xy * patch->xy), last_x = 0, last_y = 0;
     for (int i = 0; i < iterations && touches(picture, at[0], at[1]); i++) {
-        __m256i levels[WINDOW], along_x = all(0), along_y = all(0);
+        I16 levels[WINDOW];
+        I32 along_x = all_i32(0), along_y = along_x;
         read_rows(picture, at[0], at[1], WINDOW, levels);
         for (int row = 0; row < WINDOW; row++) {
-            __m256i off = mul(sub(levels[row], patch->levels[row + 1]), all(1 << 13));
+            I16 off = mul(sub(levels[row], patch->levels[row + 1]), all(1 << 13));
             along_x = plus_product(along_x, off, patch->dx[row]), along_y = plus_product(along_y, off, patch->dy[row]);
         }
         float bx = total(along_x), by = total(along_y);
@@ -104,7 +98,7 @@ INLINE int descend(const Patch *patch, Array picture, float *at, int iterations,
     return touches(picture, at[0], at[1]);
 }
 
-AVX2 void refine_matches(Array prev, Array next, Array points, Array guesses, uint8_t *found, int iterations,
+KERNEL void refine_matches(Array prev, Array next, Array points, Array guesses, uint8_t *found, int iterations,
                          float step_min) {
     for (int i = 0; i < points.rows; i++) {
         float x = ROW(float, points, i)[0], y = ROW(float, points, i)[1];

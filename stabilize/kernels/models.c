@@ -13,22 +13,27 @@ static const int TIES[5][ENTRIES] = {{0}, {0, 0, 1, 0, 0, 2}, {1, -2, 3, 2, 1, 4
 
 /* Weighted products of the derivatives by the entries, with each other and, in the last column, with the residuals. */
 INLINE void normal_equations(Array matches, const double *weight, const double *H, double normal[ENTRIES][ENTRIES + 1]) {
-    __m256d products[3][3] = {0}, pulls[3] = {0};
+    F64 products[3][3], pulls[3];
+    for (int a = 0; a < 3; a++) pulls[a] = products[a][0] = products[a][1] = products[a][2] = all_f64(0);
     for (int i = 0; i < matches.cols; i++) {
         double x = ROW(double, matches, PREV_X)[i], y = ROW(double, matches, PREV_Y)[i];
         double near = 1 / (H[6] * x + H[7] * y + 1), p[3] = {x * near, y * near, near};
         double u = (H[0] * x + H[1] * y + H[2]) * near, v = (H[3] * x + H[4] * y + H[5]) * near;
         double du = ROW(double, matches, NEXT_X)[i] - u, dv = ROW(double, matches, NEXT_Y)[i] - v;
-        __m256d rows = (__m256d){-u, -v, u * u + v * v, 1} * weight[i], off = (__m256d){du, dv, -u * du - v * dv} * weight[i];
+        F64 rows = mul_f64(lanes_f64(-u, -v, u * u + v * v, 1), all_f64(weight[i]));
+        F64 off = mul_f64(lanes_f64(du, dv, -u * du - v * dv, 0), all_f64(weight[i]));
         for (int a = 0; a < 3; a++) {
-            pulls[a] += off * p[a];
-            for (int b = a; b < 3; b++) products[a][b] += rows * p[a] * p[b];
+            pulls[a] = plus_product_f64(pulls[a], off, all_f64(p[a]));
+            for (int b = a; b < 3; b++)
+                products[a][b] = plus_product_f64(products[a][b], mul_f64(rows, all_f64(p[a])), all_f64(p[b]));
         }
     }
     for (int i = 0; i < ENTRIES; i++) {
-        normal[i][ENTRIES] = pulls[i % 3][i / 3];
+        double sums[4];
+        store_f64(sums, pulls[i % 3]);
+        normal[i][ENTRIES] = sums[i / 3];
         for (int j = i; j < ENTRIES; j++) {
-            __m256d sums = i % 3 < j % 3 ? products[i % 3][j % 3] : products[j % 3][i % 3];
+            store_f64(sums, i % 3 < j % 3 ? products[i % 3][j % 3] : products[j % 3][i % 3]);
             normal[i][j] = normal[j][i] = j / 3 == 2 ? sums[i / 3] : i / 3 == j / 3 ? sums[3] : 0;
         }
     }
@@ -37,7 +42,7 @@ INLINE void normal_equations(Array matches, const double *weight, const double *
 INLINE int sign(int value) { return value < 0 ? -1 : 1; }
 
 /* Where the equations have no solution, H stays. */
-AVX2 static void step(Array matches, const double *weight, int parameters, double *H) {
+KERNEL static void step(Array matches, const double *weight, int parameters, double *H) {
     double normal[ENTRIES][ENTRIES + 1], band[ENTRIES][ENTRIES] = {0}, change[ENTRIES] = {0};
     const int *ties = TIES[parameters / 2];
     normal_equations(matches, weight, H, normal);
@@ -82,7 +87,7 @@ INLINE double middle(double *values, int count) {
     }
 }
 
-AVX2 void fit_robustly(Array matches, Array scales, int parameters, double medians, double *H, Array distances,
+KERNEL void fit_robustly(Array matches, Array scales, int parameters, double medians, double *H, Array distances,
                        double *weight) {
     double *distance = ROW(double, distances, 0), *trust = ROW(double, matches, TRUST);
     int count = distances.cols;

@@ -2,6 +2,7 @@
 #include <Python.h>
 
 #include "kernels.h"
+#include "processor.h"
 
 #define INTERFACE 2 /* as in __init__.py */
 #define ARRAYS_MAX 6
@@ -15,13 +16,19 @@ typedef struct {
     void *scratch;
 } Arguments;
 
+/* Where `long` has 32 bits, as on Windows, numpy may call its int32 that. */
+static int has_format(const Py_buffer *view, char letter) {
+    return (view->format[0] == letter || (letter == 'i' && view->format[0] == 'l' && sizeof(long) == sizeof(int))) &&
+           !view->format[1];
+}
+
 /* Take the objects as arrays, one for each letter of `formats` (as in `struct`); the last `outputs` are written. */
 static int hold(Arguments *given, const char *formats, int outputs) {
     for (int i = 0, count = (int)strlen(formats); i < count; i++) {
         Py_buffer *view = given->views + i;
         if (PyObject_GetBuffer(given->objects[i], view, i < count - outputs ? PyBUF_RECORDS_RO : PyBUF_RECORDS)) return 0;
         given->held++;
-        if (view->ndim != 2 || view->format[0] != formats[i] || view->format[1] || view->strides[1] != view->itemsize ||
+        if (view->ndim != 2 || !has_format(view, formats[i]) || view->strides[1] != view->itemsize ||
             view->shape[0] > INT32_MAX / 2 || view->shape[1] > INT32_MAX / 2)
             return 0;
         given->arrays[i] = (Array){view->buf, view->strides[0], (int)view->shape[0], (int)view->shape[1]};
@@ -181,15 +188,15 @@ static PyMethodDef functions[] = {
 static PyModuleDef definition = {PyModuleDef_HEAD_INIT, .m_name = "_compiled", .m_methods = functions};
 
 PyMODINIT_FUNC PyInit__compiled(void) {
-    if (!__builtin_cpu_supports("avx2") || !__builtin_cpu_supports("fma")) {
-        PyErr_SetString(PyExc_ImportError, "this processor has no AVX2");
+    if (!processor_is_supported()) {
+        PyErr_SetString(PyExc_ImportError, "the processor has no " INSTRUCTION_SET);
         return NULL;
     }
     PyObject *module = PyModule_Create(&definition);
     if (module && (PyModule_AddIntMacro(module, LANES) || PyModule_AddIntMacro(module, SIDE_MAX) ||
                    PyModule_AddIntMacro(module, WINDOW) || PyModule_AddIntMacro(module, BORDER) ||
                    PyModule_AddIntMacro(module, BLOCK) || PyModule_AddIntMacro(module, MEAN_SIDE_MAX) ||
-                   PyModule_AddIntMacro(module, INTERFACE)))
+                   PyModule_AddIntMacro(module, INTERFACE) || PyModule_AddStringMacro(module, INSTRUCTION_SET)))
         Py_CLEAR(module);
     return module;
 }

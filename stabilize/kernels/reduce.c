@@ -10,13 +10,13 @@ INLINE void means_of_row(const uint16_t *restrict sums, int side, int count, uin
     }
 }
 
-AVX2 void block_means(Array plane, Array out, uint16_t *sums) {
+KERNEL void block_means(Array plane, Array out, uint16_t *sums) {
     int side = plane.rows / out.rows;
     for (int row = 0; row < out.rows; row++) {
         memset(sums, 0, plane.cols * sizeof *sums);
         for (int k = 0; k < side; k++) {
             const uint8_t *levels = ROW(uint8_t, plane, row * side + k);
-#pragma omp simd
+            INDEPENDENT
             for (ptrdiff_t i = 0; i < plane.cols; i++) sums[i] += levels[i];
         }
         uint8_t *means = ROW(uint8_t, out, row);
