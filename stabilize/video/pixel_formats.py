@@ -70,3 +70,11 @@ def native_layout(pix_fmt: str, bits: int = 8, alpha: bool = False) -> PixelLayo
     name = next(name for prefix, name in nearest.items() if pix_fmt.startswith(prefix))
     depths = ("",) if bits <= 8 else ("10le", "12le") if bits <= 10 else ("12le", "10le")
     return next(LAYOUTS[name + depth] for depth in depths if name + depth in LAYOUTS)
+
+
+def can_hold(layout: PixelLayout, other: PixelLayout) -> bool:
+    """Return whether `layout` has at least the bit depth, chroma resolution and transparency of `other`."""
+    if layout.bits < other.bits or len(layout.planes) == 1 < len(other.planes) or layout.has_alpha < other.has_alpha:
+        return False
+    chroma = zip(layout.planes[1:2], other.planes[1:2], strict=False)
+    return all(own.width_shift <= its.width_shift and own.height_shift <= its.height_shift for own, its in chroma)

@@ -74,6 +74,13 @@ class Encoder:
     """Outside of it, encoders fail at the first frame or use another value."""
     bit_rate_max: int = BIT_RATE_MAX
     """Largest target bit rate in bit/s. Encoders without a CRF have no rate control."""
+    is_hardware: bool = False
+    """Whether it runs on a GPU or a media engine (`hardware.py`)."""
+
+    @property
+    def name(self) -> str:
+        """What messages call it."""
+        return self.library if self.is_hardware else self.codec
 
     def pix_fmts(self, container: Container) -> list[str]:
         """Return the pixel formats that it encodes and that can be processed here."""
@@ -148,6 +155,8 @@ class Encoding:
     """Whether the encoded frames are of full range."""
     notes: tuple[str, ...]
     """Warnings and notes (`notes.NOTE`): where the encoding differs from the input."""
+    extradata: bytes = b""
+    """The codec configuration that a hardware encoder gave in its trial; it depends on the device and its driver."""
 
 
 def choose_encoding(
