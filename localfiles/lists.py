@@ -46,6 +46,14 @@ class Row:
         return found or folder / name
 
 
+def relative_name(file: PathLike, folder: PathLike) -> str:
+    """Return how a list in `folder` names a file: by its relative path, or on another drive by its absolute one."""
+    try:
+        return os.path.relpath(file, folder)
+    except ValueError:
+        return os.path.abspath(file)
+
+
 def read_list(path: PathLike, limit: int, what: str, columns: Collection[str]) -> list[Row] | None:
     """Return the rows that are not empty; None where no line names all `columns`, which then is no such list.
 

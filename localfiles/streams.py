@@ -11,21 +11,37 @@ import io
 import os
 import select
 import sys
+from collections.abc import Iterator
+from contextlib import contextmanager
 from typing import TextIO
 
 from localfiles.errors import reason
 
 
-class Outlet(io.FileIO):
+class Outlet(io.RawIOBase):
     """A standard stream that records its first write failure and discards everything written after it."""
 
-    failure: OSError | None = None
+    def __init__(self, descriptor: int) -> None:
+        self.name = descriptor
+        self.failure: OSError | None = None
+        # Not io.FileIO: for a Windows console, `open` returns a stream that writes Unicode whatever the code page.
+        self._raw = open(descriptor, "wb", buffering=0, closefd=False)  # noqa: SIM115
+
+    def fileno(self) -> int:
+        return self._raw.fileno()
+
+    def isatty(self) -> bool:
+        return self._raw.isatty()
+
+    def writable(self) -> bool:
+        return True
 
     def write(self, data: object) -> int:
         view = memoryview(data)  # type: ignore[arg-type]
         while self.failure is None:
             try:
-                written = super().write(view)
+                with pipe_errors():
+                    written = self._raw.write(view)
             except OSError as error:
                 self.failure = error
             else:
@@ -35,12 +51,23 @@ class Outlet(io.FileIO):
         return view.nbytes
 
 
+@contextmanager
+def pipe_errors() -> Iterator[None]:
+    """Raise BrokenPipeError on every system for a write to a pipe whose reader has gone. Windows reports EINVAL."""
+    try:
+        yield
+    except OSError as error:
+        if sys.platform == "win32" and error.errno == errno.EINVAL:
+            raise BrokenPipeError(errno.EPIPE, os.strerror(errno.EPIPE)) from error
+        raise
+
+
 def guard() -> Outlet:
     """Replace sys.stdout and sys.stderr by such streams; return that of stdout."""
     _open_closed()
-    outlet = Outlet(1, "w", closefd=False)
-    sys.stdout = _text(outlet, outlet.isatty())
-    sys.stderr = _text(Outlet(2, "w", closefd=False), True)
+    outlet = Outlet(1)
+    sys.stdout = _text(outlet, sys.__stdout__, outlet.isatty())
+    sys.stderr = _text(Outlet(2), sys.__stderr__, True)
     return outlet
 
 
@@ -62,8 +89,8 @@ def _open_closed() -> None:
             os.open(os.devnull, os.O_RDONLY)  # gets the lowest free number; read-only, so that writing fails
 
 
-def _text(outlet: Outlet, line_buffering: bool) -> TextIO:
-    encoding = getattr(sys.__stdout__ or sys.__stderr__, "encoding", None) or "utf-8"
+def _text(outlet: Outlet, original: TextIO | None, line_buffering: bool) -> TextIO:
+    encoding = original.encoding if original else "utf-8"  # on Windows, a console and a pipe differ in it
     buffer = io.BufferedWriter(outlet)
     # File names may contain invalid UTF-8, and the encoding may lack characters.
     return io.TextIOWrapper(buffer, encoding, errors="backslashreplace", line_buffering=line_buffering)

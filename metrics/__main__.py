@@ -21,13 +21,14 @@ def _leave_current_folder() -> None:
 def main() -> None:
     """Run the app. A `MetricsError` becomes one line on stderr and its exit code."""
     from localfiles import streams
+    from localfiles.shell import command_arguments
     from localfiles.terminal import complain
     from metrics.errors import MetricsError, OutputError
 
     outlet = streams.guard()
     code: int | str | None = 0
     try:
-        app()()
+        app()(command_arguments())
     except MetricsError as error:
         complain(f"error: {error}")
         code = error.exit_code

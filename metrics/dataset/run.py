@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Callable, Iterable, Iterator
-from concurrent.futures import BrokenExecutor, Executor, as_completed
+from concurrent.futures import FIRST_COMPLETED, BrokenExecutor, Executor, Future, wait
 from contextlib import AbstractContextManager
 from dataclasses import dataclass
 from pathlib import Path
@@ -16,6 +16,7 @@ from metrics.dataset.layout import Job
 from metrics.errors import MetricsError, VideoReadError
 from metrics.video import stamp
 
+POLL_S = 0.2
 Workers = Callable[[int], AbstractContextManager[Executor]]
 """workers(clips): what judges so many clips."""
 
@@ -113,7 +114,7 @@ def _pool(jobs: list[Job], mode: str, workers: Workers, crashed: list[Job]) -> I
         return
     with workers(len(jobs)) as pool:
         futures = {pool.submit(_judge, os.path.abspath(job.out), os.path.abspath(job.ref), mode): job for job in jobs}
-        for future in as_completed(futures):
+        for future in _as_completed(futures):
             job, error = futures[future], future.exception()
             if isinstance(error, BrokenExecutor):
                 crashed.append(job)
@@ -121,6 +122,14 @@ def _pool(jobs: list[Job], mode: str, workers: Workers, crashed: list[Job]) -> I
                 yield Outcome(job, None, f"{type(error).__name__}: {error}".splitlines()[0])
             else:
                 yield Outcome(job, *future.result())
+
+
+def _as_completed(futures: Iterable[Future[Any]]) -> Iterator[Future[Any]]:
+    """Yield futures as they finish. On Windows, Ctrl-C does not interrupt a wait, so each one is short."""
+    running = set(futures)
+    while running:
+        finished, running = wait(running, POLL_S, FIRST_COMPLETED)
+        yield from finished
 
 
 def _judge(out: str, ref: str, mode: str) -> tuple[dict[str, Any] | None, str]:

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-import os
 from collections.abc import Sequence
 from dataclasses import replace
 from pathlib import Path
 
+from localfiles.lists import relative_name
 from localfiles.text import csv_path
 from stabilize.batches.clip_list import GYRO, SOURCE
 from stabilize.batches.jobs import Job
@@ -26,5 +26,5 @@ def list_of_logs(videos: Sequence[Path], logs: Sequence[FoundLog | None], home: 
     """A list of videos and their logs for `find_jobs`, to be written into the folder `home`."""
     rows = [(SOURCE, GYRO)]
     for video, one in zip(videos, logs, strict=True):
-        rows.append((os.path.relpath(video, home), "" if one is None else os.path.relpath(one.log, home)))
+        rows.append((relative_name(video, home), "" if one is None else relative_name(one.log, home)))
     return "".join(",".join(map(csv_path, row)) + "\n" for row in rows)

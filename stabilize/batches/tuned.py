@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import Any
 
 from localfiles import read_text, write_text
+from localfiles.lists import relative_name
 from stabilize.config import Config
 from stabilize.errors import UsageError, file_errors
 
@@ -20,7 +21,7 @@ Tuned = dict[str, dict[str, Any]]
 
 def output_name(target: Path, folder: Path) -> str:
     """Seen from the batch's folder: the same from wherever the batch is started."""
-    return os.path.relpath(target, folder)
+    return relative_name(target, folder)
 
 
 def read_tuned(folder: Path) -> Tuned:

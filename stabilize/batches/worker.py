@@ -22,6 +22,7 @@ from typing import BinaryIO, Literal, NamedTuple
 from localfiles import check_target
 from localfiles.leftovers import remove_abandoned
 from localfiles.processes import start_python
+from localfiles.streams import pipe_errors
 from stabilize.batches.jobs import Job
 from stabilize.errors import StabilizeError, file_errors
 from stabilize.reporting.report import Report
@@ -74,8 +75,9 @@ def _talk(job: Job, process: subprocess.Popen[bytes], progress: Callable[[Progre
     assert process.stdout is not None
     try:
         message = pickle.dumps(job)
-        process.stdin.write(b"%d\n%s" % (len(message), message))
-        process.stdin.flush()
+        with pipe_errors():
+            process.stdin.write(b"%d\n%s" % (len(message), message))
+            process.stdin.flush()
         while True:
             message = pickle.load(process.stdout)  # noqa: S301 - of our own process
             if isinstance(message, Ended):
@@ -115,8 +117,9 @@ def main(message: bytes) -> None:
 
 
 def _send(out: BinaryIO, message: Progress | Ended) -> None:
-    pickle.dump(message, out)
-    out.flush()
+    with pipe_errors():
+        pickle.dump(message, out)
+        out.flush()
 
 
 def _stop(number: int, frame: FrameType | None) -> None:

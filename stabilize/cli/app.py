@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import shlex
 from difflib import get_close_matches
 from functools import cache
 from importlib.util import find_spec
@@ -11,6 +10,7 @@ from typing import Annotated, Any
 
 import typer
 
+from localfiles.shell import quote
 from stabilize import __version__
 from stabilize.cli.help import HELP_NAMES, Command, Group, examples
 from stabilize.cli.pages import COMMANDS
@@ -49,7 +49,7 @@ class LazyGroup(Group):
 def _suggestion(word: str, names: list[str]) -> str:
     """For an unknown command: a similar one, or `run` if it is the name of a file."""
     if os.path.isfile(word) or os.path.splitext(word)[1]:
-        return f"; to stabilise a video: stabilize run {shlex.quote(word)}"
+        return f"; to stabilise a video: stabilize run {quote(word)}"
     similar = get_close_matches(word.lower(), [*names, *SYNONYMS], n=1)
     return f"; did you mean: stabilize {SYNONYMS.get(similar[0], similar[0])}" if similar else ""
 

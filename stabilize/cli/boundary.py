@@ -12,6 +12,7 @@ from collections.abc import Sequence
 import typer
 
 from localfiles import old_names, streams
+from localfiles.shell import command_arguments
 from localfiles.terminal import complain
 from stabilize.cli import signals
 from stabilize.errors import InputError, OutputError, StabilizeError, UsageError
@@ -36,7 +37,7 @@ _URL = re.compile(r"(--[\w-]+=)?[A-Za-z][A-Za-z0-9+.-]+://")
 def run_process(arguments: Sequence[str] | None = None) -> int:
     """Run the command line of this process with guarded standard streams, and return its exit code."""
     outlet = streams.guard()
-    arguments = list(sys.argv[1:] if arguments is None else arguments)
+    arguments = list(command_arguments() if arguments is None else arguments)
     options = arguments[: arguments.index("--")] if "--" in arguments else arguments
     debug = "--debug" in options
     code = run([word for word in options if word != "--debug"] + arguments[len(options) :], debug)

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import shlex
 from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, contextmanager
 from itertools import pairwise
@@ -12,6 +11,7 @@ from typing import Annotated
 
 import typer
 
+from localfiles.shell import quote
 from localfiles.terminal import complain
 from stabilize.cli.inputs import PIPE, Input, scratch_parent
 from stabilize.cli.progress import progress
@@ -86,5 +86,5 @@ def suggest_join(source: Path) -> None:
     from stabilize.video.chapters.detection import next_chapter
 
     if following := next_chapter(source):
-        command = f"stabilize run {shlex.quote(str(source))} --join"
+        command = f"stabilize run {quote(source)} --join"
         complain(f"note: {following.name} looks like the next chapter of this recording; to join them: {command}")

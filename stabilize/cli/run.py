@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import shlex
 import sys
 import zlib
 from collections.abc import Iterator, Sequence
@@ -16,6 +15,7 @@ import typer
 
 from localfiles.collisions import File
 from localfiles.leftovers import temporary_folder
+from localfiles.shell import quote
 from localfiles.terminal import complain
 from stabilize.cli.chapters import Join, find_chapters, joined_video, suggest_join
 from stabilize.cli.commands import Gyro, Json, Mask, Output, Overwrite, Quiet, Scheduler, require_video
@@ -179,7 +179,7 @@ def _run_several(
     sources: list[Path], config: Config, request: Request, config_file: Path | None, *, quiet: bool, as_json: bool
 ) -> None:
     if request.target is None and len(sources) == 2 and os.path.isfile(sources[0]) and not os.path.lexists(sources[1]):
-        raise InputError(f"{sources[1]}: no such file; if it is the output, write -o {shlex.quote(str(sources[1]))}")
+        raise InputError(f"{sources[1]}: no such file; if it is the output, write -o {quote(sources[1])}")
     if request.mask or request.gyro or request.preview or request.compare:
         raise UsageError(
             "--mask, --gyro, --preview and --compare need a single video; for several logs, see `stabilize batch -h`"

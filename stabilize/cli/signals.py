@@ -1,4 +1,4 @@
-"""Stop signals (SIGINT, SIGTERM, SIGHUP) raise an exception, so that temporary files are removed.
+"""Stop signals (SIGINT, SIGTERM, SIGHUP, SIGBREAK) raise an exception, so that temporary files are removed.
 
 They are handled from the first line of the program to the last. Signals that the parent process ignores stay ignored.
 This module imports almost nothing: until `catch` is called, Ctrl-C shows a traceback.
@@ -14,7 +14,7 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from types import FrameType
 
-_NAMES = ("SIGINT", "SIGTERM", "SIGHUP")  # Windows has no SIGHUP
+_NAMES = ("SIGINT", "SIGTERM", "SIGHUP", "SIGBREAK")  # Windows has no SIGHUP, but SIGBREAK for Ctrl-Break
 _REPEAT_MIN_S = 5.0  # repeated signals are ignored for so long, to let the clean-up finish
 _RAISE_AGAIN_S = 0.01
 _ENOUGH_S = 4.0  # for what is asked to end: a container that is stopped has 10 s in all

@@ -12,6 +12,7 @@ from typing import Annotated, Any, Literal
 
 import typer
 
+from localfiles.shell import quote
 from localfiles.terminal import complain, say, say_json
 from stabilize.cli.commands import Json, Overwrite, Quiet
 from stabilize.cli.help import HELP_NAMES, Command, Group, examples
@@ -124,7 +125,7 @@ def _train(use: str, *, loss: list[str] | None, quiet: bool, as_json: bool, **fi
     first, last = result.log[0], result.log[-1]
     after = f"{last.held_out:.4g} after {last.round} steps ({duration(last.seconds)})"
     note(f"validation {task.val_metric_name}: {first.held_out:.4g} before training, {after}")
-    note(f"to use it: stabilize weights import {task.name} {job.output}, then stabilize run {use}")
+    note(f"to use it: stabilize weights import {task.name} {quote(job.output)}, then stabilize run {use}")
 
 
 def _ignore(*_: object) -> None:

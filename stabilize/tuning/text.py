@@ -4,8 +4,10 @@ from __future__ import annotations
 
 import os
 import re
-import shlex
+import sys
 from collections.abc import Iterable
+
+from localfiles.shell import quote
 
 # Control characters, line separators, direction overrides, and the surrogates that stand for invalid bytes. Unlike on
 # a terminal, everything else stays: names contain no-break spaces, ideographic spaces and joined emoji.
@@ -18,8 +20,10 @@ def page_text(text: object) -> str:
 
 
 def shell_command(words: Iterable[str]) -> str:
-    """Join words for a shell. A word with unsafe characters gets `$'...'` quoting, which keeps its exact bytes."""
-    return " ".join(_byte_quoted(word) if _UNSAFE.search(word) else shlex.quote(word) for word in words)
+    """Join words for this system's shell. Unsafe characters get `$'...'` quoting, which keeps their exact bytes."""
+    if sys.platform == "win32":  # whose shells have no such quoting
+        return " ".join(quote(page_text(word)) for word in words)
+    return " ".join(_byte_quoted(word) if _UNSAFE.search(word) else quote(word) for word in words)
 
 
 def _byte_quoted(word: str) -> str:

@@ -16,6 +16,7 @@ from io import BufferedIOBase, RawIOBase
 import numpy as np
 from av.codec.codec import find_best_pix_fmt_of_list
 
+from localfiles.streams import pipe_errors
 from localfiles.videos import MAX_PIXELS, MAX_SIDE
 from stabilize.core import FrameGeometry
 from stabilize.errors import InputError
@@ -146,7 +147,8 @@ def write_all(stream: RawIOBase, data: bytes | memoryview) -> None:
     """Write all data to a stream that may be non-blocking or accept partial writes."""
     rest = memoryview(data)
     while rest:
-        written = stream.write(rest)
+        with pipe_errors():
+            written = stream.write(rest)
         if written is None:
             select.select([], [stream], [])
         else:

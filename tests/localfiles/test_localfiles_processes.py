@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from localfiles.processes import process_pool
+from localfiles.processes import process_pool, start_python
 
 GONE_S = 30  # a tenth of a second is enough, but for a machine with much else to do
 pytestmark = pytest.mark.skipif(not Path("/proc/self/stat").exists(), reason="this system has no /proc")
@@ -52,3 +52,13 @@ def test_an_error_ends_them_whatever_they_do() -> None:
         raise KeyboardInterrupt
     assert time.monotonic() - start_s < 90
     assert_ends(worker)
+
+
+def test_the_owners_pipe_is_not_left_on_standard_input() -> None:
+    program = (
+        "import time; from localfiles.processes import end_with_input; end_with_input(); "
+        "print(repr(sys.stdin.read()), flush=True); time.sleep(60)"
+    )
+    with start_python(program, stdout=subprocess.PIPE) as process:
+        assert process.stdout.readline() == b"''\n"
+    assert process.returncode == 1

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-import shlex
 import struct
 from dataclasses import dataclass
 from fractions import Fraction
@@ -12,6 +11,7 @@ from typing import Any
 
 from av.sidedata.sidedata import Type as SideData
 
+from localfiles.shell import quote
 from stabilize.errors import InputError
 
 _DYNAMIC_HDR = {SideData.DYNAMIC_HDR_PLUS: "HDR10+", SideData.DYNAMIC_HDR_VIVID: "HDR Vivid"}
@@ -71,7 +71,7 @@ def check_flat(path: Path, marks: SideDataInfo) -> None:
         view = f"v360={_V360_INPUTS.get(marks.projection, 'e')}:flat:yaw=0:h_fov=100:v_fov=68:w=1920:h=1080"
         raise InputError(
             f"{path}: is a 360-degree video ({marks.projection}); extract a flat view and stabilise that: "
-            f"ffmpeg -i {shlex.quote(path.name)} -vf {view} -c:a copy view.mp4; or treat it as flat with --flat"
+            f"ffmpeg -i {quote(path.name)} -vf {view} -c:a copy view.mp4; or treat it as flat with --flat"
         )
 
 
