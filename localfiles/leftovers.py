@@ -1,6 +1,7 @@
 """Temporary files and folders beside a target; where their process was killed, the next run removes them.
 
-A process holds a lock on each, which the system releases however the process ends.
+Each has a lock file beside it, which is locked before it is created and removed after it. It is stale only if that
+lock can be taken. On a file system without locks nothing is ever taken for stale.
 """
 
 from __future__ import annotations
@@ -8,30 +9,36 @@ from __future__ import annotations
 import os
 import secrets
 import shutil
-import stat
 import tempfile
 from collections.abc import Iterator
-from contextlib import contextmanager, suppress
+from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 
 from localfiles.errors import WriteError, reason
+from localfiles.locks import IS_WINDOWS, retry_while_busy, try_lock
 
-try:
-    import fcntl
-except ImportError:  # Windows: what killed processes leave remains
-    fcntl = None  # type: ignore[assignment]
-
-SUFFIX = ".stabilize.part"
-FOLDER_SUFFIX = ".stabilize.parts"
+SUFFIX = ".stabilize-tmp.part"
+FOLDER_SUFFIX = ".stabilize-tmp.parts"
+LOCK_SUFFIX = ".stabilize-tmp.lock"
+# Version 0.2 locked the file or folder itself. It removes all unlocked ones with these names, so ours differ.
+OLD_SUFFIXES = (".stabilize.part", ".stabilize.parts")
 
 
-def create_file(path: Path) -> int:
-    """Create a temporary file, whose name ends in SUFFIX, and return its descriptor, which holds the lock."""
-    while True:
-        # Not mkstemp: the result gets the default permissions of a new file.
-        handle = os.open(path, os.O_CREAT | os.O_EXCL | os.O_RDWR, 0o666)
-        if _lock_new(handle, path):
-            return handle
+@contextmanager
+def temporary_name(folder: Path, prefix: str, suffix: str) -> Iterator[Path]:
+    """Reserve a hidden name that ends in SUFFIX or FOLDER_SUFFIX, and at the end remove what has it. Raises OSError."""
+    remove_abandoned(folder)
+    lock = None
+    while lock is None:  # another process's clean-up may be first to lock the new file, and removes it then
+        stem = f".{prefix}{secrets.token_hex(4)}"
+        lock = try_lock(folder / (stem + LOCK_SUFFIX))
+    path = folder / (stem + suffix)
+    try:
+        if not lock.is_enforced:
+            lock.release()  # a process whose locks do work there would take it for stale
+        yield path
+    finally:
+        lock.release(keep_file=not _remove(path))  # with the lock file, a later run tries again
 
 
 @contextmanager
@@ -40,90 +47,68 @@ def temporary_folder(parent: Path | None = None) -> Iterator[Path]:
 
     Raises WriteError if it cannot be created.
     """
-    try:
-        parent = Path(tempfile.gettempdir()) if parent is None else parent
-        remove_abandoned(parent)
-        folder = parent / f".{secrets.token_hex(4)}{FOLDER_SUFFIX}"
-        handle = _create_folder(folder)
-    except OSError as error:
-        raise WriteError(f"{parent or 'TMPDIR'}: no temporary folder can be created there ({reason(error)})") from error
-    try:
+    with ExitStack() as stack:
+        try:
+            parent = Path(tempfile.gettempdir()) if parent is None else parent
+            folder = stack.enter_context(temporary_name(parent, "", FOLDER_SUFFIX))
+            folder.mkdir(0o700)
+        except OSError as error:
+            message = f"{parent or 'TMPDIR'}: no temporary folder can be created there ({reason(error)})"
+            raise WriteError(message) from error
         yield folder
-    finally:
-        shutil.rmtree(folder, ignore_errors=True)
-        if handle is not None:
-            os.close(handle)
-
-
-def _create_folder(folder: Path) -> int | None:
-    while True:
-        folder.mkdir(0o700)
-        if fcntl is None:
-            return None
-        handle = os.open(folder, os.O_RDONLY)
-        if _lock_new(handle, folder):
-            return handle
-
-
-def _lock_new(handle: int, path: Path) -> bool:
-    """Lock what was just created; False, and closed, where another process took it for abandoned before that."""
-    if fcntl is not None:
-        with suppress(OSError):  # no locks on this file system
-            fcntl.flock(handle, fcntl.LOCK_EX)
-    if os.path.lexists(path):
-        return True
-    os.close(handle)
-    return False
-
-
-def open_lock(path: Path, text: bytes) -> int | None:
-    """Lock a file, which is created with `text` if needed, and return the descriptor that holds the lock.
-
-    Returns None if the file is locked already or cannot be opened. On a system without locks, it is only opened.
-    """
-    try:
-        handle = os.open(path, os.O_CREAT | os.O_RDWR | getattr(os, "O_NOFOLLOW", 0), 0o666)
-    except OSError:
-        return None
-    with suppress(OSError):
-        # Its last holder may have deleted it between `open` and the lock.
-        if _try_lock(handle) and os.path.samestat(os.fstat(handle), os.stat(path)):
-            with suppress(OSError):  # a full disk
-                os.write(handle, b"" if os.fstat(handle).st_size else text)
-            return handle
-    os.close(handle)
-    return None
-
-
-def _try_lock(handle: int) -> bool:
-    try:
-        if fcntl is not None:
-            fcntl.flock(handle, fcntl.LOCK_EX | fcntl.LOCK_NB)
-    except OSError as error:
-        return not isinstance(error, BlockingIOError)  # other errors: no locks on this file system
-    return True
 
 
 def remove_abandoned(folder: Path) -> None:
     """Remove what killed processes have left in a folder, and in that of the system for temporary files."""
-    if fcntl is None:
-        return
     with suppress(OSError):
         for entry in [*os.scandir(folder), *os.scandir(tempfile.gettempdir())]:
-            if entry.name.startswith(".") and entry.name.endswith((SUFFIX, FOLDER_SUFFIX)):
-                with suppress(OSError):
+            with suppress(OSError):
+                if entry.name.startswith(".") and entry.name.endswith(LOCK_SUFFIX):
                     _remove_if_abandoned(Path(entry.path))
+                elif entry.name.startswith(".") and entry.name.endswith(OLD_SUFFIXES) and not IS_WINDOWS:
+                    _remove_old_if_abandoned(Path(entry.path))
 
 
-def _remove_if_abandoned(path: Path) -> None:
-    """Remove what is named like ours, is ours, and is not locked. Raises OSError."""
-    is_folder = path.name.endswith(FOLDER_SUFFIX)
-    access = os.O_RDONLY | os.O_DIRECTORY if is_folder else os.O_RDWR  # network file systems lock for writers only
-    handle = os.open(path, access | os.O_NOFOLLOW | os.O_NONBLOCK)
+def _remove_if_abandoned(lock_file: Path) -> None:
+    """Remove a lock file that nobody holds, and what it protects. Raises OSError."""
+    lock = try_lock(lock_file, create=False) if _is_ours(lock_file, is_folder=False) else None
+    if lock is None:
+        return
+    is_removed = False
     try:
-        status = os.fstat(handle)
-        if status.st_uid == os.geteuid() and (is_folder or stat.S_ISREG(status.st_mode)):
-            fcntl.flock(handle, fcntl.LOCK_EX | fcntl.LOCK_NB)
-            shutil.rmtree(path) if is_folder else path.unlink()
+        stem = lock_file.name.removesuffix(LOCK_SUFFIX)
+        paths = (lock_file.with_name(stem + suffix) for suffix in (SUFFIX, FOLDER_SUFFIX))
+        is_removed = lock.is_enforced and all(map(_remove, paths))
     finally:
-        os.close(handle)
+        lock.release(keep_file=not is_removed)
+
+
+def _remove_old_if_abandoned(path: Path) -> None:
+    """Remove a temporary file or folder of version 0.2 that is not locked. Raises OSError."""
+    from filelock import lock_descriptor
+
+    is_folder = path.name.endswith(OLD_SUFFIXES[1])
+    if _is_ours(path, is_folder):
+        handle = os.open(path, os.O_RDONLY if is_folder else os.O_RDWR)
+        try:
+            if lock_descriptor(handle, blocking=False):
+                _remove(path)
+        finally:
+            os.close(handle)
+
+
+def _is_ours(path: Path, is_folder: bool) -> bool:
+    """Whether it is a folder or a regular file, as expected, and this user's (on Windows, permissions decide that)."""
+    if path.is_symlink() or not (path.is_dir() if is_folder else path.is_file()):
+        return False
+    return IS_WINDOWS or path.stat().st_uid == os.geteuid()
+
+
+def _remove(path: Path) -> bool:
+    """Remove a file or folder if possible, and return whether it is gone."""
+    if os.path.isdir(path):
+        shutil.rmtree(path, ignore_errors=True)
+    else:
+        with suppress(OSError):
+            retry_while_busy(path.unlink)
+    return not os.path.lexists(path)

@@ -9,6 +9,7 @@ from pathlib import Path
 from types import TracebackType
 from typing import Self
 
+from localfiles.locks import IS_WINDOWS
 from localfiles.reading import PathLike
 from localfiles.writing import pending_file
 
@@ -19,6 +20,9 @@ class Recording:
     The file is temporary, like a `pending_file`, only while it holds nothing but its header. With the first content it
     gets its final name, so no clean-up can take it for a stale temporary file. After an exception it is cut back to the
     last `checkpoint`. Raises like `pending_file`.
+
+    Windows does not rename an open file, so there it has its final name from the start, and is removed if it gets no
+    content.
     """
 
     def __init__(self, target: PathLike, inputs: Iterable[PathLike] = (), overwrite: bool = False) -> None:
@@ -36,9 +40,18 @@ class Recording:
     def __enter__(self) -> Self:
         with ExitStack() as stack:
             self.path = stack.enter_context(self._pending)
+            if IS_WINDOWS:
+                stack.close()
+                self.path = self._target
+                stack.push(self._remove_after_error)
             self._file = self.path.open("r+b", buffering=0)
             self._unnamed = stack.pop_all()
         return self
+
+    def _remove_after_error(self, kind: type[BaseException] | None, *_: object) -> None:
+        if kind is not None:
+            with suppress(OSError):
+                self._target.unlink()
 
     def checkpoint(self) -> None:
         """Note that the file is valid up to its present end. The first call is for the header alone."""
@@ -59,6 +72,7 @@ class Recording:
     ) -> None:
         with self._file:
             if not self.is_kept:
+                self._file.close()
                 self._unnamed.__exit__(kind, error, trace)
             elif kind is None:
                 os.fsync(self._file.fileno())

@@ -6,17 +6,18 @@ What killed processes have left is removed by the next write into the same folde
 from __future__ import annotations
 
 import os
-import secrets
 from collections.abc import Collection, Iterable, Iterator
-from contextlib import contextmanager, suppress
+from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 
 from localfiles.collisions import File, check_distinct
 from localfiles.errors import WriteError, reason
-from localfiles.leftovers import SUFFIX, create_file, remove_abandoned
+from localfiles.leftovers import SUFFIX, temporary_name
+from localfiles.locks import IS_WINDOWS, retry_while_busy
 from localfiles.reading import PathLike
 
 TEMPORARY_NAME_BYTES = 80  # length of the target's name in the temporary one; file names are limited in bytes
+SHARING_VIOLATION = 32  # Windows error code
 
 
 def check_files(
@@ -72,6 +73,17 @@ def _check_existing(file: Path, shown: str, inputs: Iterable[PathLike], overwrit
         raise WriteError(f"{shown}: is not a regular file; choose another name")
     if not overwrite:
         raise WriteError(f"{shown}: already exists: use --overwrite to replace it, or choose another name")
+    if IS_WINDOWS and _is_open(file):
+        raise WriteError(f"{shown}: is open in another program; close it there, or choose another name")
+
+
+def _is_open(file: Path) -> bool:
+    """Whether a program has a file open so that Windows will not replace it. Renaming it to itself tells."""
+    try:
+        retry_while_busy(lambda: os.rename(file, file))
+    except OSError as error:
+        return getattr(error, "winerror", None) == SHARING_VIOLATION
+    return False
 
 
 def _exists(file: Path) -> bool:
@@ -87,28 +99,23 @@ def pending_file(target: PathLike, inputs: Iterable[PathLike] = (), overwrite: b
     """Yield a new file beside `target` that is renamed to it at the end, or removed if the body raises.
 
     If `target` is a link, the file it points to is replaced. Raises like `check_target`, before the body and again
-    before the file is renamed, and WriteError if the system refuses the file or its new name.
+    before the file is renamed, and WriteError if the system refuses the file or its new name. The body must close the
+    file: Windows does not rename an open one.
     """
     inputs = tuple(inputs)
     check_target(target, inputs, overwrite)
     file = Path(os.path.realpath(target))
-    remove_abandoned(file.parent)
     start = os.fsencode(file.name)[:TEMPORARY_NAME_BYTES].decode(errors="ignore")
-    pending = file.with_name(f".{start}.{secrets.token_hex(4)}{SUFFIX}")
-    with _system_errors(target):
-        handle = create_file(pending)
-    try:
+    with ExitStack() as stack:
+        with _system_errors(target):
+            pending = stack.enter_context(temporary_name(file.parent, f"{start}.", SUFFIX))
+            created = stack.enter_context(pending.open("xb", buffering=0))
         yield pending
         check_target(target, inputs, overwrite=True)  # an existing file is refused below
         with _system_errors(target):
-            os.fsync(handle)
-            _rename(pending, file, overwrite)
-    except BaseException:
-        with suppress(OSError):
-            pending.unlink()
-        raise
-    finally:
-        os.close(handle)
+            os.fsync(created.fileno())
+            created.close()
+            retry_while_busy(lambda: os.replace(pending, file) if overwrite else _rename_new(pending, file))
 
 
 @contextmanager
@@ -122,21 +129,22 @@ def _system_errors(target: PathLike) -> Iterator[None]:
         raise WriteError(f"{target}: cannot be written there ({reason(error)})") from error
 
 
-def _rename(pending: Path, file: Path, overwrite: bool) -> None:
-    """Rename the temporary file to its target. Raises FileExistsError if that exists and `overwrite` is off."""
-    if overwrite:
-        os.replace(pending, file)
+def _rename_new(pending: Path, file: Path) -> None:
+    """Give the temporary file a name that is free, atomically. Raises FileExistsError if it is taken."""
+    if IS_WINDOWS:
+        os.rename(pending, file)  # never replaces a file there
         return
     try:
-        os.link(pending, file)  # unlike a rename, this never replaces an existing file
+        os.link(pending, file)  # the temporary name is removed with its lock
     except FileExistsError:
         raise
-    except OSError:  # no hard links on this file system
-        if os.path.lexists(file):
-            raise FileExistsError(file) from None
-        os.replace(pending, file)
-    else:
-        pending.unlink()
+    except OSError:  # no hard links on this file system (FAT, exFAT, many shares): claim the name first
+        file.touch(exist_ok=False)
+        try:
+            os.replace(pending, file)
+        except OSError:
+            file.unlink()
+            raise
 
 
 def write_bytes(target: PathLike, data: bytes, inputs: Iterable[PathLike] = (), overwrite: bool = False) -> None:

@@ -10,21 +10,18 @@ import json
 import os
 import time
 from collections.abc import Iterator
-from contextlib import contextmanager, suppress
+from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 from typing import Any, BinaryIO
 
 from localfiles.errors import DISK_FULL
+from localfiles.locks import try_lock
 from stabilize.batches.jobs import LEDGER, Job
 from stabilize.batches.tuned import output_name
 from stabilize.errors import OutputError
 
-try:
-    import fcntl
-except ImportError:  # Windows: two batches into one folder are not told apart
-    fcntl = None  # type: ignore[assignment]
-
 STARTED, DONE, FAILED = "started", "done", "failed"
+LOCK = ".stabilize-batch.lock"  # beside the ledger while a batch runs
 CLOCKS_APART_S = 0.05  # times of files come from a coarser clock
 
 
@@ -101,25 +98,20 @@ def _ends_with_newline(file: BinaryIO) -> bool:
 @contextmanager
 def open_ledger(folder: Path) -> Iterator[Ledger]:
     """The ledger of an output folder, which is made where it is missing. Raises OutputError."""
-    file = _opened(folder / LEDGER)
-    try:
-        yield Ledger(file, folder)
-    finally:
-        with suppress(OSError):  # closing tries again to write a line whose failure has been reported
-            file.close()
-
-
-def _opened(path: Path) -> BinaryIO:
-    with _write_errors(path):
-        path.parent.mkdir(parents=True, exist_ok=True)
-        file = path.open("a+b")
-    try:
-        if fcntl is not None:
-            fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
-    except OSError as error:
-        file.close()
-        raise OutputError(f"{path.parent}: another batch is writing there; wait, or choose another folder") from error
-    return file
+    path = folder / LEDGER
+    with ExitStack() as stack:
+        with _write_errors(path):
+            folder.mkdir(parents=True, exist_ok=True)
+            lock = try_lock(folder / LOCK)
+            if lock is None:
+                raise OutputError(f"{folder}: another batch is writing there; wait, or choose another folder")
+            stack.enter_context(lock)
+            file = path.open("a+b")
+        try:
+            yield Ledger(file, folder)
+        finally:
+            with suppress(OSError):  # closing tries again to write a line whose failure has been reported
+                file.close()
 
 
 @contextmanager

@@ -6,8 +6,7 @@ It does not grow with the length.
 
 from __future__ import annotations
 
-import os
-
+from localfiles.resources import total_memory_bytes
 from stabilize.batches.jobs import Job
 from stabilize.errors import StabilizeError
 from stabilize.video.probe import probe
@@ -15,7 +14,7 @@ from stabilize.video.probe import probe
 BASE_BYTES = 100 << 20
 BYTES_PER_PX, BYTES_PER_PX_FILLED = 300, 400
 NETWORK_BYTES = 3 << 29  # of PyTorch and a network for optical flow
-USABLE_SHARE = 0.8  # of the machine's memory
+USABLE_SHARE = 0.8  # of the machine's or the container's memory
 
 
 def memory_bytes(job: Job) -> int:
@@ -29,9 +28,6 @@ def memory_bytes(job: Job) -> int:
     return BASE_BYTES + geometry.width * geometry.height * per_px + network
 
 
-def usable_memory_bytes() -> int | None:
-    """What a batch may take of this machine's memory; None where the system does not tell."""
-    try:
-        return int(USABLE_SHARE * os.sysconf("SC_PAGE_SIZE") * os.sysconf("SC_PHYS_PAGES"))
-    except (AttributeError, ValueError, OSError):  # Windows
-        return None
+def usable_memory_bytes() -> int:
+    """Return the memory that a batch may use."""
+    return int(USABLE_SHARE * total_memory_bytes())

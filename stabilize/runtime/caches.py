@@ -6,16 +6,24 @@ import os
 import sys
 from pathlib import Path
 
+APPLICATION = "stabilize"
+
 
 def cache_folder(name: str, variable: str) -> Path:
     """Return the folder that the environment variable names, or else `name` in the user's cache folder."""
     if chosen := os.environ.get(variable):
         return Path(chosen)
-    if sys.platform == "win32":
-        caches = os.environ.get("LOCALAPPDATA") or "~/AppData/Local"
-    elif sys.platform == "darwin":
-        caches = "~/Library/Caches"
-    else:
-        caches = os.environ.get("XDG_CACHE_HOME", "")
-        caches = caches if os.path.isabs(caches) else "~/.cache"  # the XDG standard ignores relative paths
-    return Path(os.path.expanduser(caches), "stabilize", name)
+    from platformdirs import user_cache_path
+
+    former = _former_caches()
+    if former and os.path.isdir(kept := Path(former, APPLICATION, name)):
+        return kept
+    return user_cache_path(APPLICATION, appauthor=False, opinion=False) / name
+
+
+def _former_caches() -> str | None:
+    """Return the cache folder of version 0.2 on the systems where platformdirs may choose another.
+
+    On macOS it follows XDG_CACHE_HOME, and on Windows it ignores a changed LOCALAPPDATA.
+    """
+    return {"darwin": os.path.expanduser("~/Library/Caches"), "win32": os.environ.get("LOCALAPPDATA")}.get(sys.platform)

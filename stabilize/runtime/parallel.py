@@ -11,6 +11,8 @@ from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import contextmanager
 from typing import Generic, TypeVar
 
+from localfiles.resources import usable_cores as usable_cores  # noqa: PLC0414 - a released name of this module
+
 K = TypeVar("K", bound=Hashable)
 S = TypeVar("S")
 T = TypeVar("T")
@@ -22,13 +24,6 @@ _START_TIMEOUT_S = 2.0  # a thread that has not started by then never will
 def cores() -> int:
     """Return the number of threads for computation: the CPU cores this process may use, at most THREADS_MAX."""
     return min(usable_cores(), THREADS_MAX)
-
-
-def usable_cores() -> int:
-    """Return the number of CPU cores that this process may use."""
-    usable = getattr(os, "process_cpu_count", None)  # Python 3.13 and later
-    count = usable() if usable else len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count()
-    return count or 1
 
 
 def prepare_process() -> None:

@@ -17,7 +17,8 @@ from pathlib import Path
 import msgspec
 
 from localfiles import write_bytes
-from localfiles.leftovers import open_lock, remove_abandoned, temporary_folder
+from localfiles.leftovers import remove_abandoned, temporary_folder
+from localfiles.locks import Lock, try_lock
 from localfiles.reading import PathLike
 from stabilize.errors import ClusterError, OutputError, file_errors
 from stabilize.video.encode.mux import output_errors
@@ -157,16 +158,18 @@ class CheckpointFolder:
         return self._path
 
 
-def _acquire(folder: Path) -> int | None:
-    """Create the folder if needed and return the descriptor that locks it; None if it cannot be used."""
+def _acquire(folder: Path) -> Lock | None:
+    """Create the folder if needed and lock it; None if it cannot be used."""
     with suppress(OSError):
-        folder.mkdir()
-    is_folder = os.path.isdir(folder) and not os.path.islink(folder)
-    return open_lock(folder / LOCK_NAME, LOCK_TEXT) if is_folder else None
+        folder.mkdir(exist_ok=True)
+        if not folder.is_symlink() and (lock := try_lock(folder / LOCK_NAME)):
+            lock.describe(LOCK_TEXT)
+            return lock
+    return None
 
 
 @contextmanager
-def _held(folder: Path, lock: int) -> Iterator[Path]:
+def _held(folder: Path, lock: Lock) -> Iterator[Path]:
     is_kept = False
     try:
         yield folder
@@ -180,20 +183,18 @@ def _held(folder: Path, lock: int) -> Iterator[Path]:
     finally:
         remove_abandoned(folder)
         if is_kept:
-            os.close(lock)
+            lock.release(keep_file=True)
         else:
             _remove(folder, lock)
 
 
-def _remove(folder: Path, lock: int) -> None:
+def _remove(folder: Path, lock: Lock) -> None:
     """Delete the checkpoints and release the lock. The folder stays if anything else is in it."""
     with suppress(OSError):
-        for file in (*_own_files(folder), folder / LOCK_NAME):
+        for file in _own_files(folder):
             file.unlink()
-    os.close(lock)
+    lock.release()
     with suppress(OSError):
-        if os.name == "nt":  # an open file cannot be deleted there
-            (folder / LOCK_NAME).unlink()
         folder.rmdir()
 
 

@@ -2,17 +2,17 @@
 
 from __future__ import annotations
 
-import fcntl
 import os
 import signal
 import subprocess
 import sys
 from pathlib import Path
 
+import filelock
 import pytest
 
 from localfiles import leftovers, write_text
-from localfiles.leftovers import create_file, remove_abandoned, temporary_folder
+from localfiles.leftovers import remove_abandoned, temporary_folder
 
 
 def test_the_folder_of_a_killed_process_is_removed_by_the_next_write(tmp_path: Path) -> None:
@@ -25,7 +25,7 @@ with temporary_folder(Path({str(tmp_path)!r})) as folder:
     os.kill(os.getpid(), signal.SIGKILL)
 """
     assert subprocess.run([sys.executable, "-c", code], check=False).returncode == -signal.SIGKILL
-    assert len(os.listdir(tmp_path)) == 1
+    assert len(os.listdir(tmp_path)) == 2  # with its lock
     write_text(tmp_path / "next", "x")
     assert os.listdir(tmp_path) == ["next"]
 
@@ -42,24 +42,39 @@ def test_the_systems_folder_is_cleaned_as_well(tmp_path: Path, monkeypatch: pyte
     monkeypatch.setattr("tempfile.tempdir", str(tmp_path / "system"))
     left = tmp_path / "system" / f".x{leftovers.FOLDER_SUFFIX}"
     left.mkdir(parents=True)
+    left.with_name(f".x{leftovers.LOCK_SUFFIX}").touch()
     remove_abandoned(tmp_path)
     assert not left.exists()
 
 
-def test_a_file_that_another_process_removes_before_it_is_locked_is_made_again(
+def test_a_lock_that_another_process_removes_before_it_is_locked_is_made_again(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """The other one sees a file without a lock, as those of killed processes are."""
-    path, flock = tmp_path / f".x{leftovers.SUFFIX}", fcntl.flock
-    removed: list[bool] = []
+    """The other one sees a lock file that nobody holds, like those of killed processes."""
+    real, calls = filelock.lock_descriptor, []
 
-    def late(handle: int, how: int) -> None:
-        if not removed:
-            removed.append(True)
-            path.unlink()
-        flock(handle, how)
+    def late(handle: int, blocking: bool) -> bool:
+        calls.append(handle)
+        if len(calls) == 1:
+            remove_abandoned(tmp_path)
+            assert os.listdir(tmp_path) == []
+        return real(handle, blocking=blocking)
 
-    monkeypatch.setattr(fcntl, "flock", late)
-    handle = create_file(path)
-    assert removed and os.path.samestat(os.fstat(handle), path.stat())
+    monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
+    monkeypatch.setattr(filelock, "lock_descriptor", late)
+    with temporary_folder(tmp_path) as folder:
+        remove_abandoned(tmp_path)
+        assert folder.is_dir() and len(os.listdir(tmp_path)) == 2
+
+
+@pytest.mark.parametrize("suffix", leftovers.OLD_SUFFIXES)
+def test_what_version_0_2_has_left_is_removed_unless_it_is_in_use(suffix: str, tmp_path: Path) -> None:
+    old = tmp_path / f".x{suffix}"
+    old.mkdir() if suffix.endswith("s") else old.touch()
+    handle = os.open(old, os.O_RDONLY)
+    filelock.lock_descriptor(handle)
+    remove_abandoned(tmp_path)
+    assert old.exists()
     os.close(handle)
+    remove_abandoned(tmp_path)
+    assert not old.exists()

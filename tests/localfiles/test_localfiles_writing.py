@@ -13,7 +13,7 @@ from pathlib import Path
 import pytest
 
 from localfiles import SameFileError, WriteError, check_target, pending_file, write_bytes, write_text
-from localfiles.leftovers import SUFFIX
+from localfiles.leftovers import LOCK_SUFFIX, SUFFIX
 
 pytestmark = pytest.mark.timeout(60)
 
@@ -288,9 +288,10 @@ def test_only_our_temporary_files_are_removed(tmp_path):
         file.write_text("precious")
     other = tmp_path / "elsewhere"
     other.write_text("precious")
-    (tmp_path / f".link{SUFFIX}").symlink_to(other)
-    os.mkfifo(tmp_path / f".pipe{SUFFIX}")
-    (tmp_path / f".folder{SUFFIX}").mkdir()
+    for suffix in (SUFFIX, LOCK_SUFFIX, ".stabilize.part"):
+        (tmp_path / f".link{suffix}").symlink_to(other)
+        os.mkfifo(tmp_path / f".pipe{suffix}")
+        (tmp_path / f".folder{suffix}").mkdir()
     before = sorted(os.listdir(tmp_path))
     write_text(tmp_path / "out", "x")
     assert sorted(os.listdir(tmp_path)) == sorted([*before, "out"])
@@ -299,8 +300,9 @@ def test_only_our_temporary_files_are_removed(tmp_path):
 @pytest.mark.skipif(os.geteuid() != 0, reason="only root may give files away")
 def test_files_of_other_users_are_not_removed(tmp_path):
     file = tmp_path / f".x{SUFFIX}"
-    file.write_text("theirs")
-    os.chown(file, 12345, 12345)
+    for theirs in (file, tmp_path / f".x{LOCK_SUFFIX}"):
+        theirs.write_text("theirs")
+        os.chown(theirs, 12345, 12345)
     write_text(tmp_path / "out", "x")
     assert file.exists()
 

@@ -87,7 +87,6 @@ def test_nothing_of_the_user_is_deleted(tmp_path):
 
 
 def test_a_concurrent_run_leaves_the_checkpoints_alone(tmp_path):
-    pytest.importorskip("fcntl")
     with CheckpointFolder(tmp_path / "out.mp4") as first:
         checkpoints = first.stage("render", KEY, 2)
         save(checkpoints, 0)

@@ -81,7 +81,7 @@ def test_another_file_than_the_published_one_is_not_stored(server: FileServer, h
 
 def test_a_download_that_is_stopped_leaves_nothing_behind(server: FileServer, home: Path) -> None:
     def stop(done: int, total: int) -> None:
-        assert files(home) == {"raft-small.part"}
+        assert files(home) == {"raft-small.part", "raft-small.lock"}
         raise KeyboardInterrupt
 
     with pytest.raises(KeyboardInterrupt):

@@ -2,27 +2,21 @@
 
 from __future__ import annotations
 
-import os
 import subprocess
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager, suppress
 from http.client import HTTPException, HTTPResponse
 from pathlib import Path
-from typing import Any, BinaryIO
+from typing import Any
 from urllib.error import HTTPError
 from urllib.parse import urlsplit
 from urllib.request import HTTPRedirectHandler, Request, build_opener
 
 from localfiles.leftovers import temporary_folder
+from localfiles.locks import Lock, wait_for_lock
 from localfiles.processes import start_python
 from stabilize.errors import InputError, OutputError, UsageError
 from stabilize.nets.weights import MAX_BYTES, by_hand, is_here, make_folder, store
 from stabilize.nets.weights.checkpoints import Address, Checkpoint, Package, Page, Trained
-
-try:
-    import fcntl
-except ImportError:  # Windows: concurrent downloads of one file are not locked
-    fcntl = None  # type: ignore[assignment]
 
 ByteProgress = Callable[[int, int], None]
 """progress(done, total): bytes; `total` is 0 if the server does not state it."""
@@ -94,28 +88,12 @@ def _fetch_address(entry: Checkpoint, address: Address, progress: ByteProgress) 
                 part.unlink(missing_ok=True)
 
 
-@contextmanager
-def _exclusive_lock(part: Path) -> Iterator[None]:
-    """Hold an exclusive lock on the partial file, waiting for other downloads. Raises OutputError."""
-    if fcntl is None:
-        yield
-        return
+def _exclusive_lock(part: Path) -> Lock:
+    """Take the lock of a partial file, waiting for other downloads. Raises OutputError."""
     try:
-        held = part.open("ab")
-        while not _lock(held, part):
-            held.close()
-            held = part.open("ab")
+        return wait_for_lock(part.with_suffix(".lock"))
     except OSError as error:
         raise OutputError(f"{part}: cannot be written ({error.strerror})") from error
-    with held:
-        yield
-
-
-def _lock(held: BinaryIO, part: Path) -> bool:
-    """Lock an open file, and return whether it still has its name: a finished download removes the file."""
-    with suppress(OSError):  # no locks on this file system
-        fcntl.flock(held, fcntl.LOCK_EX)
-    return part.exists() and os.path.samestat(os.fstat(held.fileno()), part.stat())
 
 
 def _download(url: str, part: Path, limit: int, progress: ByteProgress) -> None:

@@ -15,7 +15,7 @@ from tests.stabilize.cli.result import ROOT
 
 SAMPLE = ROOT / "samples" / "clips" / "walk.mp4"
 LOG = ROOT / "samples" / "clips" / "walk.csv"
-SUFFIX = ".stabilize.part"
+SUFFIX = ".stabilize-tmp.part"
 # Writes to a pipe at the first import after signals are caught; earlier ones are handled by the interpreter.
 MARK = """
 import os, signal, sys
