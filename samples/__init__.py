@@ -10,7 +10,7 @@ from .gyrolog import sample_log, write_dvs, write_log
 from .motion import MOTIONS
 from .render import generate
 from .spec import CameraMotion, ClipSpec, FrameDefects, Gyro, Lens, MovingCard, Ois, Shutter
-from .truth import Truth, truth
+from .truth import ScenePoints, Truth, truth
 
 __all__ = [
     "CLIPS",
@@ -22,6 +22,7 @@ __all__ = [
     "Lens",
     "MovingCard",
     "Ois",
+    "ScenePoints",
     "Shutter",
     "Truth",
     "generate",

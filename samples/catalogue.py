@@ -283,4 +283,30 @@ BIRD = PORTRAITS[-1]
 PILLAR = MovingCard("dull", (2.1, 0.0, 12.0), (1.25, 12.0))  # hides the bird for a second, about 1.4 s and 4.6 s
 PORTRAITS.append(replace(BIRD, name="bird-hidden", objects=(*BIRD.objects, PILLAR)))
 
-CLIPS: dict[str, ClipSpec] = {spec.name: spec for spec in (*REAL, *FLAT, *HARD, *PORTRAITS)}
+
+def _near(world: str, seed: int, gait: dict[str, object], **changes: object) -> ClipSpec:
+    """Return a walk past objects at 1.5 to 4 m, whose bob no rotation of the camera can remove."""
+    motion = replace(MOTIONS["walk"], tremor_m=0.002, **gait)  # type: ignore[arg-type]
+    base = ClipSpec(f"near-{world}", world=world, duration_s=4, motion=motion, noise=1.5, gyro=PHONE, seed=seed)
+    return replace(base, **changes)  # type: ignore[arg-type]
+
+
+PASSERS_BY = (
+    MovingCard(centre_m=(-0.45, 0.75, 5.0), velocity_m_s=(0.03, 0, 0.8), motion=WALKING),
+    MovingCard(centre_m=(0.45, 0.75, 13.0), velocity_m_s=(-0.04, 0, -0.9), motion=WALKING),
+)
+NEAR = [
+    _near("lane", 41, {"bob_m": 0.025, "velocity_m_s": (0, 0, 1.1)}),
+    _near("market", 42, {"bob_m": 0.03, "step_hz": 1.8, "velocity_m_s": (0, 0, 0.9)}, shutter=Shutter(0.02)),
+    _near(
+        "arcade",
+        43,
+        {"bob_m": 0.028, "sway_m": 0.02, "step_hz": 2.15, "nod_deg": 0.5, "velocity_m_s": (0, 0, 1.2)},
+        shutter=Shutter(0.025),
+        lens=Lens(460),
+        objects=PASSERS_BY,
+    ),
+    _near("stalls", 44, {"bob_m": 0.02, "sway_m": 0.015, "step_hz": 1.65, "velocity_m_s": (0.7, 0, 0.15)}),
+]
+
+CLIPS: dict[str, ClipSpec] = {spec.name: spec for spec in (*REAL, *FLAT, *HARD, *PORTRAITS, *NEAR)}

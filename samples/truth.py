@@ -13,12 +13,27 @@ from .camera import centre_px, focal_px, lens_at, lens_shift_px, line_offset_s, 
 from .gyrolog import R_gyro_cam
 from .motion import CameraTrack, camera_track, frame_times, timestamps
 from .movers import movers
-from .render import Pose, plane_map
+from .render import NEAR_PLANE_M, Pose, plane_map
 from .spec import ClipSpec
-from .world import shots
+from .world import Surface, shots
 
 Float = NDArray[np.float64]
 Bool = NDArray[np.bool_]
+BACKDROP_M = 1e6  # stands for infinity: a walk of 10 m moves it by less than 0.01 px
+
+
+@dataclass(frozen=True, slots=True)
+class ScenePoints:
+    """What n image points of a frame show."""
+
+    world_m: Float
+    """(n, 3); the backdrop is placed at `BACKDROP_M`."""
+    depth_m: Float
+    """(n,) along the optical axis."""
+    static: Bool
+    """(n,) False on objects that move by themselves."""
+    surface: NDArray[np.intp]
+    """(n,) index of the plane in the shot's world; -1 for the backdrop."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -88,6 +103,35 @@ class Truth:
         local = rays(lens, xy_px, centre_px(self.spec) + lens_shift_px(self.spec, t_s))
         world = self.track.rotation_world_cam(t_s).apply(local)
         return np.asarray(world / np.linalg.norm(world, axis=1, keepdims=True))
+
+    def scene_points(self, xy_px: Float, frame: int) -> ScenePoints:
+        """Return the world points behind image points (n, 2) of a frame, with occlusion as it is rendered."""
+        t_s, time_s = self.line_times_s(frame, xy_px), float(self.time_s[frame])
+        origin_m, direction = self.track.position_m(t_s), self.directions_world(xy_px, frame)
+        world = next(world for start, world in reversed(shots(self.spec)) if time_s >= start)
+        range_m, index = np.full(len(xy_px), BACKDROP_M), np.full(len(xy_px), -1)
+        for number, surface in enumerate(world.surfaces):
+            hit_m = _range_to(surface, origin_m, direction, t_s, time_s)
+            hit = hit_m < BACKDROP_M
+            range_m[hit], index[hit] = hit_m[hit], number
+        static = np.array([*(surface.mover is None for surface in world.surfaces), True])[index]
+        depth_m = range_m * (direction @ self.R_world_cam[frame, :, 2])
+        return ScenePoints(origin_m + range_m[:, None] * direction, depth_m, static, index)
+
+
+def _range_to(surface: Surface, origin_m: Float, direction: Float, t_s: Float, time_s: float) -> Float:
+    """Return the distance (n,) along rays to a surface; infinite where they miss it or it is transparent."""
+    axes, centre_m = surface.pose(t_s)
+    start, step = (np.einsum("ni,nij->nj", vector, axes) for vector in (origin_m - centre_m, direction))
+    range_m = np.divide(-start[:, 2], step[:, 2], out=np.zeros(len(step)), where=step[:, 2] != 0)
+    on_plane_m = start[:, :2] + range_m[:, None] * step[:, :2]
+    hit = (range_m > NEAR_PLANE_M) & (np.abs(on_plane_m) < surface.half_m).all(axis=1)
+    texture = surface.texture_at(time_s)
+    if texture.image.shape[2] == 4:
+        texels = on_plane_m[hit] * surface.texels_per_m + np.array([texture.width, texture.height]) / 2
+        x, y = (texels + texture.origin[0]).astype(int).T
+        hit[hit] = texture.image[y, x, 3] > 255 / 2
+    return np.where(hit, range_m, np.inf)
 
 
 def truth(spec: ClipSpec) -> Truth:

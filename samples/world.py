@@ -169,6 +169,63 @@ def plaza(spec: ClipSpec, seed: int) -> World:
     return World(_panorama(seed), (_ground(seed), *walls, *cards))
 
 
+def _near_objects(seed: int, places: list[tuple[float, float]]) -> list[Surface]:
+    """Return a post, a board and a sign in turn at each (x, z), far ones first."""
+    rng = np.random.default_rng((seed, 14))
+    objects = []
+    for index, (x, z) in enumerate(places):
+        if index % 3 == 0:
+            objects.append(_plane("bricks", seed, (x, EYE_HEIGHT_M - 1.6, z), (0.11, 1.6), 220.0))
+        elif index % 3 == 1:
+            objects.append(_card("box", seed + index % 2, (x, rng.uniform(0.0, 0.6), z), (0.75, 0.75)))
+        else:
+            objects.append(_standing("sign", seed + index % 2, x, z, (1.05, 2.1)))
+    return sorted(objects, key=lambda surface: -surface.origin_m[2])
+
+
+def _both_sides(seed: int, offset_m: tuple[float, float], spacing_m: float) -> list[tuple[float, float]]:
+    """Return places (x, z) alternately left and right of the first 9 m of a walk along z."""
+    rng = np.random.default_rng((seed, 15))
+    return [((-1) ** i * rng.uniform(*offset_m), float(z)) for i, z in enumerate(np.arange(2.2, 9.0, spacing_m))]
+
+
+def _side_wall(name: str, seed: int, x: float, height_m: float) -> Surface:
+    at = (x, EYE_HEIGHT_M - height_m / 2, 8.0)
+    return _plane(name, seed, at, (10.0, height_m / 2), 150.0, yaw=float(np.copysign(90, x)))
+
+
+def _far_house(seed: int, z: float) -> Surface:
+    return _plane("facade", seed, (0, EYE_HEIGHT_M - 4, z), (22, 4), 64.0)
+
+
+def lane(spec: ClipSpec, seed: int) -> World:
+    """A lane 4 m wide with posts and boards along its walls: depth changes gradually from 1.5 m to 25 m."""
+    walls = _side_wall("bricks", seed, -2.0, 4.0), _side_wall("mural", seed, 2.0, 3.0)
+    near = _near_objects(seed, _both_sides(seed, (0.95, 1.4), 1.1))
+    return World(_panorama(seed), (_ground(seed), _far_house(seed, 25.0), *walls, *near))
+
+
+def market(spec: ClipSpec, seed: int) -> World:
+    """Posts and boards at 1.5 to 9 m on open ground, in front of a house at 24 m: large steps in depth."""
+    near = _near_objects(seed, _both_sides(seed, (0.75, 1.7), 0.6))
+    return World(_panorama(seed), (_ground(seed), _far_house(seed, 24.0), *near))
+
+
+def arcade(spec: ClipSpec, seed: int) -> World:
+    """A wall 1.6 m to the left; on the right, posts and boards in front of a distant house."""
+    places = [(x, z) for x, z in _both_sides(seed, (1.0, 1.6), 0.45) if x > 0]
+    surfaces = _ground(seed), _far_house(seed, 30.0), _side_wall("mural", seed, -1.6, 3.5)
+    return World(_panorama(seed), (*surfaces, *_near_objects(seed, places)))
+
+
+def stalls(spec: ClipSpec, seed: int) -> World:
+    """For a walk to the right: a row of posts and boards at 2 to 4 m, trees at 8 m and a house at 16 m."""
+    rng = np.random.default_rng((seed, 16))
+    places = [(float(x), rng.uniform(2.2, 4.0)) for x in np.arange(-1.6, 5.5, 0.85)]
+    trees = [_standing("tree", seed, x, 8.0, (4.2, 4.2)) for x in (-2.0, 5.0)]
+    return World(_panorama(seed), (_ground(seed), _far_house(seed, 16.0), *trees, *_near_objects(seed, places)))
+
+
 def wall(spec: ClipSpec, seed: int) -> World:
     """One endless painted wall square to the camera at `distance_m`: an exact homography for any camera motion."""
     per_m = 1.2 * spec.lens.f_px / spec.distance_m
@@ -200,6 +257,10 @@ def dim(spec: ClipSpec, seed: int) -> World:
 WORLDS: dict[str, Callable[[ClipSpec, int], World]] = {
     "street": street,
     "plaza": plaza,
+    "lane": lane,
+    "market": market,
+    "arcade": arcade,
+    "stalls": stalls,
     "wall": wall,
     "house": house,
     "sky": sky,
