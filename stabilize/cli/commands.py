@@ -110,6 +110,7 @@ def analyse(
     prepare_process()
     with spool.use_folder_of(target), progress(not (quiet or as_json)) as step:
         motion, warnings = measure(info, config, step)
+        warnings += (info.decoder_note,) if info.decoder_note else ()
     save_motion(motion, target, origin, overwrite=overwrite)
     show_motion(motion, source, target, warnings, quiet, as_json)
 

@@ -77,7 +77,9 @@ def _line(passed: Passed) -> str:
     return f"{passed.frames} frames, {fps:.1f} fps, {passed.dropped} dropped, {latency}"
 
 
-@with_settings_options("decode.active_area", "motion", "path", "render", "encode", defaults=QUICK, hidden=LIVE_SETTINGS)
+@with_settings_options(
+    "decode.active_area", "decode.hwaccel", "motion", "path", "render", "encode", defaults=QUICK, hidden=LIVE_SETTINGS
+)
 def live(
     source: SourceName,
     *,
@@ -106,7 +108,7 @@ def live(
         choices.check_unused("encode", reason="standard output is not encoded; add -o FILE")
         if as_json:
             raise UsageError("--json and the video would both go to standard output; add -o FILE")
-    found = find_source(source, follow, patience_s, fps)
+    found = find_source(source, follow, patience_s, fps, hwaccel=config.decode.hwaccel)
     inputs = [STDIN if source == "-" else None, choices.file, *run_inputs(found.path, config)]
     check_outputs(inputs, request, config.encode.overwrite)
     prepare_process()

@@ -34,7 +34,7 @@ OPTION_GROUPS = {
     "Lens and gyroscope log": "--lens --lens-correction --horizon --focal --gyro-nudge --gyro-columns --gyro-units "
     "--time-unit",
     "Settings and reports": "--config --set --print-config --print-schema --quiet --json --help --help-all",
-    "Performance": "--cache --workers --max-memory --scheduler --backend --device",
+    "Performance": "--cache --workers --max-memory --scheduler --hwaccel --backend --device",
     "Algorithms and neural networks": "--solver --look-ahead --flow --interpolator --fill-net --restore",
 }
 """Heading -> its options in order, for the commands that have `--help-all`. Everyday groups come first."""

@@ -170,6 +170,7 @@ class Clip:
                     notes = rendering(self.info, solution, target, self.config, self.progress)
         if plan.request.compare is not None:  # the output is complete, and its checkpoints are removed
             sinks.write_comparison(plan, self.progress)
+        notes += (self.info.decoder_note,) if self.info.decoder_note else ()
         return solution.report(self.info, target, self._seconds, notes, plan.request.mask, frames=frames)
 
     def render(self, path: StablePath) -> tuple[int, tuple[str, ...]]:

@@ -12,6 +12,7 @@ from stabilize.core import Timeline
 from stabilize.errors import InputError, UsageError
 from stabilize.settings import PartConfig
 from stabilize.video.decode.active_area import with_bars
+from stabilize.video.decode.hwaccel import with_hwaccel
 from stabilize.video.decode.interlace_detection import with_interlacing
 from stabilize.video.decode.reader import read_frames
 from stabilize.video.decode.trim import part_of
@@ -23,12 +24,13 @@ Source = PathLike | MediaInfo
 
 
 def inspect_video(source: Source, config: Config) -> MediaInfo:
-    """Return the whole video with its interlacing, stereo layout and active area decided.
+    """Return the whole video with its interlacing, stereo layout, active area and decoder decided.
 
     What a `MediaInfo` has decided already is not detected again. Raises InputError, UsageError.
     """
     info, decode = source if isinstance(source, MediaInfo) else probe(source), config.effective_decode
-    return with_bars(with_stereo(with_interlacing(info, decode), decode), decode, config.part)
+    info = with_bars(with_stereo(with_interlacing(info, decode), decode), decode, config.part)
+    return with_hwaccel(info, decode.hwaccel)
 
 
 def select_video(source: Source, config: Config) -> MediaInfo:

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import Any, get_args
+
+from stabilize.settings.values import HwAccel
 
 CROPPED = "it is always cropped"
 NO_LOG = "it cannot use a gyroscope log"
@@ -25,6 +27,7 @@ LIVE_SETTINGS: dict[str, tuple[tuple[Any, ...], str]] = {
     "render.fps": ((None,), REAL_TIME),
     "render.hyperlapse": ((None,), REAL_TIME),
     "render.variable_rate": ((False,), REAL_TIME),
+    "decode.hwaccel": (get_args(HwAccel), ""),
     "decode": (("frame", "auto", None), "frames are processed as they arrive"),
     "gyro": ((None, "off"), NO_LOG),
     "part": ((None, 0), "it cannot be trimmed"),

@@ -9,7 +9,7 @@ from msgspec import Meta
 
 from localfiles.old_names import positional_fields
 from stabilize.settings.schema import Settings, about
-from stabilize.settings.values import ActiveArea
+from stabilize.settings.values import ActiveArea, HwAccel
 
 
 @dataclass(frozen=True, slots=True)
@@ -110,3 +110,19 @@ class DecodeConfig(Settings):
             "the display rotation.",
         ),
     ] = "auto"
+    hwaccel: Annotated[
+        HwAccel,
+        about(
+            "Decode H.264, HEVC, VP9 and AV1 in hardware.",
+            "--hwaccel",
+            choices={
+                "off": "decode in software",
+                "auto": "the first device that works, or else software",
+                "cuda": "NVIDIA",
+                "d3d11va": "any GPU on Windows",
+                "dxva2": "older GPUs on Windows",
+                "videotoolbox": "macOS",
+                "vaapi": "Intel and AMD on Linux, if PyAV was built with it",
+            },
+        ),
+    ] = "off"

@@ -83,3 +83,9 @@ BackendName: TypeAlias = Literal["cpu", "torch", "cuda"]
 Device: TypeAlias = Literal["auto", "cpu", "cuda", "mps"]
 DEVICES = {"auto": "CUDA if available, else the CPU", "cpu": "the CPU", "cuda": "an NVIDIA GPU", "mps": "Apple Metal"}
 Codec: TypeAlias = Literal["h264", "hevc", "av1", "vp9", "prores", "ffv1"]
+EncoderName: TypeAlias = Literal[
+    "software", "auto", "nvenc", "qsv", "amf", "videotoolbox",
+    "h264_nvenc", "hevc_nvenc", "av1_nvenc", "h264_qsv", "hevc_qsv", "av1_qsv", "h264_amf", "hevc_amf", "av1_amf",
+    "h264_videotoolbox", "hevc_videotoolbox", "prores_videotoolbox",
+]  # fmt: skip
+HwAccel: TypeAlias = Literal["off", "auto", "cuda", "d3d11va", "dxva2", "videotoolbox", "vaapi"]

@@ -38,6 +38,10 @@ class LivePackets:
             if size > FIRST_BYTES_MAX:
                 return
 
+    def first_packets(self, stream: Any) -> Iterator[Any]:
+        """Yield the packets of a stream from its beginning, without consuming them."""
+        return self._of({stream.index}, chain(tuple(self._again), self.look_ahead()))
+
     def late_tracks(self, indices: set[int], packets_max: int) -> set[int]:
         """Return those of the tracks that have no packet among the first ones. Reads only until all have one."""
         late = indices - {packet.stream_index for packet in self._again}

@@ -87,7 +87,8 @@ def relay(feed: Feed, target: PathLike, config: Config, report: Callable[[Passed
             if not passed.frames:
                 raise
             stopped = error
-    report(replace(passed, warnings=(*area_notes(info.video.geometry), *opened.warnings(), *output.warnings)))
+    notes = *area_notes(info.video.geometry), *filter(None, [info.decoder_note])
+    report(replace(passed, warnings=(*notes, *opened.warnings(), *output.warnings)))
     if stopped is not None:
         raise stopped
 

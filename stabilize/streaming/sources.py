@@ -16,9 +16,11 @@ import av
 from localfiles.videos import DEMUXERS, MAX_PIXELS, METADATA_OPTIONS, open_video
 from stabilize.errors import InputError, UsageError, file_errors
 from stabilize.settings import DecodeConfig
+from stabilize.settings.values import HwAccel
 from stabilize.streaming.newest import SilenceError
 from stabilize.streaming.packets import LivePackets, first_frame
 from stabilize.video.decode.container import pick_video
+from stabilize.video.decode.hwaccel import with_hwaccel
 from stabilize.video.decode.interlace_detection import with_flagged_interlacing, with_interlacing
 from stabilize.video.decode.open_input import OpenInput
 from stabilize.video.decode.reader import read_frames
@@ -73,7 +75,9 @@ class Source:
     """Of a file."""
 
 
-def find_source(name: str, follow: bool = False, patience_s: float = 10.0, fps: float | None = None) -> Source:
+def find_source(
+    name: str, follow: bool = False, patience_s: float = 10.0, fps: float | None = None, *, hwaccel: HwAccel = "off"
+) -> Source:
     """What "-", a camera (v4l2:/dev/video0), a file or an address means; nothing is opened yet.
 
     With `follow`, a file is read on while it grows. `fps` is asked of a camera; None: its usual rate. A connection that
@@ -86,23 +90,23 @@ def find_source(name: str, follow: bool = False, patience_s: float = 10.0, fps: 
     if fps is not None and kind not in CAMERAS:
         raise UsageError(f"--fps applies only to a camera, and {name} has its own frame rate: remove --fps")
     if name == STDIN:
-        return Source("standard input", _stdin, waits=True)
+        return Source("standard input", partial(_stdin, hwaccel), waits=True)
     if kind in CAMERAS:
         options = CAMERAS[kind] if fps is None else {"framerate": f"{fps:g}"}
-        return Source(name, partial(_camera, name, kind, place, options), waits=False)
+        return Source(name, partial(_camera, name, kind, place, options, hwaccel), waits=False)
     if is_address:
         shown = LOGIN.sub("//", name)
         open_address = partial(_open, shown, name, None, NEWEST, timeout=patience_s)
-        return Source(shown, partial(_stream, open_address, shown, breaks_off=True), waits=False)
+        return Source(shown, partial(_stream, open_address, shown, hwaccel, breaks_off=True), waits=False)
     if follow:
         growing = file_errors()(partial(open_video, name, FOLLOW))
-        return Source(name, partial(_stream, growing, name), waits=True, path=Path(name))
-    return Source(name, partial(_file, name), waits=True, path=Path(name))
+        return Source(name, partial(_stream, growing, name, hwaccel), waits=True, path=Path(name))
+    return Source(name, partial(_file, name, hwaccel), waits=True, path=Path(name))
 
 
-def _file(name: str) -> Opened:
+def _file(name: str, hwaccel: HwAccel) -> Opened:
     """A whole file is read as by `run`, and so it has the same frames, tags and tracks."""
-    info = with_interlacing(probe(name), DecodeConfig())
+    info = with_hwaccel(with_interlacing(probe(name), DecodeConfig()), hwaccel)
     with file_errors():
         container = open_video(name)
     source = OpenInput(info, container, _tracks_of(info))
@@ -110,16 +114,16 @@ def _file(name: str) -> Opened:
     return Opened(source, reading, warnings=lambda: reading.report.warnings)
 
 
-def _stdin() -> Opened:
+def _stdin(hwaccel: HwAccel) -> Opened:
     # Not sys.stdin: Python closes that at its end, and would abort where a thread still waits for a frame there.
     stream: Any = open(os.dup(0), "rb")  # noqa: SIM115
     if stream.peek(len(MAGIC)).startswith(MAGIC):
         header = read_header(stream)
         warnings: list[str] = []
         frames = read_y4m(stream, header, lambda: warnings.append("the input ends early: its last frame is incomplete"))
-        return Opened(OpenInput(raw_info(header), None), frames, header, lambda: tuple(warnings))
+        return Opened(OpenInput(with_hwaccel(raw_info(header), hwaccel), None), frames, header, lambda: tuple(warnings))
     name = "standard input"
-    return _stream(partial(_open, name, _Pipe(stream), None, {"format_whitelist": DEMUXERS}), name)
+    return _stream(partial(_open, name, _Pipe(stream), None, {"format_whitelist": DEMUXERS}), name, hwaccel)
 
 
 class _Pipe:
@@ -132,14 +136,14 @@ class _Pipe:
         return bytes(self._stream.read1(size))
 
 
-def _camera(name: str, kind: str, place: str, options: dict[str, str]) -> Opened:
+def _camera(name: str, kind: str, place: str, options: dict[str, str], hwaccel: HwAccel) -> Opened:
     if not any(kind in names.split(",") for names in av.formats_available):
         here = [camera for camera in CAMERAS if any(camera in names.split(",") for names in av.formats_available)]
         raise InputError(
             f"{name}: the installed FFmpeg libraries do not support {kind}; supported camera inputs: "
             f"{', '.join(here) or 'none'}"
         )
-    return _stream(partial(_open, name, place, kind, NEWEST | options), name, breaks_off=True)
+    return _stream(partial(_open, name, place, kind, NEWEST | options), name, hwaccel, breaks_off=True)
 
 
 def _open(name: str, place: Any, camera: str | None, options: dict[str, str], timeout: float | None = None) -> Any:
@@ -160,13 +164,14 @@ def _open(name: str, place: Any, camera: str | None, options: dict[str, str], ti
         ) from error
 
 
-def _stream(open_container: Callable[[], Any], name: str, breaks_off: bool = False) -> Opened:
+def _stream(open_container: Callable[[], Any], name: str, hwaccel: HwAccel, breaks_off: bool = False) -> Opened:
     """Video that can be read only once. Where it `breaks_off`, that is an error; a file or pipe just ends."""
     container = open_container()
     try:
         stream = pick_video(container, name)
         packets = LivePackets(container, name, breaks_off)
         info = with_flagged_interlacing(describe(container, stream, name, first_frame(packets, stream, name)))
+        info = with_hwaccel(info, hwaccel, (stream, packets.first_packets(stream)))
         late = packets.late_tracks({track.index for track in info.tracks if track.kind == "audio"}, AUDIO_WAIT_PACKETS)
         info = replace(info, tracks=tuple(replace(track, is_late=track.index in late) for track in info.tracks))
     except BaseException:

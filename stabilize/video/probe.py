@@ -90,6 +90,16 @@ class Chapter:
 
 
 @dataclass(frozen=True, slots=True)
+class HardwareDecoding:
+    """The device that decodes a video (`decode.hwaccel`), and the pixel format of the frames downloaded from it."""
+
+    device: str
+    pix_fmt: str
+    is_required: bool
+    """Whether a process that lacks the device fails, instead of decoding in software."""
+
+
+@dataclass(frozen=True, slots=True)
 class VideoInfo:
     """The video track to process."""
 
@@ -139,6 +149,8 @@ class VideoInfo:
     """Stereo layout; None: a single view, or not decided yet (`video.metadata.stereo`)."""
     bars: Bars | None = None
     """What lies around the active area; None: not decided (`video.decode.active_area`), and whole frames are used."""
+    hwaccel: HardwareDecoding | None = field(default=None, kw_only=True)
+    """How it is decoded; None: in software."""
 
     @property
     def geometry(self) -> FrameGeometry:
@@ -182,6 +194,8 @@ class MediaInfo:
     """Whether the pitch of retimed audio is kept."""
     slow_motion_s: tuple[tuple[float, float], ...] = ()
     """(start, end) in s of the ranges that a Samsung phone has marked for slow playback."""
+    decoder_note: str = field(default="", kw_only=True)
+    """What `--hwaccel auto` has chosen, for the user."""
 
     @property
     def is_part(self) -> bool:

@@ -27,6 +27,7 @@ from stabilize.video.decode.completeness import DecodeRecord, Missing
 from stabilize.video.decode.container import check_size, decoder_of, has_placeholder_length, open_container, pick_video
 from stabilize.video.decode.deinterlace import Interlacing, deinterlace_frames
 from stabilize.video.decode.downscale import downscale_plane
+from stabilize.video.decode.hwaccel import hardware_decoder
 from stabilize.video.decode.open_input import OpenInput, check_unchanged, reopen
 from stabilize.video.decode.read_report import ReadReport
 from stabilize.video.decode.timestamps import PresentationClock, nominal_step, repair_times
@@ -136,6 +137,7 @@ class FrameReader(Generic[T]):
             decoder.thread_count = _threads(stream.width, stream.height)
             decoder.options = self._options
         self._record = DecodeRecord(container.format.name, stream.time_base, positions=decoder is stream.codec_context)
+        decoder = hardware_decoder(stream, self._info) or decoder
         seeks = not from_beginning and can_seek(container, stream, self._coded)
         try:
             pictures = self._frames_with_times(container, stream, decoder, seeks)

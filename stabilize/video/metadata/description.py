@@ -4,14 +4,13 @@ from __future__ import annotations
 
 import re
 from dataclasses import dataclass, field
-from threading import Lock
 from typing import Any
 
 import av
 
-# PyAV (18) gives the chroma siting, the codes of data tracks and the side data of a stream only in the log. The log
-# level is global, so threads that probe take turns. PyAV cannot read libav's level: it is reset to its initial value.
-_LOG_LEVEL_LOCK = Lock()
+from stabilize.video.ffmpeg_log import captured_log
+
+# PyAV (18) gives the chroma siting, the codes of data tracks and the side data of a stream only in the log.
 # Metadata of the file, with any content, is indented further than the first two, and has its colon in another column.
 _GROUP = re.compile(r" {2}Stream group #0:\d.*")  # whose streams are indented further, with all that belongs to them
 _STREAM = re.compile(r" {0,2}Stream #0:(\d{1,6})(.*)")
@@ -31,16 +30,12 @@ class StreamDescription:
 
 def describe_streams(container: Any) -> dict[int, StreamDescription]:
     """Return the descriptions of the streams of an open container, by index."""
-    with _LOG_LEVEL_LOCK:
-        level = av.logging.get_level()
+    with captured_log(av.logging.INFO):
         av.logging.set_libav_level(av.logging.VERBOSE)  # the description has the siting only at this level
         try:
-            with av.logging.Capture(local=False):
-                av.logging.set_level(av.logging.INFO)
-                text = container.dumps_format()
+            text = container.dumps_format()
         finally:
-            av.logging.set_level(level)
-            av.logging.set_libav_level(av.logging.INFO)
+            av.logging.set_libav_level(av.logging.INFO)  # its initial value: PyAV cannot read it
     return _parsed(text)
 
 

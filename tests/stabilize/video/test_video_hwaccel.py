@@ -1,0 +1,132 @@
+"""`decode.hwaccel`: the real fallback, and the success path with a software decoder that acts like a device."""
+
+from dataclasses import replace
+from functools import partial
+
+import av
+import numpy as np
+import pytest
+
+from stabilize.errors import InputError
+from stabilize.streaming.sources import find_source
+from stabilize.video.buffers import frame_layout, plane_views
+from stabilize.video.decode import hwaccel
+from stabilize.video.decode.hwaccel import with_hwaccel
+from stabilize.video.decode.reader import read_frames, read_rgb
+from stabilize.video.pixel_formats import LAYOUTS
+from stabilize.video.probe import HardwareDecoding, probe
+from stabilize.video.span import Span
+from tests.stabilize.video.clipmaker import write
+
+NEW_CONTEXT = hwaccel._new_context
+ABSENT = next(device for device in hwaccel.DEVICES if device not in av.codec.hwaccel.hwdevices_available())
+X265 = {"codec": "libx265", "options": {"x265-params": "log-level=none:keyint=4"}}
+
+
+class Device:
+    """Decodes in software, and interleaves the chroma as a device does."""
+
+    def __init__(self, stream, device, *, fallback=False, pix_fmt=None, decoded=None):
+        self._context, self._pix_fmt = NEW_CONTEXT(stream, None), pix_fmt
+        self._decoded = [] if decoded is None else decoded
+        self.flush_buffers = self._context.flush_buffers
+
+    def decode(self, packet):
+        return [self._downloaded(frame) for frame in self._context.decode(packet)]
+
+    def _downloaded(self, frame):
+        self._decoded.append(frame.pts)
+        own = frame_layout(frame)
+        layout = LAYOUTS[self._pix_fmt or ("nv12" if own.bits == 8 else "p010le")]
+        y, u, v = (plane >> own.bits - layout.bits << layout.lsb_shift for plane in plane_views(frame, own))
+        result = frame.reformat(format=layout.name)  # for its properties
+        result.color_range = frame.color_range
+        for target, plane in zip(plane_views(result, layout), (y, np.dstack([u, v])), strict=True):
+            target[:] = plane
+        return result
+
+
+def install(monkeypatch, **how):
+    device = partial(Device, **how)
+    monkeypatch.setattr(
+        hwaccel, "_new_context", lambda stream, name, **more: (device if name else NEW_CONTEXT)(stream, name, **more)
+    )
+
+
+def contents(frames):
+    return [(frame.pts, frame.duration, frame.layout, [plane.tobytes() for plane in frame.planes]) for frame in frames]
+
+
+def full_range(_, stream):
+    stream.codec_context.color_range, stream.codec_context.colorspace = 2, 1
+
+
+def test_auto_gives_the_same_frames_on_this_machine_and_says_how(tmp_path, capfd):
+    info = probe(write(tmp_path / "in.mp4"))
+    chosen = with_hwaccel(info, "auto")
+    assert chosen.decoder_note.startswith("note: decoded " + ("with" if chosen.video.hwaccel else "in software"))
+    assert contents(read_frames(chosen)) == contents(read_frames(info))
+    assert capfd.readouterr().err == ""
+
+
+def test_named_device_that_is_missing_is_an_error(tmp_path):
+    with pytest.raises(InputError, match=rf"in.mp4: {ABSENT} cannot decode.*PyAV lacks it.*--hwaccel auto"):
+        with_hwaccel(probe(write(tmp_path / "in.mp4")), ABSENT)
+
+
+def test_other_codecs_are_decoded_in_software(tmp_path):
+    info = probe(write(tmp_path / "in.mkv", codec="ffv1"))
+    assert "supports only h264" in with_hwaccel(info, "auto").decoder_note
+    with pytest.raises(InputError, match="this ffv1 video"):
+        with_hwaccel(info, "cuda")
+
+
+@pytest.mark.parametrize(
+    "name, clip",
+    [
+        ("in.mp4", {"options": {"g": "4"}}),
+        ("in.ts", {"pix_fmt": "yuvj420p", "setup": full_range}),
+        ("in.mp4", X265 | {"pix_fmt": "yuv420p10le"}),
+        ("in.mkv", X265 | {"pix_fmt": "yuv420p10le", "setup": full_range}),
+        ("in.webm", {"codec": "libvpx-vp9", "setup": full_range, "options": {"cpu-used": "8"}}),
+    ],
+)
+def test_readers_get_the_frames_of_the_software_decoder(tmp_path, monkeypatch, name, clip):
+    install(monkeypatch, decoded=(decoded := []))
+    info = probe(write(tmp_path / name, **clip))
+    chosen, expected = with_hwaccel(info, "cuda"), contents(read_frames(info))
+    decoded.clear()
+    reader = read_frames(chosen)
+    assert contents(reader) == expected and len(decoded) == len(expected) and not reader.report.warnings
+    assert contents(read_frames(chosen, Span(expected[6][0]))) == expected[6:]
+    assert np.array_equal(next(read_rgb(chosen, (48, 32)))[1], next(read_rgb(info, (48, 32)))[1])
+
+
+def test_device_that_loses_bit_depth_is_refused(tmp_path, monkeypatch):
+    install(monkeypatch, pix_fmt="nv12")
+    info = probe(write(tmp_path / "in.mp4", pix_fmt="yuv420p10le"))
+    assert with_hwaccel(info, "auto").video.hwaccel is None
+    with pytest.raises(InputError, match="nv12 frames differ"):
+        with_hwaccel(info, "cuda")
+
+
+def test_worker_without_the_device_falls_back_only_for_auto(tmp_path):
+    info = probe(write(tmp_path / "in.mp4"))
+    auto, named = (
+        replace(info, video=replace(info.video, hwaccel=HardwareDecoding(ABSENT, "nv12", is_required)))
+        for is_required in (False, True)
+    )
+    assert contents(read_frames(auto)) == contents(read_frames(info))
+    with pytest.raises(InputError, match="cannot decode"):
+        next(read_frames(named))
+
+
+def test_trial_consumes_no_frame_of_a_stream(tmp_path, monkeypatch):
+    install(monkeypatch, decoded=(decoded := []))
+    source = write(tmp_path / "in.mkv")
+    opened = find_source(str(source), follow=True, hwaccel="cuda").open()
+    decoded.clear()
+    frames = [next(opened.frames) for _ in range(6)]
+    assert contents(frames) == contents(read_frames(source))[:6] and len(decoded) >= 6
+    opened.frames.close()
+    opened.input.container.close()
