@@ -1,0 +1,156 @@
+"""Multi-frame KLT tracks. The known motion of the background tells where to search, and which tracks to trust."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from dataclasses import dataclass
+
+import cv2
+import numpy as np
+from numpy.typing import NDArray
+
+from stabilize.core import Float, Float32, Motion, PairStatus, UInt8
+from stabilize.errors import MotionError
+from stabilize.fields.picture_motion import moved_points
+from stabilize.motion.features import corners
+from stabilize.runtime import spool
+from stabilize.runtime.progress import FrameProgress
+
+Bool = NDArray[np.bool_]
+SLOTS = 320  # tracks at a time; the cost of tracking and of the bundle adjustment is proportional to it
+CELLS = 300  # over which new tracks are spread
+TRACKS_PER_CELL_MAX = 2  # tracks converge when the camera moves backwards, and would occupy all slots
+DETECT_EVERY_FRAMES = 4
+WINDOW_PX = 11
+MARGIN_PX = WINDOW_PX // 2 + 1
+PYRAMID_LEVELS = 3  # only the parallax has to be found
+CRITERIA = (cv2.TERM_CRITERIA_EPS | cv2.TERM_CRITERIA_COUNT, 10, 0.01)
+ROUND_TRIP_PX_MAX = 0.5  # forward-backward error (Kalal et al. 2010)
+LOCAL_MEAN_PX = 31  # side of the box whose mean is subtracted, so that a change of exposure does not move a track
+STATIC_RATIO, STATIC_PX_MIN = 0.1, 1.0  # a point that moves by this fraction of at least this motion is on an overlay
+SUBJECT_COVER_MAX = 64  # of 255
+
+
+@dataclass(frozen=True, slots=True)
+class Tracks:
+    """The matches of m consecutive frame pairs, in s slots per pair."""
+
+    track: NDArray[np.int32]
+    """(m, s) number of the track that a match belongs to; -1 in an empty slot."""
+    points: Float32
+    """(m, 4, s) x and y in the earlier frame, then in the later one, in the unit frame."""
+    deviation: Float32
+    """(m, s) distance of each match from the motion of the background, in the unit frame."""
+
+    def part(self, pairs: slice) -> Tracks:
+        """Return a copy of some pairs, and release the memory that reading them took."""
+        part = Tracks(np.array(self.track[pairs]), np.array(self.points[pairs]), np.array(self.deviation[pairs]))
+        self.release()
+        return part
+
+    def release(self) -> None:
+        """Return the pages of disk-backed arrays to the system."""
+        for array in (self.track, self.points, self.deviation):
+            spool.release(array)
+
+
+def track_features(images: Iterable[UInt8], motion: Motion, progress: FrameProgress | None = None) -> Tracks:
+    """Track corners through gray images, one per frame of `motion`. Raises MotionError if their number differs."""
+    pairs = len(motion.timeline) - 1
+    tracks = Tracks(
+        spool.zeros((pairs, SLOTS), np.int32),
+        spool.zeros((pairs, 4, SLOTS), np.float32),
+        spool.zeros((pairs, SLOTS), np.float32),
+    )
+    points_px, numbers = np.zeros((0, 2), np.float32), np.zeros(0, np.int32)
+    started, done, prev = 0, 0, np.zeros((0, 0), np.uint8)
+    for done, gray in enumerate(images, start=1):
+        if done > pairs + 1:
+            break
+        next_, pair = _without_local_mean(gray), done - 2
+        px_per_unit, centre_px = _unit_frame(gray, motion)
+        if pair >= 0:
+            before = (points_px - centre_px) / px_per_unit
+            expected = moved_points(motion, slice(pair, pair + 1), before[None])[0]
+            points_px, found = _follow(prev, next_, points_px, expected * px_per_unit + centre_px)
+            after = (points_px - centre_px) / px_per_unit
+            found &= ~_is_static((after - before) * px_per_unit, (expected - before) * px_per_unit)
+            found &= ~_is_on_subject(motion, pair, before) & (motion.status[pair] != PairStatus.CUT)
+            points_px, numbers, count = points_px[found], numbers[found], int(found.sum())
+            tracks.track[pair] = np.pad(numbers, (0, SLOTS - count), constant_values=-1)
+            tracks.points[pair, :, :count] = np.hstack([before, after])[found].T
+            tracks.deviation[pair, :count] = np.hypot(*(after - expected)[found].T)
+        if (done - 1) % DETECT_EVERY_FRAMES == 0 or len(numbers) < SLOTS // 4:
+            kept, new_px = _replenish(gray, points_px)
+            points_px = np.vstack([points_px[kept], new_px])
+            numbers = np.append(numbers[kept], np.arange(started, started + len(new_px), dtype=np.int32))
+            started += len(new_px)
+            tracks.release()
+        prev = next_
+        if progress:
+            progress(done)
+    if done != pairs + 1:
+        raise MotionError(f"the motion has {pairs + 1} frames and the video does not: analyse this video again")
+    return tracks
+
+
+def _unit_frame(gray: UInt8, motion: Motion) -> tuple[Float, Float]:
+    """Return the pixels per unit (2,) and the centre (2,) of an image."""
+    size = np.array(gray.shape[::-1])
+    return size / 2 / motion.geometry.half_extent, (size - 1) / 2
+
+
+def _without_local_mean(gray: UInt8) -> UInt8:
+    return np.asarray(cv2.addWeighted(gray, 1, cv2.blur(gray, (LOCAL_MEAN_PX,) * 2), -1, 128), np.uint8)
+
+
+def _follow(prev: UInt8, next_: UInt8, points_px: Float32, guess_px: Float) -> tuple[Float32, Bool]:
+    """Return where points (k, 2) are in the next image, and which of them pass the forward-backward check."""
+    if not len(points_px):
+        return points_px, np.zeros(0, bool)
+    there, found = _lucas_kanade(prev, next_, points_px, guess_px, PYRAMID_LEVELS)
+    back, returned = _lucas_kanade(next_, prev, there, there - (guess_px - points_px), PYRAMID_LEVELS)
+    inside = ((there >= MARGIN_PX) & (there < np.array(prev.shape[::-1]) - MARGIN_PX)).all(axis=1)
+    return there, found & returned & inside & (np.hypot(*(back - points_px).T) < ROUND_TRIP_PX_MAX)
+
+
+def _lucas_kanade(prev: UInt8, next_: UInt8, points_px: Float32, guess_px: Float, levels: int) -> tuple[Float32, Bool]:
+    there, found, _ = cv2.calcOpticalFlowPyrLK(
+        prev,
+        next_,
+        points_px,
+        np.ascontiguousarray(guess_px, np.float32),
+        winSize=(WINDOW_PX, WINDOW_PX),
+        maxLevel=levels - 1,
+        criteria=CRITERIA,
+        flags=cv2.OPTFLOW_USE_INITIAL_FLOW,
+    )
+    return np.asarray(there.reshape(-1, 2), np.float32), found.ravel() > 0
+
+
+def _is_static(moved_px: Float, expected_px: Float) -> Bool:
+    expected = np.hypot(*expected_px.T)
+    return np.asarray((expected > STATIC_PX_MIN) & (np.hypot(*moved_px.T) < STATIC_RATIO * expected))
+
+
+def _is_on_subject(motion: Motion, frame: int, points: Float) -> Bool:
+    if motion.subject is None or motion.subject.cover is None:
+        return np.zeros(len(points), bool)
+    cover = motion.subject.cover[frame]
+    cells = np.array(cover.shape[::-1])
+    col, row = ((points / motion.geometry.half_extent + 1) / 2 * cells).astype(np.intp).clip(0, cells - 1).T
+    return np.asarray(cover[row, col] > SUBJECT_COVER_MAX)
+
+
+def _replenish(gray: UInt8, points_px: Float32) -> tuple[Bool, Float32]:
+    """Return which points (k, 2), oldest first, to keep, and the best corners of cells without a point."""
+    side_px = np.sqrt(gray.size / CELLS)
+    found = corners(gray)
+    both = np.vstack([points_px, found.points[np.argsort(-found.strength, kind="stable")]])
+    col, row = (both / side_px).astype(np.intp).T
+    cell = row * gray.shape[1] + col
+    order = np.argsort(cell, kind="stable")
+    rank = np.empty(len(both), np.intp)
+    rank[order] = np.arange(len(both)) - np.searchsorted(cell[order], cell[order])
+    kept = rank[: len(points_px)] < TRACKS_PER_CELL_MAX
+    return kept, both[len(points_px) :][rank[len(points_px) :] == 0][: SLOTS - int(kept.sum())]
