@@ -6,7 +6,6 @@ The caller prints a `MetricsError` and exits with its `exit_code`.
 from __future__ import annotations
 
 import math
-import os
 from collections.abc import Mapping
 from dataclasses import asdict
 from pathlib import Path
@@ -17,6 +16,7 @@ import typer
 from localfiles import check_files, write_text
 from localfiles.aliases import OLD_NAMES
 from localfiles.old_names import keep_old_names
+from localfiles.resources import usable_cores
 from localfiles.terminal import say, say_json
 from metrics.errors import UsageError, file_errors
 
@@ -66,7 +66,7 @@ def metrics_command(
     from metrics.video import unchanged
 
     check_mode(mode, ref is not None)
-    if mode == "robust" and ref is not None and (os.cpu_count() or 1) <= BUSY_CORES:
+    if mode == "robust" and ref is not None and usable_cores() <= BUSY_CORES:
         cv2.setNumThreads(1)
     if report is not None and mode != "robust":
         raise UsageError(f"--report is only available with --mode robust: remove --mode {mode}")

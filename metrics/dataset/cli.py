@@ -6,13 +6,13 @@ some clips could not be scored.
 
 from __future__ import annotations
 
-import os
 from collections.abc import Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
 
 import typer
 
+from localfiles.resources import usable_cores
 from localfiles.terminal import complain, say
 from metrics.cli import Mode, Quiet
 
@@ -61,7 +61,7 @@ def score_command(
     """Compare stabilisation methods on a dataset such as NUS, and write tables as Markdown, LaTeX and CSV."""
     from metrics.dataset.run import processes
 
-    workers = processes(jobs or os.cpu_count() or 1)
+    workers = processes(jobs or usable_cores())
     score(dataset, mode, to, workers, as_json=as_json, overwrite=overwrite, quiet=quiet, results=results or ())
 
 

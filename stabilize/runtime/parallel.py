@@ -11,6 +11,7 @@ from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import contextmanager
 from typing import Generic, TypeVar
 
+from localfiles.resources import scheduled_cores
 from localfiles.resources import usable_cores as usable_cores  # noqa: PLC0414 - a released name of this module
 
 K = TypeVar("K", bound=Hashable)
@@ -37,6 +38,8 @@ def prepare_process() -> None:
 
     heap.reuse()
     os.environ.setdefault("OMP_WAIT_POLICY", "PASSIVE")
+    if usable_cores() < scheduled_cores():  # OpenMP does not know a container's CPU quota
+        os.environ.setdefault("OMP_NUM_THREADS", str(usable_cores()))
     cv2.setNumThreads(1)
 
 

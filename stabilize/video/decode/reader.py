@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 import re
 import threading
 from collections.abc import Callable, Generator, Iterator
@@ -19,6 +18,7 @@ import cv2
 import numpy as np
 
 from localfiles.reading import PathLike
+from localfiles.resources import usable_cores
 from stabilize.core import UInt8
 from stabilize.core.geometry import NO_BARS, Bars
 from stabilize.errors import InputError
@@ -313,7 +313,7 @@ def _check_increasing(frames: Iterator[Any]) -> Iterator[tuple[int, Any]]:
 
 def _threads(width: int, height: int) -> int:
     """Return the number of decoder threads. With several, FFmpeg does not flag every damaged frame."""
-    return 1 if width * height <= _SINGLE_THREAD_PIXELS_MAX else min(os.cpu_count() or 1, _THREADS_MAX)
+    return 1 if width * height <= _SINGLE_THREAD_PIXELS_MAX else min(usable_cores(), _THREADS_MAX)
 
 
 def _header_frames(container: Any, stream: Any) -> int | None:

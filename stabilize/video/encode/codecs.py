@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from av.codec import Codec
 from av.codec.codec import PixFmtLoss, find_best_pix_fmt_of_list
 
+from localfiles.resources import scheduled_cores, usable_cores
 from stabilize.errors import UsageError
 from stabilize.settings import EncodeConfig
 from stabilize.settings.output import BIT_RATE_MAX
@@ -172,8 +173,14 @@ def choose_encoding(
     full_range, range_note = _pick_range(encoder, pix_fmt, video, container)
     notes = tuple(note for note in (codec_note, format_note, size_note, range_note) if note is not None)
     options = _options(encoder, config, video, pix_fmt) | _rate_options(encoder, config, video, bit_rate)
-    threads = config.threads or (0 if (os.cpu_count() or 1) <= _THREADS_MAX else _THREADS_MAX)
+    threads = config.threads or _default_threads()
     return Encoding(encoder, pix_fmt, coded_size, options, threads, full_range, notes)
+
+
+def _default_threads() -> int:
+    """Return 0, the encoder's own choice, unless that would be too many: encoders do not know a container's quota."""
+    threads_max = min(usable_cores(), _THREADS_MAX)
+    return 0 if scheduled_cores() <= threads_max else threads_max
 
 
 def _pick_encoder(config: EncodeConfig, video: VideoInfo, container: Container) -> tuple[Encoder, str | None]:
@@ -301,9 +308,10 @@ def _options(encoder: Encoder, config: EncodeConfig, video: VideoInfo, pix_fmt: 
 
 def _library_options(library: str, hdr: Hdr | None) -> dict[str, str]:
     if library == "libx265":
-        return {
-            "x265-params": ":".join(["log-level=none", *_hdr_params(hdr, "master-display={}", "max-cll={},{}", 1, 1)])
-        }
+        params = ["log-level=none", *_hdr_params(hdr, "master-display={}", "max-cll={},{}", 1, 1)]
+        if usable_cores() < scheduled_cores():  # its pool has a thread per core, whatever the codec's thread count
+            params.append(f"pools={usable_cores()}")
+        return {"x265-params": ":".join(params)}
     if library == "libsvtav1":
         os.environ.setdefault("SVT_LOG", "1")  # errors only; by default it prints its settings
     if library == "libsvtav1" and hdr:
