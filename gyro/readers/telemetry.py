@@ -1,4 +1,4 @@
-"""Reader of other formats by the optional package telemetry-parser (pip install 'stabilize[telemetry]')."""
+"""Reader of other formats by the optional package telemetry-parser (the extra `telemetry`)."""
 
 from __future__ import annotations
 
@@ -16,6 +16,7 @@ from gyro.readers.columns import Columns
 from gyro.readers.options import ReadOptions
 from gyro.readers.table import MAX_ROWS, Table
 from localfiles import local_file
+from localfiles.installing import install_command
 
 
 def sniff(head: bytes, path: Path) -> bool:
@@ -30,9 +31,8 @@ def read(path: Path, options: ReadOptions) -> GyroLog:
     try:
         import telemetry_parser
     except ImportError:
-        raise NoLogError(
-            f"{path.name}: unknown log format; more formats are supported after 'pip install telemetry-parser'"
-        ) from None
+        command = install_command("telemetry-parser")
+        raise NoLogError(f"{path.name}: unknown log format; more formats are supported after `{command}`") from None
     with file_errors():
         file = local_file(path)
     try:

@@ -16,6 +16,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+from localfiles.installing import install_command
 from localfiles.processes import process_pool
 from stabilize.batches.jobs import Job, replacing
 from stabilize.batches.worker import Ended, Progress, steadied
@@ -81,7 +82,7 @@ def cluster_executor(scheduler: str, count: int | None) -> Iterator[Executor]:
         import dask
         from distributed import Client, KilledWorker, LocalCluster
     except ImportError as error:
-        raise ClusterError("--scheduler needs Dask: pip install distributed") from error
+        raise ClusterError(f"--scheduler needs Dask: {install_command('distributed')}") from error
     for name in ("distributed", "distributed.client"):  # our error message replaces their log output
         logging.getLogger(name).setLevel(logging.CRITICAL)
     with dask.config.set({"distributed.scheduler.allowed-failures": LOST_WORKERS_MAX}), ExitStack() as stack:

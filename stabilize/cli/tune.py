@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 
 from localfiles import check_distinct
+from localfiles.installing import install_command
 from localfiles.terminal import complain, say
 from stabilize.cli.commands import Gyro, Input, Output, require_video
 from stabilize.cli.options import Choices, with_settings_options
@@ -78,7 +79,7 @@ def tune_batch(jobs: Sequence[Job], folder: Path, port: int, browser: bool, inpu
 def check_libraries() -> None:
     """Raise UsageError if the web server's libraries are not installed."""
     if not all(map(find_spec, LIBRARIES)):
-        raise UsageError("the tuning page needs Starlette and Uvicorn: pip install starlette uvicorn")
+        raise UsageError(f"the tuning page needs Starlette and Uvicorn: {install_command(*LIBRARIES)}")
 
 
 def _show(app: Callable[[End], App], port: int, browser: bool) -> None:

@@ -8,6 +8,7 @@ from __future__ import annotations
 from importlib.util import find_spec
 from typing import Any
 
+from localfiles.installing import install_command
 from localfiles.text import clean
 from stabilize.errors import UsageError
 from stabilize.handover.footage import Footage
@@ -23,7 +24,7 @@ RATE_TOLERANCE = 0.05  # by which the average of a variable frame rate may diffe
 def check_library() -> None:
     """Raises UsageError where it is not installed."""
     if find_spec("opentimelineio") is None:
-        raise UsageError("writing .otio needs OpenTimelineIO: pip install opentimelineio")
+        raise UsageError(f"writing .otio needs OpenTimelineIO: {install_command('opentimelineio')}")
 
 
 def otio_timeline(footage: Footage) -> str:

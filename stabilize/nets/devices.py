@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from importlib.util import find_spec
 from typing import Any
 
+from localfiles.installing import install_command
 from stabilize.errors import UsageError
 from stabilize.settings import Device
 
@@ -14,13 +15,13 @@ from stabilize.settings import Device
 def require_torch(purpose: str) -> None:
     """Raise UsageError if PyTorch is not installed, without importing it, which takes seconds."""
     if find_spec("torch") is None:
-        raise UsageError(f"{purpose} needs PyTorch: pip install torch")
+        raise UsageError(f"{purpose} needs PyTorch: {install_command('torch')}")
 
 
 def require_package(name: str, purpose: str) -> None:
     """Raise UsageError, with the command that installs it, if an optional package is missing."""
     if find_spec(name) is None:
-        raise UsageError(f"{purpose} needs {name}: pip install {name}")
+        raise UsageError(f"{purpose} needs {name}: {install_command(name)}")
 
 
 def torch_for(purpose: str) -> Any:

@@ -28,6 +28,8 @@ class Package:
     member: str
     pip_options: tuple[str, ...] = ()
     """Options that select one wheel, for a package that lacks wheels for some Python versions or platforms."""
+    wheel_tags: str = "*"
+    """Glob pattern for the tags in the file name of that wheel, by which it is found without pip."""
 
 
 @dataclass(frozen=True)
@@ -340,6 +342,7 @@ CHECKPOINTS = (
             35_664_771,
             "mediapipe/modules/selfie_segmentation/selfie_segmentation_landscape.tflite",
             ("--python-version=3.11", "--platform=manylinux2014_x86_64"),
+            "cp311-cp311-*manylinux2014_x86_64",
         ),
         source="https://github.com/google-ai-edge/mediapipe",
         licence="Apache-2.0",

@@ -5,6 +5,8 @@ from __future__ import annotations
 import subprocess
 from collections.abc import Callable, Iterator
 from http.client import HTTPException, HTTPResponse
+from importlib.util import find_spec
+from itertools import islice
 from pathlib import Path
 from typing import Any
 from urllib.error import HTTPError
@@ -17,11 +19,13 @@ from localfiles.processes import start_python
 from stabilize.errors import InputError, OutputError, UsageError
 from stabilize.nets.weights import MAX_BYTES, by_hand, is_here, make_folder, store
 from stabilize.nets.weights.checkpoints import Address, Checkpoint, Package, Page, Trained
+from stabilize.nets.weights.package_index import project_url, wheel_url
 
 ByteProgress = Callable[[int, int], None]
 """progress(done, total): bytes; `total` is 0 if the server does not state it."""
 TIMEOUT_S = 30.0  # without receiving data
 CHUNK_BYTES = 1 << 16
+INDEX_PAGE_BYTES_MAX = 1 << 24
 RANGE_REFUSED = 416  # HTTP status: nothing follows the part that is already downloaded
 
 
@@ -42,10 +46,25 @@ def fetch(entry: Checkpoint, accept_licence: bool = False, progress: ByteProgres
         raise UsageError(f"{entry.name}: the licence is {licence}; if you agree, add --accept-licence")
     if is_here(entry):
         return
-    if isinstance(entry.origin, Package):
-        _fetch_package(entry, entry.origin)
-    else:
-        _fetch_address(entry, entry.origin, progress or (lambda done, total: None))
+    origin = entry.origin
+    if isinstance(origin, Package):
+        if find_spec("pip") is not None:
+            _fetch_package(entry, origin)
+            return
+        origin = _wheel_address(entry, origin)
+    _fetch_address(entry, origin, progress or (lambda done, total: None))
+
+
+def _wheel_address(entry: Checkpoint, package: Package) -> Address:
+    """Look up a package's wheel on the index, for an environment without pip, such as one of `uv tool`."""
+    url = project_url(package)
+    with _request(url, 0) as answer:
+        page = b"".join(islice(_chunks(answer), INDEX_PAGE_BYTES_MAX // CHUNK_BYTES))
+        wheel = wheel_url(package, page.decode(errors="replace"), answer.url)
+    if wheel is None:
+        own = f"if you have the wheel, run `stabilize weights import {entry.name} FILE`"
+        raise InputError(f"{entry.name}: {url} lists no wheel of {package.name} {package.version}; {own}")
+    return Address(wheel, package.member)
 
 
 def _fetch_package(entry: Checkpoint, package: Package) -> None:
