@@ -78,13 +78,19 @@ def _load(name: str) -> Any:
 
 def _print_version(requested: bool) -> None:
     if requested:
-        typer.echo(f"stabilize {__version__}")
+        from stabilize.cli.capabilities import capability_rows
+        from stabilize.cli.text import say_table
+
+        say_table(f"stabilize {__version__}", capability_rows())
         raise typer.Exit()
 
 
 def _root(
     version: Annotated[
-        bool, typer.Option("--version", callback=_print_version, is_eager=True, help="Print the version and exit.")
+        bool,
+        typer.Option(
+            "--version", callback=_print_version, is_eager=True, help="Print the version, kernels and encoders."
+        ),
     ] = False,
     debug: Annotated[
         bool, typer.Option("--debug", help="Print the traceback of an error. Works after a command too.")

@@ -13,6 +13,7 @@ import typer
 
 from localfiles.terminal import complain, say, say_json
 from localfiles.text import clean
+from stabilize.cli.capabilities import suggest_kernels
 from stabilize.cli.commands import Json, Overwrite, Quiet, Scheduler
 from stabilize.cli.options import Choices, with_settings_options
 from stabilize.cli.progress import on_terminal, progress, resume_message
@@ -160,6 +161,7 @@ def _job_finder(request: Request, quiet: bool) -> Callable[[], list[Job]]:
     from stabilize.video.chapters.detection import find_chapter_pair
 
     folder, inputs = _folder(request.output), [*request.sources, request.config_file]
+    suggest_kernels(quiet)
     note = cache(lambda text: complain(f"note: {text}"))
     chapter_pair = lru_cache(maxsize=1)(find_chapter_pair)  # --watch asks again every few seconds
 

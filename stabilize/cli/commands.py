@@ -9,6 +9,7 @@ import typer
 
 from localfiles import check_files
 from stabilize.cli import saved
+from stabilize.cli.capabilities import suggest_kernels
 from stabilize.cli.inputs import base_name, find_sequence, source_files, video_file
 from stabilize.cli.options import Choices, with_settings_options
 from stabilize.errors import UsageError, file_errors
@@ -108,6 +109,7 @@ def analyse(
     info = select_video(opened.file, config)  # first: it refuses pipes, which hashing would wait for
     origin = fingerprint(info.path)
     prepare_process()
+    suggest_kernels(quiet or as_json)
     with spool.use_folder_of(target), progress(not (quiet or as_json)) as step:
         motion, warnings = measure(info, config, step)
         warnings += (info.decoder_note,) if info.decoder_note else ()

@@ -8,6 +8,7 @@ from fractions import Fraction
 from pathlib import Path
 from typing import Any
 
+from stabilize.cli.capabilities import capabilities, capability_rows
 from stabilize.config import Config
 from stabilize.core.geometry import turned_sides
 from stabilize.gyroscope.find import candidate_logs
@@ -86,6 +87,7 @@ def as_dict(plan: Plan) -> dict[str, Any]:
             "height": encoding.size[1],
             "options": encoding.options,
         },
+        **capabilities(),
         "gyro": plan.log,
         "overlays": [dict(zip(("x", "y", "width", "height"), box, strict=True)) for box in plan.overlays],
         "preset": None if plan.preset is None else dict(zip(("name", "reason"), plan.preset, strict=True)),
@@ -115,6 +117,7 @@ def rows(plan: Plan) -> list[tuple[str, str]]:
         *([] if plan.log is None else [("gyroscope", plan.log)]),
         *([("overlays", _overlays(plan))] if plan.overlays else []),
         *([] if plan.preset is None else [("preset", "{}: {}".format(*plan.preset))]),
+        *capability_rows(),
         *(("warning", text) for text in output.warnings if not text.startswith(NOTE)),
         *(("note", text) for text in output.details),
     ]

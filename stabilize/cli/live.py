@@ -12,6 +12,7 @@ import typer
 
 from localfiles.collisions import STDIN
 from localfiles.terminal import complain, say_json
+from stabilize.cli.capabilities import suggest_kernels
 from stabilize.cli.commands import Json, Overwrite, Quiet
 from stabilize.cli.options import Choices, with_settings_options
 from stabilize.cli.signals import Interrupted, asking
@@ -112,6 +113,7 @@ def live(
     inputs = [STDIN if source == "-" else None, choices.file, *run_inputs(found.path, config)]
     check_outputs(inputs, request, config.encode.overwrite)
     prepare_process()
+    suggest_kernels(quiet or as_json)
     stopped, report = threading.Event(), _Report(not (quiet or as_json))
     feed = Feed(found, patience_s, complain, lambda: stopped.is_set() or (output == STDOUT and _reader_has_gone()))
     try:

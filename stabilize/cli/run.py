@@ -17,6 +17,7 @@ from localfiles.collisions import File
 from localfiles.leftovers import temporary_folder
 from localfiles.shell import quote
 from localfiles.terminal import complain
+from stabilize.cli.capabilities import suggest_kernels
 from stabilize.cli.chapters import Join, find_chapters, joined_video, suggest_join
 from stabilize.cli.commands import Gyro, Json, Mask, Output, Overwrite, Quiet, Scheduler, require_video
 from stabilize.cli.forecast import say_forecast
@@ -159,6 +160,7 @@ def write_clip(
     from stabilize.cli.summary import show_report
     from stabilize.pipeline.clip import Clip
 
+    suggest_kernels(quiet or as_json)
     if not (quiet or as_json):
         say_forecast(plan)
     with progress(not (quiet or as_json)) as step, _executor(plan.request) as executor:

@@ -14,13 +14,15 @@ from numpy.typing import NDArray
 
 INTERFACE = 2  # raised with that of module.c when a signature changes: a checkout may hold an older build
 
+WANTED = os.environ.get("STABILIZE_KERNELS", "").lower() not in {"off", "0", "no", "false"}
+LOAD_ERROR: ImportError | None = None  # status.py explains it
+
 try:
-    from stabilize.kernels import _compiled as compiled
-except ImportError:
-    USED = False
+    import stabilize.kernels._compiled as compiled
+except ImportError as error:
+    USED, LOAD_ERROR = False, error
 else:
-    _wanted = os.environ.get("STABILIZE_KERNELS", "").lower() not in {"off", "0", "no", "false"}
-    USED = _wanted and getattr(compiled, "INTERFACE", None) == INTERFACE
+    USED = WANTED and getattr(compiled, "INTERFACE", None) == INTERFACE
 
 __all__ = ["USED", "compiled", "takes"]
 

@@ -43,4 +43,4 @@ def test_help_describes_the_public_functions() -> None:
 
 def test_the_command_and_the_package_name_one_version() -> None:
     done = subprocess.run([sys.executable, "-m", "stabilize", "--version"], capture_output=True, text=True, check=True)
-    assert done.stdout == f"stabilize {stabilize.__version__}\n"
+    assert done.stdout.splitlines()[0] == f"stabilize {stabilize.__version__}"

@@ -1,0 +1,41 @@
+"""What this installation can use: kernels and encoders. The library is imported late, so that --help is fast."""
+
+from __future__ import annotations
+
+from dataclasses import asdict
+from typing import Any
+
+from localfiles.terminal import complain
+
+
+def capabilities() -> dict[str, Any]:
+    """Return the kernels and FFmpeg's names of the encoders, as plain values for JSON."""
+    import av
+
+    from stabilize.kernels.status import kernel_status
+    from stabilize.video.encode.codecs import ENCODERS
+    from stabilize.video.encode.hardware import built_in_encoders
+
+    software = [encoder.library for encoder in ENCODERS.values() if encoder.library in av.codecs_available]
+    return {"kernels": asdict(kernel_status()), "encoders": {"software": software, "hardware": built_in_encoders()}}
+
+
+def capability_rows() -> list[tuple[str, str]]:
+    """Return the same as rows (label, text) of a table."""
+    from stabilize.kernels.status import kernel_status
+
+    encoders = capabilities()["encoders"]
+    hardware = ", ".join(encoders["hardware"])
+    return [
+        ("kernels", str(kernel_status())),
+        ("encoders", f"software: {', '.join(encoders['software']) or 'none'}"),
+        ("encoders", f"hardware, if --encoder finds a device: {hardware}" if hardware else "hardware: none"),
+    ]
+
+
+def suggest_kernels(quiet: bool) -> None:
+    """Say how to get the kernels, if they are missing and that can be helped. A command calls this once."""
+    from stabilize.kernels.status import kernel_status
+
+    if not quiet and (status := kernel_status()).remedy:
+        complain(f"note: this is slower without the compiled kernels ({status.reason}); {status.remedy}")
