@@ -20,7 +20,7 @@ from stabilize.rendering.matching import SourceFrame
 from stabilize.rendering.people import People, people_in
 from stabilize.rendering.schedule import Slot
 from stabilize.rendering.spread import spread
-from stabilize.rendering.tiles import corners_px, lay
+from stabilize.rendering.tiles import SHARE_MIN, corners_px, lay
 from stabilize.rendering.window import Window
 from stabilize.video.frame import Frame
 
@@ -31,12 +31,15 @@ LAYERS_MAX = 9  # neighbours in an output frame; why these values: docs/decision
 NEAR_FRAMES = 4.0  # further away, a neighbour must show e times as much to be preferred
 NEW_SHARE_MIN = 0.01  # of what is missing, that a further neighbour must show
 CANDIDATE_STEP = 3  # nodes from one to the next at which neighbours are compared before they are chosen
-FEATHER_NODES = 1.5  # over which one frame passes into another
+GAIN_MIN = 0.3  # fraction of NEW_SHARE_MIN that an aligned neighbour must fill to be warped
+MISFIT_DISCOUNT = 0.5  # where one neighbour does not fit, the next is less likely to: something moves there
+EDGE_SHARE = 2 / 3  # weight of a frame at its outermost nodes, so that one frame passes into another
 PEOPLE_FRAMES = 8  # up to which a neighbour shows a person as he is now
 APART_SHARE = 0.33  # of those in which people must be elsewhere than the background, to be a layer
 GUESS_NODES = 3.0  # standard deviation of the blur of a person's outline where no frame shows it
 ROUNDING_PX = 1e-3
 BESIDE = np.ones((3, 3), np.uint8)  # a node and those around it
+ADJACENT = cv2.getStructuringElement(cv2.MORPH_CROSS, (3, 3))
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -86,13 +89,17 @@ def _lay_neighbours(layer: Layer, known: Float32, out: Frame, warp: Warp) -> Flo
     """Lay them where the output is not `known` (rows, cols), 0 to 1; returns what is known then."""
     own, own_luma, neighbours = layer.own, luma(layer.own), list(layer.neighbours)
     least = NEW_SHARE_MIN * float(layer.missing.mean())
+    promising = layer.missing
     for _ in range(min(LAYERS_MAX, len(neighbours))):
-        best = most_useful(neighbours, layer.missing * (1 - known), least)
+        best = most_useful(neighbours, promising * (1 - known), least)
         if best is None:
             break
         neighbours.remove(best)
         laid, fit = aligned(place(best.source, best.field, own.seen.shape, best.mask), own, own_luma)
+        promising = promising * (1 - MISFIT_DISCOUNT * laid.seen * (1 - fit))
         new = (1 - known) * _inner(laid.seen) * fit
+        if float((new * layer.missing).mean()) < GAIN_MIN * least:
+            continue
         known = known + new
         beside = cv2.dilate(laid.seen, BESIDE) * fit  # lest something else shows between two nodes at its edge
         share = np.divide(new, known, out=beside, where=known > 0)
@@ -180,17 +187,23 @@ def most_useful(neighbours: Sequence[Candidate], missing: Float32, least: float)
     Those that show less are no choice at all: a far one may show much that the near ones do not.
     """
     missing = on_grid(missing[..., None], neighbours[0].seen.shape)[..., 0]
-    useful = [(one, shown) for one in neighbours if (shown := float((missing * one.seen).mean())) >= least]
+    shown = np.einsum("nij,ij->n", [one.seen for one in neighbours], missing) / missing.size
+    useful = [pair for pair in zip(neighbours, shown.tolist(), strict=True) if pair[1] >= least]
     return max(useful, key=lambda pair: pair[0].nearness * pair[1])[0] if useful else None
 
 
 def fill_rest(out: Frame, known: Float32, share: Float32, warp: Warp) -> None:
     """Spread what is `known` (rows, cols), 0 to 1, over a `share` of each node of the picture, in place."""
+    if share.max() <= SHARE_MIN:
+        return
     rows, cols = known.shape
     planes = []
     for index, plane in enumerate(out.planes):
         shape = out.layout.plane_shape(index, cols, rows)
-        small, weight = (cv2.resize(one, shape[1::-1], interpolation=cv2.INTER_AREA) for one in (plane, known))
+        size = shape[1], shape[0]
+        # Sixteen pixels for each node are enough for a blur, and much faster than an average of all.
+        small = cv2.resize(cv2.resize(plane, (2 * size[0], 2 * size[1])), size, interpolation=cv2.INTER_AREA)
+        weight = cv2.resize(known, size, interpolation=cv2.INTER_AREA)
         filled = spread(small.reshape(*shape[:2], -1).astype(np.float32), weight.astype(np.float32))
         planes.append(np.rint(filled).astype(plane.dtype).reshape(shape))
     lay(Frame(out.pts, out.layout, tuple(planes)), corners_px((cols, rows)), share, out, warp)
@@ -198,5 +211,4 @@ def fill_rest(out: Frame, known: Float32, share: Float32, warp: Warp) -> None:
 
 def _inner(seen: Float32) -> Float32:
     """1 well inside of what a frame shows, falling to 0 towards its edge; the edge of the output is none."""
-    distance = cv2.distanceTransform(np.pad(seen, 1, constant_values=1).astype(np.uint8), cv2.DIST_L2, 3)[1:-1, 1:-1]
-    return np.asarray((distance / FEATHER_NODES).clip(0, 1), np.float32)
+    return np.asarray(cv2.addWeighted(seen, EDGE_SHARE, cv2.erode(seen, ADJACENT), 1 - EDGE_SHARE, 0), np.float32)

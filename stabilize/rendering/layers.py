@@ -20,8 +20,10 @@ NODES_LONG_SIDE = OVERVIEW_PX
 EDGE_PX = 1.0  # of a frame: the outermost pixel is often dark or mixed with the border
 FLOW_MAX_NODES = 12.0  # a neighbour that is off by more is not refined there
 MISFIT_LEVELS = 8.0  # difference after alignment at which a place counts half for the flow around it
-FLOW_GUARD_NODES = 2  # at the edge of what both show, where flow is guessed
-LIKENESS_NODES = 15  # side of the window in which two pictures are compared
+DESCENT_STEPS, REFINEMENT_STEPS = 8, 3  # of DIS, about half of its preset; no refinement costs up to 0.4 dB
+BLOCK_NODES = 4  # side of a block: flow and fit are smooth, so they are estimated once for each block
+BLOCKS_MIN = 16  # along each side of the images that DIS gets; smaller ones are padded
+LIKENESS_WINDOW = np.array([0.1, 0.8 / 3, 0.8 / 3, 0.8 / 3, 0.1], np.float32)  # weights of blocks: 15 nodes wide
 ALIKE = 0.4, 0.7  # below the first a neighbour shows something else, above the second it fits
 FITTING = 0.4, 0.6  # share of what both show that fits: below the first a neighbour is in the wrong place altogether
 
@@ -65,23 +67,48 @@ def luma(at: Place) -> Float32:
 
 def at_nodes(small: Float32, at: Place) -> Float32:
     """(rows, cols) values of the size of a frame's overview at the nodes; beyond the frame, those of its edge."""
-    px_per_sample = np.float32(at.source.px_per_sample)
-    x, y = np.moveaxis((at.source_px + np.float32(0.5)) / px_per_sample - np.float32(0.5), 2, 0)
+    scale = np.float32(1 / at.source.px_per_sample)
+    x, y = (at.source_px[..., axis] * scale + (scale - 1) / 2 for axis in (0, 1))
     return _read(small, x, y)
 
 
 def aligned(neighbour: Place, own: Place, own_luma: Float32) -> tuple[Place, Float32]:
     """A neighbour moved onto what the frame itself shows, and (rows, cols) how surely it fits there, 0 to 1."""
     shown = luma(neighbour)
-    first = np.where(own.seen > 0, own_luma, shown)
-    second = np.where(neighbour.seen > 0, shown, first)
-    y, x = np.indices(first.shape, np.float32) + _flow(first, second, own.seen * neighbour.seen)
-    source_px = np.dstack([_read(axis, x, y) for axis in np.moveaxis(neighbour.source_px, 2, 0)])
-    moved = _placed(neighbour.source, source_px, neighbour.mask)
+    # Outside the overlap both images are the same, which holds uncertain flow at the edge close to the path's field.
+    first = shown + own.seen * (own_luma - shown)
+    second = first + neighbour.seen * (shown - first)
+    flow = _flow(first, second, own.seen * neighbour.seen)
+    moved = _placed(neighbour.source, _moved(neighbour.source_px, flow), neighbour.mask)
     both = own.seen * moved.seen
-    alike = spread(_likeness(own_luma, luma(moved), both)[..., None], both)[..., 0]
-    fit = _ramp(alike, *ALIKE)
-    return moved, fit * _ramp((fit * both).sum() / max(both.sum(), 1), *FITTING)
+    overlap = _blocks(both)
+    alike = spread(_likeness(own_luma, luma(moved), both)[..., None], overlap)[..., 0]
+    trust = _ramp((_ramp(alike, *ALIKE) * overlap).sum() / max(overlap.sum(), BLOCK_NODES**-2), *FITTING)
+    return moved, trust * _ramp(_at_nodes_of_blocks(alike, both.shape), *ALIKE)
+
+
+def _blocks(values: Float32) -> Float32:
+    """Average values (rows, cols) over blocks of nodes."""
+    scale = 1 / BLOCK_NODES
+    return np.asarray(cv2.resize(values, None, fx=scale, fy=scale, interpolation=cv2.INTER_AREA), np.float32)
+
+
+def _at_nodes_of_blocks(values: Float32, grid: tuple[int, ...]) -> Float32:
+    """Interpolate values (rows, cols) of blocks at the nodes of a grid of (rows, cols)."""
+    padded = cv2.copyMakeBorder(values, 0, 1, 0, 1, cv2.BORDER_REPLICATE)  # the last nodes may not make up a block
+    return np.asarray(cv2.resize(padded, None, fx=BLOCK_NODES, fy=BLOCK_NODES), np.float32)[: grid[0], : grid[1]]
+
+
+def _moved(source_px: Float32, flow: Float32) -> Float32:
+    """Displace the source positions (rows, cols, 2) of the nodes by the flow of their blocks, to first order."""
+    moved = np.empty((2, *source_px.shape[:2]), np.float32)
+    for axis, target in enumerate(moved):
+        px = source_px[..., axis]
+        here, right, below = (one[::BLOCK_NODES, ::BLOCK_NODES] for one in (px[:-1, :-1], px[:-1, 1:], px[1:, :-1]))
+        blocks = np.s_[: flow.shape[0], : flow.shape[1]]
+        shift = (right - here)[blocks] * flow[..., 0] + (below - here)[blocks] * flow[..., 1]
+        np.add(px, _at_nodes_of_blocks(shift, px.shape), out=target)
+    return moved.transpose(1, 2, 0)
 
 
 def _ramp(values: Float32, none: float, full: float) -> Float32:
@@ -97,30 +124,46 @@ def _placed(source: SourceFrame, source_px: Float32, mask: Float32 | None) -> Pl
 
 
 def _flow(first: Float32, second: Float32, both: Float32) -> Float32:
-    """(2, rows, cols) down and across, from the nodes of one picture to the other's; known where `both` show something,
-    and spread from there.
+    """Return the flow (x, y) in nodes from one image to the other, for each block.
+
+    It is measured where `both` show something, and spread from there.
     """
-    search = cv2.DISOpticalFlow.create(cv2.DISOPTICAL_FLOW_PRESET_FAST)
-    flow = np.asarray(search.calc(_gray(first), _gray(second), None), np.float32)  # type: ignore[call-overload]
-    y, x = np.indices(first.shape, np.float32)
-    misfit = _read(second, x + flow[..., 0], y + flow[..., 1]) - first
+    before, after, overlap = _blocks(first), _blocks(second), _blocks(both)
+    flow = _dense_flow(before, after)
+    y, x = np.indices(overlap.shape, np.float32)
+    misfit = _read(after, x + flow[..., 0], y + flow[..., 1]) - before
+    flow = flow * np.float32(BLOCK_NODES)
     near = np.hypot(flow[..., 0], flow[..., 1]) < FLOW_MAX_NODES
-    known = cv2.erode(both, np.ones((2 * FLOW_GUARD_NODES + 1,) * 2, np.uint8)) * near
-    return np.moveaxis(spread(flow, known / (1 + (misfit / MISFIT_LEVELS) ** 2)), 2, 0)[::-1]
+    return spread(flow, overlap * near / (1 + (misfit / MISFIT_LEVELS) ** 2))
+
+
+def _dense_flow(first: Float32, second: Float32) -> Float32:
+    """Return the DIS flow (rows, cols, 2) between two small images in 8-bit levels, at their full resolution."""
+    rows, cols = first.shape
+    padding = 0, max(0, BLOCKS_MIN - rows), 0, max(0, BLOCKS_MIN - cols)
+    before, after = (cv2.copyMakeBorder(_gray(one), *padding, cv2.BORDER_REPLICATE) for one in (first, second))
+    search = cv2.DISOpticalFlow.create(cv2.DISOPTICAL_FLOW_PRESET_FAST)
+    search.setFinestScale(0)
+    search.setGradientDescentIterations(DESCENT_STEPS)
+    search.setVariationalRefinementIterations(REFINEMENT_STEPS)
+    return np.asarray(search.calc(before, after, None), np.float32)[:rows, :cols]  # type: ignore[call-overload]
 
 
 def _likeness(first: Float32, second: Float32, both: Float32) -> Float32:
-    """How alike two pictures (rows, cols) are around each node, 0 to 1, by what `both` show: how much smaller than
+    """How alike two pictures (rows, cols) are around each block, 0 to 1, by what `both` show: how much smaller than
     their own contrast their difference is. Textures a fraction of a pixel apart are alike, however much that changes.
     """
-    window = (LIKENESS_NODES, LIKENESS_NODES)
-    share = np.maximum(cv2.blur(both, window), 1e-3)
 
-    def mean(values: Float32) -> Float32:
-        return np.asarray(cv2.blur(values * both, window) / share, np.float32)
+    def window_sum(values: Float32) -> Float32:
+        return np.asarray(cv2.sepFilter2D(_blocks(values), -1, LIKENESS_WINDOW, LIKENESS_WINDOW), np.float32)
 
-    contrast = sum(mean(picture**2) - mean(picture) ** 2 for picture in (first, second))
-    return np.asarray((1 - mean((first - second) ** 2) / (contrast + MISFIT_LEVELS**2)).clip(0, 1), np.float32)
+    share = np.maximum(window_sum(both), 1e-3)
+    first, second = first * both, second * both
+    mean_first, mean_second, squares, difference = (
+        window_sum(values) / share for values in (first, second, first**2 + second**2, (first - second) ** 2)
+    )
+    contrast = squares - mean_first**2 - mean_second**2
+    return np.asarray((1 - difference / (contrast + MISFIT_LEVELS**2)).clip(0, 1), np.float32)
 
 
 def _read(values: Float32, x: Float32, y: Float32) -> Float32:
@@ -130,4 +173,4 @@ def _read(values: Float32, x: Float32, y: Float32) -> Float32:
 
 
 def _gray(levels: Float32) -> UInt8:
-    return np.asarray(levels.clip(0, 255), np.uint8)
+    return np.asarray(cv2.convertScaleAbs(levels), np.uint8)

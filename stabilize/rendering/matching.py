@@ -10,11 +10,11 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from functools import cached_property
 
-import cv2
 import numpy as np
 
 from stabilize.core import Float32, StablePath, Timeline
 from stabilize.errors import MotionError
+from stabilize.video.decode.downscale import downscale_plane
 from stabilize.video.frame import Frame
 from stabilize.video.probe import MediaInfo
 
@@ -40,8 +40,8 @@ class SourceFrame:
     def overview(self) -> Float32:
         """Its luma (rows, cols) in 8-bit levels, made smaller by a whole factor; many output frames look at it."""
         plane, width = self.frame.planes[0], max(1, max(self.frame.size) // OVERVIEW_PX)
-        rows, cols = plane.shape[0] // width, plane.shape[1] // width  # whole ones: OpenCV averages them much faster
-        small = cv2.resize(plane[: rows * width, : cols * width], (cols, rows), interpolation=cv2.INTER_AREA)
+        rows, cols = plane.shape[0] // width, plane.shape[1] // width  # whole blocks are averaged much faster
+        small = downscale_plane(plane[: rows * width, : cols * width], (cols, rows))
         return np.asarray(small * np.float32(255 / self.frame.layout.max_value), np.float32)
 
     @property

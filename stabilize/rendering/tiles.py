@@ -7,13 +7,17 @@ from dataclasses import dataclass
 
 import cv2
 import numpy as np
+from numpy.typing import NDArray
 
 from stabilize.core import Float32, WarpField
 from stabilize.rendering.backends import Warp
+from stabilize.rendering.siting import Index
 from stabilize.video.frame import Frame, PixelLayout, Plane
 
-TILE_PX = 128  # a multiple of every chroma subsampling
-FIELD_NODES = 9  # along each side of a tile: between them the map is bilinear
+CELL_PX = 32, 16  # (width, height) of which tiles are made: whole chroma samples, and a row fills the kernel's vector
+FIELD_STEP_PX = 16  # between the nodes of a tile's field; between them the map is bilinear
+OVERHEAD_CELLS = 32  # warping and mixing this many takes about as long as the calls for one more tile
+TILE_CELLS_MAX = 512  # keeps the temporary arrays in the cache
 SHARE_MIN = 0.01  # of a frame in the picture: less is not seen
 
 Pair = tuple[float, float]
@@ -31,8 +35,9 @@ class Tile:
     """(width, height) of the whole picture."""
 
     def at_nodes(self, values: Float32) -> Float32:
-        """Values (rows, cols, channels) at nodes of the whole picture, at FIELD_NODES along each side of the tile."""
-        return self._at(values, (FIELD_NODES, FIELD_NODES), (FIELD_NODES - 1, FIELD_NODES - 1), 0)
+        """Resample values (rows, cols, channels) from nodes of the whole frame to nodes about FIELD_STEP_PX apart."""
+        across, down = (-(-(pixels.stop - pixels.start) // FIELD_STEP_PX) for pixels in (self.x, self.y))
+        return self._at(values, (across + 1, down + 1), (across, down), 0)
 
     def at_samples(self, values: Float32, plane: Plane) -> Float32:
         """The same for each sample of the tile's part of a plane."""
@@ -64,11 +69,11 @@ def resample(values: Float32, first: Pair, step: Pair, size: tuple[int, int]) ->
     """
     places = np.array([[step[0], 0, first[0]], [0, step[1], first[1]]])
     how = cv2.INTER_LINEAR | cv2.WARP_INVERSE_MAP
-    out = np.empty((size[1], size[0], values.shape[2]), np.float32)
-    for c in range(values.shape[2]):  # apart: OpenCV rounds the places of two channels
-        channel = np.ascontiguousarray(values[..., c])
-        out[..., c] = cv2.warpAffine(channel, places, size, flags=how, borderMode=cv2.BORDER_REPLICATE)
-    return out
+    out = np.empty((values.shape[2], size[1], size[0]), np.float32)  # planar: callers work on one channel at a time
+    for c, channel in enumerate(out):  # apart: OpenCV rounds the places of two channels
+        grid = np.ascontiguousarray(values[..., c], np.float32)  # with another type, OpenCV would ignore `channel`
+        cv2.warpAffine(grid, places, size, channel, how, cv2.BORDER_REPLICATE)
+    return out.transpose(1, 2, 0)
 
 
 def at_pixels(values: Float32, size: tuple[int, int]) -> Float32:
@@ -88,19 +93,49 @@ def _subsampled(pixels: slice, shift: int) -> slice:
 
 
 def tiles(share: Float32, size: tuple[int, int]) -> Iterator[Tile]:
-    """Those of a picture of (width, height) in which a share, given at nodes (rows, cols), is to be seen."""
-    width, height = size
-    rows, cols = share.shape
-    for top in range(0, height, TILE_PX):
-        for left in range(0, width, TILE_PX):
-            x, y = slice(left, min(left + TILE_PX, width)), slice(top, min(top + TILE_PX, height))
-            if share[_around(y, height, rows), _around(x, width, cols)].max() > SHARE_MIN:
-                yield Tile(x, y, size)
+    """Yield a few disjoint tiles that cover a frame of (width, height) wherever `share` (rows, cols) is visible."""
+    cells = _visible_cells(share, size)
+    for band in _bands(cells):
+        edges = np.flatnonzero(np.diff(cells[band].any(axis=0), prepend=False, append=False)).tolist()
+        runs: list[list[int]] = []
+        for left, right in zip(edges[::2], edges[1::2], strict=True):
+            if runs and (left - runs[-1][1]) * (band.stop - band.start) < OVERHEAD_CELLS:
+                runs[-1][1] = right
+            else:
+                runs.append([left, right])
+        for left, right in runs:
+            top, bottom = (band.start + np.flatnonzero(cells[band, left:right].any(axis=1))[[0, -1]]).tolist()
+            x = slice(left * CELL_PX[0], min(right * CELL_PX[0], size[0]))
+            yield Tile(x, slice(top * CELL_PX[1], min((bottom + 1) * CELL_PX[1], size[1])), size)
 
 
-def _around(pixels: slice, length: int, nodes: int) -> slice:
-    """The nodes around these pixels."""
-    return slice(pixels.start * (nodes - 1) // length, -(-pixels.stop * (nodes - 1) // length) + 1)
+def _visible_cells(share: Float32, size: tuple[int, int]) -> NDArray[np.bool_]:
+    """Return for each cell (rows, cols) whether any node in or around it has more than SHARE_MIN."""
+    sums = cv2.integral((share > SHARE_MIN).view(np.uint8))
+    (left, right), (top, bottom) = map(_nodes_around, size, CELL_PX, share.shape[::-1])
+    rows = sums[bottom] - sums[top]
+    return np.asarray(rows[:, right] > rows[:, left])
+
+
+def _nodes_around(length: int, cell_px: int, nodes: int) -> tuple[Index, Index]:
+    """Return the start and the stop of the nodes in and around each cell along one side."""
+    edges = np.minimum(np.arange(0, length + cell_px, cell_px), length) * (nodes - 1)
+    return edges[:-1] // length, -(-edges[1:] // length) + 1
+
+
+def _bands(cells: NDArray[np.bool_]) -> Iterator[slice]:
+    """Group rows of cells. A band ends when the unneeded cells in its columns cost more than new tiles would."""
+    top = columns = needed = 0  # `columns` is a set of bits
+    for row, packed in enumerate(np.packbits(cells, axis=1, bitorder="little")):
+        own = int.from_bytes(packed.tobytes(), "little")
+        area = (columns | own).bit_count() * (row + 1 - top)
+        if not columns or area - needed - own.bit_count() > OVERHEAD_CELLS or area > TILE_CELLS_MAX:
+            if columns:
+                yield slice(top, row)
+            top, columns, needed = row, 0, 0
+        columns, needed = columns | own, needed + own.bit_count()
+    if columns:
+        yield slice(top, len(cells))
 
 
 def lay(source: Frame, source_px: Float32, share: Float32, out: Frame, warp: Warp) -> None:
@@ -125,12 +160,20 @@ def mix(other: Frame, share: Float32, out: Frame) -> None:
 def _mix_tile(
     tile: Tile, targets: tuple[Plane, ...], others: tuple[Plane, ...], share: Float32, layout: PixelLayout
 ) -> None:
+    parts: dict[tuple[int, ...], Float32] = {}  # planes of one size have the same weights
     for target, other in zip(targets, others, strict=True):
-        part = tile.at_samples(share[..., None], other)
-        _mix(target, other, part if other.ndim == 3 else part[..., 0], layout)
+        if (shape := other.shape[:2]) not in parts:
+            parts[shape] = tile.at_samples(share[..., None], other)
+        _mix(target, other, parts[shape] if other.ndim == 3 else parts[shape][..., 0], layout)
 
 
 def _mix(target: Plane, other: Plane, share: Float32, layout: PixelLayout) -> None:
-    """Rounded to the layout's code values."""
-    unit = 1 << layout.lsb_shift
-    target[:] = np.rint((target + share * (other.astype(np.float32) - target)) / unit) * unit
+    """Blend `other` into `target`, rounded to the layout's code values."""
+    mixed = np.subtract(other, target, dtype=np.float32)
+    mixed *= share
+    mixed += target
+    if layout.lsb_shift:
+        unit = 1 << layout.lsb_shift
+        target[:] = np.rint(mixed / unit) * unit
+    else:
+        target[:] = np.rint(mixed, out=mixed)

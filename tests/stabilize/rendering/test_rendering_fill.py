@@ -7,11 +7,14 @@ from itertools import islice
 import numpy as np
 import pytest
 
+from stabilize.core import WarpField
 from stabilize.rendering.backends import open_backend
 from stabilize.rendering.compose import COMPOSERS
+from stabilize.rendering.layers import aligned, luma, node_grid, on_grid, place
 from stabilize.rendering.matching import SourceFrame
 from stabilize.rendering.renderer import output_frames
 from stabilize.rendering.spread import spread
+from stabilize.rendering.tiles import SHARE_MIN, at_pixels, corners_px, tiles
 from stabilize.settings import RenderConfig
 from stabilize.video.frame import Frame
 from stabilize.video.pixel_formats import LAYOUTS
@@ -88,3 +91,46 @@ def test_near_frames_that_show_next_to_nothing_do_not_hide_a_far_one() -> None:
     shown = _filled(ShiftPath(camera, wanted, (slice(0, 31),), "fill"))[5].planes[0]
     off = np.abs(shown.astype(float) - picture((-12, 0)).planes[0]) / 255
     assert np.sqrt(np.mean(off**2)) < 0.01
+
+
+@pytest.mark.parametrize("size", [(1920, 1080), (333, 187), (20, 10)])
+@pytest.mark.parametrize("density", [0.0, 0.002, 0.05, 1.0])
+def test_tiles_cover_every_visible_pixel_once(size: tuple[int, int], density: float) -> None:
+    share = (np.random.default_rng(2).uniform(size=(37, 61)) < density).astype(np.float32)
+    covered = np.zeros(size[::-1], np.uint8)
+    for tile in tiles(share, size):
+        covered[tile.y, tile.x] += 1
+    assert covered.max() == share.max()
+    assert covered[at_pixels(share[..., None], size)[..., 0] > SHARE_MIN].all()
+
+
+def test_a_thin_border_takes_few_tiles_and_little_area() -> None:
+    share = np.ones((136, 241), np.float32)
+    share[4:-4, 4:-4] = 0
+    found = list(tiles(share, (1920, 1080)))
+    assert len(found) <= 6
+    assert sum((tile.x.stop - tile.x.start) * (tile.y.stop - tile.y.start) for tile in found) < 0.13 * 1920 * 1080
+
+
+@pytest.mark.parametrize("size", [(480, 272), (272, 480), (640, 64), (64, 640)])
+def test_a_misplaced_neighbour_is_aligned_up_to_the_edge_of_the_output(size: tuple[int, int]) -> None:
+    """The field is wrong by 3 px along the long side, whatever the aspect ratio and the number of nodes."""
+    error_px = np.float32([3, 0] if size[0] > size[1] else [0, 3])
+    y, x = np.indices(size[::-1])
+    plane = (128 + 40 * np.sin(x / 9 + y / 23) + 40 * np.sin(y / 8 - x / 17)).astype(np.uint8)
+    source, grid = SourceFrame(0, 0.0, Frame(0, LAYOUTS["gray"], (plane,))), node_grid(size)
+    own = place(source, WarpField(corners_px(size)), grid)
+    moved, fit = aligned(
+        place(source, WarpField(on_grid(corners_px(size), (73, 129)) + error_px), grid), own, luma(own)
+    )
+    off_px = np.linalg.norm(moved.source_px - own.source_px, axis=2)
+    assert np.median(off_px) < 0.5
+    assert off_px.max() < 3
+    assert fit.min() > 0.9
+
+
+@pytest.mark.parametrize("size", [(640, 2), (2, 640), (640, 14), (2, 2)])
+def test_a_frame_thinner_than_a_block_of_nodes_is_not_displaced(size: tuple[int, int]) -> None:
+    source = SourceFrame(0, 0.0, Frame(0, LAYOUTS["gray"], (np.full(size[::-1], 90, np.uint8),)))
+    own = place(source, WarpField(corners_px(size)), node_grid(size))
+    np.testing.assert_allclose(aligned(own, own, luma(own))[0].source_px, own.source_px, atol=0.01)
