@@ -58,7 +58,7 @@ static inline int clamp(int value, int low, int high) { return value < low ? low
 
 /* What they do is said in _compiled.pyi. */
 void warp_bicubic(Array source, Array x, Array y, const float *node_row, const float *node_col, Array out, int deep,
-                  float *scratch); /* 4 rows */
+                  float *scratch); /* 10 rows, each 2 LANES longer than one of `out` */
 void refine_matches(Array prev, Array next, Array points, Array guesses, uint8_t *found, int iterations, float step_min);
 void strongest_corners(Array gray, int margin, Array best, Array places, void *scratch); /* 3 (BLOCK + 2) rows of zeros */
 void block_means(Array plane, Array out, uint16_t *scratch); /* a row */

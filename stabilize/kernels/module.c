@@ -65,7 +65,8 @@ static PyObject *call_warp_bicubic(PyObject *module, PyObject *arguments) {
               hold(&given, deep ? "HffffH" : "BffffB", 1);
     Array *a = given.arrays, source = a[0], x = a[1], y = a[2], node_row = a[3], node_col = a[4], out = a[5];
     fit = fit && is_plane(source) && is_plane(out) && x.rows >= 2 && x.cols >= 2 && has_shape(y, x.rows, x.cols) &&
-          has_shape(node_row, 1, out.rows) && has_shape(node_col, 1, out.cols) && reserve(&given, 4 * out.cols, sizeof(float));
+          has_shape(node_row, 1, out.rows) && has_shape(node_col, 1, out.cols) &&
+          reserve(&given, 10 * (out.cols + 2 * LANES), sizeof(float));
     Py_BEGIN_ALLOW_THREADS
     if (fit) warp_bicubic(source, x, y, ROW(float, node_row, 0), ROW(float, node_col, 0), out, deep, given.scratch);
     Py_END_ALLOW_THREADS

@@ -6,6 +6,7 @@
 #include "kernels.h"
 
 #define FRACTION_BITS 15
+#define SAMPLE ((float)(1 << FRACTION_BITS))
 #define ONE (1 << 14) /* of a weight */
 #define ROWS_APART_MAX 16
 
@@ -13,21 +14,26 @@ typedef struct {
     I16 whole, weight[4];
 } Taps;
 
-/* Eight coordinates between two rows of nodes, in fixed point. Two samples beyond an edge, all is that edge. */
-INLINE I32 coordinates(const float *above, const float *below, F32 share, int size) {
-    F32 first = load_f32(above), at = plus_product_f32(first, sub_f32(load_f32(below), first), share);
-    at = minimum_f32(maximum_f32(at, all_f32(-2)), all_f32((float)(size + 1))); /* NaN becomes -2 */
-    return round_to_i32(mul_f32(at, all_f32(1 << FRACTION_BITS)));
+/* One coordinate of 16 samples between two rows of nodes, times 2^FRACTION_BITS, in the order that `narrow_halves` takes. */
+typedef struct {
+    float above[LANES], change[LANES];
+} Ramp;
+
+/* Eight of them in fixed point. Two samples beyond an edge, all is that edge. */
+INLINE I32 coordinates(const Ramp *ramp, int first, F32 share, int size, int clamped) {
+    F32 at = plus_product_f32(load_f32(ramp->above + first), load_f32(ramp->change + first), share);
+    if (clamped) at = minimum_f32(maximum_f32(at, all_f32(-2 * SAMPLE)), all_f32((size + 1) * SAMPLE)); /* NaN becomes -2 */
+    return round_to_i32(at);
 }
 
 /* Along one axis: the sample before each coordinate, and Keys' weights (a = -0.75), whose sum is exactly ONE. */
-INLINE Taps taps(const float *above, const float *below, F32 share, int size) {
-    I32 low = coordinates(above, below, share, size), high = coordinates(above + 8, below + 8, share, size);
+INLINE Taps taps(const Ramp *ramp, F32 share, int size, int clamped) {
+    I32 low = coordinates(ramp, 0, share, size, clamped), high = coordinates(ramp, 8, share, size, clamped);
     I32 mask = all_i32((1 << FRACTION_BITS) - 1);
-    I16 t = narrow(bit_and_i32(low, mask), bit_and_i32(high, mask)), bow = sub(t, mul(t, t)); /* t (1 - t) */
+    I16 t = narrow_halves(bit_and_i32(low, mask), bit_and_i32(high, mask)), bow = sub(t, mul(t, t)); /* t (1 - t) */
     I16 outer = mul(bow, all(-ONE * 3 / 4));
     Taps out;
-    out.whole = narrow(shift_right_i32(low, FRACTION_BITS), shift_right_i32(high, FRACTION_BITS));
+    out.whole = narrow_halves(shift_right_i32(low, FRACTION_BITS), shift_right_i32(high, FRACTION_BITS));
     out.weight[3] = mul(outer, t);
     out.weight[0] = sub(outer, out.weight[3]);
     out.weight[2] = add(shift_right(t, 1), mul(bow, sub(mul(t, all(ONE * 5 / 4)), all(ONE / 4))));
@@ -43,10 +49,7 @@ INLINE I16 lesser_end(I16 values) {
 INLINE int any_beyond(I16 values, int power_of_two) { return any_common_bit(values, all(-power_of_two)); }
 
 /* One row of the source for each half, filtered along x: from -ONE for black to ONE for white. */
-INLINE I16 along_row(Array source, int bits, const int *left, const int *top, int row, const I16 *pick, const Taps *x) {
-    int size = bits == 8 ? 1 : 2;
-    const char *low = ROW(char, source, clamp(top[0] + row, 0, source.rows - 1)) + size * left[0];
-    const char *high = ROW(char, source, clamp(top[1] + row, 0, source.rows - 1)) + size * left[1];
+INLINE I16 along_row(const char *low, const char *high, int bits, const I16 *pick, const Taps *x) {
     I16 levels = load_halves(low, high), more = levels, sum = all(0);
     if (bits == 8) {
         levels = bit_xor(levels, all(0x8080));
@@ -85,6 +88,47 @@ INLINE I16 down_10_bits(const I16 *rows, const I16 *weight) {
     return minimum(maximum(narrow_halves(shift_right_i32(low, 19), shift_right_i32(high, 19)), all(0)), all(1023));
 }
 
+INLINE void store_levels(int bits, const I16 *rows, const Taps *y, void *out) {
+    if (bits == 8) store_u8(out, down_8_bits(rows, y->weight));
+    else store(out, down_10_bits(rows, y->weight));
+}
+
+/* Samples that lie lower than the first four rows move on to the next. */
+INLINE void move_down(I16 *rows, I16 moves, I16 next) {
+    for (int k = 0; k < 3; k++) rows[k] = where(moves, rows[k + 1], rows[k]);
+    rows[3] = where(moves, next, rows[3]);
+}
+
+/* `sample_together` for the usual case, which needs no clamping: away from the edges, and within five rows. Else 0. */
+INLINE int sample_inside(Array source, int bits, const Taps *x, const Taps *y, void *out) {
+    I16 lefts = lesser_end(x->whole), tops = lesser_end(y->whole), right = sub(x->whole, lefts), lower = sub(y->whole, tops);
+    if (any_beyond(bit_or(right, add(right, all(3))), LANES)) return 0;
+    const char *at[2];
+    for (int half = 0; half < 2; half++) {
+        int left = first_of_half(lefts, half) - 1, top = first_of_half(tops, half) - 1;
+        if (left < 0 || left > source.cols - LANES || top < 0 || top > source.rows - 5) return 0;
+        at[half] = ROW(char, source, top) + (bits == 8 ? 1 : 2) * left;
+    }
+    I16 pick[4], rows[4];
+    for (int k = 0; k < 4; k++) pick[k] = add(picking(right, bits), all(k * (bits == 8 ? 0x0100 : 0x0202)));
+    for (int k = 0; k < 4; k++) rows[k] = along_row(at[0] + k * source.stride, at[1] + k * source.stride, bits, pick, x);
+    if (any_beyond(lower, 1)) {
+        if (any_beyond(lower, 2)) return 0;
+        I16 fifth = along_row(at[0] + 4 * source.stride, at[1] + 4 * source.stride, bits, pick, x);
+        move_down(rows, greater(lower, all(0)), fifth);
+    }
+    store_levels(bits, rows, y, out);
+    return 1;
+}
+
+INLINE I16 along_clamped_row(Array source, int bits, I16 lefts, I16 tops, int row, const I16 *pick, const Taps *x) {
+    const char *at[2];
+    for (int half = 0; half < 2; half++)
+        at[half] = ROW(char, source, clamp(first_of_half(tops, half) - 1 + row, 0, source.rows - 1)) +
+                   (bits == 8 ? 1 : 2) * first_of_half(lefts, half);
+    return along_row(at[0], at[1], bits, pick, x);
+}
+
 /* Sixteen samples at once; 0 where the field is too rough, or shrinks the picture too much, for that. */
 INLINE int sample_together(Array source, int bits, const Taps *x, const Taps *y, void *out) {
     I16 pick[4], reach = all(0);
@@ -97,18 +141,14 @@ INLINE int sample_together(Array source, int bits, const Taps *x, const Taps *y,
     }
     I16 tops = lesser_end(y->whole), lower = sub(y->whole, tops);
     if (any_beyond(reach, LANES) || any_beyond(lower, ROWS_APART_MAX)) return 0;
-    int left[2] = {first_of_half(lefts, 0), first_of_half(lefts, 1)};
-    int top[2] = {first_of_half(tops, 0) - 1, first_of_half(tops, 1) - 1};
     I16 rows[4];
-    for (int k = 0; k < 4; k++) rows[k] = along_row(source, bits, left, top, k, pick, x);
-    for (int row = 4; any_beyond(lower, 1); row++) { /* samples that lie lower move on by a row */
+    for (int k = 0; k < 4; k++) rows[k] = along_clamped_row(source, bits, lefts, tops, k, pick, x);
+    for (int row = 4; any_beyond(lower, 1); row++) {
         I16 moves = greater(lower, all(0));
-        for (int k = 0; k < 3; k++) rows[k] = where(moves, rows[k + 1], rows[k]);
-        rows[3] = where(moves, along_row(source, bits, left, top, row, pick, x), rows[3]);
+        move_down(rows, moves, along_clamped_row(source, bits, lefts, tops, row, pick, x));
         lower = add(lower, moves);
     }
-    if (bits == 8) store_u8(out, down_8_bits(rows, y->weight));
-    else store(out, down_10_bits(rows, y->weight));
+    store_levels(bits, rows, y, out);
     return 1;
 }
 
@@ -133,42 +173,94 @@ NOT_INLINE void sample_singly(Array source, int bits, const Taps *across, const 
     }
 }
 
-INLINE void sample(Array source, int bits, const Taps *x, const Taps *y, void *out) {
-    if (!sample_together(source, bits, x, y, out)) sample_singly(source, bits, x, y, out);
+/* Out of line, so that the usual case has the registers to itself. */
+NOT_INLINE void sample_anywhere(const Array *source, int bits, const Taps *x, const Taps *y, void *out) {
+    if (!(bits == 8 ? sample_together(*source, 8, x, y, out) : sample_together(*source, 10, x, y, out)))
+        sample_singly(*source, bits, x, y, out);
 }
 
-#define BATCH 16 /* registers whose taps are found before any is sampled: two short loops wait less than a long one */
+#define BATCH 16 /* vectors whose taps are found before any is sampled: two short loops wait less than a long one */
 
-INLINE int node_before(float position, int nodes) { return position >= nodes - 2 ? nodes - 2 : position > 0 ? (int)position : 0; }
+/* The first column of a vector of the output; the last vector overlaps the one before. */
+INLINE int column_of(int vector, int cols) { return vector * LANES < cols - LANES ? vector * LANES : cols - LANES; }
 
-/* A row of nodes at each column of the output. */
-INLINE void spread(Array nodes, int row, const float *node_col, int count, float *out) {
-    const float *values = ROW(float, nodes, row);
-    for (int i = 0; i < count; i++) {
-        int left = node_before(node_col[i], nodes.cols);
-        out[i] = values[left] + (node_col[i] - left) * (values[left + 1] - values[left]);
+/* `ramps` are those of x and of y for each vector. */
+INLINE void warp_row(Array source, int bits, const Ramp *ramps, float below, int clamped, char *out, int cols) {
+    const Array copy = source; /* `source` stays in registers if its address is not taken */
+    F32 share = all_f32(below);
+    for (int start = 0, vectors = (cols + LANES - 1) / LANES; start < vectors; start += BATCH) {
+        Taps x[BATCH], y[BATCH];
+        int count = clamp(vectors - start, 0, BATCH);
+        for (int i = 0; i < count && clamped; i++, ramps += 2)
+            x[i] = taps(ramps, share, source.cols, 1), y[i] = taps(ramps + 1, share, source.rows, 1);
+        for (int i = 0; i < count && !clamped; i++, ramps += 2)
+            x[i] = taps(ramps, share, source.cols, 0), y[i] = taps(ramps + 1, share, source.rows, 0);
+        for (int i = 0; i < count; i++) {
+            char *to = out + (bits == 8 ? 1 : 2) * column_of(start + i, cols);
+            if (!sample_inside(source, bits, x + i, y + i, to)) sample_anywhere(&copy, bits, x + i, y + i, to);
+        }
     }
 }
 
+INLINE int node_before(float position, int nodes) { return position >= nodes - 2 ? nodes - 2 : position > 0 ? (int)position : 0; }
+
+/* A row of nodes at each column of the output, and up to 7 numbers more. A cell that begins at i ends at `stops[i]`. */
+INLINE void spread(Array nodes, int row, const float *node_col, const int32_t *stops, int cols, float *out) {
+    const float *values = ROW(float, nodes, row);
+    for (int start = 0; start < cols; start = stops[start]) {
+        int left = node_before(node_col[start], nodes.cols);
+        F32 first = all_f32(values[left]), change = all_f32(values[left + 1] - values[left]);
+        for (int i = start, stop = stops[start]; i < stop; i += 8)
+            store_f32(out + i, plus_product_f32(first, sub_f32(load_f32(node_col + i), all_f32((float)left)), change));
+    }
+}
+
+/* Set every second of the `ramps` from two spread rows. */
+INLINE void set_ramps(const float *above, const float *below, int cols, Ramp *ramps) {
+    for (int vector = 0; vector * LANES < cols; vector++, ramps += 2)
+        for (int i = 0; i < 2; i++) {
+            int col = column_of(vector, cols) + 4 * i;
+            F32 first = load_halves_f32(above + col, above + col + 8), last = load_halves_f32(below + col, below + col + 8);
+            store_f32(ramps->above + 8 * i, mul_f32(first, all_f32(SAMPLE)));
+            store_f32(ramps->change + 8 * i, mul_f32(sub_f32(last, first), all_f32(SAMPLE)));
+        }
+}
+
+/* Not if one is NaN. */
+INLINE int all_within(const float *values, int count, int low, int high) {
+    int within = 1;
+    for (int i = 0; i < count; i++) within &= (values[i] >= low) & (values[i] <= high);
+    return within;
+}
+
 KERNEL void warp_bicubic(Array source, Array x, Array y, const float *node_row, const float *node_col, Array out, int deep,
-                       float *scratch) {
-    float *xs[2] = {scratch, scratch + out.cols}, *ys[2] = {scratch + 2 * out.cols, scratch + 3 * out.cols};
-    int held[2] = {-1, -1}; /* the even and the odd row of nodes that are spread */
+                         float *scratch) {
+    ptrdiff_t length = out.cols + 2 * LANES; /* of a row of the scratch */
+    float *xs[2] = {scratch, scratch + length}, *ys[2] = {scratch + 2 * length, scratch + 3 * length};
+    float *padded_col = memcpy(scratch + 4 * length, node_col, out.cols * sizeof *node_col);
+    int32_t *stops = (int32_t *)(scratch + 5 * length);
+    Ramp *ramps = (Ramp *)(((uintptr_t)(scratch + 6 * length) + 63) / 64 * 64); /* no load crosses a cache line */
+    for (int start = 0, i = 1; start < out.cols; i++)
+        if (i == out.cols || node_before(node_col[i], x.cols) != node_before(node_col[start], x.cols)) stops[start] = i, start = i;
+    int held[2] = {-1, -1}, ramped = -1; /* the even and the odd row of nodes that are spread; the upper of the ramps */
+    int inside[2] = {0, 0}, interpolated = all_within(node_col, out.cols, 0, x.cols - 1); /* so no clamping is needed */
     for (int row = 0; row < out.rows; row++) {
         int above = node_before(node_row[row], x.rows), upper = above % 2;
-        for (int k = above; k < above + 2; held[k % 2] = k, k++)
-            if (held[k % 2] != k) spread(x, k, node_col, out.cols, xs[k % 2]), spread(y, k, node_col, out.cols, ys[k % 2]);
-        F32 share = all_f32(node_row[row] - above);
-        for (int start = 0; start < out.cols; start += BATCH * LANES) {
-            Taps across[BATCH], down[BATCH];
-            int cols[BATCH], count = clamp((out.cols - start + LANES - 1) / LANES, 0, BATCH);
-            for (int i = 0; i < count; i++) {
-                int col = cols[i] = clamp(start + i * LANES, 0, out.cols - LANES); /* the last overlaps the one before */
-                across[i] = taps(xs[upper] + col, xs[!upper] + col, share, source.cols);
-                down[i] = taps(ys[upper] + col, ys[!upper] + col, share, source.rows);
+        if (above != ramped) {
+            for (int k = above; k < above + 2; held[k % 2] = k, k++) {
+                if (held[k % 2] == k) continue;
+                spread(x, k, padded_col, stops, out.cols, xs[k % 2]);
+                spread(y, k, padded_col, stops, out.cols, ys[k % 2]);
+                inside[k % 2] = all_within(ROW(float, x, k), x.cols, -1, source.cols) &&
+                                all_within(ROW(float, y, k), y.cols, -1, source.rows);
             }
-            for (int i = 0; i < count && !deep; i++) sample(source, 8, across + i, down + i, ROW(uint8_t, out, row) + cols[i]);
-            for (int i = 0; i < count && deep; i++) sample(source, 10, across + i, down + i, ROW(uint16_t, out, row) + cols[i]);
+            set_ramps(xs[upper], xs[!upper], out.cols, ramps);
+            set_ramps(ys[upper], ys[!upper], out.cols, ramps + 1);
+            ramped = above;
         }
+        float below = node_row[row] - above;
+        int clamped = !(inside[0] && inside[1] && interpolated && all_within(&below, 1, 0, 1));
+        if (deep) warp_row(source, 10, ramps, below, clamped, ROW(char, out, row), out.cols);
+        else warp_row(source, 8, ramps, below, clamped, ROW(char, out, row), out.cols);
     }
 }

@@ -65,6 +65,25 @@ def test_the_warp_is_within_a_code_value_of_opencv(size, scale, roll, rough_px, 
 
 
 @built
+@pytest.mark.parametrize("nodes", [(2, 2), (19, 33), (70, 400)])  # the last are denser than the chroma samples
+@pytest.mark.parametrize("name", ["yuv420p", "yuv420p10le"])
+def test_a_crop_is_warped_as_by_opencv_with_any_number_of_nodes(nodes, name):
+    rng, layout = np.random.default_rng(1), LAYOUTS[name]
+    shapes = (62, 298), (31, 149), (31, 149)
+    source = Frame(0, layout, tuple(rng.integers(layout.max_value, size=one, dtype=layout.dtype) for one in shapes))
+    y, x = np.meshgrid(np.linspace(5, 55, nodes[0]), np.linspace(0, 297, nodes[1]), indexing="ij")
+    field = WarpField(np.dstack([x + y / 100, y + 4 * np.sin(x / 40)]).astype(np.float32))
+
+    def warped():
+        out = Frame(0, layout, tuple(np.zeros_like(plane) for plane in source.planes))
+        CpuWarp(RenderConfig(), "left")(source, field, out)
+        return np.concatenate(out.planes, axis=None).astype(int)
+
+    compiled, plain = with_and_without(warped)
+    assert np.abs(compiled - plain).max() <= 1 and np.mean(compiled != plain) < 0.05
+
+
+@built
 @pytest.mark.parametrize("shape", [(24, 24), (97, 131), (180, 320)])
 def test_corners_are_those_of_opencv(shape):
     compiled, plain = with_and_without(lambda: corners(texture(*shape)))
