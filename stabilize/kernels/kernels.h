@@ -30,12 +30,20 @@
 
 #if defined(__aarch64__) || defined(_M_ARM64)
 #define X86_64 0
-#include "vector_neon.h"
+#define INSTRUCTION_SET "NEON"
 #elif defined(__x86_64__) || defined(_M_X64)
 #define X86_64 1
-#include "vector_avx2.h"
+#define INSTRUCTION_SET "AVX2"
 #else
 #error "the kernels need x86-64 or ARM64"
+#endif
+
+#ifndef WITHOUT_VECTORS
+#if X86_64
+#include "vector_avx2.h"
+#else
+#include "vector_neon.h"
+#endif
 #endif
 
 #define LANES 16 /* of an I16 */

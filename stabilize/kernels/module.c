@@ -1,6 +1,7 @@
 /* The kernels as a module of Python: arrays are checked here, and other threads run meanwhile. */
 #include <Python.h>
 
+#define WITHOUT_VECTORS /* this file must run on every processor */
 #include "kernels.h"
 #include "processor.h"
 

@@ -7,8 +7,6 @@
 
 #include <immintrin.h>
 
-#define INSTRUCTION_SET "AVX2"
-
 /* module.c must run on any x86-64 processor, in order to refuse it. So AVX2 is enabled for marked functions only; MSVC,
  * which has no such mark, enables it for the other files (setup.py).
  */

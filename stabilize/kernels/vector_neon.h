@@ -3,7 +3,6 @@
 
 #include <arm_neon.h>
 
-#define INSTRUCTION_SET "NEON"
 #define KERNEL /* every ARM64 processor has NEON */
 
 typedef struct { int16x8_t low, high; } I16;
