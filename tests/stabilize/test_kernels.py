@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from pathlib import Path
-
 import cv2
 import numpy as np
 import pytest
@@ -11,6 +9,7 @@ import pytest
 from stabilize import kernels
 from stabilize.core import MotionModel, WarpField
 from stabilize.fields import banded
+from stabilize.kernels.status import kernel_status
 from stabilize.motion.features import corners
 from stabilize.motion.models import choose, transfer
 from stabilize.motion.sources import PicturePair, prepare
@@ -21,12 +20,9 @@ from stabilize.video.decode.downscale import downscale_plane
 from stabilize.video.frame import Frame
 from stabilize.video.pixel_formats import LAYOUTS
 
-CPU = Path("/proc/cpuinfo")
-LACKS_AVX2 = CPU.exists() and " avx2" not in CPU.read_text()
+REASON = kernel_status().reason or ""
 # A failed build is silent, so CI must tell it from a processor that cannot run the kernels.
-built = pytest.mark.skipif(
-    not kernels.USED, reason="the processor has no AVX2" if LACKS_AVX2 else "the kernels are not built"
-)
+built = pytest.mark.skipif(not kernels.USED, reason=REASON if "AVX2" in REASON else "the kernels are not built")
 
 
 def with_and_without(work):
