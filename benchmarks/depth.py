@@ -35,7 +35,7 @@ Results = dict[str, float]
 Pairs = dict[str, tuple[Results, Results]]
 """By clip: the results of the default run and of the other one."""
 
-VERSION = 1  # of the metrics of real clips; cached results of another version are not used
+VERSION = 2  # of the metrics of real clips; cached results of another version are not used
 OPTIONS = ("--quality", "high")
 ACCELERATION_RATIO_MAX, JERK_RATIO_MAX, BOB_RATIO_MAX, VIEW_LOSS_MAX = 0.65, 0.6, 0.5, 0.02
 # A result is worse beyond noise if it exceeds the default's by this (fraction, px). The first two are the gate's.

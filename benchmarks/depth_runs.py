@@ -14,8 +14,7 @@ from unittest.mock import patch
 import av
 import numpy as np
 
-from samples import write_clip, write_log
-from samples.gyrolog import sample_log
+from samples import ClipSpec, sample_log, write_clip, write_log
 from stabilize.cli.boundary import run
 from stabilize.pipeline.clip import Clip
 
@@ -46,16 +45,14 @@ class Run:
         return list(islice(judge.frames(self.source), len(self.warps.source_px)))
 
 
-def source_file(name: str, folder: Path) -> Path:
-    """Return the video of a clip. A generated one is rendered into `folder` if it is not there."""
-    if name not in GENERATED:
-        return clip_file(name)
-    video = folder / f"{name}.mp4"
+def generated_file(spec: ClipSpec, folder: Path) -> Path:
+    """Return the video of a generated clip, which is rendered into `folder` if it is not there."""
+    video = folder / f"{spec.name}.mp4"
     if not video.exists():
-        log_file(name, folder).parent.mkdir(parents=True, exist_ok=True)
-        write_log(sample_log(clip_spec(name)), log_file(name, folder))
+        log_file(spec.name, folder).parent.mkdir(parents=True, exist_ok=True)
+        write_log(sample_log(spec), log_file(spec.name, folder))
         with unfinished(video) as part:
-            write_clip(clip_spec(name), part, preset="veryfast", files=False)
+            write_clip(spec, part, preset="veryfast", files=False)
     return video
 
 
@@ -64,11 +61,12 @@ def log_file(name: str, folder: Path) -> Path:
     return folder / "logs" / f"{name}.csv"
 
 
-def stabilise(name: str, options: Sequence[str], folder: Path, reuse: bool) -> Run:
+def stabilise(clip: str | ClipSpec, options: Sequence[str], folder: Path, reuse: bool) -> Run:
     """Stabilise a clip; with `reuse`, an earlier result for the same options is taken. Raises PeerError."""
-    source = source_file(name, folder)
-    options = ["--no-cache", *([] if name in GENERATED else _trim(source)), *options]
-    output = folder / "runs" / f"{name}-{fingerprint(source, options)}.mp4"
+    clip = clip_spec(clip) if isinstance(clip, str) and clip in GENERATED else clip
+    source = clip_file(clip) if isinstance(clip, str) else generated_file(clip, folder)
+    options = ["--no-cache", *(_trim(source) if isinstance(clip, str) else []), *options]
+    output = folder / "runs" / f"{source.stem}-{fingerprint(source, options)}.mp4"
     store = output.with_suffix(".npz")
     if not (reuse and store.exists()):
         output.parent.mkdir(parents=True, exist_ok=True)

@@ -16,10 +16,11 @@ from scipy.ndimage import map_coordinates
 
 from .depth_warps import Warps
 from .distortion import line_bends_px
-from .judge import Float, Gray, homography
+from .judge import MIN_INLIERS, Float, Gray
 
 LENGTH_MIN_PX = 50
 SEGMENTS_MAX = 60  # the longest of a frame
+CORNERS = 150
 DETECT_EVERY = 5  # frames
 STATIONS = 17  # points along a segment
 FOLLOW_FRAMES, FOLLOW_FRAMES_MIN = 12, 6  # about one step of a walk, and half of that
@@ -57,8 +58,7 @@ def warped_line_bends_px(inputs: Sequence[Gray], warps: Warps, input_width: int)
 
 def edge_flex_px(images: Sequence[Gray]) -> Float:
     """Return, for each long edge that can be followed for 6 to 12 frames, the RMS change of its bend about its mean."""
-    estimator = cv2.DISOpticalFlow.create(cv2.DISOPTICAL_FLOW_PRESET_FAST)
-    motions = [(estimator.calc(*pair, None), homography(*pair)) for pair in pairwise(images)]  # type: ignore[call-overload]
+    motions = [_motion(*pair) for pair in pairwise(images)]
     flex = []
     for first in range(0, len(images) - FOLLOW_FRAMES_MIN + 1, DETECT_EVERY):
         for bends in _follow_edges(images[first : first + FOLLOW_FRAMES], motions[first:]):
@@ -68,7 +68,18 @@ def edge_flex_px(images: Sequence[Gray]) -> Float:
     return np.array(flex)
 
 
-def _follow_edges(images: Sequence[Gray], motions: Sequence[tuple[Any, Float | None]]) -> Float:
+def _motion(previous: Gray, image: Gray) -> tuple[Any, Float]:
+    """Return the dense optical flow, and the similarity (2, 3) that fits it at the corners."""
+    estimator: Any = cv2.DISOpticalFlow.create(cv2.DISOPTICAL_FLOW_PRESET_FAST)
+    flow, corners = estimator.calc(previous, image, None), cv2.goodFeaturesToTrack(previous, CORNERS, 0.01, 20)
+    if corners is None or len(corners) < MIN_INLIERS:
+        return flow, np.eye(2, 3)
+    x, y = corners[:, 0].astype(int).T
+    similarity = cv2.estimateAffinePartial2D(corners[:, 0], corners[:, 0] + flow[y, x])[0]
+    return flow, np.eye(2, 3) if similarity is None else np.asarray(similarity, np.float64)
+
+
+def _follow_edges(images: Sequence[Gray], motions: Sequence[tuple[Any, Float]]) -> Float:
     """Return the bend coefficients (edges, frames, degree - 1) of the first image's edges; NaN once one is lost."""
     stations = long_segments(images[0])
     bends = np.full((len(stations), len(images), BEND_DEGREE - 1), np.nan)
@@ -84,13 +95,13 @@ def _follow_edges(images: Sequence[Gray], motions: Sequence[tuple[Any, Float | N
     return bends
 
 
-def _predict(stations: Float, dense_flow: Any, H_next_prev: Float | None) -> Float:
+def _predict(stations: Float, dense_flow: Any, S_next_prev: Float) -> Float:
     """Move the stations across their edge by a robust linear fit to the optical flow, and along it with the frame.
 
     The flow along an edge is arbitrary (the aperture problem), and would let the stations drift together.
     """
     x, y = np.moveaxis(np.clip(stations.round().astype(int), 0, np.array(dense_flow.shape[1::-1]) - 1), -1, 0)
-    moved = stations if H_next_prev is None else cv2.perspectiveTransform(stations, H_next_prev)
+    moved = stations @ S_next_prev[:, :2].T + S_next_prev[:, 2]
     normal, half = _directions(moved)[1], STATIONS // 2
     across = ((stations + dense_flow[y, x] - moved) * normal).sum(axis=2)
     slope = np.median((across[:, half:] - across[:, :-half]) / (ALONG[half:] - ALONG[:-half]), axis=1, keepdims=True)

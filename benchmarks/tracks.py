@@ -93,12 +93,12 @@ def _tracks(previous: Gray, middle: Gray, following: Gray) -> Float:
     corners = spread_corners(middle, CORNERS_PER_CELL)
     if not len(corners):
         return np.zeros((3, 0, 2))
-    before, after = (_tracked(middle, other, corners) for other in (previous, following))
+    before, after = (track_corners(middle, other, corners) for other in (previous, following))
     tracks = np.array([before, corners[:, 0], after], np.float64)
     return tracks[:, np.isfinite(tracks).all(axis=(0, 2))]
 
 
-def _tracked(source: Gray, target: Gray, corners: Any) -> Float:
+def track_corners(source: Gray, target: Gray, corners: Any) -> Float:
     """Positions (k, 2) of corners in another frame; NaN where they fail the forward-backward check."""
     there, found, _ = cv2.calcOpticalFlowPyrLK(source, target, corners, np.empty_like(corners), **LUCAS_KANADE)
     back, returned, _ = cv2.calcOpticalFlowPyrLK(target, source, there, np.empty_like(corners), **LUCAS_KANADE)

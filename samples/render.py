@@ -103,6 +103,8 @@ def _region(view: _View, surface: Surface, maps: Float) -> tuple[slice, slice] |
 def _paint(view: _View, image: Float32, surface: Surface) -> None:
     """Paint one surface over the image, anti-aliased at its edge."""
     pose = surface.pose(view.lines_s)
+    if not _seen_from(pose, view.position_m)[:, 2].all():  # the camera is in its plane
+        return
     maps = plane_map(pose, view.R_world_cam, view.position_m)
     region = _region(view, surface, maps)
     if region is None:
