@@ -7,7 +7,7 @@ PIP := $(PY) -m pip install --quiet --no-compile
 # setuptools frames a warning that folders here are named like the packages: they are the packages.
 QUIET := PYTHONWARNINGS='ignore:Editable installation'
 
-.PHONY: install install-nets test-weights run test test-slow test-by-hand test-arm gate lint types check samples settings site gallery clean
+.PHONY: install install-nets test-weights run test test-slow test-by-hand test-windows test-arm gate lint types check samples settings site gallery clean
 
 $(STAMP): pyproject.toml constraints.txt setup.py $(wildcard stabilize/kernels/*.[ch])
 	test -x $(PY) || $(PYTHON) -m venv .venv
@@ -37,6 +37,11 @@ test-slow: $(STAMP)  ## the slow suite, without the tests marked by_hand
 
 test-by-hand: $(STAMP)  ## further slow cases: run them after changing the code that they test
 	$(PY) -m pytest -m by_hand -n auto --dist worksteal
+
+test-windows: $(STAMP)  ## run the commands and the kernel tests on Windows Python, under Wine
+	.ci/wine setup
+	.ci/wine kernels
+	$(PY) -m pytest tests/windows
 
 test-arm: $(STAMP)  ## cross-compile the kernels for ARM64 and compare each with its fallback, under QEMU
 	.ci/arm

@@ -13,6 +13,7 @@ from hypothesis import settings
 from stabilize.runtime import heap
 
 pytest_plugins = ["pytester", "tests.prerequisites"]
+collect_ignore = ["windows"]  # `make test-windows` prepares Wine for them
 
 settings.register_profile("seeded", derandomize=True, deadline=None)  # --hypothesis-profile default draws anew
 settings.load_profile("seeded")

@@ -6,7 +6,6 @@ them and of what is asked; `make clean` removes them.
 
 from __future__ import annotations
 
-import fcntl
 import hashlib
 import shutil
 from collections.abc import Callable, Iterator
@@ -16,6 +15,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
+from filelock import FileLock
 
 from samples.spec import ClipSpec
 
@@ -66,8 +66,7 @@ def _kept(package: str, asked: str, suffix: str, write: Callable[[Path], None]) 
     folder = KEPT / _maker(package)
     path = folder / f"{hashlib.sha256(asked.encode()).hexdigest()[:16]}{suffix}"
     folder.mkdir(parents=True, exist_ok=True)
-    with path.with_suffix(".lock").open("w") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)
+    with FileLock(path.with_suffix(".lock")):
         if not path.exists():
             unfinished = path.with_name(f"unfinished-{path.name}")
             write(unfinished)
