@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Iterator
 from dataclasses import dataclass
 
@@ -15,7 +16,7 @@ from stabilize.rendering.siting import Index
 from stabilize.video.frame import Frame, PixelLayout, Plane
 
 CELL_PX = 32, 16  # (width, height) of which tiles are made: whole chroma samples, and a row fills the kernel's vector
-FIELD_STEP_PX = 16  # between the nodes of a tile's field; between them the map is bilinear
+FIELD_STEP_PX, FIELD_STEP_NODES = 16, 2  # the most between two nodes of a tile's field, where the map is bilinear
 OVERHEAD_CELLS = 32  # warping and mixing this many takes about as long as the calls for one more tile
 TILE_CELLS_MAX = 512  # keeps the temporary arrays in the cache
 SHARE_MIN = 0.01  # of a frame in the picture: less is not seen
@@ -35,8 +36,9 @@ class Tile:
     """(width, height) of the whole picture."""
 
     def at_nodes(self, values: Float32) -> Float32:
-        """Resample values (rows, cols, channels) from nodes of the whole frame to nodes about FIELD_STEP_PX apart."""
-        across, down = (-(-(pixels.stop - pixels.start) // FIELD_STEP_PX) for pixels in (self.x, self.y))
+        """Resample values (rows, cols, channels) from the nodes of the whole frame to those of the tile's field."""
+        step_px = min(FIELD_STEP_PX, FIELD_STEP_NODES * max(self.size) / (max(values.shape[:2]) - 1))
+        across, down = (math.ceil((pixels.stop - pixels.start) / step_px) for pixels in (self.x, self.y))
         return self._at(values, (across + 1, down + 1), (across, down), 0)
 
     def at_samples(self, values: Float32, plane: Plane) -> Float32:
