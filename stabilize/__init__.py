@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from stabilize.streaming.arrays import live, stabilize_frames, steady_frames
     from stabilize.video.chapters.joining import join
 
-__version__ = "0.2.0"
+__version__ = "0.3.0"
 __all__ = [
     "Config",
     "Job",
