@@ -33,6 +33,8 @@ PRELUDE = """forward() {{
 }}
 stabilize() {{ forward stabilize "$@"; }}
 pip() {{ :; }}
+pipx() {{ :; }}
+uv() {{ :; }}
 make() {{ if [ "$*" = run ]; then command make run; else command make --dry-run "$@"; fi; }}
 """
 

@@ -70,8 +70,8 @@ def fetch(
 
     entry = checkpoint(name)
     if not quiet and (accept_licence or entry.commercial):
-        by_pip = f"; pip downloads {entry.origin.size / 1e6:.0f} MB" if isinstance(entry.origin, Package) else ""
-        complain(f"{name}: {_licence(entry)}, from {entry.source}{by_pip}")
+        wheel = f"; the download is {entry.origin.size / 1e6:.0f} MB" if isinstance(entry.origin, Package) else ""
+        complain(f"{name}: {_licence(entry)}, from {entry.source}{wheel}")
     with _noting_backups(entry), progress(not quiet, "kB") as step:
         fetch_weights(entry, accept_licence, step and (lambda done, total: step(name, done // KB, total // KB)))
     say(weights.path_of(name))
