@@ -196,7 +196,7 @@ def _same(one: Path, other: Path) -> bool:
 def _target(video: Path, home: Path, folder: Path, config: Config) -> Path:
     """Where the result of a video goes: it lies in `folder` as that does in `home`."""
     wanted = folder / os.path.relpath(os.path.abspath(video), os.path.abspath(home))
-    return wanted.with_suffix(output_suffix(wanted, config.encode.codec))
+    return wanted.with_suffix(output_suffix(wanted, config.encode.named_codec))
 
 
 def _listed(path: Path, folder: Path, config: Config, home: Path | None, note: Note | None) -> Iterator[Job]:

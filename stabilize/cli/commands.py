@@ -193,7 +193,7 @@ def render(
     from stabilize.video.encode.containers import default_output, output_suffix
 
     pictures = find_sequence([source])
-    name, codec = base_name(source, pictures), config.encode.codec
+    name, codec = base_name(source, pictures), config.encode.named_codec
     shaken = name.with_name(f"{name.stem}_shaken{output_suffix(name, codec)}")
     output = output or (shaken if inverse else default_output(name.absolute(), codec))
     request = Request(output, "inverse" if inverse else "run", gyro=gyro, mask=mask, named=choices.named)
@@ -223,7 +223,7 @@ def info(
 
     prepare_process()
     opened = context.with_resource(video_file(source, find_sequence([source]), output, config))
-    target = output or default_output(opened.name.absolute(), config.encode.codec)
+    target = output or default_output(opened.name.absolute(), config.encode.named_codec)
     planned = plan(opened.file, target, config, opened.pictures.numbers if opened.pictures else ())
     if as_json:
         say_json(as_dict(planned))

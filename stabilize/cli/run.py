@@ -202,7 +202,9 @@ def _default_output(source: Path, pictures: ImageSequence | None, config: Config
     if str(source) == PIPE:
         raise UsageError("reading standard input needs an output: stabilize run - -o OUT, or `-o -` for a pipe")
     name = base_name(source, pictures).absolute()
-    return name.with_name(f"{name.stem}_preview.mp4") if request.preview else default_output(name, config.encode.codec)
+    if request.preview:
+        return name.with_name(f"{name.stem}_preview.mp4")
+    return default_output(name, config.encode.named_codec)
 
 
 def _plan_preview(plan: RunPlan, text: str, *, silent: bool) -> RunPlan:

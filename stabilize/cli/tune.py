@@ -57,7 +57,7 @@ def tune(
 
     plan = plan_run(source, config, Request(purpose="tune", gyro=gyro))
     info, config = plan.info, plan.config
-    target = output or default_output(info.path.absolute(), config.encode.codec)
+    target = output or default_output(info.path.absolute(), config.encode.named_codec)
     with file_errors():  # the page asks before it replaces an existing output
         check_distinct([choices.file, *run_inputs(info.path, config, gyro)], [target])
     prepare_process()

@@ -56,6 +56,7 @@ def preview_config(  # noqa: PLR0917
     start_s = max(min(at_s - seconds / 2, length_s - seconds), 0.0)
     config = _from(config, start_s, seconds)
     is_free = config.encode.codec is None and config.encode.preset is None and "h264" in container_of(target).video
+    is_free &= config.encode.encoder in ("software", "auto")  # a named one may not take this video as H.264
     scale = config.render.scale
     if config.render.size is None and scale == 1:
         scale = min(max(SCALE_MIN, LONG_SIDE_PX_MIN / max(info.video.width, info.video.height)), 1.0)

@@ -103,7 +103,9 @@ def render_in_segments(
     assert target is not None
     renderer = FrameRenderer(info, path, config.render)
     output = plan_output(renderer.output, target, config.encode, renderer.size)
-    settings = config.render, replace(config.encode, overwrite=False), output.encoding.options, output.info.origin
+    # `--encoder auto` may choose differently in the next run, and a new driver may write other stream headers.
+    encoding = output.encoding.encoder.library, output.encoding.options, output.encoding.extradata
+    settings = config.render, replace(config.encode, overwrite=False), encoding, output.info.origin
     key = result_key(info, segments, settings, weights_state())
     checkpoints = folder.stage("render", key, len(segments.borders) - 1)
     task = _RenderTask(info, path, config.render, output, segments, checkpoints)

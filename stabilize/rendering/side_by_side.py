@@ -16,6 +16,7 @@ from stabilize.video.buffers import new_frame
 from stabilize.video.decode.active_area import active_part
 from stabilize.video.decode.reader import read_frames
 from stabilize.video.encode.plan import plan_output
+from stabilize.video.encode.selection import software_settings
 from stabilize.video.encode.writer import VideoWriter
 from stabilize.video.frame import Frame
 from stabilize.video.metadata.colour import FULL_RANGE
@@ -69,7 +70,7 @@ def write_side_by_side(  # noqa: PLR0917
 
 
 def _of_any_size(encode: EncodeConfig) -> EncodeConfig:
-    return replace(encode, codec=None, pix_fmt=None)
+    return replace(software_settings(encode), codec=None, pix_fmt=None)  # twice the width exceeds what devices take
 
 
 def _within(half: Size, size: Size) -> Size:

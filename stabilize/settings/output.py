@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from dataclasses import dataclass
-from typing import Annotated
+from typing import Annotated, cast
 
 from msgspec import Meta
 
@@ -16,6 +16,7 @@ from stabilize.settings.values import (
     Between,
     Codec,
     Device,
+    EncoderName,
     FillNet,
     Interpolation,
     KeyedSpeed,
@@ -210,12 +211,13 @@ class RenderConfig(Settings):
 @positional_fields("codec crf preset pix_fmt overwrite threads")
 @dataclass(frozen=True, slots=True, kw_only=True)
 class EncodeConfig(Settings):
-    """Settings of the video encoder: codec, quality or bit rate, and pixel format.
+    """Settings of the video encoder: codec, hardware, quality or bit rate, and pixel format.
 
     The `encode` table of `docs/settings.md` describes every field.
 
     Raises:
-        UsageError: If a value has the wrong type or is out of range, or both `crf` and `bitrate` are set.
+        UsageError: If a value has the wrong type or is out of range, both `crf` and `bitrate` are set, or `encoder`
+            names another codec than `codec`.
 
     Examples:
         >>> EncodeConfig(codec="hevc", bitrate="8M").codec
@@ -262,9 +264,26 @@ class EncodeConfig(Settings):
             "constant quality",
         ),
     ] = None
+    encoder: Annotated[
+        EncoderName,
+        about(
+            "Hardware encoder: auto, nvenc (NVIDIA), qsv (Intel), amf (AMD) or videotoolbox (macOS).",
+            "--encoder",
+            details="auto takes the first that works, or else software. FFmpeg's names, such as hevc_nvenc, also set "
+            "the codec.",
+        ),
+    ] = "software"
+
+    @property
+    def named_codec(self) -> Codec | None:
+        """The codec that `codec` or a name such as hevc_nvenc asks for; None: that of the input."""
+        return cast("Codec | None", self.encoder.rpartition("_")[0] or self.codec)
 
     def __post_init__(self) -> None:
         Settings.__post_init__(self)
+        if self.codec not in (None, self.named_codec):
+            family = self.encoder.rpartition("_")[2]
+            raise SettingError(f"--encoder {self.encoder} does not write --codec {self.codec}: use --encoder {family}")
         if self.bitrate is not None and self.crf is not None:
             raise SettingError("--bitrate and --crf cannot be combined: set either the bit rate or the quality")
         if self.bitrate is not None and self.bitrate != "input":

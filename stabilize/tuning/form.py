@@ -90,7 +90,7 @@ def command(source: Path, config: Config, gyro: Path | None, output: Path) -> st
     for entry, usual in zip(entries(config), entries(base), strict=True):
         if entry.default != usual.default and not is_dataclass(entry.default) and entry.name != "encode.overwrite":
             words += _words(entry)
-    usual_output = default_output(source, config.encode.codec)
+    usual_output = default_output(source, config.encode.named_codec)
     return shell_command([*words, *(["-o", str(output)] if output != usual_output.absolute() else [])])
 
 

@@ -77,6 +77,7 @@ SECTIONS: dict[str, dict[str, str]] = {
         "motion.device": "Optical flow device",
         "render.backend": "Render backend",
         "render.device": "Render device",
+        "encode.encoder": "Video encoder",
         "encode.threads": "Encoder threads",
     },
 }

@@ -90,8 +90,8 @@ def _with_neutral_chroma(frame: Frame, layout: PixelLayout, full_range: bool, ta
         luma = np.clip(np.rint(scaled), 0, (1 << bits) - 1).astype(luma.dtype)
     shift = layout.bits - bits
     luma = luma.astype(layout.dtype) << shift if shift >= 0 else luma >> -shift
-    neutral = np.array(1 << (layout.bits - 1), layout.dtype)
-    return _new_buffer([luma, *(neutral for _ in layout.planes[1:])], layout, frame.size)
+    neutral = np.array(1 << (layout.bits + layout.lsb_shift - 1), layout.dtype)
+    return _new_buffer([luma << layout.lsb_shift, *(neutral for _ in layout.planes[1:])], layout, frame.size)
 
 
 def _black_and_white(bits: int, full_range: bool) -> tuple[int, int]:

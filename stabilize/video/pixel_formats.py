@@ -78,3 +78,11 @@ def can_hold(layout: PixelLayout, other: PixelLayout) -> bool:
         return False
     chroma = zip(layout.planes[1:2], other.planes[1:2], strict=False)
     return all(own.width_shift <= its.width_shift and own.height_shift <= its.height_shift for own, its in chroma)
+
+
+def planar_format(pix_fmt: str) -> str:
+    """Return the planar format with the samples of a semi-planar one, such as p010le; any other name is unchanged."""
+    layout = LAYOUTS.get(pix_fmt)
+    if layout is None or layout.planes[-1].channels == 1:
+        return pix_fmt
+    return next(name for name, other in LAYOUTS.items() if can_hold(layout, other) and can_hold(other, layout))

@@ -17,6 +17,7 @@ from stabilize.storage.checkpoints import Checkpoints, resume_folder
 from stabilize.video.decode.reader import read_frames
 from stabilize.video.probe import probe
 from tests.short_clips import small_pictures
+from tests.stabilize.video.devices import OPTIONS, Devices
 
 FRAMES, SIZE = 48, (96, 54)
 
@@ -91,6 +92,20 @@ def check_resumed(source, folder, config, stops=(("render", 2),), suffix=".mkv")
     assert not resume_folder(target).exists()
     assert any(stage == f"resume {stops[-1][0]}" for stage, _, _ in steps)
     return report, steps
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("change", [{}, {"families": ()}, {"faults": {"options": OPTIONS["h264"] | {"level": "5"}}}])
+def test_segments_of_another_device_or_driver_are_rendered_again(clip, tmp_path, monkeypatch, change):
+    devices, target, steps = Devices().install(monkeypatch), tmp_path / "out.mp4", []
+    config = with_settings(Config(), ["encode.encoder=auto"])
+    with interrupted("render", 2):
+        stabilize_video(clip, target, config)
+    vars(devices).update(change)
+    devices.restart()
+    report = stabilize_video(clip, target, config, lambda stage, *_: steps.append(stage))
+    assert ("resume render" in steps) == (not change) and len(decoded(target)) == FRAMES
+    assert ("encoded in software" if "families" in change else "encoded with h264_nvenc") in report.warnings[-1]
 
 
 def test_the_analysis_continues_at_the_warm_up_of_its_next_part(clip, tmp_path):

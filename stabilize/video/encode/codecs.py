@@ -169,7 +169,7 @@ def choose_encoding(
     """
     encoder, codec_note = _pick_encoder(config, video, container)
     pix_fmt, format_note = _pick_pix_fmt(encoder, config, video, container)
-    coded_size, size_note = _pick_size(encoder, LAYOUTS[pix_fmt], size)
+    coded_size, size_note = pick_size(encoder, LAYOUTS[pix_fmt], size)
     full_range, range_note = _pick_range(encoder, pix_fmt, video, container)
     notes = tuple(note for note in (codec_note, format_note, size_note, range_note) if note is not None)
     options = _options(encoder, config, video, pix_fmt) | _rate_options(encoder, config, video, bit_rate)
@@ -254,7 +254,7 @@ def _pick_range(encoder: Encoder, pix_fmt: str, video: VideoInfo, container: Con
     return False, f"full range is converted to limited range: {encoder.codec} in {container.muxer} cannot signal it"
 
 
-def _pick_size(encoder: Encoder, layout: PixelLayout, size: tuple[int, int]) -> tuple[tuple[int, int], str | None]:
+def pick_size(encoder: Encoder, layout: PixelLayout, size: tuple[int, int]) -> tuple[tuple[int, int], str | None]:
     """Return the encoded size: `size`, or without the last column or row where the encoder needs even sizes."""
     if not encoder.even_sizes:
         return size, None

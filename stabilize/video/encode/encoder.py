@@ -5,13 +5,20 @@ from __future__ import annotations
 import os
 from collections.abc import Iterator
 from contextlib import contextmanager, nullcontext, suppress
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
+import av
+
+from stabilize.errors import OutputError
 from stabilize.video.buffers import convert_for_encoder, crop_frame
-from stabilize.video.encode.plan import OutputPlan
 from stabilize.video.encode.streams import add_video, output_time_base, tag_colour
+from stabilize.video.ffmpeg_log import DeviceError, device_errors
 from stabilize.video.frame import Frame
 from stabilize.video.metadata.colour import FULL_RANGE
+from stabilize.video.metadata.hdr10 import add_hdr10
+
+if TYPE_CHECKING:
+    from stabilize.video.encode.plan import OutputPlan
 
 # x265 leaves the decoding times of such short clips undefined. Their decoding order is the display order.
 _UNORDERED_FRAMES_MAX = 2
@@ -47,6 +54,25 @@ class FrameEncoder:
         self._durations: dict[int, int] = {}
         self._last_pts: int | None = None
         self._last_av_pts = -(1 << 62)
+
+    def open_device(self, *, same_headers: bool = False) -> None:
+        """Open a hardware encoder, whose trial may have run on another machine; do nothing for a software encoder.
+
+        Raises `OutputError` if it fails or, with `same_headers`, if its packets could not be joined to those of the
+        device that was tried.
+        """
+        encoding = self._plan.encoding
+        if not encoding.encoder.is_hardware:
+            return
+        try:
+            with device_errors():
+                if self.extradata != encoding.extradata and same_headers:
+                    raise DeviceError("its stream headers differ, so the device or the driver is another one")
+        except DeviceError as error:
+            raise OutputError(
+                f"{encoding.encoder.library} worked at the start of the run, but not here ({error}); run fewer jobs or "
+                "workers at once, give all workers the same hardware, or use --encoder software"
+            ) from error
 
     @property
     def extradata(self) -> bytes:
@@ -91,8 +117,32 @@ class FrameEncoder:
         return buffer
 
     def _set_times(self, packets: list[Any]) -> list[Any]:
+        if self._plan.encoding.encoder.is_hardware:
+            return [self._with_hdr10(self._with_own_times(packet)) for packet in packets]
         for packet in packets:
             if self.frames <= _UNORDERED_FRAMES_MAX:
                 packet.dts = packet.pts
             packet.duration = self._durations.pop(packet.pts, 0)
         return packets
+
+    def _with_own_times(self, packet: Any) -> Any:
+        """Give a packet the timestamps of its frame: QSV rounds them to 90 kHz, and drivers differ in their dts."""
+        pts = min(self._durations, key=lambda pending: abs(pending - packet.pts))
+        packet.pts, packet.dts, packet.duration = pts, pts, self._durations.pop(pts)
+        return packet
+
+    def _with_hdr10(self, packet: Any) -> Any:
+        hdr = self._plan.info.video.hdr
+        if hdr is None or not packet.is_keyframe:
+            return packet
+        return with_payload(packet, add_hdr10(bytes(packet), self._plan.encoding.encoder.codec, hdr))
+
+
+def with_payload(packet: Any, data: bytes) -> Any:
+    """Return a copy of a packet with other data."""
+    copy = av.Packet(data)
+    for name in ("stream", "time_base", "pts", "dts", "duration", "is_keyframe"):
+        setattr(copy, name, getattr(packet, name))
+    for side_data in packet.iter_sidedata():
+        copy.set_sidedata(side_data)
+    return copy

@@ -8,7 +8,7 @@ from dataclasses import dataclass, replace
 import av
 
 from stabilize.errors import UsageError
-from stabilize.video.encode.codecs import ENCODERS, Encoding
+from stabilize.video.encode.codecs import ENCODERS, Encoding, pick_size
 from stabilize.video.pixel_formats import LAYOUTS, can_hold
 
 _GOP_FRAMES = 250  # as x264 and x265; FFmpeg's default for VideoToolbox is 12
@@ -132,10 +132,13 @@ def to_hardware(software: Encoding, name: str, preset: str | None = None) -> Enc
         # frame rate or the start of a segment.
         options |= {"g": str(_GOP_FRAMES), "bf": "0", family.preset_option: _speed(name, codec, preset)}
         options |= _rate_options(name, software)
-    encoder = replace(
-        software.encoder, library=library, is_hardware=True, even_sizes=True, sitings=frozenset(), separate_alpha=False
-    )
-    return replace(software, encoder=encoder, pix_fmt=pix_fmt, options={k: v for k, v in options.items() if v})
+    elif preset is not None:
+        raise UsageError(f"{library} has no encoder presets; remove --encoder-preset (encode.preset)")
+    encoder = replace(software.encoder, library=library, is_hardware=True, even_sizes=True, sitings=frozenset())
+    size, size_note = pick_size(encoder, LAYOUTS[pix_fmt], software.size)
+    options = {option: value for option, value in options.items() if value}
+    notes = *software.notes, *filter(None, [size_note])
+    return replace(software, encoder=encoder, pix_fmt=pix_fmt, size=size, options=options, notes=notes)
 
 
 def _format_advice(family: Family, software: Encoding) -> str:

@@ -52,7 +52,7 @@ def check_retention(info: MediaInfo, container: Container, encoding: Encoding) -
         loss = f"transparency is left out: {encoder.codec} in {muxer} does not support it ({encoding.pix_fmt})"
         yield Retention("transparency", LAYOUTS[encoding.pix_fmt].has_alpha, loss)
     if video.hdr:
-        yield Retention("HDR10", "hdr" in tags, f"HDR10 metadata is left out: {encoder.codec} does not support it")
+        yield Retention("HDR10", "hdr" in tags, f"HDR10 metadata is left out: {encoder.name} does not support it")
     if video.interlacing and video.interlacing.note:
         text = video.interlacing.note.removeprefix(NOTE)
         yield Retention("fields", False, text, text if video.interlacing.note.startswith(NOTE) else "")
@@ -114,7 +114,7 @@ def _recording_tags(info: MediaInfo, container: Container, encoding: Encoding) -
 def _colours(video: VideoInfo, container: Container, encoding: Encoding) -> Iterator[Retention]:
     colour, encoder, aspect = video.colour, encoding.encoder, video.sample_aspect_ratio
     tags = encoder.tags | container.tags
-    reason = f"{encoder.codec} in {container.muxer} does not support it"
+    reason = f"{encoder.name} in {container.muxer} does not support it"
     if aspect != 1:
         loss = f"the pixel aspect ratio {aspect} is left out, the video will look distorted: {reason}"
         yield Retention("pixel aspect", "aspect" in tags, loss)

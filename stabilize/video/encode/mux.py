@@ -19,7 +19,7 @@ from localfiles.errors import DISK_FULL
 from localfiles.recording import Recording
 from stabilize.errors import OutputError, file_errors
 from stabilize.video.decode.open_input import OpenInput, reopen
-from stabilize.video.encode.encoder import FrameEncoder, ordinary_scheduling
+from stabilize.video.encode.encoder import FrameEncoder, ordinary_scheduling, with_payload
 from stabilize.video.encode.notes import merge_notes
 from stabilize.video.encode.plan import OutputPlan
 from stabilize.video.encode.remux import TrackCopy, trim_range_s
@@ -102,6 +102,7 @@ class OutputFile:
         if source.container is not None:
             copy_tags(self._output, self.encoder.stream, source.container, info, container)
         self._copy = TrackCopy(source.container, self._output, info, container, self._plan.is_recording)
+        self.encoder.open_device()
         with ordinary_scheduling():
             self._output.start_encoding()
         return source, self._copy
@@ -143,10 +144,7 @@ class OutputFile:
             return packet
         pace, origin_s = self._plan.info.pace, self._plan.info.origin_s
         elapsed_s = float(pace.filmed(packet.pts * packet.time_base + origin_s) - pace.filmed(origin_s))
-        dated = av.Packet(add_mdpm_date(bytes(packet), self._date + timedelta(seconds=elapsed_s)))
-        for name in ("stream", "time_base", "pts", "dts", "duration", "is_keyframe"):
-            setattr(dated, name, getattr(packet, name))
-        return dated
+        return with_payload(packet, add_mdpm_date(bytes(packet), self._date + timedelta(seconds=elapsed_s)))
 
     def _finish(
         self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None

@@ -13,6 +13,7 @@ from stabilize.video.encode.containers import Container, check_tracks, container
 from stabilize.video.encode.limits import check_output_size
 from stabilize.video.encode.losses import check_retention
 from stabilize.video.encode.notes import NOTE, merge_notes
+from stabilize.video.encode.selection import select_encoder, software_settings
 from stabilize.video.metadata.stereo import add_frame_packing
 from stabilize.video.probe import MediaInfo
 
@@ -57,29 +58,24 @@ def plan_output(
 ) -> OutputPlan:
     """Plan how `target` is written. `size` is (width, height) in px, by default that of the input.
 
-    Raises UsageError for settings that do not fit the video or the container.
+    Raises UsageError for settings that do not fit the video or the container, OutputError if a named hardware
+    encoder does not work.
     """
     config = config or EncodeConfig()
     size = size or (info.video.width, info.video.height)
     check_output_size(size)
     container = container_of(target)
     info = _on_ticks(info) if container.time_base == 0 else info
-    encoding = choose_encoding(config, info.video, container, size, target_bit_rate(config, info))
+    software = choose_encoding(software_settings(config), info.video, container, size, target_bit_rate(config, info))
+    plan = OutputPlan(info, Path(target), size, container, software, config.overwrite, warnings=())
+    encoding, passed_over = select_encoder(plan, config)
     encoding = add_frame_packing(encoding, info.video.stereo)
     lost = [item for item in check_retention(info, container, encoding) if not item.is_kept]
     messages = [*encoding.notes, *(NOTE + item.note if item.note else item.loss for item in lost)]
     messages += [NOTE + track.note for track in check_tracks(info, container) if track.note]
     details = [text.removeprefix(NOTE) for text in encoding.notes if text.startswith(NOTE)]
-    return OutputPlan(
-        info=info,
-        target=Path(target),
-        size=size,
-        container=container,
-        encoding=encoding,
-        overwrite=config.overwrite,
-        warnings=merge_notes(messages),
-        details=(*details, *(item.loss for item in lost if item.note)),
-    )
+    details += [*passed_over, *(item.loss for item in lost if item.note)]
+    return replace(plan, encoding=encoding, warnings=merge_notes(messages), details=tuple(details))
 
 
 def as_recording(plan: OutputPlan) -> OutputPlan:
@@ -113,6 +109,7 @@ def unused_encoder_warnings(config: EncodeConfig, output: str) -> tuple[str, ...
     """Return a warning that names the encoder options in `config`, for an `output` that has no video encoder."""
     options = {
         "--codec": config.codec,
+        "--encoder": None if config.encoder == "software" else config.encoder,
         "--crf": config.crf,
         "--bitrate": config.bitrate,
         "--encoder-preset": config.preset,

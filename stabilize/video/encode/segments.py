@@ -87,7 +87,10 @@ class SegmentWriter:
     def __exit__(
         self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
     ) -> None:
-        self._stack.__exit__(kind, error, trace)
+        try:
+            self._stack.__exit__(kind, error, trace)
+        finally:
+            del self._encoder  # before that of the next segment opens: a device has few sessions
 
     def write(self, frame: Frame) -> None:
         """Encode a frame. Raises `ValueError` like `VideoWriter.write`."""
@@ -134,6 +137,7 @@ def join_segments(
     result = OutputFile(info, plan)
     with _open_encoder(plan) as encoder:
         expected = _head(plan, encoder)
+    del encoder  # a device has few sessions
     for file in files:
         _check_head(file, expected)
     if check_order:
@@ -211,7 +215,9 @@ def _open_encoder(plan: OutputPlan) -> Iterator[FrameEncoder]:
         params = ":".join(filter(None, (options.get("x264-params"), "cpu-independent=1")))
         plan = replace(plan, encoding=replace(plan.encoding, options={**options, "x264-params": params}))
     with open_output(io.BytesIO(), plan.info, plan.container) as output:
-        yield FrameEncoder(output, plan)
+        encoder = FrameEncoder(output, plan)
+        encoder.open_device(same_headers=True)
+        yield encoder
 
 
 def _head(plan: OutputPlan, encoder: FrameEncoder) -> SegmentHead:
