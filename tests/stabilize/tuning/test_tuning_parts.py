@@ -72,6 +72,7 @@ def test_every_setting_has_a_control_or_is_left_to_the_command_line() -> None:
         "decode.active_area",
         "decode.deinterlace",
         "decode.fps",
+        "decode.hwaccel",
         "decode.stereo",
         "decode.eyes",
         "render.hyperlapse",
