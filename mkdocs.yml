@@ -75,6 +75,7 @@ nav:
       - metrics API: api/metrics.md
   - Benchmarks:
       - Quality: benchmarks/quality.md
+      - Depth and distortion: benchmarks/depth.md
       - Speed and memory: benchmarks/speed.md
       - Gyro logs: benchmarks/gyro.md
       - Optional features: benchmarks/features.md

@@ -38,9 +38,14 @@ Pairs = dict[str, tuple[Results, Results]]
 VERSION = 2  # of the metrics of real clips; cached results of another version are not used
 OPTIONS = ("--quality", "high")
 ACCELERATION_RATIO_MAX, JERK_RATIO_MAX, BOB_RATIO_MAX, VIEW_LOSS_MAX = 0.65, 0.6, 0.5, 0.02
-# A result is worse beyond noise if it exceeds the default's by this (fraction, px). The first two are the gate's.
-NOISE = {"acceleration": (0.05, 0.02), "worst_jerk": (0.1, 0.3), "bend": (0.1, 0.02), "flex": (0.1, 0.01)}
-NOISE |= {"pinhole": (0.1, 0.02)}
+# A result is worse beyond noise if it exceeds the default's by this (fraction, px).
+NOISE = {
+    "acceleration": (0.05, 0.02),  # as in the quality gate
+    "worst_jerk": (0.1, 0.3),
+    "pinhole": (0.1, 0.02),  # exact; the allowance is a choice
+    "bend": (0.1, 0.02),
+    "flex": (0.2, 0.01),  # with about 100 edges, it changes by up to 15 % with the way they are followed
+}
 
 
 def clip_groups() -> dict[str, Sequence[str]]:
