@@ -15,7 +15,7 @@ ROOT = Path(__file__).parents[1]
 LAYERS = [
     {"errors", "core", "settings", "runtime", "kernels"},
     {"fields", "video", "nets"},
-    {"motion", "path", "rendering", "gyroscope", "structure"},
+    {"motion", "path", "rendering", "gyroscope", "structure", "refinement"},
     {"config", "storage", "reporting"},
     {"pipeline"},
     {"batches", "streaming", "tuning", "handover", "training"},

@@ -24,8 +24,8 @@ class CommandPage:
 
 
 OPTION_GROUPS = {
-    "Stabilisation": "--preset --smoothness --max-crop --full-frame --tripod --gyro --ignore --track-region "
-    "--pin-overlays --subject --stabilize-on --strength --zoom --border --max-fill --frame --deblur",
+    "Stabilisation": "--preset --quality --smoothness --max-crop --full-frame --tripod --gyro --ignore "
+    "--track-region --pin-overlays --subject --stabilize-on --strength --zoom --border --max-fill --frame --deblur",
     "Trimming, framing and speed": "--start --end --aspect --center --output-size --scale --no-upscale --remove-bars "
     "--speed --slow --hyperlapse --output-fps --vfr --pitch",
     "Encoding": "--codec --crf --bitrate --encoder --encoder-preset --pix-fmt --interpolation",
@@ -54,7 +54,7 @@ COMMANDS = {
             "stabilize run action.mp4 --gyro action.gcsv --preset action -o steady.mp4",
             "stabilize run clip.mp4 --aspect 9:16 --speed 0:1,2:0.25,4:1",
         ),
-        f"{_PATH} --gyro --ignore --start --end --aspect --output-size --speed --hyperlapse {_ENCODING} "
+        f"{_PATH} --quality --gyro --ignore --start --end --aspect --output-size --speed --hyperlapse {_ENCODING} "
         "--preview --compare --config --quiet --json",
     ),
     "batch": CommandPage(

@@ -39,9 +39,17 @@ def spare_subject(wobble: Float16, step: Float, subject: Subject, shot: slice, i
     for part, inner, near in neighbourhoods(wobble, int(KERNEL_SIGMAS * sigma) + 2):
         inside = gaussian_mean(_at_nodes(cover[part.start - inner.start :][: len(near)]), sigma)[inner, ..., None]
         slow = gaussian_mean(near.astype(np.float64), sigma)[inner]
-        own = _affine(of_tremor[part] * (near[inner] - slow) + of_swings[part] * slow, inside)
+        own = nearest_affine(of_tremor[part] * (near[inner] - slow) + of_swings[part] * slow, inside)
         wobble[part] += (amount[part] * inside * (own - near[inner])).astype(np.float16)
         spool.release(cover)
+
+
+def subject_weight(subject: Subject, frames: slice, interval_s: float) -> Float | None:
+    """Return how far (n, rows, cols) each mesh node is spared in some frames of a shot, 0 to 1; None if none is."""
+    if subject.cover is None or subject.share[frames].max() <= SHARE[0]:
+        return None
+    inside = gaussian_mean(_at_nodes(subject.cover[frames]), in_frames(QUICK_S, interval_s))
+    return np.asarray(np.interp(subject.share[frames], SHARE, (0, 1))[:, None, None] * inside)
 
 
 def _shared(step: Float, subject: Subject, shot: slice, interval_s: float) -> Float:
@@ -57,7 +65,7 @@ def _shared(step: Float, subject: Subject, shot: slice, interval_s: float) -> Fl
     return np.pad((mean[..., 0] / (mean[..., 1] + UNSEEN_UNITS**2)).clip(0, 1), ((0, 1), (0, 0)), mode="edge")
 
 
-def _affine(fields: Float, weight: Float) -> Float:
+def nearest_affine(fields: Float, weight: Float) -> Float:
     """The affine fields nearest to some (n, rows, cols, 2), by a `weight` (n, rows, cols, 1) of their nodes."""
     frames, rows, cols, _ = fields.shape
     places = np.column_stack([node_positions(rows, cols, (1, 1)).reshape(-1, 2), np.ones(rows * cols)])

@@ -14,7 +14,7 @@ from stabilize.rendering.siting import between_nodes
 
 Size = tuple[int, int]  # (width, height) in px
 HALF = (0.5, 0.5)
-INVERSE_NODES = (65, 65)  # several to a cell of a path's field, whose bends lie between them
+INVERSE_NODES = (65, 65)  # at least; several to a cell of a path's field, whose bends lie between them
 INVERSE_ROUNDS_MAX, INVERSE_ERROR_SHARE = 50, 1e-6
 
 
@@ -53,13 +53,14 @@ def inverse_map(forward: Float) -> Float:
     nodes = identity_map(*forward.shape[:2]).reshape(-1, 2)
     affine = np.linalg.lstsq(np.column_stack([nodes, np.ones(len(nodes))]), forward.reshape(-1, 2), rcond=None)[0]
     bend = forward - (nodes @ affine[:2] + affine[2]).reshape(forward.shape)
-    wanted, back = identity_map(*INVERSE_NODES).reshape(-1, 2) - affine[2], np.linalg.pinv(affine[:2])
+    rows, cols = np.maximum(INVERSE_NODES, 2 * np.array(forward.shape[:2]) - 1).tolist()
+    wanted, back = identity_map(rows, cols).reshape(-1, 2) - affine[2], np.linalg.pinv(affine[:2])
     found = wanted @ back
     for _ in range(INVERSE_ROUNDS_MAX):
         before, found = found, (wanted - sample(bend[None], found[None] - 0.5, HALF)[0]) @ back
         if np.abs(found - before).max() < INVERSE_ERROR_SHARE:
             break
-    return np.asarray(found.reshape(*INVERSE_NODES, 2))
+    return np.asarray(found.reshape(rows, cols, 2))
 
 
 def at_pixels(nodes: Float | Float32, size: Size) -> Float32:

@@ -13,13 +13,14 @@ import numpy as np
 
 from stabilize.core import CameraPath, Float, FrameGeometry
 from stabilize.fields.grid import sample
-from stabilize.fields.warp import Margin
+from stabilize.fields.warp import Margin, nodes_for
 from stabilize.runtime import spool
 
 IDENTITY = np.array([1.0, 0.0, 0.0, 0.0])  # the pose that shows the whole rectified frame
 SIDES = ("right", "bottom", "left", "top")
 CHUNK_FRAMES = 512  # whose borders are in memory at once
 YIELD_UNITS = 0.003  # of wobble that stays in at the edge of the frame (1 px of 640) instead of a tighter crop
+YIELD_PARTS = 16  # of the long side, over one of which it fades
 BORDER_NODES = 33  # along each edge of the output, where the true constraint is checked
 
 
@@ -108,15 +109,15 @@ def beyond_share(geometry: FrameGeometry, pose: Float, margin: Margin = (0, 0)) 
 def with_yielding_edges(camera: CameraPath) -> CameraPath:
     """The camera path with up to YIELD_UNITS less of the wobble that points out of the frame at its outermost nodes.
 
-    Linear to none at the next nodes, a sixteenth of the width inwards.
+    The difference falls linearly to none over a sixteenth of the long side.
     """
     wobble = spool.resized(camera.wobble, len(camera.wobble))
+    cells = max((max(wobble.shape[1:3]) - 1) // YIELD_PARTS, 1)
+    fade = (1 - np.arange(cells) / cells).astype(np.float16)
     for chunk in spool.chunks(len(wobble), wobble):
-        part = wobble[chunk]
-        part[:, :, 0, 0] -= part[:, :, 0, 0].clip(-YIELD_UNITS, 0)
-        part[:, :, -1, 0] -= part[:, :, -1, 0].clip(0, YIELD_UNITS)
-        part[:, 0, :, 1] -= part[:, 0, :, 1].clip(-YIELD_UNITS, 0)
-        part[:, -1, :, 1] -= part[:, -1, :, 1].clip(0, YIELD_UNITS)
+        for across in (wobble[chunk, :, :, 0], wobble[chunk, :, :, 1].swapaxes(1, 2)):
+            across[..., :cells] -= fade * across[..., :1].clip(-YIELD_UNITS, 0)
+            across[..., -cells:] -= fade[::-1] * across[..., -1:].clip(0, YIELD_UNITS)
     return replace(camera, wobble=wobble)
 
 
@@ -127,7 +128,7 @@ def margins(camera: CameraPath, pose: Float, part: slice, window: Margin = (0, 0
     field that lies inside leaves the frame by 0 or less.
     """
     span, outline = half_span(camera.geometry), output_span(camera.geometry, window)
-    border, corners = border_points(outline), border_points(outline, 2)
+    border, corners = border_points(outline, max(nodes_for(camera.wobble))), border_points(outline, 2)
     margin, outside = np.empty((len(pose), 4)), np.empty(len(pose))
     for chunk in spool.chunks(len(pose), camera.wobble, size=CHUNK_FRAMES):
         rectified = place(border, pose[chunk])

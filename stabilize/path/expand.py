@@ -12,7 +12,7 @@ import numpy as np
 from stabilize.core import Float
 from stabilize.fields.grid import sample
 from stabilize.fields.similarity import inverse, to_complex
-from stabilize.fields.warp import ALIGNED_PX
+from stabilize.fields.warp import ALIGNED_PX, nodes_for
 from stabilize.path.crop import CHUNK_FRAMES, border_points
 from stabilize.path.similarity import SimilarityPath, largest_margin
 from stabilize.runtime import spool
@@ -31,7 +31,7 @@ def expanded(path: SimilarityPath) -> SimilarityPath:
 def _reach(path: SimilarityPath) -> Float:
     """How far (2,) from the centre of the output the frames reach, units."""
     half_extent, wobble = path.geometry.half_extent, path.camera.wobble
-    border = border_points(np.array(half_extent))
+    border = border_points(np.array(half_extent), max(nodes_for(wobble)))
     if path.correction is not None:
         border = path.correction.from_frame(border[None], border)[0]
     reach = np.zeros(2)

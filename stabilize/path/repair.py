@@ -38,6 +38,8 @@ class Sources:
 
     motion: Motion
     rotation: CameraRotation | None
+    notes: tuple[str, ...] = ()
+    """What was left out of them, and where."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -56,7 +58,7 @@ def repaired_path(
 ) -> tuple[SolvedPath, Sources]:
     """Return the `path` that `solve` gave for `sources` or a repaired one, and what it was solved from.
 
-    The notes of a repaired path say what was left out, and where.
+    The notes of those sources are not yet in the path: see `with_notes`.
     """
     timeline = sources.motion.timeline
 
@@ -80,7 +82,12 @@ def repaired_path(
                     when = timeline.describe(parts)
                     notes.append(f"{NOTE}{name} was not used from {when}: it would have caused a jerk")
                 parts = [] if helped == parts else helped
-    return replace(cast(Any, best.path), notes=(*best.path.notes, *notes)) if notes else path, best.sources
+    return best.path, replace(best.sources, notes=tuple(notes))
+
+
+def with_notes(path: SolvedPath, sources: Sources) -> SolvedPath:
+    """Return a path that also has the notes of the sources from which it was solved."""
+    return replace(cast(Any, path), notes=(*path.notes, *sources.notes)) if sources.notes else path
 
 
 def excess_jerk(residual: Residual, interval_s: float) -> Float:

@@ -11,7 +11,7 @@ from stabilize.core import SHIFT_UNITS_MAX, CameraPath, Float, FrameGeometry, Ti
 from stabilize.core.checks import check_array
 from stabilize.fields.grid import sample
 from stabilize.fields.similarity import Complex, compose, inverse, to_complex, to_real
-from stabilize.fields.warp import on_frame, output_nodes, warp_field
+from stabilize.fields.warp import nodes_for, on_frame, output_nodes, warp_field
 from stabilize.path.crop import beyond_share, edge_crop, edge_middles, place
 from stabilize.path.lens_correction import LensCorrection
 from stabilize.path.neighbours import frames_around
@@ -129,8 +129,9 @@ class SimilarityPath:
         The output's pose is carried to frame `source` through the camera's steps; the wobble is that of frame `source`.
         Raises ValueError for a frame of another shot.
         """
-        rectified = place(output_nodes(self.geometry, self.margin), to_real(self._pose(source, time_s)[None]))
-        field = warp_field(self._filmed(slice(source, source + 1), rectified)[0], self.geometry, self.margin)
+        grid = self.geometry, self.margin, nodes_for(self.camera.wobble)
+        rectified = place(output_nodes(*grid), to_real(self._pose(source, time_s)[None]))
+        field = warp_field(self._filmed(slice(source, source + 1), rectified)[0], *grid)
         if source % spool.CHUNK_FRAMES == 0:
             spool.release(self.camera.wobble)
         return field

@@ -38,6 +38,8 @@ def check_rules(
     """
     if request.purpose == "live":
         check_live_settings(config, request.named)
+    if config.fuse.quality == "high" and request.purpose in (*RUN, "handover"):
+        check_quality(config, bool(stereo))
     render, solver, parallel = config.render, config.path.solver, request.workers > 1
     pinned, hyperlapse = render.pin_overlays, render.hyperlapse is not None
     not_a_file = request.is_pipe or request.is_sequence
@@ -91,6 +93,20 @@ def check_rules(
     for purposes, applies, message in rules:
         if applies and request.purpose in purposes:
             raise UsageError(message)
+
+
+def check_quality(config: Config, stereo: bool | None) -> None:
+    """Raise UsageError if `--quality high` cannot be used. `stereo` is None if there is no video."""
+    solver = config.path.solver
+    rules = (
+        (solver != "l1", f"needs the default solver: remove --solver {solver}"),
+        (config.render.hyperlapse is not None, "smooths frames that --hyperlapse skips: remove one of them"),
+        (stereo, "would change the depth of 3-D video: remove it, or add --stereo off"),
+        (stereo is None, "reads the frames again: give the video with --video"),
+    )
+    for applies, message in rules:
+        if applies:
+            raise UsageError(f"--quality high {message}")
 
 
 def check_live_settings(config: Config, named: Collection[str] = ()) -> None:

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import replace
 from functools import partial
 
 from stabilize.config import Config
-from stabilize.core import Motion
+from stabilize.core import CameraPath, Motion
 from stabilize.fields.rotation import CameraRotation
 from stabilize.gyroscope.fields import rotation_fields
 from stabilize.gyroscope.fuse import camera_path
@@ -15,14 +16,16 @@ from stabilize.motion.tracker import lost_notes
 from stabilize.path.framing import center_notes
 from stabilize.path.hyperlapse import hastened, solve_hyperlapse
 from stabilize.path.keyframes import values_at
+from stabilize.path.lens_correction import LensCorrection
 from stabilize.path.measure import SolvedPath, evidence
-from stabilize.path.repair import Sources, repaired_path
+from stabilize.path.repair import Sources, repaired_path, with_notes
 from stabilize.path.residual import residual_motion
 from stabilize.path.solvers import FRAME_SOLVERS, ROTATION_SOLVERS, SOLVERS, finished
 from stabilize.path.subject import subject_shake
 from stabilize.pipeline.advice import advice
 from stabilize.pipeline.analysis import motion_look_ahead
 from stabilize.pipeline.online import solve_online
+from stabilize.pipeline.rules import check_quality
 from stabilize.rendering.size import reframed, shaped
 from stabilize.reporting.solution import Solution, timed
 from stabilize.runtime.progress import StageProgress
@@ -74,10 +77,21 @@ def checked_path(
 
     Raises like `pipeline.solve`.
     """
-    path = solved_path(motion, gyro, config, progress, video)
+    high = config.fuse.quality == "high"
+    if high:
+        check_quality(config, None if video is None else video.video.stereo is not None)
+    path = solved_path(motion, gyro, config, None if high else progress, video)
     if not may_solve_again(config):
         return path, Sources(motion, gyro)
-    return repaired_path(Sources(motion, gyro), path, lambda used: solved_path(used.motion, used.rotation, config))
+    path, used = repaired_path(
+        Sources(motion, gyro), path, lambda used: solved_path(used.motion, used.rotation, config)
+    )
+    if high and video is not None:  # last, because it takes far longer than all solves together
+        from stabilize.pipeline.refining import refine_camera  # imported late: it loads SciPy
+
+        refine = partial(refine_camera, motion=motion, rotation=gyro, config=config, video=video, progress=progress)
+        path = solved_path(used.motion, used.rotation, config, progress, refine=refine)
+    return with_notes(path, used), used
 
 
 def may_solve_again(config: Config) -> bool:
@@ -91,8 +105,10 @@ def solved_path(
     config: Config,
     progress: StageProgress | None = None,
     video: MediaInfo | None = None,
+    *,
+    refine: Callable[[CameraPath, LensCorrection | None], CameraPath] | None = None,
 ) -> SolvedPath:
-    """Solve the path once, without the check."""
+    """Solve the path once, without the check. Only `refine` applies the corrections of `--quality high`."""
     config = replace(config, path=shaped(config.held_path, config.render, motion.geometry))
     if motion.geometry.bars:
         motion = replace(motion, geometry=reframed(motion.geometry, config.path))
@@ -110,6 +126,8 @@ def solved_path(
     if config.path.solver == "online":
         return replace(solve_online(motion, config, fields, solver_progress), correction=correction)
     camera = camera_path(motion, config.fuse, fields)
+    if refine is not None:
+        camera = refine(camera, correction)
     if config.path.solver in FRAME_SOLVERS:
         from stabilize.path.learned_mesh import solve_by_frames  # imported late: like above
 

@@ -10,6 +10,7 @@ CROPPED = "it is always cropped"
 NO_LOG = "it cannot use a gyroscope log"
 REAL_TIME = "it cannot be retimed"
 LIVE_SETTINGS: dict[str, tuple[tuple[Any, ...], str]] = {
+    "fuse.quality": (("standard",), "it needs future frames"),
     "path.solver": (("online",), "every solver except online needs the whole video"),
     "path.zoom": (("dynamic",), "a constant zoom needs the whole video"),
     "path.frame": (("same",), CROPPED),

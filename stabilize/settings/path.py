@@ -41,6 +41,22 @@ class FuseConfig(Settings):
         0.0
     """
 
+    quality: Annotated[
+        Literal["standard", "high"],
+        about(
+            "high also removes the bob of near objects and fine jitter, in two to three times the time.",
+            option="--quality",
+            details="It estimates the camera's translation and the depth of the scene, and warps on a finer grid.",
+        ),
+    ] = "standard"
+    depth: Annotated[
+        bool,
+        about(
+            "With high quality, remove the parallax of the camera's bob.",
+            details="Turn it off if the background wavers beside near objects.",
+        ),
+    ] = True
+    dense: Annotated[bool, about("With high quality, remove the jitter that optical flow still shows.")] = True
     wobble_s: Annotated[
         Annotated[float, Meta(ge=0, le=5)],
         about(

@@ -14,7 +14,7 @@ import msgspec
 import numpy as np
 from numpy.typing import NDArray
 
-from stabilize.core import CameraPath, FrameGeometry, StablePath, Timeline
+from stabilize.core import MESH_NODES_MAX, CameraPath, FrameGeometry, StablePath, Timeline
 from stabilize.core.checks import require
 from stabilize.fields.rotation import BANDS, CameraRotation
 from stabilize.motion.mesh import mesh_shape
@@ -49,8 +49,8 @@ class _PathFormat:
     """Arrays to store, from a path."""
     facts: Callable[[Any], Mapping[str, Any]]
     """Header fields to store, from a path."""
-    specs: Callable[[int, FrameGeometry], Mapping[str, tuple[type, Shape]]]
-    """Types and shapes of the arrays, from the number of frames and the geometry."""
+    specs: Callable[[int, FrameGeometry, Any], Mapping[str, tuple[type, Shape]]]
+    """Types and shapes of the arrays, from the number of frames, the geometry and the header fields."""
     read: Callable[[Timeline, FrameGeometry, Shots, Arrays, Any], SolvedPath]
     """Rebuilds the path from the stored values."""
 
@@ -106,7 +106,7 @@ def load_path(file: str | os.PathLike[str]) -> tuple[SolvedPath, Evidence, Finge
             f"its kind is {name!r:.20}, not one of: {', '.join(PATH_FORMATS)}",
         )
         fmt, shots = PATH_FORMATS[name], _read_shots(archive, len(timeline))
-        arrays = archive.arrays(fmt.specs(len(timeline), geometry))
+        arrays = archive.arrays(fmt.specs(len(timeline), geometry, archive.header[name]))
         path = fmt.read(timeline, geometry, shots, arrays, archive.header[name])
         return path, _read_evidence(archive), source
 
@@ -137,17 +137,21 @@ def _similarity_arrays(path: SimilarityPath) -> Arrays:
     return {"step": camera.step, "wobble": camera.wobble, "crop_pose": path.crop_pose}
 
 
-def _similarity_specs(frames: int, geometry: FrameGeometry) -> dict[str, tuple[type, Shape]]:
+def _similarity_specs(frames: int, geometry: FrameGeometry, facts: Any) -> dict[str, tuple[type, Shape]]:
+    stored = msgspec.convert(facts, dict[str, Any]).get("mesh", mesh_shape(geometry.half_extent))  # new in schema 5
+    mesh = msgspec.convert(stored, tuple[int, int])
+    require(min(mesh) >= 2 and max(mesh) <= MESH_NODES_MAX, f"the mesh must have 2 to {MESH_NODES_MAX} nodes per side")
     return {
         "step": (np.float64, (frames - 1, 4)),
-        "wobble": (np.float16, (frames, *mesh_shape(geometry.half_extent), 2)),
+        "wobble": (np.float16, (frames, *mesh, 2)),
         "crop_pose": (np.float64, (frames, 4)),
     }
 
 
 def _similarity_facts(path: SimilarityPath) -> dict[str, Any]:
     correction = None if path.correction is None else _correction_facts(path.correction)
-    return {"correction": correction, "border": path.border, "margin": path.margin}
+    mesh = path.camera.wobble.shape[1:3]
+    return {"correction": correction, "border": path.border, "margin": path.margin, "mesh": mesh}
 
 
 def _read_similarity(
@@ -185,7 +189,7 @@ def _rotation_facts(path: RotationPath) -> dict[str, Any]:
     return scalars | {"correction": _correction_facts(path.correction)}
 
 
-def _rotation_specs(frames: int, geometry: FrameGeometry) -> dict[str, tuple[type, Shape]]:
+def _rotation_specs(frames: int, geometry: FrameGeometry, facts: Any) -> dict[str, tuple[type, Shape]]:
     return {
         "orientation": (np.float64, (frames, 3)),
         "line_turn": (np.float64, (frames, BANDS, 3)),

@@ -96,7 +96,9 @@ class Clip:
         if solved is None:
             with analysis.paused():
                 rotation, notes = known.rotation(config)
-                solution = solve_with(*slice_motion(known.motion, rotation, frames), config, video=info)
+                # High quality would read all frames again after every edit, so only Render applies it.
+                previewed = replace(config, fuse=replace(config.fuse, quality="standard"))
+                solution = solve_with(*slice_motion(known.motion, rotation, frames), previewed, video=info)
             solution = solution.after({}, (*known.notes, *notes))
             solved = Solved(next(self._numbers), config, solution, known, frames.start)
         self._solved.append(solved)

@@ -1,0 +1,108 @@
+"""The dense correction: the smooth field that best removes the remaining acceleration of the tracks.
+
+It minimises, over all frames of a window,
+
+    sum w |acceleration after the correction|^2 + STAY |correction|^2 + SMOOTH |gradient of the correction|^2.
+
+This is a high-pass filter whose cut-off rises with the spatial frequency: a jitter of the whole frame is removed down
+to about 2 Hz, and one of a small patch only if it is much faster. So corrections that bend lines stay small. Where
+nothing could be tracked, the field is interpolated, and weights that flicker cannot make it jitter.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+import numpy as np
+from scipy import fft
+
+from stabilize.core import Float32
+from stabilize.fields.smoothing import gaussian_mean
+from stabilize.refinement.flow import PX, Complex64
+from stabilize.refinement.tracks import NodeTracks, apply
+
+# Chosen on the tuning clips of docs/benchmarks/depth.md, at 30 frames per second.
+STAY, SMOOTH = 0.02, 0.4
+REFERENCE_S = 1 / 30
+RATE_RATIOS = 0.5, 2.0  # beyond them the filter is defined in frames: tracking noise does not shrink with the interval
+OUTLIER_MEDIANS, MEDIAN_MIN = 3.0, 0.1 * PX  # a track that accelerates more than the rest of its frame moves by itself
+STEADY_S = 0.3  # standard deviation of the window whose mean acceleration is perspective, as when approaching a wall
+STEADY_WEIGHT_MIN = 0.05
+REWEIGHTINGS, ITERATIONS = 3, 6
+TYPICAL_WEIGHT = 0.7  # after reweighting; only the speed of convergence depends on it
+TEXTURED_WEIGHT = 0.3
+
+
+def dense_correction(tracks: NodeTracks, interval_s: float) -> Complex64:
+    """Return the correction (n, rows, cols) by iteratively reweighted least squares."""
+    ratio = float(np.clip(interval_s / REFERENCE_S, *RATE_RATIOS))
+    stay, smooth = STAY * ratio**4, SMOOTH * ratio**2
+    time, rows, cols = np.ix_(*(_laplacian_spectrum(length) for length in tracks.weight.shape))
+    inverse_spectrum = 1 / (TYPICAL_WEIGHT * time**2 + stay + smooth * (rows + cols))
+    correction, left = np.zeros_like(tracks.acceleration), tracks.acceleration
+    for _ in range(REWEIGHTINGS):
+        weight = _robust_weight(np.abs(left), tracks.weight)
+        jitter = tracks.acceleration - _steady_part(tracks.acceleration, weight, STEADY_S / (REFERENCE_S * ratio))
+        _NormalEquations(tracks, weight, stay, smooth, inverse_spectrum).improve(correction, jitter)
+        left = jitter - apply(tracks.difference, correction)
+    return correction
+
+
+@dataclass(frozen=True, slots=True)
+class _NormalEquations:
+    tracks: NodeTracks
+    weight: Float32
+    stay: float
+    smooth: float
+    inverse_spectrum: Float32
+    """Of the same equations with equal weights and tracks that stand still, which the cosine transform diagonalises."""
+
+    def improve(self, correction: Complex64, jitter: Complex64) -> None:
+        """Take steps of preconditioned conjugate gradients, in place."""
+        residual = apply(self.tracks.difference.T, self.weight * jitter) - self._times(correction)
+        direction, last = np.zeros_like(residual), np.inf
+        for _ in range(ITERATIONS):
+            guess = self._preconditioned(residual)
+            product = _dot(residual, guess)
+            if not product > 0:
+                return
+            direction, last = guess + product / last * direction, product
+            image = self._times(direction)
+            length = product / _dot(direction, image)
+            correction += length * direction
+            residual -= length * image
+
+    def _times(self, field: Complex64) -> Complex64:
+        difference = self.tracks.difference
+        total = apply(difference.T, self.weight * apply(difference, field)) + self.stay * field
+        down, across = self.smooth * np.diff(field, axis=1), self.smooth * np.diff(field, axis=2)
+        total[:, 1:] += down
+        total[:, :-1] -= down
+        total[:, :, 1:] += across
+        total[:, :, :-1] -= across
+        return total
+
+    def _preconditioned(self, field: Complex64) -> Complex64:
+        spectrum = fft.dctn(field[..., None].view(np.float32), axes=(0, 1, 2)) * self.inverse_spectrum[..., None]
+        return np.asarray(fft.idctn(spectrum, axes=(0, 1, 2))).view(np.complex64)[..., 0]
+
+
+def _dot(one: Complex64, other: Complex64) -> float:
+    return float(np.sum(one.view(np.float32) * other.view(np.float32)))
+
+
+def _laplacian_spectrum(length: int) -> Float32:
+    return np.asarray(2 - 2 * np.cos(np.pi * np.arange(length) / length), np.float32)
+
+
+def _robust_weight(lengths: Float32, weight: Float32) -> Float32:
+    """Geman-McClure weights (n, rows, cols), with a scale from the median length in each frame."""
+    textured = (one[mask] for one, mask in zip(lengths, weight > TEXTURED_WEIGHT, strict=True))
+    median = np.array([np.median(one) if len(one) else 0 for one in textured], np.float32)
+    scale = OUTLIER_MEDIANS * np.maximum(median, MEDIAN_MIN)[:, None, None]
+    return np.asarray(weight / (1 + (lengths / scale) ** 2) ** 2, np.float32)
+
+
+def _steady_part(acceleration: Complex64, weight: Float32, sigma: float) -> Complex64:
+    total = gaussian_mean((acceleration * weight)[..., None].view(np.float32), sigma) @ (1, 1j)
+    return np.asarray(total / (gaussian_mean(weight, sigma) + STEADY_WEIGHT_MIN), np.complex64)
