@@ -43,6 +43,25 @@ def fit_robustly(
     The first k are weighted anew for each of the `scales` (1, m), and their `distances` (1, k) are written.
     """
 
+def transfer_points(H: Float, points: Float, out: Float, /) -> None:
+    """Write where `H` (1, 9) maps the `points` (k, 2)."""
+
+def transfer_errors(H: Float, prev: Float, next_: Float, out: Float, /) -> None:
+    """Write the distances (1, k) between `prev` (k, 2), mapped by `H` (1, 9), and `next_`."""
+
+def fit_group(prev: Float, next_: Float, weight: Float, scales: Float, H: Float, /) -> None:
+    """Move `H` (1, 9) from the identity to the median shift of matches (k, 2) with a `weight` (1, k).
+
+    Then fit a similarity to them, with robust weights for each of the `scales` (1, m).
+    """
+
+def fit_mesh(points: Float, residuals: Float, trust: Float, scales: Float, bending: Float, values: Float, /) -> bool:
+    """Move the `values` (2, n) of a mesh's nodes from zero to the `residuals` (k, 2) at `points` (k, 2), from -1 to 1.
+
+    `trust` (1, k) is weighted robustly for each of the `scales` (1, m). `bending` (n, 2 cols + 1) is the transposed
+    lower band of the regulariser. Returns False if the equations are not positive definite.
+    """
+
 def band_factorise(band: Float, /) -> bool:
     """Make Cholesky's factor of a transposed lower band (n, h), in place; False where there is none."""
 

@@ -72,6 +72,11 @@ void strongest_corners(Array gray, int margin, Array best, Array places, void *s
 void block_means(Array plane, Array out, uint16_t *scratch); /* a row */
 void fit_robustly(Array matches, Array scales, int parameters, double medians, double *H, Array distances,
                   double *scratch); /* a row */
+void transfer_points(const double *H, Array points, Array out);
+void transfer_errors(const double *H, Array prev, Array next, double *out);
+void fit_group(Array prev, Array next, const double *trust, Array scales, double *H, double *scratch); /* 2 per match */
+int fit_mesh(Array points, Array residuals, const double *trust, Array scales, Array bending, Array values,
+             double *scratch); /* `bending` and `values` again */
 int band_factorise(Array band);
 void band_solve(Array factor, double *x);
 void band_multiply(Array band, const double *x, double *sums);

@@ -5,7 +5,7 @@
 #include "kernels.h"
 #include "processor.h"
 
-#define INTERFACE 2 /* as in __init__.py */
+#define INTERFACE 3 /* as in __init__.py */
 #define ARRAYS_MAX 6
 #define SIDE_MAX 32000 /* coordinates have 16 bits */
 
@@ -138,6 +138,57 @@ static PyObject *call_fit_robustly(PyObject *module, PyObject *arguments) {
     return release(&given, fit);
 }
 
+/* The next three keep the interpreter lock: they take less time than getting it back would. */
+static PyObject *call_transfer_points(PyObject *module, PyObject *arguments) {
+    Arguments given = {0};
+    PyObject **o = given.objects;
+    int fit = PyArg_ParseTuple(arguments, "OOO", o, o + 1, o + 2) && hold(&given, "ddd", 1);
+    Array *a = given.arrays, H = a[0], points = a[1], out = a[2];
+    fit = fit && has_shape(H, 1, 9) && points.cols == 2 && has_shape(out, points.rows, 2);
+    if (fit) transfer_points(ROW(double, H, 0), points, out);
+    return release(&given, fit);
+}
+
+static int are_matches(Array prev, Array next, Array one_each) {
+    return prev.cols == 2 && has_shape(next, prev.rows, 2) && has_shape(one_each, 1, prev.rows);
+}
+
+static PyObject *call_transfer_errors(PyObject *module, PyObject *arguments) {
+    Arguments given = {0};
+    PyObject **o = given.objects;
+    int fit = PyArg_ParseTuple(arguments, "OOOO", o, o + 1, o + 2, o + 3) && hold(&given, "dddd", 1);
+    Array *a = given.arrays, H = a[0], prev = a[1], next = a[2], out = a[3];
+    fit = fit && has_shape(H, 1, 9) && are_matches(prev, next, out);
+    if (fit) transfer_errors(ROW(double, H, 0), prev, next, ROW(double, out, 0));
+    return release(&given, fit);
+}
+
+static PyObject *call_fit_group(PyObject *module, PyObject *arguments) {
+    Arguments given = {0};
+    PyObject **o = given.objects;
+    int fit = PyArg_ParseTuple(arguments, "OOOOO", o, o + 1, o + 2, o + 3, o + 4) && hold(&given, "ddddd", 1);
+    Array *a = given.arrays, prev = a[0], next = a[1], trust = a[2], scales = a[3], H = a[4];
+    fit = fit && are_matches(prev, next, trust) && prev.rows > 0 && scales.rows == 1 && has_shape(H, 1, 9) &&
+          reserve(&given, prev.rows, 2 * sizeof(double));
+    if (fit) fit_group(prev, next, ROW(double, trust, 0), scales, ROW(double, H, 0), given.scratch);
+    return release(&given, fit);
+}
+
+static PyObject *call_fit_mesh(PyObject *module, PyObject *arguments) {
+    Arguments given = {0};
+    PyObject **o = given.objects;
+    int fit = PyArg_ParseTuple(arguments, "OOOOOO", o, o + 1, o + 2, o + 3, o + 4, o + 5) && hold(&given, "dddddd", 1);
+    Array *a = given.arrays, points = a[0], residuals = a[1], trust = a[2], scales = a[3], bending = a[4], values = a[5];
+    int cols = bending.cols / 2, definite;
+    fit = fit && are_matches(points, residuals, trust) && scales.rows == 1 && cols >= 2 && bending.rows >= 2 * cols &&
+          has_shape(values, 2, bending.rows) && reserve(&given, bending.rows, (bending.cols + 2) * sizeof(double));
+    Py_BEGIN_ALLOW_THREADS
+    definite = fit && fit_mesh(points, residuals, ROW(double, trust, 0), scales, bending, values, given.scratch);
+    Py_END_ALLOW_THREADS
+    Py_XDECREF(release(&given, fit));
+    return fit ? PyBool_FromLong(definite) : NULL;
+}
+
 static PyObject *call_band_factorise(PyObject *module, PyObject *arguments) {
     Arguments given = {0};
     PyObject **o = given.objects;
@@ -182,6 +233,10 @@ static PyMethodDef functions[] = {
     {"strongest_corners", call_strongest_corners, METH_VARARGS, NULL},
     {"block_means", call_block_means, METH_VARARGS, NULL},
     {"fit_robustly", call_fit_robustly, METH_VARARGS, NULL},
+    {"transfer_points", call_transfer_points, METH_VARARGS, NULL},
+    {"transfer_errors", call_transfer_errors, METH_VARARGS, NULL},
+    {"fit_group", call_fit_group, METH_VARARGS, NULL},
+    {"fit_mesh", call_fit_mesh, METH_VARARGS, NULL},
     {"band_factorise", call_band_factorise, METH_VARARGS, NULL},
     {"band_solve", call_band_solve, METH_VARARGS, NULL},
     {"band_multiply", call_band_multiply, METH_VARARGS, NULL},

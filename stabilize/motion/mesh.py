@@ -10,10 +10,11 @@ from functools import cache
 import numpy as np
 from numpy.typing import NDArray
 
+from stabilize import kernels
 from stabilize.core import Float, Float16
 from stabilize.fields import banded
 from stabilize.fields.grid import node_positions
-from stabilize.motion.models import robust_weight
+from stabilize.motion.models import packed, robust_weight
 
 Index = NDArray[np.intp]
 Shape = tuple[int, int]
@@ -21,6 +22,7 @@ SHORT_SIDE_NODES, LONG_SIDE_NODES = 10, 17  # 9x16 cells, square in a picture of
 STIFFNESS = 1.5  # data points that one unit of bending outweighs
 PULL = 0.02  # draws what nothing supports to the global motion
 OUTLIER_UNITS = 0.012  # 4 px of 640: further off is something that moves by itself
+OUTLIER_SCALES = np.array([OUTLIER_UNITS, OUTLIER_UNITS / 2])  # of the first fit and of the second
 STRETCH_MIN = 0.3  # share of its area that a cell keeps at least, and its orientation
 LATER, EARLIER = np.tril_indices(4)  # all pairs of the nodes of a cell
 
@@ -72,23 +74,28 @@ def local_motion(
     """Mesh (rows, cols, 2) that explains the residuals (k, 2) at points (k, 2), all in units; it never folds. `trust`
     (k,): weight of each point before its distance is known.
     """
-    nodes, hat = _hat(points, half_extent, shape)
-    wanted = np.ascontiguousarray(residual.T)
-    first = _solve(nodes, hat, trust * robust_weight(np.linalg.norm(wanted, axis=0), OUTLIER_UNITS), wanted, shape)
-    rest = wanted - (first.T.take(nodes, axis=1) * hat).sum(axis=1)
-    values = _solve(nodes, hat, trust * robust_weight(np.linalg.norm(rest, axis=0), OUTLIER_UNITS / 2), wanted, shape)
-    return unfold(values.reshape(*shape, 2), half_extent).astype(np.float16)
+    values = np.zeros((2, shape[0] * shape[1]))
+    if kernels.USED:
+        matches = packed(points / half_extent), packed(residual), packed(trust)[None]
+        if not kernels.compiled.fit_mesh(*matches, OUTLIER_SCALES[None], _bending(shape).T, values):
+            raise np.linalg.LinAlgError("the matrix is not positive definite")
+    else:
+        (nodes, hat), wanted = _hat(points, half_extent, shape), np.ascontiguousarray(residual.T)
+        for scale in OUTLIER_SCALES:
+            rest = wanted - (values.take(nodes, axis=1) * hat).sum(axis=1)
+            values = _solve(nodes, hat, trust * robust_weight(np.linalg.norm(rest, axis=0), scale), wanted, shape)
+    return unfold(values.T.reshape(*shape, 2), half_extent).astype(np.float16)
 
 
 def _solve(nodes: Index, hat: Float, weight: Float, residual: Float, shape: Shape) -> Float:
-    """Weighted least squares of residuals (2, k) with bending, as a banded system: (n, 2)."""
+    """Weighted least squares of residuals (2, k) with bending, as a banded system: (2, n)."""
     bending = _bending(shape)
     height, n = bending.shape
     apart = nodes[LATER, :1] - nodes[EARLIER, :1]  # the same in every cell
     weighted, at = weight * hat, (nodes * height)[EARLIER] + apart
     normal = np.bincount(at.ravel(), (weighted[LATER] * hat[EARLIER]).ravel(), bending.size).reshape(n, height).T
     right = np.array([np.bincount(nodes.ravel(), (weighted * axis).ravel(), n) for axis in residual], np.float64)
-    return banded.solve(banded.factorise(normal + bending), right).T
+    return banded.solve(banded.factorise(normal + bending), right)
 
 
 def least_stretch(mesh: Float, half_extent: tuple[float, float]) -> float:
@@ -104,6 +111,9 @@ def least_stretch(mesh: Float, half_extent: tuple[float, float]) -> float:
 
 def unfold(mesh: Float, half_extent: tuple[float, float]) -> Float:
     """The mesh, weakened until no cell comes near folding."""
+    cell = 2 * min(half_extent[0] / (mesh.shape[1] - 1), half_extent[1] / (mesh.shape[0] - 1))
+    if 1 - 4 * np.abs(mesh).max() / cell >= STRETCH_MIN:  # a lower bound of the stretch, which is quicker to compute
+        return mesh
     while least_stretch(mesh, half_extent) < STRETCH_MIN:
         mesh = mesh * 0.7
     return mesh

@@ -23,6 +23,7 @@ SHRINKING = np.array([1.0, 0.5, 0.25])  # of that distance, from one weighting t
 ANCHOR_SHAPE, ANCHOR_COUNT = (5, 7), 35  # rows and columns over the frame
 ANCHOR_DISTANCE_UNITS = 0.3  # from the nearest point, at which a place has no support
 ANCHOR_SHARE = 0.02  # of the points' weight, if no place had support; the lever of far places is long
+IDENTITY = np.eye(3)
 Weighted = tuple[Float, Float, Float]  # points of the previous frame (k, 2), of the next (k, 2), their weights (k,)
 Fit = Callable[[Float, Float, Float], Float]
 
@@ -97,7 +98,16 @@ LADDER: dict[MotionModel, tuple[Fit, int]] = {
 
 def transfer(H: Float, points: Float) -> Float:
     """Points (..., 2) mapped by H (3, 3)."""
+    if kernels.USED:
+        out = np.empty(points.shape)
+        kernels.compiled.transfer_points(packed(H).reshape(1, 9), packed(points).reshape(-1, 2), out.reshape(-1, 2))
+        return out
     return _mapped(H, points.reshape(-1, 2)).T.reshape(points.shape)
+
+
+def packed(values: ArrayLike) -> Float:
+    """The values as the kernels take them: contiguous float64."""
+    return np.ascontiguousarray(values, np.float64)
 
 
 def _mapped(H: Float, points: Float) -> Float:
@@ -110,6 +120,10 @@ def _mapped(H: Float, points: Float) -> Float:
 
 def errors(H: Float, prev: Float, next_: Float) -> Float:
     """Transfer distance (k,)."""
+    if kernels.USED:
+        out = np.empty(len(prev))
+        kernels.compiled.transfer_errors(packed(H).reshape(1, 9), packed(prev), packed(next_), out[None])
+        return out
     off = _mapped(H, prev)
     off -= next_.T
     off *= off
@@ -136,16 +150,16 @@ def choose(
     points, affine maps and homographies are held near the similarity: extrapolated, they would say anything.
     """
     prev, _, trust = matches
-    anchors = _anchors(prev, half_extent)
-    held = anchors[:0], anchors[:0], trust[:0]
+    rows = _as_rows(matches)
     effective = min(len(prev), POINTS_EFFECTIVE)
     best: tuple[float, MotionModel, Float] | None = None
     for model, (_, parameters) in LADDER.items():
         if 2 * len(prev) < parameters + 4 or model > highest:
             break
-        H, distance = _fit_robustly(model, matches, held, scale)
-        if model is MotionModel.SIMILARITY:
+        H, distance = _fit_robustly(model, rows, len(prev), scale)
+        if model is MotionModel.SIMILARITY and len(anchors := _anchors(prev, half_extent)):
             held = anchors, transfer(H, anchors), np.full(len(anchors), ANCHOR_SHARE * trust.sum() / ANCHOR_COUNT)
+            rows = np.concatenate([rows, _as_rows(held)], axis=1)
         distance = np.minimum(distance, 2 * scale)
         variance = float(distance @ distance) / len(distance) / 2 + floor**2
         length = 2 * effective * np.log(variance) + parameters * np.log(2 * effective)
@@ -162,20 +176,28 @@ def _anchors(points: Float, half_extent: tuple[float, float]) -> Float:
     return np.asarray(grid[square > ANCHOR_DISTANCE_UNITS**2])
 
 
-def _fit_robustly(model: MotionModel, matches: Weighted, held: Weighted, scale: float) -> tuple[Float, Float]:
+def _as_rows(matches: Weighted) -> Float:
+    """(5, k): x, y, next x, next y, weight."""
+    prev, next_, weight = matches
+    rows = np.empty((5, len(weight)))
+    rows[:2], rows[2:4], rows[4] = prev.T, next_.T, weight
+    return rows
+
+
+def _fit_robustly(model: MotionModel, rows: Float, count: int, scale: float) -> tuple[Float, Float]:
     """Iterated reweighting; the scale shrinks to what the fit leaves, to tell a motion apart that differs a little.
 
-    The weights of what is `held` stay as they are. Returns the fit, and the distances (k,) that it leaves.
+    Only the first `count` of the matches (`_as_rows`) are reweighted. Returns the fit, and their distances from it.
     """
-    (prev, next_, trust), (fit, parameters) = matches, LADDER[model]
-    H = np.eye(3)
-    if not parameters:
-        return H, errors(H, prev, next_)
-    all_prev, all_next, weight = (np.concatenate(both) for both in zip(matches, held, strict=True))
-    if kernels.USED:
-        rows, left = np.array([*all_prev.T, *all_next.T, weight], np.float64), np.empty((1, len(prev)))
+    (fit, parameters), H = LADDER[model], IDENTITY.copy()
+    if kernels.USED and parameters:
+        left = np.empty((1, count))
         kernels.compiled.fit_robustly(rows, scale * SHRINKING[None], H.reshape(1, 9), left, parameters, OUTLIER_MEDIANS)
         return H, left[0]
+    all_prev, all_next, weight = rows[:2].T, rows[2:4].T, rows[4].copy()
+    prev, next_, trust = all_prev[:count], all_next[:count], rows[4, :count]
+    if not parameters:
+        return H, errors(H, prev, next_)
     H = fit(all_prev, all_next, weight)
     for shrink in SHRINKING:
         distance = errors(H, prev, next_)

@@ -15,12 +15,13 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
+from stabilize import kernels
 from stabilize.core import Float, Float32, PairStatus, Subject, Timeline, UInt8
 from stabilize.fields.smoothing import gaussian_mean, in_frames, running_maximum, stretch_maximum
 from stabilize.fields.subject import moved_by
 from stabilize.motion.candidate import Candidate, Sighting
 from stabilize.motion.mesh import mesh_shape
-from stabilize.motion.models import errors, robust_weight, similarity
+from stabilize.motion.models import errors, packed, robust_weight, similarity
 from stabilize.motion.observation import NOTHING, Followed, FrameMotion, PairMatches
 from stabilize.runtime import spool
 
@@ -165,6 +166,10 @@ def _ramp(values: Float, ends: tuple[float, float]) -> Float:
 def _group_motion(prev: Float, next_: Float, weight: Float) -> Float:
     """The similarity (3, 3) of the largest group among weighted matches."""
     H = np.eye(3)
+    if kernels.USED:
+        matches = packed(prev), packed(next_), packed(weight)[None]
+        kernels.compiled.fit_group(*matches, np.array([GROUP_UNITS]), H.reshape(1, 9))
+        return H
     H[:2, 2] = [_weighted_median(axis, weight) for axis in (next_ - prev).T]
     for scale in GROUP_UNITS:
         H = similarity(prev, next_, weight * robust_weight(errors(H, prev, next_), scale) + 1e-12)
