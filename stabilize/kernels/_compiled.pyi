@@ -35,6 +35,12 @@ def strongest_corners(gray: UInt8, best: Float32, places: NDArray[np.intc], marg
 def block_means(plane: UInt8, out: UInt8, /) -> None:
     """Fill `out` with the rounded means of square blocks."""
 
+def area_means(plane: _Samples, out: _Samples, deep: bool, /) -> None:
+    """Fill `out`, which is not larger than the plane, with the rounded means of the areas that its samples cover.
+
+    Samples have 8 bits, or 16 if `deep`.
+    """
+
 def fit_robustly(
     matches: Float, scales: Float, H: Float, distances: Float, parameters: int, outlier_medians: float, /
 ) -> None:

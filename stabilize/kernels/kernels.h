@@ -70,6 +70,7 @@ void warp_bicubic(Array source, Array x, Array y, const float *node_row, const f
 void refine_matches(Array prev, Array next, Array points, Array guesses, uint8_t *found, int iterations, float step_min);
 void strongest_corners(Array gray, int margin, Array best, Array places, void *scratch); /* 3 (BLOCK + 2) rows of zeros */
 void block_means(Array plane, Array out, uint16_t *scratch); /* a row */
+void area_means(Array plane, Array out, int deep, int64_t *scratch); /* 3 rows of zeros, each one longer */
 void fit_robustly(Array matches, Array scales, int parameters, double medians, double *H, Array distances,
                   double *scratch); /* a row */
 void transfer_points(const double *H, Array points, Array out);

@@ -122,6 +122,19 @@ static PyObject *call_block_means(PyObject *module, PyObject *arguments) {
     return release(&given, fit);
 }
 
+static PyObject *call_area_means(PyObject *module, PyObject *arguments) {
+    Arguments given = {0};
+    PyObject **o = given.objects;
+    int deep;
+    int fit = PyArg_ParseTuple(arguments, "OOp", o, o + 1, &deep) && hold(&given, deep ? "HH" : "BB", 1);
+    Array *a = given.arrays, plane = a[0], out = a[1];
+    fit = fit && is_grid(out, plane) && reserve(&given, 3 * (plane.cols + 1), sizeof(int64_t));
+    Py_BEGIN_ALLOW_THREADS
+    if (fit) area_means(plane, out, deep, given.scratch);
+    Py_END_ALLOW_THREADS
+    return release(&given, fit);
+}
+
 static PyObject *call_fit_robustly(PyObject *module, PyObject *arguments) {
     Arguments given = {0};
     PyObject **o = given.objects;
@@ -232,6 +245,7 @@ static PyMethodDef functions[] = {
     {"refine_matches", call_refine_matches, METH_VARARGS, NULL},
     {"strongest_corners", call_strongest_corners, METH_VARARGS, NULL},
     {"block_means", call_block_means, METH_VARARGS, NULL},
+    {"area_means", call_area_means, METH_VARARGS, NULL},
     {"fit_robustly", call_fit_robustly, METH_VARARGS, NULL},
     {"transfer_points", call_transfer_points, METH_VARARGS, NULL},
     {"transfer_errors", call_transfer_errors, METH_VARARGS, NULL},

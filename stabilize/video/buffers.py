@@ -17,6 +17,8 @@ BT709 = 1  # AVColorSpace
 
 def frame_layout(frame: Any) -> PixelLayout:
     """Return the layout in which an av.VideoFrame is processed: its own if supported, else the nearest."""
+    if (layout := LAYOUTS.get(frame.format.name)) is not None:  # spares PyAV's description of the components
+        return layout
     components = frame.format.components
     bits, alpha = max((c.bits for c in components), default=8), any(c.is_alpha for c in components)
     return native_layout(frame.format.name, bits, alpha)

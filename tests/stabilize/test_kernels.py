@@ -11,9 +11,11 @@ from stabilize.core import MotionModel, WarpField
 from stabilize.fields import banded
 from stabilize.kernels.status import kernel_status
 from stabilize.motion.features import corners
-from stabilize.motion.models import choose, transfer
+from stabilize.motion.mesh import local_motion
+from stabilize.motion.models import choose, errors, transfer
 from stabilize.motion.sources import PicturePair, prepare
 from stabilize.motion.sources.klt import klt
+from stabilize.motion.subject import _group_motion
 from stabilize.rendering.planes import CpuWarp
 from stabilize.settings import RenderConfig
 from stabilize.video.decode.downscale import downscale_plane
@@ -125,6 +127,55 @@ def test_means_of_blocks_are_those_of_opencv(side):
     plane = np.random.default_rng(0).integers(256, size=(9 * side, 40 * side), dtype=np.uint8)[::-1, : 37 * side]
     plane[:side] = 255
     np.testing.assert_array_equal(*with_and_without(lambda: downscale_plane(plane, (37, 9))))
+
+
+@built
+@pytest.mark.parametrize("dtype", [np.uint8, np.uint16])
+@pytest.mark.parametrize("size", [(160, 90), (80, 121), (213, 119), (71, 40), (1, 1), (220, 60)])
+def test_means_of_areas_are_those_of_opencv(dtype, size):
+    white = np.iinfo(dtype).max
+    plane = np.random.default_rng(0).integers(white + 1, size=(121, 230), dtype=dtype)[::-1, 3:216]
+    plane[:10] = white
+    compiled, plain = with_and_without(lambda: downscale_plane(plane, size).astype(int))
+    assert np.abs(compiled - plain).max() <= 1
+    if size[0] <= plane.shape[1]:  # OpenCV sums in float32, so its rounding is no reference
+        down, across = (
+            np.eye(old).repeat(new, axis=0).reshape(new, old, old).mean(axis=1)
+            for old, new in zip(plane.shape, size[::-1], strict=True)
+        )
+        assert np.abs(compiled - down @ plane @ across.T).max() < 0.5 + 1e-6
+
+
+@built
+@pytest.mark.parametrize("count", [0, 1, 37])
+def test_points_are_transferred_as_by_numpy(count):
+    H = np.array([[1.1, 0.2, -3], [-0.1, 0.9, 2], [0.25, 0, 1]]).T.copy().T
+    prev, next_ = np.random.default_rng(0).normal(size=(2, count, 4)).astype(np.float32)[..., ::2]
+    prev[:1] = -4, 0  # on the horizon
+    np.testing.assert_allclose(*with_and_without(lambda: transfer(H, np.stack([prev, next_]))), rtol=1e-12)
+    np.testing.assert_allclose(*with_and_without(lambda: errors(H, prev, next_)), rtol=1e-12)
+
+
+@built
+@pytest.mark.parametrize("count", [1, 12, 240])
+def test_the_largest_group_is_found_as_by_numpy(count):
+    rng = np.random.default_rng(3)
+    prev, weight = rng.uniform(-1, 1, (count, 2)), rng.uniform(0, 1, count)
+    next_ = prev * 1.01 + rng.choice([0.03, -0.02], (count, 1), p=[0.7, 0.3]) + rng.normal(0, 1e-3, prev.shape)
+    next_[1::3] = prev[1::3]  # equal shifts
+    np.testing.assert_allclose(*with_and_without(lambda: _group_motion(prev, next_, weight)), atol=1e-4 / count**3)
+
+
+@built
+@pytest.mark.parametrize(("shape", "half_extent"), [((10, 17), (1.0, 0.5625)), ((17, 10), (0.75, 1.0))])
+def test_the_mesh_is_fitted_as_by_numpy(shape, half_extent):
+    rng = np.random.default_rng(4)
+    points = rng.uniform(-1.05, 1.05, (400, 2)) * half_extent  # some lie outside
+    residual, trust = 0.005 * np.sin(3 * points[:, ::-1]) + rng.normal(0, 1e-4, points.shape), rng.uniform(0, 1, 400)
+    residual[:20] += 0.03
+    compiled, plain = with_and_without(lambda: local_motion(points, residual, trust, half_extent, shape))
+    assert np.abs(plain).max() > 0.003
+    np.testing.assert_allclose(compiled, plain, atol=1e-7, rtol=1e-3)
 
 
 @built
