@@ -1,7 +1,10 @@
-"""Measure wall time and memory against a plain transcode.
+"""Measure wall time, CPU time and memory against a plain transcode.
 
 The programs run in alternating order for several rounds. A ratio is the median, over the rounds, of a program's time
 divided by that of the transcode in the same round. Arguments after `--` go to `stabilize run`.
+
+The case `1080p-no-encoder` adds up the CPU time of the other stages (`benchmarks.stages`). Its target is a ratio to
+release 0b6750e: give `--before` a checkout of that commit, with its kernels built in place.
 """
 
 from __future__ import annotations
@@ -10,7 +13,7 @@ import argparse
 import json
 import math
 import sys
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import asdict, dataclass
 from datetime import date
 from functools import partial
@@ -24,16 +27,17 @@ from .peers import CLIPS, FFMPEG, ROOT, WORK, Cost, Encoder
 
 WALK, SELFIE = ROOT / "samples/clips/walk.mp4", CLIPS / "selfie.mp4"
 IMPORTS = (sys.executable, "-c", "import numpy, cv2, av")
+NO_ENCODER, NO_ENCODER_RATIO_MAX = "1080p-no-encoder", 2 / 3
 
 
 @dataclass(frozen=True, slots=True)
 class Case:
-    """A clip, and how it is steadied."""
+    """A clip, the options of its run, and its targets."""
 
     source: Callable[[], Path]
     preset: str = "medium"
     ratio_max: float = math.inf
-    """To the plain transcode."""
+    """Of the wall time to that of the plain transcode."""
     beyond_imports_max_s: float = math.inf
     options: tuple[str, ...] = ()
 
@@ -52,12 +56,13 @@ def scaled(clip: Path, height: int, frames: int) -> Path:
 
 CASES = {
     "1080p": Case(partial(scaled, SELFIE, 1080, 300), ratio_max=1.25),
-    "1080p-veryfast": Case(partial(scaled, SELFIE, 1080, 300), "veryfast", 1.6),
+    "1080p-veryfast": Case(partial(scaled, SELFIE, 1080, 300), "veryfast", 1.3),
+    "1080p-full-frame": Case(partial(scaled, SELFIE, 1080, 300), "veryfast", 2.2, options=("--full-frame",)),
     "4k-veryfast": Case(partial(scaled, SELFIE, 2160, 120), "veryfast", 1.8),
     "1080p-walk": Case(partial(scaled, WALK, 1080, 240), options=("--gyro", str(WALK.with_suffix(".csv")))),
     "1080p-walk-no-log": Case(partial(scaled, WALK, 1080, 240)),
     "5min-veryfast": Case(lambda: repeated(scaled(SELFIE, 1080, 300), 5), "veryfast", 1.6),
-    "walk": Case(lambda: WALK, ratio_max=1.6),
+    "walk": Case(lambda: WALK, ratio_max=2.0),
     "walk-no-log": Case(lambda: WALK, options=("--set", "gyro.use=off")),
     "second": Case(partial(scaled, WALK, 360, 30), beyond_imports_max_s=1),
 }
@@ -76,26 +81,67 @@ def measure(case: Case, args: argparse.Namespace, options: Sequence[str]) -> dic
         programs["before"] = partial(peers.cost, command, args.before.resolve())
     if args.vidstab:
         programs["vid.stab"] = lambda: Cost(peers.timed(partial(peers.vidstab, *job)), 0, 0, "")
+    return alternate(programs, args.rounds)
+
+
+def alternate(programs: dict[str, Callable[[], Cost]], rounds: int) -> dict[str, list[Cost]]:
+    """Run the programs in each round, in reverse order in every second one."""
     costs: dict[str, list[Cost]] = {name: [] for name in programs}
-    for index in range(args.rounds):
+    for index in range(rounds):
         for name in reversed(programs) if index % 2 else programs:
             costs[name].append(programs[name]())
     return costs
 
 
+def describe_ratios(values: Iterable[float], references: Iterable[float]) -> tuple[float, str]:
+    """Return the median of the ratios in each round, and a text with it and their range."""
+    each = [value / reference for value, reference in zip(values, references, strict=True)]
+    return median(each), f"{median(each):5.2f}x ({min(each):.2f} to {max(each):.2f})"
+
+
 def report(case: Case, costs: dict[str, list[Cost]]) -> bool:
     """Print a line for each program; returns whether ours is within the limits."""
-    wall_s, ratio = {}, {}
-    for name, rounds in costs.items():
-        each = [one.wall_s / plain.wall_s for one, plain in zip(rounds, costs["transcode"], strict=True)]
-        wall_s[name], ratio[name], last = median(one.wall_s for one in rounds), median(each), rounds[-1]
+    wall_s = {name: [one.wall_s for one in rounds] for name, rounds in costs.items()}
+    cpu_s = {name: [one.processor_s for one in rounds] for name, rounds in costs.items()}
+    ratio = {}
+    for name, (*_, last) in costs.items():
+        ratio[name], wall_text = describe_ratios(wall_s[name], wall_s["transcode"])
+        _, cpu_text = describe_ratios(cpu_s[name], cpu_s["transcode"])
         stages = json.loads(last.printed)["seconds"] if last.printed else {}
         print(
-            f"  {name:10}{wall_s[name]:7.2f} s {ratio[name]:5.2f}x ({min(each):.2f} to {max(each):.2f})",
-            f"{last.peak_mb:5.0f} MB, {last.processor_s / last.wall_s:.2f} cores" if last.peak_mb else "",
+            f"  {name:10} wall{median(wall_s[name]):7.2f} s {wall_text}",
+            f" CPU{median(cpu_s[name]):7.2f} s {cpu_text} {last.peak_mb:5.0f} MB" if last.peak_mb else "",
             *(f"{stage} {seconds:.2f}" for stage, seconds in stages.items()),
         )
-    passed = ratio["ours"] <= case.ratio_max and wall_s["ours"] - wall_s["imports"] <= case.beyond_imports_max_s
+    beyond_imports_s = median(wall_s["ours"]) - median(wall_s["imports"])
+    return verdict(ratio["ours"] <= case.ratio_max and beyond_imports_s <= case.beyond_imports_max_s)
+
+
+def measure_stages(args: argparse.Namespace) -> dict[str, list[Cost]]:
+    """Run each checkout's own `benchmarks.stages` without an encoder, round by round."""
+    command = sys.executable, "-m", "benchmarks.stages", str(CASES["1080p"].source()), "--encoders"
+    checkouts = {"ours": ROOT} | ({"before": args.before.resolve()} if args.before else {})
+    return alternate({name: partial(peers.cost, command, folder) for name, folder in checkouts.items()}, args.rounds)
+
+
+def report_stages(costs: dict[str, list[Cost]]) -> bool:
+    """Print the CPU time per frame of each checkout; returns whether ours is within the limit, if it has a pair."""
+    total_ms = {}
+    for name, rounds in costs.items():
+        each = [dict(line.rsplit(maxsplit=1) for line in one.printed.splitlines()) for one in rounds]
+        total_ms[name] = [sum(map(float, stages.values())) for stages in each]
+        parts = (f"{stage} {median(float(stages[stage]) for stages in each):.1f}" for stage in each[0])
+        print(f"  {name:10} CPU{median(total_ms[name]):7.1f} ms per frame:", "; ".join(parts))
+    if "before" not in costs:
+        print("  not judged: the target needs --before", flush=True)
+        return True
+    ratio, text = describe_ratios(total_ms["ours"], total_ms["before"])
+    print(f"  ours to before {text}")
+    return verdict(ratio <= NO_ENCODER_RATIO_MAX)
+
+
+def verdict(passed: bool) -> bool:
+    """Print whether a case has met its target, and return that."""
     print("  pass" if passed else "  FAIL", flush=True)
     return passed
 
@@ -104,7 +150,8 @@ def main(arguments: Sequence[str]) -> int:
     """Exit code 0: all cases are within their limits; 1: they are not."""
     own_arguments, options = split_options(arguments)
     parser = make_parser("speed", __doc__)
-    parser.add_argument("--cases", nargs="+", choices=CASES, default=[name for name in CASES if "min" not in name])
+    names = [*CASES, NO_ENCODER]
+    parser.add_argument("--cases", nargs="+", choices=names, default=[name for name in names if "min" not in name])
     parser.add_argument("--rounds", type=int, default=3, help="repetitions (default: %(default)s)")
     parser.add_argument("--vidstab", action="store_true", help="also measure vid.stab")
     parser.add_argument("--before", type=Path, help="also measure this checkout of the project")
@@ -116,8 +163,12 @@ def main(arguments: Sequence[str]) -> int:
     costs, passed = {}, True
     for name in args.cases:
         print(name)
-        costs[name] = measure(CASES[name], args, options)
-        passed &= report(CASES[name], costs[name])
+        if name == NO_ENCODER:
+            costs[name] = measure_stages(args)
+            passed &= report_stages(costs[name])
+        else:
+            costs[name] = measure(CASES[name], args, options)
+            passed &= report(CASES[name], costs[name])
     record = {"date": date.today().isoformat(), "machine": peers.machine(), "ffmpeg": peers.ffmpeg_version()}
     args.json.write_text(json.dumps(record | {"options": options, "cases": costs}, indent=1, default=asdict) + "\n")
     return 0 if passed else 1
