@@ -37,7 +37,7 @@ def kernel_status() -> KernelStatus:
     """Return which kernels are in use, or why none are."""
     error = kernels.LOAD_ERROR
     if kernels.USED:
-        return KernelStatus(getattr(kernels.compiled, "INSTRUCTION_SET", "AVX2"))  # older builds have no other
+        return KernelStatus(kernels.compiled.INSTRUCTION_SET)
     if not kernels.WANTED:
         return KernelStatus(None, "switched off by STABILIZE_KERNELS")
     if unsupported := _check_processor():

@@ -65,8 +65,6 @@ INLINE int first_of_half(I16 a, int half) {
     return (int16_t)_mm_cvtsi128_si32(half ? _mm256_extracti128_si256(a.v, 1) : _mm256_castsi256_si128(a.v));
 }
 
-/* All lanes of a, then those of b, saturated. */
-INLINE I16 narrow(I32 a, I32 b) { return (I16){_mm256_permute4x64_epi64(_mm256_packs_epi32(a.v, b.v), 0xD8)}; }
 /* Add the products of two neighbouring lanes to each lane of the sum. */
 INLINE I32 plus_product(I32 sum, I16 a, I16 b) { return (I32){_mm256_add_epi32(sum.v, _mm256_madd_epi16(a.v, b.v))}; }
 

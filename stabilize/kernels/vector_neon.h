@@ -66,7 +66,6 @@ BINARY(I16, interleave_high, vzip2q_s16)
 INLINE I16 narrow_halves(I32 a, I32 b) { return (I16){narrow_half(a.low, b.low), narrow_half(a.high, b.high)}; }
 INLINE int first_of_half(I16 a, int half) { return half ? vgetq_lane_s16(a.high, 0) : vgetq_lane_s16(a.low, 0); }
 
-INLINE I16 narrow(I32 a, I32 b) { return (I16){narrow_half(a.low, a.high), narrow_half(b.low, b.high)}; }
 INLINE I32 plus_product(I32 sum, I16 a, I16 b) {
     return (I32){plus_product_half(sum.low, a.low, b.low), plus_product_half(sum.high, a.high, b.high)};
 }
