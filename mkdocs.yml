@@ -56,6 +56,7 @@ nav:
       - Split recordings: chapters.md
       - Resuming an interrupted run: resume.md
       - Batches and clusters: clusters.md
+      - Hardware acceleration: hardware.md
   - Measuring quality:
       - Metrics: metrics.md
       - Scoring a dataset: datasets.md

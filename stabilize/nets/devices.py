@@ -3,13 +3,20 @@
 from __future__ import annotations
 
 import os
+import re
+from contextlib import AbstractContextManager, nullcontext
 from dataclasses import dataclass
 from importlib.util import find_spec
+from threading import RLock
 from typing import Any
 
 from localfiles.installing import install_command
 from stabilize.errors import UsageError
 from stabilize.settings import Device
+
+# On Metal, `grid_sample` has border padding and bicubic interpolation from the first, and a gradient from the second.
+MPS_TORCH_MIN, MPS_TRAINING_TORCH_MIN = (2, 11), (2, 13)
+_MPS_LOCK = RLock()
 
 
 def require_torch(purpose: str) -> None:
@@ -32,8 +39,8 @@ def torch_for(purpose: str) -> Any:
     return torch
 
 
-def device_of(name: Device) -> Any:
-    """Return the torch device for a setting. Raises UsageError if it is unavailable."""
+def device_of(name: Device, *, training: bool = False) -> Any:
+    """Return the torch device for a setting. Raises UsageError if it is unavailable, or PyTorch too old for it."""
     torch = torch_for(f"the device {name}")
     there = {"cpu": True, "cuda": torch.cuda.is_available(), "mps": torch.backends.mps.is_available()}
     if name == "auto":
@@ -41,7 +48,18 @@ def device_of(name: Device) -> Any:
     if not there[name]:
         names = ", ".join(device for device, usable in there.items() if usable)
         raise UsageError(f"the PyTorch device {name!r} is not available; available devices: {names}")
+    needed = MPS_TRAINING_TORCH_MIN if training else MPS_TORCH_MIN
+    if name == "mps" and tuple(map(int, re.findall(r"\d+", torch.__version__)[:2])) < needed:
+        raise UsageError(
+            f"the device 'mps' needs PyTorch {needed[0]}.{needed[1]} or later{' for training' * training}, and "
+            f"{torch.__version__} is installed: upgrade PyTorch, or use the device 'cpu'"
+        )
     return torch.device(name)
+
+
+def device_lock(device: Any) -> AbstractContextManager[object]:
+    """Return the context for work on a torch device. All threads share Metal's command buffer, so they take turns."""
+    return _MPS_LOCK if device.type == "mps" else nullcontext()
 
 
 @dataclass(frozen=True, slots=True)

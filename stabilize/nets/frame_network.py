@@ -15,7 +15,7 @@ from torch.nn import functional
 from stabilize.core import Float32
 from stabilize.nets.blocks import InYuv
 from stabilize.nets.cost import Cost, allowed_bytes, memory_of, seconds_of
-from stabilize.nets.devices import device_of
+from stabilize.nets.devices import device_lock, device_of
 from stabilize.nets.fill import difrint, fusta, ovs
 from stabilize.nets.fill.neighbours import CHANNELS
 from stabilize.nets.interpolation import film, flavr, rife, rrin, superslomo
@@ -130,7 +130,8 @@ class FrameNetwork:
 
     def __init__(self, kind: Kind, network: nn.Module, device: Device = "cpu") -> None:
         self.kind, self._device = kind, device_of(device)
-        self.network, self._allowed_bytes = network.to(self._device), allowed_bytes(self._device)
+        with device_lock(self._device):
+            self.network, self._allowed_bytes = network.to(self._device), allowed_bytes(self._device)
 
     def __call__(self, frames: Float32, time: float = 0.5) -> Float32:
         """Map frames (n, h, w, c), from 0 to 1, to an image (h, w, 3) or a stereo pair (h, w, 6).
@@ -169,7 +170,7 @@ class FrameNetwork:
         return partial(self._picture, np.full(shape, 0.5, np.float32), time)
 
     def _picture(self, frames: Float32, time: float) -> Float32:
-        with torch.inference_mode():
+        with device_lock(self._device), torch.inference_mode():
             made = self.of_batch(torch.from_numpy(frames).to(self._device).permute(0, 3, 1, 2)[None], time)
             if self.kind.job == "stereo":
                 made = functional.interpolate(made, frames.shape[1:3], mode="area")

@@ -17,10 +17,11 @@ def homography_between(points: Tensor, moved: Tensor, regular: float = 0.0) -> T
 
     `regular` is added to the diagonal of the system, as in some published code.
     """
-    target = moved.double()
-    equations = _equations(points.double(), target) + regular * torch.eye(8).to(target)
-    entries = torch.linalg.solve(equations, target.mT.flatten(1))
-    return torch.cat([entries, torch.ones_like(entries[:, :1])], dim=1).view(-1, 3, 3).to(moved.dtype)
+    device = "cpu" if moved.device.type == "mps" else moved.device  # Metal has no float64
+    target = moved.to(device).double()
+    equations = _equations(points.to(device).double(), target) + regular * torch.eye(8).to(target)
+    entries = torch.linalg.solve(equations, target.mT.flatten(1)).to(moved.dtype).to(moved.device)
+    return torch.cat([entries, torch.ones_like(entries[:, :1])], dim=1).view(-1, 3, 3)
 
 
 def _equations(points: Tensor, moved: Tensor) -> Tensor:

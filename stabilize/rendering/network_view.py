@@ -10,7 +10,7 @@ import cv2
 import numpy as np
 
 from stabilize.core import Float32, StablePath
-from stabilize.nets.devices import device_of
+from stabilize.nets.devices import device_lock, device_of
 from stabilize.rendering.matching import SourceFrame
 from stabilize.rendering.rgb import Levels, as_rgb
 from stabilize.rendering.schedule import Slot
@@ -59,6 +59,7 @@ def run(network: Any, device: Device, inputs: Sequence[Sequence[Float32]], *opti
     """The picture (h, w, 3) that a network makes of pictures and fields (h, w, channels), several of each kind."""
     import torch
 
-    with torch.inference_mode():
-        batches = [torch.from_numpy(np.stack(kind)).to(device_of(device)).permute(0, 3, 1, 2) for kind in inputs]
+    place = device_of(device)
+    with device_lock(place), torch.inference_mode():
+        batches = [torch.from_numpy(np.stack(kind)).to(place).permute(0, 3, 1, 2) for kind in inputs]
         return np.asarray(network(*batches, *options)[0].clamp(0, 1).permute(1, 2, 0).cpu().numpy())

@@ -9,7 +9,7 @@ import numpy as np
 
 from stabilize.core import WarpField
 from stabilize.errors import UsageError
-from stabilize.nets.devices import device_of, torch_for
+from stabilize.nets.devices import device_lock, device_of, torch_for
 from stabilize.rendering.siting import between_nodes, plane_nodes, siting_of
 from stabilize.settings import RenderConfig
 from stabilize.video.frame import Frame, PixelLayout, Plane, PlaneLayout
@@ -32,7 +32,7 @@ class TorchWarp:
         self._siting = siting
 
     def __call__(self, source: Frame, field: WarpField, out: Frame) -> None:
-        with self._torch.inference_mode():
+        with device_lock(self._device), self._torch.inference_mode():
             for layout, plane, target in zip(source.layout.planes, source.planes, out.planes, strict=True):
                 places = self._places(field, out.size, layout, plane)
                 sampled = self._torch.nn.functional.grid_sample(

@@ -70,7 +70,7 @@ def _means(steps: list[dict[str, float]]) -> dict[str, float]:
 @contextmanager
 def _process_group(plan: Plan) -> Iterator[torch.device]:
     """Join the process group of `torchrun`, if there is one, and yield this process's device."""
-    device, process = device_of(plan.device), launched_as()
+    device, process = device_of(plan.device, training=True), launched_as()
     if process.count == 1:
         yield device
         return

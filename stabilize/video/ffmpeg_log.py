@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Iterator
-from contextlib import contextmanager, nullcontext
+from contextlib import ExitStack, contextmanager
 from threading import RLock
 
 import av
@@ -34,7 +34,8 @@ def captured_log(level: int) -> Iterator[list[tuple[int, str, str]]]:
 def device_errors() -> Iterator[None]:
     """Convert FFmpeg's errors to `DeviceError`. Its first logged error names the cause; its error codes do not."""
     # VideoToolbox logs from its own thread while PyAV waits for that thread with the GIL, which capturing needs.
-    with nullcontext([]) if sys.platform == "darwin" else captured_log(av.logging.ERROR) as messages:
+    with ExitStack() as stack:
+        messages = [] if sys.platform == "darwin" else stack.enter_context(captured_log(av.logging.ERROR))
         try:
             yield
         except av.FFmpegError as error:

@@ -57,5 +57,5 @@ class DutFlow(nn.Module):
         if H is None:
             return torch.full_like(dense, torch.nan)
         size = dense.shape[2], dense.shape[3]
-        vertices = mesh_motion(self.propagation, first.points, moved, torch.from_numpy(H).to(dense), size)
+        vertices = mesh_motion(self.propagation, first.points, moved, dense.new_tensor(H.tolist()), size)
         return read(vertices[None], pixel_grid(dense).permute(0, 2, 3, 1) / CELL_PX, outside="border")

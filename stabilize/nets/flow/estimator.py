@@ -12,7 +12,7 @@ from torch import Tensor
 from torch.nn import functional
 
 from stabilize.core import Float32, UInt8
-from stabilize.nets.devices import device_of
+from stabilize.nets.devices import device_lock, device_of
 from stabilize.nets.flow.ca_udhn import ca_udhn
 from stabilize.nets.flow.dut import DutFlow
 from stabilize.nets.flow.flownet2 import FlowNet2, FlowNetC, FlowNetS, FlowNetSD, flownet2
@@ -73,12 +73,13 @@ class FlowEstimator:
     def __init__(self, name: str, device: Device = "cpu") -> None:
         """Raises UsageError for missing weights or a missing device, and InputError for damaged weights."""
         self._device = device_of(device)
-        self._network = flow_network(name).to(self._device)
+        with device_lock(self._device):
+            self._network = flow_network(name).to(self._device)
         self._last: tuple[UInt8, Any] | None = None
 
     def __call__(self, first: UInt8, second: UInt8) -> tuple[Float32, Float32]:
         """Return the forward and backward flow (h, w, 2), in px, of gray (h, w) or RGB (h, w, 3) frames."""
-        with torch.inference_mode():
+        with device_lock(self._device), torch.inference_mode():
             a = self._last[1] if self._last is not None and self._last[0] is first else self._encoded(first)
             b = self._encoded(second)
             self._last = second, b
