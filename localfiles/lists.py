@@ -5,6 +5,7 @@ from __future__ import annotations
 import csv
 import io
 import os
+import sys
 import unicodedata
 from collections.abc import Collection, Iterator
 from dataclasses import dataclass
@@ -38,7 +39,7 @@ class Row:
         name, folder = self.cells[column], Path(self.path).parent
         # macOS separates accents; text from a web page has other spaces.
         spellings = [name, *(unicodedata.normalize(form, name) for form in ("NFC", "NFD", "NFKC"))]
-        if self.is_guess:
+        if self.is_guess and sys.platform != "win32":  # where names are text, not bytes
             spellings.insert(0, os.fsdecode(name.encode("cp1252")))  # the disk may have the bytes of the list
         found = next((folder / one for one in spellings if os.path.exists(folder / one)), None)
         if found is None and self.is_guess and not name.isascii():

@@ -77,6 +77,14 @@ def test_batch_expands_a_wildcard_and_resumes(folder: Path, reference: Path) -> 
     assert not [name for name in names(folder / "out") if name.startswith(".")]
 
 
+def test_batch_reads_an_ansi_list_with_an_output_on_another_drive(folder: Path, tmp_path: Path) -> None:
+    Path("clips").mkdir()
+    write_small("walk", folder / "clips" / "café.mp4", 6, SMALL)
+    Path("list.csv").write_text(f"source;output\r\nclips\\café.mp4;{windows_path(tmp_path / 'far.mp4')}\r\n", "cp1252")
+    run(*STABILIZE, "batch", "list.csv", "-o", "out")
+    assert len(luma(tmp_path / "far.mp4")) == 6
+
+
 def test_metrics_and_score(folder: Path, reference: Path) -> None:
     for name, video in (("clips", VIDEO), ("ours", reference)):
         Path(name).mkdir()
