@@ -13,6 +13,6 @@ from tests.windows.wine import PYTHON, ROOT, run, windows_path
 def test_the_kernels_agree_with_their_fallbacks() -> None:
     tests = windows_path(ROOT / "tests" / "stabilize" / "test_kernels.py")
     # With CI set, the tests fail instead of being skipped if the kernels do not load.
-    done = run("env", "CI=true", *PYTHON, "-m", "pytest", "-q", "-p", "no:cacheprovider", tests)
+    done = run("env", "CI=true", "PYTEST_ADDOPTS=", *PYTHON, "-m", "pytest", "-q", "-p", "no:cacheprovider", tests)
     summary = done.stdout.decode("cp1252")
     assert re.search(r"^\d+ passed", summary, re.MULTILINE), summary
