@@ -18,11 +18,11 @@ from stabilize.structure.bundle import (
 from stabilize.structure.model import LOG_FOCAL, READOUT, frame_rates
 from stabilize.structure.windows import Observations, gyro_steps
 
-WINDOWS = 3  # spread over the video
+WINDOWS = 3  # spread over the video; a short one uses every other window, to save time
 PRIOR_MEAN = np.array([np.log(FOCAL_TYPICAL_UNITS), 0, 0, 0])
 PRIOR_STD = np.array([0.3, 0.05, 0.5, 0.5])
 # The errors of neighbouring matches are not independent, so a fit overstates its precision by about this factor.
-OVERCONFIDENCE = 10.0
+OVERCONFIDENCE = 3.0
 READOUT_FRAMES = 3000  # of the log, from which its readout time is recovered
 
 
@@ -33,7 +33,7 @@ def calibrate(observations: Observations) -> Float:
     spans = observations.spans()
     longest = max((span.stop - span.start for span in spans), default=0)
     spans = [span for span in spans if 2 * (span.stop - span.start) > longest]
-    count = min(WINDOWS, len(spans))
+    count = min(WINDOWS, (len(spans) + 1) // 2)
     belief = Prior(PRIOR_MEAN, np.diag((OVERCONFIDENCE / PRIOR_STD) ** 2))
     for index in range(count):
         window = observations.window(spans[(2 * index + 1) * len(spans) // (2 * count)])

@@ -8,12 +8,13 @@ from __future__ import annotations
 
 import numpy as np
 
-from stabilize.core import Float, Float32
-from stabilize.structure.bundle import Fit
+from stabilize.core import Float
+from stabilize.structure.bundle import Fit, weighted_quantile
 from stabilize.structure.model import Window, pose_jacobian
 
-PARALLAX_SIGMAS = 1.4, 2.4  # of the median track, at which the confidence leaves 0 and reaches 1
+PARALLAX_SIGMAS = 2.1, 3.0  # of the upper quartile of the tracks, at which the confidence leaves 0 and reaches 1
 INLIERS = 10.0, 30.0  # the same for the summed weight of a pair's matches
+NOISE_UNITS_MIN = 1.5e-4  # 0.05 px of 640: the tracker's systematic errors, which dominate in a nearly still video
 REWEIGHTINGS = 3
 
 
@@ -24,9 +25,9 @@ def translation_confidence(window: Window, fit: Fit) -> Float:
 
 
 def parallax_sigmas(window: Window, fit: Fit) -> float:
-    """Return how far the fitted motion of the median track is from a quadratic field, in units of the noise.
+    """Return how far the fitted motion of the tracks is from a quadratic field: the upper quartile, in noise units.
 
-    Fitting a depth to noise gives about 1. The median is taken over the background, because one rigid object that moves
+    Fitting a depth to noise gives about 1. Only the background counts, because one rigid object that moves
     in front of a rotating camera cannot be told from parallax.
     """
     flow = pose_jacobian(window, fit.state, fit.inverse_depth)[1] * fit.inverse_depth[:, None]
@@ -38,13 +39,8 @@ def parallax_sigmas(window: Window, fit: Fit) -> float:
         weighted = terms * weight[:, None]
         normal = weighted @ terms.transpose(0, 2, 1) + 1e-9 * np.eye(6)
         field = np.linalg.solve(normal, weighted @ flow.transpose(0, 2, 1)).transpose(0, 2, 1) @ terms
-        square = (((flow - field) / fit.noise) ** 2).sum(axis=1).astype(np.float32)
+        square = (window.whiten((flow - field).astype(np.float32)[:, None]) ** 2).sum(axis=(1, 2)) / max(
+            fit.noise, NOISE_UNITS_MIN
+        ) ** 2
         weight = trust / np.sqrt(1 + square)
-    return float(np.sqrt(weighted_median(window.sums(square * fit.weight), window.sums(trust))))
-
-
-def weighted_median(values: Float | Float32, weight: Float | Float32) -> float:
-    """Return the median of values of any shape, with weights of the same shape."""
-    order = np.argsort(values, axis=None)
-    total = np.cumsum(weight.ravel()[order], dtype=np.float64)
-    return float(values.ravel()[order[np.searchsorted(total, total[-1] / 2)]])
+    return float(np.sqrt(weighted_quantile(window.sums(square * fit.weight), window.sums(trust), 0.75)))

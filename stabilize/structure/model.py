@@ -12,6 +12,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 import numpy as np
+from numpy.lib.stride_tricks import sliding_window_view
 from numpy.typing import NDArray
 
 from stabilize.core import Float, Float32
@@ -20,6 +21,7 @@ from stabilize.fields.rotation import rotate_rays
 LOG_FOCAL, DISTORTION, READOUT = 0, 1, slice(2, 4)
 """Indices of the intrinsics (4,). A point `p` of the unit frame has the ray `(p (1 + distortion |p|^2), focal)`, and is
 exposed `readout . p` frame intervals after the centre."""
+RATE_KERNEL = np.array([-3, 29, -139, 533, 533, -139, 29, -3]) / 840  # tremor reaches a third of the frame rate
 DEPTH_RATIO_MIN = 0.2  # of a point's depth in two consecutive frames; keeps a wrong estimate in front of the camera
 
 
@@ -33,6 +35,8 @@ class Window:
     """The number of tracks, k."""
     points: Float32
     """(m, 4, s) as in `Tracks`; with a gyro log, without lens distortion and the rolling shutter's rotation."""
+    edge: Float32
+    """(m, 2, s) as in `Tracks`."""
     background: Float32
     """(m, s) how well each match's track follows the background of the `Motion`, from 0 to 1; 0 in an empty slot."""
     intervals: Float
@@ -47,7 +51,12 @@ class Window:
         """(m, s) which slots hold a match."""
         return self.track < self.count
 
-    def sums(self, values: Float32 | NDArray[np.bool_]) -> Float:
+    def whiten(self, errors: Float32) -> Float32:
+        """Shrink errors (m, c, 2, s) along the edge that each match lies on, so that their noise is isotropic."""
+        edge = self.edge[:, None]
+        return np.asarray(errors - edge * (edge[:, :, :1] * errors[:, :, :1] + edge[:, :, 1:] * errors[:, :, 1:]))
+
+    def sums(self, values: Float | Float32 | NDArray[np.bool_]) -> Float:
         """Sum values (m, s) per track: (k + 1,), with the empty slots last."""
         return np.asarray(np.bincount(self.track.ravel(), values.ravel(), self.count + 1), np.float64)
 
@@ -79,9 +88,9 @@ def rotation_vectors(R: Float) -> Float:
 
 
 def frame_rates(steps: Float, intervals: Float) -> Float:
-    """Return the velocity (m + 1, c) at each frame from the steps (m, c) between them, by fourth-order differences."""
-    rate = np.pad(steps / intervals[:, None], ((2, 2), (0, 0)), mode="edge")
-    return np.asarray((7 * (rate[1:-2] + rate[2:-1]) - rate[:-3] - rate[3:]) / 12)
+    """Return the velocity (m + 1, c) at each frame from the steps (m, c) between them, by eighth-order differences."""
+    rate = np.pad(steps / intervals[:, None], ((4, 4), (0, 0)), mode="edge")
+    return np.asarray(sliding_window_view(rate, len(RATE_KERNEL), axis=0) @ RATE_KERNEL)
 
 
 def depth_factors(window: Window, state: State) -> tuple[Float32, Float32]:
@@ -100,7 +109,7 @@ def depth_factors(window: Window, state: State) -> tuple[Float32, Float32]:
 
 
 def residuals(window: Window, state: State, inverse_depth: Float32) -> Float32:
-    """Return the predicted minus the observed position (m, 2, s) of each match in its later frame, in units."""
+    """Return the predicted minus the observed position (m, 2, s) of each match in its later frame, whitened."""
     focal, distortion = float(np.exp(state.intrinsics[LOG_FOCAL])), float(state.intrinsics[DISTORTION])
     before, after = window.points[:, :2], window.points[:, 2:]
     steps = np.hstack([rotation_vectors(state.R_next_prev), state.translation])
@@ -119,11 +128,12 @@ def residuals(window: Window, state: State, inverse_depth: Float32) -> Float32:
     error -= _undistorted(after, state.intrinsics)
     # Back to the distorted frame, where the noise is: otherwise a lens that shrinks the image would fit best.
     bend = distortion * _dot(after, after)
-    return np.asarray((error - after * (2 * distortion * _dot(after, error) / (1 + 3 * bend))) / (1 + bend))
+    error = (error - after * (2 * distortion * _dot(after, error) / (1 + 3 * bend))) / (1 + bend)
+    return window.whiten(error[:, None])[:, 0]
 
 
 def pose_jacobian(window: Window, state: State, inverse_depth: Float32) -> tuple[Float32, Float32]:
-    """Differentiate the residuals for small motion (Longuet-Higgins and Prazdny 1980).
+    """Differentiate the predicted positions for small motion (Longuet-Higgins and Prazdny 1980).
 
     Returns:
         The derivatives (m, 6, 2, s) by rotation and translation, and (m, 2, s) by the inverse depth.

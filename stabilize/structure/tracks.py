@@ -7,6 +7,7 @@ from dataclasses import dataclass
 
 import cv2
 import numpy as np
+from numpy.lib.stride_tricks import sliding_window_view
 from numpy.typing import NDArray
 
 from stabilize.core import Float, Float32, Motion, PairStatus, UInt8
@@ -28,6 +29,7 @@ CRITERIA = (cv2.TERM_CRITERIA_EPS | cv2.TERM_CRITERIA_COUNT, 10, 0.01)
 ROUND_TRIP_PX_MAX = 0.5  # forward-backward error (Kalal et al. 2010)
 LOCAL_MEAN_PX = 31  # side of the box whose mean is subtracted, so that a change of exposure does not move a track
 STATIC_RATIO, STATIC_PX_MIN = 0.1, 1.0  # a point that moves by this fraction of at least this motion is on an overlay
+EDGE_POWER = 0.5  # of the ratio of the structure tensor's eigenvalues, which gives that of the errors
 SUBJECT_COVER_MAX = 64  # of 255
 
 
@@ -41,16 +43,19 @@ class Tracks:
     """(m, 4, s) x and y in the earlier frame, then in the later one, in the unit frame."""
     deviation: Float32
     """(m, s) distance of each match from the motion of the background, in the unit frame."""
+    edge: Float32
+    """(m, 2, s) direction in which a match is uncertain: `I - edge edge^T` makes its error isotropic."""
 
     def part(self, pairs: slice) -> Tracks:
         """Return a copy of some pairs, and release the memory that reading them took."""
-        part = Tracks(np.array(self.track[pairs]), np.array(self.points[pairs]), np.array(self.deviation[pairs]))
+        measured = (np.array(array[pairs]) for array in (self.points, self.deviation, self.edge))
+        part = Tracks(np.array(self.track[pairs]), *measured)
         self.release()
         return part
 
     def release(self) -> None:
         """Return the pages of disk-backed arrays to the system."""
-        for array in (self.track, self.points, self.deviation):
+        for array in (self.track, self.points, self.deviation, self.edge):
             spool.release(array)
 
 
@@ -61,6 +66,7 @@ def track_features(images: Iterable[UInt8], motion: Motion, progress: FrameProgr
         spool.zeros((pairs, SLOTS), np.int32),
         spool.zeros((pairs, 4, SLOTS), np.float32),
         spool.zeros((pairs, SLOTS), np.float32),
+        spool.zeros((pairs, 2, SLOTS), np.float32),
     )
     points_px, numbers = np.zeros((0, 2), np.float32), np.zeros(0, np.int32)
     started, done, prev = 0, 0, np.zeros((0, 0), np.uint8)
@@ -80,6 +86,7 @@ def track_features(images: Iterable[UInt8], motion: Motion, progress: FrameProgr
             tracks.track[pair] = np.pad(numbers, (0, SLOTS - count), constant_values=-1)
             tracks.points[pair, :, :count] = np.hstack([before, after])[found].T
             tracks.deviation[pair, :count] = np.hypot(*(after - expected)[found].T)
+            tracks.edge[pair, :, :count] = _edges(next_, points_px)
         if (done - 1) % DETECT_EVERY_FRAMES == 0 or len(numbers) < SLOTS // 4:
             kept, new_px = _replenish(gray, points_px)
             points_px = np.vstack([points_px[kept], new_px])
@@ -126,6 +133,20 @@ def _lucas_kanade(prev: UInt8, next_: UInt8, points_px: Float32, guess_px: Float
         flags=cv2.OPTFLOW_USE_INITIAL_FLOW,
     )
     return np.asarray(there.reshape(-1, 2), np.float32), found.ravel() > 0
+
+
+def _edges(gray: UInt8, points_px: Float32) -> Float:
+    """Return `Tracks.edge` (2, k) of points (k, 2) at least `MARGIN_PX` inside an image, from the structure tensor."""
+    if not len(points_px):
+        return np.zeros((2, 0))
+    left, top = (points_px.astype(np.intp) - MARGIN_PX).T
+    patches = sliding_window_view(gray, (2 * MARGIN_PX + 1,) * 2)[top, left].astype(np.float32)
+    gradient = patches[:, 1:-1, 2:] - patches[:, 1:-1, :-2] + 1j * (patches[:, 2:, 1:-1] - patches[:, :-2, 1:-1])
+    doubled = (gradient * gradient).sum(axis=(1, 2))  # its angle is twice that of the dominant gradient
+    coherence = np.abs(doubled) / ((gradient.real**2 + gradient.imag**2).sum(axis=(1, 2)) + 1)
+    ratio = ((1 - coherence) / (1 + coherence)).clip(0) ** EDGE_POWER
+    along = np.sqrt(1 - ratio) * np.exp(0.5j * np.angle(-doubled))
+    return np.array([along.real, along.imag])
 
 
 def _is_static(moved_px: Float, expected_px: Float) -> Bool:

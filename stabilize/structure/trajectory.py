@@ -11,16 +11,17 @@ from numpy.typing import NDArray
 
 from stabilize.core import Float, Float32, Motion, UInt8
 from stabilize.fields.picture_motion import bridge_gaps
-from stabilize.fields.rotation import CameraRotation
+from stabilize.fields.rotation import CameraRotation, nearest_rotations
 from stabilize.runtime.progress import StageProgress
-from stabilize.structure.bundle import fit_rotation, fit_structure
+from stabilize.structure.bundle import fit_rotation, fit_structure, weighted_quantile
 from stabilize.structure.calibration import calibrate
-from stabilize.structure.evidence import translation_confidence, weighted_median
+from stabilize.structure.evidence import translation_confidence
 from stabilize.structure.model import LOG_FOCAL, READOUT, Window, rotation_matrices, rotation_vectors
 from stabilize.structure.tracks import Tracks, track_features
 from stabilize.structure.windows import Observations, gyro_steps
 
 PAIRS_MIN = 8  # of a window with translation: in fewer, a moving object cannot be told from depth
+GYRO_PULL_S = 1.0  # time constant with which the orientation returns to the log's, so that it does not drift from it
 SCALE_MAX = 1e4  # the scale drifts; beyond this factor a new segment starts, before positions lose precision
 
 
@@ -49,6 +50,7 @@ class _Piece:
     """The result for one window, in its own scale."""
 
     pairs: slice
+    points: Float32
     rotvec: Float
     translation: Float
     confidence: Float
@@ -90,7 +92,7 @@ def solve_trajectory(
     before: _Piece | None = None
     scale, restarts = 1.0, []
     for pairs in observations.spans():
-        piece = _solve_window(observations.window(pairs), pairs, intrinsics)
+        piece = _solve_window(observations.window(pairs), pairs, intrinsics, before)
         index = np.arange(pairs.stop - pairs.start)
         fade = np.minimum(index + 1, len(index) - index) ** 2.0  # the ends of a window are the least certain
         if piece.confidence.any():
@@ -122,14 +124,28 @@ def solve_trajectory(
     return Trajectory(R_world_cam, position, focal, segments, confidence, inverse_depth, (readout[0], readout[1]))
 
 
-def _solve_window(window: Window, pairs: slice, intrinsics: Float) -> _Piece:
+def _solve_window(window: Window, pairs: slice, intrinsics: Float, before: _Piece | None) -> _Piece:
     fit, confidence = fit_rotation(window, intrinsics), np.zeros(len(window.track))
     if len(window.track) >= PAIRS_MIN:
-        structure = fit_structure(window, fit)
+        structure = fit_structure(window, fit, None if before is None else _continued_depths(before, window, pairs))
         confidence = translation_confidence(window, structure)
         fit = structure if confidence.any() else fit
     rotvec = rotation_vectors(fit.state.R_next_prev)
-    return _Piece(pairs, rotvec, fit.state.translation, confidence, fit.inverse_depth, fit.weight)
+    translation = fit.state.translation * confidence.any()
+    return _Piece(pairs, window.points, rotvec, translation, confidence, fit.inverse_depth, fit.weight)
+
+
+def _continued_depths(before: _Piece, window: Window, pairs: slice) -> Float | None:
+    """Guess the inverse distances (k + 1,) of a window: the layout of the scene in the image changes slowly."""
+    pair = pairs.start - before.pairs.start
+    if pairs.start >= before.pairs.stop or not before.weight[pair].any():
+        return None
+    known = before.weight[pair] >= np.median(before.weight[pair][before.weight[pair] > 0])
+    numbers, first = np.unique(window.track, return_index=True)
+    x, y = (window.points[:, axis].ravel()[first, None] - before.points[pair, axis, known] for axis in (0, 1))
+    guess = np.ones(window.count + 1)
+    guess[numbers] = before.inverse_depth[pair, known][np.argmin(x * x + y * y, axis=1)]
+    return guess
 
 
 def _scale_ratio(before: _Piece, after: _Piece) -> float:
@@ -140,7 +156,7 @@ def _scale_ratio(before: _Piece, after: _Piece) -> float:
     old, new = before.inverse_depth[-shared:], after.inverse_depth[:shared]
     weight = before.weight[-shared:] * after.weight[:shared] * old * new  # near points have the most precise depth
     used = weight > 0
-    return weighted_median(new[used] / old[used], weight[used]) if used.any() else np.nan
+    return weighted_quantile(new[used] / old[used], weight[used], 0.5) if used.any() else np.nan
 
 
 def _integrate(
@@ -152,13 +168,18 @@ def _integrate(
     for shot in motion.shots:
         pairs = slice(shot.start, shot.stop - 1)
         rotvec, known = steps[pairs, :3].copy(), solved[pairs]
+        pull = np.zeros(len(rotvec))
         if rotation is not None:
             logged, weight = gyro_steps(rotation.part(shot))
             rotvec, known = np.where(known[:, None], rotvec, logged), known | (weight > 0.5)
-            R_world_cam[shot.start] = rotation_matrices(rotation.orientation[shot][:1])[0]
+            R_world_cam[shot] = rotation_matrices(rotation.orientation[shot])
+            pull = weight * min(motion.timeline.interval_s / GYRO_PULL_S, 1)
         bridge_gaps(rotvec, known)
         for frame, R_prev_next in enumerate(rotation_matrices(-rotvec), start=shot.start):
-            R_world_cam[frame + 1] = R_world_cam[frame] @ R_prev_next
+            chained, fraction = R_world_cam[frame] @ R_prev_next, pull[frame - shot.start]
+            if fraction:
+                chained = nearest_rotations(((1 - fraction) * chained + fraction * R_world_cam[frame + 1])[None])[0]
+            R_world_cam[frame + 1] = chained
         position[shot][1:] = np.cumsum((R_world_cam[pairs] @ steps[pairs, 3:6, None])[..., 0], axis=0)
     return R_world_cam, position
 

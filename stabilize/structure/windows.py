@@ -68,7 +68,7 @@ class Observations:
         scale = max(DEVIATION_MEDIANS * float(np.median(deviation[index])), DEVIATION_UNITS_MIN)
         background = np.append(1 / (1 + (deviation / scale) ** 2) ** 2, 0).astype(np.float32)[track]
         intervals = self.intervals[pairs].clip(INTERVAL_MIN)
-        return Window(track, len(numbers), points, background, intervals, rotvec, weight)
+        return Window(track, len(numbers), points, tracks.edge, background, intervals, rotvec, weight)
 
 
 def gyro_steps(rotation: CameraRotation) -> tuple[Float, Float]:
