@@ -79,6 +79,7 @@ nav:
       - Depth and distortion: benchmarks/depth.md
       - Speed and memory: benchmarks/speed.md
       - Gyro logs: benchmarks/gyro.md
+      - Camera trajectory: benchmarks/trajectory.md
       - Optional features: benchmarks/features.md
       - Neural networks: benchmarks/networks.md
   - Design:

@@ -35,7 +35,7 @@ Outputs = Annotated[
         metavar="FILE",
         help="File to write; can be repeated. The extension selects the format: .mlt (Shotcut, Kdenlive), .nk (Nuke), "
         ".jsx (After Effects), .py (Blender), .otio (OpenTimelineIO), .gyroflow or .gcsv (Gyroflow), .trf (vid.stab), "
-        ".csv or .json (camera path), NAME.%04d.exr or .png (STmaps).",
+        ".csv or .json (camera path), .tum (3-D camera trajectory), NAME.%04d.exr or .png (STmaps).",
         show_default=False,
     ),
 ]

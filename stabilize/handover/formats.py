@@ -10,7 +10,7 @@ from typing import Literal
 from gyro.readers import SIDE_FILES
 from localfiles import check_distinct, check_target, write_bytes
 from stabilize.errors import UsageError, file_errors
-from stabilize.handover import mlt, otio, stmap, tables, tracking, trf, vidstab
+from stabilize.handover import mlt, otio, stmap, tables, tracking, trf, tum, vidstab
 from stabilize.handover.footage import Footage
 from stabilize.handover.gyroflow import gyroflow_files
 from stabilize.video.image_sequence import PLACEHOLDER, sequence_outputs
@@ -39,7 +39,7 @@ FORMATS = {
 }
 LOCAL_MOTIONS = {"text": trf.motions_text, "binary": trf.motions_binary}
 GYROFLOW = (".gcsv", ".gyroflow")
-SUFFIXES = (*FORMATS, *stmap.ENCODERS, *GYROFLOW)
+SUFFIXES = (*FORMATS, *stmap.ENCODERS, *GYROFLOW, ".tum")
 UNEVEN = (
     "the video has a variable frame rate, so an editor may apply corrections to the wrong frames; convert it to a "
     "constant frame rate first"
@@ -115,7 +115,8 @@ def hand_over(footage: Footage, wanted: Wanted) -> list[Written]:
             f"{whole_frames[0]}: the video has black bars, which vid.stab and Gyroflow would move with the image; "
             "crop them first, or analyse with --active-area off"
         )
-    if footage.info.video.variable_rate:
+    has_frame_numbers = any(target.suffix.lower() != ".tum" for target in wanted.targets)
+    if footage.info.video.variable_rate and has_frame_numbers:
         footage.notes += (UNEVEN,)
     return [_write_target(footage, target, wanted) for target in wanted.targets]
 
@@ -141,6 +142,9 @@ def _write_target(footage: Footage, target: Path, wanted: Wanted) -> Written:
             _write(name, text.encode(), wanted)
         use = f"open it in Gyroflow; it needs {names[0].name}" if names[1:] else "load it in Gyroflow as motion data"
         return Written(str(target), len(names), use)
+    if suffix == ".tum":
+        _write(target, tum.tum_poses(footage).encode(), wanted)
+        return Written(str(target), 1, "the original camera's trajectory in TUM format; its scale is arbitrary")
     if suffix == ".trf" and wanted.trf is not None:
         _write(target, LOCAL_MOTIONS[wanted.trf](vidstab.local_motions(footage)), wanted)
         return Written(str(target), 1, "FFmpeg: vidstabtransform=input=FILE, which does its own smoothing")

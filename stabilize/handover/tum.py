@@ -1,0 +1,58 @@
+"""The camera's trajectory in the format of the TUM RGB-D benchmark: `timestamp tx ty tz qx qy qz qw` per frame."""
+
+from __future__ import annotations
+
+import numpy as np
+
+from stabilize.core import Motion
+from stabilize.handover.footage import Footage
+from stabilize.structure.trajectory import Trajectory
+
+CONFIDENCE_MIN = 0.5  # below it, the user is told that the translation was not observed
+REPORTED_S = 0.5  # shortest such range that is reported, unless it is a whole shot
+QUARTER_TURN = np.array([[0, 1, 0], [-1, 0, 0], [0, 0, 1.0]])  # displayed to stored axes, per 90 degrees clockwise
+
+
+def tum_poses(footage: Footage) -> str:
+    """Return the camera-to-world pose of each frame, in the axes of the displayed frame; adds to `footage.notes`."""
+    from scipy.spatial.transform import Rotation  # loaded on demand: it takes memory
+
+    motion, trajectory = footage.motion, footage.trajectory
+    R_stored_displayed = np.linalg.matrix_power(QUARTER_TURN, (motion.geometry.rotation or 0) // 90)
+    R_world_cam, position = trajectory.R_world_cam @ R_stored_displayed, trajectory.position.copy()
+    is_upright = footage.rotation is not None and footage.rotation.gravity
+    for shot in () if is_upright else motion.shots:
+        first = R_world_cam[shot.start].copy()
+        R_world_cam[shot], position[shot] = first.T @ R_world_cam[shot], position[shot] @ first
+    time_s = footage.start_s(motion.timeline) + motion.timeline.time_s
+    poses = np.column_stack([position, Rotation.from_matrix(R_world_cam).as_quat()]) + 0.0  # no negative zeros
+    footage.notes += trajectory_warnings(trajectory, motion)
+    lines = [
+        "# camera to world; camera axes x right, y down, z forward; the scale is arbitrary",
+        f"# world: {'z points up' if is_upright else 'the camera in the first frame of each shot'}",
+        f"# focal length: {trajectory.focal * motion.geometry.half_long_px:.1f} px",
+        "# timestamp tx ty tz qx qy qz qw",
+        *(f"{t:.6f} " + " ".join(f"{value:.9f}" for value in pose) for t, pose in zip(time_s, poses, strict=True)),
+    ]
+    return "\n".join(lines) + "\n"
+
+
+def trajectory_warnings(trajectory: Trajectory, motion: Motion) -> tuple[str, ...]:
+    """Name the times at which the translation is unknown, and those that share a scale."""
+    timeline, unobserved, warnings = motion.timeline, [], []
+    for shot in motion.shots:
+        is_weak = np.pad(trajectory.confidence[shot] < CONFIDENCE_MIN, 1)
+        for start, stop in (shot.start + np.flatnonzero(np.diff(is_weak)).reshape(-1, 2)).tolist():
+            if slice(start, stop) == shot or (stop - start) * timeline.interval_s >= REPORTED_S:
+                unobserved.append(slice(start, stop))
+    if unobserved:
+        warnings.append(
+            f"the camera's translation could not be measured reliably from {timeline.describe(unobserved)} (too little "
+            "parallax, or too few tracks); use only the rotation of the trajectory there"
+        )
+    if len(trajectory.segments) > 1:
+        warnings.append(
+            f"the trajectory has {len(trajectory.segments)} parts with their own scale and origin, from "
+            f"{timeline.describe(trajectory.segments)}; align each part separately"
+        )
+    return tuple(warnings)
