@@ -2,7 +2,7 @@
 
 It minimises, over all frames of a window,
 
-    sum w |acceleration after the correction|^2 + STAY |correction|^2 + SMOOTH |gradient of the correction|^2.
+    sum w (|acceleration after the correction|^2 + STAY |correction|^2) + SMOOTH |Laplacian of the correction|^2.
 
 This is a high-pass filter whose cut-off rises with the spatial frequency: a jitter of the whole frame is removed down
 to about 2 Hz, and one of a small patch only if it is much faster. So corrections that bend lines stay small. Where
@@ -22,13 +22,15 @@ from stabilize.refinement.flow import PX, Complex64
 from stabilize.refinement.tracks import NodeTracks, apply
 
 # Chosen on the tuning clips of docs/benchmarks/depth.md, at 30 frames per second.
-STAY, SMOOTH = 0.02, 0.4
+STAY, SMOOTH = 0.02, 5.0
+UNTRACKED = 0.05  # weight of STAY where there is no track: little, so that the field continues there without a bend
 REFERENCE_S = 1 / 30
 RATE_RATIOS = 0.5, 2.0  # beyond them the filter is defined in frames: tracking noise does not shrink with the interval
-OUTLIER_MEDIANS, MEDIAN_MIN = 3.0, 0.1 * PX  # a track that accelerates more than the rest of its frame moves by itself
+# A track that accelerates much more than the rest of its frame moves by itself. Each reweighting is stricter.
+OUTLIER_MEDIANS, MEDIAN_MIN = (8.0, 6.0, 4.0), 0.1 * PX
 STEADY_S = 0.3  # standard deviation of the window whose mean acceleration is perspective, as when approaching a wall
 STEADY_WEIGHT_MIN = 0.05
-REWEIGHTINGS, ITERATIONS = 3, 6
+ITERATIONS = 7  # per reweighting
 TYPICAL_WEIGHT = 0.7  # after reweighting; only the speed of convergence depends on it
 TEXTURED_WEIGHT = 0.3
 
@@ -38,12 +40,13 @@ def dense_correction(tracks: NodeTracks, interval_s: float) -> Complex64:
     ratio = float(np.clip(interval_s / REFERENCE_S, *RATE_RATIOS))
     stay, smooth = STAY * ratio**4, SMOOTH * ratio**2
     time, rows, cols = np.ix_(*(_laplacian_spectrum(length) for length in tracks.weight.shape))
-    inverse_spectrum = 1 / (TYPICAL_WEIGHT * time**2 + stay + smooth * (rows + cols))
+    inverse_spectrum = 1 / (TYPICAL_WEIGHT * time**2 + stay + smooth * (rows + cols) ** 2)
     correction, left = np.zeros_like(tracks.acceleration), tracks.acceleration
-    for _ in range(REWEIGHTINGS):
-        weight = _robust_weight(np.abs(left), tracks.weight)
+    for medians in OUTLIER_MEDIANS:
+        weight = _robust_weight(np.abs(left), tracks.weight, medians)
         jitter = tracks.acceleration - _steady_part(tracks.acceleration, weight, STEADY_S / (REFERENCE_S * ratio))
-        _NormalEquations(tracks, weight, stay, smooth, inverse_spectrum).improve(correction, jitter)
+        local_stay = stay * (UNTRACKED + np.concatenate([weight[1:2], weight[1:-1], weight[-2:-1]]) / TYPICAL_WEIGHT)
+        _NormalEquations(tracks, weight, local_stay, smooth, inverse_spectrum).improve(correction, jitter)
         left = jitter - apply(tracks.difference, correction)
     return correction
 
@@ -52,7 +55,7 @@ def dense_correction(tracks: NodeTracks, interval_s: float) -> Complex64:
 class _NormalEquations:
     tracks: NodeTracks
     weight: Float32
-    stay: float
+    stay: Float32
     smooth: float
     inverse_spectrum: Float32
     """Of the same equations with equal weights and tracks that stand still, which the cosine transform diagonalises."""
@@ -74,13 +77,8 @@ class _NormalEquations:
 
     def _times(self, field: Complex64) -> Complex64:
         difference = self.tracks.difference
-        total = apply(difference.T, self.weight * apply(difference, field)) + self.stay * field
-        down, across = self.smooth * np.diff(field, axis=1), self.smooth * np.diff(field, axis=2)
-        total[:, 1:] += down
-        total[:, :-1] -= down
-        total[:, :, 1:] += across
-        total[:, :, :-1] -= across
-        return total
+        total = apply(difference.T, self.weight * apply(difference, field))
+        return total + self.stay * field + self.smooth * _laplacian(_laplacian(field))
 
     def _preconditioned(self, field: Complex64) -> Complex64:
         spectrum = fft.dctn(field[..., None].view(np.float32), axes=(0, 1, 2)) * self.inverse_spectrum[..., None]
@@ -91,15 +89,25 @@ def _dot(one: Complex64, other: Complex64) -> float:
     return float(np.sum(one.view(np.float32) * other.view(np.float32)))
 
 
+def _laplacian(field: Complex64) -> Complex64:
+    """The negative Laplacian of each frame, with reflecting edges."""
+    total, down, across = np.zeros_like(field), np.diff(field, axis=1), np.diff(field, axis=2)
+    total[:, 1:] += down
+    total[:, :-1] -= down
+    total[:, :, 1:] += across
+    total[:, :, :-1] -= across
+    return total
+
+
 def _laplacian_spectrum(length: int) -> Float32:
     return np.asarray(2 - 2 * np.cos(np.pi * np.arange(length) / length), np.float32)
 
 
-def _robust_weight(lengths: Float32, weight: Float32) -> Float32:
+def _robust_weight(lengths: Float32, weight: Float32, medians: float) -> Float32:
     """Geman-McClure weights (n, rows, cols), with a scale from the median length in each frame."""
     textured = (one[mask] for one, mask in zip(lengths, weight > TEXTURED_WEIGHT, strict=True))
     median = np.array([np.median(one) if len(one) else 0 for one in textured], np.float32)
-    scale = OUTLIER_MEDIANS * np.maximum(median, MEDIAN_MIN)[:, None, None]
+    scale = medians * np.maximum(median, MEDIAN_MIN)[:, None, None]
     return np.asarray(weight / (1 + (lengths / scale) ** 2) ** 2, np.float32)
 
 

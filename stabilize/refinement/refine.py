@@ -31,7 +31,7 @@ SHAKE_S = 0.5  # standard deviation of the window in which the camera's shake is
 SHAKE_RANGE = 0.15 * PX, 0.4 * PX  # RMS acceleration: below, the camera stands, and whatever moves does so by itself
 OWN_MOTION_RANGE = 0.3 * PX, 0.8 * PX  # acceleration of a node, from tracking noise to a motion of its own
 CALM_RANGE = 0.6, 0.8  # fraction of a subject without such a motion, from a person to a part of the scene
-UNTRACKED = 0.1  # weight of the assumption that a subject moves, which decides where it has no tracks
+UNTRACKED_SUBJECT = 0.1  # weight of the assumption that a subject moves, which decides where it has no tracks
 CORRECTION_MAX = 16 * PX
 STRAIN_MAX = 0.4  # difference between the corrections of neighbouring nodes over their distance; at 0.5 a cell may fold
 RELAXATIONS = 8
@@ -138,7 +138,7 @@ class _Corrector:
         inside = _on_grid(np.stack([cover, cover], axis=-1), tracks.nodes.shape).real
         weight = inside * tracks.weight
         calm = weight * np.interp(np.abs(tracks.acceleration), OWN_MOTION_RANGE, (1, 0))
-        sums = np.column_stack([calm.sum(axis=(1, 2)), weight.sum(axis=(1, 2)) + UNTRACKED * inside.sum(axis=(1, 2))])
+        sums = np.column_stack([calm.sum(axis=(1, 2)), weight.sum(axis=(1, 2)) + UNTRACKED_SUBJECT * inside.sum(axis=(1, 2))])
         calm_sum, total = gaussian_mean(sums, in_frames(SHAKE_S, interval_s)).T
         own = np.interp(calm_sum / np.maximum(total, 1), CALM_RANGE, (1, 0))
         return np.asarray(inside * own[:, None, None], np.float32)
