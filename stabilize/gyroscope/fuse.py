@@ -15,7 +15,7 @@ from numpy.typing import NDArray
 from stabilize.core import CameraPath, Float, Float16, Motion, PairStatus
 from stabilize.fields.grid import node_positions
 from stabilize.fields.picture_motion import bridge_gaps, picture_motion
-from stabilize.fields.pumping import pumping
+from stabilize.fields.pumping import pumping, scale_jitter
 from stabilize.fields.similarity import nearest_similarity, to_real
 from stabilize.fields.smoothing import in_frames, running_median, stretch_maximum
 from stabilize.fields.subject import spare_subject
@@ -45,12 +45,14 @@ def camera_path(motion: Motion, config: FuseConfig, rotation: RotationFields | N
     step[~valid] = (1, 0, 0, 0)
     local[~valid] = 0
     interval_s, too_large = motion.timeline.interval_s, np.zeros(len(wobble))
+    coverage = np.where(measured & (motion.status == PairStatus.OK), motion.coverage, 0).astype(np.float64)
     for shot in motion.shots:
         pairs = _pairs_of(shot)
         bridge_gaps(step[pairs], valid[pairs])
         accumulate_wobble(wobble[shot], in_frames(config.wobble_s, interval_s))
         if config.wobble_s:
             too_large[shot] = pumping(step[pairs], interval_s)
+            too_large[shot] += scale_jitter(step[pairs], too_large[shot], coverage[pairs], interval_s)
     _add_pumping(wobble, too_large, motion.geometry.half_extent)
     too_large *= limit_wobble(wobble, config.wobble_limit)
     step = _rectified(step, wobble, too_large, motion.geometry.half_extent)
