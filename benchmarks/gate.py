@@ -15,6 +15,7 @@ import tempfile
 from collections.abc import Iterator, Sequence
 from concurrent.futures import ProcessPoolExecutor
 from contextlib import redirect_stderr
+from multiprocessing import get_context
 from pathlib import Path
 
 import numpy as np
@@ -130,7 +131,8 @@ def main(arguments: Sequence[str]) -> int:
     baseline: Baseline = json.loads(BASELINE.read_text())
     failed, measured = [], []
     print(f"{'case':22}" + "".join(f"{metric:>13}" for metric in TOLERANCES_MIN))
-    with ProcessPoolExecutor(args.jobs, initializer=prepare_process) as pool:
+    # Not forked: the scenes have started OpenCV's threads, and a forked child may wait for them forever.
+    with ProcessPoolExecutor(args.jobs, get_context("spawn"), prepare_process) as pool:
         for name, results in zip(args.cases, pool.map(measure, args.cases), strict=True):
             print(f"{name:22}" + "".join(f"{value:13.3f}" for value in results.values()), flush=True)
             worse = list(regressions(results, baseline[name])) if name in baseline else ["has no baseline"]

@@ -26,6 +26,7 @@ ALLOWED = {  # (file, what it calls): why that reaches no path of a user
     ("stabilize/motion/stream.py", "source.open"): "a motion source on a device",
     ("stabilize/motion/stream.py", "self._source.open"): "the same",
     ("stabilize/motion/retry.py", "source.open"): "the same",
+    ("stabilize/pipeline/refining.py", "source.open"): "the same",
     ("stabilize/video/encode/segments.py", "stack.enter_context(pending).open"): "a pending file",
     ("stabilize/nets/weights/download.py", "opener.open"): "a file on the web, to be read",
     ("stabilize/nets/weights/download.py", "part.open"): "what came of a download, in our own folder for weights",
