@@ -22,7 +22,7 @@ if not kernels.USED:
 with tempfile.TemporaryDirectory() as folder:
 
     def python(*words: object) -> None:
-        environment = os.environ | {"STABILIZE_MOTIONS": ""}
+        environment = os.environ | {"STABILIZE_MOTIONS": "off"}
         subprocess.run([sys.executable, *map(str, words)], check=True, cwd=folder, env=environment)
 
     python(ROOT / ".ci" / "small_clip.py", CLIP, "walk.mp4", 2)

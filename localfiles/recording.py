@@ -11,7 +11,7 @@ from typing import Self
 
 from localfiles.locks import IS_WINDOWS
 from localfiles.reading import PathLike
-from localfiles.writing import pending_file
+from localfiles.writing import pending_file, provisional_file
 
 
 class Recording:
@@ -21,8 +21,7 @@ class Recording:
     gets its final name, so no clean-up can take it for a stale temporary file. After an exception it is cut back to the
     last `checkpoint`. Raises like `pending_file`.
 
-    Windows does not rename an open file, so there it has its final name from the start, and is removed if it gets no
-    content.
+    Windows does not rename an open file, so there it is a `provisional_file` until it has content.
     """
 
     def __init__(self, target: PathLike, inputs: Iterable[PathLike] = (), overwrite: bool = False) -> None:
@@ -31,7 +30,7 @@ class Recording:
         self.is_kept = False
         """Whether it has content, and its final name."""
         self._target = Path(os.path.realpath(target))
-        self._pending = pending_file(target, inputs, overwrite)
+        self._pending = (provisional_file if IS_WINDOWS else pending_file)(target, inputs, overwrite)
         self._header_bytes: int | None = None
         self._valid_bytes = 0
         self._head_bytes = 0
@@ -40,18 +39,9 @@ class Recording:
     def __enter__(self) -> Self:
         with ExitStack() as stack:
             self.path = stack.enter_context(self._pending)
-            if IS_WINDOWS:
-                stack.close()
-                self.path = self._target
-                stack.push(self._remove_after_error)
             self._file = self.path.open("r+b", buffering=0)
             self._unnamed = stack.pop_all()
         return self
-
-    def _remove_after_error(self, kind: type[BaseException] | None, *_: object) -> None:
-        if kind is not None:
-            with suppress(OSError):
-                self._target.unlink()
 
     def checkpoint(self) -> None:
         """Note that the file is valid up to its present end. The first call is for the header alone."""

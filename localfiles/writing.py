@@ -6,7 +6,9 @@ What killed processes have left is removed by the next write into the same folde
 from __future__ import annotations
 
 import os
-from collections.abc import Collection, Iterable, Iterator
+import re
+import secrets
+from collections.abc import Callable, Collection, Iterable, Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 
@@ -18,6 +20,7 @@ from localfiles.reading import PathLike
 
 TEMPORARY_NAME_BYTES = 80  # length of the target's name in the temporary one; file names are limited in bytes
 SHARING_VIOLATION = 32  # Windows error code
+NOT_IN_WINDOWS_NAMES = re.compile(r'[<>:"|?*]')  # after a colon, NTFS would write a hidden stream of another file
 
 
 def check_files(
@@ -52,6 +55,8 @@ def check_target(target: PathLike, inputs: Iterable[PathLike], overwrite: bool) 
         if not os.fspath(target):
             raise WriteError("'': is not a file name")
         file = Path(os.path.abspath(target))
+        if IS_WINDOWS and (found := NOT_IN_WINDOWS_NAMES.search(file.name)):
+            raise WriteError(f"{shown}: a file name on Windows cannot contain {found[0]!r}; choose another name")
         exists = _exists(file)
         if not file.parent.is_dir():
             raise WriteError(f"{shown}: its folder does not exist")
@@ -105,10 +110,9 @@ def pending_file(target: PathLike, inputs: Iterable[PathLike] = (), overwrite: b
     inputs = tuple(inputs)
     check_target(target, inputs, overwrite)
     file = Path(os.path.realpath(target))
-    start = os.fsencode(file.name)[:TEMPORARY_NAME_BYTES].decode(errors="ignore")
     with ExitStack() as stack:
         with _system_errors(target):
-            pending = stack.enter_context(temporary_name(file.parent, f"{start}.", SUFFIX))
+            pending = stack.enter_context(temporary_name(file.parent, f"{_short_name(file)}.", SUFFIX))
             created = stack.enter_context(pending.open("xb", buffering=0))
         yield pending
         check_target(target, inputs, overwrite=True)  # an existing file is refused below
@@ -116,6 +120,37 @@ def pending_file(target: PathLike, inputs: Iterable[PathLike] = (), overwrite: b
             os.fsync(created.fileno())
             created.close()
             retry_while_busy(lambda: os.replace(pending, file) if overwrite else _rename_new(pending, file))
+
+
+@contextmanager
+def provisional_file(target: PathLike, inputs: Iterable[PathLike] = (), overwrite: bool = False) -> Iterator[Path]:
+    """Like `pending_file`, for a body that cannot close the file: it has the target's name from the start.
+
+    A file that it replaces is kept as NAME.XXXXXXXX.bak, and is put back if the body raises. No clean-up removes such a
+    file, so it also survives a killed process.
+    """
+    check_target(target, inputs, overwrite)
+    file = Path(os.path.realpath(target))
+    backup = file.with_name(f"{_short_name(file)}.{secrets.token_hex(4)}.bak")
+    with ExitStack() as undo:
+        with _system_errors(target):
+            if overwrite and file.exists():
+                undo.callback(_attempt, lambda: os.replace(backup, file))
+                retry_while_busy(lambda: os.rename(file, backup))
+            file.touch(exist_ok=False)
+            undo.callback(_attempt, file.unlink)
+        yield file
+        undo.pop_all()
+    _attempt(backup.unlink)
+
+
+def _attempt(action: Callable[[], object]) -> None:
+    with suppress(OSError):
+        retry_while_busy(action)
+
+
+def _short_name(file: Path) -> str:
+    return os.fsencode(file.name)[:TEMPORARY_NAME_BYTES].decode(errors="ignore")
 
 
 @contextmanager

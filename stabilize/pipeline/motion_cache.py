@@ -21,6 +21,7 @@ from stabilize.video.decode.open_input import OpenInput
 from stabilize.video.probe import MediaInfo
 
 FOLDER_VARIABLE = "STABILIZE_MOTIONS"
+DISABLING_VALUES = ("", "off")  # the shells of Windows cannot set an empty value
 BYTES_MAX = 1 << 30  # of all files; the least recently used ones are deleted first
 OWN_NAME = re.compile(r"[0-9a-f]{32}\.npz")  # the folder may also hold files of the user
 CACHED_FLOWS = ("klt", "dis")  # the others depend on weights or plug-ins, which may change unnoticed
@@ -70,7 +71,8 @@ def load_cached_motion(info: MediaInfo, config: Config, matches: bool = True) ->
 
 def _cache_file(info: MediaInfo, config: Config, matches: bool) -> Path | None:
     """Return the path of this analysis in the cache; None if it is not cached."""
-    if os.environ.get(FOLDER_VARIABLE) == "" or config.motion.flow not in CACHED_FLOWS:
+    chosen = os.environ.get(FOLDER_VARIABLE)
+    if (chosen is not None and chosen.strip().lower() in DISABLING_VALUES) or config.motion.flow not in CACHED_FLOWS:
         return None
     try:
         # All videos share the cache, and two of them may have the same fingerprint and modification time.

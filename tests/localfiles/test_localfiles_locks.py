@@ -89,6 +89,30 @@ def test_a_failed_recording_is_kept_only_with_content(content, named_at_once, tm
     assert [file.read_bytes() for file in tmp_path.iterdir()] == ([b"headerframes"] if content else [])
 
 
+@pytest.mark.parametrize("named_at_once", sorted({locks.IS_WINDOWS, True}))
+@pytest.mark.parametrize("content", [b"", b"frames"])
+def test_a_recording_replaces_a_file_only_once_it_has_content(content, named_at_once, tmp_path, monkeypatch):
+    monkeypatch.setattr("localfiles.recording.IS_WINDOWS", named_at_once)
+    (tmp_path / "out").write_bytes(b"earlier")
+    recording = Recording(tmp_path / "out", overwrite=True)
+    with pytest.raises(KeyError), recording, recording.path.open("wb", 0) as muxer:
+        for data in (b"header", content):
+            remove_abandoned(tmp_path)
+            assert b"earlier" in [file.read_bytes() for file in tmp_path.glob("out*")]  # if it is killed now
+            muxer.write(data)
+            recording.checkpoint()
+        raise KeyError
+    assert [file.read_bytes() for file in tmp_path.iterdir()] == [b"headerframes" if content else b"earlier"]
+
+
+@pytest.mark.parametrize("name", ["ab:cd.mp4", "why?.mp4"])
+def test_windows_refuses_a_name_that_no_file_can_have(name, tmp_path, monkeypatch):
+    monkeypatch.setattr("localfiles.writing.IS_WINDOWS", True)
+    with pytest.raises(WriteError, match="a file name on Windows cannot contain"):
+        write_text(tmp_path / name, "x")
+    assert os.listdir(tmp_path) == []
+
+
 def test_windows_waits_for_a_file_that_is_briefly_open(monkeypatch):
     monkeypatch.setattr(locks, "IS_WINDOWS", True)
     attempts = []

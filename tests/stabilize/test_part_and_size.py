@@ -209,6 +209,17 @@ def test_an_analysis_is_kept_for_the_next_run(tmp_path: Path, monkeypatch: pytes
     assert len(calls) == 4
 
 
+@pytest.mark.parametrize(("value", "is_cached"), [("", False), ("off", False), ("OFF ", False), ("./off", True)])
+def test_the_cache_can_be_disabled(
+    value: str, is_cached: bool, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """`set NAME=off && ...` in cmd.exe includes the space."""
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv(FOLDER_VARIABLE, value)
+    measure_cached(part_of(probe(CLIP), PartConfig(0, 0.1)), Config())
+    assert os.listdir(tmp_path) == ["off"] * is_cached
+
+
 def test_another_file_with_the_same_ends_has_a_motion_of_its_own(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
