@@ -8,7 +8,6 @@ from pathlib import Path
 from stabilize.config import Config
 from stabilize.core import Motion, Timeline
 from stabilize.handover.placement import Placement, place
-from stabilize.motion.stream import analysis_size
 from stabilize.path.measure import SolvedPath
 from stabilize.pipeline.clip import Clip, lazy
 from stabilize.pipeline.plan import plan_run
@@ -16,10 +15,9 @@ from stabilize.pipeline.request import Request
 from stabilize.pipeline.source import Source
 from stabilize.rendering.matching import check_video
 from stabilize.runtime.progress import StageProgress
-from stabilize.structure.trajectory import Trajectory, estimate_trajectory
-from stabilize.video.decode.active_area import area_notes, area_text, check_area, within
-from stabilize.video.decode.reader import read_luma
-from stabilize.video.span import Span
+from stabilize.structure.trajectory import Trajectory
+from stabilize.structure.video import video_trajectory
+from stabilize.video.decode.active_area import area_notes, area_text, check_area
 
 
 class Footage(Clip):
@@ -59,11 +57,7 @@ class Footage(Clip):
     @lazy
     def trajectory(self) -> Trajectory:
         """The pose of the input camera in each frame of the motion, which may be a saved one of another part."""
-        motion, rotation = self.motion, self.rotation
-        first, last = motion.timeline.pts[[0, -1]].tolist()
-        size = analysis_size(motion.geometry, self.config.motion.long_side)
-        with read_luma(within(self.info, motion.geometry.bars), size, Span(first, last + 1)) as reader:
-            return estimate_trajectory((gray for _, gray in reader), motion, rotation, self.progress)
+        return video_trajectory(self.info, self.motion, self.rotation, self.config.motion, self.progress)
 
     @property
     def rate(self) -> Fraction:

@@ -12,7 +12,7 @@ from functools import cached_property
 
 import numpy as np
 
-from stabilize.core import Float32, StablePath, Timeline
+from stabilize.core import Float32, Motion, StablePath, Timeline
 from stabilize.errors import MotionError
 from stabilize.video.decode.downscale import downscale_plane
 from stabilize.video.frame import Frame
@@ -55,8 +55,8 @@ class SourceFrame:
         return {}
 
 
-def check_video(info: MediaInfo, path: StablePath) -> None:
-    """Raises MotionError where a path was plainly made for another video."""
+def check_video(info: MediaInfo, path: StablePath | Motion) -> None:
+    """Raises MotionError where a path or a motion was plainly made for another video."""
     made, video = path.geometry.whole, info.video
     if (made.width, made.height) != (video.width, video.height):
         raise MotionError(

@@ -138,7 +138,8 @@ def _similarity_arrays(path: SimilarityPath) -> Arrays:
 
 
 def _similarity_specs(frames: int, geometry: FrameGeometry, facts: Any) -> dict[str, tuple[type, Shape]]:
-    stored = msgspec.convert(facts, dict[str, Any]).get("mesh", mesh_shape(geometry.half_extent))  # new in schema 5
+    # Earlier versions wrote no "mesh", also in schema 5: theirs is always the standard one.
+    stored = msgspec.convert(facts, dict[str, Any]).get("mesh", mesh_shape(geometry.half_extent))
     mesh = msgspec.convert(stored, tuple[int, int])
     require(min(mesh) >= 2 and max(mesh) <= MESH_NODES_MAX, f"the mesh must have 2 to {MESH_NODES_MAX} nodes per side")
     return {

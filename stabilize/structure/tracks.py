@@ -12,6 +12,7 @@ from numpy.typing import NDArray
 
 from stabilize.core import Float, Float32, Motion, PairStatus, UInt8
 from stabilize.errors import MotionError
+from stabilize.fields.coherence import BLOCK_PX
 from stabilize.fields.picture_motion import moved_points
 from stabilize.motion.features import corners
 from stabilize.runtime import spool
@@ -59,8 +60,13 @@ class Tracks:
             spool.release(array)
 
 
-def track_features(images: Iterable[UInt8], motion: Motion, progress: FrameProgress | None = None) -> Tracks:
-    """Track corners through gray images, one per frame of `motion`. Raises MotionError if their number differs."""
+def track_features(
+    images: Iterable[UInt8], motion: Motion, progress: FrameProgress | None = None, excluded: Bool | None = None
+) -> Tracks:
+    """Track corners through gray images, one per frame of `motion`, outside the `excluded` blocks (rows, cols).
+
+    Raises MotionError if the number of images differs.
+    """
     pairs = len(motion.timeline) - 1
     tracks = Tracks(
         spool.zeros((pairs, SLOTS), np.int32),
@@ -82,13 +88,14 @@ def track_features(images: Iterable[UInt8], motion: Motion, progress: FrameProgr
             after = (points_px - centre_px) / px_per_unit
             found &= ~_is_static((after - before) * px_per_unit, (expected - before) * px_per_unit)
             found &= ~_is_on_subject(motion, pair, before) & (motion.status[pair] != PairStatus.CUT)
+            found &= ~_is_excluded(points_px, excluded)
             points_px, numbers, count = points_px[found], numbers[found], int(found.sum())
             tracks.track[pair] = np.pad(numbers, (0, SLOTS - count), constant_values=-1)
             tracks.points[pair, :, :count] = np.hstack([before, after])[found].T
             tracks.deviation[pair, :count] = np.hypot(*(after - expected)[found].T)
             tracks.edge[pair, :, :count] = _edges(next_, points_px)
         if (done - 1) % DETECT_EVERY_FRAMES == 0 or len(numbers) < SLOTS // 4:
-            kept, new_px = _replenish(gray, points_px)
+            kept, new_px = _replenish(gray, points_px, excluded)
             points_px = np.vstack([points_px[kept], new_px])
             numbers = np.append(numbers[kept], np.arange(started, started + len(new_px), dtype=np.int32))
             started += len(new_px)
@@ -163,11 +170,19 @@ def _is_on_subject(motion: Motion, frame: int, points: Float) -> Bool:
     return np.asarray(cover[row, col] > SUBJECT_COVER_MAX)
 
 
-def _replenish(gray: UInt8, points_px: Float32) -> tuple[Bool, Float32]:
+def _is_excluded(points_px: Float32, excluded: Bool | None) -> Bool:
+    if excluded is None:
+        return np.zeros(len(points_px), bool)
+    col, row = (points_px // BLOCK_PX).clip(0, np.array(excluded.shape[::-1]) - 1).astype(np.intp).T
+    return np.asarray(excluded[row, col])
+
+
+def _replenish(gray: UInt8, points_px: Float32, excluded: Bool | None) -> tuple[Bool, Float32]:
     """Return which points (k, 2), oldest first, to keep, and the best corners of cells without a point."""
     side_px = np.sqrt(gray.size / CELLS)
     found = corners(gray)
-    both = np.vstack([points_px, found.points[np.argsort(-found.strength, kind="stable")]])
+    best_first = found.points[np.argsort(-found.strength, kind="stable")]
+    both = np.vstack([points_px, best_first[~_is_excluded(best_first, excluded)]])
     col, row = (both / side_px).astype(np.intp).T
     cell = row * gray.shape[1] + col
     order = np.argsort(cell, kind="stable")

@@ -7,7 +7,6 @@ from dataclasses import dataclass
 from itertools import pairwise
 
 import numpy as np
-from numpy.typing import NDArray
 
 from stabilize.core import Float, Float32, Motion, UInt8
 from stabilize.fields.picture_motion import bridge_gaps
@@ -17,7 +16,7 @@ from stabilize.structure.bundle import fit_rotation, fit_structure, weighted_qua
 from stabilize.structure.calibration import calibrate
 from stabilize.structure.evidence import translation_confidence
 from stabilize.structure.model import LOG_FOCAL, READOUT, Window, rotation_matrices, rotation_vectors
-from stabilize.structure.tracks import Tracks, track_features
+from stabilize.structure.tracks import Bool, Tracks, track_features
 from stabilize.structure.windows import Observations, gyro_steps
 
 PAIRS_MIN = 8  # of a window with translation: in fewer, a moving object cannot be told from depth
@@ -63,6 +62,8 @@ def estimate_trajectory(
     motion: Motion,
     rotation: CameraRotation | None = None,
     progress: StageProgress | None = None,
+    *,
+    excluded: Bool | None = None,
 ) -> Trajectory:
     """Estimate the camera's rotation, and its translation up to scale.
 
@@ -71,13 +72,14 @@ def estimate_trajectory(
         motion: The visual motion of the same frames.
         rotation: The rotation and the lens from a gyro log. Without it, the lens is estimated.
         progress: Called for the stages "track" and "trajectory".
+        excluded: The blocks (rows, cols) of the images that must not be tracked, from `excluded_blocks`.
 
     Raises:
         MotionError: The number of images is not that of the frames.
     """
     frames = len(motion.timeline)
-    tracks = track_features(images, motion, (lambda done: progress("track", done, frames)) if progress else None)
-    return solve_trajectory(tracks, motion, rotation, progress)
+    on_frame = (lambda done: progress("track", done, frames)) if progress else None
+    return solve_trajectory(track_features(images, motion, on_frame, excluded), motion, rotation, progress)
 
 
 def solve_trajectory(
@@ -159,9 +161,7 @@ def _scale_ratio(before: _Piece, after: _Piece) -> float:
     return weighted_quantile(new[used] / old[used], weight[used], 0.5) if used.any() else np.nan
 
 
-def _integrate(
-    steps: Float, solved: NDArray[np.bool_], motion: Motion, rotation: CameraRotation | None
-) -> tuple[Float, Float]:
+def _integrate(steps: Float, solved: Bool, motion: Motion, rotation: CameraRotation | None) -> tuple[Float, Float]:
     """Chain the steps (n-1, 6 or more) of each shot to orientations (n, 3, 3) and positions (n, 3)."""
     frames = len(motion.timeline)
     R_world_cam, position = np.tile(np.eye(3), (frames, 1, 1)), np.zeros((frames, 3))

@@ -1,0 +1,67 @@
+"""Read the frames of a motion from its video again, and estimate the trajectory from them."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import contextmanager
+
+from stabilize.core import Motion, Timeline, UInt8
+from stabilize.errors import MotionError
+from stabilize.fields.rotation import CameraRotation
+from stabilize.motion.regions import excluded_blocks
+from stabilize.motion.stream import picture_size
+from stabilize.path.learned_mesh import one_for_each
+from stabilize.rendering.matching import BEYOND_S, check_video
+from stabilize.runtime.parallel import prefetch
+from stabilize.runtime.progress import StageProgress
+from stabilize.settings import MotionConfig
+from stabilize.structure.trajectory import Trajectory, estimate_trajectory
+from stabilize.video.decode.active_area import within
+from stabilize.video.decode.reader import FrameReader, read_luma
+from stabilize.video.probe import MediaInfo
+from stabilize.video.span import Span
+
+READ_AHEAD_FRAMES = 8
+Read = Callable[[MediaInfo, tuple[int, int], Span], FrameReader[tuple[int, UInt8]]]
+
+
+def video_trajectory(
+    video: MediaInfo,
+    motion: Motion,
+    rotation: CameraRotation | None,
+    config: MotionConfig,
+    progress: StageProgress | None = None,
+) -> Trajectory:
+    """Estimate the trajectory in the frames of a motion. Raises like `analysis_images` and `excluded_blocks`."""
+    excluded = excluded_blocks(motion.geometry, picture_size(motion.geometry, config), config)
+    with analysis_images(video, motion, config) as images:
+        return estimate_trajectory(images, motion, rotation, progress, excluded=excluded)
+
+
+@contextmanager
+def analysis_images(
+    video: MediaInfo, motion: Motion, config: MotionConfig, read: Read = read_luma
+) -> Iterator[Iterator[UInt8]]:
+    """Provide one image of the active area per frame of a motion, at the size of the analysis.
+
+    A saved motion may cover another part than `video.span`. Raises InputError, and MotionError for another video.
+    """
+    check_video(video, motion)
+    first, last = motion.timeline.pts[[0, -1]].tolist()
+    size, span = picture_size(motion.geometry, config), Span(first, last + 1, video.span.times_repaired)
+    with (
+        read(within(video, motion.geometry.bars), size, span) as reader,
+        prefetch(reader, READ_AHEAD_FRAMES) as decoded,
+    ):
+        yield one_for_each(_checked_length(decoded, motion.timeline, video), motion.timeline)
+
+
+def _checked_length(
+    frames: Iterable[tuple[int, UInt8]], timeline: Timeline, video: MediaInfo
+) -> Iterator[tuple[int, UInt8]]:
+    """Pass the frames on. Two decodes of a damaged file may differ by a few frames, so only a larger gap is refused."""
+    pts = None
+    for pts, image in frames:
+        yield pts, image
+    if pts is None or (int(timeline.pts[-1]) - pts) * timeline.time_base > BEYOND_S:
+        raise MotionError(f"{video.path}: ends before the motion does; analyse it again")
