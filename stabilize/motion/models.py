@@ -106,8 +106,9 @@ def transfer(H: Float, points: Float) -> Float:
 
 
 def packed(values: ArrayLike) -> Float:
-    """The values as the kernels take them: contiguous float64."""
-    return np.ascontiguousarray(values, np.float64)
+    """The values as the kernels take them: contiguous and aligned float64. A field of a record may be unaligned."""
+    array = np.ascontiguousarray(values, np.float64)
+    return array if array.flags.aligned else array.copy()
 
 
 def _mapped(H: Float, points: Float) -> Float:

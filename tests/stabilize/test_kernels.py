@@ -156,6 +156,14 @@ def test_points_are_transferred_as_by_numpy(count):
     np.testing.assert_allclose(*with_and_without(lambda: errors(H, prev, next_)), rtol=1e-12)
 
 
+def test_an_unaligned_homography_is_taken():
+    """Those of a fresh analysis are fields of packed records."""
+    H = np.zeros(1, [("status", np.uint8), ("H", np.float64, (3, 3))])["H"][0]
+    H[:] = np.diag([2, 3, 1])
+    assert not H.flags.aligned
+    np.testing.assert_array_equal(transfer(H, np.ones((1, 2))), [[2, 3]])
+
+
 @built
 @pytest.mark.parametrize("count", [1, 12, 240])
 def test_the_largest_group_is_found_as_by_numpy(count):
