@@ -14,6 +14,7 @@ from stabilize.video.probe import probe
 BASE_BYTES = 100 << 20
 BYTES_PER_PX, BYTES_PER_PX_FILLED = 300, 400
 NETWORK_BYTES = 3 << 29  # of PyTorch and a network for optical flow
+REFINEMENT_BYTES = 200 << 20  # of one window of `--quality high`, at any frame size
 USABLE_SHARE = 0.8  # of the machine's or the container's memory
 
 
@@ -25,7 +26,8 @@ def memory_bytes(job: Job) -> int:
         return BASE_BYTES
     per_px = BYTES_PER_PX if job.config.path.output_border == "crop" else BYTES_PER_PX_FILLED
     network = 0 if job.config.motion.flow in {"klt", "dis"} else NETWORK_BYTES
-    return BASE_BYTES + geometry.width * geometry.height * per_px + network
+    refinement = REFINEMENT_BYTES if job.config.fuse.quality == "high" else 0
+    return BASE_BYTES + geometry.width * geometry.height * per_px + network + refinement
 
 
 def usable_memory_bytes() -> int:
