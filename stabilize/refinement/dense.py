@@ -2,7 +2,7 @@
 
 It minimises, over all frames of a window,
 
-    sum w (|acceleration after the correction|^2 + STAY |correction|^2) + SMOOTH |Laplacian of the correction|^2.
+    sum w (|acceleration after the correction|^2 + STAY |correction|^2) + SMOOTH (its thin-plate energy).
 
 This is a high-pass filter whose cut-off rises with the spatial frequency: a jitter of the whole frame is removed down
 to about 2 Hz, and one of a small patch only if it is much faster. So corrections that bend lines stay small. Where
@@ -21,16 +21,17 @@ from stabilize.fields.smoothing import gaussian_mean
 from stabilize.refinement.flow import PX, Complex64
 from stabilize.refinement.tracks import NodeTracks, apply
 
-# Chosen on the tuning clips of docs/benchmarks/depth.md, at 30 frames per second.
+# Chosen on the tuning clips of docs/benchmarks/depth.md, at this frame interval and number of cells.
 STAY, SMOOTH = 0.02, 5.0
 UNTRACKED = 0.05  # weight of STAY where there is no track: little, so that the field continues there without a bend
-REFERENCE_S = 1 / 30
+REFERENCE_S, REFERENCE_CELLS = 1 / 30, 64
 RATE_RATIOS = 0.5, 2.0  # beyond them the filter is defined in frames: tracking noise does not shrink with the interval
 # A track that accelerates much more than the rest of its frame moves by itself. Each reweighting is stricter.
 OUTLIER_MEDIANS, MEDIAN_MIN = (8.0, 6.0, 4.0), 0.1 * PX
 STEADY_S = 0.3  # standard deviation of the window whose mean acceleration is perspective, as when approaching a wall
 STEADY_WEIGHT_MIN = 0.05
 ITERATIONS = 7  # per reweighting
+CONVERGED = (1e-4 * PX) ** 2  # squared norm of the residual; much smaller ones underflow
 TYPICAL_WEIGHT = 0.7  # after reweighting; only the speed of convergence depends on it
 TEXTURED_WEIGHT = 0.3
 
@@ -38,14 +39,16 @@ TEXTURED_WEIGHT = 0.3
 def dense_correction(tracks: NodeTracks, interval_s: float) -> Complex64:
     """Return the correction (n, rows, cols) by iteratively reweighted least squares."""
     ratio = float(np.clip(interval_s / REFERENCE_S, *RATE_RATIOS))
-    stay, smooth = STAY * ratio**4, SMOOTH * ratio**2
+    cells = (max(tracks.nodes.shape) - 1) / REFERENCE_CELLS
+    stay, smooth = STAY * ratio**4, SMOOTH * ratio**2 * cells**4
     time, rows, cols = np.ix_(*(_laplacian_spectrum(length) for length in tracks.weight.shape))
-    inverse_spectrum = 1 / (TYPICAL_WEIGHT * time**2 + stay + smooth * (rows + cols) ** 2)
+    inverse_spectrum = (1 / (TYPICAL_WEIGHT * time**2 + stay + smooth * (rows + cols) ** 2)).astype(np.float32)
     correction, left = np.zeros_like(tracks.acceleration), tracks.acceleration
     for medians in OUTLIER_MEDIANS:
         weight = _robust_weight(np.abs(left), tracks.weight, medians)
         jitter = tracks.acceleration - _steady_part(tracks.acceleration, weight, STEADY_S / (REFERENCE_S * ratio))
-        local_stay = stay * (UNTRACKED + np.concatenate([weight[1:2], weight[1:-1], weight[-2:-1]]) / TYPICAL_WEIGHT)
+        relative = np.concatenate([weight[1:2], weight[1:-1], weight[-2:-1]]) / TYPICAL_WEIGHT  # the ends have none
+        local_stay = np.asarray(stay * (UNTRACKED + relative), np.float32)
         _NormalEquations(tracks, weight, local_stay, smooth, inverse_spectrum).improve(correction, jitter)
         left = jitter - apply(tracks.difference, correction)
     return correction
@@ -67,7 +70,7 @@ class _NormalEquations:
         for _ in range(ITERATIONS):
             guess = self._preconditioned(residual)
             product = _dot(residual, guess)
-            if not product > 0:
+            if not product > CONVERGED:
                 return
             direction, last = guess + product / last * direction, product
             image = self._times(direction)
@@ -78,7 +81,7 @@ class _NormalEquations:
     def _times(self, field: Complex64) -> Complex64:
         difference = self.tracks.difference
         total = apply(difference.T, self.weight * apply(difference, field))
-        return total + self.stay * field + self.smooth * _laplacian(_laplacian(field))
+        return np.asarray(total + self.stay * field + self.smooth * _bending_force(field))
 
     def _preconditioned(self, field: Complex64) -> Complex64:
         spectrum = fft.dctn(field[..., None].view(np.float32), axes=(0, 1, 2)) * self.inverse_spectrum[..., None]
@@ -89,13 +92,19 @@ def _dot(one: Complex64, other: Complex64) -> float:
     return float(np.sum(one.view(np.float32) * other.view(np.float32)))
 
 
-def _laplacian(field: Complex64) -> Complex64:
-    """The negative Laplacian of each frame, with reflecting edges."""
-    total, down, across = np.zeros_like(field), np.diff(field, axis=1), np.diff(field, axis=2)
-    total[:, 1:] += down
-    total[:, :-1] -= down
-    total[:, :, 1:] += across
-    total[:, :, :-1] -= across
+def _bending_force(field: Complex64) -> Complex64:
+    """Half the gradient of the thin-plate energy of each frame, which is 0 for an affine field up to the edges."""
+    total = np.zeros_like(field)
+    for along, force in ((field, total), (field.swapaxes(1, 2), total.swapaxes(1, 2))):
+        curvature = np.diff(along, 2, axis=1)
+        force[:, :-2] += curvature
+        force[:, 2:] += curvature
+        force[:, 1:-1] -= 2 * curvature
+    twist = 2 * np.diff(np.diff(field, axis=1), axis=2)
+    total[:, 1:, 1:] += twist
+    total[:, :-1, :-1] += twist
+    total[:, 1:, :-1] -= twist
+    total[:, :-1, 1:] -= twist
     return total
 
 
@@ -113,4 +122,4 @@ def _robust_weight(lengths: Float32, weight: Float32, medians: float) -> Float32
 
 def _steady_part(acceleration: Complex64, weight: Float32, sigma: float) -> Complex64:
     total = gaussian_mean((acceleration * weight)[..., None].view(np.float32), sigma) @ (1, 1j)
-    return np.asarray(total / (gaussian_mean(weight, sigma) + STEADY_WEIGHT_MIN), np.complex64)
+    return np.asarray(total / (gaussian_mean(weight.astype(np.float64), sigma) + STEADY_WEIGHT_MIN), np.complex64)

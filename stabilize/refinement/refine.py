@@ -124,7 +124,8 @@ class _Corrector:
         if subject is not None:  # a face may be skewed with its frame, but not bent
             fields = total[..., None].view(np.float32).astype(np.float64)
             total += subject * (nearest_affine(fields, subject[..., None].astype(np.float64)) @ (1, 1j) - total)
-        return total * _shake_gain(camera.step[pairs], interval_s)[:, None, None]
+        total *= _shake_gain(camera.step[pairs], interval_s)[:, None, None]
+        return total
 
     def _subject(self, window: slice, tracks: NodeTracks) -> Float32 | None:
         """How far (n, rows, cols) each node belongs to a subject that moves by itself, from 0 to 1.
@@ -138,7 +139,9 @@ class _Corrector:
         inside = _on_grid(np.stack([cover, cover], axis=-1), tracks.nodes.shape).real
         weight = inside * tracks.weight
         calm = weight * np.interp(np.abs(tracks.acceleration), OWN_MOTION_RANGE, (1, 0))
-        sums = np.column_stack([calm.sum(axis=(1, 2)), weight.sum(axis=(1, 2)) + UNTRACKED_SUBJECT * inside.sum(axis=(1, 2))])
+        sums = np.column_stack(
+            [calm.sum(axis=(1, 2)), weight.sum(axis=(1, 2)) + UNTRACKED_SUBJECT * inside.sum(axis=(1, 2))]
+        )
         calm_sum, total = gaussian_mean(sums, in_frames(SHAKE_S, interval_s)).T
         own = np.interp(calm_sum / np.maximum(total, 1), CALM_RANGE, (1, 0))
         return np.asarray(inside * own[:, None, None], np.float32)

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
+from functools import partial
 
 import cv2
 import numpy as np
@@ -56,7 +57,7 @@ class NodeTracks:
         return past
 
 
-def apply(matrix: sparse.sparray, values: Complex64) -> Complex64:
+def apply(matrix: sparse.csr_array | sparse.csc_array, values: Complex64) -> Complex64:
     """Multiply a real matrix by a complex array of any shape, without converting the matrix."""
     return np.asarray(matrix @ values.view(np.float32).reshape(-1, 2)).view(np.complex64).reshape(values.shape)
 
@@ -90,7 +91,9 @@ def node_tracks(flows: Sequence[NodeFlow], step: Float, intervals: Float, extent
 def _in_cells(points: Complex64, shape: tuple[int, ...], extent: tuple[float, float]) -> Float32:
     """Column and row (..., 2) of points in units, clamped to the grid."""
     cells = np.array(shape[::-1], np.float32) - 1
-    return np.asarray(((points[..., None].view(np.float32) / np.float32(extent) + 1) / 2 * cells).clip(0, cells))
+    return np.asarray(
+        ((points[..., None].view(np.float32) / np.array(extent, np.float32) + 1) / 2 * cells).clip(0, cells)
+    )
 
 
 def _second_difference(
@@ -102,21 +105,20 @@ def _second_difference(
     columns, values = np.empty((frames, rows, cols, 9), np.int32), np.empty((frames, rows, cols, 9), np.float32)
     columns[..., 4], values[..., 4] = np.arange(count).reshape(frames, rows, cols), -to_next - to_previous
     for first, places, factor, shift in ((0, preceding, to_previous, -1), (5, following, to_next, 1)):
-        corner = np.minimum(places.astype(np.int32), np.int32([cols - 2, rows - 2]))
+        corner = np.minimum(places.astype(np.int32), np.array([cols - 2, rows - 2], np.int32))
         across, down = np.moveaxis(places - corner.astype(np.float32), -1, 0)
         frame = (np.arange(frames, dtype=np.int32) + shift).clip(0, frames - 1)[:, None, None]
         top_left = (frame * rows + corner[..., 1]) * cols + corner[..., 0]
         for entry, (below, right) in enumerate(((0, 0), (0, 1), (1, 0), (1, 1)), first):
             columns[..., entry] = top_left + below * cols + right
             values[..., entry] = factor * (down if below else 1 - down) * (across if right else 1 - across)
-    return sparse.csr_array((values.ravel(), columns.ravel(), np.arange(0, 9 * count + 1, 9, np.int32)), (count, count))
+    return sparse.csr_array(
+        (values.ravel(), columns.ravel(), np.arange(0, 9 * count + 1, 9, dtype=np.int32)), (count, count)
+    )
 
 
 def _read(values: Float32, places: Float32) -> Float32:
     """Interpolate values (rows, cols, channels) bilinearly at columns and rows (rows, cols, 2)."""
-    parts = (
-        np.ascontiguousarray(values[..., at : at + CHANNELS_MAX]) for at in range(0, values.shape[2], CHANNELS_MAX)
-    )
-    return np.dstack(
-        [cv2.remap(part, places, None, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE) for part in parts]
-    )  # type: ignore[call-overload]
+    groups = np.array_split(values, -(-values.shape[2] // CHANNELS_MAX), axis=2)
+    read = partial(cv2.remap, interpolation=cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)
+    return np.dstack([read(np.ascontiguousarray(group), places, None) for group in groups])

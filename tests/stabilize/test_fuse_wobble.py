@@ -84,3 +84,16 @@ def test_a_face_is_spared_alike_in_parts_of_any_length(monkeypatch: pytest.Monke
     at_once = wobbles(filmed)[0]
     monkeypatch.setattr(spool, "CHUNK_FRAMES", 50)
     np.testing.assert_allclose(wobbles(filmed)[0], at_once, atol=2e-5)
+
+
+@pytest.mark.parametrize(("coverage", "removed"), [(0.8, True), (0.05, False)])
+def test_the_small_surge_of_a_walk_is_removed_where_it_is_well_measured(coverage: float, removed: bool) -> None:
+    surge = 0.002 * np.sin(2 * np.pi * 7 * TIME_S)
+    size = np.exp(0.3 * TIME_S + 0.03 * np.sin(2 * np.pi * TIME_S) + surge)
+    filmed = stretched(size, size)
+    filmed.coverage[:] = coverage
+    zoom = np.log(np.hypot(*camera_path(filmed, FuseConfig()).step[:, :2].T))
+    left = abs(zoom[15:105] @ np.exp(2j * np.pi * 7 * TIME_S[15:105])) / abs(
+        np.diff(surge)[15:105] @ np.exp(2j * np.pi * 7 * TIME_S[15:105])
+    )
+    assert left < 0.2 if removed else left > 0.8
