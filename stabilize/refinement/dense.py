@@ -27,7 +27,7 @@ UNTRACKED = 0.05  # weight of STAY where there is no track: little, so that the 
 REFERENCE_S, REFERENCE_CELLS = 1 / 30, 64
 RATE_RATIOS = 0.5, 2.0  # beyond them the filter is defined in frames: tracking noise does not shrink with the interval
 # A track that accelerates much more than the rest of its frame moves by itself. Each reweighting is stricter.
-OUTLIER_MEDIANS, MEDIAN_MIN = (8.0, 6.0, 4.0), 0.1 * PX
+OUTLIER_MEDIANS, MEDIAN_MIN = (14.0, 10.0, 7.0), 0.1 * PX
 STEADY_S = 0.3  # standard deviation of the window whose mean acceleration is perspective, as when approaching a wall
 STEADY_WEIGHT_MIN = 0.05
 ITERATIONS = 7  # per reweighting
@@ -43,14 +43,15 @@ def dense_correction(tracks: NodeTracks, interval_s: float) -> Complex64:
     stay, smooth = STAY * ratio**4, SMOOTH * ratio**2 * cells**4
     time, rows, cols = np.ix_(*(_laplacian_spectrum(length) for length in tracks.weight.shape))
     inverse_spectrum = (1 / (TYPICAL_WEIGHT * time**2 + stay + smooth * (rows + cols) ** 2)).astype(np.float32)
-    correction, left = np.zeros_like(tracks.acceleration), tracks.acceleration
+    correction, steady = np.zeros_like(tracks.acceleration), np.zeros_like(tracks.acceleration)
     for medians in OUTLIER_MEDIANS:
-        weight = _robust_weight(np.abs(left), tracks.weight, medians)
-        jitter = tracks.acceleration - _steady_part(tracks.acceleration, weight, STEADY_S / (REFERENCE_S * ratio))
+        left = tracks.corrected(correction).acceleration
+        weight = _robust_weight(np.abs(left - steady), tracks.weight, medians)
+        steady = _steady_part(left, weight, STEADY_S / (REFERENCE_S * ratio))
         relative = np.concatenate([weight[1:2], weight[1:-1], weight[-2:-1]]) / TYPICAL_WEIGHT  # the ends have none
         local_stay = np.asarray(stay * (UNTRACKED + relative), np.float32)
-        _NormalEquations(tracks, weight, local_stay, smooth, inverse_spectrum).improve(correction, jitter)
-        left = jitter - apply(tracks.difference, correction)
+        equations = _NormalEquations(tracks, weight, local_stay, smooth, inverse_spectrum)
+        equations.improve(correction, tracks.acceleration - steady)
     return correction
 
 
@@ -113,11 +114,11 @@ def _laplacian_spectrum(length: int) -> Float32:
 
 
 def _robust_weight(lengths: Float32, weight: Float32, medians: float) -> Float32:
-    """Geman-McClure weights (n, rows, cols), with a scale from the median length in each frame."""
+    """Tukey's biweights (n, rows, cols), with a scale from the median length in each frame."""
     textured = (one[mask] for one, mask in zip(lengths, weight > TEXTURED_WEIGHT, strict=True))
     median = np.array([np.median(one) if len(one) else 0 for one in textured], np.float32)
     scale = medians * np.maximum(median, MEDIAN_MIN)[:, None, None]
-    return np.asarray(weight / (1 + (lengths / scale) ** 2) ** 2, np.float32)
+    return np.asarray(weight * np.maximum(1 - (lengths / scale) ** 2, 0) ** 2, np.float32)
 
 
 def _steady_part(acceleration: Complex64, weight: Float32, sigma: float) -> Complex64:
