@@ -44,6 +44,7 @@ nav:
       - Cropping and full frame: cropping.md
       - Tuning in the browser: tune.md
       - Gyroscope logs: gyro-logs.md
+      - High quality: high-quality.md
       - Rolling shutter: rolling-shutter.md
       - People and other subjects: people.md
       - Black bars and overlays: overlays.md

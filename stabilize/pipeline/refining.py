@@ -17,11 +17,13 @@ from stabilize.path.lens_correction import LensCorrection
 from stabilize.pipeline.analysis import READ_AHEAD_FRAMES, READERS
 from stabilize.refinement.flow import FlowMeter
 from stabilize.refinement.refine import refine
-from stabilize.runtime.parallel import prefetch
+from stabilize.runtime.parallel import cores, prefetch
 from stabilize.runtime.progress import StageProgress
 from stabilize.structure.trajectory import estimate_trajectory
 from stabilize.video.decode.active_area import within
 from stabilize.video.probe import MediaInfo
+
+THREAD_SAFE_FLOWS = ("klt", "dis", "auto")  # a network uses all cores by itself, and a plug-in promises nothing
 
 
 def refine_camera(
@@ -40,7 +42,8 @@ def refine_camera(
         with _images(video, motion, config, "gray") as images:
             trajectory = estimate_trajectory(images, motion, rotation, progress)
     excluded = excluded_blocks(motion.geometry, picture_size(motion.geometry, config.motion), config.motion)
-    meter = FlowMeter(camera, source.open(config.motion.device), correction, excluded)
+    threads = cores() if config.motion.flow in THREAD_SAFE_FLOWS else 1
+    meter = FlowMeter(camera, source.open(config.motion.device), correction, excluded, threads)
     on_frame = (lambda done: progress("refine", done, frames)) if progress else None
     with _images(video, motion, config, source.needs.pixels) as images:
         return refine(meter, images, trajectory, dense=config.fuse.dense, progress=on_frame)

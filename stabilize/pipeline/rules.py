@@ -97,12 +97,13 @@ def check_rules(
 
 def check_quality(config: Config, stereo: bool | None) -> None:
     """Raise UsageError if `--quality high` cannot be used. `stereo` is None if there is no video."""
-    solver = config.path.solver
+    solver, fuse = config.path.solver, config.fuse
     rules = (
         (solver != "l1", f"needs the default solver: remove --solver {solver}"),
         (config.render.hyperlapse is not None, "smooths frames that --hyperlapse skips: remove one of them"),
         (stereo, "would change the depth of 3-D video: remove it, or add --stereo off"),
-        (stereo is None, "reads the frames again: give the video with --video"),
+        (not (fuse.wobble_limit and fuse.wobble_s), "corrects wobble: set fuse.wobble_limit and fuse.wobble_s above 0"),
+        (stereo is None, "reads the frames again: give the video with --video, or video= in Python"),
     )
     for applies, message in rules:
         if applies:

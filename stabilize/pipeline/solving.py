@@ -89,7 +89,9 @@ def checked_path(
     if high and video is not None:  # last, because it takes far longer than all solves together
         from stabilize.pipeline.refining import refine_camera  # imported late: it loads SciPy
 
-        refine = partial(refine_camera, motion=motion, rotation=gyro, config=config, video=video, progress=progress)
+        refine = partial(
+            refine_camera, motion=motion, rotation=used.rotation, config=config, video=video, progress=progress
+        )
         path = solved_path(used.motion, used.rotation, config, progress, refine=refine)
     return with_notes(path, used), used
 

@@ -17,7 +17,7 @@ import numpy as np
 from scipy import fft
 
 from stabilize.core import Float32
-from stabilize.fields.smoothing import gaussian_mean
+from stabilize.fields.smoothing import gaussian_mean, running_maximum
 from stabilize.refinement.flow import PX, Complex64
 from stabilize.refinement.tracks import NodeTracks, apply
 
@@ -28,6 +28,9 @@ REFERENCE_S, REFERENCE_CELLS = 1 / 30, 64
 RATE_RATIOS = 0.5, 2.0  # beyond them the filter is defined in frames: tracking noise does not shrink with the interval
 # A track that accelerates much more than the rest of its frame moves by itself. Each reweighting is stricter.
 OUTLIER_MEDIANS, MEDIAN_MIN = (14.0, 10.0, 7.0), 0.1 * PX
+# Blurred frames give few and wrong tracks. Their acceleration is taken for 0.
+TRACKED_RANGE = 0.03, 0.12  # fraction of the nodes
+UNEXPLAINED_RANGE = 1.5 * PX, 3 * PX  # median acceleration that no smooth field explains
 STEADY_S = 0.3  # standard deviation of the window whose mean acceleration is perspective, as when approaching a wall
 STEADY_WEIGHT_MIN = 0.05
 ITERATIONS = 7  # per reweighting
@@ -44,14 +47,24 @@ def dense_correction(tracks: NodeTracks, interval_s: float) -> Complex64:
     time, rows, cols = np.ix_(*(_laplacian_spectrum(length) for length in tracks.weight.shape))
     inverse_spectrum = (1 / (TYPICAL_WEIGHT * time**2 + stay + smooth * (rows + cols) ** 2)).astype(np.float32)
     correction, steady = np.zeros_like(tracks.acceleration), np.zeros_like(tracks.acceleration)
-    for medians in OUTLIER_MEDIANS:
+    trust = np.interp((tracks.weight > 0).mean(axis=(1, 2)), TRACKED_RANGE, (0, 1))
+    trust[[0, -1]] = trust[[1, -2]]
+    for done, medians in enumerate(OUTLIER_MEDIANS):
         left = tracks.corrected(correction).acceleration
-        weight = _robust_weight(np.abs(left - steady), tracks.weight, medians)
-        steady = _steady_part(left, weight, STEADY_S / (REFERENCE_S * ratio))
+        lengths = np.abs(left - steady)
+        median = _frame_medians(lengths, tracks.weight)
+        if done == 1:  # the first fit has believed every frame
+            trust *= np.interp(median, UNEXPLAINED_RANGE, (1, 0))
+        scale = medians * np.maximum(median, MEDIAN_MIN)[:, None, None]
+        weight = np.asarray(tracks.weight * np.maximum(1 - (lengths / scale) ** 2, 0) ** 2, np.float32)  # Tukey's
+        # A frame's error enters three accelerations, which cancel at low frequencies only if they count alike.
+        believed = gaussian_mean(-running_maximum(-trust, 3), 1).astype(np.float32)[:, None, None]
+        correction *= believed  # a better start
+        steady = _steady_part(left, weight * believed, STEADY_S / (REFERENCE_S * ratio))
         relative = np.concatenate([weight[1:2], weight[1:-1], weight[-2:-1]]) / TYPICAL_WEIGHT  # the ends have none
         local_stay = np.asarray(stay * (UNTRACKED + relative), np.float32)
         equations = _NormalEquations(tracks, weight, local_stay, smooth, inverse_spectrum)
-        equations.improve(correction, tracks.acceleration - steady)
+        equations.improve(correction, np.asarray(believed * (tracks.acceleration - steady), np.complex64))
     return correction
 
 
@@ -113,12 +126,10 @@ def _laplacian_spectrum(length: int) -> Float32:
     return np.asarray(2 - 2 * np.cos(np.pi * np.arange(length) / length), np.float32)
 
 
-def _robust_weight(lengths: Float32, weight: Float32, medians: float) -> Float32:
-    """Tukey's biweights (n, rows, cols), with a scale from the median length in each frame."""
+def _frame_medians(lengths: Float32, weight: Float32) -> Float32:
+    """The median (n,) of lengths (n, rows, cols) over the well-textured nodes of each frame; 0 without any."""
     textured = (one[mask] for one, mask in zip(lengths, weight > TEXTURED_WEIGHT, strict=True))
-    median = np.array([np.median(one) if len(one) else 0 for one in textured], np.float32)
-    scale = medians * np.maximum(median, MEDIAN_MIN)[:, None, None]
-    return np.asarray(weight * np.maximum(1 - (lengths / scale) ** 2, 0) ** 2, np.float32)
+    return np.array([np.median(one) if len(one) else 0 for one in textured], np.float32)
 
 
 def _steady_part(acceleration: Complex64, weight: Float32, sigma: float) -> Complex64:

@@ -53,6 +53,8 @@ class FlowMeter:
     """Between the frames of the camera path and those of the input."""
     excluded: Mask | None = None
     """(rows, cols) equal blocks of the input frame that must not be tracked."""
+    threads: int = 1
+    """How many may call `follow` at once."""
 
     @property
     def shape(self) -> tuple[int, int]:

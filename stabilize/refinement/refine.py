@@ -22,7 +22,7 @@ from stabilize.refinement.flow import PX, Complex64, FlowMeter, NodeFlow, with_n
 from stabilize.refinement.parallax import Bob, bob_of, parallax_correction, slow_bending
 from stabilize.refinement.tracks import FRAMES_MIN, NodeTracks, node_tracks
 from stabilize.runtime import heap, spool
-from stabilize.runtime.parallel import cores, map_in_order
+from stabilize.runtime.parallel import map_in_order
 from stabilize.runtime.progress import FrameProgress
 from stabilize.structure.trajectory import Trajectory
 
@@ -78,7 +78,7 @@ def _flows(
     meter: FlowMeter, shot: slice, images: Iterator[UInt8], progress: FrameProgress | None
 ) -> Iterator[NodeFlow]:
     triples = enumerate(with_neighbours(islice(images, shot.stop - shot.start)), shot.start)
-    for done, flow in enumerate(map_in_order(lambda one: meter.measure(*one), triples, cores()), shot.start + 1):
+    for done, flow in enumerate(map_in_order(lambda one: meter.measure(*one), triples, meter.threads), shot.start + 1):
         yield flow
         if progress:
             progress(done)

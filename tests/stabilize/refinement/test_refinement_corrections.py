@@ -43,6 +43,7 @@ class ExactMeter:
     camera: CameraPath
     displacement: np.ndarray
     shape: tuple[int, int] = SHAPE
+    threads: int = 1
 
     def measure(self, index, images):
         moved = self.displacement + np.zeros(SHAPE)
@@ -96,6 +97,12 @@ def test_constant_velocity_at_a_lower_frame_rate_is_no_acceleration():
 
 def test_an_object_that_shakes_by_itself_does_not_drag_the_background():
     assert np.abs(correction_px(4 * PX * wave(6) * BOARD)[INNER]).max() < 0.1
+
+
+def test_frames_whose_tracks_are_noise_are_not_warped():
+    noise = np.zeros((FRAMES, *SHAPE), complex)
+    noise[25:35] = 5 * PX * np.random.default_rng(0).normal(size=(10, *SHAPE, 2)) @ (1, 1j)
+    assert np.abs(correction_px(noise)).max() < 0.3
 
 
 def test_nothing_is_corrected_before_a_camera_that_stands():

@@ -57,6 +57,7 @@ def test_jello_is_removed_inside_the_crop_and_the_path_can_be_saved(clip, motion
     [
         ("path.solver=online", "default solver"),
         ("render.hyperlapse=4", "--hyperlapse"),
+        ("fuse.wobble_limit=0", "above 0"),
         ("path.zoom=static", "--video"),
     ],
 )
