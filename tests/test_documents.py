@@ -26,7 +26,8 @@ from tests.short_clips import write_small
 
 PAGES = [ROOT / "README.md", *sorted((ROOT / "docs").rglob("*.md"))]
 HOW_TO_PAGES = [
-    "index", "presets", "cropping", "rolling-shutter", "reframing", "people", "slow-motion", "stereo", "overlays",
+    "index", "presets", "cropping", "high-quality",
+    "rolling-shutter", "reframing", "people", "slow-motion", "stereo", "overlays",
     "chapters", "editors",
 ]  # fmt: skip
 

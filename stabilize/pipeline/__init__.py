@@ -84,8 +84,8 @@ def solve(
         config: Settings; None for the defaults. The section `path` controls the solver.
         progress: Called as `progress(stage, done, total)`, with counts of frames.
         gyro: Camera rotation from `gyro_rotation`; None to use visual motion alone.
-        video: The result of `stabilize.video.probe.probe` for the video. Only the solvers "stabnet" and "xu2018" need
-            it, because they read the frames.
+        video: The result of `stabilize.video.probe.probe` for the video. Only high quality and the solvers "stabnet"
+            and "xu2018" need it, because they read the frames.
 
     Returns:
         The path, for `render`, `shake` and `cropping_ratio`. The default solver returns a `SimilarityPath`.
