@@ -6,6 +6,7 @@ Typer, rich).
 
 from __future__ import annotations
 
+import codecs
 import errno
 import io
 import os
@@ -16,6 +17,9 @@ from contextlib import contextmanager
 from typing import TextIO
 
 from localfiles.errors import reason
+
+ERROR_HANDLER = "localfiles.substitute"
+SUBSTITUTES = {"↑": "^", "↓": "v"}  # of the metrics' tables; a redirected stream on Windows has an ANSI code page
 
 
 class Outlet(io.RawIOBase):
@@ -92,5 +96,12 @@ def _open_closed() -> None:
 def _text(outlet: Outlet, original: TextIO | None, line_buffering: bool) -> TextIO:
     encoding = original.encoding if original else "utf-8"  # on Windows, a console and a pipe differ in it
     buffer = io.BufferedWriter(outlet)
-    # File names may contain invalid UTF-8, and the encoding may lack characters.
-    return io.TextIOWrapper(buffer, encoding, errors="backslashreplace", line_buffering=line_buffering)
+    codecs.register_error(ERROR_HANDLER, _substitute)
+    return io.TextIOWrapper(buffer, encoding, errors=ERROR_HANDLER, line_buffering=line_buffering)
+
+
+def _substitute(error: UnicodeError) -> tuple[str, int]:
+    """Replace what the encoding lacks, and the invalid bytes of file names: by a substitute, or else by an escape."""
+    assert isinstance(error, UnicodeEncodeError)
+    text = "".join(SUBSTITUTES.get(character, character) for character in error.object[error.start : error.end])
+    return text.encode("ascii", "backslashreplace").decode(), error.end

@@ -6,13 +6,13 @@ import os
 import subprocess
 import sys
 
-GUARDED = "from localfiles import streams; outlet = streams.guard(); print('1 px \u2191', flush=True); "
+GUARDED = "from localfiles import streams; outlet = streams.guard(); print('1 px \u2191\u0416', flush=True); "
 
 
 def test_characters_that_the_stream_cannot_encode_are_escaped() -> None:
     environment = {**os.environ, "PYTHONIOENCODING": "ascii", "PYTHONUTF8": "0"}
     done = subprocess.run([sys.executable, "-c", GUARDED], capture_output=True, env=environment, check=True)
-    assert done.stdout == b"1 px \\u2191\n" and done.stderr == b""
+    assert done.stdout == b"1 px ^\\u0416\n" and done.stderr == b""
 
 
 def test_a_full_disk_is_reported_and_a_broken_pipe_is_not() -> None:
