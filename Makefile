@@ -41,7 +41,7 @@ test-by-hand: $(STAMP)  ## further slow cases: run them after changing the code 
 test-windows: $(STAMP)  ## run the commands and the kernel tests on Windows Python, under Wine
 	.ci/wine setup
 	.ci/wine kernels
-	$(PY) -m pytest tests/windows
+	$(PY) -m pytest tests/windows -m "$(WINDOWS_TESTS)"
 
 test-arm: $(STAMP)  ## cross-compile the kernels for ARM64 and compare each with its fallback, under QEMU
 	.ci/arm

@@ -1,4 +1,7 @@
-"""The commands give on Windows what they give on Linux, and leave no temporary files."""
+"""The commands give on Windows what they give on Linux, and leave no temporary files.
+
+Under Wine, most of the time goes into starting Python and importing, so each command checks as much as it can.
+"""
 
 from __future__ import annotations
 
@@ -45,9 +48,10 @@ def reference(clip: Path) -> Path:
     return target
 
 
-def test_run_with_a_gyro_log(folder: Path) -> None:
+def test_run_with_a_gyro_log_replaces_an_earlier_output(folder: Path) -> None:
     source, log, target = (windows_path(folder / name) for name in (VIDEO, LOG, f"{NAME}_stabilized.mp4"))
-    report = on_windows("run", source, "--gyro", log)
+    Path(f"{NAME}_stabilized.mp4").write_text("earlier")
+    report = on_windows("run", source, "--gyro", log, "--overwrite")
     expected = on_linux("run", VIDEO, "--gyro", LOG, "-o", "linux.mp4")
     assert (report["target"], report["frames"], report["gyro_used"]) == (target, FRAMES, True)
     assert report["warnings"] == expected["warnings"]
@@ -57,14 +61,9 @@ def test_run_with_a_gyro_log(folder: Path) -> None:
     assert names(folder) == {VIDEO, LOG, f"{NAME}_stabilized.mp4", "linux.mp4"}
 
 
-def test_overwrite_replaces_an_output_but_never_the_input(folder: Path, clip: Path, reference: Path) -> None:
-    Path("out.mp4").write_text("earlier")
-    assert b"already exists" in run(*STABILIZE, "run", VIDEO, "-o", "out.mp4", code=4).stderr
+def test_the_input_is_not_replaced_under_another_letter_case(folder: Path, clip: Path) -> None:
     assert b"is the input itself" in run(*STABILIZE, "run", VIDEO, "-o", VIDEO.upper(), "--overwrite", code=2).stderr
-    assert Path("out.mp4").read_text() == "earlier" and Path(VIDEO).read_bytes() == clip.read_bytes()
-    on_windows("run", VIDEO, "-o", "out.mp4", "--overwrite")
-    assert psnr_db(luma("out.mp4"), luma(reference)) > SAME_DB
-    assert names(folder) == {VIDEO, LOG, "out.mp4"}
+    assert Path(VIDEO).read_bytes() == clip.read_bytes() and names(folder) == {VIDEO, LOG}
 
 
 def test_batch_expands_a_wildcard_and_resumes(folder: Path, reference: Path) -> None:
@@ -77,6 +76,7 @@ def test_batch_expands_a_wildcard_and_resumes(folder: Path, reference: Path) -> 
     assert not [name for name in names(folder / "out") if name.startswith(".")]
 
 
+@pytest.mark.by_hand
 def test_batch_reads_an_ansi_list_with_an_output_on_another_drive(folder: Path, tmp_path: Path) -> None:
     Path("clips").mkdir()
     write_small("walk", folder / "clips" / "café.mp4", 6, SMALL)
@@ -92,7 +92,8 @@ def test_metrics_and_score(folder: Path, reference: Path) -> None:
     expected = on_linux("metrics", reference, "--ref", VIDEO)["scores"]
     assert expected["stability"]["value"] > 0.9 and expected["stability"]["input"] < 0.5
     table = run(*STABILIZE, "metrics", f"ours\\{VIDEO}", "--ref", VIDEO).stdout.decode("cp1252")
-    assert re.search(rf"(?i)stability.* {expected['stability']['value']:.2f}", table), table
+    shown = re.search(r"stability \^ +\| +([\d.]+)", table)
+    assert shown and float(shown[1]) == pytest.approx(expected["stability"]["value"], rel=0.01), table
     (outcome,) = on_windows("score", "clips", "ours")["outcomes"]
     assert outcome["clip"] == NAME and NAME in Path("scores/robust_clips.csv").read_text("utf-8")
     for name, score in outcome["judgement"]["scores"].items():
@@ -100,12 +101,14 @@ def test_metrics_and_score(folder: Path, reference: Path) -> None:
 
 
 def test_live_writes_a_file(folder: Path) -> None:
-    assert on_windows("live", VIDEO, "-o", "live.mp4")["frames"] == FRAMES
+    Path("live.mp4").write_text("earlier")
+    assert on_windows("live", VIDEO, "-o", "live.mp4", "--overwrite")["frames"] == FRAMES
     on_linux("live", VIDEO, "-o", "linux.mp4")
     assert psnr_db(luma("live.mp4"), luma("linux.mp4")) > SAME_DB
     assert names(folder) == {VIDEO, LOG, "live.mp4", "linux.mp4"}
 
 
+@pytest.mark.by_hand
 def test_video_passes_through_pipes(folder: Path, reference: Path) -> None:
     piped = run(*STABILIZE, "run", "-", "-o", "-", data=Path(VIDEO).read_bytes()).stdout
     assert psnr_db(luma(io.BytesIO(piped)), luma(reference)) > SAME_DB

@@ -40,7 +40,7 @@ def test_help_is_the_same_on_a_console_and_in_a_pipe() -> None:
 
 @pytest.mark.parametrize("piped", [None, "stdout"])
 def test_the_console_shows_any_file_name(piped: str | None) -> None:
-    assert "stabilizerun\"díaЖ.mp4\"" in console_text("día Ж.mp4", piped=piped)
+    assert 'stabilizerun"díaЖ.mp4"' in console_text("día Ж.mp4", piped=piped)
 
 
 @pytest.mark.parametrize("words", [("--help",), ("live", VIDEO, "--quiet")], ids=["text", "video"])

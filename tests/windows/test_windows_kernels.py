@@ -1,4 +1,4 @@
-"""The kernels, built with MinGW, on Windows Python."""
+"""The unit tests of the kernels, built with MinGW, and of locks and writing, on Windows Python."""
 
 from __future__ import annotations
 
@@ -10,9 +10,10 @@ from tests.windows.wine import PYTHON, ROOT, run, windows_path
 
 
 @pytest.mark.usefixtures("folder")
-def test_the_kernels_agree_with_their_fallbacks() -> None:
-    tests = windows_path(ROOT / "tests" / "stabilize" / "test_kernels.py")
+def test_the_unit_tests_of_kernels_and_locks_pass() -> None:
+    files = "stabilize/test_kernels.py", "localfiles/test_localfiles_locks.py"
+    tests = [windows_path(ROOT / "tests" / file) for file in files]
     # With CI set, the tests fail instead of being skipped if the kernels do not load.
-    done = run("env", "CI=true", "PYTEST_ADDOPTS=", *PYTHON, "-m", "pytest", "-q", "-p", "no:cacheprovider", tests)
+    done = run("env", "CI=true", "PYTEST_ADDOPTS=", *PYTHON, "-m", "pytest", "-q", "-p", "no:cacheprovider", *tests)
     summary = done.stdout.decode("cp1252")
     assert re.search(r"^\d+ passed", summary, re.MULTILINE), summary
