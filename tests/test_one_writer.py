@@ -19,7 +19,7 @@ ALLOWED = {  # (file, what it calls): why that reaches no path of a user
     ("metrics/report/media.py", "av.open"): "an MP4 in memory, to be embedded in the page",
     ("stabilize/storage/archive.py", "self._archive.open"): "a member of an archive, to be read",
     ("stabilize/storage/archive.py", "pending.open"): "the temporary file of localfiles.pending_file",
-    ("stabilize/storage/archive.py", "np.savez_compressed"): "the same",
+    ("stabilize/storage/archive.py", "archive.open"): "the same",
     ("stabilize/batches/ledger.py", "path.open"): "a batch's ledger, to which lines are only added",
     ("stabilize/batches/worker.py", "os.fdopen"): "the pipe to the process that started this one",
     ("stabilize/video/encode/y4m_writer.py", "os.fdopen"): "standard output",

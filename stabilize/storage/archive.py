@@ -152,10 +152,25 @@ def write_archive(
     target = Path(path)
     text = json.dumps({"schema": kind.schema, **header}).encode()
     try:
-        with file_errors(), pending_file(target, overwrite=overwrite) as pending, pending.open("wb") as file:
-            np.savez_compressed(file, header=np.frombuffer(text, np.uint8), **arrays)  # type: ignore[arg-type]
+        with (
+            file_errors(),
+            pending_file(target, overwrite=overwrite) as pending,
+            pending.open("wb") as file,
+            zipfile.ZipFile(file, "w", zipfile.ZIP_DEFLATED) as archive,
+        ):
+            for name, array in {"header": np.frombuffer(text, np.uint8), **arrays}.items():
+                with archive.open(f"{name}.npy", "w", force_zip64=True) as member:
+                    _write_npy(member, array)
     except OSError as error:
         raise OutputError(f"{target}: cannot be written ({error.strerror})") from error
+
+
+def _write_npy(file: IO[bytes], array: NDArray[Any]) -> None:
+    """Write an array in chunks. `np.savez` would keep all pages of a spooled array in memory."""
+    header = {"descr": array.dtype.str, "fortran_order": False, "shape": array.shape}
+    np.lib.format.write_array_header_1_0(file, header)
+    for part in spool.chunks(len(array), array):
+        file.write(array[part].tobytes())
 
 
 class _BoundedFile(io.FileIO):
