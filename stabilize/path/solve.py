@@ -91,13 +91,11 @@ def _gains_nothing(data: SolverInput, shot: slice, pose: Float) -> bool:
 
 def _with_less_wobble(camera: CameraPath, share: Float) -> CameraPath:
     """The camera path with a share (n,) of each frame's wobble: without a crop there is no room to remove it."""
-    less = np.flatnonzero(share < 1)
-    if not any(camera.wobble[frame].any() for frame in less):
+    if not any(camera.wobble[part][share[part] < 1].any() for part in spool.chunks(len(share), camera.wobble)):
         return camera
     wobble = spool.resized(camera.wobble, len(camera.wobble))
-    for frame in less:
-        wobble[frame] *= np.float16(share[frame])
-    spool.release(wobble)
+    for part in spool.chunks(len(wobble), wobble):
+        wobble[part] *= share[part, None, None, None].astype(np.float16)
     return replace(camera, wobble=wobble)
 
 

@@ -25,7 +25,7 @@ from stabilize.pipeline.clip import Analysis, Clip, Rendering
 from stabilize.pipeline.plan import plan_run
 from stabilize.pipeline.request import Request
 from stabilize.pipeline.sinks import check_files_of
-from stabilize.pipeline.solving import checked_path, solve_with
+from stabilize.pipeline.solving import checked_path, refined_path, solve_with
 from stabilize.pipeline.source import Source, select_video
 from stabilize.reporting.report import Report
 from stabilize.reporting.solution import Solution, timed
@@ -105,7 +105,8 @@ def solve(
         print(stabilize.cropping_ratio(path))
         ```
     """
-    return checked_path(motion, gyro, config or Config(), progress, video)[0]
+    config = config or Config()
+    return refined_path(*checked_path(motion, gyro, config, progress, video), config, progress, video)
 
 
 def gyro_rotation(

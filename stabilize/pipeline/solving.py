@@ -56,6 +56,8 @@ def solve_with(
         residual = None if config.render.hyperlapse else residual_motion(motion, path)
         again = partial(solved_path, motion, rotation) if may_solve_again(config) else None
         notes += () if residual is None else advice(motion, rotation, config, path, residual, solve=again)
+        # After the residual: the coarse motion would take the corrections of its own errors for shake.
+        path = refined_path(path, used, config, progress, video)
     notes += center_notes(path, config.path, config.render.hyperlapse is not None)
     notes += () if config.render.remove_bars else area_notes(path.geometry)
     max_crop = values_at(config.path.max_crop, path.timeline.time_s)
@@ -77,23 +79,27 @@ def checked_path(
 
     Raises like `pipeline.solve`.
     """
-    high = config.fuse.quality == "high"
-    if high:
+    is_final = config.fuse.quality == "standard"
+    if not is_final:
         check_quality(config, None if video is None else video.video.stereo is not None)
-    path = solved_path(motion, gyro, config, None if high else progress, video)
+    path = solved_path(motion, gyro, config, progress if is_final else None, video)
     if not may_solve_again(config):
         return path, Sources(motion, gyro)
-    path, used = repaired_path(
-        Sources(motion, gyro), path, lambda used: solved_path(used.motion, used.rotation, config)
-    )
-    if high and video is not None:  # last, because it takes far longer than all solves together
-        from stabilize.pipeline.refining import refine_camera  # imported late: it loads SciPy
-
-        refine = partial(
-            refine_camera, motion=motion, rotation=used.rotation, config=config, video=video, progress=progress
-        )
-        path = solved_path(used.motion, used.rotation, config, progress, refine=refine)
+    path, used = repaired_path(Sources(motion, gyro), path, lambda one: solved_path(one.motion, one.rotation, config))
     return with_notes(path, used), used
+
+
+def refined_path(
+    path: SolvedPath, used: Sources, config: Config, progress: StageProgress | None, video: MediaInfo | None
+) -> SolvedPath:
+    """Return the result of `checked_path`, or with high quality solve it again with the finer corrections."""
+    if config.fuse.quality == "standard" or video is None:
+        return path
+    from stabilize.pipeline.refining import refine_camera  # imported late: it loads SciPy
+
+    motion, rotation = used.motion, used.rotation
+    refine = partial(refine_camera, motion=motion, rotation=rotation, config=config, video=video, progress=progress)
+    return with_notes(solved_path(motion, rotation, config, progress, refine=refine), used)
 
 
 def may_solve_again(config: Config) -> bool:

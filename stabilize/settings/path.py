@@ -44,7 +44,7 @@ class FuseConfig(Settings):
     quality: Annotated[
         Literal["standard", "high"],
         about(
-            "high also removes the bob of near objects and fine jitter, in two to three times the time.",
+            "high also removes the bob of near objects and fine jitter, and takes 2 to 4 times as long.",
             option="--quality",
             details="It estimates the camera's translation and the depth of the scene, and warps on a finer grid.",
         ),
