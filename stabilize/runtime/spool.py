@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import mmap
 import os
+import sys
 import tempfile
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -23,7 +24,8 @@ from localfiles.reading import PathLike
 SPOOLED_BYTES_MIN = 1 << 18  # smaller arrays are not worth a file
 CHUNK_FRAMES = 1024  # frames processed before their memory is released
 WRITE_BYTES = 1 << 20  # written at a time on systems without posix_fallocate
-MOUNT_TABLE = "/proc/self/mountinfo"  # Linux only; on other systems temporary folders are on disk
+# On other systems temporary folders are on disk. Wine can read this file too, but has no device numbers to match.
+MOUNT_TABLE = "/proc/self/mountinfo" if sys.platform == "linux" else None
 FALLBACK_FOLDER = "/var/tmp"
 _output_folder: ContextVar[Path | None] = ContextVar("output_folder", default=None)
 
@@ -54,6 +56,8 @@ def folders() -> list[Path]:
 
 def _memory_file_systems() -> set[int]:
     """Return the device numbers of file systems in memory."""
+    if MOUNT_TABLE is None:
+        return set()
     try:
         lines = Path(MOUNT_TABLE).read_text(errors="replace").splitlines()
     except OSError:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import runpy
 import sys
 from pathlib import Path
 from typing import Any
@@ -133,3 +134,10 @@ def test_no_file_is_left(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Non
     array = spool.zeros((100, 4), np.float32)
     assert list(tmp_path.iterdir()) == []
     assert array.shape == (100, 4)
+
+
+def test_the_mount_table_is_read_on_linux_only(monkeypatch: pytest.MonkeyPatch) -> None:
+    with monkeypatch.context() as windows:
+        windows.setattr(sys, "platform", "win32")
+        windows.delattr(os, "makedev", raising=False)
+        assert runpy.run_path(spool.__file__)["_memory_file_systems"]() == set()
