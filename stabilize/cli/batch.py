@@ -260,7 +260,8 @@ def _show(result: Result, quiet: bool, as_json: bool) -> None:
             facts | {"seconds": result.seconds, "verdict": result.verdict, "error": result.error, "report": report}
         )
     elif result.status == "failed":
-        complain(f"failed: {result.error}")
+        clip = f"{result.job.source}: "
+        complain(f"failed: {'' if clip in result.error else clip}{result.error}")
     elif not quiet:
         say(f"{result.job.target}: {result.verdict or 'already done'}")
 

@@ -12,6 +12,7 @@ import time
 from collections import Counter
 from dataclasses import replace
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any
 
 import av
@@ -23,6 +24,7 @@ from stabilize.batches.ledger import DONE, STARTED, open_ledger
 from stabilize.batches.memory import memory_bytes
 from stabilize.batches.run import PAGE, batch
 from stabilize.batches.watch import arriving
+from stabilize.cli.batch import _show
 from stabilize.config import with_settings
 from stabilize.errors import InputError, OutputError, UsageError
 from tests.stabilize.video import clipmaker
@@ -302,3 +304,10 @@ def test_watching_takes_each_clip_once_when_it_is_copied(tmp_path: Path) -> None
     rounds = arriving(lambda: find_jobs([card], tmp_path / "out", Config()), pause)
     names = [[job.source.name for job in next(rounds)] for _ in range(3)]
     assert names == [["first.mp4"], ["late.mp4"], ["late.mp4"]] and not events
+
+
+@pytest.mark.parametrize("error", ["no device", "a.mp4: no device"])
+def test_a_failure_line_names_its_clip_once(error: str, capsys: pytest.CaptureFixture[str]) -> None:
+    result: Any = SimpleNamespace(status="failed", error=error, job=SimpleNamespace(source=Path("a.mp4")))
+    _show(result, quiet=True, as_json=False)
+    assert capsys.readouterr().err.endswith("failed: a.mp4: no device\n")
