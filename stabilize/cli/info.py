@@ -21,6 +21,7 @@ from stabilize.video.encode.codecs import Encoding
 from stabilize.video.encode.containers import TrackPlan, check_tracks, is_regenerated
 from stabilize.video.encode.notes import NOTE
 from stabilize.video.encode.plan import OutputPlan, plan_output
+from stabilize.video.encode.selection import INFO_HINT
 from stabilize.video.probe import MediaInfo, Track, VideoInfo
 
 LARGER = "the output will be larger than the size shown: --frame expand adds a margin that depends on the shake"
@@ -119,7 +120,7 @@ def rows(plan: Plan) -> list[tuple[str, str]]:
         *([] if plan.preset is None else [("preset", "{}: {}".format(*plan.preset))]),
         *capability_rows(),
         *(("warning", text) for text in output.warnings if not text.startswith(NOTE)),
-        *(("note", text) for text in output.details),
+        *(("note", text.removesuffix(INFO_HINT)) for text in output.details),
     ]
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import io
+import sys
 from dataclasses import replace
 from fractions import Fraction
 from typing import TYPE_CHECKING, Any
@@ -25,6 +26,7 @@ from stabilize.video.pixel_formats import LAYOUTS, can_hold, planar_format
 if TYPE_CHECKING:
     from stabilize.video.encode.plan import OutputPlan
 
+INFO_HINT = " (`stabilize info --encoder auto` says why)"
 _TRIAL_FRAMES = 4
 # A run plans its output several times, and `auto` must come to the same result each time. A text: why a trial failed.
 _TRIALS: dict[str, Encoding | str] = {}
@@ -53,6 +55,9 @@ def select_encoder(software: OutputPlan, config: EncodeConfig) -> tuple[Encoding
         return encoding, ()
     if config.encoder != "auto":
         wanted = to_hardware(encoding, config.encoder.rpartition("_")[2], config.preset)
+        if wanted.encoder.library not in av.codecs_available:
+            where = "exists only on macOS" if _needs_macos(wanted) else "is not in this build of PyAV"
+            raise OutputError(f"{wanted.encoder.library} {where}; use --encoder auto, or remove --encoder")
         try:
             return _tried(replace(software, encoding=wanted), remember_failure=False), ()
         except DeviceError as error:
@@ -70,9 +75,13 @@ def select_encoder(software: OutputPlan, config: EncodeConfig) -> tuple[Encoding
             reasons.append(f"{_description(wanted)} ({error})")
         else:
             return replace(found, notes=(*found.notes, f"{NOTE}encoded with {found.encoder.library}")), tuple(reasons)
-    why = "`stabilize info --encoder auto` says why" if reasons else f"PyAV has none for {codec}"
-    note = f"{NOTE}encoded in software: no hardware encoder is usable ({why})"
+    why = INFO_HINT if reasons else f" (PyAV has none for {codec})"
+    note = f"{NOTE}encoded in software: no hardware encoder is usable{why}"
     return replace(encoding, notes=(*encoding.notes, note)), tuple(reasons)
+
+
+def _needs_macos(encoding: Encoding) -> bool:
+    return encoding.encoder.library.endswith("_videotoolbox") and sys.platform != "darwin"
 
 
 def _description(failed: Encoding) -> str:
@@ -99,8 +108,6 @@ def _tried(plan: OutputPlan, *, remember_failure: bool) -> Encoding:
 
 def _trial(plan: OutputPlan) -> Encoding:
     """Write a few frames to memory and decode them: drivers may pad frames, reduce their depth or drop tags."""
-    if plan.encoding.encoder.library not in av.codecs_available:
-        raise DeviceError("this build of PyAV lacks it")
     file = io.BytesIO()
     with device_errors():
         extradata = _write_frames(file, plan)

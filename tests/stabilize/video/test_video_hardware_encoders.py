@@ -220,3 +220,9 @@ def test_worker_with_other_hardware_fails_before_it_renders(clip, devices, tmp_p
     with pytest.raises(OutputError, match="h264_nvenc worked at the start of the run, but not here"):
         write_segment(tmp_path / "0", plan, [])
     assert not list(tmp_path.iterdir())
+
+
+def test_an_absent_encoder_is_not_blamed_on_the_driver(clip, monkeypatch):
+    monkeypatch.setattr("av.codecs_available", av.codecs_available - {"h264_nvenc"})
+    with pytest.raises(OutputError, match="h264_nvenc is not in this build of PyAV; use --encoder auto"):
+        plan_output(probe(clip), "out.mp4", EncodeConfig(encoder="nvenc"))
