@@ -101,7 +101,8 @@ def live(
     info = raw_info(Y4mHeader(b"", first.layout, FrameGeometry(*first.size), rate, "left"))
     info = within(info, given_bars(config.decode, info.video.geometry, first.layout))
     # The other sections say how files are read, which does not concern arrays.
-    plan = plan_run(info, Config(motion=config.motion, path=config.path, render=config.render), Request(purpose="live"))
+    checked = Config(motion=config.motion, fuse=config.fuse, path=config.path, render=config.render)
+    plan = plan_run(info, checked, Request(purpose="live"))
     plan, turn_of = replace(plan, config=config), None if rotations is None else known.pop
     for frame in planned_frames(plan, chain([first], rest), fixed_size=False, gray=_gray, turn_of=turn_of):
         yield frame.planes[0]
