@@ -3,13 +3,15 @@
 from __future__ import annotations
 
 import numpy as np
+from numpy.typing import NDArray
 
-from stabilize.core import Motion
+from stabilize.core import Motion, PairStatus
 from stabilize.handover.footage import Footage
 from stabilize.structure.trajectory import Trajectory
 
 CONFIDENCE_MIN = 0.5  # below it, the user is told that the translation was not observed
 REPORTED_S = 0.5  # shortest such range that is reported, unless it is a whole shot
+COVERAGE_MIN = 0.15  # around a loss of tracking, a fit to less of the frame may follow an object
 QUARTER_TURN = np.array([[0, 1, 0], [-1, 0, 0], [0, 0, 1.0]])  # displayed to stored axes, per 90 degrees clockwise
 
 
@@ -26,6 +28,7 @@ def tum_poses(footage: Footage) -> str:
         R_world_cam[shot], position[shot] = first.T @ R_world_cam[shot], position[shot] @ first
     time_s = footage.start_s(motion.timeline) + motion.timeline.time_s
     poses = np.column_stack([position, Rotation.from_matrix(R_world_cam).as_quat()]) + 0.0  # no negative zeros
+    footage.notes += tracking_warnings(motion, None if footage.rotation is None else footage.rotation.known)
     footage.notes += trajectory_warnings(trajectory, motion)
     lines = [
         "# camera to world; camera axes x right, y down, z forward; the scale is arbitrary",
@@ -37,8 +40,27 @@ def tum_poses(footage: Footage) -> str:
     return "\n".join(lines) + "\n"
 
 
+def tracking_warnings(motion: Motion, logged: NDArray[np.bool_] | None) -> tuple[str, ...]:
+    """Name the times at which the rotation is unreliable. `logged` (n,) marks the frames that a gyro log covers."""
+    is_visual = motion.status != PairStatus.CUT
+    if logged is not None:
+        is_visual &= ~(logged[:-1] & logged[1:])
+    is_lost = is_visual & (motion.status != PairStatus.OK)
+    is_weak = is_lost | (is_visual & (motion.coverage < COVERAGE_MIN))
+    runs = np.flatnonzero(np.diff(np.pad(is_weak, 1))).reshape(-1, 2).tolist()
+    untracked = [slice(start, stop + 1) for start, stop in runs if is_lost[start:stop].any()]
+    if not untracked:
+        return ()
+    return (
+        f"the camera could not be tracked reliably from {motion.timeline.describe(untracked)}; do not rely on the "
+        "rotation or the position there, or add a gyro log that covers those times (--gyro)",
+    )
+
+
 def trajectory_warnings(trajectory: Trajectory, motion: Motion) -> tuple[str, ...]:
     """Name the times at which the translation is unknown, and those that share a scale."""
+    if len(motion.timeline) == 1:
+        return ("a single frame shows no camera motion, so the trajectory is one pose; use a longer clip",)
     timeline, unobserved, warnings = motion.timeline, [], []
     for shot in motion.shots:
         is_weak = np.pad(trajectory.confidence[shot] < CONFIDENCE_MIN, 1)
@@ -48,7 +70,7 @@ def trajectory_warnings(trajectory: Trajectory, motion: Motion) -> tuple[str, ..
     if unobserved:
         warnings.append(
             f"the camera's translation could not be measured reliably from {timeline.describe(unobserved)} (too little "
-            "parallax, or too few tracks); use only the rotation of the trajectory there"
+            "parallax, or too few tracks); do not rely on the position there"
         )
     if len(trajectory.segments) > 1:
         warnings.append(
