@@ -6,6 +6,7 @@ lock can be taken. On a file system without locks nothing is ever taken for stal
 
 from __future__ import annotations
 
+import errno
 import os
 import secrets
 import shutil
@@ -22,16 +23,21 @@ FOLDER_SUFFIX = ".stabilize-tmp.parts"
 LOCK_SUFFIX = ".stabilize-tmp.lock"
 # Version 0.2 locked the file or folder itself. It removes all unlocked ones with these names, so ours differ.
 OLD_SUFFIXES = (".stabilize.part", ".stabilize.parts")
+NAME_ATTEMPTS = 20
 
 
 @contextmanager
 def temporary_name(folder: Path, prefix: str, suffix: str) -> Iterator[Path]:
     """Reserve a hidden name that ends in SUFFIX or FOLDER_SUFFIX, and at the end remove what has it. Raises OSError."""
     remove_abandoned(folder)
-    lock = None
-    while lock is None:  # another process's clean-up may be first to lock the new file, and removes it then
+    for _ in range(NAME_ATTEMPTS):  # another process's clean-up may be first to lock the new file
         stem = f".{prefix}{secrets.token_hex(4)}"
         lock = try_lock(folder / (stem + LOCK_SUFFIX))
+        if lock is not None:
+            break
+        _remove(folder / (stem + LOCK_SUFFIX))
+    else:
+        raise OSError(errno.EBUSY, "no new file can be locked; choose another folder", os.fspath(folder))
     path = folder / (stem + suffix)
     try:
         if not lock.is_enforced:

@@ -7,6 +7,7 @@ that leaves its file in the user's folder on POSIX.
 
 from __future__ import annotations
 
+import errno
 import os
 import sys
 import time
@@ -19,6 +20,7 @@ T = TypeVar("T")
 
 IS_WINDOWS = sys.platform == "win32"  # where an open file can be neither renamed nor removed
 BUSY_WAITS_S = (0.01, 0.03, 0.1, 0.3, 0.6)
+LOCK_ATTEMPTS = 1000  # each one is lost only if another holder removes the file at that moment
 
 
 class Lock:
@@ -59,11 +61,11 @@ class Lock:
 
 
 def try_lock(path: Path, create: bool = True) -> Lock | None:
-    """Lock a file, or return None if it is locked already. Raises OSError if it cannot be opened."""
+    """Lock a file, or return None if it is locked already. Raises OSError if it cannot be opened or keeps changing."""
     from filelock import lock_descriptor  # not needed by commands that write nothing
 
     flags = os.O_RDWR | (os.O_CREAT if create else 0) | getattr(os, "O_NOFOLLOW", 0)  # NFS locks for writers only
-    while True:
+    for _ in range(LOCK_ATTEMPTS):
         handle = retry_while_busy(lambda: os.open(path, flags, 0o666))
         try:
             is_enforced = lock_descriptor(handle, blocking=False)
@@ -74,6 +76,7 @@ def try_lock(path: Path, create: bool = True) -> Lock | None:
         os.close(handle)
         if not is_enforced:
             return None
+    raise OSError(errno.EBUSY, "its lock file keeps being replaced; choose another folder", os.fspath(path))
 
 
 def wait_for_lock(path: Path, poll_s: float = 0.05) -> Lock:

@@ -59,7 +59,7 @@ def check_target(target: PathLike, inputs: Iterable[PathLike], overwrite: bool) 
             raise WriteError(f"{shown}: a file name on Windows cannot contain {found[0]!r}; choose another name")
         exists = _exists(file)
         if not file.parent.is_dir():
-            raise WriteError(f"{shown}: its folder does not exist")
+            raise WriteError(f"{shown}: its folder does not exist; create it first, or choose another folder")
     except (OSError, ValueError) as error:  # a name too long for any file, a folder that may not be entered
         raise WriteError(f"{shown}: cannot be written there ({reason(error)})") from error
     if file.is_dir():

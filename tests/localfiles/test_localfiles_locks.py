@@ -124,3 +124,16 @@ def test_windows_waits_for_a_file_that_is_briefly_open(monkeypatch):
         return Path("done")
 
     assert retry_while_busy(rename) == Path("done")
+
+
+def test_a_lock_file_that_keeps_changing_is_an_error(tmp_path, monkeypatch):
+    monkeypatch.setattr(locks, "_has_name", lambda *_: False)
+    with pytest.raises(WriteError, match="lock file keeps being replaced"):
+        write_text(tmp_path / "out", "x")
+
+
+def test_a_folder_in_which_every_lock_is_refused_is_an_error(tmp_path, monkeypatch):
+    monkeypatch.setattr(filelock, "lock_descriptor", lambda *_, **__: False)
+    with pytest.raises(WriteError, match="no new file can be locked"):
+        write_text(tmp_path / "out", "x")
+    assert os.listdir(tmp_path) == []
