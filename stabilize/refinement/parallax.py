@@ -29,6 +29,7 @@ TRACK_S = 0.2  # time constant of the regression along a track: longer ones blur
 FADE_S = 0.15  # standard deviation with which the correction sets in
 TRAVEL_S = 0.7  # standard deviation of the camera's mean velocity, and of the scene's mean depth, which sets the unit
 CONFIDENCE_RANGE = 0.1, 0.4  # of the trajectory; the regression checks it again
+BOB_RANGE = 0.3 * PX, 0.6 * PX  # RMS at the mean depth: a smaller bob is invisible, and its depth mostly noise
 STRAIGHTNESS_RANGE = 0.7, 0.85  # walks have more than 0.9
 ACCELERATION_MAX = 2 * PX  # per frame squared; larger ones are mostly mismatches
 NOISE = 0.3 * PX  # of an acceleration; where more is left unexplained, the object moves by itself
@@ -67,6 +68,8 @@ def bob_of(trajectory: Trajectory, shot: slice, interval_s: float) -> Bob:
         offset[frames] = scale * (position - low_pass(position, interval_s))
         amount[frames] = np.interp(trajectory.confidence[segment], CONFIDENCE_RANGE, (0, 1))
         amount[frames] *= np.interp(_straightness(position, slow), STRAIGHTNESS_RANGE, (0, 1))
+        size = np.sqrt(gaussian_mean(np.sum(offset[frames, :2] ** 2, axis=1), slow))
+        amount[frames] *= np.interp(trajectory.focal * size, BOB_RANGE, (0, 1))
         amount[frames.start] *= not frames.start  # the offset may jump where the scale restarts
     offset = gaussian_mean(offset, JITTER_FRAMES)
     acceleration = np.pad(np.diff(offset, 2, axis=0), ((1, 1), (0, 0)))
