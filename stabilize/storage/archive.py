@@ -115,7 +115,8 @@ class Archive:
             require(found == expected, f"{name} has the shape {found}, not {expected}")
             array = spool.zeros(found, dtype)
             for part in spool.chunks(len(array), array):
-                data = file.read(array[part].nbytes)
+                size = array[part].nbytes  # in pieces, because zipfile passes a read on to the `_BoundedFile`
+                data = b"".join(file.read(min(size - at, READ_BYTES_MAX)) for at in range(0, size, READ_BYTES_MAX))
                 require(len(data) == array[part].nbytes, f"{name} is truncated")
                 array[part] = np.frombuffer(data, dtype).reshape(array[part].shape)
             require(not file.read(1), f"{name} has more data than its shape needs")  # also verifies the checksum
