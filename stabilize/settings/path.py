@@ -44,9 +44,10 @@ class FuseConfig(Settings):
     quality: Annotated[
         Literal["standard", "high"],
         about(
-            "high also removes the bob of near objects and fine jitter, and takes 2 to 4 times as long.",
+            "high: steadier, but slower.",
             option="--quality",
-            details="It estimates the camera's translation and the depth of the scene, and warps on a finer grid.",
+            metavar="LEVEL",
+            details="It removes the bob of near objects by their depth, and fine jitter, in 2 to 4 times the time.",
         ),
     ] = "standard"
     depth: Annotated[
