@@ -123,7 +123,7 @@ def scene_tracks(spec: ClipSpec) -> list[Tracks]:
 def visible_px(true: Truth, world_m: Float, surface: NDArray[np.intp], frame: int) -> Float:
     """Project points (k, 3) of the given surfaces into a frame; NaN where the frame does not show them."""
     xy = true.project(world_m, frame)
-    seen = ((xy >= 0) & (xy <= (true.spec.width - 1, true.spec.height - 1))).all(axis=1)
+    seen = np.asarray(((xy >= 0) & (xy <= (true.spec.width - 1, true.spec.height - 1))).all(axis=1))
     if seen.any():
         seen[seen] = true.scene_points(xy[seen], frame).surface == surface[seen]
     return np.where(seen[:, None], xy, np.nan)

@@ -30,6 +30,7 @@ LOG_RATE_MIN_DEG_S = 1.0
 # Quick turning in the video over the log's, relative to slow turning. It is .98 to 1.05, or less where a lens steadies
 # the picture or the camera is carried past near things; then pairs that may turn by themselves fit no better, though.
 QUICK_GAIN_MIN = 0.92
+GAIN_SIGMAS = 3.0  # by which a gain is surely below that; errors of neighbouring pairs are correlated
 OWN_TURNS_NOISE_RATIO_MAX = 1.1
 ZOOM_MIN = 1.07  # change of the focal length that is told
 
@@ -72,9 +73,7 @@ def measure_evidence(obs: Observations, log: Turning, fit: Fit, interval_s: floa
     """Measure the evidence at the optimum of a fit; `rival` is left at 0."""
     visual_turn, log_turn = _pair_rotations(obs, fit)
     residual = winsorised(visual_turn - log_turn, interval_s)  # the mean below would spread a spike over its window
-    frames = int(
-        np.clip(round(SHAKE_WINDOW_S / interval_s), 1, len(residual))
-    )  # a damaged file can state any frame rate
+    frames = _shake_frames(interval_s, len(residual))
     steadied = fit.kind == "shifts" or (
         _quick_gain(visual_turn[:, :2], log_turn[:, :2], frames) < QUICK_GAIN_MIN
         and own_turns_noise_ratio(obs, log, fit) > OWN_TURNS_NOISE_RATIO_MAX
@@ -144,24 +143,42 @@ def _pair_rotations(obs: Observations, fit: Fit) -> tuple[Float, Float]:
     return visual, fit.camera.R_cam_gyro.apply(Rotation.from_matrix(R_prev_next).as_rotvec())
 
 
-def _quick_gain(visual: Float, log: Float, frames: int) -> float:
+def is_surely_steadied(obs: Observations, fit: Fit, interval_s: float) -> bool:
+    """Whether a picture that appears steadied is so beyond doubt. A camera on a gimbal turns too little to tell."""
+    visual_turn, log_turn = _pair_rotations(obs, fit)
+    frames = _shake_frames(interval_s, len(log_turn))
+    gain_max = _quick_gain(visual_turn[:, :2], log_turn[:, :2], frames, GAIN_SIGMAS)
+    return fit.kind == "shifts" or gain_max < QUICK_GAIN_MIN
+
+
+def _shake_frames(interval_s: float, pairs: int) -> int:
+    return int(np.clip(round(SHAKE_WINDOW_S / interval_s), 1, pairs))  # a damaged file can state any frame rate
+
+
+def _quick_gain(visual: Float, log: Float, frames: int, sigmas: float = 0.0) -> float:
     """Quick turning of the video over the log's, relative to slow turning, from each pair's (pairs, 2); the larger one
-    of both halves.
+    of both halves. With `sigmas`, it is an upper confidence bound.
     """
     slow = [running_mean(turn, frames) for turn in (visual, log)]
     half = len(visual) // 2
     return max(
-        _gain(visual[part] - slow[0][part], log[part] - slow[1][part]) / max(_gain(slow[0][part], slow[1][part]), 1e-3)
+        _gain(visual[part] - slow[0][part], log[part] - slow[1][part], sigmas)
+        / max(_gain(slow[0][part], slow[1][part]), 1e-3)
         for part in (slice(0, half), slice(half, None))
     )
 
 
-def _gain(visual: Float, log: Float) -> float:
-    """Slope of the video's turning over the log's, both (pairs, 2), without the tenth of the pairs that fits least."""
+def _gain(visual: Float, log: Float, sigmas: float = 0.0) -> float:
+    """Slope of the video's turning over the log's, both (pairs, 2), plus so many of its standard errors.
+
+    The tenth of the pairs that fits least is left out.
+    """
     visual, log = visual - visual.mean(axis=0), log - log.mean(axis=0)
     error = np.sum((visual - log) ** 2, axis=1)
     good = error <= np.quantile(error, 0.9)
-    return float(np.sum(visual[good] * log[good]) / max(np.sum(log[good] ** 2), 1e-300))
+    energy = max(np.sum(log[good] ** 2), 1e-300)
+    slope = np.sum(visual[good] * log[good]) / energy
+    return float(slope + sigmas * np.sqrt(np.mean((visual[good] - slope * log[good]) ** 2) / energy))
 
 
 def _explained_share(obs: Float, residual: Float) -> float:

@@ -10,7 +10,7 @@ import numpy as np
 from gyro.errors import SyncError
 from gyro.log import Float, GyroLog
 
-from .evidence import CORRELATION_MIN, RIVAL_CORRELATION_MAX, measure_evidence
+from .evidence import CORRELATION_MIN, RIVAL_CORRELATION_MAX, is_surely_steadied, measure_evidence
 from .model import INDEX, Observations
 from .outliers import winsorised
 from .problem import (
@@ -82,9 +82,14 @@ def synchronize(tracks: Tracks, log: GyroLog, settings: SyncSettings | None = No
     if log.ois is not None:  # what the lens did is known: `ois.synchronize_with_ois`
         evidence = replace(evidence, steadied=False)
     elif evidence.steadied and not uncorrelated:
+        plain = chosen, fit, replace(evidence, steadied=False)
+        is_sure = is_surely_steadied(chosen.obs, fit, tracks.interval_s)
         chosen, fit = _with_assumed_lens(chosen, fit)
         evidence = measure_evidence(chosen.obs, chosen.log, fit, tracks.interval_s, chosen.seed.score)
         evidence = replace(evidence, steadied=True)
+        if not (is_sure or make_result(chosen, fit, evidence, parallax).accepted):
+            # A doubtful suspicion must not refuse a log that fits without it.
+            chosen, fit, evidence = plain if make_result(*plain, parallax).accepted else (chosen, fit, evidence)
     result = make_result(chosen, fit, evidence, parallax)
     if result.accepted:  # rivals cost time, so they are fitted only if nothing else refuses the log
         evidence = replace(evidence, rival=_rival_correlation(problems, coarse, best, fit))

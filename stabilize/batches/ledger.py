@@ -15,13 +15,14 @@ from pathlib import Path
 from typing import Any, BinaryIO
 
 from localfiles.errors import DISK_FULL
+from localfiles.leftovers import LOCK_SUFFIX
 from localfiles.locks import try_lock
 from stabilize.batches.jobs import LEDGER, Job
 from stabilize.batches.tuned import output_name
 from stabilize.errors import OutputError
 
 STARTED, DONE, FAILED = "started", "done", "failed"
-LOCK = ".stabilize-batch.lock"  # beside the ledger while a batch runs
+LOCK = f".batch{LOCK_SUFFIX}"  # beside the ledger while a batch runs; any later write removes that of a killed one
 CLOCKS_APART_S = 0.05  # times of files come from a coarser clock
 
 

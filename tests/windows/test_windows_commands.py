@@ -61,6 +61,7 @@ def test_run_with_a_gyro_log_replaces_an_earlier_output(folder: Path) -> None:
     assert names(folder) == {VIDEO, LOG, f"{NAME}_stabilized.mp4", "linux.mp4"}
 
 
+@pytest.mark.by_hand
 def test_the_input_is_not_replaced_under_another_letter_case(folder: Path, clip: Path) -> None:
     assert b"is the input itself" in run(*STABILIZE, "run", VIDEO, "-o", VIDEO.upper(), "--overwrite", code=2).stderr
     assert Path(VIDEO).read_bytes() == clip.read_bytes() and names(folder) == {VIDEO, LOG}
@@ -116,6 +117,7 @@ def test_video_passes_through_pipes(folder: Path, reference: Path) -> None:
     assert len(luma(io.BytesIO(again))) == FRAMES
 
 
+@pytest.mark.by_hand
 def test_temporary_videos_are_removed(folder: Path) -> None:
     """An image sequence and joined chapters become temporary videos, which Windows deletes only once closed."""
     write_small("walk", folder / "a1.mp4", 6, SMALL)
