@@ -7,7 +7,7 @@ every error of the first estimate shows in it.
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 
 import cv2
 import numpy as np
@@ -105,7 +105,7 @@ class FlowMeter:
         warped = np.asarray(cv2.remap(image, source_px, None, cv2.INTER_CUBIC, borderMode=cv2.BORDER_REPLICATE))  # type: ignore[call-overload]
         if warped.ndim == 2:
             return prepare(warped), source
-        return replace(prepare(np.asarray(cv2.cvtColor(warped, cv2.COLOR_RGB2GRAY))), rgb=warped), source
+        return prepare(np.asarray(cv2.cvtColor(warped, cv2.COLOR_RGB2GRAY)), rgb=warped), source
 
     def _is_usable(self, source: Float) -> Mask:
         """Which points (rows, cols, 2) of the input lie inside the frame and outside the excluded blocks."""

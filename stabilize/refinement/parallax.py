@@ -13,9 +13,9 @@ from dataclasses import dataclass
 
 import cv2
 import numpy as np
-from scipy.linalg import solveh_banded
 
 from stabilize.core import Float, Float32
+from stabilize.fields import banded
 from stabilize.fields.grid import node_positions
 from stabilize.fields.smoothing import gaussian_mean, in_frames, running_maximum
 from stabilize.refinement.flow import PX, Complex64
@@ -92,11 +92,11 @@ def low_pass(signal: Float, interval_s: float) -> Float:
     """Return what is slower than CUT_OFF_HZ in a signal (n, ...), n >= 3. A steady motion passes, up to both ends."""
     stiffness = (2 * np.sin(np.pi * np.clip(CUT_OFF_HZ * interval_s, TINY, 0.5))) ** -4
     inner = np.ones(len(signal) - 2)
-    bands = np.zeros((3, len(signal)))  # of D'D for the second difference D
-    bands[0, 2:], bands[1, 1:], bands[2] = inner, np.convolve(inner, (-2, -2)), np.convolve(inner, (1, 4, 1))
-    bands *= stiffness
-    bands[2] += 1
-    return np.asarray(solveh_banded(bands, signal.reshape(len(signal), -1)).reshape(signal.shape))
+    band = np.zeros((3, len(signal)))  # of D'D for the second difference D
+    band[0], band[1, :-1], band[2, :-2] = np.convolve(inner, (1, 4, 1)), np.convolve(inner, (-2, -2)), inner
+    band *= stiffness
+    band[0] += 1
+    return banded.solve(banded.factorise(band), signal.reshape(len(signal), -1).T).T.reshape(signal.shape)
 
 
 def slow_bending(wobble: Float, extent: tuple[float, float], interval_s: float) -> Float:

@@ -40,7 +40,9 @@ def test_holders_take_turns_although_each_removes_the_file(tmp_path):
 def test_data_files_are_not_locked(tmp_path):
     with pending_file(tmp_path / "out") as pending, open_ledger(tmp_path):
         for file in (pending, tmp_path / LEDGER):
-            try_lock(file).release(keep_file=True)
+            lock = try_lock(file)
+            assert lock is not None
+            lock.release(keep_file=True)
 
 
 def test_a_second_batch_is_refused_and_no_lock_file_stays(tmp_path):
