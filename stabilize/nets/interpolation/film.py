@@ -6,6 +6,7 @@ one. Layer names follow the PyTorch conversion of the published weights; the wid
 
 from __future__ import annotations
 
+import re
 from itertools import accumulate, pairwise, product
 
 import torch
@@ -21,6 +22,8 @@ SLOPE = 0.2
 MULTIPLE = 64  # both frame dimensions must be multiples of this
 FLOW_WIDTH_MIN = 16  # channels
 FIRST_STEP = 0.5  # initial flow in px per unit of feature difference
+# dajes/frame-interpolation-pytorch calls a layer's convolution "0"; its first version gave linear ones no name.
+DAJES_KEY = re.compile(r"(\.convs\.\d\.\d|\._convs\.\d)(?:\.0)?\.(weight|bias)$")
 
 
 class Film(nn.Module):
@@ -166,7 +169,8 @@ def _swapped(both: Tensor) -> Tensor:
 
 
 def film(state: State) -> Film:
-    """Build the network from the published state dict, or from weights saved by `stabilize train interpolation`."""
+    """Build the network from a conversion of the published weights, or from `stabilize train interpolation`'s."""
+    state = {DAJES_KEY.sub(r"\1.conv.\2", key): tensor for key, tensor in state.items()}
     names = "extract.extract_sublevels.convs.0.0", "fuse.convs.0.0", "fuse.convs.0.1"
     width, enlarged, fused = (len(state.get(f"{name}.conv.bias", ())) for name in names)
     return load_weights(Film(width or PUBLISHED_WIDTH, enlarged > fused), state)

@@ -14,7 +14,7 @@ from stabilize.nets import weights  # noqa: E402
 from stabilize.nets.cost import BEYOND_TENSORS, allowed_bytes, memory_of  # noqa: E402
 from stabilize.nets.fill.ovs import propagate  # noqa: E402
 from stabilize.nets.frame_network import KINDS, FrameNetwork, bisect_interval, load_frame_network  # noqa: E402
-from stabilize.nets.interpolation.film import Film  # noqa: E402
+from stabilize.nets.interpolation.film import Film, film  # noqa: E402
 from stabilize.nets.restoration.sttn import sample_trilinear  # noqa: E402
 from stabilize.nets.weights.checkpoints import checkpoint  # noqa: E402
 from stabilize.rendering.forecast import network_costs  # noqa: E402
@@ -55,6 +55,14 @@ def test_film_moves_both_frames_half_way() -> None:
     vars(network.predict_flow)["forward"] = lambda scales: [flow.expand(2, 2, *one.shape[2:]) for one in scales]
     made = network(torch.stack([world[..., 4:36], world[..., :32]], dim=1))
     torch.testing.assert_close(made[..., 2:-2], world[..., 4:32])
+
+
+@pytest.mark.parametrize("linear", [".0.", "."])
+def test_film_accepts_the_tensor_names_of_the_dajes_conversion(linear: str) -> None:
+    state = {key: torch.rand_like(tensor) for key, tensor in Film(8, False).state_dict().items()}
+    is_linear = {key: "_convs.4" in key or (key.startswith("fuse") and ".0.conv." in key) for key in state}
+    theirs = {key.replace(".conv.", linear if is_linear[key] else ".0."): tensor for key, tensor in state.items()}
+    torch.testing.assert_close(dict(film(theirs).state_dict()), state)
 
 
 @pytest.mark.slow
