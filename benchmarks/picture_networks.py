@@ -1,22 +1,19 @@
-"""Measure the networks for border filling, frame interpolation and restoration.
+"""Measure the networks for frame interpolation and restoration.
 
-- fill: the held-out margin of `benchmarks.full_frame`, on one path; also writes `work/full_frame/networks.html`
 - between: the held-out frames of `benchmarks.between`
 - restore: synthetic clips with motion blur at 3/4 size, against sharp full-size renderings
 - cost: measured and predicted time and memory for a 640x360 frame, with untrained weights
 
-The first three use the networks whose weights are installed. Do not train these on the clips that are scored.
+The first two use the networks whose weights are installed. Do not train these on the clips that are scored.
 """
 
 from __future__ import annotations
 
-import base64
 import resource
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Sequence
 from concurrent.futures import ProcessPoolExecutor
 from dataclasses import replace
 from functools import partial
-from html import escape
 from pathlib import Path
 from time import process_time
 from typing import Any
@@ -28,35 +25,25 @@ import torch
 from samples.catalogue import CLIPS as GENERATED
 from samples.spec import Shutter
 from stabilize import Config
-from stabilize.core import FrameGeometry, StablePath
-from stabilize.errors import UsageError
+from stabilize.core import FrameGeometry
 from stabilize.nets.fill import difrint, fusta
-from stabilize.nets.fill.neighbours import baseline_fill
 from stabilize.nets.frame_network import KINDS, FrameNetwork
 from stabilize.nets.interpolation import film, flavr, rife, rrin, superslomo
 from stabilize.nets.restoration import edvr, nafssr
-from stabilize.nets.weights import require_weights
-from stabilize.rendering.backends import open_backend
-from stabilize.rendering.compose import COMPOSERS, Composer
-from stabilize.rendering.matching import Matching
-from stabilize.rendering.network_fill import completed, from_layers, with_network
-from stabilize.rendering.renderer import output_frames
+from stabilize.rendering.compose import COMPOSERS
 from stabilize.rendering.restore import restored
-from stabilize.settings import RenderConfig
 from stabilize.training.frame_tasks import STUDENTS, network_factory
-from stabilize.video.decode.reader import read_frames
 from stabilize.video.probe import probe
-from stabilize.video.span import Span
 
 from . import between, crossing
 from .arguments import make_parser
-from .full_frame import FOLDER, scenes
-from .held_out import Truth, UInt8, judge
+from .full_frame import FOLDER
+from .held_out import Truth, judge
+from .network_tables import has_weights, page_section, print_row, render_luma, write_page
 from .paths import solved
 from .peers import CLIPS, FFMPEG, call, machine
 
 JUDGED_CLIPS = ("corridor", "dog", "hippo", "plaza", "selfie")
-FILL_FRAMES, FILL_JUDGED = 60, slice(26, 34)  # the others are their neighbours
 RESTORE_CLIPS, RESTORE_FRAMES, RESTORE_JUDGED = ("handheld", "walk", "action"), 12, slice(2, 10)
 BETWEEN_FRAMES = 11
 OPEN_SHUTTER = Shutter(exposure_s=0.02, blur_samples=7)
@@ -74,95 +61,37 @@ PUBLISHED: dict[str, Callable[[], Any]] = {
 }
 
 
-def _row(*cells: str) -> None:
-    print("|", " | ".join(cells), "|", flush=True)
-
-
-def _rendered(
-    file: Path, path: StablePath, composer: Composer, part: slice, size: tuple[int, int] | None = None
-) -> tuple[list[UInt8], float]:
-    """The luma of some output frames, and the processor's seconds for each."""
-    info, span = probe(file), Span(int(path.timeline.pts[part.start]), int(path.timeline.pts[part.stop]))
-    warp = open_backend(RenderConfig(interpolation="bicubic"), info.video.colour.chroma_location)
-    with read_frames(info) as frames:
-        sources = list(Matching(frames, path.timeline, file.name))
-    start_s = process_time()
-    made = [frame.planes[0] for frame in output_frames(sources, path, warp, composer, part=span, size=size)]
-    return made, (process_time() - start_s) / len(made)
-
-
-def _plain_mean(network: object, layers: Any, time: float) -> Any:
-    """Where the small networks begin: what they gain over this, they have learnt."""
-    return baseline_fill(layers)
-
-
-def fill(names: Sequence[Any], clips: Sequence[str]) -> None:
-    """The table, and the page with each clip's frame that has most to fill."""
-    own, mean = COMPOSERS["fill"], FrameNetwork(replace(KINDS["ovs"], apply=_plain_mean), torch.nn.Identity())
-    composers = {"our fill": own, "plain mean": completed(own, partial(from_layers, mean, mean.kind.frames - 1))}
-    composers |= {name: with_network(own, name, "cpu") for name in names}
-    _row("PSNR dB, flicker, gradient, s per frame", *composers)
-    sections = []
-    for scene in scenes(clips, FILL_FRAMES):
-        truth, cells = scene.truth[FILL_JUDGED], []
-        shown = int(np.argmax([frame.ring.sum() for frame in truth]))
-        true, ring = truth[shown].luma, truth[shown].ring
-        pictures = {"without the held-out margin": true * ~ring, "ground truth": true}
-        for name, composer in composers.items():
-            made, seconds = _rendered(scene.file, scene.path, composer, FILL_JUDGED)
-            found = judge(made, truth)
-            cells.append(f"{found.psnr_db:.1f}, {found.flicker:+.1f}, {found.gradient:.2f}, {seconds:.2f}")
-            pictures[f"{name}: {found.psnr_db:.1f} dB, flicker {found.flicker:+.1f}"] = made[shown]
-        _row(scene.clip, *cells)
-        sections.append(_section(scene.clip, pictures))
-    _write_page(FOLDER / "networks.html", "Border filling", sections)
-
-
-def _section(title: str, pictures: dict[str, UInt8]) -> str:
-    coded = {name: base64.b64encode(cv2.imencode(".png", one)[1].data).decode() for name, one in pictures.items()}
-    figures = (
-        f'<figure><img alt="" src="data:image/png;base64,{data}"><figcaption>{escape(name)}</figcaption></figure>'
-        for name, data in coded.items()
-    )
-    return f"<h2>{escape(title)}</h2><div>{''.join(figures)}</div>"
-
-
-def _write_page(file: Path, title: str, sections: Iterable[str]) -> None:
-    style = "body{font:15px sans-serif}div{display:grid;grid:auto/repeat(4,1fr);gap:8px}figure,img{margin:0;width:100%}"
-    head = f'<!doctype html><html lang="en"><meta charset="utf-8"><title>{title}</title><style>{style}</style>'
-    file.write_text("\n".join([head, f"<h1>{title}, luma</h1>", *sections]), "utf-8")
-    print(file)
-
-
 def in_between(names: Sequence[Any], clips: Sequence[str]) -> None:
     """Beside blending and the default."""
-    _row("PSNR dB", "blending", "flow", *names)
+    print_row("PSNR dB", "blending", "flow", *names)
     for clip in (clip for clip in sorted(CLIPS.glob("*")) if clip.stem in clips):
         frames = between.steadied(clip)[-BETWEEN_FRAMES:]
         made = [between.blended(frames[::2]), *(between.ours(name, frames[::2]) for name in ["flow", *names])]
-        _row(clip.stem, *(f"{between.judged(one, frames[1::2])[0]:.2f}" for one in made))
+        print_row(clip.stem, *(f"{between.judged(one, frames[1::2])[0]:.2f}" for one in made))
 
 
 def restore(names: Sequence[Any]) -> None:
     """The blur is the generator's, which shares nothing with that of the training. Sharp frames are to stay so."""
     crop, sections = COMPOSERS["crop"], []
     composers = {"bicubic": crop} | {name: restored(crop, name, "cpu") for name in names}
-    _row("PSNR dB, SSIM", *composers)
+    print_row("PSNR dB, SSIM", *composers)
     for clip in RESTORE_CLIPS:
         spec = replace(GENERATED[clip], duration_s=RESTORE_FRAMES / 30, audio=False)
         sharp = crossing.write(replace(spec, shutter=Shutter(), noise=0.0))
         blurred = crossing.write(replace(spec, name=f"{clip}-blurred", shutter=OPEN_SHUTTER))
         path = solved(sharp, Config())
         everywhere, small_path = np.ones(SIZE[::-1], bool), path.resized(FrameGeometry(*FILMED_SIZE))
-        truth = [Truth(one, everywhere, ~everywhere) for one in _rendered(sharp, path, crop, RESTORE_JUDGED)[0]]
+        truth = [Truth(one, everywhere, ~everywhere) for one in render_luma(sharp, path, crop, RESTORE_JUDGED)[0]]
         for kind, whole in (("blurred", blurred), ("sharp", sharp)):
             small = _reduced(whole)
-            made = {name: _rendered(small, small_path, one, RESTORE_JUDGED, SIZE)[0] for name, one in composers.items()}
+            made = {
+                name: render_luma(small, small_path, one, RESTORE_JUDGED, SIZE)[0] for name, one in composers.items()
+            }
             figures = (judge(one, truth) for one in made.values())
-            _row(f"{clip}, {kind}", *(f"{one.psnr_db:.2f}, {one.ssim:.3f}" for one in figures))
+            print_row(f"{clip}, {kind}", *(f"{one.psnr_db:.2f}, {one.ssim:.3f}" for one in figures))
             pictures = {name: one[0] for name, one in made.items()}
-            sections.append(_section(f"{clip}, {kind}", pictures | {"ground truth": truth[0].luma}))
-    _write_page(FOLDER / "restored.html", "Restored", sections)
+            sections.append(page_section(f"{clip}, {kind}", pictures | {"ground truth": truth[0].luma}))
+    write_page(FOLDER / "restored.html", "Restored", sections)
 
 
 def _reduced(file: Path) -> Path:
@@ -175,11 +104,13 @@ def _reduced(file: Path) -> Path:
 
 def cost(names: Sequence[str]) -> None:
     """Each in a process of its own."""
-    _row("network", "parameters", "ms", "predicted", "MB beyond PyTorch", "predicted", "tiles")
+    print_row("network", "parameters", "ms", "predicted", "MB beyond PyTorch", "predicted", "tiles")
     with ProcessPoolExecutor(1, max_tasks_per_child=1) as pool:
         for sizes, published in ((PUBLISHED, True), (STUDENTS, False)):
             for name in (name for name in sizes if name in names):
-                _row(name if published else f"{name}, trainable size", *pool.submit(_cost, name, published).result())
+                print_row(
+                    name if published else f"{name}, trainable size", *pool.submit(_cost, name, published).result()
+                )
 
 
 def _cost(name: str, published: bool) -> list[str]:
@@ -197,32 +128,23 @@ def _cost(name: str, published: bool) -> list[str]:
     return [f"{figure:,.0f}" for figure in figures]
 
 
-def _has_weights(name: str) -> bool:
-    try:
-        require_weights(name)
-    except UsageError:
-        print(f"{name}: skipped, because its weights are not installed")
-        return False
-    return True
-
-
 def main() -> None:
     """Print one table, as Markdown."""
     parser = make_parser("picture_networks", __doc__)
-    parser.add_argument("table", choices=("fill", "between", "restore", "cost"))
+    parser.add_argument("table", choices=("between", "restore", "cost"))
     parser.add_argument("--nets", nargs="+", choices=KINDS, default=list(KINDS), metavar="NAME")
-    parser.add_argument("--clips", nargs="+", default=JUDGED_CLIPS, metavar="NAME", help="for fill and between")
+    parser.add_argument("--clips", nargs="+", default=JUDGED_CLIPS, metavar="NAME", help="for between")
     args = parser.parse_args()
     cv2.setNumThreads(1)
     torch.set_num_threads(1)
     print(machine())
-    names = [name for name in args.nets if KINDS[name].job == args.table and _has_weights(name)]
+    names = [name for name in args.nets if KINDS[name].job == args.table and has_weights(name)]
     if args.table == "cost":
         cost(args.nets)
     elif args.table == "restore":
         restore(names)
     else:
-        (fill if args.table == "fill" else in_between)(names, args.clips)
+        in_between(names, args.clips)
 
 
 if __name__ == "__main__":

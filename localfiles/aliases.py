@@ -67,6 +67,7 @@ OLD_NAMES: Mapping[str, Mapping[str, Today]] = {
         toured="roll_out",
     ),
     "stabilize.training.frame_tasks": _renamed(untrained="network_factory", picture_task="frame_task"),
+    "stabilize.training.frame_examples": {"fill_example": Today("stabilize.training.fill_examples:fill_example")},
     "stabilize.training.losses": _renamed(Tour="Rollout"),
     **{
         f"stabilize.training.losses.{loss}": _renamed(tour="rollout")

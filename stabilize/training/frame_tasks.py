@@ -21,7 +21,8 @@ from stabilize.nets.interpolation.film import Film
 from stabilize.nets.restoration.nafssr import Nafssr
 from stabilize.nets.restoration.sttn import Sttn
 from stabilize.training.datasets import ImageDataset, Scene
-from stabilize.training.frame_examples import STEREO_FACTOR, Draw
+from stabilize.training.frame_examples import STEREO_FACTOR
+from stabilize.training.patches import Draw
 from stabilize.training.perceptual import Classifier, gram, laplacian, perceptual
 from stabilize.training.photometric import census, charbonnier, masked_mean
 from stabilize.training.task import HELD_OUT_SEED, Batch, Task

@@ -18,7 +18,9 @@ from stabilize.runtime.progress import StageProgress
 from stabilize.training import cameras, dvs, flow, frame_examples, frame_tasks, meshes, xu2018, yu2020
 from stabilize.training.clip_loader import read_footage
 from stabilize.training.datasets import ImageDataset, Scene, find_dataset
+from stabilize.training.fill_examples import fill_example
 from stabilize.training.job import Say, TrainingJob
+from stabilize.training.patches import Draw
 from stabilize.training.perceptual import Classifier
 from stabilize.training.shots import Footage
 from stabilize.training.task import Task
@@ -70,8 +72,8 @@ def _frame_task(job: TrainingJob, read: Callable[..., Footage], note: Say) -> Ta
             raise UsageError(f"{option} {size}: give a multiple of {multiple}")
     network, losses = frame_tasks.network_factory(job.net, job.channels, job.shuffle, job.yuv), _frame_losses(job)
     neighbours = min(NEIGHBOURS_MAX, kind.frames - 1)
-    draws: dict[str, frame_examples.Draw] = {
-        "fill": partial(frame_examples.fill_example, neighbours=neighbours, with_flow=with_flow),
+    draws: dict[str, Draw] = {
+        "fill": partial(fill_example, neighbours=neighbours, with_flow=with_flow),
         "between": frame_examples.between_example,
         "restore": frame_examples.restore_example,
         "stereo": frame_examples.stereo_example,

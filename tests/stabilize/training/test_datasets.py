@@ -11,7 +11,8 @@ import pytest
 from stabilize.errors import InputError
 from stabilize.rendering.neighbour_flow import with_flow
 from stabilize.training.datasets import Scene, find_dataset
-from stabilize.training.frame_examples import between_example, fill_example, restore_example
+from stabilize.training.fill_examples import fill_example
+from stabilize.training.frame_examples import between_example, restore_example
 
 TAUGHT, HELD_OUT, BLURRED = 10, 100, 200  # the red of a scene's first picture
 
