@@ -18,7 +18,7 @@ from stabilize.cli.text import say_table
 from stabilize.errors import InputError
 from stabilize.nets import weights
 from stabilize.nets.devices import require_torch
-from stabilize.nets.weights.checkpoints import CHECKPOINTS, Checkpoint, Package, Trained, checkpoint
+from stabilize.nets.weights.checkpoints import BUNDLED, CHECKPOINTS, Bundled, Checkpoint, Package, Trained, checkpoint
 
 KB = 1000
 Name = Annotated[str, typer.Argument(metavar="NAME", help="Name from `stabilize weights list`.", show_default=False)]
@@ -40,15 +40,18 @@ app = typer.Typer(
 @app.command("list", cls=Command)
 def list_weights(as_json: Json = False) -> None:
     """List the known weights and show which are installed."""
+    entries = (*CHECKPOINTS, *BUNDLED)
     if as_json:
-        known = [asdict(entry) | {"path": weights.find(entry)} for entry in CHECKPOINTS]
+        known = [asdict(entry) | {"path": weights.find(entry)} for entry in entries]
         say_json({"folder": weights.folder(), "weights": known})
     else:
-        say_table(str(weights.folder()), [(entry.name, _description(entry)) for entry in CHECKPOINTS])
+        say_table(str(weights.folder()), [(entry.name, _description(entry)) for entry in entries])
 
 
 def _description(entry: Checkpoint) -> str:
     state = "not installed" if weights.find(entry) is None else "installed"
+    if isinstance(entry.origin, Bundled) and state == "installed":
+        state = "in use" if weights.weights_for(entry.network) == entry.name else "overridden"
     size = f"{entry.size / 1e6:.1f} MB, " if entry.size is not None else ""
     return f"{state}; for {entry.network}, {size}{_licence(entry)}"
 

@@ -13,6 +13,7 @@ from stabilize.nets.flow import multigrid
 from stabilize.nets.frame_network import KINDS
 from stabilize.nets.path.xu2018 import LONG_SIDE_PX as XU2018_SIDE_PX
 from stabilize.nets.path.yu2020 import WINDOW
+from stabilize.nets.weights import weights_name
 from stabilize.rendering.neighbour_flow import with_flow
 from stabilize.runtime.progress import StageProgress
 from stabilize.training import cameras, dvs, flow, frame_examples, frame_tasks, meshes, xu2018, yu2020
@@ -29,7 +30,6 @@ LONG_SIDE_PX = 640  # clips are downscaled to this size, unless the network has 
 SCENE_FRAMES_MIN = 3
 NEIGHBOURS_MAX = 3  # neighbouring frames in a fill example
 WIDTH_MULTIPLE, PATCH_MULTIPLE = 8, 32
-WEIGHTS_NAMES = {"film": "film-own", "nafssr": "nafssr-own"}  # so that they do not replace the published weights
 MOTION_RECIPES: dict[str, tuple[Callable[..., Task], Mapping[str, float], int, int]] = {
     **{net: (partial(flow.flow_task, net), flow.LOSS_WEIGHTS, 2, LONG_SIDE_PX) for net in flow.NETWORKS},
     "multigrid": (meshes.mesh_task, meshes.LOSS_WEIGHTS, 2, multigrid.LONG_SIDE_PX),
@@ -80,7 +80,7 @@ def _frame_task(job: TrainingJob, read: Callable[..., Footage], note: Say) -> Ta
     }
     scenes, draw = _read_scenes(job, read, note), draws[kind.job]
     task = frame_tasks.frame_task(job.net, network, scenes, draw, losses, batch=job.batch_size, side_px=job.patch_size)
-    return replace(task, name=WEIGHTS_NAMES.get(job.net, job.net))
+    return replace(task, name=weights_name(job.net))
 
 
 def _frame_losses(job: TrainingJob) -> frame_tasks.Losses:

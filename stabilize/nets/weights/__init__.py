@@ -1,6 +1,6 @@
 """The local store of network weights: a folder of checkpoints, each with a hash that is verified on every use.
 
-Only `load` needs PyTorch.
+Bundled weights are read from the package instead. Only `load` needs PyTorch.
 """
 
 from __future__ import annotations
@@ -21,7 +21,16 @@ from typing import TYPE_CHECKING, Any
 from localfiles import check_files, read_bytes, read_text, write_bytes, write_text
 from stabilize.errors import InputError, OutputError, UsageError, file_errors
 from stabilize.nets.devices import device_of, require_torch, torch_for
-from stabilize.nets.weights.checkpoints import CHECKPOINTS, Checkpoint, Page, Trained, checkpoint, parts_of
+from stabilize.nets.weights.checkpoints import (
+    BUNDLED,
+    CHECKPOINTS,
+    Bundled,
+    Checkpoint,
+    Page,
+    Trained,
+    checkpoint,
+    parts_of,
+)
 from stabilize.nets.weights.safetensors_file import is_safetensors, safetensors_of
 from stabilize.runtime.caches import cache_folder
 from stabilize.settings import Device
@@ -31,6 +40,7 @@ if TYPE_CHECKING:
 
 MAX_BYTES = 1 << 30  # of a checkpoint, and of an archive that holds one; the largest in the table is 650 MB
 FOLDER_VARIABLE = "STABILIZE_WEIGHTS"
+BUNDLED_FOLDER = Path(__file__).parent / "bundled"
 _HASH_LINE_BYTES = 1024
 _CHECKPOINT_STARTS = (b"PK\x03\x04", b"\x80")  # a zip archive, and before PyTorch 1.6 a pickle
 _ZIP_ERRORS = (zipfile.BadZipFile, zlib.error, lzma.LZMAError, EOFError, RuntimeError, ValueError, OSError)
@@ -59,7 +69,7 @@ def make_folder() -> Path:
 
 def find(entry: Checkpoint) -> Path | None:
     """Return the file of a checkpoint, or None if it is not installed."""
-    file = folder() / f"{entry.name}.pth"
+    file = BUNDLED_FOLDER / entry.origin.file if isinstance(entry.origin, Bundled) else folder() / f"{entry.name}.pth"
     return file if os.path.isfile(file) else None  # Path.is_file raises where the folder cannot be read
 
 
@@ -80,11 +90,11 @@ def path_of(name: str) -> Path:
 
 
 def weights_for(network: str) -> str:
-    """Return the name of a network's checkpoint: the user's own, or else the first installed one in the table.
+    """Return the name of a network's checkpoint: the user's own, else the first installed one, else the bundled one.
 
     Raises UsageError, with installation commands, if none is installed.
     """
-    fitting = [entry for entry in CHECKPOINTS if entry.network == network]
+    fitting = [entry for entry in (*CHECKPOINTS, *BUNDLED) if entry.network == network]
     for entry in sorted(fitting, key=lambda one: not isinstance(one.origin, Trained)):
         if find(entry) is not None:
             return entry.name
@@ -105,6 +115,8 @@ def require_network(network: str, device: Device) -> None:
 
 
 def _advice(entry: Checkpoint) -> str:
+    if isinstance(entry.origin, Bundled):
+        return "they are part of the package, so reinstall it"
     if isinstance(entry.origin, Page | Trained):
         return by_hand(entry, entry.origin)
     own = f"import a local file: `stabilize weights import {entry.name} FILE`"
@@ -125,6 +137,9 @@ def store(entry: Checkpoint, file: Path, *, exact: bool) -> str | None:
     Earlier weights are replaced, with a backup unless they are the published ones, because they may be trained. With
     `exact`, a difference is an InputError and nothing is stored. Raises InputError and OutputError for I/O failures.
     """
+    if isinstance(entry.origin, Bundled):
+        own = weights_name(entry.network)
+        raise UsageError(f"{entry.name} is part of the package; to override it, import your weights as {own}")
     with file_errors():
         data = _extract(entry, file, read_bytes(file, MAX_BYTES, "checkpoint"))
         known_format = data.startswith(_CHECKPOINT_STARTS) or is_safetensors(data)
@@ -140,6 +155,12 @@ def store(entry: Checkpoint, file: Path, *, exact: bool) -> str | None:
         line = f"{hashlib.sha256(data).hexdigest()}  {target.name}\n"  # as sha256sum writes and checks it
         write_text(_hash_file(target), line, overwrite=True)
     return difference
+
+
+def weights_name(network: str) -> str:
+    """Return the name under which users import the weights that they trained for a network."""
+    own = (entry.name for entry in CHECKPOINTS if entry.network == network and isinstance(entry.origin, Trained))
+    return next(own, network)
 
 
 def backups(entry: Checkpoint) -> set[Path]:
@@ -183,6 +204,8 @@ def read(name: str) -> bytes:
     file, entry = path_of(name), checkpoint(name)
     with file_errors():
         data = read_bytes(file, MAX_BYTES, "checkpoint")
+        if isinstance(entry.origin, Bundled):
+            return data
         stored = _hash_file(file)
         known = read_text(stored, _HASH_LINE_BYTES, "hash").split() if stored.is_file() else []
     if known[:1] != [hashlib.sha256(data).hexdigest()]:

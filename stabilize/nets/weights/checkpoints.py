@@ -53,6 +53,14 @@ class Trained:
 
 
 @dataclass(frozen=True)
+class Bundled:
+    """Weights that we trained, and that ship with the package as `file`."""
+
+    file: str
+    member: None = None
+
+
+@dataclass(frozen=True)
 class Checkpoint:
     """Published weights of a network.
 
@@ -62,7 +70,7 @@ class Checkpoint:
 
     name: str
     network: str
-    origin: Address | Package | Page | Trained
+    origin: Address | Package | Page | Trained | Bundled
     source: str
     licence: str
     commercial: bool = True
@@ -352,6 +360,12 @@ CHECKPOINTS = (
     ),
 )
 
+# A network uses these only if none of its checkpoints above is installed.
+BUNDLED = tuple(
+    Checkpoint(f"{network}-bundled", network, Bundled(f"{network}.safetensors"), "docs/model-cards.md", "MIT")
+    for network in ("pwc-small", "multigrid", "dvs", "xu2018", "yu2020", "ovs", "sttn", "film")
+)
+
 # Methods that consist of several separately published networks.
 _PARTS = {"dut": ("dut-keypoints", "dut-propagation", "pwc"), "fusta": ("fusta", "raft")}
 
@@ -363,9 +377,9 @@ def parts_of(network: str) -> tuple[str, ...]:
 
 def checkpoint(name: str) -> Checkpoint:
     """Return the checkpoint of that name. Raises UsageError if there is none."""
-    names = [entry.name for entry in CHECKPOINTS]
-    if name not in names:
-        similar = get_close_matches(name, names, n=1)
-        hint = f"did you mean {similar[0]}?" if similar else f"choose one of {', '.join(names)}"
+    known = {entry.name: entry for entry in (*CHECKPOINTS, *BUNDLED)}
+    if name not in known:
+        similar = get_close_matches(name, known, n=1)
+        hint = f"did you mean {similar[0]}?" if similar else f"choose one of {', '.join(known)}"
         raise UsageError(f"unknown weights {name!r}; {hint}")
-    return CHECKPOINTS[names.index(name)]
+    return known[name]

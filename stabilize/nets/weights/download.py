@@ -18,7 +18,7 @@ from localfiles.locks import Lock, wait_for_lock
 from localfiles.processes import start_python
 from stabilize.errors import InputError, OutputError, UsageError
 from stabilize.nets.weights import MAX_BYTES, by_hand, is_here, make_folder, store
-from stabilize.nets.weights.checkpoints import Address, Checkpoint, Package, Page, Trained
+from stabilize.nets.weights.checkpoints import Address, Bundled, Checkpoint, Package, Page, Trained
 from stabilize.nets.weights.package_index import project_url, wheel_url
 
 ByteProgress = Callable[[int, int], None]
@@ -39,6 +39,8 @@ def fetch(entry: Checkpoint, accept_licence: bool = False, progress: ByteProgres
     Raises UsageError if its licence must be accepted first or it cannot be fetched safely, InputError if the download
     fails or is not the published file, and OutputError if it cannot be written.
     """
+    if isinstance(entry.origin, Bundled):
+        return
     if isinstance(entry.origin, Page | Trained):
         raise UsageError(f"{entry.name}: cannot be downloaded automatically: {by_hand(entry, entry.origin)}")
     if not entry.commercial and not accept_licence:

@@ -1,0 +1,39 @@
+"""How each bundled network is trained."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from typing import Any
+
+CORPUS_FRAMES = 6000  # 300 frames of each recording
+
+
+@dataclass(frozen=True, slots=True)
+class Recipe:
+    """One training run."""
+
+    steps: int
+    options: Mapping[str, Any] = field(default_factory=dict)
+    """Fields of `TrainingJob` that differ from the defaults of `stabilize train`."""
+    corpus: bool = True
+    """Whether it trains on the corpus, besides what its task generates."""
+    float16: bool = True
+    """Whether the weights are stored at half precision."""
+
+
+RECIPES: dict[str, Recipe] = {
+    # Motion estimation
+    "pwc-small": Recipe(1700),
+    "multigrid": Recipe(1700),
+    # Virtual camera
+    "dvs": Recipe(1700, corpus=False),
+    # Mesh warps
+    "xu2018": Recipe(1700),
+    "yu2020": Recipe(1700),
+    # Border fill
+    "ovs": Recipe(1700),
+    # Restoration and frame interpolation
+    "sttn": Recipe(1700),
+    "film": Recipe(1700),
+}
