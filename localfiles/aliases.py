@@ -77,6 +77,7 @@ OLD_NAMES: Mapping[str, Mapping[str, Today]] = {
     "stabilize.training.scenes": _renamed(exposed="jitter_exposure", filmed_pairs="real_pairs"),
     "stabilize.training.shots.Footage": _renamed(taught="train"),
     "stabilize.training.task.Plan": _renamed(rounds="steps", share="fraction_done"),
+    "stabilize.training.task.Plan.fraction_done": _renamed(rounds="steps"),
     "stabilize.training.task.Task": _renamed(figure="val_metric", figure_name="val_metric_name", rate="learning_rate"),
     "stabilize.training.xu2018": _renamed(steady_task="xu2018_task"),
     "stabilize.settings.path.FuseConfig": {

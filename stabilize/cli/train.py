@@ -37,7 +37,7 @@ _option, _argument = partial(typer.Option, show_default=False), partial(typer.Ar
 _number = partial(_option, metavar="N")
 Clips = Annotated[list[Path] | None, _argument(metavar="CLIPS...", help="Videos, or folders of videos.")]
 Data = Annotated[
-    list[Path],
+    list[Path] | None,
     _argument(metavar="DATA...", help="Videos, video folders or datasets: Vimeo-90k, GoPro, REDS or Flickr1024."),
 ]
 Logs = Annotated[Path | None, _option("--logs", metavar="FOLDER", help="Train on these gyro logs, too (dvs only).")]
@@ -78,7 +78,7 @@ def _common_options(
     ] = None,
     frames: Annotated[int, _number("--frames", min=1, help="Total frames to load.", show_default=True)] = 3000,
     seed: Annotated[int, typer.Option("--seed", min=0, max=2**64 - 1, metavar="N", help="Random seed.")] = 0,
-    resume: Annotated[bool, _option("--resume", help="Resume training from the output checkpoint.")] = False,
+    resume: Annotated[bool, _option("--resume", help="Resume from the output checkpoint, with its options.")] = False,
     init: Annotated[Path | None, _option("--init", "--from", metavar="FILE", help="Start from these weights.")] = None,
     device: Annotated[Device, typer.Option("--device", help="PyTorch device.")] = "auto",
     bf16: Annotated[bool, _option("--bf16", help="Use bfloat16 mixed precision.")] = False,
@@ -141,7 +141,7 @@ def _add_frame_command(name: str, purpose: str, networks: tuple[str, ...], use: 
     @_with_common_options
     def command(
         *,
-        data: Data,
+        data: Data = None,
         net: Net = None,
         channels: Channels = None,
         yuv: Yuv = False,
@@ -157,7 +157,7 @@ def _add_frame_command(name: str, purpose: str, networks: tuple[str, ...], use: 
         options.update(channels=channels, yuv=yuv, shuffle=shuffle, features=features)
         options.update(batch_size=batch_size, patch_size=patch_size)
         stereo = "--stereo sbs " if net == "nafssr" else ""
-        _train(f"{stereo}{use} {net}", net=net, data=data, teacher=teacher, **options)
+        _train(f"{stereo}{use} {net}", net=net, data=data or (), teacher=teacher, **options)
 
     summary = f"Train a network that {purpose}: {', '.join(networks)}."
     app.command(name, cls=Command, help=summary, epilog=epilog)(command)

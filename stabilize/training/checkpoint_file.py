@@ -21,11 +21,13 @@ class _Training(msgspec.Struct):
     network: str
     optimiser: dict[str, Any]
     log: tuple[Entry, ...]
+    options: dict[str, Any] = msgspec.field(default_factory=dict)
 
 
 def write_snapshot(file: Path, network: str, snapshot: Snapshot) -> None:
     """Replace the checkpoint atomically. Raises OutputError."""
     training = {"network": network, "optimiser": snapshot.optimiser, "log": [asdict(line) for line in snapshot.log]}
+    training["options"] = dict(snapshot.options)
     data = io.BytesIO()
     torch.save({"state_dict": snapshot.weights, "training": training}, data)
     with file_errors():
@@ -37,7 +39,7 @@ def read_snapshot(file: Path, network: str) -> Snapshot:
     content = _content(file)
     training = _training(content, file)
     _check_network(content, file, network)
-    return Snapshot(tensors_of(content), training.optimiser, training.log)
+    return Snapshot(tensors_of(content), training.optimiser, training.log, training.options)
 
 
 def read_history(file: Path) -> tuple[str, tuple[Entry, ...]]:

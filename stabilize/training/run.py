@@ -14,11 +14,12 @@ from localfiles.reading import PathLike
 from stabilize.errors import file_errors
 from stabilize.gyroscope.folder import logs_at_risk
 from stabilize.nets.devices import launched_as, require_torch
-from stabilize.nets.weights import stored_files
+from stabilize.nets.weights import stored_files, weights_name
 from stabilize.runtime.progress import StageProgress
 from stabilize.training.clip_loader import footage_files
 from stabilize.training.history import history_csv, history_html, is_history_of
 from stabilize.training.job import DEFAULT_STEPS, Say, TrainingJob
+from stabilize.training.stored_options import options_of, with_stored_options
 from stabilize.training.task import Plan, Snapshot, Task
 
 HISTORY_BYTES_MAX = 1 << 26
@@ -42,8 +43,11 @@ def train_network(
         StabilizeError: An option is invalid, an input is unusable, an output cannot be written, or training diverges.
     """
     require_torch("training")
+    start = None
+    if job.resume:
+        job, start = _resumed(job, warn)
     _check_files(job)  # before PyTorch is imported, which takes seconds
-    from stabilize.training.checkpoint_file import read_snapshot, read_weights
+    from stabilize.training.checkpoint_file import read_weights
     from stabilize.training.recipes import build_task
     from stabilize.training.trainer import train
 
@@ -51,11 +55,20 @@ def train_network(
     task = replace(task, learning_rate=job.lr or task.learning_rate)
     steps = job.steps or (None if job.minutes else DEFAULT_STEPS)
     plan = Plan(steps, job.minutes and 60 * job.minutes, job.seed, job.device, job.bf16, job.int8)
-    start = read_snapshot(job.output, task.name) if job.resume else read_weights(job.init) if job.init else None
+    if start is None and job.init:
+        start = read_weights(job.init)
     result = train(task, plan, start, partial(_save, job, task), partial(progress or (lambda *_: None), "train"))
     if start and len(start.log) == len(result.log) and not launched_as().rank:
         warn(f"warning: {job.output}: training had already ended; raise --steps or --minutes, which are totals")
     return task, result
+
+
+def _resumed(job: TrainingJob, warn: Say) -> tuple[TrainingJob, Snapshot]:
+    """Read the checkpoint to resume, and complete the job with its options."""
+    from stabilize.training.checkpoint_file import read_snapshot
+
+    start = read_snapshot(job.output, weights_name(job.net))
+    return with_stored_options(job, start.options, warn), start
 
 
 def _check_files(job: TrainingJob) -> None:
@@ -84,7 +97,7 @@ def _save(job: TrainingJob, task: Task, snapshot: Snapshot) -> None:
 
     if launched_as().rank:
         return
-    write_snapshot(job.output, task.name, snapshot)
+    write_snapshot(job.output, task.name, replace(snapshot, options=options_of(job, task)))
     with file_errors():
         if job.history:
             write_text(job.history, history_csv(snapshot.log), overwrite=True)

@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
-from localfiles.old_names import takes_old_names
+from localfiles.old_names import takes_old_keywords, takes_old_names
 from stabilize.settings import Device
 
 if TYPE_CHECKING:
@@ -63,9 +63,10 @@ class Plan:
         if not self.steps and not self.limit_s:
             raise ValueError("a training schedule needs a number of steps or a time limit")
 
-    def fraction_done(self, rounds: int, spent_s: float) -> float:
+    @takes_old_keywords
+    def fraction_done(self, steps: int, spent_s: float) -> float:
         """Return the completed fraction of the run; 1 or more at the end."""
-        return max(rounds / (self.steps or np.inf), spent_s / (self.limit_s or np.inf))
+        return max(steps / (self.steps or np.inf), spent_s / (self.limit_s or np.inf))
 
 
 @dataclass(frozen=True, slots=True)
@@ -87,3 +88,5 @@ class Snapshot:
     weights: Mapping[str, Tensor]
     optimiser: dict[str, Any] | None = None
     log: tuple[Entry, ...] = ()
+    options: Mapping[str, Any] = field(default_factory=dict)
+    """The options of the run (`stored_options`); empty in checkpoints of earlier versions."""

@@ -23,8 +23,8 @@ from stabilize.nets.weights.state_dict import check_fit
 from stabilize.training.task import Batch, Entry, Plan, Snapshot, Task
 
 GRADIENT_MAX = 1.0
-WARM_ROUNDS = 10  # warm-up steps: Adam's first updates are at full size and would damage pretrained weights
-LAST_RATE_SHARE = 0.025
+WARM_UP_STEPS = 10  # Adam's first updates are at full size and would damage pretrained weights
+FINAL_LR_FACTOR = 0.025
 ENTRIES = 10  # log entries of a short run
 ENTRY_INTERVAL_S = 120.0  # longest time between entries, and so the most that an interruption loses
 
@@ -44,22 +44,22 @@ def train(
         learner = _Learner(task, plan, device, start)
         log = list(start.log) if start and start.log else [Entry(0, 0.0, learner.val_metric(), {})]
         done, began_s = log[-1].round, time.monotonic() - log[-1].seconds
-        share, losses = plan.fraction_done(done, log[-1].seconds), []
-        while share < 1:
-            losses.append(learner.step(done, task.learning_rate * _rate_factor(done, share)))
+        fraction, losses = plan.fraction_done(done, log[-1].seconds), []
+        while fraction < 1:
+            losses.append(learner.step(done, task.learning_rate * _lr_factor(done, fraction)))
             done, spent_s = done + 1, _broadcast(time.monotonic() - began_s, device)
-            before, share = share, plan.fraction_done(done, spent_s)
-            if int(share * ENTRIES) > int(before * ENTRIES) or spent_s > log[-1].seconds + ENTRY_INTERVAL_S:
+            before, fraction = fraction, plan.fraction_done(done, spent_s)
+            if int(fraction * ENTRIES) > int(before * ENTRIES) or spent_s > log[-1].seconds + ENTRY_INTERVAL_S:
                 log.append(Entry(done, spent_s, learner.val_metric(), _means(losses)))
                 losses.clear()
                 keep(learner.snapshot(log))
-            progress(done, round(done / min(share, 1)))
+            progress(done, round(done / min(fraction, 1)))
         return learner.snapshot(log)
 
 
-def _rate_factor(done: int, share: float) -> float:
-    falling = LAST_RATE_SHARE + (1 - LAST_RATE_SHARE) * (1 + math.cos(math.pi * share)) / 2
-    return min((done + 1) / WARM_ROUNDS, 1) * falling
+def _lr_factor(done: int, fraction: float) -> float:
+    decay = FINAL_LR_FACTOR + (1 - FINAL_LR_FACTOR) * (1 + math.cos(math.pi * fraction)) / 2
+    return min((done + 1) / WARM_UP_STEPS, 1) * decay
 
 
 def _means(steps: list[dict[str, float]]) -> dict[str, float]:
@@ -128,7 +128,7 @@ class _Learner:
         if launched_as().count > 1:
             self._objective = nn.parallel.DistributedDataParallel(self._objective, find_unused_parameters=True)
 
-    def step(self, index: int, rate: float) -> dict[str, float]:
+    def step(self, index: int, learning_rate: float) -> dict[str, float]:
         """Take one optimiser step and return the losses."""
         rng = np.random.default_rng([self._plan.seed, index, launched_as().rank])
         torch.default_generator.manual_seed(int(rng.integers(1 << 62)))
@@ -140,7 +140,7 @@ class _Learner:
         if not nn.utils.clip_grad_norm_(self._network.parameters(), GRADIENT_MAX).isfinite():
             advice = f"try an --lr below {self._task.learning_rate:g}"
             raise UsageError(f"training diverged at step {index + 1}: {advice}")
-        self._optimiser.param_groups[0]["lr"] = rate
+        self._optimiser.param_groups[0]["lr"] = learning_rate
         self._optimiser.step()
         return losses
 
