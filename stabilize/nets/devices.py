@@ -16,24 +16,29 @@ from stabilize.settings import Device
 
 # On Metal, `grid_sample` has border padding and bicubic interpolation from the first, and a gradient from the second.
 MPS_TORCH_MIN, MPS_TRAINING_TORCH_MIN = (2, 11), (2, 13)
+NETWORK_PACKAGES = ("torch", "safetensors", "kornia")  # the `nets` extra
 _MPS_LOCK = RLock()
 
 
 def require_torch(purpose: str) -> None:
-    """Raise UsageError if PyTorch is not installed, without importing it, which takes seconds."""
-    if find_spec("torch") is None:
-        raise UsageError(f"{purpose} needs PyTorch: {install_command('torch')}")
+    """Raise UsageError unless PyTorch and the other libraries of the networks are installed. None is imported."""
+    _require(NETWORK_PACKAGES, purpose)
 
 
 def require_package(name: str, purpose: str) -> None:
     """Raise UsageError, with the command that installs it, if an optional package is missing."""
-    if find_spec(name) is None:
-        raise UsageError(f"{purpose} needs {name}: {install_command(name)}")
+    _require((name,), purpose)
+
+
+def _require(packages: tuple[str, ...], purpose: str) -> None:
+    if missing := [name for name in packages if find_spec(name) is None]:
+        needed = "PyTorch" if "torch" in missing else " and ".join(missing)
+        raise UsageError(f"{purpose} needs {needed}: {install_command(*missing)}")
 
 
 def torch_for(purpose: str) -> Any:
     """Import and return PyTorch. Raises UsageError if it is not installed."""
-    require_torch(purpose)
+    require_package("torch", purpose)
     import torch
 
     return torch

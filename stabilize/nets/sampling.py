@@ -6,6 +6,7 @@ from itertools import product
 from typing import Literal
 
 import torch
+from kornia.geometry import create_meshgrid, normalize_pixel_coordinates
 from torch import Tensor
 from torch.nn import functional
 
@@ -16,15 +17,13 @@ Outside = Literal["zeros", "border"]  # padding mode: zeros or the nearest pixel
 def pixel_grid(like: Tensor) -> Tensor:
     """Return the x and y coordinates (1, 2, h, w) of the pixels of `like` (..., h, w)."""
     height, width = like.shape[-2:]
-    y, x = torch.meshgrid(*(torch.arange(n, device=like.device) for n in (height, width)), indexing="ij")
-    return torch.stack([x, y])[None].to(like.dtype)
+    return create_meshgrid(height, width, False, like.device, like.dtype).permute(0, 3, 1, 2).contiguous()
 
 
 def read(picture: Tensor, at: Tensor, outside: Outside = "zeros") -> Tensor:
     """Sample images (b, c, h, w) bilinearly at pixel coordinates (b, k, m, 2), giving (b, c, k, m)."""
-    height, width = picture.shape[-2:]
-    last = at.new_tensor([max(width - 1, 1), max(height - 1, 1)])
-    return functional.grid_sample(picture, 2 * at / last - 1, padding_mode=outside, align_corners=True)
+    grid = normalize_pixel_coordinates(at, *picture.shape[-2:])
+    return functional.grid_sample(picture, grid, padding_mode=outside, align_corners=True)
 
 
 def warped(picture: Tensor, flow: Tensor, outside: Outside = "zeros") -> Tensor:

@@ -7,6 +7,8 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 
 import torch
+from kornia.enhance import normalize
+from kornia.geometry import build_laplacian_pyramid
 from torch import Tensor
 from torch.nn import functional
 
@@ -21,12 +23,8 @@ STAGES = 4  # classifier stages whose features are compared; each halves the siz
 
 def laplacian(made: Tensor, true: Tensor) -> Tensor:
     """Return the sum of the L1 losses at all levels of a Laplacian pyramid (Niklaus and Liu, CVPR 2018)."""
-    rest, total = made.float() - true, true.new_zeros(())
-    for _ in range(LEVELS):
-        small = functional.interpolate(rest, scale_factor=0.5, mode="bilinear", antialias=True)
-        total = total + (rest - functional.interpolate(small, rest.shape[2:], mode="bilinear")).abs().mean()
-        rest = small
-    return total + rest.abs().mean()
+    pyramid = build_laplacian_pyramid(made.float() - true, LEVELS + 1, "replicate", minimal_padding=True)
+    return torch.stack([level.abs().mean() for level in pyramid]).sum()
 
 
 def perceptual(made: Sequence[Tensor], true: Sequence[Tensor]) -> Tensor:
@@ -55,8 +53,8 @@ class Classifier:
     def __call__(self, pictures: Tensor) -> list[Tensor]:
         """Return the features (b, c, h', w') of each stage."""
         self._state = {name: tensor.to(pictures.device) for name, tensor in self._state.items()}
-        mean, deviation = (pictures.new_tensor(values)[:, None, None] for values in (MEAN, DEVIATION))
-        return [x.float() for x in self._stages(self._state, (pictures - mean) / deviation)]
+        normalised = normalize(pictures, pictures.new_tensor(MEAN), pictures.new_tensor(DEVIATION))
+        return [x.float() for x in self._stages(self._state, normalised)]
 
 
 def _vgg(state: State, x: Tensor) -> Iterator[Tensor]:

@@ -9,10 +9,10 @@ from dataclasses import dataclass
 from itertools import pairwise
 
 import torch
+from kornia.geometry import get_perspective_transform
 from torch import Tensor, nn
 from torch.nn import functional
 
-from stabilize.nets.homography import homography_between
 from stabilize.nets.sampling import pixel_grid
 from stabilize.nets.weights.state_dict import State, load_weights
 
@@ -89,7 +89,7 @@ class CaUdhn(nn.Module):
         rows, cols = patch
         ends = [(x, y) for x in (cols.start, cols.stop) for y in (rows.start, rows.stop)]  # upper left, then lower left
         corners = first.new_tensor([ends[0], ends[1], ends[3], ends[2]])
-        return homography_between(corners.expand(len(first), 4, 2), corners + self.offsets(first, second))
+        return get_perspective_transform(corners.expand(len(first), 4, 2), corners + self.offsets(first, second))
 
 
 class _Block(nn.Module):
