@@ -102,6 +102,7 @@ def analyse(
     from stabilize.cli.progress import progress
     from stabilize.cli.summary import show_motion
     from stabilize.pipeline.analysis import measure
+    from stabilize.pipeline.networks import motion_weights
     from stabilize.pipeline.source import select_video
     from stabilize.runtime import spool
     from stabilize.storage.motion_file import fingerprint, save_motion
@@ -114,7 +115,7 @@ def analyse(
         motion, warnings = measure(info, config, step)
         warnings += (info.decoder_note,) if info.decoder_note else ()
     save_motion(motion, target, origin, overwrite=overwrite)
-    show_motion(motion, source, target, warnings, quiet, as_json)
+    show_motion(motion, source, target, warnings, quiet, as_json, weights=motion_weights(config))
 
 
 @with_settings_options("gyro", "fuse", "path")
@@ -136,6 +137,7 @@ def solve(
     from stabilize.cli.progress import progress
     from stabilize.cli.summary import show_path
     from stabilize.pipeline import solve_motion
+    from stabilize.pipeline.networks import solver_weights
     from stabilize.pipeline.source import select_video
     from stabilize.runtime import spool
     from stabilize.storage.input_files import run_inputs
@@ -156,7 +158,7 @@ def solve(
     with spool.use_folder_of(target), progress(not (quiet or as_json)) as step:
         solution = solve_motion(loaded, config, video=video, gyro=gyro, progress=step)
         save_path(solution.path, solution.evidence, target, origin, overwrite=overwrite)
-    show_path(solution, motion, target, quiet, as_json)
+    show_path(solution, motion, target, quiet, as_json, weights=solver_weights(config))
 
 
 @with_settings_options("part", "decode", "gyro", "fuse", "path", "render", "encode")

@@ -59,10 +59,17 @@ def warning_rows(warnings: Iterable[str]) -> list[tuple[str, str]]:
 
 
 def show_motion(  # noqa: PLR0917
-    motion: Motion, source: Path, target: Path, warnings: tuple[str, ...], quiet: bool, as_json: bool
+    motion: Motion,
+    source: Path,
+    target: Path,
+    warnings: tuple[str, ...],
+    quiet: bool,
+    as_json: bool,
+    *,
+    weights: tuple[str, ...] = (),
 ) -> None:
     """Print the summary of an analysis."""
-    facts = _motion_facts(motion, source, target) | {"warnings": list(warnings)}
+    facts = _motion_facts(motion, source, target) | {"weights": list(weights), "warnings": list(warnings)}
     if as_json:
         say_json(facts)
     elif quiet:
@@ -70,7 +77,7 @@ def show_motion(  # noqa: PLR0917
     else:
         rows = [("frames", _frames_text(facts["frames"], facts["shots"], facts["unmeasured"]))]
         rows += [("frame pairs", ", ".join(f"{count} {PAIR_LABELS[name]}" for name, count in facts["pairs"].items()))]
-        say_table(str(target), rows + warning_rows(warnings))
+        say_table(str(target), rows + _weights_rows(weights) + warning_rows(warnings))
 
 
 def _motion_facts(motion: Motion, source: Path, target: Path) -> dict[str, Any]:
@@ -88,7 +95,9 @@ def _motion_facts(motion: Motion, source: Path, target: Path) -> dict[str, Any]:
     }
 
 
-def show_path(solution: Solution, source: Path, target: Path, quiet: bool, as_json: bool) -> None:
+def show_path(
+    solution: Solution, source: Path, target: Path, quiet: bool, as_json: bool, *, weights: tuple[str, ...] = ()
+) -> None:
     """Print the summary of a solved path."""
     path, evidence = solution.path, solution.evidence
     counts = {"frames": len(path.timeline), "shots": len(path.shots)}
@@ -96,12 +105,12 @@ def show_path(solution: Solution, source: Path, target: Path, quiet: bool, as_js
         facts = {k: v for k, v in asdict(evidence).items() if k != "notes"}
         summary = {"verdict": verdict(evidence, counts["frames"]), "source": str(source), "target": str(target)}
         facts = summary | counts | {"margin": path.margin} | facts
-        say_json(facts | {"seconds": solution.seconds, "warnings": list(evidence.notes)})
+        say_json(facts | {"weights": list(weights), "seconds": solution.seconds, "warnings": list(evidence.notes)})
     elif quiet:
         show_warnings(evidence.notes)
     else:
         rows = [*_evidence_rows(evidence, verdict(evidence, counts["frames"]), **counts), *_margin_rows(path.margin)]
-        rows += [("seconds", seconds_line(solution.seconds, counts["frames"]))]
+        rows += [*_weights_rows(weights), ("seconds", seconds_line(solution.seconds, counts["frames"]))]
         say_table(str(target), rows + warning_rows(evidence.notes))
 
 
@@ -110,6 +119,7 @@ def _rows(report: Report, summary: str) -> list[tuple[str, str]]:
         *_evidence_rows(report, summary, report.frames, report.shots),
         *_margin_rows(report.margin),
         *([("mask", report.mask)] if report.mask is not None else []),
+        *_weights_rows(report.weights),
         ("seconds", seconds_line(report.seconds, report.frames)),
         *warning_rows(report.warnings),
     ]
@@ -126,6 +136,10 @@ def _evidence_rows(source: Report | Evidence, summary: str, frames: int, shots: 
         ("residual shake", f"{after.shift_percent:.3f} % of the long side (input {before.shift_percent:.3f} %)"),
         ("residual roll", f"{after.roll_deg:.3f} degrees (input {before.roll_deg:.3f})"),
     ]
+
+
+def _weights_rows(weights: tuple[str, ...]) -> list[tuple[str, str]]:
+    return [("weights", ", ".join(weights))] if weights else []
 
 
 def _gyro_use(fraction: float | None) -> str:

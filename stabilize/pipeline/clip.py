@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from concurrent.futures import Executor
 from contextlib import ExitStack, closing, contextmanager, suppress
+from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Generic, TypeVar, cast
 
@@ -15,7 +16,7 @@ from stabilize.errors import UsageError
 from stabilize.fields.rotation import CameraRotation
 from stabilize.gyroscope.find import candidate_logs
 from stabilize.motion.records import Heard
-from stabilize.pipeline import sinks
+from stabilize.pipeline import networks, sinks
 from stabilize.pipeline.analysis import measure
 from stabilize.pipeline.motion_cache import through_cache
 from stabilize.pipeline.parts import has_parts, measure_in_parts
@@ -85,6 +86,9 @@ class Clip:
         self._folder: CheckpointFolder | None = None
         self._input: MediaInfo | OpenInput = plan.info
         self._seconds: dict[str, float] = {} if motion is None else {"analyse": 0.0}
+        self._stage_weights = [networks.render_weights]
+        if solution is None:
+            self._stage_weights[:0] = [*([] if motion else [networks.motion_weights]), networks.solver_weights]
         vars(self).update({name: saved for name, saved in (("motion", motion), ("solution", solution)) if saved})
 
     @lazy
@@ -171,7 +175,9 @@ class Clip:
         if plan.request.compare is not None:  # the output is complete, and its checkpoints are removed
             sinks.write_comparison(plan, self.progress)
         notes += (self.info.decoder_note,) if self.info.decoder_note else ()
-        return solution.report(self.info, target, self._seconds, notes, plan.request.mask, frames=frames)
+        report = solution.report(self.info, target, self._seconds, notes, plan.request.mask, frames=frames)
+        weights = dict.fromkeys(name for of_stage in self._stage_weights for name in of_stage(self.config))
+        return replace(report, weights=tuple(weights))
 
     def render(self, path: StablePath) -> tuple[int, tuple[str, ...]]:
         """Render a path into the sinks. Returns the number of frames and the warnings."""

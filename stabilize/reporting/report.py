@@ -82,3 +82,5 @@ class Report:
     """Fraction of the frames in which a gyro log was used; None for a path saved by an earlier version."""
     path_frames: int = 0
     """Number of frames in the stabilised path, to which `unmeasured` refers. It differs from `frames` if retimed."""
+    weights: tuple[str, ...] = ()
+    """Names of the network weights that this run used, as in `stabilize weights list`."""
