@@ -17,8 +17,9 @@ from stabilize.cli.progress import progress
 from stabilize.cli.text import say_table
 from stabilize.errors import InputError
 from stabilize.nets import weights
-from stabilize.nets.devices import require_torch
-from stabilize.nets.weights.checkpoints import BUNDLED, CHECKPOINTS, Bundled, Checkpoint, Package, Trained, checkpoint
+from stabilize.nets.weights.checkpoints import BUNDLED, CHECKPOINTS, checkpoint
+from stabilize.nets.weights.entries import Bundled, Checkpoint, Package
+from stabilize.nets.weights.importing import import_file
 
 KB = 1000
 Name = Annotated[str, typer.Argument(metavar="NAME", help="Name from `stabilize weights list`.", show_default=False)]
@@ -95,19 +96,11 @@ def import_weights(
         Path, typer.Argument(metavar="FILE", help="Checkpoint, or an archive that contains it.", show_default=False)
     ],
 ) -> None:
-    """Install weights from a local file."""
+    """Install weights from a local file, after checking that they fit their network."""
     entry = checkpoint(name)
-    if isinstance(entry.origin, Trained):  # no hash tells a wrong file, and what it would replace cannot be fetched
-        require_torch(f"the network {entry.network}")
-        from stabilize.training.checkpoint_file import check_trained
-
-        check_trained(file, entry.name)
     with _noting_backups(entry):
-        difference = weights.store(entry, file, exact=False)
-    if difference is not None:
-        complain(f"warning: {file}: not the published {name}: {difference}")
-    elif entry.sha256 is None and entry.git_blob is None and not isinstance(entry.origin, Trained):
-        complain(f"warning: {file}: cannot be verified: no hash of the published {name} is known")
+        for message in import_file(entry, file):
+            complain(message)
     say(weights.path_of(name))
 
 

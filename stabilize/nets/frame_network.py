@@ -75,10 +75,10 @@ def apply_to_pairs(network: nn.Module, eyes: Tensor, time: float = 0.5) -> Tenso
     return torch.cat([network(pair) for pair in eyes])
 
 
-def _from_checkpoint(build: Callable[[State], nn.Module]) -> Callable[[str], nn.Module]:
+def _from_checkpoint(build: Callable[[State], nn.Module]) -> Callable[..., nn.Module]:
     """Wrap a builder to take a checkpoint's name. The keys show whether the network was trained in YUV."""
 
-    def built(name: str) -> nn.Module:
+    def built(name: str, load: Callable[..., State] = load) -> nn.Module:
         state = load(name)
         inner = {key.removeprefix("yuv."): tensor for key, tensor in state.items() if key.startswith("yuv.")}
         return InYuv(build(inner)) if inner else build(state)
@@ -86,7 +86,7 @@ def _from_checkpoint(build: Callable[[State], nn.Module]) -> Callable[[str], nn.
     return built
 
 
-def _superslomo(name: str) -> nn.Module:
+def _superslomo(name: str, load: Callable[..., State] = load) -> nn.Module:
     return superslomo.superslomo(load(name, "state_dictFC"), load(name, "state_dictAT"))
 
 
@@ -95,8 +95,8 @@ class Kind:
     """How to build and call a network, following its authors."""
 
     job: Literal["fill", "between", "restore", "stereo"]
-    build: Callable[[str], nn.Module]
-    """Builds the network from the name of a checkpoint."""
+    build: Callable[..., nn.Module]
+    """Builds the network from the name of a checkpoint and, optionally, a replacement for `weights.load`."""
     frames: int
     """Number of input frames."""
     multiple: int

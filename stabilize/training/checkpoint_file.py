@@ -12,8 +12,7 @@ import torch
 
 from localfiles import read_bytes, write_bytes
 from stabilize.errors import InputError, file_errors
-from stabilize.nets.weights import MAX_BYTES, PICKLE_ERRORS, tensors_of
-from stabilize.nets.weights.safetensors_file import is_safetensors, safetensors_of
+from stabilize.nets.weights.reader import MAX_BYTES, UnreadableError, read_content, state_dict_of, tensors_of
 from stabilize.training.task import Entry, Snapshot
 
 
@@ -75,12 +74,8 @@ def _content(file: Path) -> dict[str, Any]:
     with file_errors():
         data = read_bytes(file, MAX_BYTES, "checkpoint")
     try:
-        if is_safetensors(data):
-            return safetensors_of(data)
-        content = torch.load(io.BytesIO(data), map_location="cpu", weights_only=True)
-    except PICKLE_ERRORS as error:
-        raise InputError(f"{file}: is not a checkpoint, or contains unsafe objects other than tensors") from error
-    tensors = tensors_of(content)
-    if not tensors or not all(isinstance(value, torch.Tensor) for value in tensors.values()):
-        raise InputError(f"{file}: contains no state dict")
+        content: dict[str, Any] = read_content(data)
+        state_dict_of(content)
+    except UnreadableError as error:
+        raise InputError(f"{file}: {error}") from error
     return content

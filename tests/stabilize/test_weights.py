@@ -195,13 +195,17 @@ def test_the_table_names_each_once_and_what_it_is_known_by(entry: Checkpoint) ->
     assert (known is None) == (entry.hash_from is None)
     assert known is None or re.fullmatch("[0-9a-f]{64}" if entry.sha256 else "[0-9a-f]{40}", known)
     by_hand = isinstance(entry.origin, Page | Trained) or getattr(entry.origin, "url", "").startswith("http://")
-    assert known or by_hand
+    url = getattr(entry.origin, "url", "")
+    assert known or by_hand or re.search("/raw/[0-9a-f]{40}/", url)  # a commit fixes the content too
+    assert "/raw/" not in url or re.search("/raw/[0-9a-f]{7,40}/", url)
 
 
 def test_what_only_a_browser_can_save_is_said_how_to_get(tmp_path: Path) -> None:
     entry = replace(checkpoint(NAME), origin=Page("https://example.org/all", "small.pth"))
     with pytest.raises(UsageError, match=f"download small.pth from https://example.org/all .* import {NAME} FILE"):
         fetch(entry)
+    with pytest.raises(UsageError, match=r"whole dataset .* extract models/freeze-mask-first-fintune\.pth, then"):
+        fetch(checkpoint("ca-udhn"))
 
 
 def test_git_names_content_as_git_does() -> None:

@@ -8,47 +8,30 @@ from __future__ import annotations
 import hashlib
 import io
 import itertools
-import lzma
 import os
-import pickle
-import struct
 import zipfile
-import zlib
-from collections.abc import Mapping
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from localfiles import check_files, read_bytes, read_text, write_bytes, write_text
 from stabilize.errors import InputError, OutputError, UsageError, file_errors
-from stabilize.nets.devices import device_of, require_torch, torch_for
-from stabilize.nets.weights.checkpoints import (
-    BUNDLED,
-    CHECKPOINTS,
-    Bundled,
-    Checkpoint,
-    Page,
-    Trained,
-    checkpoint,
-    parts_of,
-)
-from stabilize.nets.weights.safetensors_file import is_safetensors, safetensors_of
+from stabilize.nets.devices import device_of, require_torch
+from stabilize.nets.weights.checkpoints import BUNDLED, CHECKPOINTS, checkpoint, parts_of
+from stabilize.nets.weights.entries import Bundled, Checkpoint, Page, Trained
+from stabilize.nets.weights.reader import MAX_BYTES as MAX_BYTES
+from stabilize.nets.weights.reader import ZIP_ERRORS, ZIP_START, UnreadableError, read_content, state_dict_of
+from stabilize.nets.weights.reader import tensors_of as tensors_of
+from stabilize.nets.weights.safetensors_file import is_safetensors
 from stabilize.runtime.caches import cache_folder
 from stabilize.settings import Device
 
 if TYPE_CHECKING:
     from torch import Tensor
 
-MAX_BYTES = 1 << 30  # of a checkpoint, and of an archive that holds one; the largest in the table is 650 MB
 FOLDER_VARIABLE = "STABILIZE_WEIGHTS"
 BUNDLED_FOLDER = Path(__file__).parent / "bundled"
 _HASH_LINE_BYTES = 1024
-_CHECKPOINT_STARTS = (b"PK\x03\x04", b"\x80")  # a zip archive, and before PyTorch 1.6 a pickle
-_ZIP_ERRORS = (zipfile.BadZipFile, zlib.error, lzma.LZMAError, EOFError, RuntimeError, ValueError, OSError)
-# What torch raises on files that are no checkpoints, and on pickles that would call a function.
-PICKLE_ERRORS = (
-    *(pickle.UnpicklingError, struct.error, RuntimeError, ValueError, EOFError, LookupError, TypeError),
-    *(AttributeError, AssertionError, ArithmeticError, MemoryError, OSError, ImportError),
-)
+_CHECKPOINT_STARTS = (ZIP_START, b"\x80")  # a zip archive, and before PyTorch 1.6 a pickle
 
 
 def folder() -> Path:
@@ -128,14 +111,28 @@ def by_hand(entry: Checkpoint, origin: Page | Trained) -> str:
     then = f"then run `stabilize weights import {entry.name} FILE`"
     if isinstance(origin, Trained):
         return f"train them with `stabilize train {origin.words} -o FILE`, {then}"
-    return f"download {origin.file or 'the file'} from {origin.url} in a browser, {then}"
+    extract = f", extract {origin.member}" if origin.unpack else ""
+    return f"download {origin.file or 'the file'} from {origin.url} in a browser{extract}, {then}"
 
 
 def store(entry: Checkpoint, file: Path, *, exact: bool) -> str | None:
-    """Install a checkpoint from a file or archive. Return how it differs from the published file, or None.
+    """Install a checkpoint from a file or archive, without loading it. Return how it differs from the published file.
 
-    Earlier weights are replaced, with a backup unless they are the published ones, because they may be trained. With
-    `exact`, a difference is an InputError and nothing is stored. Raises InputError and OutputError for I/O failures.
+    With `exact`, a difference is an InputError and nothing is stored. Raises InputError and OutputError for I/O
+    failures. `importing.import_file` also checks that the weights fit their network.
+    """
+    data = read_source(entry, file)
+    difference = entry.difference(data)
+    if exact and difference is not None:
+        raise InputError(f"{entry.name}: not the published file, so it was not installed: {difference}")
+    install(entry, data)
+    return difference
+
+
+def read_source(entry: Checkpoint, file: Path) -> bytes:
+    """Return the checkpoint in a file or archive that is to be installed.
+
+    Raises InputError if it holds none, and UsageError if installing it would overwrite it or bundled weights.
     """
     if isinstance(entry.origin, Bundled):
         own = weights_name(entry.network)
@@ -145,16 +142,22 @@ def store(entry: Checkpoint, file: Path, *, exact: bool) -> str | None:
         known_format = data.startswith(_CHECKPOINT_STARTS) or is_safetensors(data)
         if not known_format and hashlib.sha256(data).hexdigest() != entry.sha256:
             raise InputError(f"{file}: is not a PyTorch checkpoint; check that the download is not a web page")
-        difference = entry.difference(data)
-        if exact and difference is not None:
-            raise InputError(f"{entry.name}: not the published file, so it was not installed: {difference}")
         target = make_folder() / f"{entry.name}.pth"
         check_files([file], [target, _hash_file(target)], overwrite=True)
+    return data
+
+
+def install(entry: Checkpoint, data: bytes) -> None:
+    """Write a checkpoint and its hash. Raises OutputError.
+
+    Earlier weights are replaced, with a backup unless they are the published ones, because they may be trained.
+    """
+    target = make_folder() / f"{entry.name}.pth"
+    with file_errors():
         _back_up(entry, target, data)
         write_bytes(target, data, overwrite=True)
         line = f"{hashlib.sha256(data).hexdigest()}  {target.name}\n"  # as sha256sum writes and checks it
         write_text(_hash_file(target), line, overwrite=True)
-    return difference
 
 
 def weights_name(network: str) -> str:
@@ -172,7 +175,7 @@ def _back_up(entry: Checkpoint, file: Path, replacement: bytes) -> None:
     """Copy a stored checkpoint to an unused name, unless replacing it loses nothing."""
     if not file.is_file() or (data := read_bytes(file, MAX_BYTES, "checkpoint")) == replacement:
         return
-    if (entry.sha256 or entry.git_blob) and entry.difference(data) is None:  # can be fetched again
+    if entry.has_hash and entry.difference(data) is None:  # can be fetched again
         return
     names = (file.with_name(f"{file.stem}.backup{number}.pth") for number in itertools.count(1))
     write_bytes(next(name for name in names if not os.path.lexists(name)), data)
@@ -191,7 +194,7 @@ def _extract(entry: Checkpoint, file: Path, data: bytes) -> bytes:
             if archive.getinfo(member).file_size > MAX_BYTES:
                 raise InputError(f"{file}: its member {member} is too large to be a checkpoint")
             return archive.read(member)
-    except _ZIP_ERRORS as error:
+    except ZIP_ERRORS as error:
         raise InputError(f"{file}: the archive is damaged ({error})") from error
 
 
@@ -227,40 +230,8 @@ def load(name: str, part: str | None = None) -> dict[str, Tensor]:
     `part` selects one network of a file that holds several; the result is empty if it is absent. Raises UsageError if
     the checkpoint or PyTorch is missing, and InputError if the file was modified or is not a checkpoint.
     """
-    data = read(name)
-    torch = torch_for("a network")
+    entry = checkpoint(name)
     try:
-        content = _content(data, checkpoint(name).pickled, torch)
-    except PICKLE_ERRORS as error:
-        message = "is not a checkpoint, or contains objects other than tensors, and was not loaded"
-        raise InputError(f"{path_of(name)}: {message}: {_advice(checkpoint(name))}") from error
-    tensors = tensors_of(content if part is None else content.get(part, {}))
-    if part is not None and not tensors:
-        return {}
-    if not tensors or not all(isinstance(value, torch.Tensor) for value in tensors.values()):
-        raise InputError(f"{path_of(name)}: contains no state dict: {_advice(checkpoint(name))}")
-    return tensors
-
-
-def _content(data: bytes, pickled: bool, torch: Any) -> Any:
-    """Deserialise a checkpoint. Of a pickled module, return only the tensors."""
-    if is_safetensors(data):
-        return safetensors_of(data)
-    try:
-        return torch.load(io.BytesIO(data), map_location="cpu", weights_only=True)
-    except PICKLE_ERRORS:
-        if not pickled:
-            raise
-        from stabilize.nets.weights.pickled_module import module_tensors
-
-        return module_tensors(data)
-
-
-def tensors_of(content: Any) -> dict[str, Any]:
-    """Extract the state dict from a checkpoint, where it may be nested beside training metadata."""
-    for key in ("state_dict", "model", "params"):
-        if isinstance(content, Mapping) and isinstance(content.get(key), Mapping):
-            content = content[key]
-    if not isinstance(content, Mapping):
-        return {}
-    return {str(key).removeprefix("module."): value for key, value in content.items()}
+        return state_dict_of(read_content(read(name), modules=entry.pickled), part)
+    except UnreadableError as error:
+        raise InputError(f"{path_of(name)}: {error}: {_advice(entry)}") from error

@@ -13,14 +13,25 @@ State = Mapping[str, Tensor]  # tensors by name
 Network = TypeVar("Network", bound=nn.Module)
 
 
-def load_weights(network: Network, state: State) -> Network:
-    """Load a state dict and return the network, frozen for inference. Raises InputError as `check_fit` does.
+class UnusableWeightsError(InputError):
+    """A state dict does not fit its network. The only argument is the cause; the message adds advice."""
 
-    Extra keys are ignored: they are training-only layers or aliases of shared tensors.
+    def __str__(self) -> str:
+        return f"{self.args[0]}; replace them with `stabilize weights import`"
+
+
+def load_weights(network: Network, state: State) -> Network:
+    """Load a state dict and return the network, frozen for inference.
+
+    Extra keys are ignored: they are training-only layers or aliases of shared tensors. Raises InputError as
+    `check_fit` does, and for values that are not finite.
     """
     check_fit(network, state)
-    own = network.state_dict()
-    network.load_state_dict({name: state[name].to(own[name].dtype) for name in own}, assign=True)
+    tensors = {name: state[name].to(own.dtype) for name, own in network.state_dict().items()}
+    for name, tensor in tensors.items():
+        if not tensor.sum().isfinite():  # needs no temporary of the tensor's size
+            raise UnusableWeightsError(f"the weights contain NaN or infinity, first in {name}")
+    network.load_state_dict(tensors, assign=True)
     return network.eval().requires_grad_(False)
 
 
@@ -29,6 +40,9 @@ def check_fit(network: nn.Module, state: State) -> None:
     own = network.state_dict()
     wrong = [name for name, tensor in own.items() if name not in state or state[name].shape != tensor.shape]
     if wrong:
-        kind = type(network).__name__
-        why = f"{len(wrong)} tensors do not match, starting with {wrong[0]}"
-        raise InputError(f"the weights are not for {kind}: {why}; replace them with `stabilize weights import`")
+        name = wrong[0]
+        fault = "is missing"
+        if name in state:
+            fault = f"has the shape {tuple(state[name].shape)} instead of {tuple(own[name].shape)}"
+        why = f"{len(wrong)} of {len(own)} tensors do not match, starting with {name}, which {fault}"
+        raise UnusableWeightsError(f"the weights are not for {type(network).__name__}: {why}")

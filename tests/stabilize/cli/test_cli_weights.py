@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import sys
 from pathlib import Path
 
 import pytest
@@ -15,8 +16,9 @@ def home(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 
 
 @pytest.fixture
-def own(tmp_path: Path) -> Path:
-    """A file that is no published one."""
+def own(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
+    """A file that is no published one. PyTorch is hidden, so it is installed without validation."""
+    monkeypatch.setitem(sys.modules, "torch", None)
     (tmp_path / "own.pth").write_bytes(b"\x80 my weights")
     return tmp_path / "own.pth"
 
@@ -24,6 +26,7 @@ def own(tmp_path: Path) -> Path:
 def test_an_import_is_found_again(cli, home, own):
     done = cli("weights", "import", "raft-small", own)
     assert done.code == 0 and "warning" in done.err and "12 bytes instead of 3984814" in done.err
+    assert "was not validated" in done.err
     assert Path(done.out.strip()) == home / "raft-small.pth"
     assert cli("weights", "path", "raft-small").out == done.out
     known = json.loads(cli("weights", "list", "--json").out)["weights"]

@@ -25,11 +25,12 @@ from stabilize.path.rotation import RotationPath
 
 torch = pytest.importorskip("torch")
 
-from stabilize.nets.path.dvs import Dvs, FlowCode, RotationNet  # noqa: E402
+from stabilize.nets.path.dvs import FlowCode, RotationNet  # noqa: E402
 from stabilize.nets.weights.state_dict import load_weights  # noqa: E402
 from stabilize.path.dvs_compat import turns_by_frame  # noqa: E402
 from stabilize.path.learned import picture_flow  # noqa: E402
 from tests.stabilize.nets.formula import weights_by_formula  # noqa: E402
+from tests.stabilize.nets.upstream import imported  # noqa: E402
 from tests.stabilize.path.shaking_camera import camera_of, shaky_steps  # noqa: E402
 
 VECTORS = Path(__file__).parents[4] / "shared" / "data" / "nets" / "zoo" / "dvs"
@@ -86,14 +87,16 @@ def test_the_network_says_what_the_original_says(vectors: dict[str, np.ndarray],
         assert_same(found, vectors["net_out" if with_flow else "net_out_no_flow"][:, step])
 
 
-def test_the_virtual_camera_turns_as_in_the_original(vectors: dict[str, np.ndarray]) -> None:
+def test_the_virtual_camera_turns_as_in_the_original(vectors: dict[str, np.ndarray], tmp_path: Path) -> None:
     """The whole loop over the original's clip."""
     log, frames = vectors["gyro_quats"], vectors["frame_txt"]
     start = frames[0, 0]
     poses = Slerp((log[:, 0] - start) * 1e-9, Rotation.from_quat(log[:, 1:]))
     time_s = (frames[:, 0] - frames[:, 1] / 2 + frames[:, 3] / 2 - start) * 1e-9
     flows = [partial(flow_of, one) for one in vectors["flow_affine"]]
-    found = turns_by_frame(poses, time_s, flows, Dvs(by_formula("state_dict"), by_formula("unet")))
+    found = turns_by_frame(
+        poses, time_s, flows, imported("dvs", tmp_path, by_formula("state_dict"), by_formula("unet"))
+    )
     expected = Rotation.from_quat(vectors["virtual_queue"][:, 1:])
     away = (found * expected.inv()).magnitude()
     real = (poses(time_s) * expected.inv()).magnitude()

@@ -17,6 +17,7 @@ from stabilize.nets.frame_network import KINDS, FrameNetwork, bisect_interval, l
 from stabilize.nets.interpolation.film import Film, film  # noqa: E402
 from stabilize.nets.restoration.sttn import sample_trilinear  # noqa: E402
 from stabilize.nets.weights.checkpoints import checkpoint  # noqa: E402
+from stabilize.nets.weights.importing import import_file  # noqa: E402
 from stabilize.rendering.forecast import network_costs  # noqa: E402
 from stabilize.settings import RenderConfig  # noqa: E402
 from stabilize.training.frame_tasks import network_factory  # noqa: E402
@@ -68,8 +69,8 @@ def test_film_accepts_the_tensor_names_of_the_dajes_conversion(linear: str) -> N
 @pytest.mark.slow
 def test_the_names_and_shapes_of_film_make_a_file_of_the_published_size(tmp_path: Path) -> None:
     pytest.importorskip("safetensors.torch").save_file(Film(64, False).half().state_dict(), tmp_path / "film")
-    assert (tmp_path / "film").stat().st_size == 68_882_302  # of the published weights, converted to float16
-    weights.store(checkpoint("film"), tmp_path / "film", exact=False)
+    assert (tmp_path / "film").stat().st_size == checkpoint("film").size
+    import_file(checkpoint("film"), tmp_path / "film")
     assert load_frame_network("film").of_batch(torch.rand(1, 2, 3, 30, 50)).shape == (1, 3, 30, 50)
 
 

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import os
-from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
@@ -17,10 +16,10 @@ torch = pytest.importorskip("torch")
 
 from stabilize.nets.flow import raft  # noqa: E402
 from stabilize.nets.flow.estimator import NETWORKS, FlowEstimator  # noqa: E402
-from stabilize.nets.flow.pwc import pwc  # noqa: E402
-from stabilize.nets.flow.raft import raft_large, raft_small  # noqa: E402
+from stabilize.nets.flow.raft import raft_small  # noqa: E402
 from stabilize.nets.weights.checkpoints import parts_of  # noqa: E402
 from tests.stabilize.nets.formula import weights_by_formula  # noqa: E402
+from tests.stabilize.nets.upstream import imported  # noqa: E402
 
 SHARED = Path(__file__).parents[4] / "shared" / "data"
 NETS = SHARED / "nets"
@@ -61,12 +60,12 @@ def assert_same(found: Any, name: str) -> None:
 
 
 @needs_vectors
-@pytest.mark.parametrize("network, build", [("raft_small", raft_small), ("raft_large", raft_large)])
+@pytest.mark.parametrize("network, name", [("raft_small", "raft-small"), ("raft_large", "raft-things")])
 @pytest.mark.parametrize("iterations", [1, 4])
-def test_raft_says_what_the_original_says(network: str, build: Callable[..., Any], iterations: int) -> None:
+def test_raft_says_what_the_original_says(network: str, name: str, iterations: int, tmp_path: Path) -> None:
     if DEVICE == "cuda" and not torch.cuda.is_available():
         pytest.skip("PyTorch finds no CUDA device")
-    net: Any = build(by_formula(network)).to(torch.device(DEVICE))
+    net: Any = imported(name, tmp_path, by_formula(network)).to(torch.device(DEVICE))
     flow = net.flow(*(net.encode(picture.to(DEVICE)) for picture in pictures()), iterations)
     assert_same(flow.cpu(), f"{network}_formula_iters{iterations}")
 
@@ -81,8 +80,8 @@ def test_raft_says_the_same_block_by_block(monkeypatch: pytest.MonkeyPatch) -> N
 
 @pytest.mark.slow
 @needs_vectors
-def test_pwc_net_says_what_the_original_says() -> None:
-    net = pwc(by_formula("pwc_net"))
+def test_pwc_net_says_what_the_original_says(tmp_path: Path) -> None:
+    net = imported("pwc-nvlabs", tmp_path, by_formula("pwc_net"))
     swapped = [picture.flip(1) for picture in pictures()]  # the vectors were made without BGR
     assert_same(net.quarter_flow(*map(net.encode, swapped)), "pwc_net_formula")
 
@@ -107,17 +106,18 @@ def test_a_network_finds_a_shift_there_and_back_in_a_picture_of_any_size(weights
     np.testing.assert_allclose(np.median(back[inner], axis=(0, 1)), (-5, -2), atol=0.1)
 
 
-def test_files_of_torchvision_fit() -> None:
-    for network, build in (("raft_small", raft_small), ("raft_large", raft_large)):
+def test_files_of_torchvision_fit(tmp_path: Path) -> None:
+    for network, published in (("raft_small", "raft-small-torchvision"), ("raft_large", "raft-large-torchvision")):
         rows = [line.split() for line in TORCHVISION_NAMES.read_text().splitlines()]
         state = {name: torch.zeros(*map(int, shape.split("x"))) for kind, name, shape in rows if kind == network}
-        build({name: tensor.squeeze() if "tracked" in name else tensor for name, tensor in state.items()})
+        imported(published, tmp_path, {name: t.squeeze() if "tracked" in name else t for name, t in state.items()})
 
 
 @needs_vectors
-def test_files_of_sniklaus_fit() -> None:
+def test_files_of_sniklaus_fit(tmp_path: Path) -> None:
     shapes = json.loads((NETS / "zoo" / "difrint" / "shapes.json").read_text())["DIFNet2"]
-    pwc({name[4:]: torch.zeros(shape) for name, shape in shapes.items() if name.startswith("pwc.")})
+    state = {name[4:]: torch.zeros(shape) for name, shape in shapes.items() if name.startswith("pwc.")}
+    imported("pwc-sniklaus", tmp_path, state)
 
 
 @pytest.mark.parametrize("name", NETWORKS)

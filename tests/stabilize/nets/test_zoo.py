@@ -1,6 +1,7 @@
 """Published networks against what their authors' own programs said of the same pictures.
 
 ../shared/data/nets/zoo has a folder for each: names and shapes of its tensors, and numbers that went in and came out.
+The weights reach each network through `weights import`, from a file in its authors' format.
 """
 
 from __future__ import annotations
@@ -23,12 +24,12 @@ from stabilize.nets.flow.estimator import NETWORKS  # noqa: E402
 from stabilize.nets.interpolation.flavr import flavr  # noqa: E402
 from stabilize.nets.interpolation.rife import rife  # noqa: E402
 from stabilize.nets.interpolation.rrin import rrin  # noqa: E402
-from stabilize.nets.interpolation.superslomo import superslomo  # noqa: E402
 from stabilize.nets.path import stabnet  # noqa: E402
 from stabilize.nets.path.dut import keypoints, mesh_motion, propagation, select_peaks, smoother  # noqa: E402
 from stabilize.nets.restoration.edvr import edvr  # noqa: E402
 from stabilize.nets.restoration.nafssr import nafssr  # noqa: E402
 from tests.stabilize.nets.formula import Gain, weights_by_formula  # noqa: E402
+from tests.stabilize.nets.upstream import imported  # noqa: E402
 
 ZOO = Path(__file__).parents[4] / "shared" / "data" / "nets" / "zoo"
 DIFFERENCE_MAX = 1e-3  # of the largest value
@@ -251,18 +252,25 @@ CASES = (
     both_eyes("S_2x", "S_2x", 1),
     *map(interpolation, ("v4.25", "v4.25.lite", "v4.26.heavy", "v4.6")),
 )
+CHECKPOINT_NAMES = {  # by the name of a case, unless it is that of the folder
+    **{f"FlowNet2{part}": f"flownet2-{part.lower()}" for part in ("S", "SD", "C")},
+    **{"RFDet": "dut-keypoints", "MotionPro": "dut-propagation", "Smoother": "dut-smoother"},
+    **{"EDVR_M_x4": "edvr-x4", "EDVR_M_hrin_predeblur": "edvr-deblur"},
+    **{"n_outputs1": "flavr-2x", "n_outputs3": "flavr-4x", "T_4x": "nafssr-t-2x", "S_2x": "nafssr-s-2x"},
+    **dict.fromkeys(("v4.25", "v4.25.lite", "v4.26.heavy"), "rife-4.25"),
+}
 
 
 @pytest.mark.parametrize(
     "case",
     [pytest.param(case, id=case.name, marks=[pytest.mark.slow] if case.slow else []) for case in CASES],
 )
-def test_a_network_takes_all_weights_and_says_what_the_original_says(case: Case) -> None:
+def test_a_network_takes_all_weights_and_says_what_the_original_says(case: Case, tmp_path: Path) -> None:
     torch.set_num_threads(1)  # those that wait for others by spinning starve the other tests
     shapes = json.loads((ZOO / case.folder / "shapes.json").read_text())[case.name]
     weights = weights_by_formula(shapes, case.gain)
     case.change(weights)
-    net = case.build(weights)
+    net = imported(CHECKPOINT_NAMES.get(case.name, case.folder), tmp_path, weights)
     used = {name: tensor for name, tensor in weights.items() if case.unused is None or case.unused not in name}
     assert _contents(net.state_dict()) == _contents(used)
     with np.load(ZOO / case.folder / "vectors.npz") as vectors, torch.inference_mode():
@@ -274,19 +282,20 @@ def test_a_network_takes_all_weights_and_says_what_the_original_says(case: Case)
 
 def _contents(weights: Mapping[str, Any]) -> list[tuple[Any, ...]]:
     """Tensors, whatever they are called: each is of other random numbers."""
-    return sorted((tuple(tensor.shape), float(tensor.double().sum())) for tensor in weights.values())
+    return sorted((tuple(tensor.shape), float(tensor.numpy().sum(dtype=np.float64))) for tensor in weights.values())
 
 
 @pytest.mark.slow
-def test_the_two_parts_of_super_slomo_say_what_the_original_says() -> None:
+def test_the_two_parts_of_super_slomo_say_what_the_original_says(tmp_path: Path) -> None:
     torch.set_num_threads(1)
     parts = json.loads((ZOO / "superslomo" / "shapes.json").read_text())
     weights = [weights_by_formula(parts[part], lambda name: ROOT) for part in ("state_dictFC", "state_dictAT")]
     for part in weights:
         part["conv3.weight"] *= 4
+    net = imported("superslomo", tmp_path, *weights)
     with np.load(ZOO / "superslomo" / "vectors.npz") as vectors, torch.inference_mode():
         first, second = (pictures(vectors[name][None]) / 255 for name in PAIR)
         for time in (0.25, 0.5):
             expected = vectors[f"out_t{time}"]
-            found = superslomo(*weights)(first, second, time).numpy()
+            found = net(first, second, time).numpy()
             assert np.abs(found - expected).max() < DIFFERENCE_MAX
