@@ -51,7 +51,7 @@ SEEDS = 3
 FOCAL_PX, DURATION_S = 504.0, 20.0  # of a phone's picture of 640 px
 LONG_SIDE_PX = 640
 TITLES = ("accel in", "accel", "ratio to input", "retained width", "minimum")
-SCORES = ("stability", "shake", "vibration", "acceleration", "visible", "empty_max")
+SCORES = ("stability", "shake", "vibration", "acceleration", "wobble", "distortion", "visible", "empty_max")
 Row = tuple[str, str, tuple[float, ...]]  # motion, solver, figures
 
 

@@ -86,6 +86,9 @@ OLD_NAMES: Mapping[str, Mapping[str, Today]] = {
     "stabilize.settings.path.PathConfig": {
         "loss": Today("unused_loss", "no longer has any effect: the solver always minimises squared shake"),
     },
+    "stabilize.path.frame_networks": {
+        name: Today(f"stabilize.pipeline.legacy:{name}") for name in ("solve_dut", "solve_yu2020", "vertex_paths")
+    },
     "stabilize.pipeline": {
         "used_video": Today("select_video"),
         "motion_look_ahead": Today("stabilize.pipeline.analysis:motion_look_ahead"),
@@ -264,6 +267,7 @@ OLD_MODULES: Mapping[str, str] = {
     "stabilize.nets.yu2020": "stabilize.nets.path.yu2020",
     "stabilize.online": "stabilize.pipeline.online",
     "stabilize.parallel": "stabilize.runtime.parallel",
+    "stabilize.path.learned_mesh": "stabilize.path.frame_networks",
     "stabilize.path_file": "stabilize.storage.path_file",
     "stabilize.path_page": "stabilize.reporting.path_plot",
     "stabilize.plugins": "stabilize.runtime.plugins",

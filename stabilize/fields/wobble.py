@@ -5,12 +5,15 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 import numpy as np
+from numpy.typing import NDArray
 
 from stabilize.core import Float, Float16, Float32
 from stabilize.fields.smoothing import KERNEL_SIGMAS, gaussian_mean
 from stabilize.runtime import spool
 
 LOCAL_UNITS_MAX = 20.0  # of a pair, far above what `limit_wobble` leaves; float16 holds its sum over the longest window
+STRAIN_MAX = 0.4  # difference between the corrections of neighbouring nodes over their distance; at 0.5 a cell may fold
+RELAXATIONS = 8
 
 
 def neighbourhoods(fields: Float32 | Float16, reach: int) -> Iterator[tuple[slice, slice, Float32 | Float16]]:
@@ -55,3 +58,22 @@ def limit_wobble(wobble: Float16, limit: float) -> Float:
         left[part] = np.minimum(1, limit / np.maximum(largest, 1e-9))
         wobble[part] *= left[part].astype(np.float16)[:, None, None, None]
     return left
+
+
+def limit_strain(field: NDArray[np.complex64], extent: tuple[float, float]) -> NDArray[np.complex64]:
+    """Return displacements x + iy (n, rows, cols) that fold no cell: steep edges are spread over more cells."""
+    field = field.copy()
+    steepest = np.ones(len(field), np.float32)
+    for relaxation in range(RELAXATIONS + 1):
+        steepest[:] = 1
+        for along, side in ((field, extent[1]), (field.swapaxes(1, 2), extent[0])):
+            steps = np.diff(along, axis=1)
+            ratio = np.maximum(np.abs(steps) / (STRAIN_MAX * 2 * side / steps.shape[1]), 1)
+            steepest = np.maximum(steepest, ratio.max(axis=(1, 2)))
+            if relaxation < RELAXATIONS:
+                excess = steps * (0.5 - 0.5 / ratio)
+                along[:, :-1] += excess
+                along[:, 1:] -= excess
+        if steepest.max() == 1:
+            break
+    return np.asarray(field / steepest[:, None, None])

@@ -12,11 +12,11 @@ from collections.abc import Iterator
 import numpy as np
 from numpy.typing import NDArray
 
-from stabilize.core import CameraPath, Float, Float16, Motion, PairStatus
+from stabilize.core import CameraPath, Float, Float16, Float32, Motion, PairStatus
 from stabilize.fields.grid import node_positions
 from stabilize.fields.picture_motion import bridge_gaps, picture_motion
 from stabilize.fields.pumping import pumping, scale_jitter
-from stabilize.fields.similarity import nearest_similarity, to_real
+from stabilize.fields.similarity import nearest_similarity, to_complex, to_real
 from stabilize.fields.smoothing import in_frames, running_median, stretch_maximum
 from stabilize.fields.subject import spare_subject
 from stabilize.fields.wobble import LOCAL_UNITS_MAX, accumulate_wobble, limit_wobble
@@ -36,19 +36,13 @@ Mask = NDArray[np.bool_]
 
 def camera_path(motion: Motion, config: FuseConfig, rotation: RotationFields | None = None) -> CameraPath:
     """The camera path, from the picture alone or from picture and log."""
-    measured: Mask = motion.measured & ~_beside_nothing(motion)
     wobble: Float16 = spool.zeros((len(motion.timeline), *motion.mesh.shape[1:]), np.float16)
-    local = wobble[1:]  # first each pair's local motion, then, in the same array, the wobble of each frame
-    fields = _image_fields(motion, local) if rotation is None else _fused_fields(motion, rotation, measured, local)
-    step = _split(motion, fields, local)
-    valid = (measured if rotation is None else measured | (rotation.trust > 0)) & _is_plausible(step)
-    step[~valid] = (1, 0, 0, 0)
-    local[~valid] = 0
+    # First each pair's local motion, then, in the same array, the wobble of each frame.
+    step, measured = _pair_motion(motion, rotation, wobble[1:])
     interval_s, too_large = motion.timeline.interval_s, np.zeros(len(wobble))
     coverage = np.where(measured & (motion.status == PairStatus.OK), motion.coverage, 0).astype(np.float64)
     for shot in motion.shots:
         pairs = _pairs_of(shot)
-        bridge_gaps(step[pairs], valid[pairs])
         accumulate_wobble(wobble[shot], in_frames(config.wobble_s, interval_s))
         if config.wobble_s:
             too_large[shot] = pumping(step[pairs], interval_s)
@@ -64,6 +58,39 @@ def camera_path(motion: Motion, config: FuseConfig, rotation: RotationFields | N
             spare_subject(wobble, step, motion.subject, shot, interval_s)
     level = None if rotation is None else rotation.level
     return CameraPath(motion.timeline, motion.geometry, step, wobble, tuple(motion.shots), level, motion.subject)
+
+
+def vertex_flow(motion: Motion, rotation: RotationFields | None = None) -> Float32:
+    """Return the flow (n-1, rows, cols, 2) of the background at the mesh vertices of the input frames, in units.
+
+    It is the tracked homography plus the tracked mesh, fused with the log if there is one. Nothing is filtered or
+    limited. A pair without a measurement has the similarity that is interpolated from the pairs around it.
+    """
+    flow: Float32 = spool.zeros(motion.mesh.shape, np.float32)
+    step, nodes = _pair_motion(motion, rotation, flow)[0], _nodes(motion)
+    for part in spool.chunks(len(flow), flow, size=CHUNK_FRAMES):
+        turn, shift = to_complex(step[part]).T[..., None]
+        flow[part] += ((turn - 1) * (nodes @ (1, 1j)) + shift).view(np.float64).reshape(flow[part].shape)
+        if rotation is not None:  # the fused motion is that of frames without rolling shutter
+            shutter = rotation.shutter(slice(part.start, part.stop + 1))
+            flow[part] += np.diff(shutter.clip(-SHUTTER_UNITS_MAX, SHUTTER_UNITS_MAX), axis=0)
+    return flow
+
+
+def _pair_motion(motion: Motion, rotation: RotationFields | None, local: Float16 | Float32) -> tuple[Float, Mask]:
+    """Return the steps (n-1, 4) with their gaps bridged, and which pairs the image has measured.
+
+    Fills `local` (n-1, rows, cols, 2) with the rest of the motion.
+    """
+    measured: Mask = motion.measured & ~_beside_nothing(motion)
+    fields = _image_fields(motion, local) if rotation is None else _fused_fields(motion, rotation, measured, local)
+    step = _split(motion, fields, local)
+    valid = (measured if rotation is None else measured | (rotation.trust > 0)) & _is_plausible(step)
+    step[~valid] = (1, 0, 0, 0)
+    local[~valid] = 0
+    for pairs in map(_pairs_of, motion.shots):
+        bridge_gaps(step[pairs], valid[pairs])
+    return step, measured
 
 
 def _add_pumping(wobble: Float16, too_large: Float, half_extent: tuple[float, float]) -> None:
@@ -110,7 +137,7 @@ def _pairs_of(shot: slice) -> slice:
     return slice(shot.start, max(shot.stop - 1, shot.start))
 
 
-def _split(motion: Motion, fields: Iterator[tuple[slice, Float]], local: Float16) -> Float:
+def _split(motion: Motion, fields: Iterator[tuple[slice, Float]], local: Float16 | Float32) -> Float:
     """Steps (n-1, 4): the similarity nearest to where the nodes go (m, k, 2), in each part of the pairs.
 
     Fills `local` (n-1, rows, cols, 2) with the rest of the field.
@@ -128,13 +155,13 @@ def _nodes(motion: Motion) -> Float:
     return node_positions(*motion.mesh_shape, motion.geometry.half_extent).reshape(-1, 2)
 
 
-def _image_fields(motion: Motion, local: Float16) -> Iterator[tuple[slice, Float]]:
+def _image_fields(motion: Motion, local: Float16 | Float32) -> Iterator[tuple[slice, Float]]:
     for part in spool.chunks(len(local), motion.mesh, local, size=CHUNK_FRAMES):
         yield part, picture_motion(motion, part, _nodes(motion))
 
 
 def _fused_fields(
-    motion: Motion, rotation: RotationFields, measured: Mask, local: Float16
+    motion: Motion, rotation: RotationFields, measured: Mask, local: Float16 | Float32
 ) -> Iterator[tuple[slice, Float]]:
     error, interval_s = np.where(measured, image_error(motion), np.inf), motion.timeline.interval_s
     overlap = reach(interval_s)

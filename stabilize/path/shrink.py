@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
+
 import numpy as np
 from numpy.typing import NDArray
 
@@ -25,13 +27,18 @@ def shrink_into_frame(
     Neighbours of a frame that reaches out shrink with it, less and less; with `uniform`, as a static zoom needs it, all
     frames alike. Raises SolveError where the smallest crop reaches out still.
     """
+    return shrink_until_inside(pose, lambda trial: margins(camera, trial, frames, window)[1] > 0, uniform)
+
+
+def shrink_until_inside(pose: Float, leaves_frame: Callable[[Float], NDArray[np.bool_]], uniform: bool) -> Float:
+    """Like `shrink_into_frame`, with any test of which poses (n, 4) reach beyond the frame."""
     for factor in SHRINK_FACTORS:
-        outside = margins(camera, pose, frames, window)[1] > 0
+        outside = leaves_frame(pose)
         if not outside.any():
             return pose
         amount = np.ones(len(pose)) if uniform else _faded(outside)
         pose = pose * (1 - amount[:, None] * (1 - factor))
-    if (margins(camera, pose, frames, window)[1] > 0).any():
+    if leaves_frame(pose).any():
         raise SolveError(f"the mesh correction is too large for the crop: {LESS_WOBBLE}")
     return pose
 

@@ -79,11 +79,13 @@ def _mesh(
     config: PathConfig,
     progress: SolverProgress | None,
 ) -> SolvedPath:
-    """What a network makes of a mesh's paths. Raises UsageError where PyTorch or its weights are not here."""
-    from stabilize.path.learned_mesh import solve_dut, solve_yu2020
+    """One of FLOW_SOLVERS on the flow that a camera path implies; the pipeline passes the measured flow instead.
 
-    solve = solve_yu2020 if config.solver == "yu2020" else solve_dut
-    return finished(solve(camera, config, progress), correction, config)
+    Raises UsageError if PyTorch or the weights are missing.
+    """
+    from stabilize.path.flow_networks import solve_by_flow
+
+    return finished(solve_by_flow(camera, config, progress), correction, config)
 
 
 def check_solver(name: SolverName) -> None:
@@ -111,5 +113,7 @@ NETWORKS: dict[SolverName, str] = {
 }
 FRAME_SOLVERS: tuple[SolverName, ...] = ("stabnet", "xu2018")
 """Those that look at the frames."""
+FLOW_SOLVERS: tuple[SolverName, ...] = ("dut", "yu2020")
+"""Those that work on the flow of the mesh vertices."""
 ROTATION_SOLVERS: tuple[SolverName, ...] = ("rotation", "dvs", "dvs-compat")
 """Those that work on the camera's rotation."""

@@ -9,11 +9,16 @@ from collections.abc import Iterable, Iterator
 from contextlib import closing
 from dataclasses import replace
 
+import numpy as np
+
 from localfiles import collisions
 from localfiles.reading import PathLike
 from stabilize.config import Config
-from stabilize.core import StablePath
+from stabilize.core import CameraPath, Float, Float32, StablePath
+from stabilize.fields.similarity import to_complex
+from stabilize.path.flow_networks import solve_by_flow
 from stabilize.path.measure import SolvedPath
+from stabilize.path.similarity import SimilarityPath
 from stabilize.pipeline import render, solve_video
 from stabilize.pipeline.plan import check_outputs, plan_run
 from stabilize.pipeline.request import Request
@@ -21,8 +26,8 @@ from stabilize.pipeline.rules import check_rules
 from stabilize.pipeline.sinks import check_sinks, require_networks
 from stabilize.rendering.mask import mask_writer
 from stabilize.rendering.renderer import FrameRenderer
-from stabilize.runtime.progress import FrameProgress
-from stabilize.settings import Border, EncodeConfig, RenderConfig
+from stabilize.runtime.progress import FrameProgress, SolverProgress
+from stabilize.settings import Border, EncodeConfig, PathConfig, RenderConfig
 from stabilize.video.decode.open_input import OpenInput
 from stabilize.video.encode.plan import OutputPlan
 from stabilize.video.encode.segments import SegmentWriter
@@ -98,3 +103,18 @@ def _config_of(info: MediaInfo, **sections: RenderConfig | EncodeConfig) -> Conf
     eyes = "half" if packing is not None and packing.squeezed else "full"
     config = replace(Config(), **sections)  # type: ignore[arg-type]
     return replace(config, decode=replace(config.decode, stereo=stereo, eyes=eyes))  # type: ignore[arg-type]
+
+
+def solve_dut(camera: CameraPath, config: PathConfig, progress: SolverProgress | None = None) -> SimilarityPath:
+    return solve_by_flow(camera, replace(config, solver="dut"), progress)
+
+
+def solve_yu2020(camera: CameraPath, config: PathConfig, progress: SolverProgress | None = None) -> SimilarityPath:
+    return solve_by_flow(camera, replace(config, solver="yu2020"), progress)
+
+
+def vertex_paths(camera: CameraPath, frames: slice, nodes: Float) -> Float32:
+    """Return DUT's trajectories (2, n, rows, cols) of nodes (rows, cols, 2) under the camera's steps alone."""
+    turn, shift = to_complex(camera.step[frames.start : frames.stop - 1]).T[..., None, None]
+    back = np.pad(np.cumsum((1 - turn) * (nodes @ (1, 1j)) - shift, axis=0), ((1, 0), (0, 0), (0, 0)))
+    return np.asarray(np.stack([back.real, back.imag]), np.float32)

@@ -10,7 +10,7 @@ from stabilize.config import Config
 from stabilize.core import CameraPath, Motion
 from stabilize.fields.rotation import CameraRotation
 from stabilize.gyroscope.fields import rotation_fields
-from stabilize.gyroscope.fuse import camera_path
+from stabilize.gyroscope.fuse import camera_path, vertex_flow
 from stabilize.gyroscope.horizon import horizon_notes
 from stabilize.motion.tracker import lost_notes
 from stabilize.path.framing import center_notes
@@ -20,7 +20,7 @@ from stabilize.path.lens_correction import LensCorrection
 from stabilize.path.measure import SolvedPath, evidence
 from stabilize.path.repair import Sources, repaired_path, with_notes
 from stabilize.path.residual import residual_motion
-from stabilize.path.solvers import FRAME_SOLVERS, ROTATION_SOLVERS, SOLVERS, finished
+from stabilize.path.solvers import FLOW_SOLVERS, FRAME_SOLVERS, ROTATION_SOLVERS, SOLVERS, finished
 from stabilize.path.subject import subject_shake
 from stabilize.pipeline.advice import advice
 from stabilize.pipeline.analysis import motion_look_ahead
@@ -137,9 +137,15 @@ def solved_path(
     if refine is not None:
         camera = refine(camera, correction)
     if config.path.solver in FRAME_SOLVERS:
-        from stabilize.path.learned_mesh import solve_by_frames  # imported late: like above
+        from stabilize.path.frame_networks import solve_by_frames  # imported late: like above
 
-        return finished(solve_by_frames(camera, video, config.path, solver_progress), correction, config.path)
+        path = solve_by_frames(camera, video, config.path, solver_progress, fuse=config.fuse)
+        return finished(path, correction, config.path)
+    if config.path.solver in FLOW_SOLVERS:
+        from stabilize.path.flow_networks import solve_by_flow  # imported late: like above
+
+        path = solve_by_flow(camera, config.path, solver_progress, flow=vertex_flow(motion, fields), fuse=config.fuse)
+        return finished(path, correction, config.path)
     return SOLVERS[config.path.solver](camera, rotation, correction, config.path, solver_progress)
 
 

@@ -16,6 +16,7 @@ from stabilize.fields.grid import node_positions, sample
 from stabilize.fields.similarity import to_complex
 from stabilize.fields.smoothing import gaussian_mean, in_frames
 from stabilize.fields.subject import nearest_affine, subject_weight
+from stabilize.fields.wobble import limit_strain
 from stabilize.path.capture_time import capture_intervals
 from stabilize.refinement.dense import dense_correction
 from stabilize.refinement.flow import PX, Complex64, FlowMeter, NodeFlow, with_neighbours
@@ -33,8 +34,6 @@ OWN_MOTION_RANGE = 0.3 * PX, 0.8 * PX  # acceleration of a node, from tracking n
 CALM_RANGE = 0.6, 0.8  # fraction of a subject without such a motion, from a person to a part of the scene
 UNTRACKED_SUBJECT = 0.1  # weight of the assumption that a subject moves, which decides where it has no tracks
 CORRECTION_MAX = 16 * PX
-STRAIN_MAX = 0.4  # difference between the corrections of neighbouring nodes over their distance; at 0.5 a cell may fold
-RELAXATIONS = 8
 
 
 def refine(
@@ -164,20 +163,7 @@ def _on_grid(values: Float, shape: tuple[int, ...]) -> Complex64:
 def _without_folds(correction: Complex64, extent: tuple[float, float]) -> Complex64:
     """Limit the length of a correction, and spread its steep edges over more cells."""
     field = correction / np.maximum(np.abs(correction) / CORRECTION_MAX, 1)
-    steepest = np.ones(len(field), np.float32)
-    for relaxation in range(RELAXATIONS + 1):
-        steepest[:] = 1
-        for along, side in ((field, extent[1]), (field.swapaxes(1, 2), extent[0])):
-            steps = np.diff(along, axis=1)
-            ratio = np.maximum(np.abs(steps) / (STRAIN_MAX * 2 * side / steps.shape[1]), 1)
-            steepest = np.maximum(steepest, ratio.max(axis=(1, 2)))
-            if relaxation < RELAXATIONS:
-                excess = steps * (0.5 - 0.5 / ratio)
-                along[:, :-1] += excess
-                along[:, 1:] -= excess
-        if steepest.max() == 1:
-            break
-    return np.asarray(field / steepest[:, None, None])
+    return limit_strain(np.asarray(field, np.complex64), extent)
 
 
 def _composed(camera: CameraPath, window: slice, correction: Complex64) -> Float16:

@@ -26,6 +26,7 @@ TAPS = (-3, -2, -1, 1, 2, 3)  # frame offsets of the smoothing kernel
 STEADINESS = 100.0  # weight of the kernel relative to the original path
 ITERATIONS = 50
 SEEN_FRAMES = 6  # temporal receptive field on each side of a frame
+REACH_FRAMES = SEEN_FRAMES + ITERATIONS * max(TAPS)  # on each side, beyond which frames do not affect a smoothed one
 PART_FRAMES = 256  # frames whose kernels are predicted at once
 SLOPE = 0.1
 
@@ -134,13 +135,21 @@ class Smoother(nn.Module):
         x = x[0].movedim(0, -1)
         return (torch.sigmoid(self.decoder(x)) * self.scale(x)).movedim(-1, 0).unflatten(0, (2, len(TAPS)))
 
-    def smoothed(self, path_px: Tensor, iterations: int = ITERATIONS, every: int = 1) -> Tensor:
+    def smoothed(
+        self,
+        path_px: Tensor,
+        iterations: int = ITERATIONS,
+        every: int = 1,
+        *,
+        limits: tuple[float, float] | None = None,
+    ) -> Tensor:
         """Smooth the vertex paths (2, t, h, w), and return those (2, t, h', w') of each `every`-th row and column.
 
-        Each iteration pulls a position towards its original value and towards its neighbours in time.
+        Each iteration pulls a position towards its original value and towards its neighbours in time. The paths
+        are normalised by their minimum and maximum; for a part of a shot, give those of the whole shot as `limits`.
         """
-        least = path_px.min()
-        reach = (path_px - least).max() + 1e-5
+        least, most = path_px.aminmax() if limits is None else path_px.new_tensor(limits)
+        reach = most - least + 1e-5
         path, count = (path_px - least) / reach, path_px.shape[1]
         kept = slice(None, None, every)
         parts = []
@@ -153,8 +162,8 @@ class Smoother(nn.Module):
         for _ in range(iterations):
             total, share = path.clone(), torch.ones_like(path)
             for i, tap in enumerate(TAPS):
-                here = slice(max(0, -tap), count - max(0, tap))
-                there = slice(here.start + tap, here.stop + tap)
+                here = slice(max(0, -tap), max(0, count - max(0, tap)))
+                there = slice(max(0, tap), max(0, count + min(0, tap)))
                 total[:, here] += weight[:, i, here] * steady[:, there]
                 share[:, here] += weight[:, i, here].abs()
             steady = total / share

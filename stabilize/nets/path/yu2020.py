@@ -1,8 +1,8 @@
 """Warp fields from flow, after Yu and Ramamoorthi, Learning Video Stabilization Using Optical Flow (CVPR 2020).
 
 A convolutional network with time as its channels maps the flows of a window to a warp field for each inner frame. The
-layers are our own and small. The paper's PCA inpainting of moving objects is omitted, because the input is already the
-background's flow.
+layers are our own and small. The input is not dense flow but the tracked flow of the background at 8 x 8 vertices, so
+the paper's PCA inpainting of moving objects is omitted.
 """
 
 from __future__ import annotations
