@@ -66,7 +66,7 @@ def built(name: str) -> Any:
         "pwc-small": pwc_small.PwcSmall,
         "multigrid": multigrid.MultiGrid,
         "dvs": dvs.RotationNet,
-        "xu2018": xu2018.Xu2018,
+        "xu2018": lambda: xu2018.Xu2018(regressor=True),
         "yu2020": yu2020.Yu2020,
     }
     if name in untrained:

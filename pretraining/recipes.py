@@ -29,8 +29,8 @@ RECIPES: dict[str, Recipe] = {
     # Virtual camera
     "dvs": Recipe(1700, corpus=False),
     # Mesh warps
-    "xu2018": Recipe(1700),
-    "yu2020": Recipe(1700),
+    "xu2018": Recipe(4000),
+    "yu2020": Recipe(1700, corpus=False),
     # Border fill
     "ovs": Recipe(1700),
     # Restoration and frame interpolation

@@ -12,11 +12,13 @@ from stabilize.gyroscope.recordings import recorded_turns
 from stabilize.nets.flow import multigrid
 from stabilize.nets.frame_network import KINDS
 from stabilize.nets.path.xu2018 import LONG_SIDE_PX as XU2018_SIDE_PX
+from stabilize.nets.path.xu2018 import has_regressor
 from stabilize.nets.path.yu2020 import WINDOW
 from stabilize.nets.weights import weights_name
 from stabilize.rendering.neighbour_flow import with_flow
 from stabilize.runtime.progress import StageProgress
 from stabilize.training import cameras, dvs, flow, frame_examples, frame_tasks, meshes, xu2018, yu2020
+from stabilize.training.checkpoint_file import read_weights
 from stabilize.training.clip_loader import read_footage
 from stabilize.training.datasets import ImageDataset, Scene, find_dataset
 from stabilize.training.fill_examples import fill_example
@@ -51,6 +53,8 @@ def build_task(job: TrainingJob, warn: Say, note: Say, progress: StageProgress |
     if job.net == "dvs":
         return _dvs_task(job, warn)
     make_task, defaults, run, long_side_px = MOTION_RECIPES[job.net]
+    if job.net == "xu2018" and (start := job.output if job.resume else job.init):
+        make_task = partial(make_task, regressor=has_regressor(read_weights(start).weights))
     weights = job.loss_weights(defaults)
     return make_task(read(job.data, run, long_side_px=long_side_px) if job.data else None, weights)
 

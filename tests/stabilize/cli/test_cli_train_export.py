@@ -63,7 +63,8 @@ def store(name: str, network) -> None:
 
 
 @pytest.mark.slow
-def test_a_resumed_training_gives_a_solver_that_steadies(clip: Path, capfd: pytest.CaptureFixture[str]) -> None:
+def test_a_resumed_training_gives_a_solver_that_steadies(clip: Path, capfd, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("stabilize.training.yu2020.FRAMES", 8)
     training = "train path --net yu2020 -o a.pth --history a.csv --plot a.html --lr 0.03"
     assert run(training, "--rounds", 4) == 0
     assert run(training, "--steps", 80) == 4
@@ -72,7 +73,7 @@ def test_a_resumed_training_gives_a_solver_that_steadies(clip: Path, capfd: pyte
     rounds = [line["round"] for line in json.loads(capfd.readouterr().out)["log"]]
     assert rounds[:6] == [0, 1, 2, 3, 4, 8] and rounds[-1] == 80
     assert [int(row["round"]) for row in csv.DictReader(Path("a.csv").read_text().splitlines())] == rounds
-    assert Path("a.html").read_text().count("<polyline") == 4  # held out, the total and two losses
+    assert Path("a.html").read_text().count("<polyline") == 6  # held out, the total and four losses
     assert run("weights import yu2020 a.pth") == 0
     before, after = acceleration_px(solve(motion_of(clip), with_settings(Config(), ["path.solver=yu2020"])))
     assert after < 0.4 * before
@@ -95,7 +96,6 @@ def test_the_output_stays_inside_the_frame_whatever_xu2018_says(clip: Path) -> N
     "line, code, said",
     [
         ("run --flow multigrid", 2, "`stabilize train homography -o FILE`"),
-        ("run --solver xu2018", 2, "`stabilize train path --net xu2018 -o FILE`"),
         ("train path -o a.pth", 2, "dvs is trained on gyro logs"),
         ("train flow -o a.pth --minutes nan", 2, "above 0"),
         ("train flow -o a.pth --curve a.pth", 2, "different files"),

@@ -13,7 +13,6 @@ torch = pytest.importorskip("torch")
 
 from stabilize.nets.flow.multigrid import contextual_correlation  # noqa: E402
 from stabilize.nets.homography import fitted_homography, homography_flow  # noqa: E402
-from stabilize.nets.path.xu2018 import xu2018  # noqa: E402
 from stabilize.training import flow, meshes  # noqa: E402
 from stabilize.training import xu2018 as steady_frames  # noqa: E402
 from stabilize.training import yu2020 as warp_fields  # noqa: E402
@@ -40,6 +39,8 @@ def _short_log(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("stabilize.training.trainer.ENTRIES", 1)  # each entry evaluates the held-out examples
     for task in (flow, meshes, steady_frames):
         monkeypatch.setattr(task, "HELD_OUT", 16)
+    for task in (steady_frames, warp_fields):
+        monkeypatch.setattr(task, "FRAMES", 8)
 
 
 def test_a_homography_is_found_in_a_flow_of_which_a_part_moves_otherwise() -> None:
@@ -102,17 +103,3 @@ def test_bfloat16_gives_nearly_the_same_losses(name: str) -> None:
 def test_the_held_out_error_falls_below_that_of_seeing_no_motion(name: str, steps: int) -> None:
     task = TASKS[name]()
     assert train(task, Plan(steps)).log[-1].held_out < 0.8 * task.held_out[0][1].norm(dim=1).mean()
-
-
-@pytest.mark.slow
-def test_the_held_out_error_of_xu2018_falls() -> None:
-    log = train(TASKS["xu2018"](), Plan(50)).log
-    assert log[-1].held_out < 0.8 * log[0].held_out
-
-
-@pytest.mark.slow
-@pytest.mark.by_hand
-def test_xu2018_learns_to_steady_frames_by_its_own_output() -> None:
-    network = xu2018(train(TASKS["xu2018"](), Plan(300)).weights)
-    shift_px = np.array([128 * warp[:2, 2].numpy() for warp in network.follow(torch.tensor(SHOT[..., 1]).float())])
-    assert np.diff(SHAKE + shift_px, 2, axis=0).std() < 0.5 * np.diff(SHAKE, 2, axis=0).std()

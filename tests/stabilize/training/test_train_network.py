@@ -15,12 +15,18 @@ from stabilize.training.run import train_network  # noqa: E402
 from stabilize.training.stored_options import options_of, with_stored_options  # noqa: E402
 
 
+@pytest.fixture(autouse=True)
+def _short_sequences(monkeypatch):
+    monkeypatch.setattr("stabilize.training.yu2020.FRAMES", 4)
+
+
 @pytest.mark.slow
 def test_one_call_trains_saves_and_resumes(tmp_path):
     options = {"output": f"{tmp_path}/a.pth", "history": f"{tmp_path}/a.csv", "loss": {"frequency": 0}}
     steps = []
     task, result = train_network(TrainingJob("yu2020", steps=2, **options), progress=lambda *step: steps.append(step))
-    assert steps == [("train", 1, 2), ("train", 2, 2)] and set(result.log[-1].losses) == {"total", "motion"}
+    assert steps == [("train", 1, 2), ("train", 2, 2)]
+    assert set(result.log[-1].losses) == {"total", "motion", "shake", "crop"}
     torch.testing.assert_close(read_snapshot(tmp_path / "a.pth", task.name).weights, result.weights)
     with pytest.raises(OutputError, match="already exists"):
         train_network(TrainingJob("yu2020", steps=3, **options))
