@@ -36,7 +36,7 @@ def import_file(entry: Checkpoint, file: Path) -> list[str]:
         trained |= _validate(entry, data)
     except UnreadableError as error:
         raise InputError(f"{file}: {error}; it was not installed: {_advice(entry)}") from error
-    except (UsageError, ModuleNotFoundError) as error:  # a package of the `nets` extra is missing
+    except UsageError as error:  # a package of the `nets` extra is missing
         if trained:
             raise
         messages.append(f"warning: {file}: was not validated: {error}")
