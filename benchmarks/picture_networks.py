@@ -1,7 +1,7 @@
 """Measure the networks for frame interpolation and restoration.
 
 - between: the held-out frames of `benchmarks.between`
-- restore: synthetic clips with motion blur at 3/4 size, against sharp full-size renderings
+- restore: the degraded real clips of `benchmarks.restoration`; also writes `work/restoration/restored.html`
 - cost: measured and predicted time and memory for a 640x360 frame, with untrained weights
 
 The first two use the networks whose weights are installed. Do not train these on the clips that are scored.
@@ -10,9 +10,8 @@ The first two use the networks whose weights are installed. Do not train these o
 from __future__ import annotations
 
 import resource
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from concurrent.futures import ProcessPoolExecutor
-from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from time import process_time
@@ -22,32 +21,27 @@ import cv2
 import numpy as np
 import torch
 
-from samples.catalogue import CLIPS as GENERATED
-from samples.spec import Shutter
-from stabilize import Config
-from stabilize.core import FrameGeometry
 from stabilize.nets.fill import difrint, fusta
 from stabilize.nets.frame_network import KINDS, FrameNetwork
 from stabilize.nets.interpolation import film, flavr, rife, rrin, superslomo
 from stabilize.nets.restoration import edvr, nafssr
 from stabilize.rendering.compose import COMPOSERS
+from stabilize.rendering.deblur import deblurred
 from stabilize.rendering.restore import restored
 from stabilize.training.frame_tasks import STUDENTS, network_factory
-from stabilize.video.probe import probe
 
-from . import between, crossing
+from . import between, restoration
 from .arguments import make_parser
-from .full_frame import FOLDER
-from .held_out import Truth, judge
-from .network_tables import has_weights, page_section, print_row, render_luma, write_page
-from .paths import solved
-from .peers import CLIPS, FFMPEG, call, machine
+from .network_tables import has_weights, page_section, print_row, write_page
+from .peers import CLIPS, WORK, machine
 
-JUDGED_CLIPS = ("corridor", "dog", "hippo", "plaza", "selfie")
-RESTORE_CLIPS, RESTORE_FRAMES, RESTORE_JUDGED = ("handheld", "walk", "action"), 12, slice(2, 10)
+# The bundled networks were designed on other clips: brickpath, courtyard, sculpture and walkin.
+SCORED_CLIPS = {
+    "between": ("corridor", "dog", "hippo", "plaza", "selfie"),
+    "restore": ("citywalk", "corridor", "dog", "dusk", "flamingos", "fpv", "hippo", "noticeboards", "plaza", "selfie"),
+}
 BETWEEN_FRAMES = 11
-OPEN_SHUTTER = Shutter(exposure_s=0.02, blur_samples=7)
-SIZE, FILMED_SIZE = (640, 360), (480, 270)
+SIZE = 640, 360
 PUBLISHED: dict[str, Callable[[], Any]] = {
     "difrint": difrint.Difrint,
     "fusta": fusta.Fusta,
@@ -61,45 +55,48 @@ PUBLISHED: dict[str, Callable[[], Any]] = {
 }
 
 
-def in_between(names: Sequence[Any], clips: Sequence[str]) -> None:
-    """Beside blending and the default."""
+def in_between(names: Sequence[Any], clips: Sequence[Path]) -> None:
+    """Print the PSNR of interpolated frames, beside blending and the default."""
     print_row("PSNR dB", "blending", "flow", *names)
-    for clip in (clip for clip in sorted(CLIPS.glob("*")) if clip.stem in clips):
+    rows = []
+    for clip in clips:
         frames = between.steadied(clip)[-BETWEEN_FRAMES:]
         made = [between.blended(frames[::2]), *(between.ours(name, frames[::2]) for name in ["flow", *names])]
-        print_row(clip.stem, *(f"{between.judged(one, frames[1::2])[0]:.2f}" for one in made))
+        rows.append([between.judged(one, frames[1::2])[0] for one in made])
+        _print_numbers(clip.stem, rows[-1])
+    _print_numbers("mean", np.mean(rows, axis=0))
 
 
-def restore(names: Sequence[Any]) -> None:
-    """The blur is the generator's, which shares nothing with that of the training. Sharp frames are to stay so."""
-    crop, sections = COMPOSERS["crop"], []
-    composers = {"bicubic": crop} | {name: restored(crop, name, "cpu") for name in names}
-    print_row("PSNR dB, SSIM", *composers)
-    for clip in RESTORE_CLIPS:
-        spec = replace(GENERATED[clip], duration_s=RESTORE_FRAMES / 30, audio=False)
-        sharp = crossing.write(replace(spec, shutter=Shutter(), noise=0.0))
-        blurred = crossing.write(replace(spec, name=f"{clip}-blurred", shutter=OPEN_SHUTTER))
-        path = solved(sharp, Config())
-        everywhere, small_path = np.ones(SIZE[::-1], bool), path.resized(FrameGeometry(*FILMED_SIZE))
-        truth = [Truth(one, everywhere, ~everywhere) for one in render_luma(sharp, path, crop, RESTORE_JUDGED)[0]]
-        for kind, whole in (("blurred", blurred), ("sharp", sharp)):
-            small = _reduced(whole)
-            made = {
-                name: render_luma(small, small_path, one, RESTORE_JUDGED, SIZE)[0] for name, one in composers.items()
-            }
-            figures = (judge(one, truth) for one in made.values())
-            print_row(f"{clip}, {kind}", *(f"{one.psnr_db:.2f}, {one.ssim:.3f}" for one in figures))
-            pictures = {name: one[0] for name, one in made.items()}
-            sections.append(page_section(f"{clip}, {kind}", pictures | {"ground truth": truth[0].luma}))
-    write_page(FOLDER / "restored.html", "Restored", sections)
+def restore(names: Sequence[Any], clips: Sequence[Path]) -> None:
+    """Print the PSNR of restored frames beside the classical methods, and what a network does to undegraded ones."""
+    crop, rows, sections = COMPOSERS["crop"], [], []
+    networks = {name: restored(crop, name, "cpu") for name in names}
+    print_row(
+        *("clip", "blur px", *(f"{name} dB" for name in ("bicubic", "--deblur", "best unsharp mask", *names))),
+        *(f"{name} {metric}" for name in ("bicubic", *names) for metric in ("SSIM", "temporal error")),
+        *(f"{name} undegraded {metric}" for name in names for metric in ("dB", "gradient")),
+    )
+    for source in clips:
+        clip = restoration.degrade_clip(source)
+        classical = {"bicubic": crop, "--deblur": deblurred(crop, restoration.FRAMES)}
+        truth, made = clip.ground_truth(), {name: clip.render(one) for name, one in classical.items()}
+        made["best unsharp mask"] = restoration.best_unsharp_mask(made["bicubic"], truth)
+        made |= {name: clip.render(one) for name, one in networks.items()}
+        scores = {name: restoration.score(one, truth) for name, one in made.items()}
+        rows.append([clip.blur_px, *(one.psnr_db for one in scores.values())])
+        for name in ("bicubic", *names):
+            rows[-1] += scores[name].ssim, restoration.temporal_error(made[name], truth)
+        for network in networks.values():
+            undegraded = restoration.score(clip.render(network, degraded=False), truth)
+            rows[-1] += undegraded.psnr_db, undegraded.gradient
+        _print_numbers(source.stem, rows[-1])
+        sections.append(page_section(source.stem, {name: one[0] for name, one in (made | {"truth": truth}).items()}))
+    _print_numbers("mean", np.mean(rows, axis=0))
+    write_page(WORK / "restoration" / "restored.html", "Restoration", sections)
 
 
-def _reduced(file: Path) -> Path:
-    """The same frames at the same times, smaller."""
-    small, ticks = file.with_suffix(".small.mp4"), probe(file).video.time_base.denominator
-    scale = "scale={}:{}:flags=area".format(*FILMED_SIZE)
-    call([*FFMPEG, "-i", str(file), "-vf", scale, "-qp", "0", "-video_track_timescale", str(ticks), str(small)])
-    return small
+def _print_numbers(title: str, numbers: Iterable[float]) -> None:
+    print_row(title, *(f"{number:.3f}" if number < 1 else f"{number:.2f}" for number in numbers))
 
 
 def cost(names: Sequence[str]) -> None:
@@ -133,7 +130,7 @@ def main() -> None:
     parser = make_parser("picture_networks", __doc__)
     parser.add_argument("table", choices=("between", "restore", "cost"))
     parser.add_argument("--nets", nargs="+", choices=KINDS, default=list(KINDS), metavar="NAME")
-    parser.add_argument("--clips", nargs="+", default=JUDGED_CLIPS, metavar="NAME", help="for between")
+    parser.add_argument("--clips", nargs="+", metavar="NAME", help="for between and restore")
     args = parser.parse_args()
     cv2.setNumThreads(1)
     torch.set_num_threads(1)
@@ -141,10 +138,11 @@ def main() -> None:
     names = [name for name in args.nets if KINDS[name].job == args.table and has_weights(name)]
     if args.table == "cost":
         cost(args.nets)
-    elif args.table == "restore":
-        restore(names)
     else:
-        in_between(names, args.clips)
+        clips = [clip for clip in sorted(CLIPS.glob("*")) if clip.stem in (args.clips or SCORED_CLIPS[args.table])]
+        if not clips:
+            parser.error(f"no such clips in {CLIPS}")
+        (restore if args.table == "restore" else in_between)(names, clips)
 
 
 if __name__ == "__main__":
