@@ -34,6 +34,6 @@ RECIPES: dict[str, Recipe] = {
     # Border fill
     "ovs": Recipe(1700),
     # Restoration and frame interpolation
-    "sttn": Recipe(1700),
+    "sttn": Recipe(8000, {"channels": 48, "batch_size": 3, "patch_size": 96, "lr": 1.5e-3, "bf16": True}),
     "film": Recipe(1700),
 }

@@ -10,9 +10,10 @@ import numpy as np
 from numpy.random import Generator
 
 from localfiles.old_names import keep_old_names
-from stabilize.core import Float, Float32
+from stabilize.core import Float, Float32, UInt8
 from stabilize.errors import InputError
 from stabilize.training.datasets import Scene
+from stabilize.training.degradations import degrade, to_uint8
 from stabilize.training.patches import (
     Example,
     estimate_motions,
@@ -22,10 +23,12 @@ from stabilize.training.patches import (
 )
 
 EVEN_SHARE = 0.05  # motion per frame, as a fraction of the patch size
-BLUR_PX = 10.0  # longest motion blur
-ENLARGED = 1.0, 1.6  # range of the upscaling caused by a crop
-NOISE_LEVELS = 2.0  # largest noise sigma
-UNSPOILT_SHARE = 0.25  # probability of no blur, and of no upscaling: sharp input must stay sharp
+IN_ORDER = [1, 2, 0, 3, 4]  # sorts five frames by time, if the middle one is first
+TARGET_DOWNSCALING = 1.0, 1.6  # makes the ground truth sharper than the clip
+SHAKE_PX = 4
+MISALIGNMENT_PX = 0.4  # mean motion per frame that the stabiliser leaves, as parallax does
+DEFORMATION = 0.5  # change of a motion across the patch, relative to its size
+GAINS, SATURATIONS = (0.7, 1.4), (0.3, 1.0)
 STEREO_FACTOR = 2
 
 
@@ -44,18 +47,54 @@ def between_example(scene: Scene, rng: Generator, side_px: int) -> Example:
 
 
 def restore_example(scene: Scene, rng: Generator, side_px: int) -> Example:
-    """Draw five degraded frames: the dataset's blurred ones, or else with synthetic blur and upscaling."""
+    """Draw five degraded frames: the dataset's blurred ones, or else as `degradations.degrade` makes them."""
     count = len(scene.sharp)
     indices = (rng.integers(count) + np.array([0, -2, -1, 1, 2])).clip(0, count - 1).tolist()
-    frames = (scene.sharp if scene.blurred is None else scene.blurred)[indices]
-    places = estimate_motions(frames) @ random_window(frames, rng, side_px)
-    given = sample_patches(frames, places, side_px)[[1, 2, 0, 3, 4]]
     if scene.blurred is None:
-        return Example(_degrade(given, rng), given[2:3])
-    true = scene.sharp[indices[:1]]
+        return _degraded_example(scene.sharp[indices], rng, side_px)
+    frames, true = scene.blurred[indices], scene.sharp[indices[:1]]
     if true.shape[1:] != frames.shape[1:]:
         raise InputError(f"{scene.blurred.folder}: its images differ in size from the sharp ones")
-    return Example(given, sample_patches(true, places[:1], side_px))
+    places = estimate_motions(frames) @ random_window(frames, rng, side_px)
+    return Example(sample_patches(frames, places, side_px)[IN_ORDER], sample_patches(true, places[:1], side_px))
+
+
+def _degraded_example(frames: UInt8, rng: Generator, side_px: int) -> Example:
+    """Record patches of the frames with a shaky camera, degrade them, and stabilise them again.
+
+    The shake gives each frame its own pixel grid and compression blocks, as in a real clip.
+    """
+    wide_px, zoom = side_px + 2 * SHAKE_PX, rng.uniform(*TARGET_DOWNSCALING)
+    window = random_window(frames, rng, round(zoom * wide_px)) @ np.diag([zoom, zoom, 1])
+    shake = np.stack([_translation(shift) for shift in rng.uniform(0, 2 * SHAKE_PX, (len(frames), 2))])
+    misalignment = _steady_motion(rng, wide_px, rng.exponential(MISALIGNMENT_PX), np.array([0, -2, -1, 1, 2]))
+    places = estimate_motions(frames) @ window @ misalignment @ np.linalg.inv(shake) @ _translation(SHAKE_PX)
+    sharp = _recolour(sample_patches(frames, places, wide_px), rng)[IN_ORDER]
+    degraded = degrade(sharp, rng)
+    to_degraded = _translation(-0.5) @ np.diag([*[degraded.shape[1] / wide_px] * 2, 1]) @ _translation(0.5)
+    given = sample_patches(degraded, to_degraded @ shake[IN_ORDER], side_px)
+    return Example(given, sample_patches(to_uint8(sharp[2:3]), shake[:1], side_px))
+
+
+def _translation(shift_px: Float | float) -> Float:
+    matrix = np.eye(3)
+    matrix[:2, 2] = shift_px
+    return matrix
+
+
+def _steady_motion(rng: Generator, side_px: int, speed_px: float, times: Float) -> Float:
+    """Draw affine maps (n, 3, 3) of a patch that moves and deforms at a constant rate; the identity at time 0."""
+    rate = np.zeros((3, 3))
+    rate[:2] = speed_px * rng.standard_normal((2, 3)) * (DEFORMATION / side_px, DEFORMATION / side_px, 1)
+    return np.asarray(np.eye(3) + times[:, None, None] * rate @ _translation(-side_px / 2))
+
+
+def _recolour(patches: Float32, rng: Generator) -> Float32:
+    """Change the hue, saturation and exposure, so that a few clips do not teach their palette."""
+    saturation = rng.uniform(*SATURATIONS)
+    matrix = (saturation * rng.permutation(np.eye(3)) + (1 - saturation) / 3) * rng.uniform(*GAINS)
+    recoloured = cv2.transform(patches.reshape(-1, *patches.shape[2:]), matrix)
+    return np.asarray(recoloured.reshape(patches.shape).clip(0, 1), np.float32)
 
 
 def stereo_example(scene: Scene, rng: Generator, side_px: int) -> Example:
@@ -64,29 +103,6 @@ def stereo_example(scene: Scene, rng: Generator, side_px: int) -> Example:
     true = sample_patches(eyes, np.stack([random_corner(eyes, rng, side_px)] * 2), side_px)
     small = [cv2.resize(eye, (side_px // STEREO_FACTOR,) * 2, interpolation=cv2.INTER_AREA) for eye in true]
     return Example(np.asarray(small, np.float32), true)
-
-
-def _degrade(frames: Float32, rng: Generator) -> Float32:
-    longest_px = rng.uniform(0, BLUR_PX) * (rng.random() > UNSPOILT_SHARE)
-    factor = rng.uniform(*ENLARGED) if rng.random() > UNSPOILT_SHARE else 1.0
-    noise, side_px = rng.uniform(0, NOISE_LEVELS) / 255, frames.shape[1]
-    # The blur follows the camera's velocity, which changes smoothly as in hand-held video.
-    velocity = rng.normal(0, 0.5, 2) + np.cumsum(rng.normal(0, 0.35, (len(frames), 2)), axis=0)
-    spoilt = []
-    for frame, way_px in zip(frames, longest_px * velocity.clip(-1, 1), strict=True):
-        blurred = cv2.filter2D(frame, -1, _streak(way_px))
-        small = cv2.resize(blurred, (round(side_px / factor),) * 2, interpolation=cv2.INTER_AREA)
-        noisy = small + noise * rng.standard_normal((*small.shape[:2], 1), np.float32)
-        spoilt.append(cv2.resize(noisy, (side_px, side_px), interpolation=cv2.INTER_CUBIC))
-    return np.asarray(spoilt, np.float32).clip(0, 1)
-
-
-def _streak(way_px: Float) -> Float:
-    """Return the blur kernel of a linear motion by (x, y) px."""
-    reach = int(np.abs(way_px).max() / 2) + 1
-    at = np.linspace(-0.5, 0.5, 32)[:, None] * way_px
-    across, down = (1 - np.abs(at.T[..., None] - np.arange(-reach, reach + 1))).clip(0)
-    return np.asarray(down.T @ across / len(at))
 
 
 keep_old_names(__name__)

@@ -39,7 +39,7 @@ class Sttn(nn.Module):
     def forward(self, frames: Tensor) -> Tensor:
         middle = frames[:, FRAMES // 2]
         mixed = self._mixed(middle, sample_trilinear(frames, self._flow(middle, frames[:, list(OTHERS)])))
-        x = self.first(torch.cat([detail(mixed), CONTRAST * (mixed - middle), mixed - 0.5], dim=1))
+        x = self.first(_channels_last(torch.cat([detail(mixed), CONTRAST * (mixed - middle), mixed - 0.5], dim=1)))
         for block in self.blocks:
             x = x + block(x)
         return mixed + self.last(x) / (4 * CONTRAST)
@@ -47,8 +47,8 @@ class Sttn(nn.Module):
     def _flow(self, middle: Tensor, others: Tensor) -> Tensor:
         """Predict (b, 4, 3, h, w): the x and y offsets in px and the frame index for each pixel of the middle frame."""
         pairs = torch.cat([CONTRAST * (others - middle[:, None]), detail(middle)[:, None].expand_as(others)], dim=2)
-        features = self.pair(pairs.flatten(0, 1)).unflatten(0, (-1, len(OTHERS))).flatten(1, 2)
-        flow = functional.interpolate(self.flow(features).float(), scale_factor=4, mode="bilinear")
+        features = self.pair(_channels_last(pairs.flatten(0, 1))).unflatten(0, (-1, len(OTHERS))).flatten(1, 2)
+        flow = functional.interpolate(self.flow(_channels_last(features)).float(), scale_factor=4, mode="bilinear")
         start = flow.new_tensor([(0, 0, frame) for frame in OTHERS])[..., None, None]
         return start + flow.unflatten(1, (-1, 3)) * flow.new_tensor(FLOW_UNITS)[:, None, None]
 
@@ -63,6 +63,11 @@ class Sttn(nn.Module):
         shares = torch.cat([trust, torch.zeros_like(trust[:, :1])], dim=1).float().softmax(dim=1)[:, :-1]
         shares = functional.interpolate(shares, scale_factor=4, mode="bilinear")
         return middle + (shares[:, :, None] * (others - middle[:, None])).sum(dim=1)
+
+
+def _channels_last(x: Tensor) -> Tensor:
+    """Choose the memory layout in which a CPU convolves fastest."""
+    return x.contiguous(memory_format=torch.channels_last)
 
 
 def sample_trilinear(frames: Tensor, flow: Tensor) -> Tensor:
