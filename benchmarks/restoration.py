@@ -123,7 +123,7 @@ def temporal_error(frames: Sequence[UInt8], truth: Sequence[UInt8]) -> float:
 
 
 def best_unsharp_mask(frames: Sequence[UInt8], truth: Sequence[UInt8]) -> list[UInt8]:
-    """Sharpen frames with the radius and amount that come closest to the ground truth: an upper bound for the filter."""
+    """Sharpen frames with the radius and amount that come closest to the ground truth: the filter's upper bound."""
     given = np.asarray(frames, np.float32)
     details = (given - [cv2.GaussianBlur(one, (0, 0), sigma) for one in given] for sigma in UNSHARP_SIGMAS_PX)
     candidates = (np.rint(given + amount * detail).clip(0, 255) for detail in details for amount in UNSHARP_AMOUNTS)

@@ -64,7 +64,13 @@ def _compress(frames: UInt8, crf: float) -> UInt8:
     encoder.height, encoder.width, encoder.pix_fmt = *frames.shape[1:3], "yuv420p"
     encoder.options, encoder.framerate = {"crf": f"{crf:.1f}", "preset": "veryfast"}, 30
     encoder.thread_count = decoder.thread_count = 1
-    planes = [av.VideoFrame.from_ndarray(cv2.cvtColor(one, cv2.COLOR_RGB2YUV_I420), "yuv420p") for one in frames]
+    planes = [av.VideoFrame.from_ndarray(_to_yuv420(frame), "yuv420p") for frame in frames]
     packets = [packet for frame in (*planes, None) for packet in encoder.encode(frame)]
     decoded = (frame.to_ndarray() for packet in (*packets, None) for frame in decoder.decode(packet))
     return np.asarray([cv2.cvtColor(one, cv2.COLOR_YUV2RGB_I420) for one in decoded], np.uint8)
+
+
+def _to_yuv420(frame: UInt8) -> UInt8:
+    """Convert RGB to packed planes. OpenCV takes the chroma of each top left pixel, which would shift the colours."""
+    means = cv2.cvtColor(cv2.blur(frame, (2, 2), anchor=(0, 0)), cv2.COLOR_RGB2YUV_I420)
+    return np.vstack([cv2.cvtColor(frame, cv2.COLOR_RGB2YUV_I420)[: len(frame)], means[len(frame) :]]).astype(np.uint8)

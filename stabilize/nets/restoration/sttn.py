@@ -30,6 +30,7 @@ class Sttn(nn.Module):
         self.flow = UNet(len(OTHERS) * (width // 4), 3 * len(OTHERS), width // 2, shuffle)
         self.trust = nn.Sequential(convolution(4, 16), convolution(16, 16), zeroed(nn.Conv2d(16, 1, 3, padding=1)))
         self.first = nn.Conv2d(9, width, 4, 2, 1)
+        nn.init.kaiming_normal_(self.first.weight)
         self.blocks = nn.ModuleList(
             nn.Sequential(convolution(width, width), zeroed(nn.Conv2d(width, width, 3, padding=1)))
             for _ in range(RESIDUALS)
