@@ -34,6 +34,7 @@ RECIPES: dict[str, Recipe] = {
     # Border fill
     "ovs": Recipe(1700),
     # Restoration and frame interpolation
-    "sttn": Recipe(8000, {"channels": 48, "batch_size": 3, "patch_size": 96, "lr": 1.5e-3, "bf16": True}),
-    "film": Recipe(1700),
+    # The losses keep their default ratios, but are scaled up so that gradient clipping limits an outlier batch.
+    "sttn": Recipe(5500, {"channels": 48, "batch_size": 3, "bf16": True, "loss": {"charbonnier": 30, "flow": 3e-3}}),
+    "film": Recipe(5000, {"batch_size": 2, "bf16": True, "loss": {"charbonnier": 20, "flow": 5}}),
 }

@@ -98,7 +98,7 @@ class RenderConfig(Settings):
             choices={
                 "nafssr": "NAFSSR, for stereo video",
                 "edvr": "EDVR, from neighbouring frames",
-                "sttn": "STTN, from neighbouring frames (train it first)",
+                "sttn": "a small STTN, from neighbouring frames (bundled weights)",
             },
         ),
     ] = None
@@ -155,7 +155,7 @@ class RenderConfig(Settings):
                 "superslomo": "the Super SloMo network",
                 "rrin": "the RRIN network",
                 "flavr": "the FLAVR network, for factors of 2, 4 or 8",
-                "film": "the FILM network, for large motion",
+                "film": "the FILM network (weights of a small variant are bundled)",
             },
         ),
     ] = "flow"

@@ -14,15 +14,11 @@ from stabilize.core import Float, Float32, UInt8
 from stabilize.errors import InputError
 from stabilize.training.datasets import Scene
 from stabilize.training.degradations import degrade, to_uint8
-from stabilize.training.patches import (
-    Example,
-    estimate_motions,
-    random_corner,
-    random_window,
-    sample_patches,
-)
+from stabilize.training.patches import Example, estimate_motions, random_corner, random_window, sample_patches
 
-EVEN_SHARE = 0.05  # motion per frame, as a fraction of the patch size
+SPEED_FRACTIONS = 0.002, 0.06  # log-uniform range of the added motion per frame, relative to the patch size
+CUT_OUTS_MAX = 2
+CUT_OUT_FRACTIONS = 0.05, 0.5  # range of their radii, relative to the patch size
 IN_ORDER = [1, 2, 0, 3, 4]  # sorts five frames by time, if the middle one is first
 TARGET_DOWNSCALING = 1.0, 1.6  # makes the ground truth sharper than the clip
 SHAKE_PX = 4
@@ -32,18 +28,42 @@ GAINS, SATURATIONS = (0.7, 1.4), (0.3, 1.0)
 STEREO_FACTOR = 2
 
 
-def between_example(scene: Scene, rng: Generator, side_px: int) -> Example:
-    """Draw two frames on each side of a target frame. A triplet repeats the inner two."""
-    count = len(scene.sharp)
-    middle, step = int(rng.integers(1, count - 1)), int(rng.choice((-1, 1)))
-    around = [middle + k * step if 0 <= middle + k * step < count else middle + k // 3 * step for k in (-3, -1, 1, 3)]
-    frames = scene.sharp[[middle, *around]]
-    window, motions = random_window(frames, rng, side_px), estimate_motions(frames)
-    # The shake of the target frame is unpredictable, so it is replaced by uniform motion.
-    even = np.zeros((3, 3))
-    even[:2, 2] = rng.normal(0, EVEN_SHARE * side_px, 2) * rng.random()
-    views = sample_patches(frames, (motions - np.array([0, -3, -1, 1, 3])[:, None, None] * even) @ window, side_px)
+def between_example(scene: Scene, rng: Generator, side_px: int, *, reach: int = 2) -> Example:
+    """Draw `reach` frames on each side of a target frame, with added motion. A triplet repeats the inner two.
+
+    The shake of the target frame is unpredictable, so it is replaced by steady motion. Cut-outs that move on their own
+    add the occlusions and large motion that a few clips do not have.
+    """
+    count, times = len(scene.sharp), np.array([0, *range(1 - 2 * reach, 2 * reach, 2)])
+    middle, step = int(rng.integers(1, count - 1)), int(rng.choice((-1, 0, 0, 1)))  # 0 shows a frozen scene
+    frames = scene.sharp[[middle + step * (k if 0 <= middle + k * step < count else k // 3) for k in times.tolist()]]
+    motions = estimate_motions(frames) if step else np.eye(3)
+    background = _steady_motion(rng, side_px, _speed_px(rng, side_px), times)
+    views = sample_patches(frames, motions @ random_window(frames, rng, side_px) @ background, side_px)
+    for _ in range(rng.integers(CUT_OUTS_MAX + 1)):
+        motion = _steady_motion(rng, side_px, _speed_px(rng, side_px), times) @ background
+        _paste_cut_out(views, frames[0], motion, rng)
+    views = _recolour(views, rng)
     return Example(views[1:], views[:1])
+
+
+def _speed_px(rng: Generator, side_px: int) -> float:
+    return float(side_px * np.exp(rng.uniform(*np.log(SPEED_FRACTIONS))))
+
+
+def _paste_cut_out(views: Float32, frame: UInt8, motion: Float, rng: Generator) -> None:
+    """Paste a random polygon of a frame over the views (n, h, w, 3), moved by the affine maps (n, 3, 3)."""
+    side_px = views.shape[1]
+    angles = (np.arange(7) + rng.random(7)) * 2 * np.pi / 7
+    radii = side_px * rng.uniform(0.5, 1, (7, 1)) * rng.uniform(*CUT_OUT_FRACTIONS, 2)
+    outline = rng.uniform(0, side_px, 2) + radii * np.stack([np.cos(angles), np.sin(angles)], axis=1)
+    window = random_window(frame[None], rng, side_px)
+    textures = sample_patches(np.broadcast_to(frame, (len(views), *frame.shape)), window @ motion, side_px)
+    for view, texture, inverse in zip(views, textures, np.linalg.inv(motion), strict=True):
+        corners = np.rint(16 * cv2.transform(outline[None], inverse[:2])).astype(np.int32)
+        mask = cv2.fillPoly(np.zeros(view.shape[:2], np.uint8), [corners], (255,), cv2.LINE_AA, shift=4)
+        alpha = cv2.GaussianBlur(mask / np.float32(255), (3, 3), 0.6)
+        view[:] = cv2.blendLinear(texture, view, alpha, 1 - alpha)
 
 
 def restore_example(scene: Scene, rng: Generator, side_px: int) -> Example:

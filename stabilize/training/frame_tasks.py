@@ -17,10 +17,12 @@ from stabilize.nets.fill.difrint import SmallDifrint
 from stabilize.nets.fill.fusta import SmallFusta
 from stabilize.nets.fill.ovs import Ovs
 from stabilize.nets.frame_network import KINDS, FrameNetwork, Kind, apply_to_pairs, load_frame_network
-from stabilize.nets.interpolation.film import Film
+from stabilize.nets.interpolation.film import PUBLISHED_WIDTH, Film, SmallFilm, is_small
 from stabilize.nets.restoration.nafssr import Nafssr
 from stabilize.nets.restoration.sttn import Sttn
+from stabilize.nets.weights.state_dict import State
 from stabilize.training.datasets import ImageDataset, Scene
+from stabilize.training.flow_losses import FlowLoss, flow_magnitude_loss, pyramid_warp_loss
 from stabilize.training.frame_examples import STEREO_FACTOR
 from stabilize.training.patches import Draw
 from stabilize.training.perceptual import Classifier, gram, laplacian, perceptual
@@ -42,6 +44,12 @@ class Student:
     """Whether it upsamples by pixel shuffle; None if it has no such option."""
     rate: float = 2e-3
     side_px: int = 64
+    flow_loss: FlowLoss | None = None
+    """The loss named "flow", if the network has one."""
+
+
+def _film(width: int, shuffle: bool) -> nn.Module:
+    return (Film if width >= PUBLISHED_WIDTH else SmallFilm)(width, shuffle)
 
 
 def _nafssr(width: int) -> nn.Module:
@@ -54,15 +62,20 @@ STUDENTS = {
     "ovs": Student(Ovs, 16, False),
     "difrint-small": Student(SmallDifrint, 8),
     "fusta-small": Student(SmallFusta, 8, rate=4e-3, side_px=32),
-    "film": Student(Film, 8, False, rate=1e-3),
-    "sttn": Student(Sttn, 32, True),
+    "film": Student(_film, 16, False, 1.5e-3, 128, FlowLoss("predict_flow", pyramid_warp_loss, 0.25)),
+    "sttn": Student(Sttn, 32, True, 1e-3, 96, FlowLoss("flow", flow_magnitude_loss, 1e-4)),
     "nafssr": Student(_nafssr, 16),
 }
 
 
-def network_factory(name: str, width: int | None, shuffle: bool | None, yuv: bool) -> Callable[[], nn.Module]:
-    """Return a constructor of the network; None selects a default. Raises UsageError for an unsupported option."""
-    student = STUDENTS[name]
+def network_factory(
+    name: str, width: int | None, shuffle: bool | None, yuv: bool, *, start: State | None = None
+) -> Callable[[], nn.Module]:
+    """Return a constructor of the network; None selects a default. Raises UsageError for an unsupported option.
+
+    `start` holds the weights that training continues, which may be of a narrow FILM in the published layout.
+    """
+    student = Student(Film, 8, False) if name == "film" and start and not is_small(start) else STUDENTS[name]
     if shuffle is not None and student.shuffle is None:
         able = ", ".join(other for other, one in STUDENTS.items() if one.shuffle is not None)
         raise UsageError(f"{name} has fixed upsampling: --pixel-shuffle and --no-pixel-shuffle are for {able}")
@@ -134,6 +147,13 @@ def frame_task(
     def made(network: nn.Module, given: Tensor) -> Tensor:
         return apply_to_pairs(network, given) if kind.job == "stereo" else network(_select_frames(kind, given))
 
+    def all_losses(network: nn.Module, batch: Batch) -> dict[str, Tensor]:
+        if not (student.flow_loss and losses.weights.get("flow")):
+            return losses(made(network, batch[0]), batch)
+        with student.flow_loss.record(network) as flows:
+            found = losses(made(network, batch[0]), batch)
+        return found | {"flow": student.flow_loss.compute(flows[0], _select_frames(kind, batch[0]))}
+
     def val_metric(network: nn.Module, batch: Batch) -> Tensor:
         given, true, counts = batch
         return 255 * _rms(made(network, given).clamp(0, 1), true, counts)
@@ -142,7 +162,7 @@ def frame_task(
         name=name,
         network=network,
         batch=partial(drawn, scenes.train),
-        losses=lambda network, batch: losses(made(network, batch[0]), batch),
+        losses=all_losses,
         weights=losses.weights,
         held_out=tuple(drawn(scenes.held_out, rng) for _ in range(HELD_OUT_BATCHES)),
         val_metric=val_metric,

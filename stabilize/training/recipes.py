@@ -74,11 +74,13 @@ def _frame_task(job: TrainingJob, read: Callable[..., Footage], note: Say) -> Ta
     for option, size, multiple in sizes:
         if size and size % multiple:
             raise UsageError(f"{option} {size}: give a multiple of {multiple}")
-    network, losses = frame_tasks.network_factory(job.net, job.channels, job.shuffle, job.yuv), _frame_losses(job)
+    start = read_weights(file).weights if (file := job.output if job.resume else job.init) else None
+    network = frame_tasks.network_factory(job.net, job.channels, job.shuffle, job.yuv, start=start)
+    losses = _frame_losses(job)
     neighbours = min(NEIGHBOURS_MAX, kind.frames - 1)
     draws: dict[str, Draw] = {
         "fill": partial(fill_example, neighbours=neighbours, with_flow=with_flow),
-        "between": frame_examples.between_example,
+        "between": partial(frame_examples.between_example, reach=KINDS[job.teacher or job.net].frames // 2),
         "restore": frame_examples.restore_example,
         "stereo": frame_examples.stereo_example,
     }
@@ -93,6 +95,8 @@ def _frame_losses(job: TrainingJob) -> frame_tasks.Losses:
         defaults["rms"] = 1.0  # viewers notice a few large errors, such as a misplaced object
     if job.features:
         defaults |= {"perceptual": 0.05, "gram": 0.05}  # brings each to the magnitude of the Charbonnier loss
+    if flow_loss := frame_tasks.STUDENTS[job.net].flow_loss:
+        defaults["flow"] = flow_loss.weight
     classifier, weights = Classifier(job.features) if job.features else None, job.loss_weights(defaults)
     teacher = frame_tasks.teacher_of(job.net, job.teacher) if job.teacher else None
     return frame_tasks.Losses(weights, classifier, teacher)

@@ -2,6 +2,7 @@
 
 The feature and flow layers are shared across the coarse scales, where large motion looks like small motion at a finer
 one. Layer names follow the PyTorch conversion of the published weights; the width is inferred from their shapes.
+`SmallFilm` is our variant that a CPU can train, and the one with bundled weights.
 """
 
 from __future__ import annotations
@@ -10,11 +11,12 @@ import re
 from itertools import accumulate, pairwise, product
 
 import torch
+from kornia.geometry import normalize_pixel_coordinates
 from torch import Tensor, nn
 from torch.nn import functional
 
 from stabilize.nets.blocks import CONTRAST, zeroed
-from stabilize.nets.sampling import warped
+from stabilize.nets.sampling import pixel_grid, resized_flow, warped
 from stabilize.nets.weights.state_dict import State, load_weights
 
 PUBLISHED_WIDTH = 64
@@ -22,7 +24,10 @@ SLOPE = 0.2
 MULTIPLE = 64  # both frame dimensions must be multiples of this
 FLOW_WIDTH_MIN = 16  # channels
 FIRST_STEP = 0.5  # initial flow in px per unit of feature difference
-# dajes/frame-interpolation-pytorch calls a layer's convolution "0"; its first version gave linear ones no name.
+SMALL_SCALES = 5  # 1/2 to 1/32
+FUSED_CHANNELS = [4, 1, 3]  # corrections of both flows, the logit of the blending weight, and a residual
+MATCHED_CHANNELS = 12  # of the features that a cost volume compares
+# dajes/frame-interpolation-pytorch calls a layer's convolution "0"; some copies of it give linear ones no name.
 DAJES_KEY = re.compile(r"(\.convs\.\d\.\d|\._convs\.\d)(?:\.0)?\.(weight|bias)$")
 
 
@@ -36,20 +41,53 @@ class Film(nn.Module):
         self.scales = 2 * len(widths) - 1
         self.extract = nn.ModuleDict({"extract_sublevels": _Features(widths)})
         self.predict_flow = _Flow(widths)
-        self.fuse = _Fusion(widths, shuffle)
+        self.fuse = _Fusion(widths, shuffle, 3)
+        self.fuse.begin_with_mean(width)
 
     def forward(self, frames: Tensor) -> Tensor:
-        pictures = [torch.cat(frames.unbind(1)).contiguous(memory_format=torch.channels_last)]
-        while len(pictures) < self.scales:
-            pictures.append(functional.avg_pool2d(pictures[-1], 2))
+        pictures = _pyramid(torch.cat(frames.unbind(1)), self.scales)
         features = self.extract["extract_sublevels"](pictures)
+        return self.fuse(pictures, features, self.predict_flow(features))
+
+
+class SmallFilm(nn.Module):
+    """FILM at half size, with the same input and output. Two changes let it learn large motion in minutes.
+
+    The flow layers see a cost volume instead of having to learn to compare features. The fusion does not synthesise the
+    frame, but predicts how to warp and blend the full-size frames, and a residual, as in RIFE.
+    """
+
+    def __init__(self, width: int, shuffle: bool) -> None:
+        """`width` is the number of half-size channels."""
+        super().__init__()
+        self.extract = _Features([width, 2 * width])
+        self.predict_flow = _MatchingFlow(width)
+        self.fuse = _Fusion([width, 2 * width], shuffle, sum(FUSED_CHANNELS))
+
+    def forward(self, frames: Tensor) -> Tensor:
+        both = torch.cat(frames.unbind(1))
+        pictures = _pyramid(functional.avg_pool2d(both, 2), SMALL_SCALES)
+        features = self.extract(pictures)
         flows = self.predict_flow(features)
-        aligned = []
-        for scale in range(len(self.fuse.convs) + 1):
-            half = _swapped(flows[scale]) / 2  # a frame is read along the flow that leads to it
-            seen = warped(torch.cat([pictures[scale], features[scale]], dim=1), half, "border")
-            aligned.append(torch.cat([*seen.chunk(2), *half.chunk(2)], dim=1))
-        return self.fuse(aligned)
+        changes, logit, residual = self.fuse(pictures, features, flows).float().split(FUSED_CHANNELS, dim=1)
+        half = resized_flow(_swapped(flows[0]) / 2 + torch.cat(changes.chunk(2, dim=1)), 2)
+        first, second = _warp_bicubic(both, half).chunk(2)
+        weight, residual = (functional.interpolate(x, scale_factor=2, mode="bilinear") for x in (logit, residual))
+        return first + weight.sigmoid() * (second - first) + residual / (4 * CONTRAST)
+
+
+def _pyramid(pictures: Tensor, scales: int) -> list[Tensor]:
+    """Halve images by average pooling, as the published weights expect."""
+    levels = [pictures.contiguous(memory_format=torch.channels_last)]
+    while len(levels) < scales:
+        levels.append(functional.avg_pool2d(levels[-1], 2))
+    return levels
+
+
+def _warp_bicubic(pictures: Tensor, flow: Tensor) -> Tensor:
+    """Backward-warp images. Bilinear sampling would make interpolated frames softer than the others, which flickers."""
+    grid = normalize_pixel_coordinates((pixel_grid(flow) + flow).permute(0, 2, 3, 1), *pictures.shape[-2:])
+    return functional.grid_sample(pictures, grid.clamp(-1, 1), "bicubic", "border", align_corners=True)
 
 
 class _Layer(nn.Module):
@@ -131,10 +169,46 @@ class _Flow(nn.Module):
         return flows[::-1]
 
 
+class _MatchingChange(nn.Module):
+    """Refines a flow from the costs of matching each pixel with the 3 x 3 pixels around its present target."""
+
+    def __init__(self, features: int, width: int) -> None:
+        super().__init__()
+        self.project = _Layer(features, MATCHED_CHANNELS, 1, linear=True)
+        given = MATCHED_CHANNELS + 9 + 1 + 2  # features, costs, their level, and the flow's roughness
+        hidden = (_Layer(inputs, width) for inputs in (given, width, width))
+        self.convs = nn.Sequential(*hidden, zeroed(_Layer(width, 2, linear=True)))
+
+    def forward(self, features: Tensor, flow: Tensor) -> Tensor:
+        own = self.project(features).float().contiguous()
+        other = functional.pad(warped(_swapped(own), flow, "border"), (1, 1, 1, 1), "replicate")
+        windows = slice(0, -2), slice(1, -1), slice(2, None)
+        costs = [(own - other[..., y, x]).abs().mean(dim=1) for y, x in product(windows, repeat=2)]
+        logs = (torch.stack(costs, dim=1) + 0.01).log()
+        level = logs.mean(dim=1, keepdim=True)  # removing it makes the costs independent of the contrast
+        roughness = flow - functional.avg_pool2d(flow, 3, 1, 1, count_include_pad=False)
+        x = torch.cat([own, 2 * (logs - level), level / 2 + 1, 2 * roughness], dim=1)
+        return flow + self.convs(x.contiguous(memory_format=torch.channels_last))
+
+
+class _MatchingFlow(nn.Module):
+    """Like `_Flow`, with cost volumes. All scales but the finest share their layers."""
+
+    def __init__(self, width: int) -> None:
+        super().__init__()
+        self.fine, self.shared = _MatchingChange(width, width), _MatchingChange(3 * width, 2 * width)
+
+    def forward(self, features: list[Tensor]) -> list[Tensor]:
+        flows = [self.shared(features[-1], torch.zeros_like(features[-1][:, :2]).float())]
+        for own in features[-2:0:-1]:
+            flows.append(self.shared(own, resized_flow(flows[-1], 2)))
+        return [self.fine(features[0], resized_flow(flows[-1], 2)), *flows[::-1]]
+
+
 class _Fusion(nn.Module):
     """The decoder of a U-Net, over both aligned frames, their features and their flow."""
 
-    def __init__(self, widths: list[int], shuffle: bool) -> None:
+    def __init__(self, widths: list[int], shuffle: bool, outputs: int) -> None:
         super().__init__()
         self.shuffle = shuffle
         aligned = [2 * (3 + features + 2) for features in accumulate(widths)]
@@ -142,10 +216,9 @@ class _Fusion(nn.Module):
         for coarser, width, skip_width in reversed(list(zip((*widths[1:], aligned[-1]), widths, aligned, strict=True))):
             up = _Layer(coarser, 4 * width if shuffle else width, 2, linear=True)
             self.convs.append(nn.Sequential(up, _Layer(skip_width + width, width), _Layer(width, width)))
-        self.output_conv = zeroed(nn.Conv2d(widths[0], 3, 1))
-        self._begin_with_mean(widths[0])
+        self.output_conv = zeroed(nn.Conv2d(widths[0], outputs, 1))
 
-    def _begin_with_mean(self, width: int) -> None:
+    def begin_with_mean(self, width: int) -> None:
         """Initialise three channels to pass on the mean of the aligned frames, so flow trains from the start."""
         first, second = (self.convs[-1].get_parameter(f"{i}.conv.weight").data for i in (1, 2))
         first[:3], second[:3] = 0, 0
@@ -154,12 +227,17 @@ class _Fusion(nn.Module):
             second[colour, colour, 1, 1] = 1
             self.output_conv.get_parameter("weight").data[colour, colour] = 1
 
-    def forward(self, aligned: list[Tensor]) -> Tensor:
-        x = aligned.pop()
+    def forward(self, pictures: list[Tensor], features: list[Tensor], flows: list[Tensor]) -> Tensor:
+        aligned = []
+        for scale in range(len(self.convs) + 1):
+            half = _swapped(flows[scale]) / 2  # a frame is read along the flow that leads to it
+            seen = warped(torch.cat([pictures[scale], features[scale]], dim=1), half, "border")
+            aligned.append(torch.cat([*seen.chunk(2), *half.chunk(2)], dim=1))
+        x = aligned.pop().contiguous(memory_format=torch.channels_last)
         for level in self.convs:
             up, first, second = level.children()
             x = functional.pixel_shuffle(up(x), 2) if self.shuffle else up(functional.interpolate(x, scale_factor=2))
-            x = second(first(torch.cat([aligned.pop(), x], dim=1)))
+            x = second(first(torch.cat([aligned.pop(), x], dim=1).contiguous(memory_format=torch.channels_last)))
         return self.output_conv(x)
 
 
@@ -168,9 +246,15 @@ def _swapped(both: Tensor) -> Tensor:
     return torch.cat(both.chunk(2)[::-1])
 
 
-def film(state: State) -> Film:
+def is_small(state: State) -> bool:
+    """Return whether weights are for `SmallFilm`, in any colour space, rather than for the published layout."""
+    return any(key.endswith("extract.convs.0.0.conv.bias") for key in state)
+
+
+def film(state: State) -> nn.Module:
     """Build the network from a conversion of the published weights, or from `stabilize train interpolation`'s."""
     state = {DAJES_KEY.sub(r"\1.conv.\2", key): tensor for key, tensor in state.items()}
-    names = "extract.extract_sublevels.convs.0.0", "fuse.convs.0.0", "fuse.convs.0.1"
+    small = is_small(state)
+    names = f"extract{'' if small else '.extract_sublevels'}.convs.0.0", "fuse.convs.0.0", "fuse.convs.0.1"
     width, enlarged, fused = (len(state.get(f"{name}.conv.bias", ())) for name in names)
-    return load_weights(Film(width or PUBLISHED_WIDTH, enlarged > fused), state)
+    return load_weights((SmallFilm if small else Film)(width or PUBLISHED_WIDTH, enlarged > fused), state)

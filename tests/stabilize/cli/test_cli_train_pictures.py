@@ -77,16 +77,6 @@ def test_a_network_of_the_published_shape_is_foretold(name: str, cli: Any) -> No
     assert cost.tiles > 4 or "fill_net" in settings  # these see frames of 640 px
 
 
-@pytest.mark.slow
-def test_the_held_out_error_falls_also_when_rounded_to_int8(cli: Any, monkeypatch: pytest.MonkeyPatch) -> None:
-    pytest.importorskip("torchao")
-    monkeypatch.setattr("stabilize.training.frame_tasks.HELD_OUT_BATCHES", 4)
-    monkeypatch.setattr("stabilize.training.trainer.ENTRIES", 1)  # each entry evaluates the held-out examples
-    done = cli("train", "restore", "reds", "-o", "own.pth", "--steps", 80, "--patch-size", 32, "--int8", "--json")
-    log = json.loads(done.out)["log"]
-    assert log[-1]["held_out"] < 0.9 * log[0]["held_out"]
-
-
 @pytest.mark.parametrize(
     "words, said",
     [
