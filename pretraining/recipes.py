@@ -27,7 +27,7 @@ RECIPES: dict[str, Recipe] = {
     "pwc-small": Recipe(1700),
     "multigrid": Recipe(1700),
     # Virtual camera
-    "dvs": Recipe(1700, corpus=False),
+    "dvs": Recipe(2400, corpus=False),
     # Mesh warps
     "xu2018": Recipe(4000),
     "yu2020": Recipe(1700, corpus=False),

@@ -193,7 +193,7 @@ def homography(clips: Clips = None, **options: Any) -> None:
     cls=Command,
     epilog=examples(
         "stabilize train path -o mine.pth",
-        "stabilize train path -o mine.pth --logs logs --loss even=200",
+        "stabilize train path -o mine.pth --logs logs --loss velocity=0.05",
         "stabilize train path clips/ --net yu2020 -o mine.pth",
     ),
 )

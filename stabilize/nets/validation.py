@@ -31,7 +31,8 @@ def build_network(entry: Checkpoint, load: Callable[..., State]) -> Any:
     if entry.network in KINDS:
         return KINDS[entry.network].build(entry.name, load)
     if entry.network == "dvs":
-        return dvs.Dvs(load(entry.name), load(entry.name, "unet") or None)
+        state = load(entry.name)
+        return dvs.NarrowDvs(state) if dvs.is_narrow(state) else dvs.Dvs(state, load(entry.name, "unet") or None)
     return BUILDERS[entry.network](load(entry.name))
 
 

@@ -72,9 +72,9 @@ def edge_crop(middles: Float, geometry: FrameGeometry) -> Float:
 
 
 def place(points: Float, pose: Float) -> Float:
-    """Crop poses (n, 4) on points (p, 2): rectified points (n, p, 2)."""
+    """Crop poses (n, 4) on points (p, 2) or (n, p, 2): rectified points (n, p, 2)."""
     a, b, x, y = (pose[:, i, None] for i in range(4))
-    px, py = points[:, 0], points[:, 1]
+    px, py = points[..., 0], points[..., 1]
     return np.stack([a * px - b * py + x, b * px + a * py + y], axis=-1)
 
 

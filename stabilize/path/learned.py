@@ -1,8 +1,8 @@
-"""Virtual cameras that a network turns (Deep Online Fused Video Stabilization, Shi et al., WACV 2022), inside our crop.
+"""The solvers of Deep Online Fused Video Stabilization (Shi et al., WACV 2022): a network rotates a virtual camera.
 
-Every 40 ms the network is told how the real camera is turned within .4 s, how the virtual one was, and how the picture
-moves; it answers with the virtual camera's next turn. The authors' program lets the output leave the frame; here the
-virtual camera turns back towards the real one as far as the crop asks for.
+This module runs networks of the published layout, and `dvs_narrow` the bundled one. Every 40 ms the network gets the
+real camera's poses within 0.4 s, the virtual camera's last poses and the optical flow, and predicts the next rotation.
+The authors' program lets the output leave the frame; here the virtual camera turns back as far as the crop requires.
 
 Orientations are rotations from the world to the camera.
 """
@@ -22,14 +22,19 @@ from stabilize.fields.grid import node_positions
 from stabilize.fields.rotation import CameraRotation
 from stabilize.fields.similarity import to_complex
 from stabilize.path.dvs_compat import turns_by_frame
+from stabilize.path.dvs_narrow import residual_flow, steer_camera
 from stabilize.path.rotation import RotationPath
-from stabilize.path.rotation_solver import NO_ROTATION, solve_rotation
+from stabilize.path.rotation_solver import FADE_S, NO_ROTATION, solve_rotation
 from stabilize.runtime.progress import SolverProgress
 from stabilize.settings import PathConfig
 
 STEP_S = 0.04  # between the orientations that the network is told
 REACH_STEPS = 10  # before and after the present one
 FLOW_PX = (480, 270)  # width, height
+NO_PUBLISHED_WEIGHTS = (
+    "the solver 'dvs-compat' reproduces the authors' program and needs their weights: "
+    "run `stabilize weights fetch dvs`, or use --solver dvs"
+)
 Flow = Callable[[], Float]
 """flow(): optical flow (4, 270, 480) there and back; it is only computed where a network asks for it."""
 NextTurn = Callable[[Float, Flow], Float]
@@ -47,23 +52,35 @@ def solve_dvs(
     from stabilize.nets.devices import require_torch
 
     require_torch(f"the solver '{config.solver}'")
-    from stabilize.nets.path.dvs import Dvs
+    from stabilize.nets.path.dvs import Dvs, NarrowDvs, is_narrow
     from stabilize.nets.weights import load, weights_for
 
     name = weights_for("dvs")
-    turns, flow_code = load(name), load(name, "unet") or None
-    time_s, orientation = camera.timeline.time_s, rotation.orientation
+    state, flow_code = load(name), load(name, "unet") or None
+    narrow, with_flow = is_narrow(state), config.solver != "dvs-gyro"
+    if narrow and config.solver == "dvs-compat":
+        raise UsageError(NO_PUBLISHED_WEIGHTS)
+    if flow_code and not with_flow:
+        raise UsageError(f"the installed weights '{name}' need optical flow: use --solver dvs instead of dvs-gyro")
+    time_s = camera.timeline.time_s
     virtual_turns = turns_by_frame if config.solver == "dvs-compat" else turns_by_time
 
     def target(frames: slice) -> Rotation:
-        """Of one shot, with a memory of its own."""
-        real = Rotation.from_rotvec(orientation[frames]).inv()
+        """Steer the virtual camera of one shot, with a new LSTM state."""
+        real = Rotation.from_rotvec(rotation.orientation[frames]).inv()
         if len(real) < 2:
             return real.inv()
-        flows = [partial(picture_flow, camera, pair) for pair in range(frames.start, frames.stop - 1)]
-        return virtual_turns(poses_between(time_s[frames], real), time_s[frames], flows, Dvs(turns, flow_code)).inv()
+        if narrow:
+            return steer_camera(camera, rotation, frames, config, net=NarrowDvs(state), flow=with_flow)
+        net = Dvs(state, flow_code)
+        flows: list[Flow] = [partial(picture_flow, camera, pair) for pair in range(frames.start, frames.stop - 1)]
+        if net.needs_shift:
+            turns = with_flow * residual_flow(camera, rotation, frames) * STEP_S / camera.timeline.interval_s
+            flows = [partial(np.array, [-yaw, pitch]) for pitch, yaw, _ in turns]
+        return virtual_turns(poses_between(time_s[frames], real), time_s[frames], flows, net).inv()
 
-    return solve_rotation(camera, rotation, config, progress, target)
+    # The narrow network knows the crop. A gradual limit would look further ahead than it does, and hide its errors.
+    return solve_rotation(camera, rotation, config, progress, target, fade_s=0.0 if narrow else FADE_S)
 
 
 def poses_between(time_s: Float, orientation: Rotation) -> Poses:

@@ -93,8 +93,12 @@ def solve_rotation(
     config: PathConfig,
     progress: SolverProgress | None = None,
     target: Target | None = None,
+    *,
+    fade_s: float = FADE_S,
 ) -> RotationPath:
     """The path of the virtual camera. It goes to a `target`, where there is one, as far as the crop allows.
+
+    Where it has to give way, it does so gradually over `fade_s`; with 0, each frame is limited by itself.
 
     Raises UsageError where there is no rotation, a log that does not cover the video, or a border other than "crop",
     SolveError where the crop leaves no room even for correcting rolling shutter and lens.
@@ -107,7 +111,7 @@ def solve_rotation(
     virtual, zoom = np.empty((frames, 3)), np.empty(frames)
     for part in camera.shots:
         limit = 1 / (1 - values_at(config.max_crop, time_s[part]))
-        fade = min(round(in_frames(FADE_S, interval_s)), FADE_FRAMES_MAX)
+        fade = min(round(in_frames(fade_s, interval_s)), FADE_FRAMES_MAX)
         zoom_fade = min(round(in_frames(ZOOM_FADE_S, interval_s)), ZOOM_FADE_FRAMES_MAX)
         shot = _Shot(camera.geometry, rotation, part, correction, limit, fade, zoom_fade)
         virtual_at = partial(_virtual, shot, config, time_s[part], interval_s)

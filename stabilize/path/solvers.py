@@ -96,15 +96,21 @@ def check_solver(name: SolverName) -> None:
 
         require_torch(f"the solver '{name}'")
         require_weights(NETWORKS[name])
+    if name == "dvs-compat":
+        from stabilize.nets.weights import path_of
+
+        path_of("dvs")  # the bundled weights are not for the authors' program
 
 
 SOLVERS: Registry[Solver] = Registry(
     "stabilize.solvers",
     dict.fromkeys(("least-squares", "l1"), _least_squares)  # settings store it as "l1"
-    | {"rotation": _rotation, "dvs": _dvs, "dvs-compat": _dvs, "dut": _mesh, "yu2020": _mesh},
+    | dict.fromkeys(("dvs", "dvs-gyro", "dvs-compat"), _dvs)
+    | {"rotation": _rotation, "dut": _mesh, "yu2020": _mesh},
 )  # "online" needs the motion, FRAME_SOLVERS the video: stabilize.pipeline
 NETWORKS: dict[SolverName, str] = {
     "dvs": "dvs",
+    "dvs-gyro": "dvs",
     "dvs-compat": "dvs",
     "dut": "dut-smoother",
     "stabnet": "stabnet",
@@ -115,5 +121,5 @@ FRAME_SOLVERS: tuple[SolverName, ...] = ("stabnet", "xu2018")
 """Those that look at the frames."""
 FLOW_SOLVERS: tuple[SolverName, ...] = ("dut", "yu2020")
 """Those that work on the flow of the mesh vertices."""
-ROTATION_SOLVERS: tuple[SolverName, ...] = ("rotation", "dvs", "dvs-compat")
+ROTATION_SOLVERS: tuple[SolverName, ...] = ("rotation", "dvs", "dvs-gyro", "dvs-compat")
 """Those that work on the camera's rotation."""

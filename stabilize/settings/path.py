@@ -133,7 +133,8 @@ class PathConfig(Settings):
                 "rotation": "smooths the 3-D camera rotation, from the gyroscope log or else from the video",
                 "online": "least squares with a limited --look-ahead, as in `stabilize live`",
                 "dvs": "the network of Deep Online Fused Video Stabilization",
-                "dvs-compat": "the same, reproducing the quirks of the authors' code",
+                "dvs-gyro": "the same without optical flow, from the gyroscope and OIS logs alone",
+                "dvs-compat": "the same with the published weights and the quirks of the authors' code",
                 "dut": "the trajectory smoother of DUT",
                 "stabnet": "the StabNet network",
                 "xu2018": "a small online network after Xu et al., from earlier stabilised frames",
@@ -281,7 +282,7 @@ class PathConfig(Settings):
         Raises:
             UsageError: If the border, canvas, aspect ratio and solver cannot be combined.
         """
-        larger, rotates = self.frame == "expand", self.solver in {"rotation", "dvs", "dvs-compat"}
+        larger, rotates = self.frame == "expand", self.solver in {"rotation", "dvs", "dvs-gyro", "dvs-compat"}
         border = self.border or ("fill" if larger else "crop")
         if larger and border == "crop":
             raise UsageError("--frame expand does not crop: remove --border, or choose fill, black, mirror or blur")

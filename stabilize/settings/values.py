@@ -76,7 +76,7 @@ Between: TypeAlias = Literal["flow", "rife", "superslomo", "rrin", "flavr", "fil
 Pitch: TypeAlias = Literal["keep", "follow"]
 FrameSize: TypeAlias = Literal["same", "expand"]
 SolverName: TypeAlias = Literal[
-    "least-squares", "l1", "rotation", "online", "dvs", "dvs-compat", "dut", "stabnet", "xu2018", "yu2020"
+    "least-squares", "l1", "rotation", "online", "dvs", "dvs-gyro", "dvs-compat", "dut", "stabnet", "xu2018", "yu2020"
 ]
 Interpolation: TypeAlias = Literal["bilinear", "bicubic", "lanczos"]
 BackendName: TypeAlias = Literal["cpu", "torch", "cuda"]

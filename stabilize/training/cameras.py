@@ -24,6 +24,11 @@ PAN_S: Range = (1.0, 4.0)  # how long a camera keeps its pan rate
 PAN_SHARE = 0.4  # fraction of those intervals in which it pans
 PAN_EASE_S = 0.3  # sigma of the Gaussian that eases a pan in and out
 ROLL_SHARE = 0.5  # roll amplitude relative to pitch and yaw
+SWAY_FRACTION, SWAY_HZ, SWAY_DEG = 0.6, (0.15, 2.0), (0.2, 4.0)  # of the cameras; band; RMS
+JOLT_FRACTION, JOLT_HZ, JOLT_DEG = 0.3, (2.0, 10.0), (0.1, 1.2)  # the same of bursts of fast shake
+SWING_FRACTION, SWING_INTERVAL_S = 0.25, 2.0  # chance of a swing in each such interval
+SWING_DEG, SWING_S, SWING_AXES = (3.0, 50.0), (0.15, 1.0), (0.5, 1.0, 0.3)  # angle; time constant; weight of each axis
+CALM_FRACTION, CALM_GAIN = 0.2, (0.02, 1.0)
 DEPTH_M: Range = (3.0, 30.0)  # scene depth, which converts translation to image shift
 
 
@@ -103,6 +108,29 @@ def make_cameras(rng: np.random.Generator, count: int, steps: int, step_s: float
         / _log_uniform(rng, DEPTH_M, count)[:, None]
     )
     return Cameras(orientation.as_quat().reshape(count, steps, 4), np.moveaxis(way, 0, -1))
+
+
+def varied_angles(rng: np.random.Generator, cameras: Cameras) -> Float:
+    """Return accumulated pitch, yaw and roll (cameras, steps, 3) in radians, over a wider range than `HANDLINGS`.
+
+    Some cameras also sway, jolt or swing to a new direction, and some are scaled down to nearly a tripod.
+    """
+    count, steps = cameras.orientation.shape[:2]
+    pairs = (Rotation.from_quat(cameras.orientation[:, part].reshape(-1, 4)) for part in (np.s_[:-1], np.s_[1:]))
+    rate = np.pad((next(pairs) * next(pairs).inv()).as_rotvec().reshape(count, -1, 3), ((0, 0), (1, 0), (0, 0)))
+
+    def sometimes(fraction: float, limits: Range, otherwise: float = 0.0) -> Float:
+        return np.where(rng.uniform(size=count) < fraction, _log_uniform(rng, limits, count), otherwise)[:, None, None]
+
+    sway = noise(rng, (count, 2 * steps, 3), STEP_S, SWAY_HZ)[:, :steps]  # cut, so that it is not periodic
+    added = sometimes(SWAY_FRACTION, SWAY_DEG) * sway * rng.uniform(0.3, 1, (count, 1, 3))
+    added += sometimes(JOLT_FRACTION, JOLT_DEG) * noise(rng, (count, steps, 3), STEP_S, JOLT_HZ) * sway[..., :1] ** 2
+    for _ in range(round(steps * STEP_S / SWING_INTERVAL_S)):
+        time_s = STEP_S * (np.arange(steps)[:, None] - rng.uniform(0, steps, (count, 1, 1)))
+        direction = rng.standard_normal((count, 1, 3)) * SWING_AXES
+        added += sometimes(SWING_FRACTION, SWING_DEG) * direction * np.tanh(time_s / sometimes(1, SWING_S)) / 2
+    added[..., 2] *= ROLL_SHARE
+    return np.asarray(sometimes(CALM_FRACTION, CALM_GAIN, 1.0) * (rate.cumsum(axis=1) + np.radians(added)))
 
 
 def view_paths(rng: np.random.Generator, count: int, frames: int) -> Float:

@@ -1,4 +1,4 @@
-"""The training task of the network that rotates a virtual camera (`nets.path.dvs.RotationNet`).
+"""The training task of DVS networks of the published layout (`nets.path.dvs.RotationNet`); see also `dvs_narrow`.
 
 Training is unsupervised, as in DVS (Shi et al., WACV 2022): virtual cameras follow real ones and `losses` scores them.
 Unlike in the paper, the LSTM state carries over between the segments of a recording, because recordings are long.
@@ -31,7 +31,7 @@ NOTHING = (0.0, 0.0, 0.0, 1.0)  # the identity rotation
 FLOW_NUMBERS = 2  # optional inputs that describe the image shift
 
 LOSS_WEIGHTS: Mapping[str, float] = dict.fromkeys(LOSSES, 0.0) | {"follow": 0.01, "even": 100.0, "barrier": 0.3}
-"""These three losses leave half the shake of the published six plus a barrier (docs/decisions.md, "Networks")."""
+"""These three losses leave half the shake of the published six plus a barrier."""
 
 RECORDING_STEPS = STRETCH_STEPS * STRETCHES + 2 * REACH_STEPS + 1
 """Time steps of camera motion that the task needs per recording."""

@@ -11,13 +11,14 @@ from stabilize.errors import InputError, UsageError
 from stabilize.gyroscope.recordings import recorded_turns
 from stabilize.nets.flow import multigrid
 from stabilize.nets.frame_network import KINDS
+from stabilize.nets.path.dvs import is_narrow
 from stabilize.nets.path.xu2018 import LONG_SIDE_PX as XU2018_SIDE_PX
 from stabilize.nets.path.xu2018 import has_regressor
 from stabilize.nets.path.yu2020 import WINDOW
 from stabilize.nets.weights import weights_name
 from stabilize.rendering.neighbour_flow import with_flow
 from stabilize.runtime.progress import StageProgress
-from stabilize.training import cameras, dvs, flow, frame_examples, frame_tasks, meshes, xu2018, yu2020
+from stabilize.training import cameras, dvs, dvs_narrow, flow, frame_examples, frame_tasks, meshes, xu2018, yu2020
 from stabilize.training.checkpoint_file import read_weights
 from stabilize.training.clip_loader import read_footage
 from stabilize.training.datasets import ImageDataset, Scene, find_dataset
@@ -60,11 +61,14 @@ def build_task(job: TrainingJob, warn: Say, note: Say, progress: StageProgress |
 
 
 def _dvs_task(job: TrainingJob, warn: Say) -> Task:
+    """Train the narrow network, unless the initial weights or the names of the losses are of the published layout."""
     if job.data:
         raise UsageError("dvs is trained on gyro logs (--logs), not on clips; for clips, use --net xu2018 or yu2020")
-    weights = job.loss_weights(dvs.LOSS_WEIGHTS)
+    start = job.output if job.resume else job.init
+    narrow = is_narrow(read_weights(start).weights) if start else not job.loss.keys() & dvs.LOSS_WEIGHTS.keys()
+    weights = job.loss_weights(dvs_narrow.LOSS_WEIGHTS if narrow else dvs.LOSS_WEIGHTS)
     recordings = recorded_turns(job.logs, cameras.STEP_S, dvs.RECORDING_STEPS, warn) if job.logs else []
-    return dvs.dvs_task(cameras.camera_maker(recordings), weights)
+    return (dvs_narrow.narrow_task if narrow else dvs.dvs_task)(cameras.camera_maker(recordings), weights)
 
 
 def _frame_task(job: TrainingJob, read: Callable[..., Footage], note: Say) -> Task:

@@ -30,7 +30,7 @@ def test_an_import_is_found_again(cli, home, own):
     assert Path(done.out.strip()) == home / "raft-small.pth"
     assert cli("weights", "path", "raft-small").out == done.out
     known = json.loads(cli("weights", "list", "--json").out)["weights"]
-    assert {entry["name"] for entry in known if entry["path"]} == {"raft-small"}
+    assert {entry["name"] for entry in known if entry["path"] and "bundled" not in entry["name"]} == {"raft-small"}
 
 
 def test_where_no_hash_is_known_the_first_import_counts(cli, home, own):

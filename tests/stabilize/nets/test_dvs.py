@@ -22,6 +22,7 @@ from stabilize.fields.rotation import BANDS, CameraRotation
 from stabilize.gyroscope.lens import UnitFrameLens
 from stabilize.path.lens_correction import LensCorrection
 from stabilize.path.rotation import RotationPath
+from stabilize.path.solvers import check_solver
 
 torch = pytest.importorskip("torch")
 
@@ -175,11 +176,21 @@ def test_its_path_stays_inside_the_frame(handheld_motion: Motion) -> None:
         assert source.min() > -0.6 and source[..., 0].max() < width - 0.4 and source[..., 1].max() < height - 0.4
 
 
-def test_without_weights_the_command_that_gets_them_is_named(
+def test_without_the_published_weights_the_command_that_gets_them_is_named(
     handheld_motion: Motion, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     from stabilize.pipeline import solve
 
     monkeypatch.setenv("STABILIZE_WEIGHTS", str(tmp_path))
     with pytest.raises(UsageError, match="weights fetch dvs"):
-        solve(handheld_motion, with_settings(Config(), ["path.solver=dvs"]))
+        solve(handheld_motion, with_settings(Config(), ["path.solver=dvs-compat"]))
+    with pytest.raises(UsageError, match="weights fetch dvs"):
+        check_solver("dvs-compat")
+
+
+@pytest.mark.usefixtures("weights")
+def test_the_published_weights_do_not_run_without_flow(handheld_motion: Motion) -> None:
+    from stabilize.pipeline import solve
+
+    with pytest.raises(UsageError, match="need optical flow: use --solver dvs"):
+        solve(handheld_motion, with_settings(Config(), ["path.solver=dvs-gyro", "gyro.focal_px=520"]))

@@ -12,14 +12,18 @@ from scipy.spatial.transform import Rotation, Slerp
 
 torch = pytest.importorskip("torch")
 
-from stabilize.nets.path.dvs import Dvs  # noqa: E402
+from stabilize.nets.path.dvs import Dvs, NarrowNet, is_narrow  # noqa: E402
 from stabilize.path.dvs_compat import turns_by_frame  # noqa: E402
 from stabilize.path.learned import STEP_S, Flow, poses_between, turns_by_time  # noqa: E402
+from stabilize.training import dvs_narrow  # noqa: E402
 from stabilize.training.cameras import HANDLINGS, Cameras, camera_maker, make_cameras, noise  # noqa: E402
-from stabilize.training.dvs import RECORDING_STEPS, dvs_task, initial_network, initial_state, roll_out, to_recording  # noqa: E402
+from stabilize.training.checkpoint_file import write_snapshot  # noqa: E402
+from stabilize.training.dvs import RECORDING_STEPS, initial_network, to_recording  # noqa: E402
+from stabilize.training.job import TrainingJob  # noqa: E402
 from stabilize.training.losses import LOSSES, Rollout  # noqa: E402
 from stabilize.training.quaternions import canonical, conjugate, product, rotate  # noqa: E402
-from stabilize.training.task import Plan  # noqa: E402
+from stabilize.training.run import train_network  # noqa: E402
+from stabilize.training.task import Entry, Plan, Snapshot, Task  # noqa: E402
 from stabilize.training.trainer import train  # noqa: E402
 from tests.stabilize.nets.test_dvs import by_formula, flow_of  # noqa: E402
 
@@ -98,22 +102,25 @@ def test_cameras_shake_as_they_are_handled() -> None:
 
 
 @pytest.mark.slow
-def test_it_learns_to_be_steadier_than_the_real_camera() -> None:
-    weights = {"follow": 1.0, "smooth": 1.0, "even": 1.0, "barrier": 0.1}
-    state = train(dvs_task(camera_maker([]), weights), Plan(40, seed=1)).weights
-    net = initial_network(92)
-    recording = to_recording(make_cameras(np.random.default_rng(9), 32, RECORDING_STEPS, STEP_S))
+def test_the_loss_falls_on_a_fixed_batch_and_the_acceleration_with_it() -> None:
+    batch = tuple(dvs_narrow.make_shots(np.random.default_rng(0), camera_maker([]), 16, 30))
+    losses, metric = dvs_narrow.shot_losses, dvs_narrow.remaining_acceleration
+    task = Task("dvs", NarrowNet, lambda _: batch, losses, dvs_narrow.LOSS_WEIGHTS, (batch,), metric, "", 1e-2)
+    log = train(task, Plan(20)).log
+    assert log[-1].losses["total"] < 0.6 * log[1].losses["total"]
+    assert log[-1].held_out < 0.8 * log[0].held_out
 
-    def cost() -> float:
-        with torch.no_grad():
-            _, virtual = roll_out(net, recording.part(0), initial_state(32))
-            rollout, _ = roll_out(net, recording.part(50), virtual)
-            return sum(weight * float(LOSSES[name](rollout)) for name, weight in weights.items())
 
-    untrained = cost()
-    net.load_state_dict(state)
-    assert cost() < 0.5 * untrained
-    assert Dvs(state, None)(np.tile([0.0, 0, 0, 1], 23), lambda: np.zeros(0)).shape == (4,)
+@pytest.mark.slow
+@pytest.mark.parametrize("narrow", [True, False])
+def test_a_checkpoint_of_either_layout_resumes(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, narrow: bool) -> None:
+    monkeypatch.setattr(dvs_narrow, "VALIDATION_STEPS", 20)
+    monkeypatch.setattr(dvs_narrow, "SHOT_STEPS", 20)
+    network = NarrowNet() if narrow else initial_network(92)
+    optimiser = torch.optim.Adam(network.parameters()).state_dict()
+    write_snapshot(tmp_path / "a.pth", "dvs", Snapshot(network.state_dict(), optimiser, (Entry(1, 0.0, 9.0, {}),)))
+    _, result = train_network(TrainingJob("dvs", tmp_path / "a.pth", steps=2, resume=True), warn=lambda _: None)
+    assert result.log[-1].round == 2 and is_narrow(result.weights) == narrow
 
 
 def test_it_learns_from_recorded_cameras_too() -> None:
