@@ -68,11 +68,13 @@ def _annotation(entry: Entry) -> Any:
     if literal is None:
         return _option(list[str] if extra["separator"] else str, names, text, metavar=extra["metavar"])
     values = typing.get_args(literal)
-    parser = partial(_name_or_file, values, extra["suffix"]) if extra["suffix"] else None
+    has_parser = extra["suffix"] or extra["deprecated"]
+    parser = partial(_name_or_file, values, extra["suffix"], extra["deprecated"]) if has_parser else None
     metavar = extra["metavar"] or ("|".join(values) if len(values) <= MAX_INLINE_CHOICES else "NAME")
 
     def complete(incomplete: str) -> list[str]:
-        return [value for value in values if value.startswith(incomplete) and value not in extra["names"]]
+        hidden = (*extra["names"], *extra["deprecated"])
+        return [value for value in values if value.startswith(incomplete) and value not in hidden]
 
     return _option(_enumeration(values), names, text, parser=parser, metavar=metavar, autocompletion=complete)
 
@@ -87,9 +89,10 @@ def _help_text(entry: Entry) -> str:
     return "\n".join(filter(None, [summary, f"{extra['details']} {unset}".strip(), *choices]))
 
 
-def _name_or_file(names: tuple[str, ...], suffix: str, text: str) -> str:
-    if text not in names and not text.lower().endswith(suffix):
-        raise typer.BadParameter(f"{text!r} is not one of {', '.join(map(repr, names))}, or a FILE{suffix}")
+def _name_or_file(names: tuple[str, ...], suffix: str, hidden: tuple[str, ...], text: str) -> str:
+    if text not in names and not (suffix and text.lower().endswith(suffix)):
+        shown = ", ".join(repr(name) for name in names if name not in hidden)
+        raise typer.BadParameter(f"{text!r} is not one of {shown}{f', or a FILE{suffix}' if suffix else ''}")
     return text
 
 

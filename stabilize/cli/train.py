@@ -20,6 +20,7 @@ from stabilize.cli.progress import duration, progress
 from stabilize.errors import UsageError
 from stabilize.nets.devices import launched_as
 from stabilize.settings import Device
+from stabilize.settings.deprecated import DEPRECATED_NETWORKS
 from stabilize.training.job import DEFAULT_STEPS, TrainingJob
 
 FRAME_COMMANDS = {
@@ -133,6 +134,7 @@ def _ignore(*_: object) -> None:
 
 
 def _add_frame_command(name: str, purpose: str, networks: tuple[str, ...], use: str) -> None:
+    shown = ", ".join(net for net in networks if net not in DEPRECATED_NETWORKS)
     epilog = examples(
         f"stabilize train {name} clips -o mine.pth --minutes 10",
         f"stabilize train {name} vimeo_septuplet -o mine.pth --loss census=0.1",
@@ -153,13 +155,13 @@ def _add_frame_command(name: str, purpose: str, networks: tuple[str, ...], use: 
         **options: Any,
     ) -> None:
         if (net := net or networks[0]) not in networks:
-            raise UsageError(f"--net {net}: `train {name}` trains {', '.join(networks)}")
+            raise UsageError(f"--net {net}: `train {name}` trains {shown}")
         options.update(channels=channels, yuv=yuv, shuffle=shuffle, features=features)
         options.update(batch_size=batch_size, patch_size=patch_size)
         stereo = "--stereo sbs " if net == "nafssr" else ""
         _train(f"{stereo}{use} {net}", net=net, data=data or (), teacher=teacher, **options)
 
-    summary = f"Train a network that {purpose}: {', '.join(networks)}."
+    summary = f"Train a network that {purpose}: {shown}."
     app.command(name, cls=Command, help=summary, epilog=epilog)(command)
     if name in OLD_COMMANDS:
         app.command(OLD_COMMANDS[name], cls=Command, help=summary, epilog=epilog, hidden=True)(command)

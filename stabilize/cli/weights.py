@@ -20,6 +20,7 @@ from stabilize.nets import weights
 from stabilize.nets.weights.checkpoints import BUNDLED, CHECKPOINTS, checkpoint
 from stabilize.nets.weights.entries import Bundled, Checkpoint, Package
 from stabilize.nets.weights.importing import import_file
+from stabilize.settings.deprecated import DEPRECATED_NETWORKS, deprecation_warnings
 
 KB = 1000
 Name = Annotated[str, typer.Argument(metavar="NAME", help="Name from `stabilize weights list`.", show_default=False)]
@@ -41,7 +42,7 @@ app = typer.Typer(
 @app.command("list", cls=Command)
 def list_weights(as_json: Json = False) -> None:
     """List the known weights and show which are installed."""
-    entries = (*CHECKPOINTS, *BUNDLED)
+    entries = [one for one in (*CHECKPOINTS, *BUNDLED) if one.network not in DEPRECATED_NETWORKS or weights.find(one)]
     if as_json:
         known = [asdict(entry) | {"path": weights.find(entry)} for entry in entries]
         say_json({"folder": weights.folder(), "weights": known})
@@ -101,6 +102,8 @@ def import_weights(
     with _noting_backups(entry):
         for message in import_file(entry, file):
             complain(message)
+    for warning in deprecation_warnings(entry.network):
+        complain(f"warning: {warning}")
     say(weights.path_of(name))
 
 

@@ -27,6 +27,7 @@ from stabilize.rendering.stereo import both_eyes, restored_together
 from stabilize.rendering.window import Window, frames_ahead, windows
 from stabilize.runtime.parallel import cores, map_in_order, prefetch
 from stabilize.settings import RenderConfig
+from stabilize.settings.deprecated import deprecation_warnings
 from stabilize.video.buffers import new_frame
 from stabilize.video.decode.active_area import align_bars, within
 from stabilize.video.decode.open_input import OpenInput
@@ -59,6 +60,7 @@ class FrameRenderer:
         scaled = _scaled(self.info, path, config)
         self.size, self.path, self._form, self._framing = scaled.size, scaled.path, scaled.form, scaled.framing
         self.warnings = (*(() if self.info is info else (ONE_PICTURE,)), *_rate_warnings(self.output, path, config))
+        self.warnings += deprecation_warnings(config.fill_net)
         """Complete when `frames` has ended."""
         self._config = config
         self._input: tuple[FrameReader[Frame], Matching | ActiveAreas] | None = None

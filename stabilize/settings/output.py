@@ -9,6 +9,7 @@ from typing import Annotated, cast
 from msgspec import Meta
 
 from localfiles.old_names import positional_fields
+from stabilize.settings.deprecated import DEPRECATED_NETWORKS
 from stabilize.settings.schema import SettingError, Settings, about, brief
 from stabilize.settings.values import (
     DEVICES,
@@ -78,14 +79,13 @@ class RenderConfig(Settings):
             "Network that fills the borders of --full-frame.",
             "--fill-net",
             none="none",
-            details="On a CPU it can take minutes per frame.",
+            details="On a CPU, ovs takes about a second per frame, and the others can take minutes.",
             choices={
                 "difrint": "DIFRINT, from an earlier and a later frame",
                 "fusta": "FuSta, from eleven frames",
-                "ovs": "flow extrapolation after OVS (train it first)",
-                "difrint-small": "a small DIFRINT (train it first)",
-                "fusta-small": "a small FuSta (train it first)",
+                "ovs": "flow extrapolation after OVS, with bundled weights",
             },
+            deprecated=DEPRECATED_NETWORKS,
         ),
     ] = None
     restore: Annotated[

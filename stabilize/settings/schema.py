@@ -39,6 +39,7 @@ def about(  # noqa: PLR0917
     details: str = "",
     old_option: str = "",
     names: Mapping[str, str] | None = None,
+    deprecated: tuple[str, ...] = (),
 ) -> Meta:
     """Return the annotation that describes a setting.
 
@@ -56,10 +57,12 @@ def about(  # noqa: PLR0917
         old_option: The option's name in earlier versions, which is accepted but not shown.
         names: Stored value -> the standard name that is shown and accepted for it. The stored value does not change,
             because released programs and saved files rely on it.
+        deprecated: Values that are accepted but not shown.
     """
     shown = {"unit": unit, "none": none, "choices": dict(choices or {}), "names": dict(names or {})}
     extra: dict[str, Any] = shown | {"summary": text, "details": details, "option": option, "old_option": old_option}
     extra |= {"metavar": metavar, "plugins": plugins, "suffix": suffix, "separator": separator}
+    extra["deprecated"] = deprecated
     whole = f"{text} {details}".strip()
     return Meta(description=whole, extra=extra, extra_json_schema={k: v for k, v in shown.items() if v})
 
@@ -216,7 +219,8 @@ def kinds(hint: Any) -> list[Any]:
 
 def _type_text(kind: Any, extra: Mapping[str, Any]) -> str:
     if typing.get_origin(kind) is Literal:
-        return f"one of {', '.join(str(one) for one in typing.get_args(kind) if one not in extra.get('names', ()))}"
+        hidden = (*extra.get("names", ()), *extra.get("deprecated", ()))
+        return f"one of {', '.join(str(one) for one in typing.get_args(kind) if one not in hidden)}"
     info = msgspec.inspect.type_info(kind)
     if isinstance(info, msgspec.inspect.Metadata):
         if examples := (info.extra_json_schema or {}).get("examples"):

@@ -16,6 +16,7 @@ from stabilize.gyroscope.folder import logs_at_risk
 from stabilize.nets.devices import launched_as, require_torch
 from stabilize.nets.weights import stored_files, weights_name
 from stabilize.runtime.progress import StageProgress
+from stabilize.settings.deprecated import deprecation_warnings
 from stabilize.training.clip_loader import footage_files
 from stabilize.training.history import history_csv, history_html, is_history_of
 from stabilize.training.job import DEFAULT_STEPS, Say, TrainingJob
@@ -51,6 +52,8 @@ def train_network(
     from stabilize.training.recipes import build_task
     from stabilize.training.trainer import train
 
+    for warning in deprecation_warnings(job.net):
+        warn(f"warning: {warning}")
     task = build_task(job, warn, note, progress)
     task = replace(task, learning_rate=job.lr or task.learning_rate)
     steps = job.steps or (None if job.minutes else DEFAULT_STEPS)

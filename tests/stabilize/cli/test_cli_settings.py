@@ -91,7 +91,8 @@ def test_every_choice_of_a_setting_is_described():
     for entry in config.entries():
         if entry.extra.get("choices"):
             literal = next(k for k in kinds(entry.hint) if get_args(k))
-            stored = [value for value in get_args(literal) if value not in entry.extra["names"].values()]
+            hidden = (*entry.extra["names"].values(), *entry.extra["deprecated"])
+            stored = [value for value in get_args(literal) if value not in hidden]
             assert list(entry.extra["choices"]) == stored
 
 

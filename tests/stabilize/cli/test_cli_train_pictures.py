@@ -20,6 +20,7 @@ def _sets(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     torch.set_num_threads(1)
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("STABILIZE_WEIGHTS", str(tmp_path / "weights"))
+    monkeypatch.setattr("stabilize.nets.weights.BUNDLED_FOLDER", tmp_path / "nothing bundled")
     for constant in ("MEMORY_PROBE_PX", "TIME_PROBE_PX"):  # of the frames on which a forecast tries a network
         monkeypatch.setattr(f"stabilize.nets.frame_network.{constant}", 32)
     world = texture()
@@ -34,9 +35,9 @@ def _sets(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
 @pytest.mark.parametrize(
     "words",
     [
-        "fill reds --pixel-shuffle",
+        "fill reds --pixel-shuffle --channels 8 --patch-size 32",
         "fill reds --net fusta-small --loss census=1",
-        "fill reds --net difrint-small --yuv",
+        "fill reds --net difrint-small --yuv --patch-size 32",
         "interpolation reds --loss laplacian=1",
         "restore reds --yuv --no-pixel-shuffle",
         "restore pairs --net nafssr",
@@ -55,6 +56,7 @@ def test_what_is_trained_runs_and_teaches(words: str, cli: Any, clip: Path, monk
     assert cli(*store).code == 0
     done = cli(*use)
     assert done.code == 0 and f"the network {run[-1]} will take about" in done.err, done.err
+    assert (done.out + done.err).count("is deprecated") == run[-1].endswith("-small")
     taught = cli(*short, "-o", "student.pth", "--teacher", run[-1], "--json", "--bf16")
     assert 0 < json.loads(taught.out)["log"][-1]["losses"]["distillation"] < 0.1
 
