@@ -1,12 +1,17 @@
-"""Measure the fill networks on the held-out margin of `benchmarks.full_frame`.
+"""Measure the fill networks on the held-out margin of `benchmarks.full_frame`, beside the default fill.
 
-Uses the networks whose weights are installed, and also writes `work/full_frame/networks.html`.
+"ovs, untrained" is the flow and blending that `ovs` starts from. All metrics are of luma in the filled region:
+
+- gradient energy: the sum of squared differences between horizontally and vertically adjacent pixels, as a fraction
+  of that sum in the ground truth. Below 1 the fill is soft, above 1 it is oversharpened or has seams.
+- flicker: RMS change between consecutive frames minus that of the ground truth, in grey levels.
+
+The default clips were used neither to train nor to design `ovs`. Frames are written to `work/full_frame/networks.html`.
 """
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-from dataclasses import replace
+from collections.abc import Iterable, Mapping, Sequence
 from functools import partial
 from typing import Any
 
@@ -14,10 +19,10 @@ import cv2
 import numpy as np
 import torch
 
-from stabilize.nets.fill.neighbours import baseline_fill
-from stabilize.nets.frame_network import KINDS, FrameNetwork
-from stabilize.rendering.compose import COMPOSERS
-from stabilize.rendering.network_fill import completed, from_layers, with_network
+from stabilize.nets.fill.ovs import TwoBandOvs, blend_layers
+from stabilize.nets.frame_network import KINDS
+from stabilize.rendering.compose import COMPOSERS, Composer
+from stabilize.rendering.network_fill import completed, from_blend, with_network
 
 from .arguments import make_parser
 from .full_frame import FOLDER, scenes
@@ -25,34 +30,38 @@ from .held_out import judge
 from .network_tables import has_weights, page_section, print_row, render_luma, write_page
 from .peers import machine
 
-JUDGED_CLIPS = ("corridor", "dog", "hippo", "plaza", "selfie")
-FILL_FRAMES, FILL_JUDGED = 60, slice(26, 34)  # the others are their neighbours
+HELD_OUT_CLIPS = ("corridor", "dog", "dusk", "flamingos", "fpv", "hippo", "plaza", "rover", "selfie", "slowrot")
+FRAMES, SCORED = 60, slice(26, 34)  # the others are their neighbours
 
 
-def _plain_mean(network: object, layers: Any, time: float) -> Any:
-    """Where the small networks begin: what they gain over this, they have learnt."""
-    return baseline_fill(layers)
+def fill_methods(names: Iterable[Any]) -> dict[str, Composer]:
+    """Return the default fill, the untrained `ovs` and the named networks."""
+    default = COMPOSERS["fill"]
+    blend = partial(blend_layers, TwoBandOvs(8, False))  # its last layer is zero, so its width does not matter
+    untrained = completed(default, partial(from_blend, blend, KINDS["ovs"].frames - 1))
+    networks = {name: with_network(default, name, "cpu") for name in names}
+    return {"default fill": default, "ovs, untrained": untrained, **networks}
 
 
-def fill(names: Sequence[Any], clips: Sequence[str]) -> None:
-    """The table, and the page with each clip's frame that has most to fill."""
-    own, mean = COMPOSERS["fill"], FrameNetwork(replace(KINDS["ovs"], apply=_plain_mean), torch.nn.Identity())
-    composers = {"our fill": own, "plain mean": completed(own, partial(from_layers, mean, mean.kind.frames - 1))}
-    composers |= {name: with_network(own, name, "cpu") for name in names}
-    print_row("PSNR dB, flicker, gradient, s per frame", *composers)
-    sections = []
-    for scene in scenes(clips, FILL_FRAMES):
-        truth, cells = scene.truth[FILL_JUDGED], []
+def measure(methods: Mapping[str, Composer], clips: Sequence[str]) -> None:
+    """Print the table, and write the page with each clip's frame that has most to fill."""
+    print_row("clip", "method", "PSNR (dB)", "gradient energy", "flicker", "CPU time per frame (s)")
+    sections, results = [], {name: list[tuple[float, ...]]() for name in methods}
+    for scene in scenes(clips, FRAMES):
+        truth = scene.truth[SCORED]
         shown = int(np.argmax([frame.ring.sum() for frame in truth]))
         true, ring = truth[shown].luma, truth[shown].ring
         pictures = {"without the held-out margin": true * ~ring, "ground truth": true}
-        for name, composer in composers.items():
-            made, seconds = render_luma(scene.file, scene.path, composer, FILL_JUDGED)
+        for name, composer in methods.items():
+            made, seconds = render_luma(scene.file, scene.path, composer, SCORED)
             found = judge(made, truth)
-            cells.append(f"{found.psnr_db:.1f}, {found.flicker:+.1f}, {found.gradient:.2f}, {seconds:.2f}")
-            pictures[f"{name}: {found.psnr_db:.1f} dB, flicker {found.flicker:+.1f}"] = made[shown]
-        print_row(scene.clip, *cells)
+            results[name].append((found.psnr_db, found.gradient, found.flicker, seconds))
+            print_row(scene.clip, name, *(f"{value:.2f}" for value in results[name][-1]))
+            pictures[f"{name}: {found.psnr_db:.1f} dB, gradient energy {found.gradient:.2f}"] = made[shown]
         sections.append(page_section(scene.clip, pictures))
+    for label, average in (("mean", np.nanmean), ("median", np.nanmedian)):
+        for name, rows in results.items():
+            print_row(label, name, *(f"{value:.2f}" for value in average(rows, axis=0)))
     write_page(FOLDER / "networks.html", "Border filling", sections)
 
 
@@ -60,13 +69,13 @@ def main() -> None:
     """Print the table, as Markdown."""
     names = [name for name, kind in KINDS.items() if kind.job == "fill"]
     parser = make_parser("fill_networks", __doc__)
-    parser.add_argument("--nets", nargs="+", choices=names, default=names, metavar="NAME")
-    parser.add_argument("--clips", nargs="+", default=JUDGED_CLIPS, metavar="NAME")
+    parser.add_argument("--nets", nargs="+", choices=names, default=["ovs"], metavar="NAME", help="default: ovs")
+    parser.add_argument("--clips", nargs="+", default=HELD_OUT_CLIPS, metavar="NAME")
     args = parser.parse_args()
     cv2.setNumThreads(1)
     torch.set_num_threads(1)
     print(machine())
-    fill([name for name in args.nets if has_weights(name)], args.clips)
+    measure(fill_methods(name for name in args.nets if has_weights(name)), args.clips)
 
 
 if __name__ == "__main__":

@@ -32,7 +32,7 @@ RECIPES: dict[str, Recipe] = {
     "xu2018": Recipe(4000),
     "yu2020": Recipe(1700, corpus=False),
     # Border fill
-    "ovs": Recipe(1700),
+    "ovs": Recipe(4600, {"bf16": True}),
     # Restoration and frame interpolation
     # The losses keep their default ratios, but are scaled up so that gradient clipping limits an outlier batch.
     "sttn": Recipe(5500, {"channels": 48, "batch_size": 3, "bf16": True, "loss": {"charbonnier": 30, "flow": 3e-3}}),

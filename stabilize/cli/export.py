@@ -15,6 +15,7 @@ from stabilize.cli.progress import progress
 from stabilize.cli.text import say_table
 from stabilize.errors import UsageError, file_errors
 from stabilize.nets.devices import require_package
+from stabilize.settings.deprecated import DEPRECATED_NETWORKS, deprecation_warnings
 
 if TYPE_CHECKING:
     from stabilize.core import Float32
@@ -23,11 +24,12 @@ if TYPE_CHECKING:
 
 FLOWS = ("pwc-small", "raft-small", "raft", "pwc")
 PICTURES = ("rife", "film", "sttn", "nafssr", "ovs", "fusta-small", "difrint-small")
+SHOWN = ", ".join(name for name in FLOWS + PICTURES if name not in DEPRECATED_NETWORKS)
 CLIP_FRAMES = 200
 CALIBRATION_PX, COMPARED_PX = (192, 256), (360, 640)  # height, width
 CALIBRATIONS, COMPARISONS = 12, 2
 MISSING_PX = 32  # at the side of a frame that is to be filled
-Net = Annotated[str, typer.Argument(metavar="NET", help=f"One of {', '.join(FLOWS + PICTURES)}.", show_default=False)]
+Net = Annotated[str, typer.Argument(metavar="NET", help=f"One of {SHOWN}.", show_default=False)]
 Output = Annotated[
     Path | None,
     typer.Option("--output", "-o", metavar="FILE", help="Output file (default: NET.onnx).", show_default=False),
@@ -53,6 +55,8 @@ def export(
 ) -> None:
     """Export a neural network to ONNX, to run it without PyTorch."""
     _check(net, int8, clip)
+    for warning in deprecation_warnings(net):
+        complain(f"warning: {warning}")
     from stabilize.nets.weights import stored_files
     from stabilize.training.clip_loader import footage_files
 
@@ -80,7 +84,7 @@ def export(
 
 def _check(net: str, int8: bool, clip: Path | None) -> None:
     if net not in FLOWS + PICTURES:
-        raise UsageError(f"{net!r} cannot be exported; choose one of {', '.join(FLOWS + PICTURES)}")
+        raise UsageError(f"{net!r} cannot be exported; choose one of {SHOWN}")
     if int8 and clip is None:
         raise UsageError("--int8 needs real frames for calibration: give a typical video with --clip")
     for package in ("torch", "onnx", "onnxruntime"):
@@ -111,17 +115,18 @@ def _examples(network: Exportable, shots: Shots, count: int, size: tuple[int, in
     """Each (1, n, c, h, w). Networks that fill take more channels than colours."""
     import numpy as np
 
+    from stabilize.nets.fill.ovs import is_two_band
     from stabilize.nets.onnx_runtime import padded_side
     from stabilize.rendering.neighbour_flow import with_flow
     from stabilize.training.shots import draw_frames
 
-    rng, examples = np.random.default_rng(0), []
+    rng, examples, chained = np.random.default_rng(0), [], is_two_band(network.module)
     height, width = (padded_side(side, network.multiple) for side in size)
     for _ in range(count):
         frames = (draw_frames(shots, rng, network.frames, (height, width)) / 255).astype(np.float32)
         if network.channels > 3:
             seen = np.ones_like(frames[..., :1])
             seen[0, :, :MISSING_PX] = 0
-            frames = with_flow(np.concatenate([frames, seen], axis=3), range(1, len(frames)))
+            frames = with_flow(np.concatenate([frames, seen], axis=3), range(1, len(frames)), chained=chained)
         examples.append(np.ascontiguousarray(frames.transpose(0, 3, 1, 2)[None], np.float32))
     return examples

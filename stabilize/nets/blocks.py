@@ -83,8 +83,15 @@ class InYuv(nn.Module):
         self._back = self._there.inverse()
 
     def forward(self, frames: Tensor) -> Tensor:
-        colours = _mixed(frames[:, :, :3], self._there)
-        return _mixed(self.yuv(torch.cat([colours, frames[:, :, 3:]], dim=2)), self._back)
+        return self.to_rgb(self.yuv(self.to_yuv(frames)))
+
+    def to_yuv(self, frames: Tensor) -> Tensor:
+        """Convert the input (b, n, c, h, w) for the inner network."""
+        return torch.cat([_mixed(frames[:, :, :3], self._there), frames[:, :, 3:]], dim=2)
+
+    def to_rgb(self, picture: Tensor) -> Tensor:
+        """Convert the inner network's output (b, 3, h, w)."""
+        return _mixed(picture, self._back)
 
 
 def _mixed(colours: Tensor, matrix: Tensor) -> Tensor:

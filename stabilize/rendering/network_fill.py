@@ -5,8 +5,8 @@ The frame itself, where the path places it, stays as sharp as it is. The network
 
 from __future__ import annotations
 
-from collections.abc import Callable
-from dataclasses import replace
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass, replace
 from functools import partial
 from threading import Lock
 
@@ -20,6 +20,7 @@ from stabilize.nets.weights import load, weights_for
 from stabilize.rendering.backends import Warp
 from stabilize.rendering.compose import Composer
 from stabilize.rendering.fill import NEW_SHARE_MIN, Candidate, candidates, most_useful
+from stabilize.rendering.fill_detail import DetailSource, add_detail
 from stabilize.rendering.layers import node_grid, on_grid, place
 from stabilize.rendering.matching import SourceFrame
 from stabilize.rendering.neighbour_flow import with_flow
@@ -38,7 +39,15 @@ FEATHER_PX = 8.0  # over which a network's picture fades where its frames end
 FUSED_STEPS = range(-20, 21, 4)  # frames from a frame to those that FuSta fuses, as its authors have it
 
 
-Complete = Callable[[View], Float32]
+@dataclass(frozen=True, slots=True)
+class Filled:
+    """A network's output, with the neighbours that supply its detail in a frame above the network's size."""
+
+    picture: Float32
+    sources: Sequence[DetailSource] = ()
+
+
+Complete = Callable[[View], Float32 | Filled]
 """complete(view): the whole output picture (h, w, 3)."""
 
 
@@ -59,8 +68,12 @@ def completed(composer: Composer, complete: Complete, multiple: int = 1) -> Comp
             levels, size = levels_of(frame), looked_at(frame.size, multiple)
             picture = as_rgb(out, levels, _with_margin(size, frame.size, out.size, multiple))
             with alone:
-                made = as_frame(complete(View(window, slot, path, levels, size, picture)), levels, out)
-            lay(made, corners_px(made.size), 1 - weights[..., 0], out, warp)
+                result = complete(View(window, slot, path, levels, size, picture))
+            filled = result if isinstance(result, Filled) else Filled(result)
+            made, border = as_frame(filled.picture, levels, out), 1 - weights[..., 0]
+            lay(made, corners_px(made.size), border, out, warp)
+            if filled.sources and size != frame.size:
+                add_detail(filled.sources, made, border, out, warp)
         return weights
 
     return replace(composer, fill=fill)
@@ -101,21 +114,43 @@ def _best_neighbours(view: View, count: int) -> list[SourceFrame]:
 
 def from_layers(network: Callable[[Float32], Float32], neighbours: int, view: View) -> Float32:
     """The output by a network that takes a frame and its neighbours with their flow; as it is where these end."""
-    chosen, centre = _best_neighbours(view, neighbours), view.window.centre
-    if not chosen:
+    if not (chosen := _best_neighbours(view, neighbours)):
         return view.picture
     chosen *= 2 if len(chosen) == 1 else 1  # DIFRINT takes two
+    layers = _layers(view, chosen, chained=False)
+    return _feathered(network(layers), layers, view)
+
+
+def from_blend(blend: Callable[[Float32], Sequence[Float32]], neighbours: int, view: View) -> Filled:
+    """Fill like `from_layers` with `nets.fill.ovs.blend_layers`, which also says where the detail comes from."""
+    if not (chosen := _best_neighbours(view, neighbours)):
+        return Filled(view.picture)
+    layers = _layers(view, chosen, chained=True)
+    picture, flows, weights = blend(layers)
+    fields = [view.path.field(source.index, view.slot.time_s) for source in chosen]
+    return Filled(_feathered(picture, layers, view), list(map(DetailSource, chosen, fields, flows, weights)))
+
+
+def _layers(view: View, chosen: Sequence[SourceFrame], chained: bool) -> Float32:
+    centre = view.window.centre
     views = np.stack([view.shown(source) for source in (centre, *chosen)])
-    made = network(with_flow(views, [source.index - centre.index for source in chosen]))
-    inside_px = cv2.distanceTransform(views[..., 3].max(axis=0).astype(np.uint8), cv2.DIST_L2, 3)
+    return with_flow(views, [source.index - centre.index for source in chosen], chained=chained)
+
+
+def _feathered(made: Float32, layers: Float32, view: View) -> Float32:
+    """Fade a network's output into the default fill where its layers end."""
+    inside_px = cv2.distanceTransform(layers[..., 3].max(axis=0).astype(np.uint8), cv2.DIST_L2, 3)
     share = (inside_px.clip(0, FEATHER_PX) / FEATHER_PX)[..., None]
     return np.asarray(view.picture + share * (made - view.picture), np.float32)
 
 
 def _small(name: FillNet, device: Device) -> Complete:
+    from stabilize.nets.fill.ovs import blend_layers, is_two_band
     from stabilize.nets.frame_network import load_frame_network
 
     network = load_frame_network(name, device)
+    if is_two_band(network.network):
+        return partial(from_blend, partial(blend_layers, network.network), network.kind.frames - 1)
     return partial(from_layers, network, network.kind.frames - 1)
 
 

@@ -15,13 +15,14 @@ from stabilize.errors import UsageError
 from stabilize.nets.blocks import InYuv, zeroed
 from stabilize.nets.fill.difrint import SmallDifrint
 from stabilize.nets.fill.fusta import SmallFusta
-from stabilize.nets.fill.ovs import Ovs
+from stabilize.nets.fill.ovs import EARLIER_WIDTH, Ovs, TwoBandOvs, is_earlier
 from stabilize.nets.frame_network import KINDS, FrameNetwork, Kind, apply_to_pairs, load_frame_network
 from stabilize.nets.interpolation.film import PUBLISHED_WIDTH, Film, SmallFilm, is_small
 from stabilize.nets.restoration.nafssr import Nafssr
 from stabilize.nets.restoration.sttn import Sttn
 from stabilize.nets.weights.state_dict import State
 from stabilize.training.datasets import ImageDataset, Scene
+from stabilize.training.fill_losses import gradient_energy_loss, log_mse_loss
 from stabilize.training.flow_losses import FlowLoss, flow_magnitude_loss, pyramid_warp_loss
 from stabilize.training.frame_examples import STEREO_FACTOR
 from stabilize.training.patches import Draw
@@ -30,7 +31,7 @@ from stabilize.training.photometric import census, charbonnier, masked_mean
 from stabilize.training.task import HELD_OUT_SEED, Batch, Task
 
 HELD_OUT_BATCHES = 16
-LOSSES = ("charbonnier", "rms", "census", "laplacian", "perceptual", "gram", "distillation")
+LOSSES = ("charbonnier", "rms", "log_mse", "census", "laplacian", "gradient", "perceptual", "gram", "distillation")
 
 
 @dataclass(frozen=True, slots=True)
@@ -59,7 +60,7 @@ def _nafssr(width: int) -> nn.Module:
 
 
 STUDENTS = {
-    "ovs": Student(Ovs, 16, False),
+    "ovs": Student(TwoBandOvs, 32, False, rate=1.5e-3, side_px=96),
     "difrint-small": Student(SmallDifrint, 8),
     "fusta-small": Student(SmallFusta, 8, rate=4e-3, side_px=32),
     "film": Student(_film, 16, False, 1.5e-3, 128, FlowLoss("predict_flow", pyramid_warp_loss, 0.25)),
@@ -73,9 +74,12 @@ def network_factory(
 ) -> Callable[[], nn.Module]:
     """Return a constructor of the network; None selects a default. Raises UsageError for an unsupported option.
 
-    `start` holds the weights that training continues, which may be of a narrow FILM in the published layout.
+    `start` holds the weights that training continues, which may be of a narrow FILM in the published layout, or
+    of the earlier OVS.
     """
     student = Student(Film, 8, False) if name == "film" and start and not is_small(start) else STUDENTS[name]
+    if name == "ovs" and start and is_earlier(start):
+        student = Student(Ovs, EARLIER_WIDTH, False)
     if shuffle is not None and student.shuffle is None:
         able = ", ".join(other for other, one in STUDENTS.items() if one.shuffle is not None)
         raise UsageError(f"{name} has fixed upsampling: --pixel-shuffle and --no-pixel-shuffle are for {able}")
@@ -117,6 +121,10 @@ class Losses:
             losses["census"] = census(made, true, counts)
         if self.weights["laplacian"]:
             losses["laplacian"] = laplacian(made, true)
+        if self.weights["log_mse"]:
+            losses["log_mse"] = log_mse_loss(made, true, counts)
+        if self.weights["gradient"]:
+            losses["gradient"] = gradient_energy_loss(made, true, counts)
         if self.classifier:
             features = self.classifier(made), self.classifier(true)
             losses |= {"perceptual": perceptual(*features), "gram": gram(*features)}

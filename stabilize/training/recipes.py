@@ -16,13 +16,12 @@ from stabilize.nets.path.xu2018 import LONG_SIDE_PX as XU2018_SIDE_PX
 from stabilize.nets.path.xu2018 import has_regressor
 from stabilize.nets.path.yu2020 import WINDOW
 from stabilize.nets.weights import weights_name
-from stabilize.rendering.neighbour_flow import with_flow
 from stabilize.runtime.progress import StageProgress
 from stabilize.training import cameras, dvs, dvs_narrow, flow, frame_examples, frame_tasks, meshes, xu2018, yu2020
 from stabilize.training.checkpoint_file import read_weights
 from stabilize.training.clip_loader import read_footage
 from stabilize.training.datasets import ImageDataset, Scene, find_dataset
-from stabilize.training.fill_examples import fill_example
+from stabilize.training.fill_recipe import fill_recipe
 from stabilize.training.job import Say, TrainingJob
 from stabilize.training.patches import Draw
 from stabilize.training.perceptual import Classifier
@@ -31,7 +30,6 @@ from stabilize.training.task import Task
 
 LONG_SIDE_PX = 640  # clips are downscaled to this size, unless the network has its own
 SCENE_FRAMES_MIN = 3
-NEIGHBOURS_MAX = 3  # neighbouring frames in a fill example
 WIDTH_MULTIPLE, PATCH_MULTIPLE = 8, 32
 MOTION_RECIPES: dict[str, tuple[Callable[..., Task], Mapping[str, float], int, int]] = {
     **{net: (partial(flow.flow_task, net), flow.LOSS_WEIGHTS, 2, LONG_SIDE_PX) for net in flow.NETWORKS},
@@ -80,23 +78,23 @@ def _frame_task(job: TrainingJob, read: Callable[..., Footage], note: Say) -> Ta
             raise UsageError(f"{option} {size}: give a multiple of {multiple}")
     start = read_weights(file).weights if (file := job.output if job.resume else job.init) else None
     network = frame_tasks.network_factory(job.net, job.channels, job.shuffle, job.yuv, start=start)
-    losses = _frame_losses(job)
-    neighbours = min(NEIGHBOURS_MAX, kind.frames - 1)
+    fill = fill_recipe(job.net, start) if kind.job == "fill" else None
+    losses = _frame_losses(job, fill.losses if fill else {})
+    if fill and losses.teacher:
+        losses = replace(losses, teacher=fill.adapt(losses.teacher))
     draws: dict[str, Draw] = {
-        "fill": partial(fill_example, neighbours=neighbours, with_flow=with_flow),
         "between": partial(frame_examples.between_example, reach=KINDS[job.teacher or job.net].frames // 2),
         "restore": frame_examples.restore_example,
         "stereo": frame_examples.stereo_example,
     }
-    scenes, draw = _read_scenes(job, read, note), draws[kind.job]
+    scenes, draw = _read_scenes(job, read, note), fill.draw if fill else draws[kind.job]
     task = frame_tasks.frame_task(job.net, network, scenes, draw, losses, batch=job.batch_size, side_px=job.patch_size)
     return replace(task, name=weights_name(job.net))
 
 
-def _frame_losses(job: TrainingJob) -> frame_tasks.Losses:
+def _frame_losses(job: TrainingJob, own: Mapping[str, float]) -> frame_tasks.Losses:
     defaults = dict.fromkeys(frame_tasks.LOSSES, 0.0) | {"charbonnier": 1.0, "distillation": float(bool(job.teacher))}
-    if KINDS[job.net].job == "fill":
-        defaults["rms"] = 1.0  # viewers notice a few large errors, such as a misplaced object
+    defaults |= own
     if job.features:
         defaults |= {"perceptual": 0.05, "gram": 0.05}  # brings each to the magnitude of the Charbonnier loss
     if flow_loss := frame_tasks.STUDENTS[job.net].flow_loss:

@@ -86,7 +86,8 @@ def shaken() -> Scene:
     )
 
 
-def test_neighbours_show_what_is_withheld_and_the_frame_does_not() -> None:
+def test_neighbours_show_what_is_withheld_and_the_frame_does_not(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("stabilize.training.fill_examples.AUGMENTED", 0)
     example = fill_example(shaken(), np.random.default_rng(2), 64, neighbours=3, with_flow=with_flow)
     assert example.counts is not None
     off, ring = np.abs(example.given[..., :3] - example.true).mean(axis=3), example.counts > 0
