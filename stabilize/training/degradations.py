@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from fractions import Fraction
+
 import av
 import cv2
 import numpy as np
@@ -62,7 +64,7 @@ def _compress(frames: UInt8, crf: float) -> UInt8:
     """Encode RGB frames with even sides as H.264, and decode them."""
     encoder, decoder = av.CodecContext.create("libx264", "w"), av.CodecContext.create("h264", "r")
     encoder.height, encoder.width, encoder.pix_fmt = *frames.shape[1:3], "yuv420p"
-    encoder.options, encoder.framerate = {"crf": f"{crf:.1f}", "preset": "veryfast"}, 30
+    encoder.options, encoder.framerate = {"crf": f"{crf:.1f}", "preset": "veryfast"}, Fraction(30)
     encoder.thread_count = decoder.thread_count = 1
     planes = [av.VideoFrame.from_ndarray(_to_yuv420(frame), "yuv420p") for frame in frames]
     packets = [packet for frame in (*planes, None) for packet in encoder.encode(frame)]
