@@ -36,5 +36,5 @@ RECIPES: dict[str, Recipe] = {
     # Restoration and frame interpolation
     # The losses keep their default ratios, but are scaled up so that gradient clipping limits an outlier batch.
     "sttn": Recipe(5500, {"channels": 48, "batch_size": 3, "bf16": True, "loss": {"charbonnier": 30, "flow": 3e-3}}),
-    "film": Recipe(5000, {"batch_size": 2, "bf16": True, "loss": {"charbonnier": 20, "flow": 5}}),
+    "film": Recipe(4500, {"batch_size": 2, "bf16": True, "loss": {"charbonnier": 20, "flow": 5}}),
 }
