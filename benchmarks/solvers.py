@@ -8,10 +8,15 @@ scored by `metrics` instead. Solvers without installed weights are skipped, and 
 from __future__ import annotations
 
 import hashlib
+import os
 import sys
+import tempfile
 from collections.abc import Iterator, Mapping, Sequence
+from contextlib import contextmanager, nullcontext
 from dataclasses import replace
 from fractions import Fraction
+from pathlib import Path
+from unittest import mock
 
 import numpy as np
 from rich.console import Console
@@ -27,15 +32,17 @@ from stabilize.errors import UsageError
 from stabilize.motion.mesh import mesh_shape
 from stabilize.nets import weights
 from stabilize.nets.weights.checkpoints import checkpoint
+from stabilize.nets.weights.entries import Bundled
 from stabilize.path.measure import SolvedPath
 from stabilize.path.solvers import FRAME_SOLVERS, NETWORKS, check_solver
 from stabilize.reporting.path_plot import acceleration_px, path_page
-from stabilize.video.probe import probe
+from stabilize.video.probe import MediaInfo, probe
 
 from .arguments import make_parser
 from .paths import motion_of
 from .peers import CLIPS, WORK, call
 
+UNTRAINED = ", untrained"  # the weights that training starts from
 SOLVERS: Mapping[str, tuple[str, ...]] = {
     "l1": (),
     "online, 30 ahead": ("path.solver=online", "path.look_ahead=30"),
@@ -45,6 +52,7 @@ SOLVERS: Mapping[str, tuple[str, ...]] = {
     "dvs": ("path.solver=dvs",),
     "dvs-compat": ("path.solver=dvs-compat",),
     **{name: (f"path.solver={name}",) for name in ("dut", "stabnet", "xu2018", "yu2020")},
+    **{name + UNTRAINED: (f"path.solver={name}",) for name in ("xu2018", "yu2020")},
 }
 MOTIONS = ("handheld", "walk", "action", "pan", "strong")
 SEEDS = 3
@@ -99,18 +107,40 @@ def usable(names: Sequence[str]) -> Iterator[str]:
         except UsageError as error:
             print(f"{name}: skipped: {error}")
             continue
-        if solver in NETWORKS:
+        if solver in NETWORKS and not name.endswith(UNTRAINED):
             entry = checkpoint(weights.weights_for(NETWORKS[solver]))
             origin = "published" if entry.hash_from and weights.is_here(entry) else "trained or imported locally"
+            origin = "bundled" if isinstance(entry.origin, Bundled) else origin
             print(f"{name}: {entry.name}, {origin}, sha256 {hashlib.sha256(weights.read(entry.name)).hexdigest()[:8]}")
         yield name
 
 
+@contextmanager
+def untrained_weights(solver: str) -> Iterator[None]:
+    """Install the initial weights of a network in a temporary folder."""
+    import torch
+
+    from .networks import built
+
+    torch.manual_seed(0)
+    with tempfile.TemporaryDirectory() as folder, mock.patch.dict(os.environ, STABILIZE_WEIGHTS=folder):
+        torch.save(built(solver).state_dict(), file := Path(folder) / "untrained")
+        weights.store(checkpoint(solver), file, exact=False)
+        yield
+
+
+def solved(motion: Motion, name: str, settings: Sequence[str] = (), video: MediaInfo | None = None) -> SolvedPath:
+    """Solve with an entry of SOLVERS."""
+    config = with_settings(Config(), [*settings, *SOLVERS[name]])
+    with untrained_weights(config.path.solver) if name.endswith(UNTRAINED) else nullcontext():
+        return solve(motion, config, video=video)
+
+
 def by_paths(clips: Sequence[str], cameras: Sequence[str], solvers: Sequence[str], page: bool) -> Iterator[Row]:
     """As in TITLES, of the solvers that need no frames."""
-    names = [name for name in solvers if name not in FRAME_SOLVERS]
+    names = [name for name in solvers if name.removesuffix(UNTRAINED) not in FRAME_SOLVERS]
     for title, motion, settings in motions(clips, cameras):
-        paths = {name: solve(motion, with_settings(Config(), [*settings, *SOLVERS[name]])) for name in names}
+        paths = {name: solved(motion, name, settings) for name in names}
         yield from ((title, name, figures(path)) for name, path in paths.items())
         if page:
             write_text(WORK / "solvers" / f"{title.replace(' ', '-')}.html", path_page(paths), overwrite=True)
@@ -126,7 +156,7 @@ def by_metrics(clips: Sequence[str], solvers: Sequence[str], seconds: float) -> 
         for name in solvers:
             config = with_settings(Config(), [*SOLVERS[name], "encode.overwrite=true", "encode.preset=ultrafast"])
             target = source.with_name(f"{clip} {name}.mp4")
-            render(source, solve(motion, config, video=probe(source)), target, config)
+            render(source, solved(motion, name, video=probe(source)), target, config)
             scores = {score.name: score for score in judge(target, source).scores}
             before, after = np.array([(scores[one].input, scores[one].value) for one in SCORES], float).T
             if name == solvers[0]:

@@ -30,7 +30,7 @@ RECIPES: dict[str, Recipe] = {
     "dvs": Recipe(2400, corpus=False),
     # Mesh warps
     "xu2018": Recipe(4000),
-    "yu2020": Recipe(1700, corpus=False),
+    "yu2020": Recipe(1200, corpus=False),
     # Border fill
     "ovs": Recipe(4600, {"bf16": True}),
     # Restoration and frame interpolation

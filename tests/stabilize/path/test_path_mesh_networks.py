@@ -16,6 +16,7 @@ from stabilize.core import FrameGeometry, Motion, MotionModel, PairStatus, Timel
 from stabilize.gyroscope.fuse import vertex_flow
 from stabilize.path import flow_networks
 from stabilize.path.frame_networks import one_for_each
+from stabilize.path.residual import residual_motion
 from stabilize.pipeline.legacy import solve_dut, vertex_paths
 from stabilize.settings import PathConfig
 from stabilize.video.probe import probe
@@ -85,6 +86,18 @@ def test_yu2020_sees_the_non_rigid_flow_of_its_own_shot(monkeypatch: pytest.Monk
     assert len(seen) == 28 and all((window[0, 0] > 0).all() for window in seen[:24])
 
 
+def test_the_bundled_yu2020_removes_jelly_by_its_warp_field() -> None:
+    path, rigid = (solve(jelly(), using("yu2020", f"fuse.wobble_limit={limit}")) for limit in (0.03, 0))
+    after, before = (np.nanmean(residual_motion(jelly(), one).jerk_after) for one in (path, rigid))
+    assert after < 0.2 * before and stays_inside(path)
+
+
+def test_a_long_shot_in_chunks_gives_the_same_yu2020_path(monkeypatch: pytest.MonkeyPatch) -> None:
+    whole = solve(jelly(), using("yu2020"))
+    monkeypatch.setattr("stabilize.runtime.spool.chunks.__kwdefaults__", {"size": 7})
+    np.testing.assert_allclose(solve(jelly(), using("yu2020")).crop_pose, whole.crop_pose, atol=1e-6)
+
+
 @pytest.mark.parametrize("rotation", [0, 90])
 def test_the_mesh_of_stabnet_bends_the_stored_frame(rotation: int, tmp_path: Path, monkeypatch) -> None:
     mesh = stabnet.even_mesh(torch.zeros(1))
@@ -142,3 +155,14 @@ def test_each_frame_has_its_picture_and_a_missing_one_that_before() -> None:
     camera = camera_of(shaky_steps(5))
     found = one_for_each(((pts, np.full((1, 1), pts, np.uint8)) for pts in (0, 1, 3)), camera.timeline)
     assert [int(one[0, 0]) for one in found] == [0, 1, 1, 3, 3]
+
+
+@pytest.mark.slow
+@pytest.mark.skipif(not (DATA / "clips").exists(), reason="../shared/data/clips is not here")
+@pytest.mark.parametrize("solver, ratio_max", [("yu2020", 0.13), ("xu2018", 0.25)])
+def test_the_bundled_weights_stabilise_a_held_out_clip(solver: str, ratio_max: float, tmp_path: Path) -> None:
+    """Measured: 0.10 and 0.18 of the input's jerk. The untrained networks leave all of it."""
+    clip = copy_start(DATA / "clips" / "hippo.mp4", tmp_path / "hippo.mp4", 30)
+    motion = analyse(clip)
+    residual = residual_motion(motion, solve(motion, using(solver), video=probe(clip)))
+    assert np.nanmean(residual.jerk_after) / np.nanmean(residual.jerk_before) < ratio_max
