@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from functools import partial
 from pathlib import Path
 
 import cv2
@@ -10,7 +11,11 @@ import pytest
 
 torch = pytest.importorskip("torch")
 
+from benchmarks import held_out  # noqa: E402
 from benchmarks.fill_networks import fill_methods  # noqa: E402
+from benchmarks.network_tables import render_luma  # noqa: E402
+from benchmarks.peers import CLIPS  # noqa: E402
+from stabilize import Config  # noqa: E402
 from stabilize.nets.fill.ovs import Ovs, _shared_error, blend_layers, ovs  # noqa: E402
 from stabilize.nets.frame_network import KINDS, FrameNetwork  # noqa: E402
 from stabilize.rendering import network_fill  # noqa: E402
@@ -143,3 +148,16 @@ def test_the_renderer_gets_the_image_that_is_trained(yuv: bool) -> None:
     layers = with_flow(views_with_a_step()[:, :70, :90], STEPS, chained=True)
     trained = FrameNetwork(KINDS["ovs"], network).of_batch(torch.from_numpy(layers).permute(0, 3, 1, 2)[None])
     np.testing.assert_allclose(blend_layers(network, layers)[0], trained[0].permute(1, 2, 0), atol=1e-4)
+
+
+@pytest.mark.slow
+@pytest.mark.skipif(not CLIPS.exists(), reason="../shared/data is not here")
+def test_the_bundled_weights_fill_a_real_clip_well(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(held_out, "WORK", tmp_path)
+    scene, scored = held_out.open_scene(CLIPS / "corridor.mp4", 60, Config()), slice(26, 32)
+    rendered = partial(render_luma, scene.file, scene.path, part=scored)
+    default, untrained, trained = (
+        held_out.judge(rendered(method)[0], scene.truth[scored]) for method in fill_methods(["ovs"]).values()
+    )
+    assert trained.psnr_db > default.psnr_db + 1 and trained.psnr_db > untrained.psnr_db + 0.1
+    assert 0.85 < trained.gradient < 1.15 and trained.flicker < max(default.flicker, 0) + 0.5
