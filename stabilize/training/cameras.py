@@ -93,7 +93,7 @@ def make_cameras(rng: np.random.Generator, count: int, steps: int, step_s: float
         return np.asarray(np.exp(rng.uniform(np.log(low), np.log(high))))[:, None]
 
     tremor = drawn("tremor_deg")[..., None] * noise(rng, (count, steps, 3), step_s, TREMOR_HZ)
-    drift = _log_uniform(rng, DRIFT_DEG, count)[:, None, None] * noise(rng, (count, steps, 3), step_s, DRIFT_HZ)
+    drift = log_uniform(rng, DRIFT_DEG, count)[:, None, None] * noise(rng, (count, steps, 3), step_s, DRIFT_HZ)
     angles = (tremor + drift) * [1, 1, ROLL_SHARE]
     gait = _gait(rng, drawn("step_hz"), steps, step_s)
     step_deg = drawn("step_deg")
@@ -103,9 +103,7 @@ def make_cameras(rng: np.random.Generator, count: int, steps: int, step_s: float
     angles[..., 1] += _pans(rng, drawn("pan_deg_s"), steps, step_s)
     orientation = Rotation.from_euler("YXZ", angles.reshape(-1, 3)[:, [1, 0, 2]], degrees=True).inv()
     way = (
-        drawn("step_m")
-        * np.stack([np.sin(gait / 2 + 2), np.sin(gait + 1)])
-        / _log_uniform(rng, DEPTH_M, count)[:, None]
+        drawn("step_m") * np.stack([np.sin(gait / 2 + 2), np.sin(gait + 1)]) / log_uniform(rng, DEPTH_M, count)[:, None]
     )
     return Cameras(orientation.as_quat().reshape(count, steps, 4), np.moveaxis(way, 0, -1))
 
@@ -120,7 +118,7 @@ def varied_angles(rng: np.random.Generator, cameras: Cameras) -> Float:
     rate = np.pad((next(pairs) * next(pairs).inv()).as_rotvec().reshape(count, -1, 3), ((0, 0), (1, 0), (0, 0)))
 
     def sometimes(fraction: float, limits: Range, otherwise: float = 0.0) -> Float:
-        return np.where(rng.uniform(size=count) < fraction, _log_uniform(rng, limits, count), otherwise)[:, None, None]
+        return np.where(rng.uniform(size=count) < fraction, log_uniform(rng, limits, count), otherwise)[:, None, None]
 
     sway = noise(rng, (count, 2 * steps, 3), STEP_S, SWAY_HZ)[:, :steps]  # cut, so that it is not periodic
     added = sometimes(SWAY_FRACTION, SWAY_DEG) * sway * rng.uniform(0.3, 1, (count, 1, 3))
@@ -140,7 +138,8 @@ def view_paths(rng: np.random.Generator, count: int, frames: int) -> Float:
     return np.unwrap(angles, axis=1) * [FOCAL, FOCAL, 1]
 
 
-def _log_uniform(rng: np.random.Generator, limits: Range, count: int) -> Float:
+def log_uniform(rng: np.random.Generator, limits: Range, count: int) -> Float:
+    """Draw `count` values whose logarithms are uniform between those of the limits."""
     low, high = np.log(limits)
     return np.asarray(np.exp(rng.uniform(low, high, count)))
 

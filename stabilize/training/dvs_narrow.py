@@ -19,7 +19,7 @@ from torch.nn import functional
 from stabilize.core import Float
 from stabilize.nets.path.dvs import WINDOW_STEPS, NarrowNet, Window
 from stabilize.path.dvs_narrow import BORDER, LEAD_STEPS, NORMALS, in_margins
-from stabilize.training.cameras import STEP_S, CameraMaker, camera_maker, varied_angles
+from stabilize.training.cameras import STEP_S, CameraMaker, camera_maker, log_uniform, varied_angles
 from stabilize.training.task import HELD_OUT_SEED, Batch, Task
 
 SHOTS, SHOT_STEPS = 96, 100  # of a batch
@@ -72,7 +72,7 @@ def make_shots(rng: np.random.Generator, cameras: CameraMaker, count: int, steps
     """Draw shots, each with its own motion, pinhole lens, crop and readout time, and with or without flow and OIS."""
     drawn = cameras(rng, count, steps)
     angles = varied_angles(rng, drawn)
-    focal, crop = (np.exp(rng.uniform(*np.log(limits), (count, 1))) for limits in (FOCAL_UNITS, CROP))
+    focal, crop = (log_uniform(rng, limits, count)[:, None] for limits in (FOCAL_UNITS, CROP))
     extent = rng.choice(HALF_EXTENTS, count)[:, None]
     slopes = _pinhole_slopes(BORDER * extent * (1 - crop[..., None] / 2), focal)
     slopes /= (crop * (np.abs(NORMALS) * extent).sum(axis=-1))[..., None]
