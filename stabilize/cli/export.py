@@ -14,7 +14,7 @@ from stabilize.cli.commands import Json, Overwrite, Quiet
 from stabilize.cli.progress import progress
 from stabilize.cli.text import say_table
 from stabilize.errors import UsageError, file_errors
-from stabilize.nets.devices import require_package
+from stabilize.nets.devices import require_package, require_torch
 from stabilize.settings.deprecated import DEPRECATED_NETWORKS, deprecation_warnings
 
 if TYPE_CHECKING:
@@ -87,7 +87,8 @@ def _check(net: str, int8: bool, clip: Path | None) -> None:
         raise UsageError(f"{net!r} cannot be exported; choose one of {SHOWN}")
     if int8 and clip is None:
         raise UsageError("--int8 needs real frames for calibration: give a typical video with --clip")
-    for package in ("torch", "onnx", "onnxruntime"):
+    require_torch("export")
+    for package in ("onnx", "onnxruntime"):
         require_package(package, "export")
 
 

@@ -66,6 +66,7 @@ Teacher = Annotated[str | None, _option("--teacher", metavar="NAME", help="Insta
 
 def _common_options(
     *,
+    context: typer.Context,
     output: Annotated[Path, _option("--output", "-o", metavar="FILE", help="Checkpoint file, saved periodically.")],
     steps: Annotated[
         int | None, _number("--steps", "--rounds", min=1, help=f"Training steps (without --minutes: {DEFAULT_STEPS}).")
@@ -101,11 +102,14 @@ def _with_common_options(command: Callable[..., None]) -> Callable[..., None]:
     return command
 
 
-def _train(use: str, *, loss: list[str] | None, quiet: bool, as_json: bool, **fields: Any) -> None:
+def _train(
+    use: str, *, context: typer.Context, loss: list[str] | None, quiet: bool, as_json: bool, **fields: Any
+) -> None:
     """Run a job and report it. `use` holds the options of `stabilize run` that select the trained network."""
     from stabilize.training.run import train_network
 
     job = TrainingJob(loss=dict(text.partition("=")[::2] for text in loss or ()), **fields)
+    explicit = [name for name in fields if (by := context.get_parameter_source(name)) and by.name != "DEFAULT"]
     shown = not (quiet or as_json or launched_as().rank)
     with ExitStack() as bars:
 
@@ -115,7 +119,9 @@ def _train(use: str, *, loss: list[str] | None, quiet: bool, as_json: bool, **fi
             return bars.enter_context(progress(shown, "clips" if stage == "read" else "steps")) or _ignore
 
         note = complain if shown else _ignore
-        task, result = train_network(job, warn=complain, note=note, progress=lambda *step: bar(step[0])(*step))
+        task, result = train_network(
+            job, warn=complain, note=note, progress=lambda *step: bar(step[0])(*step), explicit=explicit
+        )
     if launched_as().rank:
         return
     if as_json:

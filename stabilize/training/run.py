@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import warnings
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
@@ -27,7 +27,12 @@ HISTORY_BYTES_MAX = 1 << 26
 
 
 def train_network(
-    job: TrainingJob, *, warn: Say = warnings.warn, note: Say = lambda _: None, progress: StageProgress | None = None
+    job: TrainingJob,
+    *,
+    warn: Say = warnings.warn,
+    note: Say = lambda _: None,
+    progress: StageProgress | None = None,
+    explicit: Collection[str] = (),
 ) -> tuple[Task, Snapshot]:
     """Train a network, saving the outputs at every log entry. Under `torchrun` only the first process writes.
 
@@ -36,6 +41,7 @@ def train_network(
         warn: Called with each warning, such as a clip that was skipped.
         note: Called with a description of each image dataset.
         progress: Called with clips in the stage "read" and with steps in the stage "train".
+        explicit: Fields of a resumed job that replace the stored options even if they have their default value.
 
     Returns:
         The task, which names the weights and the validation metric, and the final weights with the log.
@@ -46,7 +52,7 @@ def train_network(
     require_torch("training")
     start = None
     if job.resume:
-        job, start = _resumed(job, warn)
+        job, start = _resumed(job, warn, explicit)
     _check_files(job)  # before PyTorch is imported, which takes seconds
     from stabilize.training.checkpoint_file import read_weights
     from stabilize.training.recipes import build_task
@@ -66,12 +72,12 @@ def train_network(
     return task, result
 
 
-def _resumed(job: TrainingJob, warn: Say) -> tuple[TrainingJob, Snapshot]:
+def _resumed(job: TrainingJob, warn: Say, explicit: Collection[str]) -> tuple[TrainingJob, Snapshot]:
     """Read the checkpoint to resume, and complete the job with its options."""
     from stabilize.training.checkpoint_file import read_snapshot
 
     start = read_snapshot(job.output, weights_name(job.net))
-    return with_stored_options(job, start.options, warn), start
+    return with_stored_options(job, start.options, warn, explicit), start
 
 
 def _check_files(job: TrainingJob) -> None:

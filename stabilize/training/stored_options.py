@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from dataclasses import fields, replace
 from pathlib import Path
 from typing import Any
@@ -16,6 +16,7 @@ from stabilize.training.task import Task
 _PER_CALL = {"net", "output", "resume", "init", "device", "history", "plot", "overwrite"}
 STORED = tuple(field.name for field in fields(TrainingJob) if field.name not in _PER_CALL)
 LIMITS = ("steps", "minutes")
+ENABLED_LOSSES = {"teacher": ("distillation",), "features": ("perceptual", "gram")}  # option -> its losses
 
 
 def options_of(job: TrainingJob, task: Task) -> dict[str, Any]:
@@ -24,10 +25,13 @@ def options_of(job: TrainingJob, task: Task) -> dict[str, Any]:
     return {name: _plain(getattr(explicit, name)) for name in STORED}
 
 
-def with_stored_options(job: TrainingJob, stored: Mapping[str, Any], warn: Say) -> TrainingJob:
-    """Return the job with the stored value for each option that is at its default, and warn of each that differs.
+def with_stored_options(
+    job: TrainingJob, stored: Mapping[str, Any], warn: Say, explicit: Collection[str] = ()
+) -> TrainingJob:
+    """Return the job with the stored value for each option that was not given, and warn of each that differs.
 
-    Raises InputError if the stored options are invalid.
+    An option counts as given if it is not at its default, or is named in `explicit`. Raises InputError if the stored
+    options are invalid.
     """
     if not stored:
         advice = "repeat any that you gave then, such as --loss"
@@ -39,11 +43,15 @@ def with_stored_options(job: TrainingJob, stored: Mapping[str, Any], warn: Say) 
     except msgspec.ValidationError as error:
         raise InputError(f"{job.output}: its training options are damaged ({error}); use --init instead") from error
     defaults = TrainingJob(job.net, job.output)
-    given = {name for name in STORED if getattr(job, name) != getattr(defaults, name)}
+    given = {name for name in STORED if name in explicit or getattr(job, name) != getattr(defaults, name)}
     if given.intersection(LIMITS):  # a new limit replaces both
         given.update(LIMITS)
     restored = {name: getattr(earlier, name) for name in STORED if name not in given}
-    merged = replace(job, **restored | {"loss": job.loss_weights({k: float(v) for k, v in earlier.loss.items()})})
+    loss = job.loss_weights({name: float(weight) for name, weight in earlier.loss.items()})
+    for option, names in ENABLED_LOSSES.items():
+        if getattr(job, option) and not getattr(earlier, option):  # their stored weight of 0 would make it useless
+            loss = {name: weight for name, weight in loss.items() if name not in names or name in job.loss}
+    merged = replace(job, **restored | {"loss": loss})
     if changes := _changes(earlier, merged):
         warn(f"warning: {job.output}: resuming with other options than before: {'; '.join(changes)}")
     return merged

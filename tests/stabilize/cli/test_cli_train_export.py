@@ -164,3 +164,9 @@ def test_an_exported_network_says_the_same_at_another_size(name: str, monkeypatc
         layers[:, :, 3], layers[:, 0, 3, :, :40] = 1, 0
         watched(network, model, [layers])
     assert comparisons and all(one.error < 0.01 for one in comparisons)
+
+
+def test_export_names_a_missing_package_of_the_networks(cli: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("stabilize.nets.devices.find_spec", lambda name: None if name == "kornia" else name)
+    done = cli("export", "sttn")
+    assert done.code == 2 and "export needs kornia" in done.err

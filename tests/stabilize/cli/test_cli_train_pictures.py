@@ -62,6 +62,17 @@ def test_what_is_trained_runs_and_teaches(words: str, cli: Any, clip: Path, monk
 
 
 @pytest.mark.slow
+def test_resuming_accepts_a_default_value_and_a_new_teacher(cli: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("stabilize.training.frame_tasks.HELD_OUT_BATCHES", 1)
+    train, small = ["train", "restore", "-o", "own.pth"], ["--channels", "8", "--patch-size", "32"]
+    assert cli(*train, "reds", *small, "--steps", "1", "--batch-size", "2", "--seed", "5").code == 0
+    assert cli("weights", "import", "sttn", "own.pth").code == 0
+    done = cli(*train, "--resume", "--steps", "2", "--batch-size", "4", "--teacher", "sttn", "--json")
+    assert "batch size is 4 instead of 2" in done.err and "seed" not in done.err
+    assert "distillation" in json.loads(done.out)["log"][-1]["losses"]
+
+
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["difrint", "fusta", "edvr", "flavr"])
 def test_a_network_of_the_published_shape_is_foretold(name: str, cli: Any) -> None:
     from benchmarks.picture_networks import PUBLISHED
