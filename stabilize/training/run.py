@@ -11,7 +11,7 @@ from functools import partial
 
 from localfiles import ReadError, check_files, read_text, write_text
 from localfiles.reading import PathLike
-from stabilize.errors import file_errors
+from stabilize.errors import InputError, file_errors
 from stabilize.gyroscope.folder import logs_at_risk
 from stabilize.nets.devices import launched_as, require_torch
 from stabilize.nets.weights import stored_files, weights_name
@@ -54,6 +54,7 @@ def train_network(
     if job.resume:
         job, start = _resumed(job, warn, explicit)
     _check_files(job)  # before PyTorch is imported, which takes seconds
+    from stabilize.nets.weights.state_dict import UnusableWeightsError
     from stabilize.training.checkpoint_file import read_weights
     from stabilize.training.recipes import build_task
     from stabilize.training.trainer import train
@@ -66,7 +67,11 @@ def train_network(
     plan = Plan(steps, job.minutes and 60 * job.minutes, job.seed, job.device, job.bf16, job.int8)
     if start is None and job.init:
         start = read_weights(job.init)
-    result = train(task, plan, start, partial(_save, job, task), partial(progress or (lambda *_: None), "train"))
+    try:
+        result = train(task, plan, start, partial(_save, job, task), partial(progress or (lambda *_: None), "train"))
+    except UnusableWeightsError as error:  # its own advice is for installed weights
+        advice = "give the --net, --channels, --yuv and --pixel-shuffle with which they were trained"
+        raise InputError(f"{job.output if job.resume else job.init}: {error.args[0]}; {advice}") from error
     if start and len(start.log) == len(result.log) and not launched_as().rank:
         warn(f"warning: {job.output}: training had already ended; raise --steps or --minutes, which are totals")
     return task, result

@@ -70,6 +70,8 @@ def test_resuming_accepts_a_default_value_and_a_new_teacher(cli: Any, monkeypatc
     done = cli(*train, "--resume", "--steps", "2", "--batch-size", "4", "--teacher", "sttn", "--json")
     assert "batch size is 4 instead of 2" in done.err and "seed" not in done.err
     assert "distillation" in json.loads(done.out)["log"][-1]["losses"]
+    wider = cli("train", "restore", "reds", "-o", "wider.pth", "--init", "own.pth")
+    assert wider.code == 3 and "own.pth: the weights are not for" in wider.err and "--channels" in wider.err
 
 
 @pytest.mark.slow
