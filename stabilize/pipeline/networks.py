@@ -12,7 +12,7 @@ from stabilize.path.solvers import NETWORKS as SOLVER_NETWORKS
 
 def motion_weights(config: Config) -> tuple[str, ...]:
     """Return the names of the checkpoints that the analysis uses. `auto` uses RAFT only if it is installed."""
-    flow: str = config.motion.flow
+    flow = config.motion.flow
     if flow == "auto" and not further_sources(flow, config.motion.device)[1]:
         flow = "raft-small"
     return _weights(flow) if flow in FLOW_NETWORKS else ()
