@@ -1,7 +1,7 @@
 """Restore the detail that a border loses when a network fills it at a reduced size.
 
 The network says where each neighbour matches and how much it counts. The neighbours are sampled again with that, in
-their native planes, and the frequencies that the reduced size cannot hold are added to the border.
+their native planes, and they supply the high frequencies of the border.
 """
 
 from __future__ import annotations
@@ -20,6 +20,7 @@ from stabilize.rendering.rgb import change
 from stabilize.rendering.tiles import corners_px, lay, resample
 from stabilize.video.frame import Frame
 
+CROSSOVER = 2  # the network's image is kept up to 1/2 of its resolution; resampling has weakened the octave above
 NODE_STEP_PX = 4  # at the reduced size; the network's flow is no finer
 
 
@@ -36,19 +37,31 @@ class DetailSource:
     """(h, w, 1) its share of the detail."""
 
 
-def add_detail(sources: Sequence[DetailSource], reduced: Frame, border: Float32, out: Frame, warp: Warp) -> None:
-    """Add to `out` what the sources show beyond the resolution of `reduced`, in proportion to `border` (rows, cols)."""
+def add_detail(
+    sources: Sequence[DetailSource], reduced: tuple[int, int], border: Float32, out: Frame, warp: Warp
+) -> None:
+    """Replace the high frequencies in the `border` (rows, cols) of `out`, which was filled at a `reduced` size."""
     sharp = _copy(out)
     weights = [_at_nodes(one.weight)[..., 0] for one in sources]
     total = (1 - np.sum(weights, axis=0)).clip(0)
     for one, weight in zip(sources, weights, strict=True):
         total = total + weight
         lay(one.source.frame, _source_px(one), weight / np.maximum(total, np.float32(1e-3)), sharp, warp)
-    planes = zip(sharp.planes, reduced.planes, strict=True)
-    small = tuple(cv2.resize(plane, like.shape[1::-1], interpolation=cv2.INTER_AREA) for plane, like in planes)
-    soft = _copy(sharp)
-    lay(Frame(out.pts, out.layout, small), corners_px(reduced.size), border, soft, warp)
-    change(out, soft, sharp)
+    size = max(2, reduced[0] // CROSSOVER), max(2, reduced[1] // CROSSOVER)
+    soft, smooth = (_low_pass(one, size, border, warp) for one in (sharp, out))
+    change(smooth, soft, sharp)
+    for plane, new in zip(out.planes, smooth.planes, strict=True):
+        plane[:] = new
+
+
+def _low_pass(frame: Frame, size: tuple[int, int], border: Float32, warp: Warp) -> Frame:
+    """Return a copy whose `border` has only the resolution of `size` (width, height)."""
+    shapes = (frame.layout.plane_shape(index, *size) for index in range(len(frame.planes)))
+    planes = zip(frame.planes, shapes, strict=True)
+    small = tuple(cv2.resize(plane, shape[1::-1], interpolation=cv2.INTER_AREA) for plane, shape in planes)
+    soft = _copy(frame)
+    lay(Frame(frame.pts, frame.layout, small), corners_px(size), border, soft, warp)
+    return soft
 
 
 def _source_px(one: DetailSource) -> Float32:

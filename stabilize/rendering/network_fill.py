@@ -73,7 +73,7 @@ def completed(composer: Composer, complete: Complete, multiple: int = 1) -> Comp
             made, border = as_frame(filled.picture, levels, out), 1 - weights[..., 0]
             lay(made, corners_px(made.size), border, out, warp)
             if filled.sources and size != frame.size:
-                add_detail(filled.sources, made, border, out, warp)
+                add_detail(filled.sources, made.size, border, out, warp)
         return weights
 
     return replace(composer, fill=fill)

@@ -196,7 +196,7 @@ def _consensus_features(layers: Tensor, cells: Tensor) -> Tensor:
     consensus = (own[:, :, :3] + (weights * pictures).sum(dim=1, keepdim=True)) / total
     gray, reference = pictures.mean(dim=2, keepdim=True), consensus.mean(dim=2, keepdim=True)
     off, (across, down) = (gray - reference) * seen, _gradients(reference)
-    texture = sum(one.square() for one in _gradients(gray))
+    texture = torch.add(*(one.square() for one in _gradients(gray)))
 
     def each(values: Tensor) -> Tensor:
         """Average (b, n or 1, c, h, w) over cells, giving (b, n, c, h / 4, w / 4)."""
