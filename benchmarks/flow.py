@@ -6,20 +6,29 @@ KLT, the three DIS presets and every network with installed weights run on one t
 - corners: the same error at the corners that KLT tracks, since KLT gives no dense flow
 - graf: the mean error of a homography fitted to the flow, on the pair in ../shared/data/homography
 - shaken: the median of that error for graf1 under 8 homographies that move its corners by up to 12 px
+- aligned: the mean PSNR, in dB, of adjacent frames of real clips after warping by the flow (for KLT, by a homography)
+
+`--untrained` adds the networks that we train, as they are before training. `--clips` instead stabilises the start of
+test clips with KLT and with each network, and scores the output with `metrics`.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
+from itertools import islice
 from pathlib import Path
 from time import process_time
 
+import av
 import cv2
 import numpy as np
 from numpy.typing import NDArray
 from rich.console import Console
 from rich.table import Table
 
+from metrics import judge
+from stabilize import Config, stabilize_video
+from stabilize.config import with_settings
 from stabilize.errors import StabilizeError
 from stabilize.motion.features import corners
 from stabilize.motion.sources import NETWORKS, PicturePair, prepare
@@ -27,7 +36,7 @@ from stabilize.motion.sources.klt import klt
 from stabilize.nets.onnx_runtime import ExportedFlow
 
 from .arguments import make_parser
-from .peers import ROOT, machine
+from .peers import CLIPS, ROOT, WORK, call, machine
 
 Float32 = NDArray[np.float32]
 UInt8 = NDArray[np.uint8]
@@ -36,6 +45,10 @@ Flow = Callable[[UInt8, UInt8], Float32]  # of two gray pictures: (h, w, 2), px;
 PAIRS = ROOT.parent / "shared" / "data" / "flow"
 GRAF = PAIRS.with_name("homography")
 PRESETS = {"dis-ultrafast": 0, "dis-fast": 1, "dis-medium": 2}
+TRAINED_HERE = ("pwc-small", "multigrid")
+ALIGNED_CLIPS = ("sculpture", "walkin", "dusk", "fpv", "rotated180", "corridor")  # none is in the training corpus
+ALIGNED_FRAMES = (10, 30)
+SCORES = ("shake", "vibration", "acceleration", "wobble", "visible")
 UNKNOWN = 1e8  # px: from here on the truth is not known
 
 
@@ -79,7 +92,20 @@ def network(name: str) -> Flow:
     return lambda a, b: estimator(a, b)[0]
 
 
-def methods(names: list[str], console: Console) -> Iterator[tuple[str, Flow, int]]:
+def untrained(name: str) -> Flow:
+    """Return a network of `TRAINED_HERE` with the weights that its training starts from."""
+    import torch
+
+    from stabilize.nets.flow.estimator import FlowEstimator
+
+    from .networks import built
+
+    torch.manual_seed(0)
+    estimator = FlowEstimator(built(name), "cpu")
+    return lambda a, b: estimator(a, b)[0]
+
+
+def methods(names: list[str], with_untrained: bool, console: Console) -> Iterator[tuple[str, Flow, int]]:
     """Name, function, and in how many ways it computes the flow."""
     yield "klt", sparse, 2
     for name, preset in PRESETS.items():
@@ -89,6 +115,8 @@ def methods(names: list[str], console: Console) -> Iterator[tuple[str, Flow, int
             yield name, network(name), 2
         except StabilizeError as error:
             console.print(f"{name}: skipped: {error}")
+        if with_untrained and name in TRAINED_HERE:
+            yield f"{name}, untrained", untrained(name), 2
 
 
 def measure(flow: Flow) -> tuple[list[float], float]:
@@ -130,17 +158,69 @@ def homographies(flow: Flow) -> tuple[float, float]:
     return wide, float(np.median(shaken))
 
 
+def adjacent_frames(clips: Sequence[str]) -> Iterator[tuple[UInt8, UInt8]]:
+    """Yield the gray pairs that start at `ALIGNED_FRAMES`, at most 640 px long."""
+    for clip in clips:
+        with av.open(str(next(CLIPS.glob(f"{clip}.*")))) as container:
+            frames = list(islice(container.decode(video=0), max(ALIGNED_FRAMES) + 2))
+        scale = min(640 / max(frames[0].width, frames[0].height), 1)
+        width, height = round(scale * frames[0].width), round(scale * frames[0].height)
+        for at in ALIGNED_FRAMES:
+            first, second = (one.reformat(width, height, "gray").to_ndarray() for one in frames[at : at + 2])
+            yield np.ascontiguousarray(first, np.uint8), np.ascontiguousarray(second, np.uint8)
+
+
+def aligned_psnr(flow: Flow, first: UInt8, second: UInt8) -> float:
+    """Return the PSNR, in dB, of the overlap after warping `second` onto `first`."""
+    home = np.ascontiguousarray(np.indices(first.shape, np.float32)[::-1].transpose(1, 2, 0))
+    moved = home + flow(first, second)
+    if not (found := np.isfinite(moved[..., 0])).all():
+        H = cv2.findHomography(home[found], moved[found], cv2.RANSAC, 1.0)[0]
+        moved = np.asarray(cv2.perspectiveTransform(home, H), np.float32)
+    inside = ((moved >= 0) & (moved <= home[-1, -1])).all(axis=2)
+    warped = cv2.remap(second, moved[..., 0], moved[..., 1], cv2.INTER_CUBIC, borderMode=cv2.BORDER_REPLICATE)
+    return cv2.PSNR(first[inside], warped[inside])
+
+
+def stabilised(clips: Sequence[str], names: Sequence[str], seconds: float) -> Table:
+    """Return the `SCORES` of each clip as it is, and as stabilised with KLT and with each network."""
+    table, folder = Table("clip", "flow", *SCORES, title=machine()), WORK / "flow"
+    folder.mkdir(parents=True, exist_ok=True)
+    for clip in clips:
+        source, whole = folder / f"{clip}-{seconds:g}.mp4", next(CLIPS.glob(f"{clip}.*"))
+        if not source.exists():
+            call(["ffmpeg", "-v", "error", "-i", str(whole), "-t", str(seconds), "-an", "-crf", "14", str(source)])
+        for name in ("klt", *names):
+            target = folder / f"{clip} {Path(name).name}.mp4"
+            settings = [f"motion.flow={name}", "encode.overwrite=true", "encode.preset=ultrafast"]
+            stabilize_video(source, target, with_settings(Config(), settings))
+            scores = {score.name: score for score in judge(target, source).scores}
+            before, after = np.array([(scores[one].input, scores[one].value) for one in SCORES], float).T
+            if name == "klt":
+                table.add_row(clip, "input", *(f"{value:.3f}" for value in before))
+            table.add_row(clip, Path(name).name, *(f"{value:.3f}" for value in after))
+    return table
+
+
 def main() -> int:
     """Exit code 0: it was measured; there is no bar."""
     parser = make_parser("flow", __doc__)
     parser.add_argument("--networks", nargs="*", default=list(NETWORKS), help="names or ONNX files (default: all)")
-    names, console = parser.parse_args().networks, Console(width=140)
+    parser.add_argument("--untrained", action="store_true", help="also measure our networks before training")
+    parser.add_argument("--clips", nargs="+", help="stabilise these test clips instead, such as hippo fpv")
+    parser.add_argument("--seconds", type=float, default=2.0, help="length of each clip (default: 2)")
+    options, console = parser.parse_args(), Console(width=140)
+    if options.clips:
+        console.print(stabilised(options.clips, options.networks, options.seconds))
+        return 0
     cv2.setNumThreads(1)
     pairs = (folder.name for folder in sorted(PAIRS.iterdir()))
-    table = Table("method", *pairs, "mean", "corners", "graf", "shaken", "ms one way", title=machine())
-    for name, flow, ways in methods(names, console):
+    real = list(adjacent_frames(ALIGNED_CLIPS))
+    table = Table("method", *pairs, "mean", "corners", "graf", "shaken", "aligned", "ms one way", title=machine())
+    for name, flow, ways in methods(options.networks, options.untrained, console):
         errors, seconds = measure(flow)
-        cells = (f"{error:.2f}" if np.isfinite(error) else "-" for error in (*errors, *homographies(flow)))
+        psnr = float(np.mean([aligned_psnr(flow, *pair) for pair in real]))
+        cells = (f"{value:.2f}" if np.isfinite(value) else "-" for value in (*errors, *homographies(flow), psnr))
         table.add_row(Path(name).name, *cells, f"{1000 * seconds / ways:.0f}")
     console.print(table)
     return 0

@@ -53,7 +53,7 @@ RUNS: dict[str, Run] = {
 
 def built(name: str) -> Any:
     """A network whose weights mean nothing."""
-    from stabilize.nets.flow import gmflow, multigrid, pwc, pwc_small, raft
+    from stabilize.nets.flow import gmflow, multigrid, pwc, pwc_fine, raft
     from stabilize.nets.path import dvs, xu2018, yu2020
     from tests.stabilize.nets.formula import weights_by_formula
     from tests.stabilize.nets.test_zoo import CASES, ZOO
@@ -63,8 +63,8 @@ def built(name: str) -> Any:
         "raft": lambda: raft.Raft(raft.LARGE),
         "pwc": pwc.Pwc,
         "gmflow": gmflow.GmFlow,
-        "pwc-small": pwc_small.PwcSmall,
-        "multigrid": multigrid.MultiGrid,
+        "pwc-small": pwc_fine.PwcFine,
+        "multigrid": multigrid.MultiGridFine,
         "dvs": dvs.RotationNet,
         "xu2018": lambda: xu2018.Xu2018(regressor=True),
         "yu2020": yu2020.Yu2020,

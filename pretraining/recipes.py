@@ -24,8 +24,8 @@ class Recipe:
 
 RECIPES: dict[str, Recipe] = {
     # Motion estimation
-    "pwc-small": Recipe(1700),
-    "multigrid": Recipe(1700),
+    "pwc-small": Recipe(8000, {"bf16": True, "loss": {"census": 0, "smoothness": 0, "consistency": 0}}),
+    "multigrid": Recipe(2500, {"bf16": True}),
     # Virtual camera
     "dvs": Recipe(2400, corpus=False),
     # Mesh warps

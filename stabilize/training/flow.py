@@ -14,51 +14,63 @@ import torch
 from torch import Tensor, nn
 from torch.nn import functional
 
+from stabilize.nets.flow.pwc_fine import Encoder, PwcFine
 from stabilize.nets.flow.pwc_small import PwcSmall
 from stabilize.nets.flow.raft import SMALL, Raft
 from stabilize.nets.sampling import resized_flow, warped
+from stabilize.training.layered_scenes import layered_pairs, split_materials
 from stabilize.training.photometric import census, masked_mean
-from stabilize.training.scenes import Pairs, generated_pairs, real_pairs, textures
+from stabilize.training.scenes import Pairs, real_pairs
 from stabilize.training.shots import Footage
 from stabilize.training.task import HELD_OUT_SEED, Batch, Task
 
 LOSS_WEIGHTS: Mapping[str, float] = {"truth": 1.0, "census": 0.3, "smoothness": 0.1, "consistency": 0.01}
-NETWORKS: Mapping[str, tuple[Callable[[], nn.Module], float]] = {
-    "pwc-small": (PwcSmall, 3e-3),
-    "raft-small": (partial(Raft, SMALL), 1e-4),
+NETWORKS: Mapping[str, tuple[Callable[[], nn.Module], float, Pairs]] = {
+    "pwc-small": (PwcFine, 1.5e-3, Pairs(side_px=96, shift_px=(0.4, 16.0), things_max=5)),
+    "raft-small": (partial(Raft, SMALL), 1e-4, Pairs(side_px=128, shift_px=(0.4, 16.0), things_max=5)),
 }
-"""Name -> constructor and peak learning rate."""
-PAIRS = Pairs(side_px=128, shift_px=(0.5, 16.0), things_max=2)
-GENERATED, FILMED, HELD_OUT = 4, 1, 32  # pairs
-OCCLUSION_SHARE, OCCLUSION_PX2 = 0.01, 0.5  # UnFlow, equation 1
+"""Name -> constructor, peak learning rate and training pairs."""
+PAIRS = Pairs(side_px=128, shift_px=(0.5, 12.0), things_max=5)  # for validation
+GENERATED, FILMED, HELD_OUT = 2, 1, 16  # pairs; for the same time, small batches trained better than large ones
+TRAINED_LEVELS = 4  # of `PwcFine`: its levels share their weights, and coarser ones would be all border on a patch
+OCCLUSION_FRACTION, OCCLUSION_PX2 = 0.01, 0.5  # UnFlow, equation 1
 OCCLUDED_WEIGHT = 0.05  # above 0, because an untrained network is inconsistent everywhere and would never learn
 EDGE_LEVELS = 10.0  # gray-level difference between neighbours across which the flow may change
-Network = PwcSmall | Raft
+Network = PwcFine | PwcSmall | Raft
 
 
 def flow_task(name: str, footage: Footage | None, weights: Mapping[str, float]) -> Task:
     """Return the task of a flow network. Without footage, only the supervised loss `truth` applies."""
-    scenes, (network, rate) = textures(footage), NETWORKS[name]
+    (train, held_out), (network, learning_rate, kind) = split_materials(footage), NETWORKS[name]
     self_supervised = footage is not None and any(weight for loss, weight in weights.items() if loss != "truth")
 
     def batch(rng: np.random.Generator) -> Batch:
-        pairs, flow, _ = generated_pairs(scenes.train, rng, GENERATED, PAIRS)
-        return pairs, flow, real_pairs(scenes.train, rng, FILMED, PAIRS.side_px) if self_supervised else pairs[:0]
+        pairs, flow, _ = layered_pairs(train, rng, GENERATED, kind)
+        real = real_pairs(footage.train, rng, FILMED, kind.side_px) if footage and self_supervised else pairs[:0]
+        return pairs, flow, real
 
     def losses(net: Network, batch: Batch) -> dict[str, Tensor]:
-        pairs, true, filmed = batch
+        pairs, true, real = batch
         known = {"truth": level_error(_levels(net, pairs), true)} if weights["truth"] else {}
-        return known | (_unsupervised_means(net, filmed) if self_supervised else {})
+        return known | (_unsupervised_means(net, real) if self_supervised else {})
 
-    unseen = generated_pairs(scenes.held_out, np.random.default_rng(HELD_OUT_SEED), HELD_OUT, PAIRS)
-    return Task(name, network, batch, losses, weights, (unseen,), end_point_error, "end-point error, px", rate)
+    unseen = layered_pairs(held_out, np.random.default_rng(HELD_OUT_SEED), HELD_OUT, PAIRS)
+    return Task(name, network, batch, losses, weights, (unseen,), end_point_error, "end-point error, px", learning_rate)
 
 
 def _encoded(net: Network, pairs: Tensor) -> list[Any]:
     return [net.encode(gray.expand(-1, 3, -1, -1)) for gray in pairs.split(1, dim=1)]
 
 
+def encode_pairs(encoder: Encoder, pairs: Tensor, levels: int) -> tuple[list[Tensor], list[Tensor]]:
+    """Return the feature pyramids of the first and of the second images of pairs (b, 2, h, w), from one pass."""
+    features = encoder(torch.cat(pairs.split(1, dim=1)), levels)
+    return [level[: len(pairs)] for level in features], [level[len(pairs) :] for level in features]
+
+
 def _levels(net: Network, pairs: Tensor) -> list[Tensor]:
+    if isinstance(net, PwcFine):
+        return net.levels(*encode_pairs(net.encoder, pairs, TRAINED_LEVELS))
     both = _encoded(net, pairs)
     return net.levels(*both) if isinstance(net, PwcSmall) else [net.flow(*both)]
 
@@ -104,4 +116,4 @@ def unsupervised_losses(pairs: Tensor, there: Tensor, back: Tensor) -> dict[str,
 def visible(there: Tensor, returning: Tensor) -> Tensor:
     """Return the forward-backward check (b, 1, h, w): 1 where the flows are consistent, 0 where occluded."""
     apart, length = (there + returning).square(), there.square() + returning.square()
-    return ((apart - OCCLUSION_SHARE * length).sum(dim=1, keepdim=True) < OCCLUSION_PX2).float()
+    return ((apart - OCCLUSION_FRACTION * length).sum(dim=1, keepdim=True) < OCCLUSION_PX2).float()

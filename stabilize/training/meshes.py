@@ -9,43 +9,46 @@ import torch
 from torch import Tensor
 from torch.nn import functional
 
-from stabilize.nets.flow.multigrid import CELLS, MultiGrid
-from stabilize.nets.flow.pwc_small import STRIDE
+from stabilize.nets.flow.multigrid import CELLS, LEVELS, MultiGrid, MultiGridFine
 from stabilize.nets.sampling import pixel_grid, resized_flow, warped
-from stabilize.training.flow import end_point_error, level_error
+from stabilize.training.flow import encode_pairs, end_point_error, level_error
+from stabilize.training.layered_scenes import layered_pairs, split_materials
 from stabilize.training.photometric import charbonnier
-from stabilize.training.scenes import Pairs, generated_pairs, real_pairs, textures
+from stabilize.training.scenes import Pairs, real_pairs
 from stabilize.training.shots import Footage
 from stabilize.training.task import HELD_OUT_SEED, Batch, Task
 
 LOSS_WEIGHTS: Mapping[str, float] = {"truth": 1.0, "content": 1.0, "shape": 0.5, "depth": 0.1}
-STAGE_SHARES = (16 / 21, 4 / 21, 1 / 21)  # of `content`, as published
-PAIRS = Pairs(side_px=96, shift_px=(0.3, 14.0), things_max=1)
-GENERATED, FILMED, HELD_OUT = 4, 1, 32  # pairs
-RATE = 3e-3
+STAGE_WEIGHTS = (16 / 21, 4 / 21, 1 / 21)  # of `content`, as published
+PAIRS = Pairs(side_px=64, shift_px=(0.3, 7.0), things_max=1)
+VALIDATION_PAIRS = Pairs(side_px=128, shift_px=(0.3, 14.0), things_max=0)  # a mesh cannot follow objects
+GENERATED, FILMED, HELD_OUT = 4, 1, 16  # pairs
+LEARNING_RATE = 2e-3
 
 
 def mesh_task(footage: Footage | None, weights: Mapping[str, float]) -> Task:
     """Return the task. With footage, each batch has real pairs after the synthetic ones."""
-    scenes = textures(footage)
+    train, held_out = split_materials(footage)
 
     def batch(rng: np.random.Generator) -> Batch:
-        pairs, flow, things = generated_pairs(scenes.train, rng, GENERATED, PAIRS)
-        filmed = [real_pairs(footage.train, rng, FILMED, PAIRS.side_px)] if footage else []
-        return torch.cat([pairs, *filmed]), flow, things
+        pairs, flow, things = layered_pairs(train, rng, GENERATED, PAIRS)
+        real = [real_pairs(footage.train, rng, FILMED, PAIRS.side_px)] if footage else []
+        return torch.cat([pairs, *real]), flow, things
 
-    unseen = generated_pairs(scenes.held_out, np.random.default_rng(HELD_OUT_SEED), HELD_OUT, PAIRS)
-    return Task(
-        "multigrid", MultiGrid, batch, _losses, weights, (unseen,), end_point_error, "end-point error, px", RATE
-    )
+    unseen = layered_pairs(held_out, np.random.default_rng(HELD_OUT_SEED), HELD_OUT, VALIDATION_PAIRS)
+    metric = end_point_error, "end-point error, px"
+    return Task("multigrid", MultiGridFine, batch, _losses, weights, (unseen,), *metric, LEARNING_RATE)
 
 
-def _losses(net: MultiGrid, batch: Batch) -> dict[str, Tensor]:
+def _losses(net: MultiGrid | MultiGridFine, batch: Batch) -> dict[str, Tensor]:
     pairs, true, things = batch
     first, second = pairs.split(1, dim=1)
-    found = net.aligned(net.pyramid(first), net.pyramid(second))
-    contents = [share * _content(first, second, flow) for share, flow in zip(STAGE_SHARES, found.flows, strict=True)]
-    off_plane = functional.avg_pool2d(things, STRIDE)
+    if isinstance(net, MultiGridFine):
+        found = net.aligned(*encode_pairs(net.encoder, pairs, LEVELS))
+    else:
+        found = net.aligned(net.features(first), net.features(second))
+    contents = [part * _content(first, second, flow) for part, flow in zip(STAGE_WEIGHTS, found.flows, strict=True)]
+    off_plane = functional.avg_pool2d(things, things.shape[3] // found.off_plane.shape[3])
     return {
         "truth": level_error([flow[: len(true)] for flow in (*found.matches, *found.flows)], true),
         "content": torch.stack(contents).sum(),
@@ -55,7 +58,7 @@ def _losses(net: MultiGrid, batch: Batch) -> dict[str, Tensor]:
 
 
 def _content(first: Tensor, second: Tensor, flow: Tensor) -> Tensor:
-    flow = resized_flow(flow, STRIDE)
+    flow = resized_flow(flow, first.shape[3] // flow.shape[3])
     return charbonnier(warped(second, flow, "border") / 255, first / 255, warped(torch.ones_like(first), flow.detach()))
 
 

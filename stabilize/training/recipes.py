@@ -9,7 +9,7 @@ from pathlib import Path
 
 from stabilize.errors import InputError, UsageError
 from stabilize.gyroscope.recordings import recorded_turns
-from stabilize.nets.flow import multigrid
+from stabilize.nets.flow import multigrid, pwc_small
 from stabilize.nets.frame_network import KINDS
 from stabilize.nets.path.dvs import is_narrow
 from stabilize.nets.path.xu2018 import LONG_SIDE_PX as XU2018_SIDE_PX
@@ -38,6 +38,7 @@ MOTION_RECIPES: dict[str, tuple[Callable[..., Task], Mapping[str, float], int, i
     "yu2020": (yu2020.warp_task, yu2020.LOSS_WEIGHTS, WINDOW + 1, 2 * yu2020.FLOW_SIDE_PX),
 }
 """Network -> task factory, default loss weights, shortest usable shot in frames, and long side of the frames in px."""
+LAYOUTS = {"pwc-small": pwc_small.layout_of, "multigrid": multigrid.layout_of}  # a checkpoint keeps its layout
 
 
 def build_task(job: TrainingJob, warn: Say, note: Say, progress: StageProgress | None) -> Task:
@@ -55,7 +56,10 @@ def build_task(job: TrainingJob, warn: Say, note: Say, progress: StageProgress |
     if job.net == "xu2018" and (start := job.output if job.resume else job.init):
         make_task = partial(make_task, regressor=has_regressor(read_weights(start).weights))
     weights = job.loss_weights(defaults)
-    return make_task(read(job.data, run, long_side_px=long_side_px) if job.data else None, weights)
+    task = make_task(read(job.data, run, long_side_px=long_side_px) if job.data else None, weights)
+    if job.net in LAYOUTS and (start := job.output if job.resume else job.init):
+        return replace(task, network=LAYOUTS[job.net](read_weights(start).weights))
+    return task
 
 
 def _dvs_task(job: TrainingJob, warn: Say) -> Task:

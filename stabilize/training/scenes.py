@@ -1,4 +1,7 @@
-"""Synthetic gray image pairs with known flow: a background plane and independently moving foreground objects."""
+"""Synthetic gray image pairs with known flow: a background plane and independently moving foreground objects.
+
+The flow networks train on `layered_scenes`, which builds on this module.
+"""
 
 from __future__ import annotations
 
@@ -32,11 +35,11 @@ def textures(footage: Footage | None) -> Footage:
     """Return the textures for synthetic scenes: the footage, or dead-leaves images if there is none."""
     if footage:
         return footage
-    paintings = [_dead_leaves(np.random.default_rng(seed))[None] for seed in range(PAINTINGS)]
+    paintings = [dead_leaves(np.random.default_rng(seed))[None] for seed in range(PAINTINGS)]
     return Footage(paintings[4:], paintings[:4])
 
 
-def _dead_leaves(rng: np.random.Generator) -> UInt8:
+def dead_leaves(rng: np.random.Generator) -> UInt8:
     """Draw a dead-leaves image: overlapping shapes of all sizes have natural statistics (Lee et al., IJCV 2001)."""
     gray = np.full((PAINTING_PX, PAINTING_PX), 128, np.uint8)
     contrast = rng.uniform(10, 60)

@@ -70,11 +70,14 @@ def flow_network(name: str) -> FlowNetwork:
 class FlowEstimator:
     """Bidirectional optical flow. Consecutive pairs reuse the features of the frame that they share."""
 
-    def __init__(self, name: str, device: Device = "cpu") -> None:
-        """Raises UsageError for missing weights or a missing device, and InputError for damaged weights."""
+    def __init__(self, name: str | FlowNetwork, device: Device = "cpu") -> None:
+        """Use the installed weights of a network name, or a given network.
+
+        Raises UsageError for missing weights or a missing device, and InputError for damaged weights.
+        """
         self._device = device_of(device)
         with device_lock(self._device):
-            self._network = flow_network(name).to(self._device)
+            self._network = (flow_network(name) if isinstance(name, str) else name).to(self._device)
         self._last: tuple[UInt8, Any] | None = None
 
     def __call__(self, first: UInt8, second: UInt8) -> tuple[Float32, Float32]:

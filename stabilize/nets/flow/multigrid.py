@@ -1,12 +1,14 @@
 """A small depth-aware multi-grid homography network, after Nie et al. (IEEE TCSVT 2022).
 
-As published, contextual correlation at three levels gives a homography, a refined one, and a mesh of 8 x 8 cells. Here
-they are fitted to the matches with learned weights instead of regressed by dense layers, so training takes minutes on
-small images. A learned off-plane map replaces the separate depth network, and the cells are bilinear.
+As published, contextual correlation finds large motion, and three stages give a homography, a refined one, and a mesh
+of 8 x 8 cells. Here they are fitted to dense matches with learned weights instead of regressed by dense layers, so
+training takes minutes on small images. A learned off-plane map replaces the separate depth network, and the cells are
+bilinear. `MultiGridFine` is the current layout; `MultiGrid` is that of older checkpoints.
 """
 
 from __future__ import annotations
 
+from abc import ABC, abstractmethod
 from collections.abc import Sequence
 from dataclasses import dataclass
 
@@ -14,12 +16,14 @@ import torch
 from torch import Tensor, nn
 from torch.nn import functional
 
-from stabilize.nets.flow.pwc_small import REACH, STRIDE, Decoder, Pyramid, local_mean
+from stabilize.nets.flow.pwc_fine import CONTEXT, HIDDEN, Encoder, Matcher, split_features
+from stabilize.nets.flow.pwc_small import REACH, Decoder, Pyramid, local_mean
 from stabilize.nets.homography import fitted_homography, homography_flow
-from stabilize.nets.sampling import pixel_grid, warped
+from stabilize.nets.sampling import pixel_grid, resized_flow, warped
 from stabilize.nets.weights.state_dict import State, load_weights
 
-LEVELS, CELLS = 3, 8
+LEVELS, FINE_LEVELS, CELLS = 3, 4, 8
+COARSEST_STRIDE = 16  # in both layouts
 SHARPNESS = 10.0  # of the softmax over matches, as published
 LONG_SIDE_PX = 320  # working size: the cost of the correlation grows with its fourth power
 MESH_PRIOR = 0.02  # weight that holds a vertex to the homography
@@ -33,34 +37,77 @@ class Alignment:
     matches: list[Tensor]
     """(b, 2, h, w) flow at each level before fitting, in that level's pixels."""
     flows: list[Tensor]
-    """(b, 2, h, w) flows of both homographies and of the mesh, in pixels of the finest level."""
+    """(b, 2, h, w) fitted flow of each level, from the homographies to the mesh, in pixels of the finest level."""
     off_plane: Tensor
     """(b, 1, h, w) logit of lying off the scene's dominant plane."""
 
 
-class MultiGrid(nn.Module):
+class _MeshNetwork(nn.Module, ABC):
     """The motion of a mesh between two images of any size."""
 
     multiple = 1
     scaled = True
 
-    def __init__(self) -> None:
-        super().__init__()
-        self.pyramid, self.decoder = Pyramid(LEVELS), Decoder(hints=3, outputs=4)
+    @abstractmethod
+    def features(self, gray: Tensor) -> list[Tensor]:
+        """Return the feature pyramid of gray images (b, 1, h, w) whose sides are multiples of `COARSEST_STRIDE`."""
+
+    @abstractmethod
+    def aligned(self, first: Sequence[Tensor], second: Sequence[Tensor]) -> Alignment:
+        """Align two feature pyramids from coarse to fine."""
 
     def encode(self, picture: Tensor) -> Encoded:
         """Encode RGB images (b, 3, h, w), from 0 to 255."""
         height, width = picture.shape[-2:]
-        scale, cell = min(LONG_SIDE_PX / max(height, width), 1), STRIDE << (LEVELS - 1)
-        size = [max(round(side * scale / cell), 2) * cell for side in (height, width)]
+        scale = min(LONG_SIDE_PX / max(height, width), 1)
+        size = [max(round(side * scale / COARSEST_STRIDE), 2) * COARSEST_STRIDE for side in (height, width)]
         gray = functional.interpolate(picture.mean(dim=1, keepdim=True), size, mode="bilinear", antialias=True)
-        return self.pyramid(gray), (height, width)
+        return self.features(gray), (height, width)
 
     def flow(self, first: Encoded, second: Encoded) -> Tensor:
         """Return the flow (b, 2, h, w) of the mesh, in px."""
         flow, (height, width) = self.aligned(first[0], second[0]).flows[-1], first[1]
         scale = flow.new_tensor([width / flow.shape[3], height / flow.shape[2]])
         return functional.interpolate(flow, (height, width), mode="bilinear") * scale[:, None, None]
+
+
+class MultiGridFine(_MeshNetwork):
+    """Matches with the encoder and matcher of `pwc_fine`. Levels after the third refine the mesh."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.encoder, self.matcher = Encoder(), Matcher()
+        self.context, self.head = nn.Conv2d(CONTEXT, HIDDEN, 1), nn.Conv2d(HIDDEN, 2, 1)
+
+    def features(self, gray: Tensor) -> list[Tensor]:
+        """Return the feature pyramid, down to a stride of 2."""
+        return self.encoder(gray, FINE_LEVELS)
+
+    def aligned(self, first: Sequence[Tensor], second: Sequence[Tensor]) -> Alignment:
+        """Align two feature pyramids from coarse to fine."""
+        matches: list[Tensor] = []
+        flows: list[Tensor] = []
+        for level, pair in enumerate(zip(first, second, strict=True)):
+            one, other, context = split_features(*pair)
+            known = resized_flow(flows[-1].detach(), 2) if flows else _global_shift(one, other)
+            match, hidden = self.matcher(one, other, known, self.context(context))
+            logit, off_plane = self.head(hidden).float().split(1, dim=1)
+            plane = homography_flow(fitted_homography(match, logit.sigmoid()), one)
+            matches.append(match)
+            flows.append(plane if level < LEVELS - 1 else plane + _mesh_flow(match - plane, logit.sigmoid()))
+        return Alignment(matches, [resized_flow(flow, one.shape[3] // flow.shape[3]) for flow in flows], off_plane)
+
+
+class MultiGrid(_MeshNetwork):
+    """Matches with the pyramid and decoder of `pwc_small`, and contextual correlation at every level."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.pyramid, self.decoder = Pyramid(LEVELS), Decoder(hints=3, outputs=4)
+
+    def features(self, gray: Tensor) -> list[Tensor]:
+        """Return the feature pyramid, down to a stride of 4."""
+        return self.pyramid(gray)
 
     def aligned(self, first: Sequence[Tensor], second: Sequence[Tensor]) -> Alignment:
         """Align two feature pyramids from coarse to fine."""
@@ -97,6 +144,13 @@ def contextual_correlation(first: Tensor, second: Tensor, dilation: int = 1) -> 
     return (home.flatten(2) @ share.mT).unflatten(2, first.shape[2:]) - home
 
 
+@torch.no_grad()
+def _global_shift(first: Tensor, second: Tensor) -> Tensor:
+    """Return the median of the global matches as a constant flow. Random matches, as on a plain wall, give about 0."""
+    found = contextual_correlation(first, second).float()
+    return found.flatten(2).quantile(0.5, dim=2)[..., None, None].expand_as(found)
+
+
 def _mesh_flow(rest: Tensor, weight: Tensor) -> Tensor:
     """Fit a mesh to a flow (b, 2, h, w): each vertex takes the weighted mean of the cells around it."""
     weight = weight / (1 + rest.detach().square().sum(dim=1, keepdim=True))
@@ -110,6 +164,11 @@ def _tents(side: int) -> Tensor:
     return (1 - ((torch.arange(side) + 0.5) * CELLS / side - torch.arange(CELLS + 1)[:, None]).abs()).relu()
 
 
-def multigrid(state: State) -> MultiGrid:
+def layout_of(state: State) -> type[MultiGrid | MultiGridFine]:
+    """Return the class that a state dict belongs to; the current layout unless it has the first one's tensors."""
+    return MultiGrid if "decoder.layers.0.weight" in state else MultiGridFine
+
+
+def multigrid(state: State) -> MultiGrid | MultiGridFine:
     """Build the network from weights saved by `stabilize train homography`."""
-    return load_weights(MultiGrid(), state)
+    return load_weights(layout_of(state)(), state)

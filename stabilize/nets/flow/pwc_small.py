@@ -2,6 +2,9 @@
 
 It has the pyramid, warping and cost volumes of Sun et al. (CVPR 2018), but works on gray images and shares one encoder
 and one decoder across all levels (Hur and Roth, CVPR 2019).
+
+This is its first layout, which older checkpoints have and whose parts `multigrid` and `xu2018` use. New training and
+the bundled weights have the layout of `pwc_fine`.
 """
 
 from __future__ import annotations
@@ -12,6 +15,7 @@ import torch
 from torch import Tensor, nn
 from torch.nn import functional
 
+from stabilize.nets.flow.pwc_fine import PwcFine
 from stabilize.nets.sampling import cost_volume, resized_flow, warped
 from stabilize.nets.weights.state_dict import State, load_weights
 
@@ -108,6 +112,11 @@ class PwcSmall(nn.Module):
         return flows
 
 
-def pwc_small(state: State) -> PwcSmall:
+def layout_of(state: State) -> type[PwcSmall | PwcFine]:
+    """Return the class that a state dict belongs to; the current layout unless it has the first one's tensors."""
+    return PwcSmall if "decoder.layers.0.weight" in state else PwcFine
+
+
+def pwc_small(state: State) -> PwcSmall | PwcFine:
     """Build the network from weights saved by `stabilize train flow`."""
-    return load_weights(PwcSmall(), state)
+    return load_weights(layout_of(state)(), state)

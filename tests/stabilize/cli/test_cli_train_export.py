@@ -50,6 +50,7 @@ def with_onnx(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("stabilize.nets.export.TRIED_PX", (200, 136))
     # Tracing slows down with the size of the graph, and further iterations or neighbours only repeat its nodes.
     monkeypatch.setattr(Raft.flow, "__defaults__", (3,))
+    monkeypatch.setattr("stabilize.nets.flow.pwc_fine.LEVELS", 2)
     monkeypatch.setitem(KINDS, "fusta-small", replace(KINDS["fusta-small"], frames=3))
 
 
@@ -95,7 +96,6 @@ def test_the_output_stays_inside_the_frame_whatever_xu2018_says(clip: Path) -> N
 @pytest.mark.parametrize(
     "line, code, said",
     [
-        ("run --flow multigrid", 2, "`stabilize train homography -o FILE`"),
         ("train path -o a.pth", 2, "dvs is trained on gyro logs"),
         ("train flow -o a.pth --minutes nan", 2, "above 0"),
         ("train flow -o a.pth --curve a.pth", 2, "different files"),
@@ -137,12 +137,12 @@ def test_a_flow_in_int8_finds_the_motion_without_pytorch(clip: Path, monkeypatch
 @pytest.mark.parametrize("name", [name for name in FLOWS + PICTURES if name not in ("raft-small", "rife")])
 def test_an_exported_network_says_the_same_at_another_size(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
     from stabilize.nets import export
-    from stabilize.nets.flow import pwc, pwc_small, raft
+    from stabilize.nets.flow import pwc, pwc_fine, raft
     from stabilize.nets.weights.checkpoints import CHECKPOINTS
     from stabilize.training.frame_tasks import network_factory
 
     torch.manual_seed(0)
-    flows: dict[str, Any] = {"pwc-small": pwc_small.PwcSmall, "pwc": pwc.Pwc, "raft": lambda: raft.Raft(raft.LARGE)}
+    flows: dict[str, Any] = {"pwc-small": pwc_fine.PwcFine, "pwc": pwc.Pwc, "raft": lambda: raft.Raft(raft.LARGE)}
     made = (flows.get(name) or network_factory(name, None, None, False))()
     for weight in made.parameters():
         if not weight.any():  # a last layer of zeros would hide all others

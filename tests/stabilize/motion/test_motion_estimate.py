@@ -32,18 +32,19 @@ RAFT_SMALL = Path(__file__).parents[4] / "shared" / "data" / "nets" / "raft-smal
 
 @pytest.fixture
 def weights(request: pytest.FixtureRequest, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Published weights for the test's `flow`, where it is a network; without any the test is skipped."""
+    """Published or bundled weights for the test's `flow`, where it is a network; without any the test is skipped."""
     flow = request.node.callspec.params["flow"]
     if flow not in NETWORKS:
         return
     torch = pytest.importorskip("torch")
-    if flow != "raft-small":
+    if flow not in ("raft-small", "pwc-small", "multigrid"):
         pytest.skip(f"no weights of {flow} are here")
     if not RAFT_SMALL.exists():
         pytest.skip(f"{RAFT_SMALL} is absent")
     torch.set_num_threads(1)
     monkeypatch.setenv("STABILIZE_WEIGHTS", str(tmp_path))
-    store(checkpoint(flow), RAFT_SMALL, exact=True)
+    if flow == "raft-small":
+        store(checkpoint(flow), RAFT_SMALL, exact=True)
 
 
 def _grays(name: str, duration_s: float) -> Iterator[tuple[int, np.ndarray]]:

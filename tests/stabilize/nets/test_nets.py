@@ -123,7 +123,8 @@ def test_files_of_sniklaus_fit(tmp_path: Path) -> None:
 @pytest.mark.parametrize("name", NETWORKS)
 def test_nothing_runs_without_weights(name: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("STABILIZE_WEIGHTS", str(tmp_path))
-    with pytest.raises(UsageError, match=r"stabilize weights (fetch|import)"):
-        FlowEstimator(name)
+    if name not in ("pwc-small", "multigrid"):  # their weights are bundled
+        with pytest.raises(UsageError, match=r"stabilize weights (fetch|import)"):
+            FlowEstimator(name)
     with pytest.raises(InputError, match="do not match"):
         NETWORKS[name](*({} for _ in parts_of(name)))

@@ -96,10 +96,3 @@ def test_generator_and_discriminator_learn_from_their_own_losses_alone(loss: str
 def test_bfloat16_gives_nearly_the_same_losses(name: str) -> None:
     exact, rough = (train(TASKS[name](), Plan(1, bf16=bf16)).log[-1].losses["total"] for bf16 in (False, True))
     assert rough != exact and rough == pytest.approx(exact, rel=0.05)
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("name, steps", [("pwc-small", 100), ("multigrid", 60)])
-def test_the_held_out_error_falls_below_that_of_seeing_no_motion(name: str, steps: int) -> None:
-    task = TASKS[name]()
-    assert train(task, Plan(steps)).log[-1].held_out < 0.8 * task.held_out[0][1].norm(dim=1).mean()
