@@ -26,6 +26,7 @@ FLOW_WIDTH_MIN = 16  # channels
 FIRST_STEP = 0.5  # initial flow in px per unit of feature difference
 SMALL_SCALES = 5  # 1/2 to 1/32
 FUSED_CHANNELS = [4, 1, 3]  # corrections of both flows, the logit of the blending weight, and a residual
+CHANGE_MAX_PX = 1.0  # of the flow at each scale: the reach of the cost volume
 MATCHED_CHANNELS = 12  # of the features that a cost volume compares
 # dajes/frame-interpolation-pytorch calls a layer's convolution "0"; some copies of it give linear ones no name.
 DAJES_KEY = re.compile(r"(\.convs\.\d\.\d|\._convs\.\d)(?:\.0)?\.(weight|bias)$")
@@ -188,7 +189,9 @@ class _MatchingChange(nn.Module):
         level = logs.mean(dim=1, keepdim=True)  # removing it makes the costs independent of the contrast
         roughness = flow - functional.avg_pool2d(flow, 3, 1, 1, count_include_pad=False)
         x = torch.cat([own, 2 * (logs - level), level / 2 + 1, 2 * roughness], dim=1)
-        return flow + self.convs(x.contiguous(memory_format=torch.channels_last))
+        change = self.convs(x.contiguous(memory_format=torch.channels_last))
+        # Training patches rarely move by a whole pixel of the coarsest scale. The layers overshoot on frames that do.
+        return flow + (change if self.training else change.clamp(-CHANGE_MAX_PX, CHANGE_MAX_PX))
 
 
 class _MatchingFlow(nn.Module):

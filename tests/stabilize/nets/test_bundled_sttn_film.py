@@ -4,12 +4,15 @@ from __future__ import annotations
 
 from pathlib import Path
 
+import cv2
+import numpy as np
 import pytest
 
 torch = pytest.importorskip("torch")
 
-from benchmarks import restoration  # noqa: E402
+from benchmarks import between, restoration  # noqa: E402
 from benchmarks.peers import CLIPS  # noqa: E402
+from stabilize.nets.frame_network import load_frame_network  # noqa: E402
 from stabilize.rendering.compose import COMPOSERS  # noqa: E402
 from stabilize.rendering.restore import restored  # noqa: E402
 
@@ -21,6 +24,7 @@ def _only_bundled_weights(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> No
     torch.set_num_threads(1)
     monkeypatch.setenv("STABILIZE_WEIGHTS", str(tmp_path / "weights"))
     monkeypatch.setattr("benchmarks.paths.WORK", tmp_path)
+    monkeypatch.setattr(between, "FOLDER", tmp_path)
 
 
 def test_sttn_gains_a_decibel_without_flicker_and_spares_sharp_frames(tmp_path: Path, monkeypatch) -> None:
@@ -31,3 +35,15 @@ def test_sttn_gains_a_decibel_without_flicker_and_spares_sharp_frames(tmp_path: 
     assert restoration.score(made, truth).psnr_db > restoration.score(bicubic, truth).psnr_db + 1
     assert restoration.temporal_error(made, truth) < restoration.temporal_error(bicubic, truth)
     assert restoration.score(clip.render(sttn, degraded=False), truth).psnr_db > 40
+
+
+def test_film_follows_motion_about_as_well_as_the_default() -> None:
+    frames = between.steadied(CLIPS / "hippo.mp4")[-7:]
+    made = between.blended(frames[::2]), between.ours("flow", frames[::2]), between.ours("film", frames[::2])
+    blending, flow, film = (between.judged(one, frames[1::2])[0] for one in made)
+    assert film > blending + 3  # the untrained network blends
+    assert film > flow - 0.5
+
+    scene = cv2.cvtColor(frames[0], cv2.COLOR_YUV2RGB_I420)[:192] / np.float32(255)
+    pan = np.stack([scene[:, :384], scene[:, 32:416]])  # exactly one pixel of the coarsest scale
+    assert np.abs(load_frame_network("film")(pan) - scene[:, 16:400])[:, 32:-32].mean() < 0.01
