@@ -26,14 +26,14 @@ def copy_start(source: Path, target: Path, packets: int = TWO_SECONDS, rotation:
     return target
 
 
-def small_pictures(name: str, count: int, size: tuple[int, int]) -> Iterator[np.ndarray]:
-    """The first RGB pictures of a committed clip, at `size` (width, height)."""
-    with av.open(str(CLIPS / f"{name}.mp4")) as clip:
+def small_pictures(name: str | Path, count: int, size: tuple[int, int]) -> Iterator[np.ndarray]:
+    """The first RGB pictures of a committed clip or a file, at `size` (width, height)."""
+    with av.open(str(name if isinstance(name, Path) else CLIPS / f"{name}.mp4")) as clip:
         for frame in islice(clip.decode(video=0), count):
             yield frame.to_ndarray(format="rgb24", width=size[0], height=size[1], interpolation="AREA")
 
 
-def write_small(name: str, target: Path, count: int, size: tuple[int, int]) -> Path:
+def write_small(name: str | Path, target: Path, count: int, size: tuple[int, int]) -> Path:
     """The same pictures as a clip of 30 frames a second."""
     with av.open(str(target), "w") as out:
         stream = out.add_stream("libx264", rate=30, options={"crf": "18", "preset": "veryfast"})

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import email
+import json
 import os
 import re
 import shutil
@@ -17,6 +18,9 @@ from pathlib import Path
 import pytest
 
 from stabilize import kernels
+from stabilize.nets.weights.checkpoints import BUNDLED
+from stabilize.video.probe import probe
+from tests.short_clips import write_small
 
 ROOT = Path(__file__).parents[1]
 KERNELS = "stabilize/kernels/_compiled.abi3.so"
@@ -78,6 +82,48 @@ def test_the_metadata_can_be_published(built: Built) -> None:
     check = [sys.executable, "-m", "twine", "check", "--strict", *map(str, built.folder.iterdir())]
     done = subprocess.run(check, capture_output=True, text=True, check=False, env=os.environ | {"NO_COLOR": "1"})
     assert done.returncode == 0 and done.stdout.count("PASSED") == 2, done.stdout + done.stderr
+
+
+BUNDLED_RUNS = (
+    "--flow pwc-small --solver dvs --slow 2 --interpolator film",
+    "--flow multigrid --solver xu2018 --restore sttn",
+    "--solver yu2020 --full-frame --fill-net ovs",
+)
+OFFLINE_PROGRAM = """
+import sys
+
+def refuse_network(event, arguments):
+    assert event not in ("socket.connect", "socket.getaddrinfo"), event
+
+sys.addaudithook(refuse_network)
+from stabilize.cli.boundary import run_process
+
+for index, options in enumerate(sys.argv[1:]):
+    assert run_process(["run", "in.mp4", "-o", f"{index}.mp4", "--json", *options.split()]) == 0
+    print("\\0")
+print(sys.modules["stabilize.nets.weights"].BUNDLED_FOLDER)
+"""
+
+
+@pytest.mark.slow
+def test_every_bundled_network_runs_from_the_wheel_offline(built: Built, tmp_path: Path) -> None:
+    pytest.importorskip("torch")
+    if not (clip := ROOT.parent / "shared" / "data" / "clips" / "hippo.mp4").exists():
+        pytest.skip("needs ../shared/data")
+    write_small(clip, tmp_path / "in.mp4", 8, (160, 120))
+    with zipfile.ZipFile(next(built.folder.glob("*.whl"))) as wheel:
+        wheel.extractall(tmp_path / "site")
+    folders = {"PYTHONPATH": "site", "XDG_CACHE_HOME": "cache", "STABILIZE_WEIGHTS": "cache/weights"}
+    environment = os.environ | {name: str(tmp_path / folder) for name, folder in folders.items()}
+    command = [sys.executable, "-c", OFFLINE_PROGRAM, *BUNDLED_RUNS]
+    done = subprocess.run(command, capture_output=True, text=True, check=False, cwd=tmp_path, env=environment)
+    assert done.returncode == 0, done.stderr
+    *printed, folder = done.stdout.split("\0")
+    reports = [json.loads(text) for text in printed]
+    assert Path(folder.strip()).is_relative_to(tmp_path / "site")
+    assert {name for report in reports for name in report["weights"]} == {entry.name for entry in BUNDLED}
+    for report in reports:
+        assert probe(tmp_path / report["target"]).video.frames == report["frames"] >= 8 and not report["unmeasured"]
 
 
 def test_the_index_page_links_nothing_that_it_lacks() -> None:
