@@ -22,7 +22,7 @@ from localfiles.leftovers import temporary_folder
 from stabilize.core import Float32
 from stabilize.errors import OutputError
 from stabilize.nets.flow.estimator import FlowNetwork, flow_network
-from stabilize.nets.frame_network import KINDS, load_frame_network
+from stabilize.nets.frame_network import KINDS, LAYER, load_frame_network
 from stabilize.nets.onnx_runtime import OnnxModel, padded_side
 from stabilize.nets.quantisation import HEAD_CHANNELS_MAX
 
@@ -144,7 +144,10 @@ def pattern(network: Exportable, size: tuple[int, int]) -> Float32:
     height, width = (padded_side(side, network.multiple) for side in size)
     coarse = torch.rand(1, network.channels, height // 8, width // 8, generator=torch.Generator().manual_seed(0))
     blobs = nn.functional.interpolate(coarse, (height, width), mode="bilinear")
-    return torch.stack([blobs.roll((step, 2 * step), (2, 3)) for step in range(network.frames)], dim=1).numpy()
+    frames = torch.stack([blobs.roll((step, 2 * step), (2, 3)) for step in range(network.frames)], dim=1)
+    if network.channels == LAYER:  # a fill network does nothing unless the frame lacks pixels that its neighbours have
+        frames[:, :, 3], frames[:, 0, 3, :, : width // 3] = 1, 0
+    return frames.numpy()
 
 
 def to_int8(model: bytes, examples: Sequence[Float32]) -> bytes:

@@ -5,17 +5,20 @@ from __future__ import annotations
 from stabilize.config import Config
 from stabilize.motion.sources import NETWORKS as FLOW_NETWORKS
 from stabilize.motion.sources import further_sources
-from stabilize.nets.weights import weights_for
-from stabilize.nets.weights.checkpoints import parts_of
+from stabilize.nets.weights import find, weights_for
+from stabilize.nets.weights.checkpoints import checkpoint, parts_of
 from stabilize.path.solvers import NETWORKS as SOLVER_NETWORKS
 
 
 def motion_weights(config: Config) -> tuple[str, ...]:
-    """Return the names of the checkpoints that the analysis uses. `auto` uses RAFT only if it is installed."""
+    """Return the names of the checkpoints that the analysis uses.
+
+    RAFT with `--flow auto` and the person segmentation count if they are installed, though few frames may need them.
+    """
     flow = config.motion.flow
     if flow == "auto" and not further_sources(flow, config.motion.device)[1]:
         flow = "raft-small"
-    return _weights(flow) if flow in FLOW_NETWORKS else ()
+    return _weights(flow if flow in FLOW_NETWORKS else None, "people" if find(checkpoint("people")) else None)
 
 
 def solver_weights(config: Config) -> tuple[str, ...]:

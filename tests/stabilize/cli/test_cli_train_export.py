@@ -159,10 +159,6 @@ def test_an_exported_network_says_the_same_at_another_size(name: str, monkeypatc
     model = export.to_onnx(network)
     if name == "nafssr":  # its pooling window is wider than this frame
         watched(network, model, [export.pattern(network, (128, 128))])
-    if name == "ovs":  # the pattern has no border to fill
-        layers = export.pattern(network, (128, 128))
-        layers[:, :, 3], layers[:, 0, 3, :, :40] = 1, 0
-        watched(network, model, [layers])
     assert comparisons and all(one.error < 0.01 for one in comparisons)
 
 
