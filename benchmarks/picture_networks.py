@@ -2,7 +2,7 @@
 
 - between: the held-out frames of `benchmarks.between`
 - restore: the degraded real clips of `benchmarks.restoration`; also writes `work/restoration/restored.html`
-- cost: measured and predicted time and memory for a 640x360 frame, with untrained weights
+- cost: measured and predicted time and memory for a 640x360 frame, with the bundled or else untrained weights
 
 The first two use the networks whose weights are installed. Do not train these on the clips that are scored.
 """
@@ -25,6 +25,7 @@ from stabilize.nets.fill import difrint, fusta
 from stabilize.nets.frame_network import KINDS, FrameNetwork
 from stabilize.nets.interpolation import film, flavr, rife, rrin, superslomo
 from stabilize.nets.restoration import edvr, nafssr
+from stabilize.nets.weights.checkpoints import BUNDLED
 from stabilize.rendering.compose import COMPOSERS
 from stabilize.rendering.deblur import deblurred
 from stabilize.rendering.restore import restored
@@ -106,7 +107,7 @@ def cost(names: Sequence[str]) -> None:
         for sizes, published in ((PUBLISHED, True), (STUDENTS, False)):
             for name in (name for name in sizes if name in names):
                 print_row(
-                    name if published else f"{name}, trainable size", *pool.submit(_cost, name, published).result()
+                    name if published else f"{name}, small", *pool.submit(_cost, name, published).result()
                 )
 
 
@@ -116,7 +117,8 @@ def _cost(name: str, published: bool) -> list[str]:
     frames = np.random.default_rng(1).random((kind.frames, *SIZE[::-1], kind.channels), np.float32)
     before_kb = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss
     build = PUBLISHED[name] if published else network_factory(name, None, None, False)
-    network = FrameNetwork(kind, build().eval())
+    bundled = not published and any(entry.network == name for entry in BUNDLED)
+    network = FrameNetwork(kind, kind.build(f"{name}-bundled") if bundled else build().eval())
     told, start_s = network.cost(SIZE), process_time()
     network(frames)
     seconds, used_kb = process_time() - start_s, resource.getrusage(resource.RUSAGE_SELF).ru_maxrss - before_kb
