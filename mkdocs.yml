@@ -63,6 +63,7 @@ nav:
       - Scoring a dataset: datasets.md
   - Neural networks:
       - Supported networks: networks.md
+      - Model cards: model-cards.md
       - Training and export: training.md
   - Reference:
       - Command line: cli.md
