@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 from contextlib import ExitStack
-from dataclasses import asdict
+from dataclasses import asdict, replace
 from functools import cache, partial
 from inspect import Parameter, Signature, signature
 from pathlib import Path
-from typing import Annotated, Any, Literal
+from typing import Annotated, Any, Literal, get_args
 
 import typer
 
@@ -18,7 +18,7 @@ from stabilize.cli.commands import Json, Overwrite, Quiet
 from stabilize.cli.help import HELP_NAMES, Command, Group, examples
 from stabilize.cli.progress import duration, progress
 from stabilize.errors import UsageError
-from stabilize.nets.devices import launched_as
+from stabilize.nets.devices import launched_as, require_torch
 from stabilize.settings import Device
 from stabilize.settings.deprecated import DEPRECATED_NETWORKS
 from stabilize.training.job import DEFAULT_STEPS, TrainingJob
@@ -42,8 +42,10 @@ Data = Annotated[
     _argument(metavar="DATA...", help="Videos, video folders or datasets: Vimeo-90k, GoPro, REDS or Flickr1024."),
 ]
 Logs = Annotated[Path | None, _option("--logs", metavar="FOLDER", help="Train on these gyro logs, too (dvs only).")]
-FlowNet = Annotated[Literal["pwc-small", "raft-small"], typer.Option("--net", help="Network architecture.")]
-PathNet = Annotated[Literal["dvs", "xu2018", "yu2020"], typer.Option("--net", help="Network architecture.")]
+FlowName = Literal["pwc-small", "raft-small"]
+PathName = Literal["dvs", "xu2018", "yu2020"]
+FlowNet = Annotated[FlowName, typer.Option("--net", help="Network architecture.")]
+PathNet = Annotated[PathName, typer.Option("--net", help="Network architecture.")]
 Net = Annotated[str | None, _option("--net", metavar="NAME", help="Network architecture (default: the first above).")]
 Channels = Annotated[
     int | None, _number("--channels", "--width", min=8, max=256, help="Feature channels (default: sized for a CPU).")
@@ -81,7 +83,9 @@ def _common_options(
     frames: Annotated[int, _number("--frames", min=1, help="Total frames to load.", show_default=True)] = 3000,
     seed: Annotated[int, typer.Option("--seed", min=0, max=2**64 - 1, metavar="N", help="Random seed.")] = 0,
     resume: Annotated[bool, _option("--resume", help="Resume from the output checkpoint, with its options.")] = False,
-    init: Annotated[Path | None, _option("--init", "--from", metavar="FILE", help="Start from these weights.")] = None,
+    init: Annotated[
+        Path | None, _option("--init", "--from", metavar="FILE", help="Start from these weights: a file or a name.")
+    ] = None,
     device: Annotated[Device, typer.Option("--device", help="PyTorch device.")] = "auto",
     bf16: Annotated[bool, _option("--bf16", help="Use bfloat16 mixed precision.")] = False,
     int8: Annotated[bool, _option("--int8", help="Quantisation-aware training, for `export --int8`.")] = False,
@@ -103,13 +107,26 @@ def _with_common_options(command: Callable[..., None]) -> Callable[..., None]:
 
 
 def _train(
-    use: str, *, context: typer.Context, loss: list[str] | None, quiet: bool, as_json: bool, **fields: Any
+    option: str,
+    networks: Collection[str],
+    *,
+    context: typer.Context,
+    loss: list[str] | None,
+    quiet: bool,
+    as_json: bool,
+    **fields: Any,
 ) -> None:
-    """Run a job and report it. `use` holds the options of `stabilize run` that select the trained network."""
+    """Run a job for one of a command's `networks`, and report it. `option` selects them in `stabilize run`."""
+    from stabilize.nets.weights import path_of
+    from stabilize.nets.weights.checkpoints import BUNDLED, CHECKPOINTS
     from stabilize.training.run import train_network
 
     job = TrainingJob(loss=dict(text.partition("=")[::2] for text in loss or ()), **fields)
     explicit = [name for name in fields if (by := context.get_parameter_source(name)) and by.name != "DEFAULT"]
+    if job.resume and "net" not in explicit:
+        job = replace(job, net=_resumed_network(job, networks))
+    if job.init and not job.init.exists() and str(job.init) in {entry.name for entry in (*BUNDLED, *CHECKPOINTS)}:
+        job = replace(job, init=path_of(str(job.init)))
     shown = not (quiet or as_json or launched_as().rank)
     with ExitStack() as bars:
 
@@ -132,7 +149,21 @@ def _train(
     first, last = result.log[0], result.log[-1]
     after = f"{last.held_out:.4g} after {last.round} steps ({duration(last.seconds)})"
     note(f"validation {task.val_metric_name}: {first.held_out:.4g} before training, {after}")
+    if last.held_out > first.held_out:
+        complain("warning: training made the validation metric worse; try a lower --lr, more --steps or more data")
+    use = f"{'--stereo sbs ' if job.net == 'nafssr' else ''}{option} {job.net}"
     note(f"to use it: stabilize weights import {task.name} {quote(job.output)}, then stabilize run {use}")
+
+
+def _resumed_network(job: TrainingJob, networks: Collection[str]) -> str:
+    """Return the network that the job's checkpoint holds, if it is one of `networks`, and else the job's own."""
+    from stabilize.nets.weights import weights_name
+
+    require_torch("training")
+    from stabilize.training.checkpoint_file import read_history
+
+    stored = read_history(job.output)[0]
+    return next((net for net in networks if weights_name(net) == stored), job.net)
 
 
 def _ignore(*_: object) -> None:
@@ -164,8 +195,7 @@ def _add_frame_command(name: str, purpose: str, networks: tuple[str, ...], use: 
             raise UsageError(f"--net {net}: `train {name}` trains {shown}")
         options.update(channels=channels, yuv=yuv, shuffle=shuffle, features=features)
         options.update(batch_size=batch_size, patch_size=patch_size)
-        stereo = "--stereo sbs " if net == "nafssr" else ""
-        _train(f"{stereo}{use} {net}", net=net, data=data or (), teacher=teacher, **options)
+        _train(use, networks, net=net, data=data or (), teacher=teacher, **options)
 
     summary = f"Train a network that {purpose}: {shown}."
     app.command(name, cls=Command, help=summary, epilog=epilog)(command)
@@ -187,14 +217,14 @@ for _name, _description in FRAME_COMMANDS.items():
 @_with_common_options
 def flow(clips: Clips = None, net: FlowNet = "pwc-small", **options: Any) -> None:
     """Train an optical flow network on synthetic scenes and on your clips."""
-    _train(f"--flow {net}", net=net, data=clips or (), **options)
+    _train("--flow", get_args(FlowName), net=net, data=clips or (), **options)
 
 
 @app.command(cls=Command, epilog=examples("stabilize train homography clips/ -o mesh.pth --minutes 10"))
 @_with_common_options
 def homography(clips: Clips = None, **options: Any) -> None:
     """Train the mesh homography network of `--flow multigrid`."""
-    _train("--flow multigrid", net="multigrid", data=clips or (), **options)
+    _train("--flow", ("multigrid",), net="multigrid", data=clips or (), **options)
 
 
 @app.command(
@@ -208,4 +238,4 @@ def homography(clips: Clips = None, **options: Any) -> None:
 @_with_common_options
 def path(clips: Clips = None, net: PathNet = "dvs", logs: Logs = None, **options: Any) -> None:
     """Train a network that predicts the stabilised camera path."""
-    _train(f"--solver {net}", net=net, data=clips or (), logs=logs, **options)
+    _train("--solver", get_args(PathName), net=net, data=clips or (), logs=logs, **options)
