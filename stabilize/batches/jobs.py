@@ -54,13 +54,15 @@ class Job:
         return self.source, *self.later_chapters
 
     def key(self) -> str:
-        """Return a hash of the input, logs, settings and version. Jobs with the same key give the same output.
+        """Return a hash of the input, logs, weights, settings and version. Equal keys give the same output.
 
         Raises:
             InputError: A file cannot be read.
         """
+        from stabilize.pipeline.networks import weight_files  # imported late: it loads the solvers
+
         named = filter(os.path.isfile, setting_files(self.config))  # a missing one may not be needed
-        files = [fingerprint(file).sha256 for file in (*self.videos, *self.logs(), *named)]
+        files = [fingerprint(file).sha256 for file in (*self.videos, *self.logs(), *named, *weight_files(self.config))]
         encode = replace(self.config.encode, overwrite=False)
         settings = tomllib.loads(to_toml(replace(self.config, encode=encode)))  # without the comments' wording
         facts = [__version__, settings, *files]

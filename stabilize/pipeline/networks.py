@@ -1,11 +1,14 @@
-"""Which network weights each stage uses, for the summary of a run."""
+"""Which network weights each stage uses, for the summary of a run and the ledger of a batch."""
 
 from __future__ import annotations
 
+from pathlib import Path
+
 from stabilize.config import Config
+from stabilize.errors import UsageError
 from stabilize.motion.sources import NETWORKS as FLOW_NETWORKS
 from stabilize.motion.sources import further_sources
-from stabilize.nets.weights import find, weights_for
+from stabilize.nets.weights import find, path_of, weights_for
 from stabilize.nets.weights.checkpoints import checkpoint, parts_of
 from stabilize.path.solvers import NETWORKS as SOLVER_NETWORKS
 
@@ -31,6 +34,14 @@ def render_weights(config: Config) -> tuple[str, ...]:
     render = config.render
     interpolator = render.between if render.between != "flow" and render.has_new_pictures else None
     return _weights(render.fill_net, render.restore, interpolator)
+
+
+def weight_files(config: Config) -> list[Path]:
+    """Return the files of the checkpoints that a whole run uses, or none if some are missing and it cannot run."""
+    try:
+        return [path_of(name) for stage in (motion_weights, solver_weights, render_weights) for name in stage(config)]
+    except UsageError:
+        return []
 
 
 def _weights(*networks: str | None) -> tuple[str, ...]:
