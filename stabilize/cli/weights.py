@@ -42,7 +42,7 @@ app = typer.Typer(
 @app.command("list", cls=Command)
 def list_weights(as_json: Json = False) -> None:
     """List the known weights and show which are installed."""
-    entries = [one for one in (*CHECKPOINTS, *BUNDLED) if one.network not in DEPRECATED_NETWORKS or weights.find(one)]
+    entries = [one for one in (*BUNDLED, *CHECKPOINTS) if one.network not in DEPRECATED_NETWORKS or weights.find(one)]
     if as_json:
         known = [asdict(entry) | {"path": weights.find(entry)} for entry in entries]
         say_json({"folder": weights.folder(), "weights": known})

@@ -102,6 +102,18 @@ def check_solver(name: SolverName) -> None:
         path_of("dvs")  # the bundled weights are not for the authors' program
 
 
+def ignored_settings(config: PathConfig) -> tuple[str, ...]:
+    """Return a warning if the solver is a network, which chooses the smoothing itself, and settings ask for another."""
+    options = {"tripod": "--tripod", "smoothness_s": "--smoothness"}
+    if config.solver in ROTATION_SOLVERS:
+        options |= {"strength": "--strength", "horizon_deg": "--horizon"}
+    default = PathConfig()
+    ignored = [option for name, option in options.items() if getattr(config, name) != getattr(default, name)]
+    if config.solver not in NETWORKS or not ignored:
+        return ()
+    return (f"--solver {config.solver} ignores {' and '.join(ignored)}: the network chooses the path itself",)
+
+
 SOLVERS: Registry[Solver] = Registry(
     "stabilize.solvers",
     dict.fromkeys(("least-squares", "l1"), _least_squares)  # settings store it as "l1"

@@ -20,7 +20,7 @@ from stabilize.path.lens_correction import LensCorrection
 from stabilize.path.measure import SolvedPath, evidence
 from stabilize.path.repair import Sources, repaired_path, with_notes
 from stabilize.path.residual import residual_motion
-from stabilize.path.solvers import FLOW_SOLVERS, FRAME_SOLVERS, ROTATION_SOLVERS, SOLVERS, finished
+from stabilize.path.solvers import FLOW_SOLVERS, FRAME_SOLVERS, ROTATION_SOLVERS, SOLVERS, finished, ignored_settings
 from stabilize.path.subject import subject_shake
 from stabilize.pipeline.advice import advice
 from stabilize.pipeline.analysis import motion_look_ahead
@@ -46,7 +46,7 @@ def solve_with(
 ) -> Solution:
     """Solve the path and collect the evidence for a report. `rotation` is from `rotation_of`. Raises like `solve`."""
     seconds: dict[str, float] = {}
-    notes = horizon_notes(config.path, rotation)
+    notes = horizon_notes(config.path, rotation) + ignored_settings(config.path)
     if config.motion.subject_point is not None:
         unused = config.path.solver in ROTATION_SOLVERS or config.render.hyperlapse is not None
         backwards = motion_look_ahead(config) is None

@@ -132,7 +132,7 @@ class PathConfig(Settings):
                 "l1": "the smoothest translation, roll and zoom within the crop limit",
                 "rotation": "smooths the 3-D camera rotation, from the gyroscope log or else from the video",
                 "online": "least squares with a limited --look-ahead, as in `stabilize live`",
-                "dvs": "the network of Deep Online Fused Video Stabilization",
+                "dvs": "a small network after Deep Online Fused Video Stabilization, or the published one if installed",
                 "dvs-gyro": "the same without optical flow, from the gyroscope and OIS logs alone",
                 "dvs-compat": "the same with the published weights and the quirks of the authors' code",
                 "dut": "the trajectory smoother of DUT",

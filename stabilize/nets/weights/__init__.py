@@ -109,6 +109,9 @@ def _advice(entry: Checkpoint) -> str:
 def by_hand(entry: Checkpoint, origin: Page | Trained) -> str:
     """Return instructions for obtaining weights that cannot be downloaded automatically."""
     then = f"then run `stabilize weights import {entry.name} FILE`"
+    if isinstance(origin, Trained) and (bundled := [one.name for one in BUNDLED if one.network == entry.network]):
+        own = f"to use your own, run `stabilize train {origin.words} -o FILE`"
+        return f"the network works without them, because {bundled[0]} comes with the package; {own}, {then}"
     if isinstance(origin, Trained):
         return f"train them with `stabilize train {origin.words} -o FILE`, {then}"
     extract = f", extract {origin.member}" if origin.unpack else ""
