@@ -49,7 +49,7 @@ def _render(photographs: Sequence[UInt8], seed: int) -> Iterator[UInt8]:
     camera = _path(rng, 1.5) * rng.uniform(3, 14) + _path(rng, 12) * rng.uniform(5, 30)
     layers = [(_texture(photographs[seed % len(photographs)], rng), _placements(camera, rng, spread=0.0))]
     for _ in range(OBJECTS):
-        texture = _texture(photographs[rng.integers(len(photographs))], rng)
+        texture = _texture(photographs[int(rng.integers(len(photographs)))], rng)
         texture[..., 3] = _cut_out(texture.shape[:2], rng)
         path = camera * rng.uniform(1, 1.3) + _path(rng, 10) * rng.choice([0, 0, 8, 30])
         layers.append((texture, _placements(path, rng, spread=0.4)))
