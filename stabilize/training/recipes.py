@@ -16,6 +16,7 @@ from stabilize.nets.path.xu2018 import LONG_SIDE_PX as XU2018_SIDE_PX
 from stabilize.nets.path.xu2018 import has_regressor
 from stabilize.nets.path.yu2020 import WINDOW
 from stabilize.nets.weights import weights_name
+from stabilize.nets.weights.state_dict import State
 from stabilize.runtime.progress import StageProgress
 from stabilize.training import cameras, dvs, dvs_narrow, flow, frame_examples, frame_tasks, meshes, xu2018, yu2020
 from stabilize.training.checkpoint_file import read_weights
@@ -42,45 +43,45 @@ LAYOUTS = {"pwc-small": pwc_small.layout_of, "multigrid": multigrid.layout_of}  
 
 
 def build_task(job: TrainingJob, warn: Say, note: Say, progress: StageProgress | None) -> Task:
-    """Return the task of `job.net`. Raises UsageError for options that do not fit it, InputError for unusable data."""
+    """Return the task of `job.net`. Initial or resumed weights decide the network's layout.
+
+    Raises UsageError for options that do not fit it, and InputError for unusable data.
+    """
     if job.net not in (known := ("dvs", *MOTION_RECIPES, *frame_tasks.STUDENTS)):
         raise UsageError(f"{job.net!r} cannot be trained; choose one of {', '.join(known)}")
     if job.net != "dvs" and job.logs:
         raise UsageError(f"--logs is for --net dvs; {job.net} is trained on clips")
     read = partial(read_footage, frames=job.frames, long_side_px=LONG_SIDE_PX, warn=warn, progress=progress)
+    start = read_weights(file).weights if (file := job.output if job.resume else job.init) else None
     if job.net in frame_tasks.STUDENTS:
-        return _frame_task(job, read, note)
+        return _frame_task(job, start, read, note)
     if job.net == "dvs":
-        return _dvs_task(job, warn)
+        return _dvs_task(job, start, warn)
     make_task, defaults, run, long_side_px = MOTION_RECIPES[job.net]
-    if job.net == "xu2018" and (start := job.output if job.resume else job.init):
-        make_task = partial(make_task, regressor=has_regressor(read_weights(start).weights))
+    if job.net == "xu2018" and start:
+        make_task = partial(make_task, regressor=has_regressor(start))
     weights = job.loss_weights(defaults)
     task = make_task(read(job.data, run, long_side_px=long_side_px) if job.data else None, weights)
-    if job.net in LAYOUTS and (start := job.output if job.resume else job.init):
-        return replace(task, network=LAYOUTS[job.net](read_weights(start).weights))
-    return task
+    return replace(task, network=LAYOUTS[job.net](start)) if start and job.net in LAYOUTS else task
 
 
-def _dvs_task(job: TrainingJob, warn: Say) -> Task:
+def _dvs_task(job: TrainingJob, start: State | None, warn: Say) -> Task:
     """Train the narrow network, unless the initial weights or the names of the losses are of the published layout."""
     if job.data:
         raise UsageError("dvs is trained on gyro logs (--logs), not on clips; for clips, use --net xu2018 or yu2020")
-    start = job.output if job.resume else job.init
-    narrow = is_narrow(read_weights(start).weights) if start else not job.loss.keys() & dvs.LOSS_WEIGHTS.keys()
+    narrow = is_narrow(start) if start else not job.loss.keys() & dvs.LOSS_WEIGHTS.keys()
     weights = job.loss_weights(dvs_narrow.LOSS_WEIGHTS if narrow else dvs.LOSS_WEIGHTS)
     recordings = recorded_turns(job.logs, cameras.STEP_S, dvs.RECORDING_STEPS, warn) if job.logs else []
     return (dvs_narrow.narrow_task if narrow else dvs.dvs_task)(cameras.camera_maker(recordings), weights)
 
 
-def _frame_task(job: TrainingJob, read: Callable[..., Footage], note: Say) -> Task:
+def _frame_task(job: TrainingJob, start: State | None, read: Callable[..., Footage], note: Say) -> Task:
     kind = KINDS[job.net]
     patch_multiple = max(PATCH_MULTIPLE, kind.multiple)
     sizes = ("--channels", job.channels, WIDTH_MULTIPLE), ("--patch-size", job.patch_size, patch_multiple)
     for option, size, multiple in sizes:
         if size and size % multiple:
             raise UsageError(f"{option} {size}: give a multiple of {multiple}")
-    start = read_weights(file).weights if (file := job.output if job.resume else job.init) else None
     network = frame_tasks.network_factory(job.net, job.channels, job.shuffle, job.yuv, start=start)
     fill = fill_recipe(job.net, start) if kind.job == "fill" else None
     losses = _frame_losses(job, fill.losses if fill else {})
