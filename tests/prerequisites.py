@@ -36,7 +36,7 @@ OPTIONAL = (
 )
 REQUIRED = (
     Prerequisite("test data", r"\bshared[/\\]data\b", "put the recordings in ../shared/data (not public)"),
-    Prerequisite("PyTorch, ONNX", r"could not import '(torch|onnx|safetensors|kornia|stabilize\.nets)", "make install-nets"),
+    Prerequisite("PyTorch, ONNX", r"could not import '(torch|onnx|safetensors|stabilize\.nets)", "make install-nets"),
     Prerequisite("person segmentation weights", r"weights `people`", "make test-weights"),
     Prerequisite("FFmpeg", r"\bff(mpeg|probe)\b|vid\.stab", "apt-get install ffmpeg"),
     Prerequisite("Chromium", r"Chromium", "apt-get install chromium"),
