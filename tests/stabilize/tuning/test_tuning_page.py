@@ -45,6 +45,8 @@ def browser() -> Iterator[Chromium]:
 def open_page(browser: Chromium, served: Served, look: str = "desktop") -> None:
     """Open the page without the edits of earlier tests."""
     assert served.session.clip.analysis.ended.wait(60)
+    # A page's last write can reach the browser after a clear from outside, so the page clears its own edits first.
+    browser.run("if (location.protocol === 'http:') { Storage.prototype.setItem = () => {}; localStorage.clear(); }")
     browser.open("data:text/html,")
     browser.call("Storage.clearDataForOrigin", origin=served.address.rsplit("/", 2)[0], storageTypes="local_storage")
     browser.events.clear()
