@@ -138,10 +138,10 @@ def view_paths(rng: np.random.Generator, count: int, frames: int) -> Float:
     return np.unwrap(angles, axis=1) * [FOCAL, FOCAL, 1]
 
 
-def log_uniform(rng: np.random.Generator, limits: Range, count: int) -> Float:
-    """Draw `count` values whose logarithms are uniform between those of the limits."""
+def log_uniform(rng: np.random.Generator, limits: Range, *shape: int) -> Float:
+    """Draw values whose logarithm is uniform between that of the limits."""
     low, high = np.log(limits)
-    return np.asarray(np.exp(rng.uniform(low, high, count)))
+    return np.asarray(np.exp(rng.uniform(low, high, shape)))
 
 
 def noise(rng: np.random.Generator, shape: tuple[int, int, int], step_s: float, band_hz: Range) -> Float:

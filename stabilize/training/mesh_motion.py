@@ -14,6 +14,7 @@ from torch import Tensor
 
 from stabilize.core import Float
 from stabilize.fields.smoothing import gaussian_mean
+from stabilize.training.cameras import log_uniform
 
 FRAME_RATE_HZ = 30.0
 PERIOD_FRAMES = 256  # of the noise, which is drawn as a spectrum
@@ -89,12 +90,6 @@ def _smooth_fields(rng: np.random.Generator, shape: tuple[int, ...], nodes: int)
     cosines = np.cos(np.pi * np.arange(3)[:, None] * np.linspace(0, 1, nodes))
     fields = rng.standard_normal((*shape, 9)) @ np.kron(cosines, cosines) / 2
     return np.asarray(fields).reshape(*shape, nodes, nodes)
-
-
-def log_uniform(rng: np.random.Generator, limits: tuple[float, float], *shape: int) -> Float:
-    """Draw values whose logarithm is uniform between that of the limits."""
-    low, high = np.log(limits)
-    return np.asarray(np.exp(rng.uniform(low, high, shape)))
 
 
 def residual_shake(before: Tensor, after: Tensor) -> Tensor:

@@ -34,8 +34,9 @@ from stabilize.nets.path.xu2018 import (
     crop_per_unit,
     warp_frames,
 )
+from stabilize.training.cameras import log_uniform
 from stabilize.training.flow import level_error
-from stabilize.training.mesh_motion import log_uniform, mesh_flows, residual_shake
+from stabilize.training.mesh_motion import mesh_flows, residual_shake
 from stabilize.training.photometric import charbonnier
 from stabilize.training.scenes import textures
 from stabilize.training.shots import Footage, Shots, draw_frames
