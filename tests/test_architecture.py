@@ -13,7 +13,7 @@ import stabilize
 
 ROOT = Path(__file__).parents[1]
 LAYERS = [
-    {"errors", "core", "settings", "runtime", "kernels"},
+    {"errors", "notes", "core", "settings", "runtime", "kernels"},
     {"fields", "video", "nets"},
     {"motion", "path", "rendering", "gyroscope", "structure", "refinement"},
     {"config", "storage", "reporting"},

@@ -11,11 +11,11 @@ import numpy as np
 from numpy.typing import NDArray
 
 from stabilize.core.checks import require
+from stabilize.notes.note import describe_ranges
 
 ROUNDING_TICKS = 1e-3  # by which a time in seconds may differ from the pts that it was computed from
 PTS_RANGE_MAX = 1 << 62  # so that differences of two fit in 64 bits
 TIME_BASE_MAX = 1 << 31  # of its numerator and denominator, as in every container
-RANGES_LISTED = 5  # in a message
 DEFAULT_INTERVAL_S = 1 / 30  # of a single frame, or a damaged clock
 INTERVAL_S_MIN = 1e-4  # a clock with more than 10,000 frames per second is damaged
 INTERVAL_RATIOS = 1e-4, 1e4  # of an interval to the median one
@@ -51,11 +51,13 @@ class Timeline:
         """Return the time of one frame, in seconds since the first."""
         return float((self.pts[index] - self.pts[0]) * float(self.time_base))
 
+    def ranges_s(self, parts: Sequence[slice]) -> list[tuple[float, float]]:
+        """Return the times of the first and the last frame of each frame range, in seconds since the first frame."""
+        return [(self.time_at(part.start), self.time_at(part.stop - 1)) for part in parts]
+
     def describe(self, parts: Sequence[slice]) -> str:
         """Format frame ranges as times for a message: "1.00 to 2.50 s, from 4.00 to 4.20 s, and 3 more"."""
-        listed, more = parts[:RANGES_LISTED], len(parts) - RANGES_LISTED
-        times = [f"{self.time_at(part.start):.2f} to {self.time_at(part.stop - 1):.2f} s" for part in listed]
-        return ", from ".join(times) + (f", and {more} more" if more > 0 else "")
+        return describe_ranges(self.ranges_s(parts)).removeprefix("from ")
 
     def nearest(self, pts: int) -> int:
         """Return the index of the frame whose timestamp is nearest to `pts`."""

@@ -1,0 +1,107 @@
+"""The type of a warning or note, and its forms in a summary and in JSON."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from typing import Any, Literal, Self, TypedDict
+
+Severity = Literal["warning", "note"]
+TimeRanges = Sequence[tuple[float, float]]
+"""Start and end of each range, in seconds since the first frame."""
+
+NOTE_PREFIX = "note: "
+UNTYPED = "other"  # the kind of a message from a plug-in, or from a file saved by an earlier version
+RANGES_LISTED = 5
+
+
+class NoteRecord(TypedDict):
+    """A `Note` as JSON holds it."""
+
+    kind: str
+    severity: Severity
+    text: str
+    remedy: str | None
+    ranges_s: list[tuple[float, float]]
+
+
+class Note(str):
+    """A warning or note of a run.
+
+    It is also a string, the whole message: the text, then the remedy, and "note: " in front if it needs no action.
+    The wording may change between versions; the kind does not.
+
+    Example:
+        ```python
+        report = stabilize.stabilize_video("walk.mp4", "walk_stabilized.mp4")
+        untracked_s = [note.ranges_s for note in report.notes if note.kind == "untracked"]
+        ```
+    """
+
+    kind: str
+    """What the message is about, such as "untracked"."""
+    severity: Severity
+    """A "warning" asks for action; a "note" reports an expected change."""
+    text: str
+    """What happened."""
+    remedy: str | None
+    """What the user can do about it, if anything."""
+    ranges_s: tuple[tuple[float, float], ...]
+    """Start and end of the parts that it concerns, in seconds since the first frame; empty for the whole clip."""
+
+    def __new__(
+        cls, kind: str, severity: Severity, text: str, remedy: str | None = None, ranges_s: TimeRanges = ()
+    ) -> Self:
+        prefix = NOTE_PREFIX if severity == "note" else ""
+        note = super().__new__(cls, prefix + (text if remedy is None else f"{text}: {remedy}"))
+        ranges = tuple((float(start), float(end)) for start, end in ranges_s)
+        vars(note).update(kind=kind, severity=severity, text=text, remedy=remedy, ranges_s=ranges)
+        return note
+
+    def __setattr__(self, name: str, value: object) -> None:
+        raise AttributeError("a Note cannot be changed")
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return Note, (self.kind, self.severity, self.text, self.remedy, self.ranges_s)
+
+    @property
+    def message(self) -> str:
+        """The text and the remedy, without the prefix of a note."""
+        return self.removeprefix(NOTE_PREFIX) if self.severity == "note" else str(self)
+
+    def record(self) -> NoteRecord:
+        """Return the fields for JSON. `Note(**record)` is the inverse."""
+        return NoteRecord(
+            kind=self.kind, severity=self.severity, text=self.text, remedy=self.remedy, ranges_s=list(self.ranges_s)
+        )
+
+
+def as_notes(messages: Iterable[str]) -> tuple[Note, ...]:
+    """Return the distinct messages as `Note`s. A plain string gets the kind "other"."""
+    return tuple(dict.fromkeys(_as_note(message) for message in messages))
+
+
+def _as_note(message: str) -> Note:
+    if isinstance(message, Note):
+        return message
+    return Note(UNTYPED, "note" if message.startswith(NOTE_PREFIX) else "warning", message.removeprefix(NOTE_PREFIX))
+
+
+def merge_notes(messages: Iterable[str]) -> tuple[str, ...]:
+    """Return the lines of a summary: the distinct warnings in their order, then one line with all notes."""
+    notes = as_notes(messages)
+    warnings = tuple(note for note in notes if note.severity == "warning")
+    expected = "; ".join(note.message for note in notes if note.severity == "note")
+    return (*warnings, NOTE_PREFIX + expected) if expected else warnings
+
+
+def notes_json(messages: Iterable[str]) -> dict[str, Any]:
+    """Return the JSON keys of a command's messages: the lines in `warnings`, and their typed form in `notes`."""
+    notes = as_notes(messages)
+    return {"warnings": [str(line) for line in merge_notes(notes)], "notes": [note.record() for note in notes]}
+
+
+def describe_ranges(ranges_s: TimeRanges) -> str:
+    """Format time ranges for a message: "from 1.00 to 2.50 s, from 4.00 to 4.20 s, and 3 more"."""
+    more = len(ranges_s) - RANGES_LISTED
+    listed = ", ".join(f"from {start:.2f} to {end:.2f} s" for start, end in ranges_s[:RANGES_LISTED])
+    return listed + (f", and {more} more" if more > 0 else "")
