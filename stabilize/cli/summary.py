@@ -12,8 +12,8 @@ from typing import TYPE_CHECKING, Any
 from localfiles.terminal import complain, say, say_json
 from stabilize.cli.inputs import PIPE
 from stabilize.cli.text import say_table
+from stabilize.notes.note import as_notes, merge_notes, notes_json
 from stabilize.reporting.summary import verdict
-from stabilize.video.encode.notes import NOTE
 
 if TYPE_CHECKING:
     from stabilize.core import Motion
@@ -38,7 +38,7 @@ def show_report(report: Report, quiet: bool, as_json: bool) -> None:
     summary = verdict(report, report.path_frames)
     with redirect_stdout(sys.stderr) if report.target == PIPE else nullcontext():
         if as_json:
-            say_json({"verdict": summary} | asdict(report))
+            say_json({"verdict": summary} | report.record())
         elif quiet or report.target == PIPE:
             if not quiet:
                 say(f"stabilize: {summary}")
@@ -54,8 +54,8 @@ def show_warnings(warnings: Iterable[str]) -> None:
 
 
 def warning_rows(warnings: Iterable[str]) -> list[tuple[str, str]]:
-    """Return (label, text) for each message. One that needs no action from the user begins with "note: "."""
-    return [("note" if text.startswith(NOTE) else "warning", text.removeprefix(NOTE)) for text in warnings]
+    """Return (label, text) for each warning, then for one line with all notes."""
+    return [(line.severity, line.message) for line in as_notes(merge_notes(warnings))]
 
 
 def show_motion(  # noqa: PLR0917
@@ -69,7 +69,7 @@ def show_motion(  # noqa: PLR0917
     weights: tuple[str, ...] = (),
 ) -> None:
     """Print the summary of an analysis."""
-    facts = _motion_facts(motion, source, target) | {"weights": list(weights), "warnings": list(warnings)}
+    facts = _motion_facts(motion, source, target) | {"weights": list(weights)} | notes_json(warnings)
     if as_json:
         say_json(facts)
     elif quiet:
@@ -105,7 +105,7 @@ def show_path(
         facts = {k: v for k, v in asdict(evidence).items() if k != "notes"}
         summary = {"verdict": verdict(evidence, counts["frames"]), "source": str(source), "target": str(target)}
         facts = summary | counts | {"margin": path.margin} | facts
-        say_json(facts | {"weights": list(weights), "seconds": solution.seconds, "warnings": list(evidence.notes)})
+        say_json(facts | {"weights": list(weights), "seconds": solution.seconds} | notes_json(evidence.notes))
     elif quiet:
         show_warnings(evidence.notes)
     else:

@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import asdict, dataclass
+from typing import Any
 
 from localfiles.old_names import positional_fields
+from stabilize.notes.note import Note, notes_json
 from stabilize.path.measure import Shake
 from stabilize.settings import Border
 
@@ -69,7 +71,7 @@ class Report:
     seconds: dict[str, float]
     """Duration of each stage, in seconds."""
     warnings: tuple[str, ...]
-    """Warnings and notes for the user. Notes begin with "note: "."""
+    """The lines that a summary prints: each warning, then one line with all notes, which begins with "note: "."""
     support: float = 1.0
     """Median fraction of the frame that supported the camera motion estimate; 1 where a gyro log supplied it."""
     subject_before: Shake | None = None
@@ -84,3 +86,9 @@ class Report:
     """Number of frames in the stabilised path, to which `unmeasured` refers. It differs from `frames` if retimed."""
     weights: tuple[str, ...] = ()
     """Names of the network weights that this run used, as in `stabilize weights list`."""
+    notes: tuple[Note, ...] = ()
+    """Each warning and note with its kind, severity, time ranges and remedy."""
+
+    def record(self) -> dict[str, Any]:
+        """Return the fields as `--json` prints them."""
+        return asdict(self) | notes_json(self.notes or self.warnings)

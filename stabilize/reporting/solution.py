@@ -9,10 +9,10 @@ from contextlib import contextmanager
 from dataclasses import dataclass, fields, replace
 
 from localfiles.reading import PathLike
+from stabilize.notes.note import as_notes, merge_notes
 from stabilize.path.measure import Evidence, SolvedPath
 from stabilize.reporting.report import Report
 from stabilize.video.chapters.manifest import read_manifest
-from stabilize.video.encode.notes import merge_notes
 from stabilize.video.probe import MediaInfo
 
 
@@ -45,6 +45,7 @@ class Solution:
         """Return the report, given the duration, warnings and frame count (by default the path's) of the rendering."""
         path, summary = self.path, self.evidence
         joined = read_manifest(info.path)
+        all_notes = as_notes((*joined.warnings, *summary.notes, *notes))
         return Report(
             source=joined.chapters[0].file if joined.chapters else os.fspath(info.path),
             target=os.fspath(target),
@@ -55,7 +56,8 @@ class Solution:
             margin=path.margin,
             **{fact.name: getattr(summary, fact.name) for fact in fields(summary) if fact.name != "notes"},
             seconds=self.seconds | seconds,
-            warnings=merge_notes(dict.fromkeys((*joined.warnings, *summary.notes, *notes))),
+            warnings=merge_notes(all_notes),
+            notes=all_notes,
         )
 
 
