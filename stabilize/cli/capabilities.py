@@ -6,6 +6,7 @@ from dataclasses import asdict
 from typing import Any
 
 from localfiles.terminal import complain
+from stabilize.notes import rendering as rendering_notes
 
 
 def capabilities() -> dict[str, Any]:
@@ -38,4 +39,4 @@ def suggest_kernels(quiet: bool) -> None:
     from stabilize.kernels.status import kernel_status
 
     if not quiet and (status := kernel_status()).remedy:
-        complain(f"note: this is slower without the compiled kernels ({status.reason}); {status.remedy}")
+        complain(rendering_notes.missing_kernels(status.reason, status.remedy))

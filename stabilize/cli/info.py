@@ -12,6 +12,8 @@ from stabilize.cli.capabilities import capabilities, capability_rows
 from stabilize.config import Config
 from stabilize.core.geometry import turned_sides
 from stabilize.gyroscope.find import candidate_logs
+from stabilize.notes import output as output_notes
+from stabilize.notes.note import Note, notes_json
 from stabilize.pipeline.plan import plan_run
 from stabilize.pipeline.preview import detected_overlays, proposed_preset
 from stabilize.pipeline.request import Request
@@ -19,13 +21,8 @@ from stabilize.pipeline.source import Source
 from stabilize.video.decode.active_area import area_text
 from stabilize.video.encode.codecs import Encoding
 from stabilize.video.encode.containers import TrackPlan, check_tracks, is_regenerated
-from stabilize.video.encode.notes import NOTE
 from stabilize.video.encode.plan import OutputPlan, plan_output
-from stabilize.video.encode.selection import INFO_HINT
 from stabilize.video.probe import MediaInfo, Track, VideoInfo
-
-LARGER = "the output will be larger than the size shown: --frame expand adds a margin that depends on the shake"
-SMALLER = "the output will be smaller than the size shown: --no-upscale reduces it by the crop"
 
 
 @dataclass(frozen=True, slots=True)
@@ -52,9 +49,9 @@ def plan(source: Source, target: Path, config: Config, frame_numbers: Sequence[i
     info, config = run.source, run.config
     output = plan_output(run.output, target, config.encode, run.size)
     if config.path.frame == "expand":
-        output = replace(output, warnings=(*output.warnings, LARGER))
+        output = replace(output, warnings=(*output.warnings, output_notes.larger_than_shown()))
     elif config.render.no_enlarge and run.border == "crop":
-        output = replace(output, warnings=(*output.warnings, SMALLER))
+        output = replace(output, warnings=(*output.warnings, output_notes.smaller_than_shown()))
     logs = candidate_logs(info.path, None, config.gyro, info.tracks) or ()
     log = next((one.log.source for one in logs if one.log is not None), None)
     tracks, overlays = tuple(check_tracks(output.info, output.container)), tuple(detected_overlays(info))
@@ -64,6 +61,7 @@ def plan(source: Source, target: Path, config: Config, frame_numbers: Sequence[i
 def as_dict(plan: Plan) -> dict[str, Any]:
     """The plan as plain values for JSON; fractions become text."""
     info, output, encoding = plan.info, plan.output, plan.output.encoding
+    messages = notes_json(output.warnings)
     return {
         "path": str(info.path),
         "container": info.container,
@@ -92,8 +90,9 @@ def as_dict(plan: Plan) -> dict[str, Any]:
         "gyro": plan.log,
         "overlays": [dict(zip(("x", "y", "width", "height"), box, strict=True)) for box in plan.overlays],
         "preset": None if plan.preset is None else dict(zip(("name", "reason"), plan.preset, strict=True)),
-        "warnings": list(output.warnings),
-        "notes": list(output.details),
+        "warnings": messages["warnings"],
+        "notes": [note.message for note in output.details],  # released as strings
+        "typed_notes": messages["notes"],
     }
 
 
@@ -119,9 +118,14 @@ def rows(plan: Plan) -> list[tuple[str, str]]:
         *([("overlays", _overlays(plan))] if plan.overlays else []),
         *([] if plan.preset is None else [("preset", "{}: {}".format(*plan.preset))]),
         *capability_rows(),
-        *(("warning", text) for text in output.warnings if not text.startswith(NOTE)),
-        *(("note", text.removesuffix(INFO_HINT)) for text in output.details),
+        *(("warning", note.message) for note in output.warnings if note.severity == "warning"),
+        *(("note", _detail(note)) for note in output.details),
     ]
+
+
+def _detail(note: Note) -> str:
+    """Return a note's message, without a remedy that recommends this very command."""
+    return note.text if note.kind == "software_encoder" else note.message
 
 
 def _overlays(plan: Plan) -> str:

@@ -13,6 +13,7 @@ from localfiles import local_file
 from localfiles.collisions import STDIN, File
 from localfiles.leftovers import temporary_folder
 from stabilize.errors import file_errors
+from stabilize.notes import input as input_notes
 
 if TYPE_CHECKING:
     from stabilize.config import Config
@@ -97,4 +98,4 @@ def describe(pictures: ImageSequence, config: Config, quiet: bool) -> Iterator[s
     if not quiet:
         yield f"{pictures.pattern}: {len(pictures.files)} images at {fps or DEFAULT_FPS:g} fps{other}"
     if pictures.missing:
-        yield f"warning: the image sequence skips frame numbers ({pictures.missing} missing); the gaps are closed"
+        yield f"warning: {input_notes.sequence_gaps(pictures.missing)}"

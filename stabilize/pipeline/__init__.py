@@ -19,6 +19,7 @@ from stabilize.fields.rotation import CameraRotation
 from stabilize.gyroscope.find import candidate_logs
 from stabilize.gyroscope.horizon import horizon_notes
 from stabilize.motion.display import displayed, takes_rotation
+from stabilize.notes.note import merge_notes
 from stabilize.path.measure import SolvedPath
 from stabilize.pipeline.analysis import measure
 from stabilize.pipeline.clip import Analysis, Clip, Rendering
@@ -200,7 +201,7 @@ def render(
     """
     plan = plan_run(source, config, Request(target, "render", mask=mask), path)
     check_files_of(plan)
-    return Clip(plan, progress).render(path)[1]
+    return merge_notes(Clip(plan, progress).render(path)[1])
 
 
 def stabilize_video(

@@ -12,6 +12,8 @@ import numpy as np
 
 from stabilize.core import StablePath
 from stabilize.core.geometry import NO_BARS, Bars, FrameGeometry
+from stabilize.notes import rendering as rendering_notes
+from stabilize.notes.note import Note
 from stabilize.rendering.backends import Warp
 from stabilize.rendering.compose import Composer
 from stabilize.rendering.matching import Matching, SourceFrame
@@ -26,10 +28,6 @@ Size = tuple[int, int]  # (width, height) in px
 WIDE_BAR_PX, LIT_FRACTION = 16, 0.6  # a narrower bar may be mostly rim, and subtitles cover less of one
 
 TEXT_LEVEL_MIN, TEXT_PX_MIN = 128, 3  # ringing at the edge of a bar stays far darker
-SPLIT_TEXT = (
-    "text or a logo crosses the edge of a black bar, and is split there: "
-    "--pin-overlays keeps it in place, --active-area off moves it with the frame"
-)
 
 
 @dataclass(frozen=True, slots=True)
@@ -87,13 +85,13 @@ class ActiveAreas:
             yield replace(source, frame=self._framing.area(source.frame), whole=source.frame)
 
     @property
-    def warnings(self) -> tuple[str, ...]:
-        warnings = (*self._decoded.warnings, *[SPLIT_TEXT] * (self._splits_text and not self._pins_overlays))
-        if not self._lit_s:
-            return warnings
-        when = f"between {self._lit_s[0]:.1f} and {self._lit_s[-1]:.1f} s"
-        lit = f"{when} the image extends into the black bars, where it is not stabilised: try --active-area off"
-        return *warnings, lit
+    def warnings(self) -> tuple[Note, ...]:
+        warnings = list(self._decoded.warnings)
+        if self._splits_text and not self._pins_overlays:
+            warnings.append(rendering_notes.text_split_by_bar())
+        if self._lit_s:
+            warnings.append(rendering_notes.image_in_bars(self._lit_s[0], self._lit_s[-1]))
+        return tuple(warnings)
 
 
 def _is_lit(frame: Frame, bars: Bars) -> bool:

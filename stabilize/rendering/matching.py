@@ -14,6 +14,8 @@ import numpy as np
 
 from stabilize.core import Float32, Motion, StablePath, Timeline
 from stabilize.errors import MotionError
+from stabilize.notes import rendering as rendering_notes
+from stabilize.notes.note import Note
 from stabilize.video.decode.downscale import downscale_plane
 from stabilize.video.frame import Frame
 from stabilize.video.probe import MediaInfo
@@ -107,9 +109,5 @@ class Matching:
             )
 
     @property
-    def warnings(self) -> tuple[str, ...]:
-        if not self.strays:
-            return ()
-        return (
-            f"frames whose timestamps are not in the analysis, warped like the nearest analysed frame: {self.strays}",
-        )
+    def warnings(self) -> tuple[Note, ...]:
+        return (rendering_notes.unmatched_frames(self.strays),) if self.strays else ()

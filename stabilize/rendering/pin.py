@@ -12,6 +12,8 @@ import cv2
 import numpy as np
 
 from stabilize.core import Float32, StablePath, UInt8
+from stabilize.notes import rendering as rendering_notes
+from stabilize.notes.note import Note
 from stabilize.rendering.backends import Warp
 from stabilize.rendering.compose import Composer
 from stabilize.rendering.fill import LAYERS_MAX, NEW_SHARE_MIN, REACH_FRAMES, candidates, fill_rest
@@ -26,10 +28,6 @@ from stabilize.video.frame import Frame
 
 FRINGE_PX = 2  # of the matte, around an overlay: chroma, ringing and the interpolation kernel reach so far
 SAMPLES = 2000  # of the missing nodes, at which neighbours are compared before they are chosen
-FAINT = (
-    "--pin-overlays: a faint or translucent overlay cannot be separated from the scene and moves with it; "
-    "stabilise a copy without it, if there is one, and add it afterwards"
-)
 
 
 def with_pinned_overlays(composer: Composer, path: StablePath, read: ReadFrames) -> Composer:
@@ -60,16 +58,13 @@ def with_pinned_overlays(composer: Composer, path: StablePath, read: ReadFrames)
             lay(frame, corners_px(frame.size), share, out, warp)
         return weights
 
-    def warnings() -> tuple[str, ...]:
+    def warnings() -> tuple[Note, ...]:
         if 2 * sum(mattes.has_faint.values()) > len(mattes.has_faint):
-            return (FAINT,)
+            return (rendering_notes.faint_overlay(),)
         if pinned.max() > 0 or not pinned.any():
             return ()
         first, last = (path.timeline.time_at(int(index)) for index in np.flatnonzero(pinned)[[0, -1]])
-        return (
-            f"--pin-overlays: no overlay was found from {first:.1f} to {last:.1f} s, so nothing was pinned; "
-            "detection needs an overlay with sharp edges and a moving camera",
-        )
+        return (rendering_notes.no_overlay(first, last),)
 
     before, after = max(composer.before, REACH_FRAMES), max(composer.after, REACH_FRAMES)
     return replace(composer, fill=fill, before=before, after=after, warnings=warnings)

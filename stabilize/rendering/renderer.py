@@ -10,6 +10,8 @@ from functools import partial
 
 from stabilize.core import StablePath, Timeline
 from stabilize.errors import MotionError
+from stabilize.notes import rendering as rendering_notes
+from stabilize.notes.note import Note
 from stabilize.rendering.backends import Warp, open_backend
 from stabilize.rendering.bars import ActiveAreas, BarLayout, bar_layout, inside_bars, padded_mask
 from stabilize.rendering.between import with_between
@@ -41,8 +43,6 @@ from stabilize.video.stereo_packing import packed_size
 
 MAX_WORKERS = 4  # threads that compose: each holds an output frame and its window
 FRAMES_AHEAD = 1  # decoded before they are needed: the threads that compose are ahead of the encoder as it is
-ONE_PICTURE = "the motion was measured as 2-D, so both views are warped as one image: analyse again with --stereo"
-OTHER_RATE = "the hyperlapse was solved for about {:.3g} fps, so the audio is out of sync: set --fps to that rate"
 
 
 class FrameRenderer:
@@ -59,8 +59,11 @@ class FrameRenderer:
         """The input on the clock of the output."""
         scaled = _scaled(self.info, path, config)
         self.size, self.path, self._form, self._framing = scaled.size, scaled.path, scaled.form, scaled.framing
-        self.warnings = (*(() if self.info is info else (ONE_PICTURE,)), *_rate_warnings(self.output, path, config))
-        self.warnings += deprecation_warnings(config.fill_net)
+        self.warnings: tuple[str, ...] = (
+            *(() if self.info is info else (rendering_notes.stereo_measured_as_flat(),)),
+            *_rate_warnings(self.output, path, config),
+            *deprecation_warnings(config.fill_net),
+        )
         """Complete when `frames` has ended."""
         self._config = config
         self._input: tuple[FrameReader[Frame], Matching | ActiveAreas] | None = None
@@ -138,12 +141,12 @@ def _spans(
     return Span(start, stop), around
 
 
-def _rate_warnings(output: MediaInfo, path: StablePath, config: RenderConfig) -> tuple[str, ...]:
+def _rate_warnings(output: MediaInfo, path: StablePath, config: RenderConfig) -> tuple[Note, ...]:
     """Warn if the frames of a hyperlapse were chosen for another frame rate than that of the output."""
     steps, length_s = len(path.timeline) - 1, path.timeline.time_at(len(path.timeline) - 1)
     if config.hyperlapse is None or abs(length_s * output.video.average_rate - steps) <= 2 + 0.03 * steps:
         return ()
-    return (OTHER_RATE.format(steps / length_s),)
+    return (rendering_notes.hyperlapse_of_other_rate(steps / length_s),)
 
 
 def _as_measured(info: MediaInfo, path: StablePath, config: RenderConfig) -> MediaInfo:

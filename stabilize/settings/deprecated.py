@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
+from stabilize.notes import rendering as rendering_notes
+from stabilize.notes.note import Note
+
 DEPRECATED_NETWORKS = ("difrint-small", "fusta-small")
 
 
-def deprecation_warnings(network: str | None) -> tuple[str, ...]:
+def deprecation_warnings(network: str | None) -> tuple[Note, ...]:
     """Return the warning for a deprecated network, or nothing for any other."""
-    if network not in DEPRECATED_NETWORKS:
-        return ()
-    return (f"{network} is deprecated, because training hardly improves it: use ovs, which needs no training",)
+    return (rendering_notes.deprecated_network(network),) if network in DEPRECATED_NETWORKS else ()

@@ -19,13 +19,14 @@ from stabilize.handover.formats import Wanted, hand_over
 from stabilize.handover.inverse import render_inverse
 from stabilize.handover.maps import steady_map
 from stabilize.motion.regions import excluded_blocks
-from stabilize.rendering.bars import SPLIT_TEXT
+from stabilize.notes.note import as_notes
 from stabilize.rendering.renderer import FrameRenderer
 from stabilize.rendering.size import planned_size
 from stabilize.storage.motion_file import load_motion, save_motion
 from stabilize.storage.path_file import load_path, save_path
 from stabilize.video.decode.reader import read_frames
 from stabilize.video.probe import probe
+from tests.stabilize.note_kinds import kinds
 
 WIDTH, HEIGHT, FRAMES = 160, 120, 12
 SIDES = (40, 8, 24, 16)
@@ -185,7 +186,8 @@ def test_an_image_in_the_bars_between_the_samples_is_reported(tmp_path):
     for frame in frames[5:8]:
         frame[:, :40] = 120
     report = pipeline.stabilize_video(write(tmp_path / "in.mp4", frames), tmp_path / "out.mp4", configured())
-    assert any("between 0.2 and 0.3 s the image extends into the black bars" in note for note in report.warnings)
+    (lit,) = (note for note in report.notes if note.kind == "image_in_bars")
+    np.testing.assert_allclose(lit.ranges_s, [(0.2, 0.28)])
 
 
 @pytest.mark.slow
@@ -239,5 +241,5 @@ def test_text_across_the_edge_of_a_bar_gives_a_warning(clips, motions, tmp_path)
     for luma in lumas:
         cv2.putText(luma, "TV7", (SIDES[0] - 14, 60), 0, 0.6, 235, 2)
     write(tmp_path / "text.mp4", lumas)
-    assert SPLIT_TEXT in pipeline.render(tmp_path / "text.mp4", path, tmp_path / "a.mkv")
-    assert SPLIT_TEXT not in pipeline.render(clips[1], path, tmp_path / "b.mkv")
+    assert "text_split_by_bar" in kinds(as_notes(pipeline.render(tmp_path / "text.mp4", path, tmp_path / "a.mkv")))
+    assert "text_split_by_bar" not in kinds(as_notes(pipeline.render(clips[1], path, tmp_path / "b.mkv")))

@@ -127,7 +127,7 @@ def _counter(progress: StageProgress | None, stage: str, total: int) -> Callable
 def _warnings(placements: Sequence[Placement], reencoded: Sequence[int]) -> Iterator[str]:
     for lost in compatibility.lost_tracks(placements[0].scan.chapter):
         name = f"track {lost.track.index} ({lost.track.kind}, {lost.track.tag or lost.track.codec})"
-        yield NOTE + lost.note if lost.note else f"{name} is left out: it cannot be joined"
+        yield lost.note or f"{name} is left out: it cannot be joined"
     for index in reencoded:
         yield f"{NOTE}audio track {index} is re-encoded to stay in sync, because it has gaps or overlaps at the joins"
     for first, second in pairwise(one.scan.chapter.info.path for one in placements):

@@ -13,6 +13,8 @@ import av
 from stabilize.core import UInt8
 from stabilize.core.geometry import AREA_PX_MIN, NO_BARS, Bars, FrameGeometry, turned_sides
 from stabilize.errors import InputError, UsageError
+from stabilize.notes import input as input_notes
+from stabilize.notes.note import Note
 from stabilize.settings import DecodeConfig, PartConfig
 from stabilize.video.decode.bar_detection import detect_bars
 from stabilize.video.decode.container import open_container, pick_video
@@ -83,12 +85,11 @@ def area_text(geometry: FrameGeometry) -> str:
     return ",".join(map(str, geometry.active_area))
 
 
-def area_notes(geometry: FrameGeometry) -> tuple[str, ...]:
+def area_notes(geometry: FrameGeometry) -> tuple[Note, ...]:
     """Return a note for the user if only a part of the frame is stabilised."""
     if not geometry.bars:
         return ()
-    options = "--active-area changes it" + ", --remove-bars crops to it" * geometry.bars.kept
-    return (f"the video has black bars: the area {area_text(geometry)} is stabilised ({options})",)
+    return (input_notes.black_bars(area_text(geometry), are_kept=geometry.bars.kept),)
 
 
 def align_bars(bars: Bars, size: tuple[int, int], layout: PixelLayout) -> Bars:

@@ -27,7 +27,7 @@ class Interlacing:
     order: Order = "auto"
     """Which field is shown first: tff the top one, bff the bottom one, auto whichever each frame names."""
     note: str = ""
-    """Message for the user."""
+    """The `Note` for the user; "" if there is nothing to say."""
 
     @property
     def ticks(self) -> int:

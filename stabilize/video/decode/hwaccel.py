@@ -14,10 +14,10 @@ from av.codec.hwaccel import HWAccel, hwdevices_available
 from av.video.reformatter import VideoReformatter
 
 from stabilize.errors import InputError
+from stabilize.notes import input as input_notes
 from stabilize.settings.values import HwAccel
 from stabilize.video.buffers import frame_layout, plane_views
 from stabilize.video.decode.container import open_container
-from stabilize.video.encode.notes import NOTE
 from stabilize.video.ffmpeg_log import DeviceError, device_errors
 from stabilize.video.probe import HardwareDecoding, MediaInfo, VideoInfo
 
@@ -106,14 +106,15 @@ def _with_device(info: MediaInfo, setting: HwAccel, stream: Any, source: Iterabl
             reason = str(error)
         else:
             video = replace(info.video, hwaccel=HardwareDecoding(device, pix_fmt, is_required=setting != "auto"))
-            return replace(info, video=video, decoder_note=f"{NOTE}decoded with {device}" * (setting == "auto"))
+            note = input_notes.decoded_in_hardware(device) if setting == "auto" else ""
+            return replace(info, video=video, decoder_note=note)
     return _in_software(info, setting, "no hardware decoder is usable" if setting == "auto" else reason)
 
 
 def _in_software(info: MediaInfo, setting: HwAccel, reason: str) -> MediaInfo:
     if setting != "auto":
         raise _refusal(info, setting, reason)
-    return replace(info, decoder_note=f"{NOTE}decoded in software: {reason}")
+    return replace(info, decoder_note=input_notes.decoded_in_software(reason))
 
 
 def _refusal(info: MediaInfo, device: str, reason: str) -> InputError:

@@ -14,10 +14,10 @@ from typing import Any, cast
 import av
 
 from stabilize.core import UInt8
+from stabilize.notes import input as input_notes
 from stabilize.settings import DecodeConfig
 from stabilize.video.decode.deinterlace import Interlacing, Order, pull_frames
 from stabilize.video.decode.trim import sample_frames
-from stabilize.video.encode.notes import NOTE
 from stabilize.video.probe import MediaInfo, VideoInfo
 
 PLACES, PLACE_FRAMES = 4, 6
@@ -41,29 +41,25 @@ def with_interlacing(info: MediaInfo, config: DecodeConfig) -> MediaInfo:
 
 def with_flagged_interlacing(info: MediaInfo) -> MediaInfo:
     """Decide deinterlacing by the first frame's flag alone, for video that can be read only once."""
-    note = f"{NOTE}the video is interlaced and is deinterlaced at its frame rate" if info.video.interlaced else ""
+    note = input_notes.deinterlaced_live() if info.video.interlaced else ""
     return replace(info, video=replace(info.video, interlacing=Interlacing(info.video.interlaced, note=note)))
 
 
 def _interlacing(info: MediaInfo, config: DecodeConfig) -> Interlacing:
     video = info.video
     if config.deinterlace == "off":
-        note = f"{NOTE}the video is interlaced, but is treated as progressive because of --deinterlace off"
-        return Interlacing(note=note if video.interlaced else "")
+        return Interlacing(note=input_notes.deinterlacing_off() if video.interlaced else "")
     if not video.interlaced and not _may_be_interlaced(video):
         return Interlacing()
     shown = _shown_order(info)
     if video.interlaced and shown == "progressive":
-        return Interlacing(note=f"{NOTE}the video is flagged as interlaced, but is progressive: no deinterlacing")
+        return Interlacing(note=input_notes.flagged_as_interlaced())
     if not video.interlaced and shown not in {"tff", "bff"}:
         return Interlacing()
     order = cast(Order, "auto" if video.interlaced else shown)
-    what = "the video is interlaced" + ("" if video.interlaced else ", although it is flagged as progressive")
-    rate, twice = (f"{factor * float(video.average_rate):.4g} fps" for factor in (1, 2))
-    if config.deinterlace == "field":
-        return Interlacing(True, True, order, f"{NOTE}{what}: it is deinterlaced to {twice}, one frame per field")
-    how = f"it is deinterlaced to {rate}; --deinterlace field gives {twice} and smoother motion"
-    return Interlacing(True, False, order, f"{what}: {how}")
+    per_field = config.deinterlace == "field"
+    describe = input_notes.deinterlaced_per_field if per_field else input_notes.deinterlaced_per_frame
+    return Interlacing(True, per_field, order, describe(float(video.average_rate), is_flagged=video.interlaced))
 
 
 def _may_be_interlaced(video: VideoInfo) -> bool:

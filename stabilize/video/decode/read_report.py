@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import dataclass
+from functools import partial
 
-from stabilize.video.encode.notes import NOTE
+from stabilize.notes import input as input_notes
+from stabilize.notes.note import Note
 
 
 @dataclass(frozen=True, slots=True)
@@ -33,20 +36,19 @@ class ReadReport:
     """Why reading stopped before the end of the file."""
 
     @property
-    def warnings(self) -> tuple[str, ...]:
-        """One sentence for each defect; none for an intact file."""
-        is_uniform = self.converted >= self.frames  # the format of the video, such as the 4:1:1 of DV, is no defect
-        notes = [
-            (self.damaged, "damaged frames, decoded as far as possible"),
-            (self.lost, "damaged frames that could not be decoded and are missing"),
-            (self.gaps, "frames missing in damaged parts of the file (estimate)"),
-            (self.hidden, f"{NOTE}frames left out because the input was trimmed with an edit list"),
-            (self.repaired_pts, "frames without a valid timestamp, which was interpolated"),
-            (self.rescaled, "frames of a different size, scaled to the size of the first frame"),
-            (self.converted, NOTE * is_uniform + "frames in an unsupported pixel format, converted"),
+    def warnings(self) -> tuple[Note, ...]:
+        """One message for each defect; none for an intact file."""
+        is_whole_video = self.converted >= self.frames
+        defects: list[tuple[int, Callable[[int], Note]]] = [
+            (self.damaged, input_notes.damaged_frames),
+            (self.lost, input_notes.undecodable_frames),
+            (self.gaps, input_notes.frames_missing_in_gaps),
+            (self.hidden, input_notes.hidden_frames),
+            (self.repaired_pts, input_notes.repaired_timestamps),
+            (self.rescaled, input_notes.rescaled_frames),
+            (self.converted, partial(input_notes.converted_frames, is_whole_video=is_whole_video)),
         ]
-        sentences = [f"{text}: {count}" for count, text in notes if count]
+        notes = [describe(count) for count, describe in defects if count]
         if self.failure or self.missing:
-            rest = f", with about {self.missing} frames fewer than its header declares" if self.missing else ""
-            sentences.append(f"the file ends early{rest}{f' ({self.failure})' if self.failure else ''}")
-        return tuple(sentences)
+            notes.append(input_notes.ends_early(self.missing, self.failure))
+        return tuple(notes)

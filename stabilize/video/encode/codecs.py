@@ -10,10 +10,11 @@ from av.codec.codec import PixFmtLoss, find_best_pix_fmt_of_list
 
 from localfiles.resources import scheduled_cores, usable_cores
 from stabilize.errors import UsageError
+from stabilize.notes import output as output_notes
+from stabilize.notes.note import Note
 from stabilize.settings import EncodeConfig
 from stabilize.settings.output import BIT_RATE_MAX
 from stabilize.video.encode.containers import Container, suffix_for
-from stabilize.video.encode.notes import NOTE
 from stabilize.video.frame import PixelLayout
 from stabilize.video.metadata.colour import FULL_RANGE
 from stabilize.video.metadata.side_data import Hdr
@@ -154,8 +155,8 @@ class Encoding:
     """Number of encoder threads; 0: the encoder decides."""
     full_range: bool
     """Whether the encoded frames are of full range."""
-    notes: tuple[str, ...]
-    """Warnings and notes (`notes.NOTE`): where the encoding differs from the input."""
+    notes: tuple[Note, ...]
+    """Where the encoding differs from the input."""
     extradata: bytes = b""
     """The codec configuration that a hardware encoder gave in its trial; it depends on the device and its driver."""
 
@@ -183,7 +184,7 @@ def _default_threads() -> int:
     return 0 if scheduled_cores() <= threads_max else threads_max
 
 
-def _pick_encoder(config: EncodeConfig, video: VideoInfo, container: Container) -> tuple[Encoder, str | None]:
+def _pick_encoder(config: EncodeConfig, video: VideoInfo, container: Container) -> tuple[Encoder, Note | None]:
     accepted = container.video
     if config.codec is not None:
         if config.codec not in accepted:
@@ -204,8 +205,7 @@ def _pick_encoder(config: EncodeConfig, video: VideoInfo, container: Container) 
             encoder = candidates[0]
     if video.codec in (encoder.codec, "rawvideo"):  # raw frames of a camera or a pipe have no codec to keep
         return encoder, None
-    advice = " (more players support it in MP4 than in AVI: -o NAME.mp4)" if container.muxer == "avi" else ""
-    return encoder, f"{NOTE}{video.codec} video is written as {encoder.codec}{advice * (encoder.codec == 'h264')}"
+    return encoder, output_notes.codec_changed(video.codec, encoder.codec, container.muxer)
 
 
 def _nearest_pix_fmt(encoder: Encoder, native: str, container: Container) -> tuple[str, PixFmtLoss]:
@@ -223,27 +223,25 @@ def _nearest_pix_fmt(encoder: Encoder, native: str, container: Container) -> tup
 
 def _pick_pix_fmt(
     encoder: Encoder, config: EncodeConfig, video: VideoInfo, container: Container
-) -> tuple[str, str | None]:
+) -> tuple[str, Note | None]:
     if config.pix_fmt is None:
         native = video.layout.name
         if video.codec in _CONSUMER_CODECS and encoder.crf is not None and video.layout.bits == 8:
             best = _nearest_pix_fmt(encoder, "yuvj420p" if native.startswith("yuvj") else "yuv420p", container)[0]
-            return best, None if "420" in native else f"{NOTE}chroma is written as 4:2:0 (--pix-fmt changes it)"
+            return best, None if "420" in native else output_notes.chroma_subsampled()
         best, loss = _nearest_pix_fmt(encoder, native, container)
-        change = f"{native} frames are written as {best}"
-        note = f"{change}, the closest pixel format that {encoder.codec} supports; --codec ffv1 supports more"
+        if not loss & _VISIBLE_LOSS:
+            return best, None
         if encoder.codec == video.codec == "prores":
-            note = f"{NOTE}{change}: FFmpeg encodes ProRes at 10 bits"
-        elif encoder.codec == "ffv1":
-            note = NOTE + note.partition(";")[0]
-        return best, note if loss & _VISIBLE_LOSS else None
+            return best, output_notes.prores_at_10_bits(native, best)
+        return best, output_notes.closest_pixel_format(native, best, encoder.codec)
     offered = encoder.pix_fmts(container)
     if config.pix_fmt not in offered:
         raise UsageError(f"{encoder.codec} does not support {config.pix_fmt}; choose one of {', '.join(offered)}")
     return config.pix_fmt, None
 
 
-def _pick_range(encoder: Encoder, pix_fmt: str, video: VideoInfo, container: Container) -> tuple[bool, str | None]:
+def _pick_range(encoder: Encoder, pix_fmt: str, video: VideoInfo, container: Container) -> tuple[bool, Note | None]:
     """Return whether to write full range: only if the file can signal it."""
     if pix_fmt.startswith("yuvj"):
         return True, None
@@ -251,10 +249,10 @@ def _pick_range(encoder: Encoder, pix_fmt: str, video: VideoInfo, container: Con
         return False, None
     if encoder.full_range and "range" in encoder.tags | container.tags:
         return True, None
-    return False, f"full range is converted to limited range: {encoder.codec} in {container.muxer} cannot signal it"
+    return False, output_notes.range_limited(encoder.codec, container.muxer)
 
 
-def pick_size(encoder: Encoder, layout: PixelLayout, size: tuple[int, int]) -> tuple[tuple[int, int], str | None]:
+def pick_size(encoder: Encoder, layout: PixelLayout, size: tuple[int, int]) -> tuple[tuple[int, int], Note | None]:
     """Return the encoded size: `size`, or without the last column or row where the encoder needs even sizes."""
     if not encoder.even_sizes:
         return size, None
@@ -264,8 +262,7 @@ def pick_size(encoder: Encoder, layout: PixelLayout, size: tuple[int, int]) -> t
     even = (size[0] >> across << across, size[1] >> down << down)
     if min(even) == 0:
         raise UsageError(f"{encoder.codec} cannot encode frames of {size[0]}x{size[1]}; choose another codec")
-    note = f"{NOTE}{size[0]}x{size[1]} frames are cropped to {even[0]}x{even[1]}: {encoder.codec} needs even sizes"
-    return even, None if even == size else note
+    return even, None if even == size else output_notes.cropped_to_even(size, even, encoder.codec)
 
 
 def _rate_options(encoder: Encoder, config: EncodeConfig, video: VideoInfo, bit_rate: int | None) -> dict[str, str]:

@@ -8,6 +8,8 @@ from fractions import Fraction
 import numpy as np
 
 from stabilize.core import Timeline
+from stabilize.notes import output as output_notes
+from stabilize.notes.note import Note
 from stabilize.video.frame import Frame
 
 LATE_FRAMES_MAX = 0.8  # by which a frame may be off; more than half, so that timestamp jitter changes nothing
@@ -42,14 +44,11 @@ class ConstantRateFrames:
             self._last, self._shown = frame, self._shown + 1
 
     @property
-    def warnings(self) -> tuple[str, ...]:
+    def warnings(self) -> tuple[Note, ...]:
         """A warning with the numbers of frames duplicated and dropped so far."""
         if not (self.repeated or self.left_out):
             return ()
-        return (
-            f"the frame rate varies, and Y4M needs a constant one: {self.repeated} frames were duplicated and "
-            f"{self.left_out} dropped; write a video file to keep the timestamps",
-        )
+        return (output_notes.y4m_resampled(self.repeated, self.left_out),)
 
 
 def constant_frame_rate(timeline: Timeline, average: Fraction) -> Fraction:

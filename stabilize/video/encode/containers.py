@@ -11,6 +11,7 @@ from pathlib import Path
 
 from localfiles.reading import PathLike
 from stabilize.errors import UsageError
+from stabilize.notes import output as output_notes
 from stabilize.video.probe import MediaInfo, Track
 
 _MP4_AUDIO = frozenset({"aac", "mp3", "mp2", "ac3", "eac3", "alac", "opus", "flac", "dts", "truehd", "vorbis"})
@@ -26,8 +27,8 @@ _BITMAP_SUBTITLES = frozenset({"dvd_subtitle", "hdmv_pgs_subtitle", "dvb_subtitl
 _MILLISECOND = Fraction(1, 1000)
 _IN_SYNC_S = Fraction(1, 1000)  # largest audio offset that counts as in sync: the resolution of Matroska
 _TELEMETRY = frozenset({"gpmd"})  # GoPro's telemetry
-# Tracks that every clip of a camera has, that no output can hold and that players do not need, by four-character code.
 _DESCRIBED_BY_PACKETS = {"ac3", "eac3", "truehd"}  # their MP4 header is made from the first packet
+# Tracks that every clip of a camera has, that no output can hold and that players do not need, by four-character code.
 _AUXILIARY_DATA = {"mebx": "Apple's timed metadata", "fdsc": "GoPro's file recovery data"}
 _SPATIAL_AUDIO = "apac"  # Apple's; FFmpeg has no decoder
 _COVER_CODECS = frozenset({"mjpeg", "png"})
@@ -278,7 +279,7 @@ class TrackPlan:
     codec: str = ""
     """Codec that it is converted to; "": it is not."""
     note: str = ""
-    """A short description, if the change is expected and needs no action; "": any change deserves a warning."""
+    """A short `Note`, if the change is expected and needs no action; "": any change deserves a warning."""
 
     @property
     def is_lost(self) -> bool:
@@ -295,9 +296,10 @@ def check_tracks(info: MediaInfo, container: Container) -> list[TrackPlan]:
             continue
         reason, codec, note = refusal(track, container), "", ""
         if track.kind == "data" and track.tag in _AUXILIARY_DATA:
-            note = f"{_AUXILIARY_DATA[track.tag]} is left out"
+            note = output_notes.auxiliary_track_left_out(_AUXILIARY_DATA[track.tag])
         elif track.kind == "audio" and track.tag == _SPATIAL_AUDIO:
-            reason, note = "spatial audio cannot be decoded", "the spatial audio track is left out" * has_plain_audio
+            reason = "spatial audio cannot be decoded"
+            note = output_notes.auxiliary_track_left_out("the spatial audio track") if has_plain_audio else ""
         elif track.kind == "audio":
             audio_tracks += 1
             if container.audio_tracks_max is not None and audio_tracks > container.audio_tracks_max:
@@ -308,7 +310,7 @@ def check_tracks(info: MediaInfo, container: Container) -> list[TrackPlan]:
                 reason = reason or _header_problem(track, info, container)
                 codec = container.sound[track.is_lossless] if reason else ""
                 is_lossless_cut = info.is_part and track.is_lossless and codec.startswith("pcm")
-                note = f"audio is re-encoded as {codec}" if codec and (is_retimed or is_lossless_cut) else ""
+                note = output_notes.audio_reencoded(codec) if codec and (is_retimed or is_lossless_cut) else ""
         if reason and track.codec in _TEXTS:
             codec = container.text
         checked.append(TrackPlan(track, reason, codec, note))

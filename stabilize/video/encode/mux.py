@@ -18,9 +18,10 @@ from localfiles import check_target, pending_file
 from localfiles.errors import DISK_FULL
 from localfiles.recording import Recording
 from stabilize.errors import OutputError, file_errors
+from stabilize.notes import output as output_notes
+from stabilize.notes.note import Note
 from stabilize.video.decode.open_input import OpenInput, reopen
 from stabilize.video.encode.encoder import FrameEncoder, ordinary_scheduling, with_payload
-from stabilize.video.encode.notes import merge_notes
 from stabilize.video.encode.plan import OutputPlan
 from stabilize.video.encode.remux import TrackCopy, trim_range_s
 from stabilize.video.encode.streams import copy_tags, embedded_date, gps_position, open_output
@@ -56,9 +57,9 @@ class OutputFile:
         self._recording: Recording | None = None
 
     @property
-    def warnings(self) -> tuple[str, ...]:
+    def warnings(self) -> tuple[Note, ...]:
         """What was lost or converted so far."""
-        return merge_notes((*self._notes, *(self._copy.warnings if self._copy else ())))
+        return (*self._notes, *(self._copy.warnings if self._copy else ()))
 
     def dry_run(self) -> None:
         """Write a header to memory, so that a refusal by encoder or muxer comes before any work is done."""
@@ -158,7 +159,7 @@ class OutputFile:
         assert self._copy is not None
         self._copy.finish()
         self._output.close()
-        self._notes += tuple(f"{name} could not be written" for name in self._complete())
+        self._notes += tuple(output_notes.metadata_not_written(name) for name in self._complete())
 
     def _complete(self) -> Iterator[str]:
         """Write what PyAV cannot pass to the muxer into the finished file. Yields what there is no room for."""

@@ -6,13 +6,14 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 
 from localfiles.reading import PathLike
+from stabilize.notes import output as output_notes
+from stabilize.notes.note import Note, as_notes
 from stabilize.settings import EncodeConfig
 from stabilize.video.encode.bit_rate import target_bit_rate
 from stabilize.video.encode.codecs import Encoding, choose_encoding
 from stabilize.video.encode.containers import Container, check_tracks, container_of
 from stabilize.video.encode.limits import check_output_size
 from stabilize.video.encode.losses import check_retention
-from stabilize.video.encode.notes import NOTE, merge_notes
 from stabilize.video.encode.selection import select_encoder, software_settings
 from stabilize.video.metadata.stereo import add_frame_packing
 from stabilize.video.probe import MediaInfo
@@ -36,14 +37,14 @@ class OutputPlan:
     """Encoding of the video track."""
     overwrite: bool
     """Whether to replace an existing file."""
-    warnings: tuple[str, ...]
-    """What is lost or converted, except other tracks. The last one may be a note, which also covers those tracks."""
+    warnings: tuple[Note, ...]
+    """What is lost or converted. Of the other tracks, only the expected changes are listed."""
     is_recording: bool = False
     """Whether the source cannot be read again, so that the file must be playable at all times and is never removed."""
     has_late_audio: bool = False
     """Whether a recording is written without waiting for the first packet of every track."""
-    details: tuple[str, ...] = ()
-    """Full sentences for what the note abbreviates, except other tracks."""
+    details: tuple[Note, ...] = ()
+    """The notes in full and their reasons, except those about other tracks."""
 
 
 def _on_ticks(info: MediaInfo) -> MediaInfo:
@@ -71,11 +72,11 @@ def plan_output(
     encoding, passed_over = select_encoder(plan, config)
     encoding = add_frame_packing(encoding, info.video.stereo)
     lost = [item for item in check_retention(info, container, encoding) if not item.is_kept]
-    messages = [*encoding.notes, *(NOTE + item.note if item.note else item.loss for item in lost)]
-    messages += [NOTE + track.note for track in check_tracks(info, container) if track.note]
-    details = [text.removeprefix(NOTE) for text in encoding.notes if text.startswith(NOTE)]
-    details += [*passed_over, *(item.loss for item in lost if item.note)]
-    return replace(plan, encoding=encoding, warnings=merge_notes(messages), details=tuple(details))
+    messages = [*encoding.notes, *(item.note or item.loss for item in lost)]
+    messages += [track.note for track in check_tracks(info, container) if track.note]
+    in_full = (*encoding.notes, *passed_over, *(item.loss for item in lost))
+    details = tuple(note for note in in_full if note.severity == "note")
+    return replace(plan, encoding=encoding, warnings=as_notes(messages), details=details)
 
 
 def as_recording(plan: OutputPlan) -> OutputPlan:
@@ -90,7 +91,7 @@ def as_recording(plan: OutputPlan) -> OutputPlan:
         return _with_late_audio(replace(plan, is_recording=True))
     if plan.info.size_bytes:
         return plan
-    warning = "a recording in MP4 or QuickTime cannot hold subtitles or a cover image; record to .mkv to keep them"
+    warning = output_notes.tracks_left_out_of_recording()
     without = replace(container, subtitle=frozenset(), text="", covers=False)
     return _with_late_audio(replace(plan, container=without, warnings=(*plan.warnings, warning), is_recording=True))
 
@@ -105,7 +106,7 @@ def _with_late_audio(plan: OutputPlan) -> OutputPlan:
     return replace(plan, container=container, has_late_audio=True)
 
 
-def unused_encoder_warnings(config: EncodeConfig, output: str) -> tuple[str, ...]:
+def unused_encoder_warnings(config: EncodeConfig, output: str) -> tuple[Note, ...]:
     """Return a warning that names the encoder options in `config`, for an `output` that has no video encoder."""
     options = {
         "--codec": config.codec,
@@ -116,4 +117,4 @@ def unused_encoder_warnings(config: EncodeConfig, output: str) -> tuple[str, ...
         "--pix-fmt": config.pix_fmt,
     }
     given = [option for option, value in options.items() if value is not None]
-    return (f"encoder options have no effect on {output}: remove {', '.join(given)}",) if given else ()
+    return (output_notes.unused_encoder_options(given, output),) if given else ()

@@ -9,6 +9,8 @@ from typing import Any
 
 import av
 
+from stabilize.notes import output as output_notes
+from stabilize.notes.note import Note
 from stabilize.video.audio.transcode import AudioTranscoder
 from stabilize.video.decode.open_input import reopen
 from stabilize.video.encode.containers import Container, TrackPlan, check_tracks, is_regenerated
@@ -31,7 +33,7 @@ class TrackCopy:
     def __init__(
         self, source: Any, output: Any, info: MediaInfo, container: Container, recording: bool = False
     ) -> None:
-        self.warnings: list[str] = []
+        self.warnings: list[Note] = []
         self._output = output
         self._info = info
         self._attaches = container.attachments
@@ -51,7 +53,7 @@ class TrackCopy:
         self._subtitles: dict[int, SubtitleConverter] = {}
         for plan in check_tracks(info, container):
             if plan.is_lost:
-                self._warn(plan, "is left out")
+                self._warn(plan, output_notes.track_left_out(_describe(plan.track), str(plan.reason)))
             elif plan.codec:
                 self._convert(source.streams[plan.track.index], plan)
             elif not is_regenerated(plan.track, container):
@@ -67,9 +69,9 @@ class TrackCopy:
         """Set the source of the packets."""
         self._packets = packets
 
-    def _warn(self, plan: TrackPlan, change: str) -> None:
+    def _warn(self, plan: TrackPlan, warning: Note) -> None:
         if not plan.note:  # else the note of the output plan has it
-            self.warnings.append(f"{_describe(plan.track)} {change}: {plan.reason}")
+            self.warnings.append(warning)
 
     def _add(self, stream: Any, track: Track) -> None:
         if track.is_cover and self._attaches:
@@ -78,7 +80,7 @@ class TrackCopy:
         try:
             target = self._output.add_stream_from_template(stream)
         except (av.FFmpegError, ValueError) as error:
-            self.warnings.append(f"{_describe(track)} is left out: {error}")
+            self.warnings.append(output_notes.track_left_out(_describe(track), str(error)))
             return
         if self._is_fragmented and track.codec == "aac" and not stream.codec_context.extradata:
             # AAC of a transport stream: FFmpeg inserts this filter by itself only for an ordinary MP4.
@@ -103,9 +105,9 @@ class TrackCopy:
             else:
                 self._subtitles[index] = SubtitleConverter(stream, self._output, plan.codec)
         except (av.FFmpegError, ValueError) as error:
-            self.warnings.append(f"{_describe(plan.track)} is left out: {plan.reason}, and {error}")
+            self.warnings.append(output_notes.track_left_out(_describe(plan.track), f"{plan.reason}, and {error}"))
             return
-        self._warn(plan, f"is written as {plan.codec}")
+        self._warn(plan, output_notes.track_converted(_describe(plan.track), plan.codec, str(plan.reason)))
         self._add_tags((self._audio.get(index) or self._subtitles[index]).stream, stream)
 
     def _attach(self, stream: Any, track: Track) -> None:
@@ -126,7 +128,7 @@ class TrackCopy:
         """Copy the remaining packets, after the source has been read to its end. Raises like `copy_until`."""
         self._copy_due(None)
         if self._packets is not None and self._packets.is_cut_short:
-            self.warnings.append("the other tracks end early: the file is damaged or truncated")
+            self.warnings.append(output_notes.tracks_end_early())
         for converter in self._audio.values():
             self._write_audio(converter.finish())
         self._report_failures()
@@ -183,7 +185,7 @@ class TrackCopy:
 
     def _report_failures(self) -> None:
         for index, count in sorted(self._failed_packets.items()):
-            self.warnings.append(f"track {index}: {count} packets could not be copied (damaged or out of order)")
+            self.warnings.append(output_notes.packets_not_copied(index, count))
         self._failed_packets.clear()
 
 

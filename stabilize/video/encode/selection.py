@@ -11,12 +11,13 @@ from typing import TYPE_CHECKING, Any
 import av
 
 from stabilize.errors import OutputError, UsageError
+from stabilize.notes import output as output_notes
+from stabilize.notes.note import Note
 from stabilize.settings import EncodeConfig
 from stabilize.video.buffers import frame_layout, new_frame
 from stabilize.video.encode.codecs import Encoding
 from stabilize.video.encode.encoder import FrameEncoder
 from stabilize.video.encode.hardware import FAMILIES, to_hardware
-from stabilize.video.encode.notes import NOTE
 from stabilize.video.encode.streams import open_output
 from stabilize.video.ffmpeg_log import DeviceError, device_errors
 from stabilize.video.metadata.colour import FULL_RANGE
@@ -26,7 +27,6 @@ from stabilize.video.pixel_formats import LAYOUTS, can_hold, planar_format
 if TYPE_CHECKING:
     from stabilize.video.encode.plan import OutputPlan
 
-INFO_HINT = " (`stabilize info --encoder auto` says why)"
 _TRIAL_FRAMES = 4
 # A run plans its output several times, and `auto` must come to the same result each time. A text: why a trial failed.
 _TRIALS: dict[str, Encoding | str] = {}
@@ -45,7 +45,7 @@ def software_settings(config: EncodeConfig) -> EncodeConfig:
     )
 
 
-def select_encoder(software: OutputPlan, config: EncodeConfig) -> tuple[Encoding, tuple[str, ...]]:
+def select_encoder(software: OutputPlan, config: EncodeConfig) -> tuple[Encoding, tuple[Note, ...]]:
     """Return the encoding that `config.encoder` asks for, and why `auto` has passed over each hardware encoder.
 
     For a named encoder, raises UsageError if the settings or the video do not fit it, and OutputError if it fails.
@@ -70,13 +70,13 @@ def select_encoder(software: OutputPlan, config: EncodeConfig) -> tuple[Encoding
             wanted = to_hardware(encoding, family, config.preset)
             found = _tried(replace(software, encoding=wanted), remember_failure=True)
         except UsageError as error:
-            reasons.append(str(error).partition("; ")[0])
+            reasons.append(output_notes.encoder_passed_over(str(error).partition("; ")[0]))
         except DeviceError as error:
-            reasons.append(f"{_description(wanted)} ({error})")
+            reasons.append(output_notes.encoder_passed_over(f"{_description(wanted)} ({error})"))
         else:
-            return replace(found, notes=(*found.notes, f"{NOTE}encoded with {found.encoder.library}")), tuple(reasons)
-    why = INFO_HINT if reasons else f" (PyAV has none for {codec})"
-    note = f"{NOTE}encoded in software: no hardware encoder is usable{why}"
+            note = output_notes.encoded_in_hardware(found.encoder.library)
+            return replace(found, notes=(*found.notes, note)), tuple(reasons)
+    note = output_notes.no_usable_hardware_encoder() if reasons else output_notes.no_hardware_encoder(codec)
     return replace(encoding, notes=(*encoding.notes, note)), tuple(reasons)
 
 

@@ -8,6 +8,7 @@ from types import TracebackType
 from typing import Self
 
 from localfiles.reading import PathLike
+from stabilize.notes.note import Note
 from stabilize.settings import EncodeConfig
 from stabilize.video.decode.open_input import OpenInput
 from stabilize.video.encode.mux import OutputFile, output_errors
@@ -44,7 +45,7 @@ class VideoWriter:
         self._file = OutputFile(known, self.plan)
 
     @property
-    def warnings(self) -> tuple[str, ...]:
+    def warnings(self) -> tuple[Note, ...]:
         """What was lost or converted so far."""
         return self._file.warnings
 

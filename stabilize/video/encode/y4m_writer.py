@@ -9,6 +9,8 @@ from pathlib import Path
 from types import TracebackType
 from typing import Self
 
+from stabilize.notes import output as output_notes
+from stabilize.notes.note import Note
 from stabilize.video.buffers import convert_for_encoder, plane_views
 from stabilize.video.decode.open_input import OpenInput
 from stabilize.video.encode.mux import output_errors
@@ -52,15 +54,15 @@ class Y4mOutput:
             write_frame(self._stream, frame)
 
 
-def _lost(info: MediaInfo, pix_fmt: str) -> Iterator[str]:
+def _lost(info: MediaInfo, pix_fmt: str) -> Iterator[Note]:
     """Yield a warning for each property that Y4M cannot store."""
     video = info.video
     if video.rotation:
-        yield f"Y4M has no rotation tag: rotate the output by {video.rotation} degrees clockwise to display it upright"
+        yield output_notes.y4m_rotation_lost(video.rotation)
     if video.variable_rate:
-        yield "the frame rate varies, but Y4M has a constant one, so the timing will drift; write a video file instead"
+        yield output_notes.y4m_drifts()
     if video.layout.has_alpha and not LAYOUTS[pix_fmt].has_alpha:
-        yield "transparency is left out: Y4M does not support it"
+        yield output_notes.transparency_lost("Y4M", pix_fmt)
 
 
 @contextmanager

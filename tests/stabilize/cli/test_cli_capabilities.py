@@ -90,3 +90,11 @@ def test_a_command_says_once_how_to_get_the_kernels(cli, clip, monkeypatch, with
     without_kernels(wanted=wanted)
     done = cli(*words.split())
     assert done.code == 0 and done.err.count("without the compiled kernels") == count
+
+
+def test_info_gives_its_messages_as_lines_and_typed(cli, clip):
+    facts = json.loads(cli("info", clip, "--json", "--frame", "expand", "--speed", "2").out)
+    graded = {(note["kind"], note["severity"]) for note in facts["typed_notes"]}
+    assert graded == {("size_depends_on_shake", "warning"), ("track_converted", "note")}
+    assert [line.startswith("note: ") for line in facts["warnings"]] == [False, True]
+    assert all(isinstance(line, str) for line in facts["notes"])

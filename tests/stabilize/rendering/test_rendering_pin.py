@@ -151,17 +151,17 @@ def test_a_scaled_file_keeps_its_text_in_place(tmp_path):
 
 
 @pytest.mark.parametrize(
-    ("path", "overlay", "said"),
+    ("path", "overlay", "kind"),
     [
-        (shaking(), nothing, "no overlay was found"),
-        (shaking(moves_until=0), OVERLAYS["running digits"], "a moving camera"),
-        (shaking(), lambda _: lettering("NEWS 24", opacity=0.25), "translucent"),
+        (shaking(), nothing, "no_overlay"),
+        (shaking(moves_until=0), OVERLAYS["running digits"], "no_overlay"),
+        (shaking(), lambda _: lettering("NEWS 24", opacity=0.25), "faint_overlay"),
     ],
     ids=["no overlay", "tripod", "faint logo"],
 )
-def test_what_is_not_pinned_is_unchanged_and_reported(path, overlay, said):
+def test_what_is_not_pinned_is_unchanged_and_reported(path, overlay, kind):
     out, (warning,) = render(path, overlay)
-    assert np.array_equal(out, render(path, overlay, pinned=False)[0]) and said in warning
+    assert np.array_equal(out, render(path, overlay, pinned=False)[0]) and warning.kind == kind
 
 
 PINNING = replace(Config(), render=RenderConfig(pin_overlays=True))

@@ -13,12 +13,12 @@ import pytest
 from stabilize.settings import EncodeConfig, PartConfig, RenderConfig
 from stabilize.video.decode.reader import read_frames
 from stabilize.video.decode.trim import part_of
-from stabilize.video.encode.notes import merge_notes
 from stabilize.video.encode.plan import plan_output
 from stabilize.video.encode.writer import VideoWriter
 from stabilize.video.metadata.camera_date import add_mdpm_date, camera_date_tags
 from stabilize.video.probe import Track, probe
 from stabilize.video.retiming import retimed
+from tests.stabilize.note_kinds import graded
 from tests.stabilize.video.boxes import add, box
 from tests.stabilize.video.camera_files import ENTRY, telemetry
 from tests.stabilize.video.clipmaker import write
@@ -58,14 +58,15 @@ def test_prores_4444_without_alpha_keeps_its_profile(tmp_path, option, profile):
     writer = rewrite(source, tmp_path / "out.mov")
     video = probe(tmp_path / "out.mov").video
     assert (video.codec, video.profile, video.layout.has_alpha) == ("prores", profile, False)
-    assert all(text.startswith("note: ") for text in writer.warnings)
+    assert all(note.severity == "note" for note in writer.warnings)
 
 
 def test_mjpeg_and_dv_default_to_h264_420(tmp_path):
     mjpeg = write(tmp_path / "in.avi", **AVI)
-    (note,) = rewrite(mjpeg, tmp_path / "out.avi").warnings
+    notes = rewrite(mjpeg, tmp_path / "out.avi").warnings
     video = probe(tmp_path / "out.avi").video
-    assert (video.codec, video.pix_fmt) == ("h264", "yuvj420p") and note.startswith("note: ") and ".mp4" in note
+    assert (video.codec, video.pix_fmt) == ("h264", "yuvj420p") and ".mp4" in notes[0].remedy
+    assert graded(notes) == [("codec_changed", "note"), ("pixel_format_changed", "note")]
     plan = plan_output(probe(write_dv(tmp_path / "in.dv")), "out.mp4")
     assert (plan.encoding.encoder.codec, plan.encoding.pix_fmt) == ("h264", "yuv420p")
     assert ".mp4" not in " ".join(plan.warnings)
@@ -167,39 +168,37 @@ def test_samsung_slow_motion_markers_are_named(tmp_path, distance, is_valid):
     source = write(tmp_path / "in.mp4")
     source.write_bytes(source.read_bytes() + box(b"sefd", entry, directory, struct.pack("<I", 24), b"SEFT"))
     warnings = plan_output(probe(source), "out.mp4").warnings
-    assert ["slow-motion markers (0.00 to 0.10 s, 0.02 to 0.30 s)" in text for text in warnings] == [True] * is_valid
+    ranges_s = ((0.0, 0.1), (0.02, 0.3))
+    assert [(note.kind, note.ranges_s) for note in warnings] == [("slow_motion_markers_lost", ranges_s)] * is_valid
 
 
 def test_spatial_video_warns_of_its_second_view(tmp_path):
     source = write(tmp_path / "in.mov", frames=6, codec="libx265", options={"x265-params": "log-level=none"})
     add(source, (*ENTRY[:-1], b"hev1"), box(b"lhvC", bytes.fromhex("01f000fccf01 260001 0004 4c01ff80")))  # filler data
     (warning,) = rewrite(source, tmp_path / "out.mov", preset="ultrafast").warnings
-    assert warning.startswith("the second view") and not probe(tmp_path / "out.mov").video.marks.multiview
+    assert warning.kind == "stereo_lost" and not probe(tmp_path / "out.mov").video.marks.multiview
 
 
-def test_an_iphone_clip_gives_one_note(tmp_path):
+def test_an_iphone_clip_gives_only_notes(tmp_path):
     source = add(telemetry(tmp_path, b"mebx"), ENTRY, box(b"dvvC", bytes([1, 0, 16, 37, 64]), bytes(19)))
     writer = rewrite(source, tmp_path / "out.mov")
-    assert writer.warnings == ("note: Dolby Vision is written as HLG; Apple's timed metadata is left out",)
+    assert graded(writer.warnings) == [("dolby_vision_lost", "note"), ("track_left_out", "note")]
     assert "profile 8.4" in writer.plan.details[0]
 
 
 def test_retimed_audio_and_spatial_audio_are_notes(tmp_path):
     info = probe(write(tmp_path / "in.mp4", audio=[{}, {}]))
     writer = VideoWriter(retimed(info, RenderConfig(speed=2)), tmp_path / "out.mp4")
-    assert writer.warnings == ("note: audio is re-encoded as aac",)
+    assert graded(writer.warnings) == [("track_converted", "note")]
     spatial = Track(3, "audio", "unknown", "apac")
-    assert "spatial audio" in plan_output(replace(info, tracks=(*info.tracks, spatial)), "out.mov").warnings[0]
+    plan = plan_output(replace(info, tracks=(*info.tracks, spatial)), "out.mov")
+    assert graded(plan.warnings) == [("track_left_out", "note")]
 
 
 @pytest.mark.parametrize("code, suffix", [(b"gpmd", ".mkv"), (b"rtmd", ".mp4")])
 def test_lost_telemetry_is_still_a_warning(tmp_path, code, suffix):
     (warning,) = rewrite(telemetry(tmp_path, code), tmp_path / f"out{suffix}").warnings
-    assert warning.startswith(f"track 1 (data, {code.decode()}")
-
-
-def test_notes_are_merged_behind_the_warnings():
-    assert merge_notes(["note: a; b", "first", "note: b", "second", "note: c"]) == ("first", "second", "note: a; b; c")
+    assert graded([warning]) == [("track_left_out", "warning")] and code.decode() in warning
 
 
 def test_raw_dv_has_its_frame_rate_and_no_defect(tmp_path):
@@ -208,7 +207,7 @@ def test_raw_dv_has_its_frame_rate_and_no_defect(tmp_path):
     assert (video.average_rate, video.frames) == (Fraction(30000, 1001), 2)
     with read_frames(source) as frames:
         assert len([*frames]) == 2
-    assert all(warning.startswith("note: ") for warning in frames.report.warnings)
+    assert all(note.severity == "note" for note in frames.report.warnings)
 
 
 def test_a_date_in_an_avi_comment_is_not_the_recording_date(tmp_path):

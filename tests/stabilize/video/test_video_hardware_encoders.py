@@ -21,6 +21,7 @@ from stabilize.video.encode.plan import plan_output
 from stabilize.video.encode.segments import SegmentWriter, join_segments
 from stabilize.video.pixel_formats import planar_format
 from stabilize.video.probe import probe
+from tests.stabilize.note_kinds import graded
 from tests.stabilize.video.clipmaker import raw, write
 from tests.stabilize.video.devices import OPTIONS, Devices
 from tests.stabilize.video.test_video_writer_tags import write_hdr10
@@ -95,7 +96,7 @@ def test_auto_on_this_machine_prints_no_log_and_falls_back_to_the_default_output
     assert exact_times(tmp_path / "auto.mp4") == exact_times(clip)
     if writer.plan.encoding.encoder.is_hardware:
         return
-    assert "note: encoded in software: no hardware encoder is usable" in writer.warnings[-1]
+    assert graded(writer.warnings) == [("software_encoder", "note")]
     assert replace(writer.plan.encoding, notes=()) == plan_output(probe(clip), "out.mp4").encoding
     for library in (name for name in built_in_encoders() if name.startswith("h264")):
         assert any(library in sentence for sentence in writer.plan.details)
@@ -123,7 +124,7 @@ def test_settings_that_do_not_fit_are_refused(hdr10, config, message):
 def test_auto_takes_the_first_encoder_that_works_and_loses_nothing(clip, hdr10, devices):
     devices.families = "qsv", "amf"
     plan = plan_output(probe(clip), "out.mp4", EncodeConfig(encoder="auto"))
-    assert plan.warnings == ("note: encoded with h264_qsv",)
+    assert graded(plan.warnings) == [("hardware_encoder", "note")] and "h264_qsv" in plan.warnings[0]
     deep = plan_output(probe(hdr10), "out.mp4", EncodeConfig(encoder="auto", codec="h264")).encoding
     assert (deep.encoder.library, deep.pix_fmt) == ("libx264", "yuv420p10le")
     asked = plan_output(probe(hdr10), "out.mp4", EncodeConfig(encoder="auto", codec="h264", pix_fmt="nv12")).encoding
@@ -205,7 +206,7 @@ def test_segments_are_joined_and_release_their_sessions(clip, devices, tmp_path)
     encoders = sum(type(one) is FrameEncoder for one in gc.get_objects())
     writers = [write_segment(files[0], plan, frames[:5]), write_segment(files[1], plan, frames[5:])]
     assert writers and sum(type(one) is FrameEncoder for one in gc.get_objects()) == encoders
-    assert join_segments(info, files, plan.target, config) == ("note: encoded with h264_nvenc",)
+    assert graded(join_segments(info, files, plan.target, config)) == [("hardware_encoder", "note")]
     assert exact_times(plan.target) == exact_times(clip)
     devices.families = ()
     devices.restart()

@@ -64,7 +64,7 @@ def full_range(_, stream):
 def test_auto_gives_the_same_frames_on_this_machine_and_says_how(tmp_path, capfd):
     info = probe(write(tmp_path / "in.mp4"))
     chosen = with_hwaccel(info, "auto")
-    assert chosen.decoder_note.startswith("note: decoded " + ("with" if chosen.video.hwaccel else "in software"))
+    assert chosen.decoder_note.kind == ("hardware_decoder" if chosen.video.hwaccel else "software_decoder")
     assert contents(read_frames(chosen)) == contents(read_frames(info))
     assert capfd.readouterr().err == ""
 

@@ -77,7 +77,7 @@ def test_whole_pictures_that_are_flagged_as_interlaced_stay_as_they_are(size, tm
     path = interlaced.write(tmp_path / "x.mp4", shown="prog", flagged="tff", size=size)
     before, info = probe(path), opened(path)
     assert before.video.interlaced and info.video.interlacing and not info.video.interlacing.made_whole
-    assert info.video.interlacing.note.startswith("note: the video is flagged as interlaced, but is progressive")
+    assert info.video.interlacing.note.kind == "not_deinterlaced"
     for a, b in zip(read_frames(before), read_frames(info), strict=True):
         assert all((p == q).all() for p, q in zip(a.planes, b.planes, strict=True))
 

@@ -14,6 +14,7 @@ from stabilize.config import with_settings
 from stabilize.errors import InputError
 from stabilize.video.encode.plan import plan_output
 from stabilize.video.probe import probe
+from tests.stabilize.note_kinds import graded
 from tests.stabilize.video.boxes import SAMPLE_ENTRY, add, box
 from tests.stabilize.video.camera_files import THINGS
 from tests.stabilize.video.clipmaker import write
@@ -24,8 +25,8 @@ PHONE, SPHERE = (next(t.write for t in THINGS if t.what == what) for what in ("D
 def test_what_goes_is_named(tmp_path: Path) -> None:
     info = probe(PHONE(tmp_path))
     assert (info.video.marks.dolby_vision, info.video.marks.ambient_light) == ("8.4", (3140000, 15635, 16450))
-    warnings = " ".join(plan_output(info, tmp_path / "out.mp4").details)
-    assert "Dolby Vision (profile 8.4) is left out" in warnings and "HLG" in warnings
+    (detail,) = plan_output(info, tmp_path / "out.mp4").details
+    assert detail.kind == "dolby_vision_lost" and "8.4" in detail and "HLG" in detail
 
 
 def test_colours_that_only_dolby_vision_explains(tmp_path: Path) -> None:
@@ -33,7 +34,7 @@ def test_colours_that_only_dolby_vision_explains(tmp_path: Path) -> None:
     add(path, (*SAMPLE_ENTRY, b"avc1"), box(b"dvcC", bytes([1, 0, 5 << 1, 4 << 3 | 5, 0]), bytes(19)))
     info = probe(path)
     assert info.video.marks.dolby_vision == "5"
-    assert "will look wrong" in " ".join(plan_output(info, tmp_path / "out.mp4").warnings)
+    assert graded(plan_output(info, tmp_path / "out.mp4").warnings) == [("dolby_vision_lost", "warning")]
 
 
 def test_a_360_degree_video_is_refused_with_the_way_to_a_flat_view(tmp_path: Path) -> None:

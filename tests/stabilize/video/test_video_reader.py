@@ -23,6 +23,7 @@ from stabilize.video.decode.reader import read_frames, read_luma
 from stabilize.video.encode.writer import VideoWriter
 from stabilize.video.pixel_formats import LAYOUTS
 from stabilize.video.probe import probe
+from tests.stabilize.note_kinds import kinds
 from tests.stabilize.video import clipmaker, hostile
 from tests.stabilize.video.clipmaker import number_of, write
 
@@ -60,7 +61,7 @@ def test_other_formats_are_converted_and_reported(tmp_path: Path, name: str) -> 
     if not name.startswith(("rgb", "bgr", "gbr")):  # their bar code is in one of three channels
         assert numbers == [0, 1, 2]
     assert reading.report.converted == 3
-    assert any("pixel format" in warning for warning in reading.report.warnings)
+    assert "converted_frames" in kinds(reading.report.warnings)
 
 
 def test_red_is_red_after_conversion(tmp_path: Path) -> None:
@@ -146,7 +147,7 @@ def test_truncated_file_is_read_and_reported(tmp_path: Path, builder: object) ->
     reading = read_frames(path)
     numbers = [number_of(frame.planes[0]) for frame in reading]
     assert numbers == list(range(len(numbers))) and len(numbers) >= 10
-    assert reading.report.missing > 0 and "ends early" in reading.report.warnings[-1]
+    assert reading.report.missing > 0 and reading.report.warnings[-1].kind == "truncated_input"
 
 
 def test_repeated_and_decreasing_times_are_repaired_and_counted(tmp_path: Path) -> None:
@@ -221,7 +222,7 @@ def test_gif(tmp_path: Path, transparent: bool) -> None:
     with VideoWriter(path, target, EncodeConfig(codec="ffv1" if transparent else None)) as writer:
         for frame in frames:
             writer.write(frame)
-    assert any("transparency is left out" in warning for warning in writer.warnings) != transparent
+    assert ("transparency_lost" in kinds(writer.warnings)) != transparent
     assert [frame.pts * probe(target).video.time_base for frame in read_frames(target)] == [
         Fraction(time, 100) for time in times
     ]

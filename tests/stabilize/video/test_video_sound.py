@@ -72,7 +72,7 @@ def test_channels_stay_apart(tmp_path: Path, layout: str, channels: int) -> None
     loudness = np.linspace(0.1, 0.6, channels)[:, None]
     source = write_pcm(tmp_path / "in.mkv", {0.0: loudness * 2 * sweep(1.0)}, layout)
     writer = transcode(source, tmp_path / "out.ts")
-    assert any("written as aac" in note for note in writer.warnings)
+    assert any(note.kind == "track_converted" and "aac" in note for note in writer.warnings)
     with av.open(str(tmp_path / "out.ts")) as container:
         assert container.streams.audio[0].layout.name == layout
         sound = np.concatenate([frame.to_ndarray() for frame in container.decode(audio=0)], axis=1)

@@ -27,6 +27,7 @@ from stabilize.video.metadata.matroska import display_size
 from stabilize.video.pixel_formats import LAYOUTS
 from stabilize.video.probe import MediaInfo, probe
 from tests.products import every_pair_once, every_value_once
+from tests.stabilize.note_kinds import kinds
 from tests.stabilize.video import clipmaker
 from tests.stabilize.video.clipmaker import write
 
@@ -55,11 +56,11 @@ def frames(info: MediaInfo) -> Iterator[Frame]:
 
 
 def write_as(info: MediaInfo, target: Path, codec: Codec) -> tuple[MediaInfo, str]:
-    """Write a file with the tags of `info`. Return what `probe` finds in it, and all warnings."""
+    """Write a file with the tags of `info`. Return what `probe` finds in it, and the kinds of its warnings."""
     with VideoWriter(info, target, EncodeConfig(codec=codec, preset=FAST.get(codec), overwrite=True)) as writer:
         for frame in frames(info):
             writer.write(frame)
-    return probe(target), "; ".join(writer.warnings)
+    return probe(target), kinds(writer.warnings)
 
 
 @pytest.mark.parametrize("suffix, codec, colours", every_value_once(product(PAIRS, COLOURS)))
@@ -71,8 +72,8 @@ def test_colour_tags_are_kept_or_reported(
     out, warnings = write_as(with_video(plain, colour=colour), tmp_path / f"x{suffix}", codec)
     after = out.video.colour
     is_kept = (after.primaries, after.transfer) == (primaries, transfer)
-    assert is_kept == ("colour tags" not in warnings)
-    assert (after.matrix == matrix) == ("colour matrix" not in warnings)
+    assert is_kept == ("colour_tags_lost" not in warnings)
+    assert (after.matrix == matrix) == ("colour_matrix_lost" not in warnings)
     assert after.range in {0, 1}  # unspecified means limited
 
 
@@ -83,7 +84,7 @@ def test_full_range_is_tagged_or_converted(
     source = with_video(plain, layout=LAYOUTS[name], pix_fmt=name, colour=Colour(1, 1, 1, 2, "left"))
     out, warnings = write_as(source, tmp_path / f"x{suffix}", codec)
     full = out.video.colour.range == 2
-    assert full != ("full range is converted" in warnings)
+    assert full != ("range_limited" in warnings)
     before, after = next(frames(source)), next(read_frames(out.path))
     white, black = (255, 0) if full else (235, 16)
     luma = after.planes[0] / (1 << after.layout.bits - 8)
@@ -100,8 +101,9 @@ def test_chroma_siting_is_kept_or_reported(
     out, warnings = write_as(with_video(plain, colour=Colour(1, 1, 1, 1, siting)), tmp_path / f"x{suffix}", codec)
     after = out.video.colour.chroma_location
     subsampled = any(plane.height_shift for plane in out.video.layout.planes)
-    assert not subsampled or "siting" in warnings or after == siting or (siting, after) == ("left", "unspecified")
-    assert not (after == siting and "siting" in warnings)
+    is_named = "chroma_siting_lost" in warnings
+    assert not subsampled or is_named or after == siting or (siting, after) == ("left", "unspecified")
+    assert not (after == siting and is_named)
 
 
 @pytest.mark.parametrize(
@@ -111,7 +113,7 @@ def test_pixel_aspect_is_kept_or_reported(
     tmp_path: Path, plain: MediaInfo, suffix: str, codec: Codec, aspect: Fraction
 ) -> None:
     out, warnings = write_as(with_video(plain, sample_aspect_ratio=aspect), tmp_path / f"x{suffix}", codec)
-    assert (out.video.sample_aspect_ratio == aspect) == ("pixel aspect ratio" not in warnings)
+    assert (out.video.sample_aspect_ratio == aspect) == ("pixel_aspect_lost" not in warnings)
     assert out.video.sample_aspect_ratio == aspect or suffix not in (".mp4", ".mov", ".mkv", ".webm")
 
 
@@ -143,7 +145,7 @@ def test_ffprobe_reads_the_pixel_aspect_without_errors(
     out, warnings = write_as(source, tmp_path / f"x{suffix}", codec)
     entries_found = ffprobe_entries(out.path, "sample_aspect_ratio", "nb_read_frames")
     assert entries_found["sample_aspect_ratio"] == aspect and int(entries_found["nb_read_frames"]) == FRAMES
-    assert "pixel aspect ratio" not in warnings
+    assert not {"pixel_aspect_lost", "metadata_not_written"} & set(warnings)
 
 
 @ffprobe_needed
@@ -185,7 +187,7 @@ def test_transparency_is_kept_or_reported(
 ) -> None:
     source = with_video(plain, layout=LAYOUTS[name], pix_fmt=name)
     out, warnings = write_as(source, tmp_path / f"x{suffix}", codec)
-    assert out.video.layout.has_alpha == ("transparency" not in warnings)
+    assert out.video.layout.has_alpha == ("transparency_lost" not in warnings)
     assert out.video.layout.has_alpha == (
         codec in ("ffv1", "prores") or (codec, suffix) in (("vp9", ".mkv"), ("vp9", ".webm"))
     )

@@ -34,7 +34,7 @@ def test_unsupported_tracks_are_reported_before_any_work(tmp_path: Path, suffix:
         for frame in read_frames(source):
             writer.write(frame)
     tracks = probe(target).tracks
-    dropped = [warning for warning in writer.warnings if "left out" in warning]
+    dropped = [warning for warning in writer.warnings if warning.kind == "track_left_out"]
     assert len(tracks) - 1 + len(dropped) == 3
     assert suffix != ".flv" or any("track 2 (audio" in warning and "1 audio track" in warning for warning in dropped)
 

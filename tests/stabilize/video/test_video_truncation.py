@@ -51,7 +51,7 @@ def test_a_cut_in_the_last_frames_is_reported(tmp_path, kind):
     path.write_bytes(path.read_bytes()[: packet_positions(path)[-3] + 40])
     cut = report(path)
     assert cut.frames < FRAMES
-    assert any("ends early" in warning and "truncated" in warning for warning in cut.warnings)
+    assert any(warning.kind == "truncated_input" and "truncated" in warning for warning in cut.warnings)
 
 
 @pytest.mark.parametrize("kind", ["mkv", "avi"])
@@ -93,7 +93,7 @@ def test_only_a_part_that_reaches_the_cut_is_warned(tmp_path):
     path = clip(tmp_path, "mkv")
     path.write_bytes(path.read_bytes()[: packet_positions(path)[40]])
     assert report(path, Span(0, 1000)).warnings == ()
-    assert "ends early" in report(path, Span(0, 1900)).warnings[-1]
+    assert report(path, Span(0, 1900)).warnings[-1].kind == "truncated_input"
 
 
 def test_a_cut_in_the_matroska_index_loses_nothing(tmp_path):

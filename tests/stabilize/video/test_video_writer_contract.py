@@ -21,6 +21,7 @@ from stabilize.video.frame import Frame
 from stabilize.video.pixel_formats import LAYOUTS
 from stabilize.video.probe import MediaInfo, probe
 from tests.products import every_value_once
+from tests.stabilize.note_kinds import kinds
 from tests.stabilize.video import clipmaker
 from tests.stabilize.video.clipmaker import number_of, write
 
@@ -78,7 +79,7 @@ def check_round_trip(info: MediaInfo, name: str, target: Path, config: EncodeCon
     assert_allclose(seconds, 0.04 * np.arange(FRAMES), atol=5.1e-4)
     assert full <= (written.colour.range == 2) or writer.plan.encoding.encoder.codec == "prores"
     keeps_depth = written.layout.bits >= LAYOUTS[name].bits
-    assert keeps_depth or any(f"{name} frames are written as" in warning for warning in writer.warnings)
+    assert keeps_depth or "pixel_format_changed" in kinds(writer.warnings)
     for ours, theirs in zip(frames_in, frames_out, strict=True):
         before, after = components(ours, full), components(theirs, written.colour.range == 2)
         assert number_of(after[0]) == number_of(before[0])
@@ -131,5 +132,5 @@ def test_odd_and_tiny_sizes(tmp_path: Path, codec: Codec, width: int, height: in
     frames_out = list(read_frames(target))
     expected_size = (size[0] // 2 * 2, size[1] // 2 * 2) if codec in ("h264", "hevc") else size
     assert [frame.size for frame in frames_out] == [expected_size] * 3
-    assert (expected_size == size) or any("even sizes" in warning for warning in writer.warnings)
+    assert (expected_size == size) or "cropped_to_even" in kinds(writer.warnings)
     assert [number_of(frame.planes[0]) for frame in frames_out] == [number_of(f.planes[0]) for f in read_frames(source)]

@@ -269,7 +269,7 @@ def test_codec_without_encoder_is_replaced_and_reported(tmp_path: Path, suffix: 
     source = write(tmp_path / "in.avi", codec="mpeg4", time_base=Fraction(1, 25))
     writer = VideoWriter(source, tmp_path / f"out{suffix}")
     assert writer.plan.encoding.encoder.codec == codec
-    assert any(f"mpeg4 video is written as {codec}" in warning for warning in writer.warnings)
+    assert any(note.kind == "codec_changed" and codec in note for note in writer.warnings)
 
 
 @pytest.mark.parametrize(

@@ -15,6 +15,7 @@ import pytest
 
 from stabilize.video.encode.streams import clean_metadata
 from stabilize.video.probe import probe
+from tests.stabilize.note_kinds import kinds
 from tests.stabilize.video import hostile
 from tests.stabilize.video.clipmaker import write
 from tests.stabilize.video.transcoding import transcode
@@ -121,7 +122,7 @@ def test_hdr10_is_kept_by_encoders_that_support_it(tmp_path: Path, codec: str) -
 
 def test_loss_of_hdr10_is_reported(tmp_path: Path) -> None:
     writer = transcode(write_hdr10(tmp_path / "in.mp4"), tmp_path / "out.mkv", codec="ffv1")
-    assert any("HDR10" in warning for warning in writer.warnings)
+    assert "hdr_metadata_lost" in kinds(writer.warnings)
 
 
 def test_duplicate_creation_time_is_written_once() -> None:

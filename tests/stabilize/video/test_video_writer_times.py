@@ -14,6 +14,7 @@ import pytest
 
 from stabilize.video.encode.plan import plan_output
 from stabilize.video.probe import probe
+from tests.stabilize.note_kinds import kinds
 from tests.stabilize.video import hostile
 from tests.stabilize.video.clipmaker import decoded, demuxed, write
 from tests.stabilize.video.transcoding import exact_times, transcode
@@ -51,7 +52,7 @@ def test_rounded_times_are_named_where_a_tenth_of_a_frame_may_be_seen(
     base = 1 / (Fraction(rate) * 1001)
     pts = [1001 * i + (137 * i % 400 if uneven else 0) for i in range(20)]
     info = probe(write(tmp_path / "in.mov", frames=20, rate=Fraction(rate), time_base=base, pts=pts))
-    assert any("rounded" in warning for warning in plan_output(info, tmp_path / f"out{suffix}").warnings) == warns
+    assert ("timestamps_rounded" in kinds(plan_output(info, tmp_path / f"out{suffix}").warnings)) == warns
 
 
 @pytest.mark.parametrize("codec", ["hevc", "av1", "vp9", "prores", "ffv1"])

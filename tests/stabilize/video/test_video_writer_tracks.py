@@ -12,6 +12,7 @@ import pytest
 from stabilize.video.encode.containers import CONTAINERS
 from stabilize.video.probe import probe
 from tests.products import every_value_once
+from tests.stabilize.note_kinds import kinds
 from tests.stabilize.video.clipmaker import write
 from tests.stabilize.video.transcoding import transcode
 
@@ -84,9 +85,9 @@ def test_packets_are_copied_unchanged(tmp_path: Path, suffix: str, kind: str) ->
 def test_dropped_tracks_are_reported(tmp_path: Path) -> None:
     source = write_all_tracks(tmp_path / "in.mp4")
     to_mkv = transcode(source, tmp_path / "out.mkv").warnings
-    assert any("mov_text" in w and "written as subrip" in w for w in to_mkv)
+    assert any(w.kind == "track_converted" and "mov_text" in w and "subrip" in w for w in to_mkv)
     to_flv = transcode(source, tmp_path / "out.flv").warnings
-    assert sum("left out" in w for w in to_flv) == 4  # subtitles, chapters and their track, the second sound
+    assert sorted(kinds(to_flv)) == ["chapters_lost", *["track_left_out"] * 3]  # subtitles, chapters, second audio
 
 
 @pytest.mark.skipif(not DATA.is_dir(), reason="../shared/data is not there")
@@ -97,9 +98,9 @@ def test_gopro_tracks(tmp_path: Path, clip: str, suffix: str) -> None:
     source = DATA / "gyro" / clip
     writer = transcode(source, tmp_path / f"out{suffix}", count=10, preset="ultrafast")
     tracks = {track.tag: track for track in probe(tmp_path / f"out{suffix}").tracks}
-    assert writer.warnings[-1] == "note: GoPro's file recovery data is left out"
+    assert [note.kind for note in writer.warnings if note.severity == "note"] == ["track_left_out"]  # fdsc
     if suffix == ".mkv":
-        assert sum("left out" in warning for warning in writer.warnings) == 2  # the time code becomes a tag
+        assert kinds(writer.warnings).count("track_left_out") == 2  # the time code becomes a tag
         return
     assert {"gpmd", "tmcd"} <= set(tracks)
     with av.open(str(source)) as a, av.open(str(tmp_path / f"out{suffix}")) as b:

@@ -1,0 +1,87 @@
+"""Warnings and notes about the input: its defects, its black bars, and how it is decoded."""
+
+from __future__ import annotations
+
+from stabilize.notes.note import Note, Severity
+
+
+def damaged_frames(count: int) -> Note:
+    return Note("damaged_frames", "warning", f"damaged frames, decoded as far as possible: {count}")
+
+
+def undecodable_frames(count: int) -> Note:
+    return Note("missing_frames", "warning", f"damaged frames that could not be decoded and are missing: {count}")
+
+
+def frames_missing_in_gaps(count: int) -> Note:
+    return Note("missing_frames", "warning", f"frames missing in damaged parts of the file (estimate): {count}")
+
+
+def hidden_frames(count: int) -> Note:
+    return Note("edit_list", "note", f"frames left out because the input was trimmed with an edit list: {count}")
+
+
+def repaired_timestamps(count: int) -> Note:
+    return Note("repaired_timestamps", "warning", f"frames without a valid timestamp, which was interpolated: {count}")
+
+
+def rescaled_frames(count: int) -> Note:
+    text = f"frames of a different size, scaled to the size of the first frame: {count}"
+    return Note("rescaled_frames", "warning", text)
+
+
+def converted_frames(count: int, *, is_whole_video: bool) -> Note:
+    """The format of a whole video, such as the 4:1:1 of DV, is no defect."""
+    severity: Severity = "note" if is_whole_video else "warning"
+    return Note("converted_frames", severity, f"frames in an unsupported pixel format, converted: {count}")
+
+
+def ends_early(frames_missing: int, failure: str) -> Note:
+    rest = f", with about {frames_missing} frames fewer than its header declares" if frames_missing else ""
+    return Note("truncated_input", "warning", f"the file ends early{rest}{f' ({failure})' if failure else ''}")
+
+
+def sequence_gaps(missing: int) -> Note:
+    text = f"the image sequence skips frame numbers ({missing} missing); the gaps are closed"
+    return Note("sequence_gaps", "warning", text)
+
+
+def black_bars(area: str, *, are_kept: bool) -> Note:
+    remedy = "--active-area changes it" + ", --remove-bars crops to it" * are_kept
+    return Note("black_bars", "warning", f"the video has black bars, so the area {area} is stabilised", remedy=remedy)
+
+
+def deinterlaced_live() -> Note:
+    return Note("deinterlaced", "note", "the video is interlaced and is deinterlaced at its frame rate")
+
+
+def deinterlaced_per_field(rate_hz: float, *, is_flagged: bool) -> Note:
+    text = f"{_interlaced(is_flagged)}: it is deinterlaced to {2 * rate_hz:.4g} fps, one frame per field"
+    return Note("deinterlaced", "note", text)
+
+
+def deinterlaced_per_frame(rate_hz: float, *, is_flagged: bool) -> Note:
+    text = f"{_interlaced(is_flagged)}, so it is deinterlaced to {rate_hz:.4g} fps"
+    remedy = f"--deinterlace field gives {2 * rate_hz:.4g} fps and smoother motion"
+    return Note("deinterlaced", "warning", text, remedy=remedy)
+
+
+def _interlaced(is_flagged: bool) -> str:
+    return "the video is interlaced" + ("" if is_flagged else ", although it is flagged as progressive")
+
+
+def deinterlacing_off() -> Note:
+    text = "the video is interlaced, but is treated as progressive because of --deinterlace off"
+    return Note("not_deinterlaced", "note", text)
+
+
+def flagged_as_interlaced() -> Note:
+    return Note("not_deinterlaced", "note", "the video is flagged as interlaced, but is progressive: no deinterlacing")
+
+
+def decoded_in_hardware(device: str) -> Note:
+    return Note("hardware_decoder", "note", f"decoded with {device}")
+
+
+def decoded_in_software(reason: str) -> Note:
+    return Note("software_decoder", "note", f"decoded in software: {reason}")

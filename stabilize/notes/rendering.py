@@ -1,0 +1,56 @@
+"""Warnings and notes about rendering: paths that do not fit the video, bars, overlays, networks and kernels."""
+
+from __future__ import annotations
+
+from stabilize.notes.note import Note, describe_ranges
+
+
+def unmatched_frames(count: int) -> Note:
+    text = f"frames whose timestamps are not in the analysis, warped like the nearest analysed frame: {count}"
+    return Note("unmatched_frames", "warning", text)
+
+
+def stereo_measured_as_flat() -> Note:
+    text = "the motion was measured as 2-D, so both views are warped as one image"
+    return Note("stereo_as_flat", "warning", text, remedy="analyse again with --stereo")
+
+
+def hyperlapse_of_other_rate(rate_hz: float) -> Note:
+    text = f"the hyperlapse was solved for about {rate_hz:.3g} fps, so the audio is out of sync"
+    return Note("hyperlapse_rate", "warning", text, remedy="set --fps to that rate")
+
+
+def text_split_by_bar() -> Note:
+    text = "text or a logo crosses the edge of a black bar, and is split there"
+    remedy = "--pin-overlays keeps it in place, --active-area off moves it with the frame"
+    return Note("text_split_by_bar", "warning", text, remedy=remedy)
+
+
+def image_in_bars(start_s: float, end_s: float) -> Note:
+    ranges_s = [(start_s, end_s)]
+    text = f"{describe_ranges(ranges_s)} the image extends into the black bars, where it is not stabilised"
+    return Note("image_in_bars", "warning", text, remedy="try --active-area off", ranges_s=ranges_s)
+
+
+def faint_overlay() -> Note:
+    text = "--pin-overlays cannot separate a faint or translucent overlay from the scene, so it moves with the scene"
+    remedy = "stabilise a copy without it, if there is one, and add it afterwards"
+    return Note("faint_overlay", "warning", text, remedy=remedy)
+
+
+def no_overlay(start_s: float, end_s: float) -> Note:
+    ranges_s = [(start_s, end_s)]
+    text = (
+        f"--pin-overlays: no overlay was found {describe_ranges(ranges_s)}, so nothing was pinned; "
+        "detection needs an overlay with sharp edges and a moving camera"
+    )
+    return Note("no_overlay", "warning", text, ranges_s=ranges_s)
+
+
+def deprecated_network(network: str) -> Note:
+    text = f"{network} is deprecated, because training hardly improves it"
+    return Note("deprecated_network", "warning", text, remedy="use ovs, which needs no training")
+
+
+def missing_kernels(reason: str, remedy: str) -> Note:
+    return Note("missing_kernels", "note", f"this is slower without the compiled kernels ({reason})", remedy=remedy)
