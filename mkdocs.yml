@@ -69,6 +69,7 @@ nav:
       - Command line: cli.md
       - Settings: settings.md
       - Size limits: limits.md
+      - Compatibility: compatibility.md
   - Python:
       - Guide: python.md
       - stabilize API: api/stabilize.md

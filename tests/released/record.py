@@ -1,7 +1,6 @@
-"""All names of a version that a program or a script may use, as JSON: `python -m tests.released.record`.
+"""The public API of a version (`docs/compatibility.md`), as JSON: `python -m tests.released.record`.
 
-`test_released.py` and `test_signatures.py` compare every later version with these files.
-This module runs in the tree of any version.
+`test_public_api.py` and `test_signatures.py` compare every later version with these records.
 """
 
 from __future__ import annotations
@@ -9,28 +8,42 @@ from __future__ import annotations
 import contextlib
 import enum
 import importlib
-import importlib.util
 import inspect
 import io
 import json
+import shutil
 import tempfile
+import time
 import typing
 from collections.abc import Iterator
-from dataclasses import asdict, is_dataclass
+from dataclasses import asdict
 from pathlib import Path
 from typing import Any
 
-MODULES = ("stabilize", "stabilize.config", "metrics", "gyro.readers", "gyro.lens", "gyro.estimate")
-PLUGIN_MODULES = ("stabilize.settings", "stabilize.motion.sources")  # not in every version
-LOG = Path(__file__).parents[2] / "samples" / "clips" / "handheld.csv"
+from tests.released.clip import write_clip
+from tests.released.public_names import ROOT, module_paths, public_names
 
-
+CLIPS = ROOT / "samples" / "clips"
+# The keys within these are names, values and schemas of settings, which have their own record.
+SETTINGS_IN_ANSWERS = ("presets.", "controls.[].anyOf.", "controls.[].choices.", "controls.[].names.")
 Names = dict[str, set[str]]
 
 
 def record() -> dict[str, Names]:
     """Kind of name -> where -> the names."""
-    return {"options": dict(options()), "settings": settings(), "names": python_names(), "json": json_keys()}
+    from localfiles.aliases import OLD_NAMES
+
+    return {
+        "options": dict(options()),
+        "settings": settings(),
+        "names": public_names(),
+        "json": json_keys(),
+        "network_json": network_json_keys(),
+        "routes": routes(),
+        "answers": answer_keys(),
+        "aliases": {owner: set(names) for owner, names in OLD_NAMES.items()},
+        "modules": {"": module_paths()},
+    }
 
 
 def settings() -> Names:
@@ -40,22 +53,17 @@ def settings() -> Names:
     return {"": {*keys(asdict(Config()))}, "--preset": {*PRESETS}}
 
 
-def python_names() -> Names:
-    """What each module offers."""
-    return {module: {*public_names(module)} for module in MODULES}
-
-
 def signatures() -> dict[str, str]:
     """`module:name` -> `parameters` of every public class, method and function."""
     found = {}
-    for module in filter(importlib.util.find_spec, (*MODULES, *PLUGIN_MODULES)):
-        for name in public_names(module):
-            value = getattr(importlib.import_module(module), name, None)
-            if inspect.isfunction(value) or (inspect.isclass(value) and inspect.isfunction(value.__init__)):
+    for module, names in public_names().items():
+        for name in sorted(names):
+            value = importlib.import_module(module)
+            for part in name.split("."):
+                value = getattr(value, part, None)
+            is_made = inspect.isclass(value) and not getattr(value, "_is_protocol", False)
+            if inspect.isfunction(value.__init__ if is_made and not issubclass(value, enum.Enum) else value):
                 found[f"{module}:{name}"] = parameters(value)
-            for method in dir(value) if inspect.isclass(value) else ():
-                if method[0] != "_" and inspect.isfunction(getattr(value, method, None)):
-                    found[f"{module}:{name}.{method}"] = parameters(getattr(value, method))
     return found
 
 
@@ -89,22 +97,6 @@ def choices(parameter: Any) -> list[str]:
     return next(([f"={choice.value}" for choice in kind] for kind in kinds if issubclass(kind, enum.Enum)), [""])
 
 
-def public_names(module: str) -> Iterator[str]:
-    """What a module offers, and the fields of its dataclasses."""
-    found = importlib.import_module(module)
-    names = getattr(found, "__all__", None) or [n for n, value in vars(found).items() if _is_own(module, n, value)]
-    for name in names:
-        yield name
-        kind = getattr(found, name)
-        if isinstance(kind, type) and is_dataclass(kind):
-            yield from (f"{name}.{attribute}" for attribute in dir(kind) if attribute[0] != "_")
-
-
-def _is_own(module: str, name: str, value: Any) -> bool:
-    """Whether a module without a list of its names offers one: its own, and all classes of settings."""
-    return name[0] != "_" and (getattr(value, "__module__", "") == module or name.endswith("Config"))
-
-
 def keys(value: Any, where: str = "") -> Iterator[str]:
     """The dotted names of nested tables, those of lists as one."""
     if isinstance(value, dict):
@@ -114,32 +106,100 @@ def keys(value: Any, where: str = "") -> Iterator[str]:
         yield from keys(item, f"{where}[].")
 
 
+@contextlib.contextmanager
+def folder_with_clip() -> Iterator[None]:
+    """Work in a temporary folder that holds `clip.mp4`, a clip of a second."""
+    with tempfile.TemporaryDirectory() as folder, contextlib.chdir(folder):
+        write_clip("clip.mp4")
+        yield
+
+
 def json_keys() -> Names:
-    """What `--json` prints for a clip of a second."""
-    from tests.released.clip import write_clip
+    """The keys of what each command prints with `--json`."""
+    video, log = str(CLIPS / "handheld.mp4"), str(CLIPS / "handheld.csv")
+    lines = {
+        "run": ["clip.mp4", "-o", "out.mp4"],
+        "analyse": ["clip.mp4", "-o", "motion.npz"],
+        "solve": ["motion.npz", "-o", "path.npz"],
+        "render": ["clip.mp4", "--motion", "motion.npz", "-o", "out.mp4", "--overwrite"],
+        "render --inverse": ["out.mp4", "--path", "path.npz", "-o", "shaky.mp4"],
+        "handover": ["clip.mp4", "--path", "path.npz", "-o", "path.csv"],
+        "live": ["clip.mp4", "-o", "live.mp4"],
+        "batch": ["clip.mp4", "-o", "batch"],
+        "info": ["clip.mp4"],
+        "metrics": ["out.mp4", "--ref", "clip.mp4"],
+        "score": ["manifest.csv", "-o", "scores", "-j", "1"],
+        "gyro info": [log],
+        "gyro sync": [video, log],
+        "gyro match": [video, "--logs", "logs"],
+        "weights list": [],
+    }
+    with folder_with_clip():
+        Path("manifest.csv").write_text("input,output\nclip.mp4,out.mp4\n")
+        Path("logs").mkdir()
+        shutil.copy(log, "logs")
+        return printed_keys(lines)
 
-    with tempfile.TemporaryDirectory() as folder:
-        clip, motion, out = (str(Path(folder, name)) for name in ("clip.mp4", "motion.npz", "out.mp4"))
-        write_clip(clip)
-        lines = {
-            "run": [clip, "-o", out],
-            "analyse": [clip, "-o", motion],
-            "render": [clip, "--motion", motion, "-o", out, "--overwrite"],
-            "info": [clip],
-            "metrics": [out, "--ref", clip],
-            "gyro info": [str(LOG)],
-        }
-        return {name: {*keys(printed(*name.split(), *line, "--json"))} for name, line in lines.items()}
+
+def network_json_keys() -> Names:
+    """The same for the commands that need PyTorch."""
+    with folder_with_clip():
+        shutil.copy(Path(__file__).with_name("0b6750e") / "pwc-small.pth", "net.pth")  # the quickest network to train
+        training = ["-o", "net.pth", "--resume", "--steps", "3"]
+        return printed_keys({"train flow": training, "export": ["pwc-small", "-o", "net.onnx"]})
 
 
-def printed(*words: str) -> Any:
-    """The JSON that a command line prints."""
+def printed_keys(lines: dict[str, list[str]]) -> Names:
+    """Run each command with its arguments and `--json`, and return the keys of what it prints."""
     from stabilize.cli.boundary import run
 
-    with contextlib.redirect_stdout(io.StringIO()) as out:
-        code = run(words)
-    assert code == 0, words
-    return json.loads(out.getvalue())
+    found = {}
+    for command, arguments in lines.items():
+        with contextlib.redirect_stdout(io.StringIO()) as out:
+            code = run([*command.split(), *arguments, "--json"])
+        assert code == 0, command
+        found[command] = {*keys(json.loads(out.getvalue()))}
+    return found
+
+
+def routes() -> Names:
+    """The routes that `tune` and `batch --tune` serve, as `METHOD:path`."""
+    from stabilize.tuning.answers import ANSWERS
+    from stabilize.tuning.app import page_app
+    from stabilize.tuning.batch import Batch
+
+    with folder_with_clip():
+        apps = {"tune": page_app(None), "batch --tune": Batch([], Path()).app(lambda: None)}
+    return {
+        command: {
+            f"{method}:{route.path.replace('{question}', question)}"
+            for route in app.routes
+            for method in route.methods - {"HEAD"}
+            for question in ANSWERS
+        }
+        for command, app in apps.items()
+    }
+
+
+def answer_keys() -> Names:
+    """The keys of the JSON that each `ask/` route of `tune` returns."""
+    import msgspec
+
+    from stabilize.config import Config
+    from stabilize.tuning.answers import ANSWERS, Session
+    from stabilize.tuning.clip import Clip
+    from stabilize.video.probe import probe
+
+    clip = Clip(probe(CLIPS / "handheld.mp4"), Config(), CLIPS / "handheld.csv")
+    with folder_with_clip(), contextlib.closing(Session(clip, Config(), Path("out.mp4"), lambda _: None)) as session:
+        while not (state := ANSWERS["state"](session, {}))["whole"]:
+            assert not state["error"]
+            time.sleep(0.1)
+        answers = {name: msgspec.to_builtins(answer(session, {"frame": 0})) for name, answer in ANSWERS.items()}
+    return {
+        name: {key for key in keys(answer) if not key.startswith(SETTINGS_IN_ANSWERS)}
+        for name, answer in answers.items()
+    }
 
 
 if __name__ == "__main__":

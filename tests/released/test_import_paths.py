@@ -1,43 +1,94 @@
-"""Released modules can be imported by their old paths, and still have their functions and classes."""
+"""Released modules and names, internal ones too, are in place, have an alias, or are listed in `removed.toml`."""
 
 import importlib
+import inspect
 import json
 import pickle
 import subprocess
 import sys
-import warnings
-from pathlib import Path
 
 import pytest
 
-from localfiles.aliases import OLD_MODULES
-from localfiles.old_names import OldNameWarning
+from localfiles.aliases import OLD_MODULES, OLD_NAMES
+from tests.released.public_names import module_paths
+from tests.released.records import REMOVED, SAVED, VERSIONS, exists, is_removed, is_within, recorded, resolve
 
-RELEASED = json.loads((Path(__file__).parent / "0b6750e" / "modules.json").read_text())
-# A step of the fusion that no longer exists: the log now always corrects rolling shutter.
-WITHDRAWN = {"stabilize.gyroscope.agreement": {"without_needless_shutter"}}
+# Only 0b6750e recorded the internal names in its modules.
+INTERNAL = json.loads((SAVED / "0b6750e" / "modules.json").read_text())
+MODULES = {*INTERNAL, *(path for version in VERSIONS for path in recorded(version, "modules").get("", ()))}
+ALIASES = {
+    (owner, name) for version in VERSIONS for owner, names in recorded(version, "aliases").items() for name in names
+}
+SCORES = "metrics.model.Judgement.scores"  # a group of keys, not of attributes: test_old_names.py uses them
+REMEDY = "add a row to localfiles/aliases.py if it moved, or to tests/released/removed.toml if its mechanism is gone"
+uses_old_names = pytest.mark.filterwarnings("ignore::localfiles.old_names.OldNameWarning")
 
 
-@pytest.mark.parametrize("package", sorted({(*module.split("."), "")[1] for module in RELEASED}))
+def package_of(path):
+    return ".".join(path.split(".")[:2])
+
+
+def current_path(path):
+    """Return a dotted path with the current name of its module."""
+    old = max((old for old in OLD_MODULES if is_within(path, old)), key=len, default=None)
+    return path if old is None else OLD_MODULES[old] + path.removeprefix(old)
+
+
+def test_every_released_module_is_accounted_for():
+    assert {path for path in MODULES - module_paths() - set(OLD_MODULES) if not is_removed(path)} == set(), REMEDY
+
+
+@uses_old_names
+@pytest.mark.parametrize("package", sorted({package_of(module) for module in INTERNAL}))
 def test_released_modules_keep_their_names(package):
-    if package == "nets":
-        pytest.importorskip("torch")
-    missing = []
-    with warnings.catch_warnings():
-        warnings.simplefilter("ignore", OldNameWarning)
-        for path, names in RELEASED.items():
-            if (*path.split("."), "")[1] == package:
-                module = importlib.import_module(path)
-                wanted = set() if package == "cli" else set(names.split())  # its interface is the command line
-                wanted -= WITHDRAWN.get(path, set())
-                missing += [f"{path}.{name}" for name in wanted if not hasattr(module, name)]
-    assert missing == []
+    paths = [module for module in INTERNAL if package_of(module) == package]
+    if package != "stabilize.cli":  # its interface is the command line
+        paths += [f"{module}.{name}" for module in paths for name in INTERNAL[module].split()]
+    assert [path for path in paths if not is_removed(path) and not exists(path)] == [], REMEDY
 
 
-def test_the_table_lists_only_released_modules_that_have_moved():
-    root = Path(__file__).parents[2]
-    assert set(OLD_MODULES) <= set(RELEASED)
-    assert [old for old in OLD_MODULES if (root / f"{old.replace('.', '/')}.py").exists()] == []
+@uses_old_names
+def test_only_internal_code_that_is_gone_is_listed_as_removed():
+    names = (item for version in VERSIONS for item in recorded(version, "names").items())
+    public = {f"{module}.{name}" for module, found in names for name in found}
+    for path, reason in REMOVED.items():
+        assert reason.strip(), path
+        assert any(is_within(path, module) for module in MODULES if "." in module), f"{path} was not released"
+        assert [name for name in public if is_within(name, path)] == [], f"{path} is public"
+        assert not exists(path), f"{path} still exists"
+
+
+def test_the_table_leads_from_released_modules_that_have_moved_to_current_ones():
+    assert set(OLD_MODULES) <= MODULES - module_paths()
+    assert set(OLD_MODULES.values()) <= module_paths()
+
+
+@uses_old_names
+@pytest.mark.parametrize("package", sorted({package_of(owner) for owner in OLD_NAMES}))
+def test_every_alias_leads_to_a_current_name(package):
+    for path in (path for path in OLD_NAMES if package_of(path) == package and path != SCORES):
+        owner = resolve(path)
+        for old, today in OLD_NAMES[path].items():
+            if inspect.ismodule(owner):
+                home, _, name = today.name.rpartition(":")
+                for moved in (moved for moved, current in OLD_MODULES.items() if current == path):
+                    sys.modules.pop(moved, None)
+                    importlib.import_module(moved)  # a moved module gets its old names when its old path is imported
+                assert getattr(owner, old) is getattr(importlib.import_module(home or path), name), f"{path}.{old}"
+            elif today.name:
+                assert hasattr(owner, today.name) or today.name in inspect.signature(owner).parameters, f"{path}.{old}"
+
+
+@uses_old_names
+def test_every_released_alias_remains():
+    def has_row(owner, name):
+        if name in OLD_NAMES.get(current_path(owner), {}):
+            return True
+        moved = resolve(owner) if exists(owner) else None
+        return hasattr(moved, "__qualname__") and name in OLD_NAMES.get(f"{moved.__module__}.{moved.__qualname__}", {})
+
+    assert ALIASES
+    assert {alias for alias in ALIASES if not is_removed(".".join(alias)) and not has_row(*alias)} == set(), REMEDY
 
 
 def test_an_old_path_is_the_same_module_and_warns_at_the_importing_line():
@@ -54,14 +105,14 @@ def test_an_old_path_is_the_same_module_and_warns_at_the_importing_line():
     ]
 
 
-@pytest.mark.filterwarnings("ignore::localfiles.old_names.OldNameWarning")
+@uses_old_names
 def test_pickles_that_name_an_old_path_load():
     from stabilize.reporting.report import Report
 
     assert pickle.loads(b"cstabilize.report\nReport\n.") is Report  # noqa: S301
 
 
-@pytest.mark.filterwarnings("ignore::localfiles.old_names.OldNameWarning")
+@uses_old_names
 def test_a_module_of_a_moved_package_is_loaded_once():
     from stabilize.nets.training.task import Plan as OldPlan
 

@@ -1,8 +1,7 @@
-"""What was released keeps working: files and programs of each version, and every name that it offered."""
+"""What was released keeps working: the programs, motions, paths and settings of each version."""
 
 from __future__ import annotations
 
-import importlib
 import json
 import os
 import shutil
@@ -17,36 +16,19 @@ import numpy as np
 import pytest
 
 import stabilize
-from localfiles.aliases import OLD_NAMES
 from localfiles.old_names import OldNameWarning
-from stabilize.config import PRESETS, Config, load_config, with_settings
+from stabilize.config import load_config
 from stabilize.core import FrameGeometry
 from stabilize.errors import MotionError
 from stabilize.motion.mesh import mesh_shape
 from stabilize.storage.archive import Archive, FileKind, read_archive, write_archive
 from stabilize.storage.motion_file import MOTION, load_motion
 from stabilize.storage.path_file import PATH, load_path
-from tests.released import record
+from tests.released.records import saved
 from tests.short_clips import SMALL, TWO_SECONDS, write_small
 
 ROOT = Path(__file__).parents[2]
-SAVED = Path(__file__).parent
-VERSIONS = sorted(file.parent.name for file in SAVED.glob("*/record.json"))
-GONE = {"track_frames", "track_video"}  # of gyro.estimate, without documentation: `gyro` decodes no video any more
 SMALL_WALK = {"ee707d0": (240, (160, 90)), "ba5d727": (TWO_SECONDS, SMALL)}  # frames and size that a program accepts
-Names = dict[str, set[str]]
-
-
-def recorded(version: str, kind: str) -> Names:
-    text = (SAVED / version / "record.json").read_text()
-    return {where: set(names.split()) for where, names in json.loads(text)[kind].items()}
-
-
-def saved(pattern: str) -> list[Any]:
-    """The files of all versions."""
-    files = sorted(SAVED.glob(pattern))
-    assert files, pattern
-    return [pytest.param(file, id=f"{file.parent.name}/{file.name}") for file in files]
 
 
 @pytest.mark.slow
@@ -178,42 +160,3 @@ def test_what_the_first_version_did_not_save(size: tuple[int, int], tmp_path: Pa
     x, y = matches.prev_unit.T
     moved = np.stack([x - 0.01 * y + 0.02 + 0.01 * y, 0.01 * x + y], axis=1)
     np.testing.assert_allclose(matches.next_unit, moved, atol=2e-5)
-
-
-@pytest.mark.parametrize("version", VERSIONS)
-def test_every_command_and_option_is_one_still(version: str) -> None:
-    today = dict(record.options())
-    lost = {name: words - today.get(name, set()) for name, words in recorded(version, "options").items()}
-    assert {name: words for name, words in lost.items() if words} == {}
-
-
-@pytest.mark.parametrize("version", VERSIONS)
-@pytest.mark.filterwarnings("ignore::localfiles.old_names.OldNameWarning")
-def test_every_setting_and_preset_is_one_still(version: str) -> None:
-    names = recorded(version, "settings")
-    assert names["--preset"] <= set(PRESETS)
-    for name in names[""]:
-        value: Any = Config()
-        for part in name.split("."):
-            value = getattr(value, part)
-        if isinstance(value, str | int | float):
-            with_settings(Config(), [f"{name}={json.dumps(value)}"])
-
-
-@pytest.mark.parametrize("version", VERSIONS)
-@pytest.mark.filterwarnings("ignore::localfiles.old_names.OldNameWarning")
-def test_every_public_name_is_one_still(version: str) -> None:
-    for module, names in recorded(version, "names").items():
-        for name in names - GONE:
-            kind, _, attribute = name.partition(".")
-            found = getattr(importlib.import_module(module), kind)
-            old = OLD_NAMES.get(f"{found.__module__}.{found.__qualname__}", {}) if attribute else {}
-            assert not attribute or hasattr(found, old[attribute].name if attribute in old else attribute), name
-
-
-@pytest.mark.slow
-def test_json_has_every_key_still() -> None:
-    today = record.json_keys()
-    for version in VERSIONS:
-        lost = {name: keys - today[name] for name, keys in recorded(version, "json").items()}
-        assert {name: keys for name, keys in lost.items() if keys} == {}, version

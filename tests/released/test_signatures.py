@@ -13,7 +13,7 @@ from localfiles.old_names import OldNameWarning
 from stabilize.config import Config
 from stabilize.settings.schema import Settings
 from tests.released.record import parameters
-from tests.released.test_released import GONE, SAVED, VERSIONS
+from tests.released.records import GONE, SAVED, VERSIONS
 
 # These orders are told from today's by their values: see test_positional_orders.py and test_old_names.py.
 EARLIER_ORDERS = {

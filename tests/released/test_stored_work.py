@@ -14,9 +14,15 @@ from stabilize.batches.page import page
 from stabilize.cli.boundary import run
 from stabilize.config import Config
 from stabilize.storage.motion_file import load_motion
-from tests.released.test_released import SAVED, saved
+from tests.released.records import SAVED, saved
 
 WEIGHTS = saved("*/pwc-small.pth")
+MOTIONS = [
+    *saved("078603c/subject_schema3.npz"),
+    *saved("0b6750e/walk_motion.npz"),
+    *saved("5eb91fd/walk_motion.npz"),
+    *saved("5eb91fd/bars_analysis.npz"),
+]
 
 
 @pytest.fixture(params=saved("*/batch"))
@@ -66,7 +72,7 @@ def test_a_batch_continues_in_its_folder_without_overwrite():
     assert records["b.mp4"]["report"]["crop_limit"] == 0.1
 
 
-@pytest.mark.parametrize("file", saved("*/batch/scores/finished/*.json"))
+@pytest.mark.parametrize("file", saved("*/*batch/scores/finished/*.json"))
 def test_the_scores_of_a_clip_are_read_whole(file):
     assert state.load(file.parent, file.stem).items() >= json.loads(file.read_text()).items()
 
@@ -107,7 +113,7 @@ def test_a_training_resumes(file, tmp_path):
     assert after[: len(before)] == before and len(after) > len(before)
 
 
-@pytest.mark.parametrize("file", [SAVED / "078603c" / "subject_schema3.npz", SAVED / "0b6750e" / "walk_motion.npz"])
+@pytest.mark.parametrize("file", MOTIONS)
 def test_a_motion_keeps_every_stored_array(file):
     motion, source = load_motion(file)
     owners = {"matches": motion.matches, "subject": motion.subject}

@@ -1,0 +1,102 @@
+"""Find the public Python names of a version: those that its documentation shows or its packages export.
+
+`docs/compatibility.md` states the rule. This module runs in the tree of any version since 5eb91fd.
+"""
+
+from __future__ import annotations
+
+import importlib
+import inspect
+import pkgutil
+import re
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+import yaml
+
+ROOT = Path(__file__).parents[2]
+PACKAGES = ("stabilize", "gyro", "metrics", "localfiles")
+DOTTED = rf"(?:{'|'.join(PACKAGES)})(?:\.\w+)*"
+WHOLE_MODULES = ("stabilize.config",)  # the first release offered all its names
+# Examples in the documentation use these members without naming their classes.
+IN_EXAMPLES = {
+    "stabilize.training.task": "Entry Entry.held_out Task Task.val_metric_name",
+    "stabilize.video.frame": "Frame Frame.planes",
+}
+
+Found = Iterator[tuple[str, str]]
+"""A module, and a name in it: `function`, `Class` or `Class.member`."""
+
+
+def public_names() -> dict[str, set[str]]:
+    """Return the public names of each module."""
+    found = {module: set(names.split()) for module, names in IN_EXAMPLES.items()}
+    for module, name in (*_exported(), *_in_reference(), *_in_pages()):
+        found.setdefault(module, set()).add(name)
+    return dict(sorted(found.items()))
+
+
+def module_paths() -> set[str]:
+    """Return the import path of every module, public or not."""
+    files = (file.relative_to(ROOT) for package in PACKAGES for file in (ROOT / package).rglob("*.py"))
+    return {".".join(file.with_suffix("").parts).removesuffix(".__init__") for file in files}
+
+
+def members(kind: Any) -> set[str]:
+    """Return the public fields, properties and methods of a class, except those that it has from other libraries."""
+    own = [base for base in getattr(kind, "__mro__", ()) if base.__module__.partition(".")[0] in PACKAGES]
+    return {name for base in own for name in (*vars(base), *inspect.get_annotations(base)) if name[0] != "_"}
+
+
+def _exported() -> Found:
+    files = (file for package in PACKAGES for file in (ROOT / package).rglob("__init__.py"))
+    packages = [".".join(file.parent.relative_to(ROOT).parts) for file in files if "\n__all__ =" in _text(file)]
+    for module in (*packages, *WHOLE_MODULES):
+        yield from _of_module(module)
+
+
+def _in_reference() -> Found:
+    for page in (ROOT / "docs" / "api").glob("*.md"):
+        for path, options in re.findall(r"^::: (\S+)\n(?: +options: (.*))?", _text(page), re.MULTILINE):
+            is_module = path in module_paths()
+            yield from _of_module(path) if is_module else _of_object(path, yaml.safe_load(options) or {})
+
+
+def _in_pages() -> Found:
+    pages = [ROOT / "README.md", *(ROOT / "docs").glob("*.md"), *(ROOT / "docs").glob("*.ipynb")]
+    text = "\n".join(map(_text, pages))
+    imports = re.findall(rf"from ({DOTTED}) import ([\w, ]+)", text)
+    paths = {f"{module}.{name.strip()}" for module, names in imports for name in names.split(",")}
+    modules = module_paths()
+    for path in (paths | set(re.findall(rf"(?<![\w./]){DOTTED}", text))) - modules:
+        module, _, name = path.rpartition(".")
+        # Settings (`gyro.use`) and files (`metrics.md`) look like Python names; `hasattr` tells them apart.
+        if module in modules and hasattr(importlib.import_module(module), name):
+            yield from _of_object(path, {}) if path in paths else [(module, name)]
+
+
+def _of_module(path: str) -> Found:
+    module = importlib.import_module(path)
+    # `stabilize.config` offers the classes of its sections, wherever they are defined.
+    own = (
+        name
+        for name, value in vars(module).items()
+        if name[0] != "_" and (getattr(value, "__module__", "") == path or name.endswith("Config"))
+    )
+    for name in getattr(module, "__all__", None) or list(own):
+        yield path, name
+        yield from ((path, f"{name}.{member}") for member in members(getattr(module, name)))
+
+
+def _of_object(path: str, options: dict[str, Any]) -> Found:
+    """Yield a name with the members that mkdocstrings shows of it, given the `options` of its entry."""
+    module, _, name = path.rpartition(".")
+    shown = options.get("members", members(pkgutil.resolve_name(f"{module}:{name}"))) or ()
+    hidden = [pattern.removeprefix("!") for pattern in options.get("filters", ())]
+    yield module, name
+    yield from ((module, f"{name}.{one}") for one in shown if not any(re.search(pattern, one) for pattern in hidden))
+
+
+def _text(file: Path) -> str:
+    return file.read_text(encoding="utf-8")
