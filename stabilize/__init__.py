@@ -19,6 +19,7 @@ if TYPE_CHECKING:
     from stabilize.batches.jobs import Job, find_jobs
     from stabilize.batches.run import batch
     from stabilize.config import Config
+    from stabilize.notes.note import Note
     from stabilize.path.measure import cropping_ratio, kept, shake
     from stabilize.pipeline import analyse, analyze, gyro_rotation, render, rotation_of, solve, stabilize_video
     from stabilize.reporting.report import Report
@@ -29,6 +30,7 @@ __version__ = "0.3.0"
 __all__ = [
     "Config",
     "Job",
+    "Note",
     "Report",
     "__version__",
     "analyse",
@@ -51,6 +53,7 @@ __all__ = [
 _WHERE = {
     "Config": "stabilize.config",
     "Job": "stabilize.batches.jobs",
+    "Note": "stabilize.notes.note",
     "Report": "stabilize.reporting.report",
     "analyse": "stabilize.pipeline",
     "analyze": "stabilize.pipeline",
