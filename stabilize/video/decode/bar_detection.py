@@ -52,6 +52,7 @@ class _Lines:
     def __init__(self, samples: UInt8) -> None:
         level, noise = _black_of(samples[0])
         self.above = samples.astype(np.int16) - np.int16(level)
+        self.noise = noise
         self.tolerance = LEVEL_TOLERANCE + NOISE_SIGMAS * noise
         self.is_black: NDArray[np.bool_] = np.median(self.above, axis=1) <= LEVEL_TOLERANCE + noise / 2
         self.soft_px = max(SOFT_PX_MIN, round(SOFT_FRACTION * len(samples)))
@@ -72,7 +73,17 @@ class _Lines:
     def allows_bar(self, width: int) -> bool:
         """Return whether so many outer lines can be a bar."""
         is_flat = (np.abs(self.above[:width]) <= self.tolerance).mean() >= BLACK_FRACTION_MIN
-        return bool(is_flat and self.is_black[max(width - JITTER_PX, 0) : width].any())
+        return bool(is_flat and self.is_black[max(width - JITTER_PX, 0) : width].any() and self._is_level(width))
+
+    def _is_level(self, width: int) -> bool:
+        """Return whether the outer lines have the same black all along the side.
+
+        The texture of a dark object passes for noise in single pixels. Noise averages out across the band, whereas
+        shading does not. The quartiles leave room for text.
+        """
+        low, high = np.percentile(self.above[:width], (25, 75), axis=0)
+        tolerance = LEVEL_TOLERANCE + NOISE_SIGMAS * self.noise / np.sqrt(width)
+        return bool(((low <= tolerance) & (high >= -tolerance)).mean() >= BLACK_FRACTION_MIN)
 
     def profile(self, line: int) -> NDArray[np.float64]:
         """Return the brightness (soft_px + 1,) from an edge inwards, relative to that inside."""

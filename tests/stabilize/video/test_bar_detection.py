@@ -80,7 +80,19 @@ def bars_at_first(number):
     return barred((40, 0, 40, 0))[number] if number < 5 else scene(number)
 
 
-@pytest.mark.parametrize("frame", [skyline, moving_wall, shadow, fade, bars_at_first, lambda _: scene(0) * 0 + 16])
+def dark_monitor(number):
+    """A still, grainy screen with a straight edge, between a lighter wall and a darker desk."""
+    frame, rows = scene(number), np.arange(HEIGHT)[:, None]
+    shading = np.select([rows < 45, rows < 140], [44, 32], 20)
+    frame[:, :60] = shading + np.random.default_rng(number).normal(0, 5, (HEIGHT, 60))
+    return frame
+
+
+def black(_):
+    return np.full((HEIGHT, WIDTH), 16.0)
+
+
+@pytest.mark.parametrize("frame", [skyline, moving_wall, shadow, fade, bars_at_first, dark_monitor, black])
 def test_darkness_is_not_a_bar(frame):
     assert not detected(map(frame, range(6)))
 
