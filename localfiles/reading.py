@@ -63,17 +63,22 @@ def _advice(shown: str) -> str:
 def read_bytes(path: PathLike, limit: int, what: str) -> bytes:
     """Return the content of a regular file of at most `limit` bytes. `what` names the expected content in messages.
 
-    Raises `ReadError`. The read itself is bounded and does not rely on the file size that the file system reports.
+    Raises `ReadError`. A file that is too large is refused by its size. The read is bounded too, since the file may
+    grow, and some file systems report a wrong size.
     """
     file = local_file(path)
+    too_large = ReadError(f"{path}: larger than {_readable_size(limit)}, the limit for this kind of file ({what})")
     try:
         with open_regular(file, os.fspath(path)) as stream:
-            data = b"".join(_parts(stream, limit + 1))
+            if os.fstat(stream.fileno()).st_size > limit:
+                raise too_large
+            data = io.BytesIO()  # grows in place, where joining the parts would hold the content twice
+            data.writelines(_parts(stream, limit + 1))
     except OSError as error:
         raise ReadError(f"{path}: cannot be read ({reason(error)})") from error
-    if len(data) > limit:
-        raise ReadError(f"{path}: larger than {_readable_size(limit)}, the limit for this kind of file ({what})")
-    return data
+    if data.tell() > limit:
+        raise too_large
+    return data.getvalue()
 
 
 def _parts(stream: BinaryIO, limit: int) -> Iterator[bytes]:
@@ -84,7 +89,7 @@ def _parts(stream: BinaryIO, limit: int) -> Iterator[bytes]:
 
 
 def _readable_size(size_bytes: int) -> str:
-    return f"{size_bytes / (1 << 20):.3g} MiB" if size_bytes >= 1 << 20 else f"{size_bytes} bytes"
+    return f"{size_bytes / (1 << 20):.4g} MiB" if size_bytes >= 1 << 20 else f"{size_bytes} bytes"
 
 
 def read_text(path: PathLike, limit: int, what: str) -> str:

@@ -7,6 +7,7 @@ import stat
 import subprocess
 import sys
 import threading
+import tracemalloc
 from pathlib import Path
 
 import pytest
@@ -197,3 +198,24 @@ def test_a_pipe_with_a_writer_is_refused_too(tmp_path):
     assert path.read_bytes() == b"t,gx,gy,gz\n"
     writer.join(10)
     assert stat.S_ISFIFO(path.stat().st_mode)
+
+
+def peak_bytes(read) -> int:
+    tracemalloc.start()
+    try:
+        read()
+        return tracemalloc.get_traced_memory()[1]
+    finally:
+        tracemalloc.stop()
+
+
+def test_a_file_over_the_limit_is_refused_unread_and_another_is_held_once(tmp_path: Path) -> None:
+    file, size = tmp_path / "mask.png", 16 << 20
+    file.write_bytes(bytes(size))
+
+    def refuse() -> None:
+        with pytest.raises(ReadError, match="larger than"):
+            read_bytes(file, size - 1, "mask")
+
+    assert peak_bytes(refuse) < size / 100
+    assert peak_bytes(lambda: read_bytes(file, size, "mask")) < 1.5 * size
