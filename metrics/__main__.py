@@ -19,8 +19,8 @@ def _leave_current_folder() -> None:
 
 
 def main() -> None:
-    """Run the app. A `MetricsError` becomes one line on stderr and its exit code."""
-    from localfiles import streams
+    """Run the app. A `MetricsError` or a lack of memory becomes one line on stderr and its exit code."""
+    from localfiles import memory, streams
     from localfiles.shell import command_arguments
     from localfiles.terminal import complain
     from metrics.errors import MetricsError, OutputError
@@ -36,6 +36,11 @@ def main() -> None:
         if not isinstance(stop.code, int | None):  # a message for stderr
             raise
         code = stop.code or 0
+    except Exception as error:
+        if not (shortage := memory.memory_shortage(error)):
+            raise
+        complain(f"error: {shortage}")
+        code = memory.EXIT_CODE
     reason = streams.lost(outlet)
     if reason is not None:
         complain(f"error: standard output cannot be written ({reason})")

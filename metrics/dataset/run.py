@@ -10,6 +10,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+from localfiles.memory import memory_shortage
 from localfiles.processes import process_pool
 from metrics.dataset import state
 from metrics.dataset.layout import Job
@@ -119,7 +120,7 @@ def _pool(jobs: list[Job], mode: str, workers: Workers, crashed: list[Job]) -> I
             if isinstance(error, BrokenExecutor):
                 crashed.append(job)
             elif error is not None:
-                yield Outcome(job, None, f"{type(error).__name__}: {error}".splitlines()[0])
+                yield Outcome(job, None, memory_shortage(error) or f"{type(error).__name__}: {error}".splitlines()[0])
             else:
                 yield Outcome(job, *future.result())
 

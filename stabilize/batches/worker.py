@@ -21,6 +21,7 @@ from typing import BinaryIO, Literal, NamedTuple
 
 from localfiles import check_target
 from localfiles.leftovers import remove_abandoned
+from localfiles.memory import memory_shortage
 from localfiles.processes import start_python
 from localfiles.streams import pipe_errors
 from stabilize.batches.jobs import Job
@@ -160,4 +161,4 @@ def _run(job: Job, out: BinaryIO) -> Ended:
     except (StabilizeError, GyroError) as error:
         return Ended("failed", None, str(error))
     except Exception as error:  # noqa: BLE001 - a fault of ours in one clip must not end the others
-        return Ended("failed", None, f"internal error: {type(error).__name__}: {error}")
+        return Ended("failed", None, memory_shortage(error) or f"internal error: {type(error).__name__}: {error}")

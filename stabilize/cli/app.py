@@ -22,7 +22,7 @@ EPILOG = (
     "`stabilize COMMAND -h` shows the options of a command, with examples.\n\n"
     "Exit codes: 0 success; 1 invalid gyroscope log; 2 invalid usage or settings; 3 unreadable input; "
     "4 unwritable output; 5 no usable motion, or motion of another video; 6 no path fits the crop limit; "
-    "7 some clips of a batch failed; 8 the cluster's scheduler does not respond; "
+    "7 some clips of a batch failed; 8 the cluster's scheduler does not respond; 9 not enough memory; "
     "70 internal error; 129, 130, 143 stopped by SIGHUP, Ctrl-C, SIGTERM."
 )
 

@@ -11,7 +11,7 @@ from collections.abc import Sequence
 
 import typer
 
-from localfiles import old_names, streams
+from localfiles import memory, old_names, streams
 from localfiles.shell import command_arguments
 from localfiles.terminal import complain
 from stabilize.cli import signals
@@ -72,7 +72,7 @@ def run(arguments: Sequence[str], debug: bool = False) -> int:
 def describe(error: BaseException, debug: bool) -> tuple[str, int]:
     """Return the message for the user and the exit code."""
     if isinstance(error, StabilizeError):
-        return "; ".join([str(error), *getattr(error, "__notes__", ())]), error.exit_code
+        return _with_notes(str(error), error), error.exit_code
     if isinstance(error, typer.Abort):
         return "stopped", 128 + signal.SIGINT
     format_message = getattr(error, "format_message", None)
@@ -80,8 +80,14 @@ def describe(error: BaseException, debug: bool) -> tuple[str, int]:
         return _usage_message(error, format_message()), int(getattr(error, "exit_code", 2))
     if isinstance(error, _package_errors()):
         return str(error), getattr(error, "exit_code", PACKAGE_ERROR)
+    if shortage := memory.memory_shortage(error):
+        return _with_notes(shortage, error), memory.EXIT_CODE
     hint = "" if debug else "; run it with --debug and report the traceback"
     return f"internal error: {type(error).__name__}: {error}{hint}", INTERNAL_ERROR
+
+
+def _with_notes(message: str, error: BaseException) -> str:
+    return "; ".join([message, *getattr(error, "__notes__", ())])
 
 
 def _check_arguments(arguments: Sequence[str]) -> None:

@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from gyro.errors import GyroError
+from localfiles.memory import memory_shortage
 from stabilize.config import Config
 from stabilize.core import Motion
 from stabilize.errors import StabilizeError
@@ -100,8 +101,8 @@ class Analysis:
             pass
         except (StabilizeError, GyroError, OSError) as error:
             self.error = str(error)
-        except Exception:
-            self.error = INTERNAL_ERROR
+        except Exception as error:
+            self.error = memory_shortage(error) or INTERNAL_ERROR
             raise
         finally:
             self.ended.set()

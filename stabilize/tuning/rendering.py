@@ -7,6 +7,7 @@ from pathlib import Path
 
 from gyro.errors import GyroError
 from localfiles import LocalFileError
+from localfiles.memory import memory_shortage
 from stabilize.config import Config
 from stabilize.errors import MotionError, StabilizeError
 from stabilize.pipeline import stabilize_path
@@ -45,8 +46,8 @@ class Rendering:
             self.status, self.said = "stopped", "Rendering was cancelled; no file was written."
         except (StabilizeError, GyroError, LocalFileError, OSError) as error:
             self.status, self.said = "failed", page_text(error)
-        except Exception:
-            self.status, self.said = "failed", INTERNAL_ERROR
+        except Exception as error:
+            self.status, self.said = "failed", memory_shortage(error) or INTERNAL_ERROR
             raise
         else:
             self.status, self.said = "done", report

@@ -1,0 +1,29 @@
+"""Recognise a failed allocation, which each library reports in its own way. Imports none of them."""
+
+from __future__ import annotations
+
+import errno
+import re
+
+EXIT_CODE = 9
+OUT_OF_MEMORY = "not enough memory; close other programs, or use a smaller video or fewer workers"
+OUT_OF_GPU_MEMORY = "not enough GPU memory; close other programs, or use a smaller video or --device cpu"
+
+# These have no exception class of their own, so only their text identifies them.
+_GPU = re.compile(r"(CUDA|HIP|MPS backend)( error:)? out of memory|(CUBLAS|CUDNN)_STATUS_ALLOC_FAILED")
+_HOST = re.compile(
+    r"\(-4:Insufficient memory\)"  # OpenCV
+    r"|DefaultCPUAllocator: "  # PyTorch
+    r"|std::bad_alloc|^bad allocation$"  # C++, with GCC and with MSVC
+    r"|^can't start new thread$"  # no room for its stack
+    r"|failed to map segment from shared object"  # no room for a library that is imported late
+)
+
+
+def memory_shortage(error: BaseException) -> str | None:
+    """Return the message for the user if an error means that memory has run out, and otherwise None."""
+    text = str(error)
+    if _GPU.search(text):
+        return OUT_OF_GPU_MEMORY
+    is_short = isinstance(error, MemoryError) or getattr(error, "errno", None) == errno.ENOMEM or _HOST.search(text)
+    return OUT_OF_MEMORY if is_short else None

@@ -1,0 +1,82 @@
+"""A failed allocation is reported as a lack of memory, whichever library raises it."""
+
+import errno
+import io
+import sys
+
+import av
+import cv2
+import numpy as np
+import pytest
+
+from metrics import __main__ as metrics_main
+from stabilize.batches import worker
+from stabilize.cli.boundary import INTERNAL_ERROR, describe
+
+EXIT_CODE = 9
+HUGE = 1 << 25  # px per side: more than any address space
+
+
+def numpy_fails(*_):
+    np.empty((HUGE, HUGE))
+
+
+def opencv_fails():
+    cv2.resize(np.zeros((2, 2)), (HUGE, HUGE))
+
+
+def ffmpeg_fails():
+    av.error.err_check(-errno.ENOMEM)
+
+
+def system_fails():
+    raise OSError(errno.ENOMEM, "Cannot allocate memory")
+
+
+def torch_fails():
+    pytest.importorskip("torch").empty(HUGE, HUGE)
+
+
+def cuda_fails():
+    raise RuntimeError("CUDA out of memory. Tried to allocate 2.00 GiB")
+
+
+@pytest.mark.parametrize(
+    "fail",
+    [
+        numpy_fails,
+        opencv_fails,
+        ffmpeg_fails,
+        system_fails,
+        cuda_fails,
+        pytest.param(torch_fails, marks=pytest.mark.slow),
+    ],
+)
+def test_a_command_ends_with_the_exit_code_for_memory(cli, clip, monkeypatch, fail):
+    monkeypatch.setattr("stabilize.cli.info.plan", lambda *_: fail())
+    result = cli("info", clip)
+    assert result.code == EXIT_CODE and result.err.count("\n") == 1
+    assert ("GPU" in result.err) == (fail is cuda_fails)
+
+
+def test_other_errors_of_those_libraries_stay_internal():
+    with pytest.raises(cv2.error) as caught:
+        cv2.resize(np.zeros((2, 2)), (0, 0))
+    assert describe(caught.value, debug=False)[1] == INTERNAL_ERROR
+
+
+def test_a_batch_worker_gives_the_same_message(monkeypatch):
+    monkeypatch.setattr(worker, "prepare_process", lambda: None)
+    monkeypatch.setattr(worker, "_stabilize", numpy_fails)
+    ended = worker._run(None, io.BytesIO())
+    assert ended.status == "failed" and describe(MemoryError(), debug=False) == (ended[2], EXIT_CODE)
+
+
+def test_metrics_alone_has_the_same_exit_code(monkeypatch):
+    monkeypatch.setattr("localfiles.streams.guard", lambda: None)
+    monkeypatch.setattr("localfiles.streams.lost", lambda _: None)
+    monkeypatch.setattr(metrics_main, "app", numpy_fails)
+    monkeypatch.setattr(sys, "argv", ["metrics"])
+    with pytest.raises(SystemExit) as caught:
+        metrics_main.main()
+    assert caught.value.code == EXIT_CODE
