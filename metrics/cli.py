@@ -30,7 +30,7 @@ MODE_HELP = (
     "Metric definitions: robust, or those of a paper's evaluation script: dvs, difrint (also used by FuSta), "
     "difrint-v0 or nndvs."
 )
-Mode = Annotated[str, typer.Option("--mode", metavar="MODE", help=MODE_HELP)]
+Mode = Annotated[str, typer.Option("--mode", metavar="MODE", parser=str.lower, help=MODE_HELP)]
 Quiet = Annotated[bool, typer.Option("--quiet", "-q", help="Do not show progress.")]
 Outputs = Annotated[
     list[Path], typer.Argument(metavar="OUT...", help="The stabilised video, or several that were made from one input.")

@@ -278,9 +278,9 @@ def with_preset(config: Config, name: str) -> Config:
         >>> with_preset(Config(), "walk").path.max_crop
         0.25
     """
-    if name not in PRESETS:
+    if name.lower() not in PRESETS:
         raise UsageError(f"unknown preset {brief(name)}; available: {', '.join(PRESETS)}")
-    return typing.cast(Config, updated(config, PRESETS[name].changes))
+    return typing.cast(Config, updated(config, PRESETS[name.lower()].changes))
 
 
 def with_overwrite(config: Config) -> Config:
@@ -372,7 +372,7 @@ PAGE = """# Settings
 
 Set any setting by name with `--set path.smoothness_s=1.5`, in a TOML file for `--config`, or in Python. Most also have
 an option. Later sources override earlier ones: defaults, `--preset`, `--config`, options, `--set`.
-`stabilize run --print-config` prints the result as TOML.
+`stabilize run --print-config` prints the result as TOML. Choices, such as `high`, are case-insensitive.
 
 Keyframes vary a setting over time. Write them as `--smoothness 0:1,10:2.5` or, in TOML, as
 `smoothness_s = [[0, 1], [10, 2.5]]`. Times are seconds since the first processed frame. Values are interpolated

@@ -29,7 +29,7 @@ CLIP_FRAMES = 200
 CALIBRATION_PX, COMPARED_PX = (192, 256), (360, 640)  # height, width
 CALIBRATIONS, COMPARISONS = 12, 2
 MISSING_PX = 32  # at the side of a frame that is to be filled
-Net = Annotated[str, typer.Argument(metavar="NET", help=f"One of {SHOWN}.", show_default=False)]
+Net = Annotated[str, typer.Argument(metavar="NET", parser=str.lower, help=f"One of {SHOWN}.", show_default=False)]
 Output = Annotated[
     Path | None,
     typer.Option("--output", "-o", metavar="FILE", help="Output file (default: NET.onnx).", show_default=False),

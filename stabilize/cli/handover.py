@@ -45,6 +45,7 @@ Trf = Annotated[
     typer.Option(
         "--trf",
         metavar="text|binary",
+        case_sensitive=False,
         help="Write the measured motion to the .trf, as vidstabdetect does, instead of the corrections.",
         show_default=False,
     ),

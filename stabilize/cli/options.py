@@ -38,7 +38,8 @@ MAX_INLINE_CHOICES = 3
 
 
 def _option(kind: Any, names: str, text: str, **arguments: Any) -> Any:
-    return Annotated[kind | None, typer.Option(*names.split(), help=text, show_default=False, **arguments)]
+    option = typer.Option(*names.split(), help=text, show_default=False, case_sensitive=False, **arguments)
+    return Annotated[kind | None, option]
 
 
 def _parameter_name(entry: Entry) -> str:
@@ -90,7 +91,9 @@ def _help_text(entry: Entry) -> str:
 
 
 def _name_or_file(names: tuple[str, ...], suffix: str, hidden: tuple[str, ...], text: str) -> str:
-    if text not in names and not (suffix and text.lower().endswith(suffix)):
+    if text.lower() in names:
+        return text.lower()
+    if not (suffix and text.lower().endswith(suffix)):
         shown = ", ".join(repr(name) for name in names if name not in hidden)
         raise typer.BadParameter(f"{text!r} is not one of {shown}{f', or a FILE{suffix}' if suffix else ''}")
     return text

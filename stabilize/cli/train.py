@@ -44,9 +44,12 @@ Data = Annotated[
 Logs = Annotated[Path | None, _option("--logs", metavar="FOLDER", help="Train on these gyro logs, too (dvs only).")]
 FlowName = Literal["pwc-small", "raft-small"]
 PathName = Literal["dvs", "xu2018", "yu2020"]
-FlowNet = Annotated[FlowName, typer.Option("--net", help="Network architecture.")]
-PathNet = Annotated[PathName, typer.Option("--net", help="Network architecture.")]
-Net = Annotated[str | None, _option("--net", metavar="NAME", help="Network architecture (default: the first above).")]
+FlowNet = Annotated[FlowName, typer.Option("--net", case_sensitive=False, help="Network architecture.")]
+PathNet = Annotated[PathName, typer.Option("--net", case_sensitive=False, help="Network architecture.")]
+Net = Annotated[
+    str | None,
+    _option("--net", metavar="NAME", parser=str.lower, help="Network architecture (default: the first above)."),
+]
 Channels = Annotated[
     int | None, _number("--channels", "--width", min=8, max=256, help="Feature channels (default: sized for a CPU).")
 ]
@@ -63,7 +66,9 @@ PatchSize = Annotated[
 Features = Annotated[
     Path | None, _option("--features", metavar="FILE", help="VGG or ResNet weights for the perceptual and gram losses.")
 ]
-Teacher = Annotated[str | None, _option("--teacher", metavar="NAME", help="Installed network to distil from.")]
+Teacher = Annotated[
+    str | None, _option("--teacher", metavar="NAME", parser=str.lower, help="Installed network to distil from.")
+]
 
 
 def _common_options(

@@ -23,7 +23,10 @@ from stabilize.nets.weights.importing import import_file
 from stabilize.settings.deprecated import DEPRECATED_NETWORKS, deprecation_warnings
 
 KB = 1000
-Name = Annotated[str, typer.Argument(metavar="NAME", help="Name from `stabilize weights list`.", show_default=False)]
+Name = Annotated[
+    str,
+    typer.Argument(metavar="NAME", parser=str.lower, help="Name from `stabilize weights list`.", show_default=False),
+]
 Json = Annotated[bool, typer.Option("--json", help="Print JSON instead of a table.")]
 
 app = typer.Typer(
@@ -110,7 +113,8 @@ def import_weights(
 @app.command(cls=Command)
 def verify(
     name: Annotated[
-        str | None, typer.Argument(metavar="NAME", help="Weights to check (default: all).", show_default=False)
+        str | None,
+        typer.Argument(metavar="NAME", parser=str.lower, help="Weights to check (default: all).", show_default=False),
     ] = None,
     as_json: Json = False,
 ) -> None:

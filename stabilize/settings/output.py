@@ -18,6 +18,7 @@ from stabilize.settings.values import (
     Codec,
     Device,
     EncoderName,
+    FfmpegName,
     FillNet,
     Interpolation,
     KeyedSpeed,
@@ -238,7 +239,7 @@ class EncodeConfig(Settings):
         ),
     ] = None
     preset: Annotated[
-        Text | None,
+        FfmpegName | None,
         about(
             "The encoder's speed preset, such as veryfast.",
             "--encoder-preset",
@@ -247,7 +248,7 @@ class EncodeConfig(Settings):
         ),
     ] = None
     pix_fmt: Annotated[
-        Text | None,
+        FfmpegName | None,
         about(
             "FFmpeg pixel format, such as yuv420p.", "--pix-fmt", metavar="NAME", none="the input's format, if possible"
         ),

@@ -99,14 +99,16 @@ def _hints(kind: Any) -> dict[str, Any]:
 def checked(value: Any, hint: Any, name: str, typed: str | None = None) -> Any:
     """Convert `value` to the annotated type: integers become float, lists tuples. Raises SettingError.
 
+    Choices are lower case, so a text that is refused is tried again in lower case.
     `typed` is the text of the option that the value was parsed from. The error then uses the syntax of options.
     """
     if isinstance(value, Settings):
         return value  # checked on construction
     if isinstance(value, str) and _is_plugin_or_file(value, hint):
         return value
+    is_miscased = isinstance(value, str) and not _accepts(hint, value)
     try:
-        result = msgspec.convert(value, hint)
+        result = msgspec.convert(value.lower() if is_miscased else value, hint)
     except (msgspec.ValidationError, OverflowError) as error:
         raise SettingError(_wrong_keyframe(value, hint, name) or _wrong_value(value, hint, name, typed)) from error
     if isinstance(result, tuple) and not _are_increasing(result):

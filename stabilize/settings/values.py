@@ -11,6 +11,10 @@ MAX_TEXT_CHARACTERS = 1024
 Text: TypeAlias = Annotated[
     str, Meta(min_length=1, max_length=MAX_TEXT_CHARACTERS, pattern=r"^[^\x00-\x1f\x7f-\x9f]*$")
 ]
+# A choice that only FFmpeg can check. Like every choice, it is lower case.
+FfmpegName: TypeAlias = Annotated[
+    str, Meta(min_length=1, max_length=MAX_TEXT_CHARACTERS, pattern=r"^[^A-Z\x00-\x1f\x7f-\x9f]*$")
+]
 Aspect: TypeAlias = Annotated[
     str,
     Meta(
