@@ -38,6 +38,7 @@ from stabilize.video.frame import PixelLayout
 from stabilize.video.metadata.camera_date import camera_date_tags
 from stabilize.video.metadata.colour import FULL_RANGE, LIMITED_RANGE, Colour
 from stabilize.video.metadata.description import StreamDescription, describe_streams
+from stabilize.video.metadata.recording_time import start_timecode
 from stabilize.video.metadata.samsung import slow_motion_ranges
 from stabilize.video.metadata.side_data import EMPTY, Hdr, SideDataInfo, frame_side_data, parse_hdr, parse_side_data
 from stabilize.video.span import WHOLE, Span
@@ -183,7 +184,6 @@ class MediaInfo:
     """The frames that are used (`video.decode.trim`); duration and number of frames are of these."""
     origin: int = 0
     """The time that is 0 in the output, in the time base of the video: where the clock of the file or part begins."""
-
     skipped_s: Fraction = Fraction(0)
     """How much of the file lies before the part that is used, in s."""
     is_previewed: bool = field(default=False, kw_only=True)
@@ -196,6 +196,8 @@ class MediaInfo:
     """(start, end) in s of the ranges that a Samsung phone has marked for slow playback."""
     decoder_note: str = field(default="", kw_only=True)
     """What `--hwaccel auto` has chosen, for the user."""
+    timecode: str = field(default="", kw_only=True)
+    """SMPTE timecode of the first frame of the file; "" if it has none."""
 
     @property
     def is_part(self) -> bool:
@@ -250,6 +252,7 @@ def describe(container: Any, stream: Any, path: PathLike, sample: Sample, size_b
         metadata=camera_date_tags(container.metadata, Path(path), demuxer, video.codec, sample.key_frame),
         origin=_origin(container, Fraction(stream.time_base), sample.tagged.pts or 0),
         slow_motion_s=slow_motion_ranges(Path(path)),
+        timecode=start_timecode(container, stream),
     )
 
 

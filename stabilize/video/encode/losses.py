@@ -91,7 +91,7 @@ def _recording_tags(info: MediaInfo, container: Container, encoding: Encoding) -
     found = {
         "date": "creation_time" in tags or (info.container == "avi" and "date" in tags),
         "position": gps_position(info.metadata) is not None,
-        "timecode": "timecode" in tags or any(track.tag == "tmcd" for track in info.tracks),
+        "timecode": bool(info.timecode),
     }
     lacks = container.lacks - {"date"} if embedded_date(info, container, encoding) else container.lacks
     for what in (name for name, is_there in found.items() if is_there):

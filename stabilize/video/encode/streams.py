@@ -168,9 +168,9 @@ def copy_tags(output: Any, stream: Any, source: Any, info: MediaInfo, container:
         output.metadata[PREVIEW_KEY] = "1"
     if reel := next((s.metadata["reel_name"] for s in source.streams if "reel_name" in s.metadata), None):
         stream.metadata["reel_name"] = reel  # the muxer writes it with the timecode, from which editors find a clip
-    timecode = stream.metadata.get("timecode")
-    if timecode and not container.is_quicktime:
-        output.metadata.setdefault("timecode", timecode)
+    owner = stream if container.is_quicktime else output  # where the muxer, and then an editor, looks for it
+    if info.timecode and not any(key.lower() == "timecode" for key in owner.metadata):
+        owner.metadata.update(output_tags({"timecode": info.timecode}, info))
     if container.is_quicktime:  # written by `quicktime.add_position`
         for key in [key for key in output.metadata if _POSITION.fullmatch(key)]:
             del output.metadata[key]

@@ -8,6 +8,7 @@ from collections.abc import Mapping
 from contextlib import suppress
 from datetime import UTC, datetime, timedelta
 from fractions import Fraction
+from typing import Any
 
 _DATES = ("creation_time", "com.apple.quicktime.creationdate", "date_recorded", "date")
 _ISO_DATE = re.compile(r"\d{4}-\d\d-\d\d([T ])\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:?\d\d)?")
@@ -29,6 +30,15 @@ def recording_date(tags: Mapping[str, str]) -> datetime | None:
     created = dates.get("creation_time")
     zone = next((date.tzinfo for date in dates.values() if date and date.utcoffset()), UTC)
     return created and created.replace(tzinfo=created.tzinfo or UTC).astimezone(zone)
+
+
+def start_timecode(container: Any, video: Any) -> str:
+    """Return the timecode of the first frame of an open container's video stream; "" if it has none.
+
+    FFmpeg puts it on the video stream, on the container, or only on a data stream, such as Sony's `rtmd`.
+    """
+    owners = video, container, *container.streams
+    return next((text for one in owners for key, text in one.metadata.items() if key.lower() == "timecode"), "")
 
 
 def shift_time_tags(tags: Mapping[str, str], late_s: Fraction, rate: Fraction) -> dict[str, str]:
