@@ -7,12 +7,15 @@ from typing import Any
 
 import av
 import numpy as np
+from av.video.reformatter import Interpolation
 
 from localfiles.old_names import keep_old_names
 from stabilize.video.frame import Frame, PixelLayout, Plane
 from stabilize.video.pixel_formats import LAYOUTS, native_layout
 
 BT709 = 1  # AVColorSpace
+# Without these flags, swscale converts subsampled YUV to 8-bit RGB by tables that truncate: up to 3 levels too dark.
+_EXACT_RGB = Interpolation.ACCURATE_RND | Interpolation.FULL_CHR_H_INT
 
 
 def frame_layout(frame: Any) -> PixelLayout:
@@ -120,7 +123,16 @@ def frame_to_ndarray(frame: Frame, pix_fmt: str, matrix: int, colour_range: int)
     """Convert a frame to an array in one of FFmpeg's packed formats, using the given colour matrix and range."""
     buffer = _reusable_buffer(frame) or _new_buffer(frame.planes, frame.layout, frame.size)
     buffer.colorspace, buffer.color_range = matrix, colour_range
-    return buffer.to_ndarray(format=pix_fmt)
+    return to_packed(buffer, pix_fmt)
+
+
+def to_packed(frame: Any, pix_fmt: str, size: tuple[int, int] | None = None) -> Any:
+    """Convert an av.VideoFrame to an array in a packed format, resized to `size` (width, height) by area averaging."""
+    is_deep = av.VideoFormat(pix_fmt).components[0].bits > 8
+    # With full chroma interpolation, swscale corrupts 4:2:0 in 16-bit RGB, for which it uses no tables anyway.
+    rounding = Interpolation.ACCURATE_RND if is_deep else _EXACT_RGB
+    kernel = Interpolation.BILINEAR if size is None else Interpolation.AREA
+    return frame.reformat(*(size or (None, None)), pix_fmt, interpolation=kernel | rounding).to_ndarray()
 
 
 keep_old_names(__name__)

@@ -22,7 +22,7 @@ from localfiles.resources import usable_cores
 from stabilize.core import UInt8
 from stabilize.core.geometry import NO_BARS, Bars
 from stabilize.errors import InputError
-from stabilize.video.buffers import convert_decoded, frame_layout, plane_views
+from stabilize.video.buffers import convert_decoded, frame_layout, plane_views, to_packed
 from stabilize.video.decode.completeness import DecodeRecord, Missing
 from stabilize.video.decode.container import check_size, decoder_of, has_placeholder_length, open_container, pick_video
 from stabilize.video.decode.deinterlace import Interlacing, deinterlace_frames
@@ -384,10 +384,9 @@ def read_rgb(source: Source, size: tuple[int, int], span: Span = WHOLE) -> Frame
 
     def reduce(pts: int, frame: Any) -> tuple[int, UInt8]:
         if bars:  # cropped before it is scaled, so that no black is mixed in
-            area = frame.to_ndarray(format="rgb24")[bars.slices((frame.width, frame.height))]
+            area = to_packed(frame, "rgb24")[bars.slices((frame.width, frame.height))]
             return pts, np.asarray(cv2.resize(area, size, interpolation=cv2.INTER_AREA), np.uint8)
-        small = frame.reformat(*size, "rgb24", interpolation="AREA")
-        return pts, np.asarray(small.to_ndarray(), np.uint8)
+        return pts, np.asarray(to_packed(frame, "rgb24", size), np.uint8)
 
     return FrameReader(source, reduce, {"skip_loop_filter": "noref"}, span)
 
