@@ -26,6 +26,7 @@ from metrics.video import (
     probe,
     read_gray,
     unchanged,
+    with_frame_count,
     working_size,
 )
 
@@ -105,7 +106,7 @@ def _judged(out: Path, ref: Path | None, mode: str, tick: Tick | None) -> Judgem
     output = _Source(probe(out), "output")
     if ref is None:
         judgement = _robust_alone(output, tick)
-        return replace(judgement, out=output.info, notes=judgement.notes + output.damage())
+        return replace(judgement, out=with_frame_count(output.info), notes=judgement.notes + output.damage())
     source = _Source(probe(ref), "input")
     footage = Footage(output.info), Footage(source.info)
     timing = find_timing(*footage)
@@ -116,7 +117,8 @@ def _judged(out: Path, ref: Path | None, mode: str, tick: Tick | None) -> Judgem
     notes = _timing_notes(timing, output.info, source.info) + judgement.notes
     notes += mismatches(output.info, source.info, compare_lengths=timing == Timing())
     notes += source.damage() + output.damage()
-    return replace(judgement, out=output.info, ref=source.info, notes=notes, timing=timing)
+    out_info, ref_info = with_frame_count(output.info), with_frame_count(source.info)
+    return replace(judgement, out=out_info, ref=ref_info, notes=notes, timing=timing)
 
 
 def _robust_alone(output: _Source, tick: Tick | None) -> Judgement:

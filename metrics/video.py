@@ -6,8 +6,8 @@ import heapq
 from collections import deque
 from collections.abc import Iterable, Iterator
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import contextmanager
-from dataclasses import dataclass
+from contextlib import contextmanager, suppress
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
@@ -97,6 +97,19 @@ def probe(path: Path) -> VideoInfo:
         rate = stream.average_rate or stream.guessed_rate
         duration = stream.duration * stream.time_base if stream.duration else (container.duration or 0) / 1e6
         return VideoInfo(path, size, float(rate or 0), int(stream.frames), float(duration), rotation)
+
+
+def with_frame_count(info: VideoInfo) -> VideoInfo:
+    """Count the frames of a video whose container states none, such as Matroska. Reads the file without decoding."""
+    import av
+
+    if info.frames:
+        return info
+    frames = 0
+    with _opened(info.path) as (container, stream), suppress(av.FFmpegError):  # damaged: count the packets before
+        for packet in container.demux(stream):
+            frames += packet.size > 0
+    return replace(info, frames=frames)
 
 
 @contextmanager
@@ -198,7 +211,11 @@ def _upright(frame: Any, size: Size | None, form: str) -> Gray:
     if form == "gray":
         pixels = _gray(frame, (width, height))
     else:
-        pixels = frame.reformat(width, height, format=form, interpolation="AREA").to_ndarray()
+        from av.video.reformatter import Interpolation
+
+        # Without the last two flags, swscale's RGB is up to 3 levels too dark.
+        flags = Interpolation.AREA | Interpolation.ACCURATE_RND | Interpolation.FULL_CHR_H_INT
+        pixels = frame.reformat(width, height, format=form, interpolation=flags).to_ndarray()
     return np.ascontiguousarray(np.rot90(pixels, turns) if turns else pixels)
 
 

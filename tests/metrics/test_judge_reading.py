@@ -243,3 +243,9 @@ def test_two_frames_with_one_timestamp_are_both_judged(mode: str, name: str, tmp
         ref = scenes.write(tmp_path / f"{label}-in.mkv", before, stamps=stamps)
         found.append(judge(scenes.write(tmp_path / f"{label}-out.mkv", after, stamps=stamps), ref, mode)[name])
     assert found[0] == found[1]
+
+
+def test_frames_are_counted_where_the_container_states_no_number(tmp_path: Path) -> None:
+    clip = scenes.write(tmp_path / "a.mkv", [scenes.small_view(scenes.similarity(i)) for i in range(3)], codec="ffv1")
+    facts = judge(clip, clip, "dvs").as_dict()
+    assert (facts["out"]["frames"], facts["ref"]["frames"]) == (3, 3)
