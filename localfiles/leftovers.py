@@ -51,13 +51,16 @@ def temporary_name(folder: Path, prefix: str, suffix: str) -> Iterator[Path]:
 def temporary_folder(parent: Path | None = None) -> Iterator[Path]:
     """A new folder in `parent`, None: in the system's for temporary files. It is removed at the end.
 
-    Raises WriteError if it cannot be created.
+    The system's folder is open to all users, so there it is private. Elsewhere it lies beside an output and follows the
+    umask as that does, because the workers of a cluster may read it as another user. Raises WriteError if it cannot be
+    created.
     """
+    mode = 0o700 if parent is None else 0o777
     with ExitStack() as stack:
         try:
             parent = Path(tempfile.gettempdir()) if parent is None else parent
             folder = stack.enter_context(temporary_name(parent, "", FOLDER_SUFFIX))
-            folder.mkdir(0o700)
+            folder.mkdir(mode)
         except OSError as error:
             message = f"{parent or 'TMPDIR'}: no temporary folder can be created there ({reason(error)})"
             raise WriteError(message) from error

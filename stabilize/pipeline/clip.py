@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import Executor
 from contextlib import ExitStack, closing, contextmanager, suppress
 from dataclasses import replace
@@ -19,6 +19,7 @@ from stabilize.motion.records import Heard
 from stabilize.pipeline import networks, sinks
 from stabilize.pipeline.analysis import measure
 from stabilize.pipeline.motion_cache import through_cache
+from stabilize.pipeline.output_checkpoint import finished_report, save_output_checkpoint
 from stabilize.pipeline.parts import has_parts, measure_in_parts
 from stabilize.pipeline.plan import RunPlan
 from stabilize.pipeline.resume import Workers
@@ -28,7 +29,7 @@ from stabilize.rendering.renderer import FrameRenderer
 from stabilize.reporting.report import Report
 from stabilize.reporting.solution import Solution, timed
 from stabilize.runtime import heap, spool
-from stabilize.runtime.progress import StageProgress
+from stabilize.runtime.progress import RESUME, StageProgress
 from stabilize.storage.checkpoints import CheckpointFolder
 from stabilize.video.decode.open_input import OpenInput, reopen
 from stabilize.video.probe import MediaInfo
@@ -156,24 +157,42 @@ class Clip:
         """Return the time from the first frame of the file to the first one of a motion or a path."""
         return max(float(int(timeline.pts[0]) * timeline.time_base) - self.info.video.start_s, 0.0)
 
-    def write(self, rendering: Rendering | None = None) -> Report:
-        """Check the outputs, run all stages, write the outputs, and return the report."""
+    def write(self, rendering: Rendering | None = None, *, warnings: Sequence[str] = ()) -> Report:
+        """Check the outputs, run all stages, write the outputs, and return the report, with the caller's `warnings`."""
         plan, target = self.plan, self.plan.request.target
         assert target is not None
+        has_comparison = plan.request.compare is not None
         with spool.use_folder_of(target), ExitStack() as stack:
-            with reopen(self.info) as self._input:  # the analysis reads on from the same open file
-                sinks.check_sinks(plan, self._input)
+            if report := finished_report(plan) if has_comparison else None:
+                sinks.check_files_of(plan)
                 stack.enter_context(self._resumable())
-                solution = self.solution
-            self._release()
-            with timed(self._seconds, "render"):
-                if rendering is None:
-                    frames, notes = self.render(solution.path)
-                else:
-                    frames = self._frame_count(solution.path)
-                    notes = rendering(self.info, solution, target, self.config, self.progress)
-        if plan.request.compare is not None:  # the output is complete, and its checkpoints are removed
-            sinks.write_comparison(plan, self.progress)
+                if self.progress:
+                    self.progress(RESUME + "compare", 0, report.frames)
+            else:
+                report = self._write_output(rendering, warnings, stack)
+                if has_comparison and self._folder is not None:
+                    save_output_checkpoint(plan, self._folder, report)
+            if has_comparison:
+                sinks.write_comparison(plan, self.progress)
+        return report
+
+    def _write_output(self, rendering: Rendering | None, warnings: Sequence[str], stack: ExitStack) -> Report:
+        """Write all but the comparison. The checkpoints are removed with the `stack`."""
+        plan, target = self.plan, self.plan.request.target
+        assert target is not None
+        with reopen(self.info) as self._input:  # the analysis reads on from the same open file
+            sinks.check_sinks(plan, self._input)
+            stack.enter_context(self._resumable())
+            solution = self.solution
+        self._release()
+        with timed(self._seconds, "render"):
+            if rendering is None:
+                frames, notes = self.render(solution.path)
+            else:
+                frames = self._frame_count(solution.path)
+                notes = rendering(self.info, solution, target, self.config, self.progress)
+                notes = (*notes, *(self._folder.notes if self._folder else ()))
+        notes = (*warnings, *notes)
         notes += (self.info.decoder_note,) if self.info.decoder_note else ()
         report = solution.report(self.info, target, self._seconds, notes, plan.request.mask, frames=frames)
         weights = dict.fromkeys(name for of_stage in self._stage_weights for name in of_stage(self.config))
@@ -195,13 +214,16 @@ class Clip:
 
     @contextmanager
     def _resumable(self) -> Iterator[None]:
-        """In this context the stages of a long video keep checkpoints beside the output, if that is a video file."""
-        target = self.plan.request.target
+        """In this context the stages of a long video keep checkpoints beside the output, if that is a video file.
+
+        A preview may have the output of an interrupted run, whose checkpoints are worth more than its own.
+        """
+        target, is_preview = self.plan.request.target, self.plan.request.preview
         if self._folder is not None or target is None or not self.plan.request.is_video_file:
             yield
             return
         try:
-            with CheckpointFolder(target) as self._folder:
+            with CheckpointFolder(target, is_temporary=is_preview, is_shared=self._workers is not None) as self._folder:
                 yield
         finally:
             self._folder = None

@@ -19,6 +19,7 @@ from stabilize.pipeline.rules import check_rules
 from stabilize.pipeline.source import Source, inspect_video
 from stabilize.rendering.size import planned_part, planned_size, planned_window
 from stabilize.settings import Border
+from stabilize.storage.checkpoints import OUTPUT_STAGE, saved_stages
 from stabilize.video.decode.active_area import check_area
 from stabilize.video.decode.trim import part_of
 from stabilize.video.encode.containers import container_of
@@ -108,8 +109,11 @@ def check_outputs(inputs: Iterable[collisions.File], request: Request, overwrite
     elif target is not None:
         container_of(target)  # an unknown format is a usage error, whatever lies at that name
         outputs = [target]
-    previews = [target] if request.replaces_preview and target is not None and is_preview(target) else []
+    own = [target] if request.replaces_preview and target is not None and is_preview(target) else []
+    if request.compare is not None and target is not None and OUTPUT_STAGE in saved_stages(target):
+        # Only the comparison may be missing. If the checkpoint proves to be of another run, the writers refuse them.
+        own += [file for file in (target, request.mask) if file is not None]
     with file_errors():
-        check_files(inputs, [*outputs, request.mask, request.compare], overwrite, replaceable=previews)
+        check_files(inputs, [*outputs, request.mask, request.compare], overwrite, replaceable=own)
     if request.is_pipe and os.isatty(1):
         raise UsageError("cannot write video to standard output, which is a terminal: add `| ffplay -`, or use -o FILE")

@@ -7,14 +7,19 @@ the input. An uninterrupted run without workers is a single task, so it decodes 
 from __future__ import annotations
 
 import math
+import os
 from collections.abc import Iterable, Iterator
 from concurrent.futures import FIRST_EXCEPTION, Executor, wait
 from dataclasses import dataclass
 from itertools import groupby
 from typing import Protocol, TypeVar
 
+from stabilize.config import Config
+from stabilize.pipeline.plan import RunPlan
 from stabilize.runtime.progress import RESUME, FrameProgress, StageProgress
 from stabilize.storage.checkpoints import Checkpoints, Defects
+from stabilize.storage.input_files import clip_files, with_absolute_files
+from stabilize.storage.keys import result_key, weights_state
 
 T = TypeVar("T")
 POLL_S = 1.0  # at which the progress of workers is looked up
@@ -40,6 +45,14 @@ class Workers:
     """Runs the tasks."""
     count: int
     """Number of tasks into which a stage is divided."""
+
+
+def run_key(plan: RunPlan, config: Config, *facts: object) -> str:
+    """Return the key of a result that depends on every file that a run reads, on `config`, and on `facts`."""
+    config = with_absolute_files(config)
+    files = [os.stat(file) for file in clip_files(plan.info.path, config, plan.request.gyro) if os.path.exists(file)]
+    states = [(status.st_size, status.st_mtime_ns) for status in files]
+    return result_key(plan.info, config, states, weights_state(), *facts)
 
 
 def complete_stage(

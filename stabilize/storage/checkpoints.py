@@ -8,8 +8,9 @@ from __future__ import annotations
 
 import os
 import re
+import stat
 import zlib
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass
 from pathlib import Path
@@ -21,8 +22,9 @@ from localfiles.leftovers import remove_abandoned, temporary_folder
 from localfiles.locks import Lock, try_lock
 from localfiles.reading import PathLike
 from stabilize.errors import ClusterError, OutputError, file_errors
+from stabilize.notes import files as notes
+from stabilize.notes.note import Note
 from stabilize.video.encode.mux import output_errors
-from stabilize.video.encode.notes import NOTE
 
 SUFFIX = ".stabilize-resume"
 LOCK_NAME = "stabilize-resume.txt"
@@ -32,7 +34,8 @@ LOCK_TEXT = (
 )
 RESUME_NOTE = "run the same command again to resume; the finished work is saved beside the output, in the folder {}"
 KEPT_NOTE = "the finished work is saved beside the output, in the folder {}"  # after errors that would recur
-DISCARDED_NOTE = NOTE + "saved work of an interrupted run was redone because the input, settings or program changed"
+DISCARDED_NOTE = notes.checkpoints_outdated()
+OUTPUT_STAGE = "output"  # its checkpoint says that the output is complete, and only the comparison is missing
 OWN_NAME = re.compile(r"[a-z]+-[0-9a-f]{32}-\d+\.(?:checkpoint|json)")
 NAME_BYTES_MAX = 200  # of the output's name in that of the folder; file systems allow 255
 _READ_BYTES = 1 << 20
@@ -74,7 +77,7 @@ class Checkpoints:
     def commit(self, number: int, defects: Defects) -> None:
         """Mark a checkpoint as finished, once its data is written. Raises OutputError."""
         with output_errors(self.folder), file_errors():
-            receipt = msgspec.json.encode(_Receipt(_checksum(self.file(number)), defects))
+            receipt = msgspec.json.encode(_Receipt(checksum(self.file(number)), defects))
             write_bytes(self.file(number).with_suffix(".json"), receipt, overwrite=True)
 
     def finished(self) -> dict[int, Defects]:
@@ -87,16 +90,19 @@ class Checkpoints:
         receipts = (file.name.split("-") for file in _own_files(self.folder) if file.suffix == ".json")
         return any(stage == self.stage and key != self.key for stage, key, _ in receipts)
 
+    def is_valid(self, number: int) -> bool:
+        """Whether a checkpoint is finished and passes its checksum."""
+        receipt = self._receipt(number)
+        try:
+            return receipt is not None and receipt.crc32 == checksum(self.file(number))
+        except OSError:
+            return False
+
     def discard_invalid(self) -> None:
         """Delete this stage's checkpoints that have another key, are incomplete or fail their checksum."""
-        valid = set()
-        for number in range(self.count):
-            receipt, file = self._receipt(number), self.file(number)
-            with suppress(OSError):
-                if receipt is not None and receipt.crc32 == _checksum(file):
-                    valid |= {file, file.with_suffix(".json")}
+        valid = {self.file(number).stem for number in range(self.count) if self.is_valid(number)}
         for file in _own_files(self.folder):
-            if file.name.startswith(f"{self.stage}-") and file not in valid:
+            if file.name.startswith(f"{self.stage}-") and file.stem not in valid:
                 file.unlink()
 
     def _receipt(self, number: int) -> _Receipt | None:
@@ -115,23 +121,37 @@ def resume_folder(target: PathLike) -> Path:
     return file.with_name(f"{name[:NAME_BYTES_MAX].decode(errors='ignore')}-{zlib.crc32(name):08x}{SUFFIX}")
 
 
+def saved_stages(target: PathLike) -> set[str]:
+    """Return the stages that have finished checkpoints beside an output."""
+    try:
+        return {file.name.partition("-")[0] for file in _own_files(resume_folder(target)) if file.suffix == ".json"}
+    except (OSError, ValueError):
+        return set()
+
+
 class CheckpointFolder:
     """The folder for the checkpoints of an output, as a context manager around a whole run.
 
     It is created on first use and removed when the context ends normally. After an exception it stays if it holds
     finished work, and the exception gets a note that says so. If another run holds it, or its name is taken by
     something else, the run uses a temporary folder and cannot be resumed.
+
+    Args:
+        target: The output.
+        is_temporary: Whether to use a temporary folder in any case, and leave the output's checkpoints alone.
+        is_shared: Whether workers write checkpoints, possibly as another user. Whoever may write beside the output may
+            then write in the folder.
     """
 
-    def __init__(self, target: PathLike) -> None:
-        self._target = target
+    def __init__(self, target: PathLike, *, is_temporary: bool = False, is_shared: bool = False) -> None:
+        self._target, self._is_temporary, self._is_shared = target, is_temporary, is_shared
         self._stack = ExitStack()
         self._path: Path | None = None
-        self.notes: tuple[str, ...] = ()
-        """A note for the user, once the work of an earlier run has been discarded."""
+        self._unused: set[str] = set()  # stages of an earlier run that this one has not asked for
+        self._has_outdated = False
 
     def __enter__(self) -> CheckpointFolder:
-        if os.path.lexists(resume_folder(self._target) / LOCK_NAME):
+        if not self._is_temporary and os.path.lexists(resume_folder(self._target) / LOCK_NAME):
             self._open()  # so that it is removed even if this run needs no checkpoints
         return self
 
@@ -139,22 +159,46 @@ class CheckpointFolder:
         self._path = None
         self._stack.__exit__(kind, error, None)
 
-    def stage(self, name: str, key: str, count: int) -> Checkpoints:
-        """Return the valid checkpoints of a stage, and delete its others. Raises OutputError."""
+    @property
+    def notes(self) -> tuple[Note, ...]:
+        """What becomes of the unused work of an earlier run, if this one ends without asking for another stage."""
+        if self._is_temporary:
+            return (notes.checkpoints_kept(resume_folder(self._target)),) if saved_stages(self._target) else ()
+        if self._has_outdated:
+            return (DISCARDED_NOTE,)
+        return (notes.checkpoints_deleted(),) if self._unused else ()
+
+    def stage(self, name: str, key: str, count: int, includes: Iterable[str] = ()) -> Checkpoints:
+        """Return the valid checkpoints of a stage, and delete its others. Raises OutputError.
+
+        `includes` are earlier stages whose work is part of this one's result, so that they need not be asked for.
+        """
         checkpoints = Checkpoints(self._path or self._open(), name, key, count)
+        self._unused -= {name, *includes}
         with output_errors(checkpoints.folder):
-            if checkpoints.has_outdated():
-                self.notes = (DISCARDED_NOTE,)
+            self._has_outdated |= checkpoints.has_outdated()
             checkpoints.discard_invalid()
         return checkpoints
 
+    def keep_only(self, stage: str) -> None:
+        """Delete the checkpoints of all other stages."""
+        with suppress(OSError):
+            for file in _own_files(self._path) if self._path else ():
+                if not file.name.startswith(f"{stage}-"):
+                    file.unlink()
+
     def _open(self) -> Path:
         folder = resume_folder(self._target)
-        lock = _acquire(folder)
+        lock = None if self._is_temporary else _acquire(folder)
         with file_errors():
             self._path = self._stack.enter_context(
                 temporary_folder(folder.parent) if lock is None else _held(folder, lock)
             )
+        if lock is not None:
+            self._unused = saved_stages(self._target)
+        if self._is_shared:
+            with suppress(OSError):  # a file system without permissions, or a folder of another user
+                self._path.chmod(stat.S_IMODE(self._path.stat().st_mode | folder.parent.stat().st_mode))
         return self._path
 
 
@@ -202,7 +246,8 @@ def _own_files(folder: Path) -> list[Path]:
     return [file for file in folder.iterdir() if OWN_NAME.fullmatch(file.name)]
 
 
-def _checksum(file: Path) -> int:
+def checksum(file: Path) -> int:
+    """Return the CRC-32 of a whole file. Raises OSError."""
     crc32 = 0
     with file.open("rb") as stream:
         while data := stream.read(_READ_BYTES):

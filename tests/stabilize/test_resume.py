@@ -1,9 +1,11 @@
 """An interrupted run continues from its checkpoints, with the frames, timestamps and warnings of one pass."""
 
+import json
 import os
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from dataclasses import replace
+from pathlib import Path
 from types import SimpleNamespace
 
 import av
@@ -12,6 +14,7 @@ import pytest
 from stabilize import Config
 from stabilize.cli.boundary import run
 from stabilize.config import with_settings
+from stabilize.errors import OutputError
 from stabilize.pipeline import analyse, render, segments, solve, stabilize_in_parts, stabilize_video
 from stabilize.storage.checkpoints import Checkpoints, resume_folder
 from stabilize.video.decode.reader import read_frames
@@ -185,7 +188,7 @@ def test_other_path_settings_reuse_only_the_analysis(clip, tmp_path):
         stabilize_video(clip, target, lossless())
     report = stabilize_video(clip, target, lossless("path.max_crop=0.02"), lambda stage, *_: stages.append(stage))
     assert set(stages) == {"resume analyse", "solve", "render", "mux"}
-    assert "saved work of an interrupted run was redone" in report.warnings[-1]
+    assert "checkpoints_outdated" in {note.kind for note in report.notes}
 
 
 @pytest.mark.slow
@@ -196,6 +199,74 @@ def test_the_command_says_that_it_resumes(clip, tmp_path, capfd):
     assert run(["run", str(clip), "-o", str(target), "--codec", "ffv1", "--no-cache"]) == 0
     assert "resuming an interrupted run: render is 50 % done" in capfd.readouterr().err
     assert list(tmp_path.iterdir()) == [target]
+
+
+def run_json(capfd, source, target, *words):
+    """Return the exit code of `run`, and its report or None."""
+    capfd.readouterr()
+    code = run(["run", *map(str, [source, "-o", target, "--codec", "ffv1", "--no-cache", "--json", *words])])
+    return code, None if code else json.loads(capfd.readouterr().out)
+
+
+def checkpoint_kinds(report):
+    return [note["kind"] for note in report["notes"] if note["kind"].startswith("checkpoints")]
+
+
+def test_a_preview_keeps_the_checkpoints_of_its_output_and_a_short_run_reports_their_loss(clip, tmp_path, capfd):
+    target = tmp_path / "out.mkv"
+    with interrupted("analyse", 1):
+        stabilize_video(clip, target, lossless())
+    saved = {file: file.read_bytes() for file in resume_folder(target).iterdir()}
+    _, preview = run_json(capfd, clip, target, "--preview", "1@0")  # long enough to have checkpoints itself
+    assert set(tmp_path.iterdir()) == {target, resume_folder(target)}
+    assert {file: file.read_bytes() for file in resume_folder(target).iterdir()} == saved
+    assert checkpoint_kinds(preview) == ["checkpoints_kept"]
+    assert checkpoint_kinds(run_json(capfd, clip, target, "--end", "0.3", "-y")[1]) == ["checkpoints_deleted"]
+    assert list(tmp_path.iterdir()) == [target]
+
+
+@pytest.mark.parametrize(
+    "words",
+    ["--end 0.3", *(pytest.param(one, marks=pytest.mark.slow) for one in ("", "--end 0.2 --full-frame --mask m.mkv"))],
+)
+def test_an_interrupted_comparison_is_all_that_is_repeated(clip, tmp_path, capfd, monkeypatch, words):
+    def stop(*_):
+        raise OutputError("the disk is full")
+
+    monkeypatch.chdir(tmp_path)
+    target, words = Path("out.mkv"), ["--compare", "both.mkv", *words.split()]
+    with monkeypatch.context() as patch:
+        patch.setattr("stabilize.pipeline.sinks.write_side_by_side", stop)
+        assert run_json(capfd, clip, target, *words)[0] == OutputError.exit_code
+    written_ns = target.stat().st_mtime_ns
+    assert not list(tmp_path.glob("*/render-*"))
+    assert run_json(capfd, clip, target, *words, "--max-crop", "0.02")[0] == OutputError.exit_code
+    os.utime(target, ns=(0, written_ns + 10**9))
+    assert run_json(capfd, clip, target, *words)[0] == OutputError.exit_code
+    os.utime(target, ns=(0, written_ns))
+    code, resumed = run_json(capfd, clip, target, *words)
+    assert (code, target.stat().st_mtime_ns) == (0, written_ns)
+    assert len(decoded("both.mkv")) == resumed["frames"] and not resume_folder(target).exists()
+    assert resumed | {"seconds": 0} == run_json(capfd, clip, target, *words, "-y")[1] | {"seconds": 0}
+
+
+def test_workers_of_another_user_can_read_their_files_and_write_checkpoints(clip, tmp_path):
+    modes = []
+
+    class Watching(ThreadPoolExecutor):
+        def submit(self, task, *arguments):
+            modes.append(task.checkpoints.folder.stat().st_mode & 0o070)
+            modes.extend(0o020 | path.stat().st_mode & 0o070 for path in task.checkpoints.folder.glob(".*.parts"))
+            return super().submit(task, *arguments)
+
+    tmp_path.chmod(0o770)
+    umask = os.umask(0o022)
+    try:
+        with Watching(1) as pool:
+            stabilize_in_parts(clip, tmp_path / "out.mkv", lossless("part.end_s=0.3"), pool, segments=2)
+    finally:
+        os.umask(umask)
+    assert modes == [0o070, 0o070]
 
 
 def test_a_disk_that_cannot_hold_the_output_twice_loses_each_segment_once_it_is_copied(clip, tmp_path, monkeypatch):
