@@ -29,7 +29,7 @@ from stabilize.video.decode.active_area import within
 from stabilize.video.decode.open_input import OpenInput
 from stabilize.video.encode.constant_rate import ConstantRateFrames, constant_frame_rate
 from stabilize.video.encode.plan import unused_encoder_warnings
-from stabilize.video.encode.sequence_writer import ImageSequenceWriter
+from stabilize.video.encode.sequence_writer import ImageSequenceWriter, stale_image_warnings
 from stabilize.video.encode.writer import VideoWriter
 from stabilize.video.encode.y4m_writer import Y4mOutput
 from stabilize.video.frame import Frame
@@ -86,7 +86,7 @@ def open_sinks(plan: RunPlan, renderer: FrameRenderer, source: OpenInput, stack:
     if request.is_sequence:
         images = ImageSequenceWriter(Path(request.target), output.video, request.frame_numbers, encode.overwrite)
         images.warnings += unused_encoder_warnings(encode, "an image sequence")
-        return [images]
+        return [_Images(images, Path(request.target))]
     if request.is_pipe:
         if not plan.config.render.has_own_times:
             rate = constant_frame_rate(renderer.path.timeline, output.video.average_rate)
@@ -130,6 +130,21 @@ def write_comparison(plan: RunPlan, progress: StageProgress | None) -> None:
     report = (lambda done: progress("compare", min(done, video.frames), video.frames)) if progress else None
     info = within(plan.info, NO_BARS) if with_bars else plan.info
     write_side_by_side(info, request.target, request.compare, plan.config.encode, size, report)
+
+
+@dataclass(frozen=True, slots=True)
+class _Images:
+    """Write an image sequence, and warn of the older images that remain among its files."""
+
+    writer: ImageSequenceWriter
+    pattern: Path
+
+    @property
+    def warnings(self) -> tuple[str, ...]:
+        return (*self.writer.warnings, *stale_image_warnings(self.pattern, self.writer.written))
+
+    def write(self, frame: Frame) -> None:
+        self.writer.write(frame)
 
 
 @dataclass(frozen=True, slots=True)

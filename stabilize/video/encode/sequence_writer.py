@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+import os
+from collections.abc import Collection, Sequence
 from itertools import chain, count
 from pathlib import Path
 from typing import Any
@@ -12,6 +13,8 @@ import numpy as np
 
 from localfiles.writing import write_bytes
 from stabilize.errors import OutputError, UsageError, file_errors
+from stabilize.notes import files as notes
+from stabilize.notes.note import Note
 from stabilize.video.buffers import frame_to_ndarray
 from stabilize.video.frame import Frame
 from stabilize.video.image_sequence import expand_pattern, numbered
@@ -36,6 +39,8 @@ class ImageSequenceWriter:
             raise UsageError(f"{pattern}: image sequences must be one of {', '.join((*DEEP_SUFFIXES, *FLAT_SUFFIXES))}")
         self._pattern, self._video, self._overwrite = pattern, video, overwrite
         self._numbers = chain(numbers, count(numbers[-1] + 1 if numbers else 1))
+        self.written: set[Path] = set()
+        """The files so far."""
         self._is_deep = video.layout.bits > 8 and suffix in DEEP_SUFFIXES
         existing = None if overwrite else expand_pattern(pattern)
         if existing is not None:
@@ -54,3 +59,14 @@ class ImageSequenceWriter:
             raise OutputError(f"{target}: cannot be encoded as an image")
         with file_errors():
             write_bytes(target, data.tobytes(), overwrite=self._overwrite)
+        self.written.add(target)
+
+
+def stale_image_warnings(pattern: Path, written: Collection[Path]) -> tuple[Note, ...]:
+    """Return a warning if other files than the `written` ones match the pattern of an output sequence.
+
+    They are not deleted: a name does not tell the tail of an earlier run from a range that was rendered separately.
+    """
+    found = expand_pattern(pattern) if os.access(pattern.parent, os.R_OK) else None
+    stale = [file for file in (found.files if found else ()) if file not in written]
+    return (notes.stale_images(stale),) if stale else ()

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from collections.abc import Callable, Iterable
 from fractions import Fraction
 from pathlib import Path
@@ -120,3 +121,14 @@ def test_the_other_commands_read_pictures_too(tmp_path, monkeypatch, cli):
 
 def test_a_name_longer_than_any_file_has_is_no_picture() -> None:
     assert find_images([Path("n" * 300 + ".png")]) is None
+
+
+def test_images_that_a_shorter_sequence_leaves_are_named(cli, clip, tmp_path):
+    def stale(*words):
+        report = json.loads(cli("run", clip, "-o", tmp_path / "f%03d.png", "-y", "--json", *words).out)
+        return [note["text"] for note in report["notes"] if note["kind"] == "stale_images"]
+
+    assert stale() == []
+    (text,) = stale("--end", "0.2")
+    assert "f006.png" in text and "f012.png" in text
+    assert len(list(tmp_path.glob("*.png"))) == 12
