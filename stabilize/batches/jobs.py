@@ -20,9 +20,10 @@ from stabilize.batches.clip_list import GYRO, OUTPUT, SOURCE, ignored_columns, i
 from stabilize.batches.tuned import output_name, read_tuned, with_values
 from stabilize.config import Config, to_toml, with_overwrite
 from stabilize.errors import InputError, UsageError, file_errors
+from stabilize.notes import files as notes
 from stabilize.storage.input_files import setting_files
 from stabilize.storage.motion_file import fingerprint
-from stabilize.video.chapters.detection import group_chapters
+from stabilize.video.chapters.detection import group_chapters, left_out_among
 from stabilize.video.encode.containers import CONTAINERS, output_suffix
 
 LEDGER = "stabilize-batch.jsonl"  # in the folder of a batch's results
@@ -30,7 +31,7 @@ VIDEO_SUFFIXES = frozenset({*CONTAINERS, ".mpg", ".mpeg", ".wmv", ".insv"})  # o
 LIST_SUFFIX = ".csv"
 LIST_BYTES_MAX = 1 << 24
 Note = Callable[[str], None]
-"""Called with a remark for the user."""
+"""Called with a warning or note, which is a `stabilize.notes.note.Note`."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -95,7 +96,7 @@ def find_jobs(
         sources: Videos, folders (searched recursively) and clip lists (.csv).
         folder: Output folder.
         config: Settings for all clips. A clip list, and values chosen on the batch's `tune` page, override them.
-        note: Called with a message if a clip list has columns that are ignored.
+        note: Called with each warning or note, such as for a missing chapter or an ignored column of a clip list.
         join: Whether to make one job of the chapter files of each recording, named after the first chapter.
 
     Returns:
@@ -110,15 +111,19 @@ def find_jobs(
         jobs = clips(sources, folder, config, _shared_folder(jobs))
     if clash := _same_target(jobs):
         raise UsageError(f"{clash[0].source} and {clash[1].source} would both be written to {clash[0].target}")
-    return with_tuned(_join_chapters(jobs) if join else jobs, folder)
+    return with_tuned(_join_chapters(jobs, note) if join else jobs, folder)
 
 
-def _join_chapters(jobs: Sequence[Job]) -> list[Job]:
+def _join_chapters(jobs: Sequence[Job], note: Note | None) -> list[Job]:
     """Merge the jobs of each recording. Chapters that are listed twice, or with other settings or logs, stay apart."""
     counts = Counter(job.source for job in jobs)
     job_of = {job.source: job for job in jobs if counts[job.source] == 1}
     later: dict[Path, tuple[Path, ...]] = {}
-    for group in group_chapters(job_of):
+    groups = group_chapters(job_of)
+    if note:
+        for warning in left_out_among(job_of, groups):
+            note(warning)
+    for group in groups:
         for _, alike in groupby(group, key=lambda file: (job_of[file].config, job_of[file].gyro)):
             first, *rest = alike
             later[first] = tuple(rest)
@@ -186,8 +191,7 @@ def _without_results(root: Path, videos: list[Path], note: Note | None) -> list[
     dataset = recognise_dataset(root, videos)
     skipped = dataset.non_inputs(videos) if dataset else set()
     if dataset and skipped and note:
-        which = f"{len(skipped)}, such as {min(skipped).relative_to(root)}"
-        note(f"{root}: {dataset.name} dataset; skipping the videos that are not its inputs ({which})")
+        note(notes.dataset_videos_skipped(root, dataset.name, len(skipped), min(skipped).relative_to(root)))
     return [video for video in videos if video not in skipped]
 
 
@@ -211,12 +215,11 @@ def _listed(path: Path, folder: Path, config: Config, home: Path | None, note: N
     except UsageError as error:
         raise UsageError(f"{path}: {error}") from error
     if note and ignored:
-        known = f"{SOURCE}, {OUTPUT}, {GYRO}, and settings by their full names, such as path.smoothness_s"
-        note(f"{path}: ignored columns: {', '.join(ignored)} (a list can have {known})")
+        note(notes.list_columns_ignored(path, ignored, (SOURCE, OUTPUT, GYRO)))
     if len(rows) > 1 and is_summary(rows[-1]):
         last = rows.pop()
         if note:
-            note(f"{path}, line {last.line}: skipped as a summary row, because {last.cells[SOURCE]!r} is not a file")
+            note(notes.list_summary_skipped(path, last.line, last.cells[SOURCE]))
     for row in rows:
         try:
             yield _listed_job(row, folder, config, home)

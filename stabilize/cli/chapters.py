@@ -16,6 +16,8 @@ from localfiles.terminal import complain
 from stabilize.cli.inputs import PIPE, Input, scratch_parent
 from stabilize.cli.progress import progress
 from stabilize.errors import InputError, UsageError
+from stabilize.notes import files as notes
+from stabilize.notes.note import Note
 
 Join = Annotated[
     bool,
@@ -40,11 +42,23 @@ def find_chapters(sources: Sequence[Path], quiet: bool) -> list[Path]:
         while following := next_chapter(files[-1]):
             files.append(following)
     files = in_recording_order(files)
-    if len(files) == 1:
-        complain(f"warning: no further chapter of {files[0]} was found; to join files, name all of them")
-    elif not quiet:
+    if len(files) > 1 and not quiet:
         complain(f"joining {len(files)} chapters: {', '.join(file.name for file in files)}")
     return files
+
+
+def search_warnings(sources: Sequence[Path], chapters: Sequence[Path], quiet: bool) -> tuple[Note, ...]:
+    """Return the warnings of `find_chapters` for the report. They are also printed now, before a long run."""
+    from stabilize.cli.summary import show_warnings
+    from stabilize.video.chapters.detection import left_out_after
+
+    was_searched = list(sources) == [chapters[0]]
+    if left_out := left_out_after(chapters[-1]) if was_searched else None:
+        warnings: tuple[Note, ...] = (left_out,)
+    else:
+        warnings = (notes.single_chapter(chapters[0]),) if len(chapters) == 1 else ()
+    show_warnings(() if quiet else warnings)
+    return warnings
 
 
 def _expand(source: Path) -> list[Path]:
@@ -83,8 +97,8 @@ def joined_video(chapters: Sequence[Path], output: Path, silent: bool) -> Iterat
 
 def suggest_join(source: Path) -> None:
     """Print a note if the next chapter of a video lies beside it."""
+    from stabilize.cli.summary import show_warnings
     from stabilize.video.chapters.detection import next_chapter
 
     if following := next_chapter(source):
-        command = f"stabilize run {quote(source)} --join"
-        complain(f"note: {following.name} looks like the next chapter of this recording; to join them: {command}")
+        show_warnings([notes.next_chapter_found(following, f"stabilize run {quote(source)} --join")])

@@ -18,7 +18,7 @@ from localfiles.leftovers import temporary_folder
 from localfiles.shell import quote
 from localfiles.terminal import complain
 from stabilize.cli.capabilities import suggest_kernels
-from stabilize.cli.chapters import Join, find_chapters, joined_video, suggest_join
+from stabilize.cli.chapters import Join, find_chapters, joined_video, search_warnings, suggest_join
 from stabilize.cli.commands import Gyro, Json, Mask, Output, Overwrite, Quiet, Scheduler, require_video
 from stabilize.cli.forecast import say_forecast
 from stabilize.cli.inputs import PIPE, Input, base_name, describe, find_sequence, source_files, video_file
@@ -91,6 +91,7 @@ def run(
     source = require_video(sources[0] if sources else None)
     silent = quiet or as_json
     chapters = find_chapters(sources or [], silent) if join else []
+    warnings = search_warnings(sources or [], chapters, silent) if join else ()
     source, pictures = (chapters[0], None) if join else (source, find_sequence(sources or []))
     from stabilize.pipeline.plan import plan_run
     from stabilize.pipeline.request import Request
@@ -110,7 +111,7 @@ def run(
         plan = plan_run(found.file, config, request)
         if preview is not None:
             plan = _plan_preview(plan, preview, silent=silent)
-        write_clip(plan, quiet, as_json)
+        write_clip(plan, quiet, as_json, warnings=warnings)
 
 
 @contextmanager
@@ -153,9 +154,18 @@ def open_source(
 
 
 def write_clip(
-    plan: RunPlan, quiet: bool, as_json: bool, motion: Motion | None = None, solution: Solution | None = None
+    plan: RunPlan,
+    quiet: bool,
+    as_json: bool,
+    motion: Motion | None = None,
+    solution: Solution | None = None,
+    *,
+    warnings: Sequence[str] = (),
 ) -> None:
-    """Execute a plan with progress on stderr, and print its report. `motion` or `solution` is a saved one."""
+    """Execute a plan with progress on stderr, and print its report, to which the caller's `warnings` are added.
+
+    `motion` or `solution` is a saved one.
+    """
     from stabilize.cli.progress import progress
     from stabilize.cli.summary import show_report
     from stabilize.pipeline.clip import Clip
@@ -164,7 +174,7 @@ def write_clip(
     if not (quiet or as_json):
         say_forecast(plan)
     with progress(not (quiet or as_json)) as step, _executor(plan.request) as executor:
-        report = Clip(plan, step, motion=motion, solution=solution, executor=executor).write()
+        report = Clip(plan, step, motion=motion, solution=solution, executor=executor).write(warnings=warnings)
     show_report(report, quiet, as_json)
 
 

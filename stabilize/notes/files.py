@@ -89,11 +89,6 @@ def track_not_joined(index: int, kind: str, codec: str) -> Note:
     return Note("track_not_joined", "warning", f"track {index} ({kind}, {codec}) is left out: it cannot be joined")
 
 
-def track_dropped_in_join(reason: str) -> Note:
-    """The joined video lacks a track that no output would keep."""
-    return Note("track_dropped_in_join", "note", reason)
-
-
 def joined_audio_reencoded(index: int) -> Note:
     """An audio track could not be joined packet by packet."""
     text = f"audio track {index} is re-encoded to stay in sync, because it has gaps or overlaps at the joins"

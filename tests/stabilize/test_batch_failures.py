@@ -46,7 +46,7 @@ def test_a_summary_row_is_skipped_with_a_note(last, clips, tmp_path):
     (tmp_path / "list.csv").write_text(f"source,seconds\na.mp4,12\n{last},12\n")
     notes = []
     assert len(find_jobs([tmp_path / "list.csv"], tmp_path / "out", Config(), note=notes.append)) == clips
-    assert sum("line 3: skipped as a summary row" in note for note in notes) == 2 - clips
+    assert sum(note.kind == "list_summary_skipped" and "line 3" in note for note in notes) == 2 - clips
 
 
 def test_a_setting_written_in_words_is_not_ignored(tmp_path):

@@ -17,6 +17,8 @@ from pathlib import Path
 import av
 
 from stabilize.errors import InputError
+from stabilize.notes import files as notes
+from stabilize.notes.note import Note
 from stabilize.video.decode.container import open_container, pick_video
 from stabilize.video.metadata.camera_date import camera_date_tags
 from stabilize.video.metadata.recording_time import shift_timecode
@@ -45,6 +47,15 @@ class _Header:
     recorded_s: float | None
     """Recording time since the epoch, from the metadata or the file name."""
     timecode: str | None
+
+
+@dataclass(frozen=True, slots=True)
+class _Skipped:
+    """The names of the files that are missing between two others."""
+
+    first: str
+    last: str
+    count: int
 
 
 def in_recording_order(files: Sequence[Path]) -> list[Path]:
@@ -85,13 +96,48 @@ def find_chapter_pair(files: Iterable[Path]) -> tuple[Path, Path] | None:
 
 def next_chapter(file: Path) -> Path | None:
     """Return the file beside `file` that continues its recording, or None."""
-    series = _series(file)
-    try:
-        siblings = [other for name in os.listdir(file.parent) if _series(other := file.with_name(name)) == series]
-    except (OSError, ValueError):
-        return None
-    following = dict(_neighbours(siblings)).get(file)
+    following = _next_in_series(file)
     return following if following is not None and continues(file, following) else None
+
+
+def left_out_after(last: Path) -> Note | None:
+    """Return a warning if the recording seems to go on beside `last`, although `next_chapter` finds nothing."""
+    following = _next_in_series(last)
+    return None if following is None else _left_out(last, following)
+
+
+def left_out_among(files: Iterable[Path], groups: Sequence[Sequence[Path]]) -> list[Note]:
+    """Return a warning for each recording among `files` that `group_chapters` could not make one of its `groups`."""
+    chapters = {file for group in groups for file in group}
+    joined = {pair for group in groups for pair in pairwise(group)}
+    # Between two single clips, a skipped number is a photo or a deleted clip.
+    pairs = (pair for pair in _neighbours(files) if _gopro_name(pair[0]) or chapters.intersection(pair))
+    return [note for pair in pairs if pair not in joined and (note := _left_out(*pair))]
+
+
+def _left_out(last: Path, following: Path) -> Note | None:
+    """Return a warning if a file that does not continue `last` may still be a later chapter of its recording."""
+    is_chapter = _gopro_name(last) is not None or _may_follow_gap(last, following)
+    return notes.chapter_left_out(describe_break(last, following), following) if is_chapter else None
+
+
+def _may_follow_gap(first: Path, second: Path) -> bool:
+    """Return whether the names skip numbers, and the skipped files could fill the time between these two."""
+    if not (skipped := _skipped_names(first, second)):
+        return False
+    before, after = _read_header(first), _read_header(second)
+    if before is None or after is None or before.format != after.format:
+        return False
+    if before.recorded_s is None or after.recorded_s is None:
+        return True
+    # Chapters are split by size, so their lengths vary with the bit rate.
+    return 0 <= after.recorded_s - before.recorded_s <= 2 * (skipped.count + 1) * before.duration_s + GAP_S_MAX
+
+
+def has_gap(first: Path, second: Path) -> bool:
+    """Return whether joining two files makes a jump, by their metadata or, where that does not tell, their names."""
+    follows = continues(first, second)
+    return _skipped_names(first, second) is not None if follows is None else not follows
 
 
 def continues(first: Path, second: Path) -> bool | None:
@@ -100,18 +146,44 @@ def continues(first: Path, second: Path) -> bool | None:
 
 
 def describe_break(first: Path, second: Path) -> str:
-    """Return why `second` does not continue `first`: a missing chapter, missing time, or else their order."""
+    """Return why `second` does not continue `first`: a missing or unfit chapter, missing time, or their order."""
     between = f"between {first.name} and {second.name}"
+    if skipped := _skipped_names(first, second):
+        names = f"{skipped.first} is" if skipped.count == 1 else f"{skipped.first} to {skipped.last} are"
+        return f"{names} missing {between}"
+    out_of_order = f"{second.name} does not continue {first.name}, according to its name or recording time"
     name, next_name = _gopro_name(first), _gopro_name(second)
-    if name and next_name and name[0] == next_name[0] and next_name[1] > name[1] + 1:
-        ends = dict.fromkeys(f"{second.name[:2]}{n:02}{second.name[4:]}" for n in (name[1] + 1, next_name[1] - 1))
-        return f"{' to '.join(ends)} {'is' if len(ends) == 1 else 'are'} missing {between}"
+    if name and next_name and next_name != (name[0], name[1] + 1):
+        return out_of_order
     before, after = _read_header(first), _read_header(second)
-    if not name and before and after and before.recorded_s is not None and after.recorded_s is not None:
+    if before is None or after is None:
+        return f"{(first if before is None else second).name} cannot be read"
+    if before.format != after.format:
+        return f"{second.name} does not continue {first.name}, which has another format"
+    if before.recorded_s is not None and after.recorded_s is not None:
         gap_s = after.recorded_s - before.recorded_s - before.duration_s
         if gap_s > GAP_S_MAX:
             return f"about {gap_s:,.0f} s are missing {between}, according to their recording times"
-    return f"{second.name} does not continue {first.name}, according to its name or recording time"
+    return out_of_order
+
+
+def _skipped_names(first: Path, second: Path) -> _Skipped | None:
+    """Return the files that the counter in two names of a series skips, or None."""
+    name, next_name = _gopro_name(first), _gopro_name(second)
+    if name and next_name and name[0] == next_name[0]:
+        head, start, stop, digits, tail = second.name[:2], name[1], next_name[1], 2, second.name[4:]
+    else:
+        parts, next_parts = _NUMBER.split(first.stem), _NUMBER.split(second.stem)
+        if name or next_name or parts[::2] != next_parts[::2] or _DATE_IN_NAME.search(first.stem):
+            return None
+        changed = [index for index, part in enumerate(parts) if part != next_parts[index]]
+        if len(changed) != 1:
+            return None
+        index = changed[0]
+        head, tail = "".join(parts[:index]), "".join(parts[index + 1 :]) + first.suffix
+        start, stop, digits = int(parts[index]), int(next_parts[index]), len(parts[index])
+    ends = (f"{head}{number:0{digits}}{tail}" for number in (start + 1, stop - 1))
+    return _Skipped(next(ends), next(ends), stop - start - 1) if stop > start + 1 else None
 
 
 def _continues(first: Path, second: Path, before: _Header | None, after: _Header | None) -> bool | None:
@@ -141,6 +213,16 @@ def _continues(first: Path, second: Path, before: _Header | None, after: _Header
 def is_same_series(first: Path, second: Path) -> bool:
     """Return whether two files lie in one folder and their names differ only in numbers."""
     return _series(first) == _series(second)
+
+
+def _next_in_series(file: Path) -> Path | None:
+    """Return the file beside `file` whose name follows in its series, or None."""
+    series = _series(file)
+    try:
+        siblings = [other for name in os.listdir(file.parent) if _series(other := file.with_name(name)) == series]
+    except (OSError, ValueError):
+        return None
+    return dict(_neighbours(siblings)).get(file)
 
 
 def _neighbours(files: Iterable[Path]) -> list[tuple[Path, Path]]:

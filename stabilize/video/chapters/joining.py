@@ -18,14 +18,14 @@ from localfiles.leftovers import temporary_folder
 from localfiles.reading import PathLike
 from localfiles.writing import copy_newest_time
 from stabilize.errors import InputError, OutputError, UsageError, file_errors
+from stabilize.notes import files as notes
 from stabilize.runtime.progress import StageProgress
 from stabilize.video.chapters import compatibility, timeline
 from stabilize.video.chapters.compatibility import ChapterFile
-from stabilize.video.chapters.detection import continues, describe_break, in_recording_order
+from stabilize.video.chapters.detection import describe_break, has_gap, in_recording_order
 from stabilize.video.chapters.manifest import JoinedChapter, Manifest, write_manifest
 from stabilize.video.chapters.timeline import Placement
 from stabilize.video.chapters.writer import write_joined
-from stabilize.video.encode.notes import NOTE
 from stabilize.video.probe import probe
 
 CHAPTERS_MAX = 10_000
@@ -126,16 +126,15 @@ def _counter(progress: StageProgress | None, stage: str, total: int) -> Callable
 
 def _warnings(placements: Sequence[Placement], reencoded: Sequence[int]) -> Iterator[str]:
     for lost in compatibility.lost_tracks(placements[0].scan.chapter):
-        name = f"track {lost.track.index} ({lost.track.kind}, {lost.track.tag or lost.track.codec})"
-        yield lost.note or f"{name} is left out: it cannot be joined"
-    for index in reencoded:
-        yield f"{NOTE}audio track {index} is re-encoded to stay in sync, because it has gaps or overlaps at the joins"
-    for first, second in pairwise(one.scan.chapter.info.path for one in placements):
-        if continues(first, second) is False:
-            yield f"{describe_break(first, second)}, so the video jumps there; give all chapters, in order"
+        yield lost.note or notes.track_not_joined(lost.track.index, lost.track.kind, lost.track.tag or lost.track.codec)
+    yield from map(notes.joined_audio_reencoded, reencoded)
+    for before, after in pairwise(placements):
+        pair = before.scan.chapter.info.path, after.scan.chapter.info.path
+        if has_gap(*pair):
+            yield notes.chapter_gap(describe_break(*pair), float(after.start_s - placements[0].start_s))
     for number, place in enumerate(placements):
-        name, is_hidden = place.scan.chapter.info.path.name, place.scan.is_hidden[place.packets.start :]
+        file, is_hidden = place.scan.chapter.info.path, place.scan.is_hidden[place.packets.start :]
         if place.scan.is_truncated:
-            yield f"{name} is truncated; only its readable part is used"
+            yield notes.chapter_truncated(file)
         if number and is_hidden.any():
-            yield f"{name}: {is_hidden.sum()} frames hidden by its edit list are visible in the joined video"
+            yield notes.chapter_hidden_frames(file, int(is_hidden.sum()))

@@ -11,6 +11,7 @@ from localfiles import read_bytes, write_text
 from localfiles.leftovers import FOLDER_SUFFIX
 from localfiles.reading import PathLike
 from stabilize.errors import file_errors
+from stabilize.notes.note import Note, as_notes
 
 NAME = "chapters.json"
 BYTES_MAX = 1 << 24
@@ -39,8 +40,9 @@ class Manifest:
 
 def write_manifest(video: Path, manifest: Manifest) -> None:
     """Write the manifest beside a joined video in its temporary folder. Raises OutputError."""
+    warnings = [note.record() for note in as_notes(manifest.warnings)]
     with file_errors():
-        write_text(video.with_name(NAME), json.dumps(asdict(manifest)))
+        write_text(video.with_name(NAME), json.dumps(asdict(manifest) | {"warnings": warnings}))
 
 
 def read_manifest(video: PathLike) -> Manifest:
@@ -50,4 +52,5 @@ def read_manifest(video: PathLike) -> Manifest:
         return Manifest()
     with file_errors():
         saved = json.loads(read_bytes(folder / NAME, BYTES_MAX, "chapter list"))
-    return Manifest(tuple(JoinedChapter(**entry) for entry in saved["chapters"]), tuple(saved["warnings"]))
+    warnings = as_notes(entry if isinstance(entry, str) else Note(**entry) for entry in saved["warnings"])
+    return Manifest(tuple(JoinedChapter(**entry) for entry in saved["chapters"]), warnings)

@@ -6,11 +6,12 @@ import json
 
 import pytest
 
-from stabilize import Config, find_jobs
+from stabilize import Config, find_jobs, join
 from stabilize.batches.run import check_jobs
 from stabilize.cli.chapters import find_chapters
 from stabilize.errors import UsageError
 from stabilize.video.chapters.detection import continues, describe_break
+from stabilize.video.chapters.manifest import read_manifest
 from tests.stabilize.video import clipmaker
 
 
@@ -26,7 +27,7 @@ def test_run_writes_one_output_and_leaves_nothing_else(cli, card):
     result = cli("run", card[1], card[0], "--join", "--json")
     report, output = json.loads(result.out), card[0].with_stem("GX010001_stabilized")
     assert (report["source"], report["target"], report["frames"]) == (str(card[0]), str(output), 24)
-    assert any("re-encoded" in warning for warning in report["warnings"])
+    assert "joined_audio_reencoded" in {note["kind"] for note in report["notes"]}
     assert len(clipmaker.decoded(output)) == 24
     assert set(output.parent.iterdir()) == {*card, output}
 
@@ -73,6 +74,58 @@ def test_a_missing_chapter_is_named(card, tmp_path):
     assert describe_break(third, first).startswith("GX010001.MP4 does not continue GX030001.MP4")
     early, late = (clipmaker.write(tmp_path / f"20240501_120{minute}00.mp4") for minute in (0, 2))
     assert describe_break(early, late).startswith("about 120 s are missing")
+
+
+def write_recording(folder, names, step_s=None):
+    """Write chapters of 0.48 s. With `step_s`, each has a recording time by its number, which ends its name."""
+
+    def setup(name):
+        tags = {"creation_time": f"2024-05-01T10:00:{int(name[-1]) * step_s:02}Z"} if step_s else {}
+        return lambda out, _: out.metadata.update(tags)
+
+    return [clipmaker.write(folder / f"{name}.MP4", setup=setup(name)) for name in names.split()]
+
+
+@pytest.mark.parametrize(
+    "names, missing",
+    [
+        ("GX010123 GX020123 GX040123", "GX030123.MP4"),
+        ("part1 part2 part4", "part3.MP4"),
+        ("a_008_x a_009_x a_012_x", "a_010_x.MP4 to a_011_x.MP4"),
+        ("part1 part2 part3", None),
+        ("a1 b3 c5", None),
+    ],
+)
+def test_a_gap_among_listed_chapters_is_named(tmp_path, names, missing):
+    with join(write_recording(tmp_path, names), tmp_path) as video:
+        warnings = read_manifest(video).warnings
+    assert [missing in warning for warning in warnings] == [True] * bool(missing)
+    assert all((one.kind, one.ranges_s) == ("chapter_gap", ((0.96, 0.96),)) for one in warnings)
+
+
+@pytest.mark.parametrize("is_damaged", [False, True], ids=["missing", "damaged"])
+def test_a_search_that_ends_before_the_last_chapter_names_the_gap(cli, tmp_path, is_damaged):
+    files = write_recording(tmp_path, "GX010123 GX020123 GX040123")
+    if is_damaged:
+        (tmp_path / "GX030123.MP4").write_bytes(b"no video")
+    report = json.loads(cli("run", files[0], "--join", "--json").out)
+    assert report["frames"] == 24 and any("GX030123.MP4" in warning for warning in report["warnings"])
+    assert [note["kind"] for note in report["notes"] if "GX030123.MP4" in note["text"]] == ["chapter_left_out"]
+
+
+@pytest.mark.parametrize(
+    "names, step_s, missing",
+    [
+        ("GX010123 GX020123 GX040123", None, "GX030123.MP4"),
+        ("part1 part2 part4", 1, "part3.MP4"),
+        ("part1 part2 part3", 1, None),
+        ("IMG_1 IMG_3", None, None),
+    ],
+)
+def test_a_batch_names_the_gap_that_splits_a_recording(tmp_path, names, step_s, missing):
+    notes = []
+    find_jobs(write_recording(tmp_path, names, step_s), tmp_path / "out", Config(), note=notes.append, join=True)
+    assert [(note.kind, missing in note) for note in notes] == [("chapter_left_out", True)] * bool(missing)
 
 
 def test_names_alone_can_contradict_a_join(tmp_path):
