@@ -1,7 +1,8 @@
 """The ledger of a batch: a line of JSON for each clip that was begun, and one for how it ended.
 
 It outlives a batch that is killed: lines are only added, and one that was cut off is no line. A clip that was begun and
-whose output is there was finished, since an output gets its name when it is complete.
+whose output is there was finished, since an output gets its name when it is complete. The record of a finished
+clip identifies its footage and its output (`provenance.py`).
 """
 
 from __future__ import annotations
@@ -12,12 +13,15 @@ import time
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
-from typing import Any, BinaryIO
+from typing import Annotated, Any, BinaryIO
+
+import msgspec
 
 from localfiles.errors import DISK_FULL
 from localfiles.leftovers import LOCK_SUFFIX
 from localfiles.locks import try_lock
 from stabilize.batches.jobs import LEDGER, Job
+from stabilize.batches.provenance import footage_of, has_footage, output_change, output_state
 from stabilize.batches.tuned import output_name
 from stabilize.errors import OutputError
 
@@ -35,7 +39,7 @@ class Ledger:
         file.seek(0)
         records = [record for line in file if (record := _parsed(line))]
         self._last = {record["target"]: record for record in records}
-        self._sizes = {record["target"]: record["bytes"] for record in records if record["status"] == DONE}
+        self._finished = {record["target"]: record for record in records if record["status"] == DONE}
         if file.tell() and not _ends_with_newline(file):
             file.write(b"\n")
 
@@ -48,31 +52,62 @@ class Ledger:
         return output_name(job.target, self._folder)
 
     def made(self, job: Job) -> bool:
-        """Whether the file at a job's target is a batch's own, and may be replaced; any other is the user's."""
-        size = self._sizes.get(self._name(job))
-        return size is not None and job.target.exists() and job.target.stat().st_size == size
+        """Whether the file at a job's target is a batch's unchanged result of the same footage, and may be replaced."""
+        return self._name(job) in self._finished and job.target.exists() and self.conflict(job) is None
+
+    def conflict(self, job: Job) -> str | None:
+        """Say why the output of a finished clip must not be replaced by this job; None if it may, or there is none."""
+        record = self._finished.get(self._name(job))
+        if record is None or not job.target.exists():
+            return None
+        if change := output_change(record, job.target):
+            return f"was changed after the batch wrote it ({change})"
+        if has_footage(job, record):
+            return None
+        if (chapters := len(record.get("footage", ()))) > len(job.videos):
+            return f"was joined from {chapters} chapters, and would be replaced by the result of {len(job.videos)}"
+        if record["source"] == str(job.source):
+            return f"is the result of other footage, which was at {job.source} before"
+        return f"is the result of other footage, {record['source']}"
 
     def is_done(self, job: Job, key: str) -> bool:
-        """Whether the output is there and was made with this key."""
-        record = self._last.get(self._name(job))
-        if record is None or record["key"] != key or not job.target.exists():
+        """Whether the output is there, was made with this key, and has not changed since."""
+        if not job.target.exists():
             return False
-        return bool(
-            record["status"] == DONE
-            or (record["status"] == STARTED and job.target.stat().st_mtime > record["time_s"] - CLOCKS_APART_S)
-        )
+        if record := self._intact(job):
+            return bool(record["key"] == key)
+        last = self._last.get(self._name(job))
+        if last is None or (last["status"], last["key"]) != (STARTED, key):
+            return False
+        return bool(job.target.stat().st_mtime > last["time_s"] - CLOCKS_APART_S)
+
+    def _intact(self, job: Job) -> dict[str, Any] | None:
+        """The record of the finished clip whose output lies unchanged at a job's target, if there is one."""
+        record = self._finished.get(self._name(job))
+        return None if record is None or output_change(record, job.target) else record
 
     def close(self, job: Job, key: str) -> None:
-        """Write that a job is done where its batch was killed before it could."""
-        if self._last[self._name(job)]["status"] != DONE:
-            self.write(job, key, DONE, report=None, verdict="finished just as the batch stopped; no metrics were saved")
+        """Bring the last record of a job that `is_done` up to date.
+
+        Its batch may have been killed before it could write one, a later attempt may have failed, the record may be of
+        an earlier version, or the output may have been copied.
+        """
+        record = self._intact(job)
+        if record is None:
+            facts = {"report": None, "verdict": "finished just as the batch stopped; no metrics were saved"}
+        elif record is self._last[self._name(job)] and record.get("mtime_ns") == job.target.stat().st_mtime_ns:
+            return
+        else:
+            facts = {name: record[name] for name in ("seconds", "verdict", "report") if name in record}
+        self.write(job, key, DONE, **facts, footage=footage_of(job))
 
     def write(self, job: Job, key: str, status: str, **facts: Any) -> None:
         """Add a line, on the disk when this returns. Raises OutputError."""
         record: dict[str, Any] = {"status": status, "source": str(job.source), "target": self._name(job), "key": key}
         record |= {"time_s": time.time()} | facts
         if status == DONE:
-            record["bytes"] = self._sizes[record["target"]] = job.target.stat().st_size
+            record |= output_state(job.target)
+            self._finished[record["target"]] = record
         self._last[record["target"]] = record
         with _write_errors(self._file.name):
             self._file.write(json.dumps(record).encode() + b"\n")
@@ -86,8 +121,9 @@ def _parsed(line: bytes) -> dict[str, Any] | None:
         record = json.loads(line)
         known = all(isinstance(record[name], str) for name in ("status", "source", "target", "key"))
         complete = record["status"] != DONE or record.keys() >= {"bytes", "report", "verdict"}
+        msgspec.convert(record.get("footage", []), list[tuple[Annotated[int, msgspec.Meta(ge=0)], str]])
         return record if known and complete and isinstance(record["time_s"], float) else None
-    except (ValueError, TypeError, KeyError):
+    except (ValueError, TypeError, KeyError, msgspec.ValidationError):
         return None
 
 

@@ -6,6 +6,7 @@ import base64
 import json
 import math
 import os
+import re
 from collections.abc import Iterable, Mapping
 from functools import cache
 from html import escape
@@ -16,6 +17,7 @@ from urllib.parse import quote
 import av
 import cv2
 
+from localfiles import local_file
 from localfiles.errors import LocalFileError
 from localfiles.text import clean
 from localfiles.videos import open_video
@@ -33,6 +35,9 @@ img { width: 100%; border-radius: .4rem }
 button { font: inherit; padding: .5rem 1rem }"""
 VIEWPORT = '<meta name="viewport" content="width=device-width, initial-scale=1">'
 AS_FILE = f"<style>{STYLE}</style>", "To adjust a clip, run the batch again with <code>--tune</code>."
+HEAD = f'<!doctype html>\n<html lang="en"><meta charset="utf-8">{VIEWPORT}<title>'
+OWN_START = re.compile(re.escape(HEAD).encode() + rb"\d+ clips? (?:stabilised|steadied)")  # of every released version
+START_BYTES = 1024
 SERVED = (
     '<link rel="icon" href="data:,"><link rel="stylesheet" href="batch.css">'
     '<script type="module" src="page/batch.js"></script>',
@@ -51,9 +56,18 @@ def page(records: Iterable[Mapping[str, Any]], folder: Path, tuning: Mapping[str
     title = f"{done} {'clip' if done == 1 else 'clips'} stabilised" + (f", {failed} failed" if failed else "")
     items = "\n".join(_item(one, folder, tuning or {}) + _settings(tuned.get(one["target"])) for one in ordered)
     style, advice = AS_FILE if tuning is None else SERVED
-    head = f'<!doctype html>\n<html lang="en"><meta charset="utf-8">{VIEWPORT}<title>{title}</title>\n{style}'
+    head = f"{HEAD}{title}</title>\n{style}"
     order = "Failed clips come first, then those with the most residual shake."
     return f"{head}\n<h1>{title}</h1>\n<p>{order} {advice}\n<ul>\n{items}\n</ul>\n"
+
+
+def is_own_page(file: Path) -> bool:
+    """Return whether a file is a page that a batch wrote, and so may be replaced by the next one."""
+    try:
+        with local_file(file).open("rb") as stream:
+            return OWN_START.match(stream.read(START_BYTES)) is not None
+    except (LocalFileError, OSError):
+        return False
 
 
 def _needs_a_look(record: Mapping[str, Any]) -> tuple[bool, float]:

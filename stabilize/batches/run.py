@@ -5,21 +5,22 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from concurrent.futures import Future
 from contextlib import ExitStack
-from dataclasses import asdict, dataclass
+from dataclasses import dataclass
 from pathlib import Path
 from queue import SimpleQueue
 from typing import Literal
 
 from localfiles.collisions import File, check_distinct
-from localfiles.writing import write_text
+from localfiles.writing import check_target, write_text
 from stabilize.batches.jobs import LEDGER, Job, replacing
 from stabilize.batches.ledger import FAILED, STARTED, Ledger, open_ledger
 from stabilize.batches.memory import memory_bytes, usable_memory_bytes
-from stabilize.batches.page import page
+from stabilize.batches.page import is_own_page, page
+from stabilize.batches.provenance import Footage, footage_of
 from stabilize.batches.tuned import TUNED
 from stabilize.batches.worker import Ended, Progress
 from stabilize.batches.workers import Workers, cluster, processes
-from stabilize.errors import ClusterError, StabilizeError, file_errors
+from stabilize.errors import ClusterError, OutputError, StabilizeError, file_errors
 from stabilize.nets.weights import stored_files
 from stabilize.reporting.report import Report
 from stabilize.reporting.summary import verdict
@@ -54,6 +55,8 @@ class Result:
 class _Running:
     job: Job
     key: str
+    footage: Footage
+    """What its videos were when it started."""
     size_bytes: int
     """Memory that it needs."""
 
@@ -90,6 +93,9 @@ def batch(
     `folder` and skipped when the batch is run again. An HTML overview is written there at the end. This is a generator:
     nothing runs until it is iterated.
 
+    Unless its settings have `encode.overwrite`, a clip fails if its output exists and was not written by a batch, has
+    changed since, or was made from other footage.
+
     Args:
         jobs: The clips, usually from `find_jobs`.
         folder: Folder for the record of finished clips and the overview.
@@ -105,7 +111,8 @@ def batch(
 
     Raises:
         UsageError: An output is also an input of some clip. This is checked before any work.
-        OutputError: The record cannot be written, or another batch is using `folder`.
+        OutputError: The record cannot be written, another batch is using `folder`, or another file has the name of the
+            overview.
         ClusterError: The scheduler cannot be reached, or the connection to it was lost.
 
     Example:
@@ -121,6 +128,8 @@ def batch(
     events: SimpleQueue[Event] = SimpleQueue()
     with ExitStack() as stack:
         ledger = stack.enter_context(open_ledger(folder))
+        with file_errors():
+            check_target(folder / PAGE, (), _may_replace_page(jobs, folder))
         if scheduler is None:
             workers = stack.enter_context(processes(at_once, lambda job, step: events.put((job, step))))
             memory_max_bytes = memory_max_bytes or usable_memory_bytes()
@@ -143,7 +152,11 @@ def batch(
                 if result is not None:
                     yield result
         with file_errors():
-            write_text(folder / PAGE, page(ledger.records(), folder), overwrite=True)
+            write_text(folder / PAGE, page(ledger.records(), folder), overwrite=_may_replace_page(jobs, folder))
+
+
+def _may_replace_page(jobs: Sequence[Job], folder: Path) -> bool:
+    return is_own_page(folder / PAGE) or {job.config.encode.overwrite for job in jobs} == {True}
 
 
 def _file_bytes(job: Job) -> int:
@@ -166,17 +179,20 @@ def _start(  # noqa: PLR0917
     """Start a clip; a result at once where there is nothing to do, or it cannot be done."""
     key = ""
     try:
-        key = job.key()
+        key, footage = job.key(), footage_of(job)
         if ledger.is_done(job, key):
             ledger.close(job, key)
             return Result(job, "kept")
+        if not job.config.encode.overwrite and (conflict := ledger.conflict(job)):
+            raise OutputError(f"{job.target}: {conflict}; use --overwrite to replace it, or choose another folder")
+        is_replaced = ledger.made(job)
         job.target.parent.mkdir(parents=True, exist_ok=True)
     except (StabilizeError, OSError) as error:
         ledger.write(job, key, FAILED, error=str(error))
         return Result(job, "failed", error=str(error))
     ledger.write(job, key, STARTED)
-    future = workers.start(replacing(job) if ledger.made(job) else job)
-    running[future] = _Running(job, key, size_bytes)
+    future = workers.start(replacing(job) if is_replaced else job)
+    running[future] = _Running(job, key, footage, size_bytes)
     future.add_done_callback(events.put)
     return None
 
@@ -193,7 +209,8 @@ def _heard(event: Event, ledger: Ledger, running: Running, progress: ClipProgres
     one, error = running.pop(event), event.exception()
     # A worker that was lost too often, or one that has another version
     ended = event.result() if error is None else Ended("failed", None, f"{one.job.source}: {error}")
-    report = None if ended.report is None else asdict(ended.report)
+    report = None if ended.report is None else ended.report.record()
     said = "" if ended.report is None else verdict(ended.report, ended.report.path_frames)
-    ledger.write(one.job, one.key, ended.status, seconds=ended.seconds, verdict=said, report=report, error=ended.error)
+    facts = {"seconds": ended.seconds, "verdict": said, "report": report, "error": ended.error}
+    ledger.write(one.job, one.key, ended.status, **facts, footage=one.footage)
     return Result(one.job, ended.status, ended.seconds, ended.report, said, ended.error)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
-from dataclasses import asdict, dataclass
+from dataclasses import dataclass
 from functools import cache, lru_cache
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any
@@ -20,6 +20,7 @@ from stabilize.cli.progress import on_terminal, progress, resume_message
 from stabilize.cli.signals import Interrupted
 from stabilize.cli.tune import Browser, Port, check_libraries, tune_batch
 from stabilize.errors import StabilizeError, UsageError
+from stabilize.notes import files as notes
 from stabilize.runtime.progress import RESUME
 
 # The library is imported inside the functions, so that --help is fast.
@@ -158,20 +159,21 @@ def _job_finder(request: Request, quiet: bool) -> Callable[[], list[Job]]:
     """Return a function that finds the clips and checks all files of the batch. It prints each note once."""
     from stabilize.batches.jobs import find_jobs
     from stabilize.batches.run import check_jobs
+    from stabilize.cli.summary import show_warnings
     from stabilize.video.chapters.detection import find_chapter_pair
 
     folder, inputs = _folder(request.output), [*request.sources, request.config_file]
     suggest_kernels(quiet)
-    note = cache(lambda text: complain(f"note: {text}"))
+    note = cache(lambda message: show_warnings([message]))
     chapter_pair = lru_cache(maxsize=1)(find_chapter_pair)  # --watch asks again every few seconds
 
     def find() -> list[Job]:
         jobs = find_jobs(request.sources, folder, request.config, note=note, join=request.join)
         check_jobs(jobs, folder, inputs, request.logs)
         for job in () if quiet else (job for job in jobs if job.videos[1:]):
-            note(f"{job.source} is joined with {', '.join(file.name for file in job.videos[1:])}")
+            note(notes.chapters_joined(job.videos))
         if not (request.join or quiet) and (pair := chapter_pair(tuple(job.source for job in jobs))):
-            note(f"{pair[0]} and {pair[1].name} look like chapters of one recording; --join avoids a jump between them")
+            note(notes.chapters_not_joined(*pair))
         return jobs
 
     return find
@@ -255,7 +257,7 @@ def _resume_note(jobs: list[Job]) -> Iterator[None]:
 def _show(result: Result, quiet: bool, as_json: bool) -> None:
     if as_json:
         facts = {"status": result.status, "source": str(result.job.source), "target": str(result.job.target)}
-        report = None if result.report is None else asdict(result.report)
+        report = None if result.report is None else result.report.record()
         say_json(
             facts | {"seconds": result.seconds, "verdict": result.verdict, "error": result.error, "report": report}
         )

@@ -53,15 +53,19 @@ class Fingerprint:
     """Hash of the size and the first and last MiB, in hexadecimal."""
 
 
-def fingerprint(path: str | os.PathLike[str]) -> Fingerprint:
-    """Compute the fingerprint of a file. Raises InputError unless it is a readable, regular, non-empty file."""
+def fingerprint(path: str | os.PathLike[str], size_bytes: int | None = None) -> Fingerprint:
+    """Compute the fingerprint of a file, or of its first `size_bytes`.
+
+    Raises InputError unless it is a readable, regular, non-empty file.
+    """
     try:
         with file_errors(), local_file(path).open("rb") as file:
-            size = file.seek(0, os.SEEK_END)
+            end = file.seek(0, os.SEEK_END)
+            size = end if size_bytes is None else min(end, size_bytes)
             digest = hashlib.sha256(size.to_bytes(8, "big"))
             for start in (0, max(0, size - SAMPLE_BYTES)):
                 file.seek(start)
-                digest.update(file.read(SAMPLE_BYTES))
+                digest.update(file.read(min(SAMPLE_BYTES, size)))
     except OSError as error:
         raise InputError(f"{os.fspath(path)}: cannot be read ({error.strerror})") from error
     return Fingerprint(size, digest.hexdigest())

@@ -1,0 +1,88 @@
+"""Compare a finished clip's record in the ledger with the files: is its output unchanged, and of the same footage?
+
+Files count by their content, so folders may be moved or copied.
+"""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Mapping
+from contextlib import suppress
+from pathlib import Path
+from typing import Any
+
+from stabilize.batches.jobs import Job
+from stabilize.errors import InputError
+from stabilize.storage.checkpoints import checksum
+from stabilize.storage.motion_file import fingerprint
+from stabilize.video.probe import MediaInfo, probe
+
+Record = Mapping[str, Any]
+Footage = list[list[Any]]
+"""Size and hash of each video file of a clip, as JSON holds them."""
+LENGTH_TOLERANCE_FRAMES = 2  # per file; some containers state only a duration
+
+
+def footage_of(job: Job) -> Footage:
+    """Return what identifies the videos of a job. Raises InputError."""
+    return [[found.size_bytes, found.sha256] for found in map(fingerprint, job.videos)]
+
+
+def output_state(target: Path) -> dict[str, int]:
+    """Return the fields of a record by which `output_change` recognises an output. Raises OSError."""
+    status = target.stat()
+    state = {"bytes": status.st_size, "mtime_ns": status.st_mtime_ns}
+    with suppress(PermissionError):  # a worker may have written it as another user
+        state["crc32"] = checksum(target)
+    return state
+
+
+def output_change(record: Record, target: Path) -> str | None:
+    """Describe how an output differs from what its record states; None if it does not. Raises OSError."""
+    status = target.stat()
+    if status.st_size != record["bytes"]:
+        return f"it has {status.st_size} bytes instead of {record['bytes']}"
+    if "crc32" in record and status.st_mtime_ns != record.get("mtime_ns") and checksum(target) != record["crc32"]:
+        return "it has the same size, but other content"
+    return None
+
+
+def has_footage(job: Job, record: Record) -> bool:
+    """Return whether a job's videos hold all the footage of a record's output, so that replacing that loses nothing.
+
+    They may hold more: further chapters, or the rest of a file that was still being copied.
+    """
+    try:
+        if "footage" not in record:
+            return _resembles_source(job, record)
+        return len(record["footage"]) <= len(job.videos) and all(
+            fingerprint(video, size_bytes).sha256 == sha256
+            for video, (size_bytes, sha256) in zip(job.videos, record["footage"], strict=False)
+        )
+    except InputError:
+        return False
+
+
+def _resembles_source(job: Job, record: Record) -> bool:
+    """Judge a record of version 0.3 or earlier, which has no hash of its footage, by what the output has kept of it.
+
+    The length must agree, and so must the recording time or, for footage without one, the path.
+    """
+    output, videos = probe(job.target), [probe(video) for video in job.videos]
+    frame_s = 1 / min(float(info.video.average_rate) for info in (output, *videos))
+    if abs(_length_s(output) - sum(map(_length_s, videos))) > LENGTH_TOLERANCE_FRAMES * len(videos) * frame_s:
+        return False
+    if all(times := [_recording_time(output), _recording_time(videos[0])]):
+        return times[0] == times[1]
+    paths = record["source"], (record["report"] or {}).get("source")
+    return str(job.source) in paths or os.path.abspath(job.source) in paths
+
+
+def _length_s(info: MediaInfo) -> float:
+    return info.video.frames / float(info.video.average_rate)
+
+
+def _recording_time(info: MediaInfo) -> str:
+    """Return the date and time to the second, or "" if the file states none."""
+    tags = {name.lower(): text for name, text in info.metadata.items()}
+    return tags.get("creation_time", "")[: len("YYYY-MM-DDThh:mm:ss")]

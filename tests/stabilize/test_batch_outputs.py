@@ -1,0 +1,127 @@
+"""Which existing files a batch replaces, keeps or refuses."""
+
+import json
+import os
+import shutil
+from pathlib import Path
+
+import pytest
+
+from localfiles import write_bytes
+from stabilize import Config, batch, find_jobs
+from stabilize.batches.jobs import LEDGER, Job
+from stabilize.batches.run import PAGE
+from stabilize.batches.worker import Ended
+from stabilize.config import with_overwrite, with_settings
+from stabilize.errors import OutputError
+from tests.stabilize.video import clipmaker
+
+CLIP, OUT = Path("day1/C0001.MP4"), Path("out")
+RESULT = OUT / CLIP.name
+SMOOTHER = with_settings(Config(), ["path.smoothness_s=2"])
+
+
+@pytest.fixture(autouse=True)
+def copying_workers(tmp_path, monkeypatch):
+    """The result of a clip is a copy of it."""
+
+    def copy(job, *_):
+        write_bytes(job.target, b"".join(map(Path.read_bytes, job.videos)), overwrite=job.config.encode.overwrite)
+        return Ended("done", None, "")
+
+    monkeypatch.setattr("stabilize.batches.workers.steadied", copy)
+    monkeypatch.chdir(tmp_path)
+    CLIP.parent.mkdir()
+    clipmaker.write(CLIP)
+
+
+def result_of(source=CLIP, config=None, folder=OUT):
+    (result,) = batch(find_jobs([source], folder, config or Config()), folder)
+    return result
+
+
+def strip_ledger():
+    """Leave the fields that version 0.3 wrote."""
+    records = map(json.loads, (OUT / LEDGER).read_text().splitlines())
+    old = ({name: one[name] for name in one.keys() - {"footage", "crc32", "mtime_ns"}} for one in records)
+    (OUT / LEDGER).write_text("".join(json.dumps(record) + "\n" for record in old))
+
+
+@pytest.mark.parametrize("is_old", [False, True], ids=["today's ledger", "old ledger"])
+@pytest.mark.parametrize("folder", ["day1", "day2"])
+def test_the_result_of_other_footage_is_replaced_only_with_overwrite(folder, is_old):
+    result_of()
+    if is_old:
+        strip_ledger()
+    first, other = RESULT.read_bytes(), Path(folder) / CLIP.name
+    other.parent.mkdir(exist_ok=True)
+    clipmaker.write(other, frames=20)
+    for _ in range(2):
+        refused = result_of(other)
+        assert refused.status == "failed" and str(CLIP) in refused.error
+    assert RESULT.read_bytes() == first
+    assert result_of(other, with_overwrite(Config())).status == "done"
+    assert RESULT.read_bytes() == other.read_bytes()
+
+
+def test_a_refusal_does_not_undo_the_finished_clip():
+    result_of()
+    assert result_of(clipmaker.write(Path(CLIP.name), frames=11)).status == "failed"
+    assert result_of().status == "kept"
+    assert 'class="failed"' not in (OUT / PAGE).read_text()
+
+
+def test_an_old_ledger_tells_clips_of_one_length_by_their_recording_times():
+    def record(day):
+        clipmaker.write(CLIP, setup=lambda out, _: out.metadata.update(creation_time=f"2024-05-0{day}T10:00:00Z"))
+
+    record(1)
+    result_of()
+    strip_ledger()
+    first = shutil.copy(CLIP, CLIP.name)
+    record(2)
+    assert result_of().status == "failed"
+    assert result_of(Path(first), SMOOTHER).status == "done"
+
+
+def test_moved_folders_and_other_settings_need_no_overwrite():
+    result_of()
+    card, folder = CLIP.parent.rename("card"), OUT.rename("steady")
+    os.utime(folder / CLIP.name, (1, 1))
+    assert [result_of(card, config, folder).status for config in (None, SMOOTHER, SMOOTHER)] == ["kept", "done", "kept"]
+
+
+def test_more_of_the_same_footage_needs_no_overwrite_but_less_does():
+    whole, second = os.urandom(3 << 20), clipmaker.write(CLIP.with_stem("C0002"))
+    statuses = []
+    for size, later in ((1000, ()), (2 << 20, ()), (None, ()), (1000, ()), (None, (second,)), (None, ())):
+        CLIP.write_bytes(whole[:size])
+        statuses += [result.status for result in batch([Job(CLIP, RESULT, Config(), None, later)], OUT)]
+    assert statuses == ["done", "done", "done", "failed", "done", "failed"]
+
+
+@pytest.mark.parametrize("is_truncated", [True, False])
+def test_a_changed_output_is_not_called_done(is_truncated):
+    whole = os.urandom(3 << 20)
+    CLIP.write_bytes(whole)
+    result_of()
+    middle = len(whole) // 2
+    changed = whole[:middle] + (b"" if is_truncated else bytes(16) + whole[middle + 16 :])
+    RESULT.write_bytes(changed)
+    for config in (Config(), SMOOTHER):
+        refused = result_of(CLIP, config)
+        assert refused.status == "failed" and (str(middle) in refused.error) == is_truncated
+    assert RESULT.read_bytes() == changed
+    assert result_of(CLIP, with_overwrite(Config())).status == "done"
+    assert RESULT.read_bytes() == whole
+
+
+def test_a_page_of_the_user_is_replaced_only_with_overwrite():
+    OUT.mkdir()
+    (OUT / PAGE).write_text("<!doctype html>\n<title>mine</title>")
+    with pytest.raises(OutputError, match=PAGE):
+        result_of()
+    assert "mine" in (OUT / PAGE).read_text() and not RESULT.exists()
+    assert result_of(CLIP, with_overwrite(Config())).status == "done"
+    (OUT / PAGE).write_text((OUT / PAGE).read_text().replace("clip stabilised", "clips steadied"))  # as of version 0.2
+    assert result_of().status == "kept"
