@@ -35,7 +35,7 @@ def name_today(owner: type | str, name: str, shown: str = "") -> str | None:
     if today is None:
         return None
     remark = today.remark or f"is now called {today.name.replace(':', '.')}"
-    warnings.warn(f"{shown or name} {remark}", OldNameWarning, stacklevel=_level_of_caller())
+    warnings.warn(f"{shown or name} {remark}", OldNameWarning, stacklevel=level_of_caller())
     return today.name
 
 
@@ -87,7 +87,7 @@ class _MovedModuleLoader:
 
     def exec_module(self, module: ModuleType) -> None:
         old, current = module.__name__, OLD_MODULES[module.__name__]
-        warnings.warn(f"{old} is now called {current}", OldNameWarning, stacklevel=_level_of_caller())
+        warnings.warn(f"{old} is now called {current}", OldNameWarning, stacklevel=level_of_caller())
         sys.modules[old] = import_module(current)  # the import system returns what it finds here afterwards
         keep_old_names(current)
 
@@ -154,7 +154,7 @@ def positional_fields(latest: str, *earlier: str) -> Callable[[type[T]], type[T]
                 if errors:
                     names = ", ".join(order[: len(values)])
                     message = f"{kind.__name__}({names}) is the order of an earlier version: pass these by keyword"
-                    warnings.warn(message, OldNameWarning, stacklevel=_level_of_caller())
+                    warnings.warn(message, OldNameWarning, stacklevel=level_of_caller())
                 return
             raise errors[0]
 
@@ -172,7 +172,7 @@ def positional_fields(latest: str, *earlier: str) -> Callable[[type[T]], type[T]
     return decorate
 
 
-def _level_of_caller() -> int:
+def level_of_caller() -> int:
     """The `stacklevel`, for the function that calls this one, of the nearest line outside of the packages."""
     frame, level = sys._getframe(1), 1
     while frame.f_back is not None and frame.f_globals.get("__name__", "").partition(".")[0] in PACKAGES:

@@ -21,6 +21,7 @@ if TYPE_CHECKING:
     from stabilize.config import Config
     from stabilize.notes.note import Note
     from stabilize.path.measure import cropping_ratio, kept, shake
+    from stabilize.path.whole_frame import ActiveAreaWarning, whole_frame_field
     from stabilize.pipeline import analyse, analyze, gyro_rotation, render, rotation_of, solve, stabilize_video
     from stabilize.reporting.report import Report
     from stabilize.streaming.arrays import live, stabilize_frames, steady_frames
@@ -28,6 +29,7 @@ if TYPE_CHECKING:
 
 __version__ = "0.3.0"
 __all__ = [
+    "ActiveAreaWarning",
     "Config",
     "Job",
     "Note",
@@ -49,8 +51,10 @@ __all__ = [
     "stabilize_frames",
     "stabilize_video",
     "steady_frames",
+    "whole_frame_field",
 ]
 _WHERE = {
+    "ActiveAreaWarning": "stabilize.path.whole_frame",
     "Config": "stabilize.config",
     "Job": "stabilize.batches.jobs",
     "Note": "stabilize.notes.note",
@@ -71,6 +75,7 @@ _WHERE = {
     "stabilize_frames": "stabilize.streaming.arrays",
     "stabilize_video": "stabilize.pipeline",
     "steady_frames": "stabilize.streaming.arrays",
+    "whole_frame_field": "stabilize.path.whole_frame",
 }
 
 

@@ -353,6 +353,9 @@ class StablePath(Protocol):
     def field(self, source: int, time_s: float) -> WarpField:
         """Return the backward map from the output at a given time to an input frame.
 
+        In a video with black bars, both ends of the map are the active area, and the first call gives an
+        `ActiveAreaWarning`. `stabilize.whole_frame_field` returns the map between whole frames.
+
         Args:
             source: Index of the input frame.
             time_s: Output time in seconds since the first frame. It may lie between frames.

@@ -16,6 +16,7 @@ from stabilize.path.crop import edge_crop, edge_middles
 from stabilize.path.lens_correction import LensCorrection
 from stabilize.path.neighbours import frames_around
 from stabilize.path.similarity import poses_along
+from stabilize.path.whole_frame import warn_of_active_area
 from stabilize.runtime import spool
 from stabilize.settings import Border
 
@@ -116,6 +117,7 @@ class RotationPath:
         was exposed to it.
         Raises ValueError for a frame of another shot.
         """
+        warn_of_active_area(self.geometry)
         before, after, share = frames_around(self, source, time_s)
         first = Rotation.from_rotvec(self.virtual[before])
         turn = (first.inv() * Rotation.from_rotvec(self.virtual[after])).as_rotvec()

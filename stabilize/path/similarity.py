@@ -15,6 +15,7 @@ from stabilize.fields.warp import nodes_for, on_frame, output_nodes, warp_field
 from stabilize.path.crop import beyond_share, edge_crop, edge_middles, place
 from stabilize.path.lens_correction import LensCorrection
 from stabilize.path.neighbours import frames_around
+from stabilize.path.whole_frame import warn_of_active_area
 from stabilize.runtime import spool
 from stabilize.settings import Border
 from stabilize.settings.schema import brief
@@ -129,6 +130,7 @@ class SimilarityPath:
         The output's pose is carried to frame `source` through the camera's steps; the wobble is that of frame `source`.
         Raises ValueError for a frame of another shot.
         """
+        warn_of_active_area(self.geometry)
         grid = self.geometry, self.margin, nodes_for(self.camera.wobble)
         rectified = place(output_nodes(*grid), to_real(self._pose(source, time_s)[None]))
         field = warp_field(self._filmed(slice(source, source + 1), rectified)[0], *grid)

@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Collection, Iterator
 
 from stabilize.config import Config, entries
 from stabilize.errors import UsageError
 from stabilize.path.solvers import FRAME_SOLVERS
 from stabilize.pipeline.request import Purpose, Request
 from stabilize.settings import Border
+from stabilize.settings.entry import Entry
 from stabilize.settings.live import LIVE_SETTINGS
 from stabilize.settings.schema import brief
 
@@ -112,6 +113,13 @@ def check_quality(config: Config, stereo: bool | None) -> None:
 
 def check_live_settings(config: Config, named: Collection[str] = ()) -> None:
     """Raise UsageError for a setting that live video cannot follow. A default value counts only if it is `named`."""
+    for entry, reason in unsupported_live_settings(config, named):
+        name = f"{entry.extra['option'] or entry.name} {brief(entry.shown(entry.default))}".removesuffix(" True")
+        raise UsageError(f"{name} is not possible with live video: {reason}; use `stabilize run` for it")
+
+
+def unsupported_live_settings(config: Config, named: Collection[str] = ()) -> Iterator[tuple[Entry, str]]:
+    """Yield each setting that live video cannot follow, with the reason."""
     defaults = {entry.name: entry.default for entry in entries()}
     for entry in entries(config):
         if entry.name == "decode.active_area":
@@ -119,5 +127,4 @@ def check_live_settings(config: Config, named: Collection[str] = ()) -> None:
         key = entry.name if entry.name in LIVE_SETTINGS else entry.name.partition(".")[0]
         possible, reason = LIVE_SETTINGS.get(key, ((entry.default,), ""))
         if (entry.name in named or entry.default != defaults[entry.name]) and entry.default not in possible:
-            name = f"{entry.extra['option'] or entry.name} {brief(entry.shown(entry.default))}".removesuffix(" True")
-            raise UsageError(f"{name} is not possible with live video: {reason}; use `stabilize run` for it")
+            yield entry, reason

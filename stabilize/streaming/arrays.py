@@ -22,6 +22,7 @@ from stabilize.pipeline.plan import plan_run
 from stabilize.pipeline.request import Request
 from stabilize.rendering.renderer import FrameRenderer
 from stabilize.streaming.frames import planned_frames
+from stabilize.streaming.ignored import array_settings, without_idle_networks, without_offline_settings
 from stabilize.streaming.sources import raw_info
 from stabilize.video.buffers import frame_to_ndarray
 from stabilize.video.decode.active_area import given_bars, within
@@ -64,6 +65,8 @@ def live(
         frames: uint8 images of shape (h, w) or (h, w, 3), in RGB or BGR order. Each is copied, so the source may reuse
             its buffer.
         config: Settings; None for the defaults. `path.aspect`, `render.scale` and `render.size` set the output size.
+            Retiming, restoration, lens correction, horizon lock and the choice of solver are ignored with a
+            `UserWarning`.
         look_ahead: Maximum number of later frames that each output frame waits for, 0 to 300. Smaller values reduce the
             latency and leave more shake.
         fps: Frame rate of `frames`, in frames per second.
@@ -75,8 +78,8 @@ def live(
         One stabilised uint8 image per input frame, with the same channels.
 
     Raises:
-        UsageError: A frame has another shape or type, the focal length for `rotations` is missing, or a setting needs
-            the whole video, as slow motion does.
+        UsageError: A frame has another shape or type, the focal length for `rotations` is missing, or the settings
+            ask for a constant zoom, an uncropped frame, high quality or pinned overlays.
 
     Example:
         ```python
@@ -90,7 +93,7 @@ def live(
             print(frame.shape)
         ```
     """
-    config = with_settings(config or Config(), [f"path.look_ahead={look_ahead}"])
+    config = with_settings(without_offline_settings(config or Config()), [f"path.look_ahead={look_ahead}"])
     if rotations is not None and config.gyro.focal_px is None:
         raise UsageError("gyroscope rotations need the focal length: set gyro.focal_px")
     known: dict[int, Float | None] = {}
@@ -100,9 +103,7 @@ def live(
     rate = 1 / Fraction(1 / fps).limit_denominator(1_000_000)
     info = raw_info(Y4mHeader(b"", first.layout, FrameGeometry(*first.size), rate, "left"))
     info = within(info, given_bars(config.decode, info.video.geometry, first.layout))
-    # The other sections say how files are read, which does not concern arrays.
-    checked = Config(motion=config.motion, fuse=config.fuse, path=config.path, render=config.render)
-    plan = plan_run(info, checked, Request(purpose="live"))
+    plan = plan_run(info, array_settings(config), Request(purpose="live"))
     plan, turn_of = replace(plan, config=config), None if rotations is None else known.pop
     for frame in planned_frames(plan, chain([first], rest), fixed_size=False, gray=_gray, turn_of=turn_of):
         yield frame.planes[0]
@@ -123,7 +124,8 @@ def stabilize_frames(
     Args:
         source: Path of a video, or an iterable of uint8 images. Images are stabilised by `live` with one second of
             look-ahead and keep their channel order.
-        config: Settings; None for the defaults.
+        config: Settings; None for the defaults. An interpolator or fill network that has nothing to do is ignored with
+            a `UserWarning`.
         gyro: Path of a gyroscope log, as in `stabilize_video`. Only for a video file.
         pixels: "rgb" or "bgr" for shape (h, w, 3), "gray" for (h, w), or "native" for a tuple of planes in the video's
             own pixel format and stored orientation. Only for a video file.
@@ -151,6 +153,7 @@ def stabilize_frames(
         for number, picture in enumerate(live(source, config, look_ahead=min(round(fps), LOOK_AHEAD_MAX), fps=fps)):
             yield StabilizedFrame(number / fps, picture)
         return
+    config = without_idle_networks(config or Config())
     clip, first = Clip(plan_run(os.fsdecode(source), config, Request(gyro=gyro))), None
     convert = _converter(clip.info, pixels)
     renderer = FrameRenderer(clip.info, clip.solution.path, clip.config.render)

@@ -11,7 +11,7 @@ import stabilize
 ROOT = Path(__file__).parents[2]
 FUNCTIONS = {
     *("analyse", "batch", "find_jobs", "kept", "live", "render", "rotation_of", "shake", "solve", "stabilize_video"),
-    *("join", "steady_frames", "analyze", "cropping_ratio", "gyro_rotation", "stabilize_frames"),
+    *("join", "steady_frames", "analyze", "cropping_ratio", "gyro_rotation", "stabilize_frames", "whole_frame_field"),
 }
 ALIASES = {
     "analyze": "analyse",
@@ -29,7 +29,7 @@ def said(script: str) -> str:
 def test_dir_lists_the_public_names_and_loads_nothing() -> None:
     script = "import sys, stabilize; print(*dir(stabilize), '|', *{'numpy', 'cv2', 'av', 'scipy'} & set(sys.modules))"
     names, _, loaded = said(script).partition("|")
-    assert {*FUNCTIONS, "Config", "Job", "Note", "Report", "__version__"} == set(names.split())
+    assert {*FUNCTIONS, "ActiveAreaWarning", "Config", "Job", "Note", "Report", "__version__"} == set(names.split())
     assert not loaded.strip()
 
 

@@ -143,6 +143,8 @@ def test_same_warnings_of_a_damaged_input(entry_points, cut_clip):
 )
 def test_same_error_before_any_work(entry_points, clip, settings, named, monkeypatch):
     monkeypatch.setattr("stabilize.pipeline.clip.Clip.motion", property(lambda _: pytest.fail("analysed")))
+    if settings in (["render.fill_net=fusta"], ["render.between=rife"]):
+        del entry_points["arrays"]  # it warns instead: tests/released/test_programs_of_0_2.py
     errors = {name: call(clip, settings).error for name, call in entry_points.items()}
     assert named in errors["video"]
     assert errors == dict.fromkeys(entry_points, errors["video"])
@@ -171,11 +173,11 @@ def test_live_arrays_have_the_size_and_pixels_of_the_command(tmp_path, capfdbina
 
 
 @pytest.mark.parametrize("setting", ["render.slow=2", "render.fps=60", "render.deblur=true"])
-def test_live_arrays_refuse_what_the_command_refuses(clip, setting, capfd):
+def test_live_arrays_warn_of_what_the_command_refuses(clip, setting):
     assert run(["live", str(clip), "--set", setting]) == 2
-    with pytest.raises(UsageError) as refusal:
+    with pytest.warns(UserWarning) as warned:
         next(stabilize.live(small_pictures("walk", 2, SIZE), with_settings(Config(), [setting])))
-    assert capfd.readouterr().err == f"stabilize: {refusal.value}\n"
+    assert [warning.message.args[0].kind for warning in warned] == ["ignored_setting"]
 
 
 def test_live_arrays_ignore_the_settings_for_reading_files():

@@ -1,0 +1,78 @@
+"""The warp field of a video with black bars, in the coordinates of its whole frames."""
+
+from __future__ import annotations
+
+import sys
+import warnings
+from functools import cache
+
+import numpy as np
+
+from stabilize.core import Float, FrameGeometry, StablePath, WarpField, field_nodes
+
+NODE_DENSITY = 4  # relative to the path's own nodes, which the new ones do not meet
+
+
+class ActiveAreaWarning(UserWarning):
+    """`path.field()` was called for a video with black bars, so its result refers to the area inside them."""
+
+
+def whole_frame_field(path: StablePath, source: int, time_s: float) -> WarpField:
+    """Return `path.field(source, time_s)` in the coordinates of the whole frame, black bars included.
+
+    In a video with bars, `path.field` maps the active area of the output to the active area of the input. This field
+    spans the whole output and points into the whole input frame. Without bars the two are the same.
+
+    The warp continues smoothly into the output's bars, whereas `render` copies them from the input. An output with
+    another aspect ratio, or an expanded one, has no bars.
+
+    Args:
+        path: A path from `solve`.
+        source: Index of the input frame.
+        time_s: Output time in seconds since the first frame. It may lie between frames.
+
+    Returns:
+        The backward map from output pixels to pixels of the stored frame.
+
+    Raises:
+        ValueError: The frame and the time belong to different shots.
+    """
+    field, geometry = path.field(source, time_s), path.geometry
+    if not geometry.bars:
+        return field
+    left, top, right, bottom = geometry.bars.sides
+    source_px = field.source_px.astype(np.float64)
+    if geometry.bars.kept:
+        source_px = _extend(source_px, geometry.height + 2 * path.margin[1], top, bottom)
+        source_px = _extend(source_px.swapaxes(0, 1), geometry.width + 2 * path.margin[0], left, right).swapaxes(0, 1)
+    return WarpField((source_px + np.array([left, top])).astype(np.float32, order="C"))
+
+
+def _extend(nodes: Float, length_px: int, before_px: int, after_px: int) -> Float:
+    """Resample nodes (n, m, 2) that span `length_px` along the first axis to a span that is longer at both ends."""
+    if not (before_px or after_px):
+        return nodes
+    cells, whole_px = len(nodes) - 1, before_px + length_px + after_px
+    count = 1 + NODE_DENSITY * cells * whole_px // length_px
+    position = (field_nodes(count, whole_px) - before_px + 0.5) * cells / length_px
+    cell = np.floor(position).astype(np.intp).clip(0, cells - 1)  # the outermost cells extrapolate
+    return np.asarray(nodes[cell] + (position - cell)[:, None, None] * (nodes[cell + 1] - nodes[cell]))
+
+
+def warn_of_active_area(geometry: FrameGeometry) -> None:
+    """Warn a program that calls a path's `field` for a video with bars; `field` calls this first.
+
+    Releases before 0.3.0 returned a field of the whole frame. The package's own callers know the convention.
+    """
+    if geometry.bars and sys._getframe(2).f_globals.get("__name__", "").partition(".")[0] != "stabilize":
+        _warn_once(geometry)
+
+
+@cache
+def _warn_once(geometry: FrameGeometry) -> None:
+    warnings.warn(
+        f"this video has black bars, so path.field() refers to the {geometry.width}x{geometry.height} px inside them: "
+        "to warp whole frames, use stabilize.whole_frame_field(path, source, time_s) or set decode.active_area=off",
+        ActiveAreaWarning,
+        stacklevel=4,
+    )

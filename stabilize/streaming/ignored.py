@@ -1,0 +1,55 @@
+"""Settings that the commands refuse, but the functions that yield arrays ignore with a warning.
+
+Programs pass one `Config` to several functions, and releases before 0.3.0 accepted that.
+"""
+
+from __future__ import annotations
+
+import warnings
+from collections.abc import Mapping
+from dataclasses import replace
+from typing import Any
+
+from localfiles.old_names import level_of_caller
+from stabilize.config import Config
+from stabilize.notes import live as live_notes
+from stabilize.notes.note import Note
+from stabilize.pipeline.rules import unsupported_live_settings
+
+# Those that `live` accepted before 0.3.0. It refuses the other unsupported settings, as every release has.
+IGNORED_LIVE = {
+    *("path.solver", "path.max_fill", "path.lens_correction", "path.horizon_deg"),
+    *("render.deblur", "render.restore", "render.fill_net", "render.no_enlarge"),
+    *("render.slow", "render.speed", "render.fps", "render.hyperlapse", "render.variable_rate"),
+}
+
+
+def array_settings(config: Config) -> Config:
+    """Return the sections that concern arrays; the others say how files are read and written."""
+    return Config(motion=config.motion, fuse=config.fuse, path=config.path, render=config.render)
+
+
+def without_offline_settings(config: Config) -> Config:
+    """Reset the settings that live video ignores, and warn of each."""
+    reasons = {entry.name: reason for entry, reason in unsupported_live_settings(config) if entry.name in IGNORED_LIVE}
+    return _reset(config, {name: live_notes.not_possible_live(name, reason) for name, reason in reasons.items()})
+
+
+def without_idle_networks(config: Config) -> Config:
+    """Reset an interpolator or fill network that has nothing to do, and warn of each."""
+    render, ignored = config.render, {}
+    if render.between != "flow" and not render.has_new_pictures:
+        ignored["render.between"] = live_notes.idle_interpolator()
+    if render.fill_net and config.path.output_border != "fill":
+        ignored["render.fill_net"] = live_notes.idle_fill_network()
+    return _reset(config, ignored)
+
+
+def _reset(config: Config, ignored: Mapping[str, Note]) -> Config:
+    """Give the named settings their defaults, all at once because a section checks their combination."""
+    defaults: dict[str, dict[str, Any]] = {}
+    for name, note in ignored.items():
+        warnings.warn(note, UserWarning, stacklevel=level_of_caller())
+        section, field = name.split(".")
+        defaults.setdefault(section, {})[field] = getattr(getattr(Config(), section), field)
+    return replace(config, **{name: replace(getattr(config, name), **values) for name, values in defaults.items()})
