@@ -180,7 +180,7 @@ def sync_lines(match: Match, notes: tuple[str, ...]) -> list[str]:
         ]
         notes += (*result.notes, *_capture_notes(match))
     lines += [f"{'note':>9}  {note}" for note in notes]
-    return [*lines, f"{'result':>9}  {result.refusal or 'the log matches this video'}"]
+    return [*lines, f"{'result':>9}  {result.refusal_text or 'the log matches this video'}"]
 
 
 def _capture_notes(match: Match) -> tuple[str, ...]:

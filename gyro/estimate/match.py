@@ -62,4 +62,4 @@ def match_logs(
 
 
 def _refusal_note(match: Match) -> str:
-    return f"the gyroscope log {match.log.source} was not used: {match.sync.refusal}"
+    return f"the gyroscope log {match.log.source} was not used: {match.sync.refusal_text}"

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from dataclasses import dataclass
 
 import numpy as np
@@ -81,7 +82,7 @@ class SyncResult:
     mid_offset_std_s: float
     """Standard error of `log_time(mid_s)`, in seconds."""
     refusal: str | None
-    """Why the log was refused; None if it was accepted."""
+    """Why the log was refused, after the tag "flat: ", "ambiguous: " or "contradictory: "; None if it was accepted."""
     notes: tuple[str, ...] = ()
     """Messages for the user."""
     blur_s2: float = 0.0
@@ -93,6 +94,11 @@ class SyncResult:
     def accepted(self) -> bool:
         """Whether the log matches the video."""
         return self.refusal is None
+
+    @property
+    def refusal_text(self) -> str:
+        """The refusal for a message to the user, without its tag; empty if the log was accepted."""
+        return re.sub(r"^(flat|ambiguous|contradictory): ", "", self.refusal or "")
 
     def log_time(self, t_video_s: Float) -> Float:
         """Convert video times to log times, in seconds."""

@@ -168,7 +168,7 @@ def _video_path(log: GyroLog, video: Path) -> tuple[Float, Rotation]:
 
     match, _ = _match_video(video, [Candidate(log)])
     if not match.sync.accepted:
-        raise SyncError(f"{log.source} does not match {video}: {match.sync.refusal}")
+        raise SyncError(f"{log.source} does not match {video}: {match.sync.refusal_text}")
     assert match.timestamp_s is not None
     return match.timestamp_s, camera_orientation(match.log, match.sync).evaluate(match.capture_s)
 

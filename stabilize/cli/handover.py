@@ -77,6 +77,7 @@ def handover(
     from stabilize.cli.summary import show_warnings
     from stabilize.handover.footage import Footage
     from stabilize.handover.formats import Wanted, check_wanted, hand_over, whole_frame_targets
+    from stabilize.notes.note import notes_json
     from stabilize.pipeline.source import select_video
     from stabilize.storage.input_files import run_inputs
 
@@ -92,13 +93,12 @@ def handover(
         solved = None if path is None else saved.solution_of(path, info.path).path
         footage = Footage(info, config, gyro, loaded, solved, step)
         written = hand_over(footage, wanted)
-    warnings = tuple(dict.fromkeys(footage.notes))
     if as_json:
-        say_json({"source": str(source), "written": [asdict(one) for one in written], "warnings": warnings})
+        say_json({"source": str(source), "written": [asdict(one) for one in written]} | notes_json(footage.notes))
         return
     for one in () if quiet else written:
         _show(one)
-    show_warnings(warnings)
+    show_warnings(footage.notes)
 
 
 def _show(one: Written) -> None:

@@ -12,6 +12,7 @@ from stabilize.cli.summary import show_warnings
 from stabilize.config import Config
 from stabilize.errors import UsageError
 from stabilize.handover.inverse import render_inverse
+from stabilize.notes.note import notes_json
 from stabilize.storage.motion_file import fingerprint
 from stabilize.storage.path_file import load_path
 from stabilize.video.decode.interlace_detection import with_interlacing
@@ -32,7 +33,7 @@ def shake_again(
     with progress(not (quiet or as_json)) as step:
         frames, warnings = render_inverse(info, path, target, config, filmed=filmed, progress=step)
     if as_json:
-        say_json({"source": str(edited.name), "target": str(target), "frames": frames, "warnings": warnings})
+        say_json({"source": str(edited.name), "target": str(target), "frames": frames} | notes_json(warnings))
         return
     if not quiet:
         say(f"{target}: restored the original camera motion in {frames} frames")

@@ -18,6 +18,7 @@ from stabilize.cli.options import Choices, with_settings_options
 from stabilize.cli.signals import Interrupted, asking
 from stabilize.cli.summary import show_warnings
 from stabilize.errors import UsageError
+from stabilize.notes.note import notes_json
 from stabilize.settings.live import LIVE_SETTINGS
 
 if TYPE_CHECKING:
@@ -129,7 +130,7 @@ def live(
 
 def _show(passed: Passed, target: str, quiet: bool, as_json: bool) -> None:
     if as_json:
-        say_json({"target": target} | asdict(passed))
+        say_json({"target": target} | asdict(passed) | notes_json(passed.warnings))
         return
     show_warnings(passed.warnings)
     if not quiet:

@@ -20,6 +20,8 @@ from stabilize.fields.smoothing import gaussian_mean, in_frames
 from stabilize.gyroscope.blend import pair_fields
 from stabilize.gyroscope.fields import rotation_fields
 from stabilize.gyroscope.uncertainty import PX, image_error
+from stabilize.notes import gyro as gyro_notes
+from stabilize.notes.note import Note
 from stabilize.path.sweeps import stretches
 from stabilize.runtime import spool
 
@@ -34,7 +36,7 @@ NOTED_S_MIN = 1.0  # a shorter disagreement shows only in the summary's fraction
 CHUNK_PAIRS = 256
 
 
-def confirmed(motion: Motion, log: CameraRotation) -> tuple[CameraRotation | None, tuple[str, ...]]:
+def confirmed(motion: Motion, log: CameraRotation) -> tuple[CameraRotation | None, tuple[Note, ...]]:
     """Return the rotation with its `agreement`, None if the image contradicts it throughout, and notes that say so."""
     timeline = motion.timeline
     shown, missed, noise = _accelerations(motion, log)
@@ -43,15 +45,10 @@ def confirmed(motion: Motion, log: CameraRotation) -> tuple[CameraRotation | Non
         odds[shot] += _evidence(shown[shot], missed[shot], noise[shot], sigma)
     compared = replace(log, agreement=(odds / SYNCHRONISED_ODDS).clip(0, 1))
     if not compared.in_use.any():
-        cause = "the video does not show the logged rotation" if log.known.any() else "it does not cover the video"
-        return None, (f"the gyroscope log was not used; falling back to visual motion: {cause}",)
+        return None, (gyro_notes.log_contradicted() if log.known.any() else gyro_notes.log_outside_video(),)
     wrong = stretches(log.known & ~compared.in_use)
     wrong = [part for part in wrong if (part.stop - part.start) * timeline.interval_s >= NOTED_S_MIN]
-    if not wrong:
-        return compared, ()
-    return compared, (
-        f"the gyroscope log was ignored from {timeline.describe(wrong)}: it disagrees with the video there",
-    )
+    return compared, (gyro_notes.log_disagrees(timeline.ranges_s(wrong)),) if wrong else ()
 
 
 def _accelerations(motion: Motion, log: CameraRotation) -> tuple[Float, Float, Float]:

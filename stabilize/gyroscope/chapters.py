@@ -9,6 +9,7 @@ from pathlib import Path
 from gyro.errors import LogError
 from gyro.log import GyroLog
 from gyro.readers import Candidate, ReadOptions, embedded_log, find_logs
+from stabilize.notes import gyro as gyro_notes
 from stabilize.video.chapters.manifest import read_manifest
 
 CLOCK_ERROR_S_MAX = 0.1  # of GPMF in one chapter; a larger difference shows that the chapters are not contiguous
@@ -30,12 +31,12 @@ def chapter_logs(video: Path, options: ReadOptions) -> Iterator[Candidate]:
         try:
             joined = concatenate_logs([log for log, _ in present], [start_s for _, start_s in present])
         except LogError as error:
-            yield Candidate(None, f"the gyroscope logs of the chapters were not used: {error}")
+            yield Candidate(None, gyro_notes.chapter_logs_not_used(str(error)))
             continue
         missing = [Path(chapter.file).name for log, chapter in zip(logs, chapters, strict=True) if log is None]
         logged_s = sum(float(log.time_s[-1] - log.time_s[0]) for log, _ in present)
         if missing and logged_s < COVERED_FRACTION_MIN * chapters[-1].end_s:
-            yield Candidate(None, f"no gyroscope log was found for {', '.join(missing)}; visual motion is used there")
+            yield Candidate(None, gyro_notes.chapters_without_log(missing))
         yield Candidate(_with_track_clock(joined, video, sum(len(log.time_s) for log, _ in present)))
 
 

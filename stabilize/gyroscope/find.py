@@ -9,6 +9,7 @@ from itertools import chain
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from stabilize.notes import gyro as gyro_notes
 from stabilize.settings import GyroConfig
 from stabilize.video.chapters.manifest import read_manifest
 from stabilize.video.probe import Track
@@ -35,8 +36,7 @@ def candidate_logs(
     from stabilize.gyroscope.chapters import chapter_logs
 
     if config.use == "off":
-        note = f"the gyroscope log {log} was not used: gyro.use is off"
-        return None if log is None else iter((Candidate(None, note),))
+        return None if log is None else iter((Candidate(None, gyro_notes.log_switched_off(str(log))),))
     if config.lens is not None:
         from gyro.lens import load_lens
 
@@ -57,7 +57,7 @@ def _with_warnings(candidates: Iterable[Candidate]) -> Iterator[Candidate]:
 
     for candidate in candidates:
         if (log := candidate.log) is not None:
-            yield from (Candidate(None, f"the gyroscope log {log.source}: {warning}") for warning in log.warnings)
+            yield from (Candidate(None, gyro_notes.log_partly_read(log.source, defect)) for defect in log.warnings)
         yield candidate
 
 
@@ -69,4 +69,4 @@ def _given(log: Path, video: Path, options: ReadOptions) -> Candidate:
     try:
         return Candidate(replace(read_log(log, options), embedded=os.path.realpath(log) == os.path.realpath(video)))
     except NoMotionError as error:
-        return Candidate(None, f"the gyroscope log was not used: {error}")
+        return Candidate(None, gyro_notes.log_without_motion(str(error)))

@@ -9,6 +9,8 @@ import numpy as np
 from stabilize.core import Float
 from stabilize.fields.rotation import CameraRotation, HorizonError
 from stabilize.fields.smoothing import gaussian_mean, in_frames
+from stabilize.notes import gyro as gyro_notes
+from stabilize.notes.note import Note
 from stabilize.settings import PathConfig
 
 UP_MIN = 0.3  # length of the vertical unit vector within the image plane: looking straight down there is no horizon
@@ -16,7 +18,6 @@ ERROR_SIGMA_S = 2.0  # errors of gravity are slow; the gyroscope measures quicke
 ORDINARY_STD_RAD = np.radians(1.0)  # as good as an accelerometer's own calibration: such a vertical is taken as exact
 SIGNIFICANT = 2.0  # standard errors, within which a tilt is not corrected
 NOTED_RAD = np.radians(0.5)  # of tilt that is left, from which the user is told
-NOT_LEVELLED = "the horizon was not levelled"
 
 
 def level_roll(camera: CameraRotation) -> Float | None:
@@ -61,26 +62,22 @@ def with_horizon_error(
     return replace(camera, horizon_error=HorizonError(error, np.sqrt(variance.clip(0))))
 
 
-def horizon_notes(config: PathConfig, rotation: CameraRotation | None) -> tuple[str, ...]:
+def horizon_notes(config: PathConfig, rotation: CameraRotation | None) -> tuple[Note, ...]:
     """For the user, where a level horizon is asked for: why it is not levelled, or not fully."""
     if config.horizon_deg is None:
         return ()
     if rotation is None or not rotation.in_use.any():
-        return (f"{NOT_LEVELLED}: this needs the direction of gravity from a gyroscope log, and no log is in use",)
+        return (gyro_notes.horizon_without_log(),)
     if not rotation.gravity:
-        return (f"{NOT_LEVELLED}: the gyroscope log has no accelerometer data",)
+        return (gyro_notes.horizon_without_accelerometer(),)
     if level_roll(rotation) is None:
-        return (f"{NOT_LEVELLED}: the camera points almost straight up or down",)
+        return (gyro_notes.horizon_out_of_view(),)
     error = rotation.horizon_error
     if error is None or np.abs(error.roll_rad).max() < NOTED_RAD:
         return ()
     worst = np.abs(error.roll_rad).argmax()
     std_deg, left_deg = np.degrees([error.std_rad[worst], abs(error.roll_rad[worst])])
-    return (
-        f"the horizon was not fully levelled: the log gives the direction of gravity only to within {std_deg:.1f} "
-        f"degrees, so up to {left_deg:.1f} degrees of the measured tilt were left; gravity is uncertain in short clips "
-        "and while the camera changes speed or direction",
-    )
+    return (gyro_notes.horizon_uncertain(std_deg, left_deg),)
 
 
 def _mean_within(values: Float, sigma: float) -> Float:

@@ -30,6 +30,8 @@ from stabilize.fields.picture_motion import picture_motion
 from stabilize.fields.similarity import nearest_similarity
 from stabilize.gyroscope.stretches import END_S
 from stabilize.gyroscope.uncertainty import misleading_pairs
+from stabilize.notes import gyro as gyro_notes
+from stabilize.notes.note import Note
 from stabilize.runtime import spool
 from stabilize.settings import GyroConfig
 
@@ -57,8 +59,8 @@ class SyncedGyro:
 class Comparison:
     """What has come of comparing logs with the visual motion."""
 
-    notes: tuple[str, ...] = ()
-    """Why logs were not used."""
+    notes: tuple[Note, ...] = ()
+    """Why logs were not used, and what was adjusted in the one that is."""
     match: Match | None = None
     """The first log that agrees, or else one that does not; None where none could be compared."""
     estimated_shift: LensShift | None = None
@@ -67,16 +69,28 @@ class Comparison:
 
 def compare_logs(motion: Motion, candidates: Iterable[Candidate], config: GyroConfig) -> Comparison:
     """Look for the first log that agrees with the visual motion."""
-    unused = "was not used; falling back to visual motion"
     try:
-        match, notes = match_logs(candidates, lambda: motion_tracks(motion), config.focal_px, config.lens)
+        match, messages = match_logs(candidates, lambda: motion_tracks(motion), config.focal_px, config.lens)
+        notes = tuple(_typed(message, match) for message in messages)
         if match is None:
             return Comparison(notes)
-        if not match.sync.accepted:
-            return Comparison((*notes, f"the gyroscope log {match.log.source} {unused}: {match.sync.refusal}"), match)
-        return Comparison(notes, match, _estimated_shift(match))
+        if match.sync.accepted:
+            return Comparison(notes, match, _estimated_shift(match))
     except SyncError as error:
-        return Comparison((f"the gyroscope log {unused}: {error}",))
+        return Comparison((gyro_notes.log_not_used(str(error)),))
+    # A camera that stabilises its video embeds its log all the same, and the user can do nothing about that.
+    is_expected = match.log.embedded and bool(match.log.camera_stabilization)
+    refusal = gyro_notes.log_refused(match.log.source, match.sync.refusal_text, is_expected=is_expected)
+    return Comparison((*notes, refusal), match)
+
+
+def _typed(message: str, match: Match | None) -> Note:
+    """Give a message of `match_logs` its kind: it concerns either the accepted log or one that was passed over."""
+    if isinstance(message, Note):  # the problem of a candidate that was made here
+        return message
+    if match is not None and match.sync.accepted and message.endswith(match.notes):
+        return gyro_notes.sync_adjusted(message)
+    return gyro_notes.log_passed_over(message)
 
 
 def nudged(match: Match, nudge_ms: float) -> Match:

@@ -14,13 +14,13 @@ from stabilize.fields.self_calibration import FocalEstimate, estimate_focal
 from stabilize.fields.smoothing import gaussian_mean, in_frames
 from stabilize.gyroscope.fields import rotation_fields
 from stabilize.gyroscope.lens import UnitFrameLens
+from stabilize.notes import gyro as gyro_notes
+from stabilize.notes.note import Note
 from stabilize.runtime import spool
 from stabilize.settings import FuseConfig, GyroConfig
 
 UP = np.array([0.0, 0.0, 1.0])
 VERTICAL_SIGMA_S = 2.0  # over which a wrong rotation of the log is eased into the vertical
-SOURCE = "without a gyroscope log, the camera rotation is estimated from the video"
-ADVICE = "if you know the lens, give --focal or --lens"
 
 
 def rotation_from_picture(motion: Motion, known: GyroConfig, config: FuseConfig) -> CameraRotation:
@@ -28,10 +28,10 @@ def rotation_from_picture(motion: Motion, known: GyroConfig, config: FuseConfig)
 
     Raises GyroError if the lens profile of the settings cannot be read.
     """
-    lens, notes = lens_of_settings(known, motion.geometry), (SOURCE,)
+    lens, notes = lens_of_settings(known, motion.geometry), (gyro_notes.rotation_from_video(),)
     if lens is None:
         estimate = estimate_focal(motion.H_next_prev, _trust(motion))
-        lens, notes = pinhole(motion.geometry, estimate.focal), (_note(estimate, motion.geometry),)
+        lens, notes = pinhole(motion.geometry, estimate.focal), (_focal_note(estimate, motion.geometry),)
     return picture_rotation(motion, lens, config, notes)
 
 
@@ -108,12 +108,10 @@ def _trust(motion: Motion) -> Float:
     return np.where(clear, motion.coverage.astype(np.float64) ** 2, 0.0)
 
 
-def _note(estimate: FocalEstimate, geometry: FrameGeometry) -> str:
-    focal_px, error_px = estimate.focal * geometry.half_long_px, estimate.error * geometry.half_long_px
-    origin = {
-        "measured": f"The focal length of {focal_px:.0f} +- {error_px:.0f} px is estimated from perspective changes",
-        "no perspective": "The image shifts without a change of perspective, as it does with a telephoto lens, "
-        f"so a long focal length of {focal_px:.0f} px is assumed",
-        "unknown": f"The focal length could not be estimated, so a typical value of {focal_px:.0f} px is assumed",
-    }[estimate.basis]
-    return f"{SOURCE}. {origin}; {ADVICE}"
+def _focal_note(estimate: FocalEstimate, geometry: FrameGeometry) -> Note:
+    focal_px = estimate.focal * geometry.half_long_px
+    if estimate.basis == "measured":
+        return gyro_notes.focal_estimated(focal_px, estimate.error * geometry.half_long_px)
+    if estimate.basis == "no perspective":
+        return gyro_notes.long_focal_assumed(focal_px)
+    return gyro_notes.typical_focal_assumed(focal_px)

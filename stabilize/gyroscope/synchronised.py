@@ -11,13 +11,15 @@ from stabilize.fields.rotation import CameraRotation
 from stabilize.gyroscope.agreement import confirmed
 from stabilize.gyroscope.match import Comparison, compare_logs, synced_gyro
 from stabilize.gyroscope.rotation import camera_rotation
+from stabilize.notes import gyro as gyro_notes
+from stabilize.notes.note import Note
 from stabilize.runtime.progress import StageProgress
 from stabilize.settings import GyroConfig
 
 
 def synchronised_rotation(
     motion: Motion, logs: Iterator[Candidate], config: GyroConfig, progress: StageProgress | None = None
-) -> tuple[CameraRotation | None, tuple[str, ...]]:
+) -> tuple[CameraRotation | None, tuple[Note, ...]]:
     """The rotation by the first log that agrees with a motion, None if none does, and notes for the user."""
     report = progress or (lambda *_: None)
     frames = len(motion.timeline)
@@ -29,11 +31,11 @@ def synchronised_rotation(
 
 def rotation_by(
     motion: Motion, comparison: Comparison, nudge_ms: float
-) -> tuple[CameraRotation | None, tuple[str, ...]]:
+) -> tuple[CameraRotation | None, tuple[Note, ...]]:
     """The same, of logs that were compared before."""
     try:
         synced = synced_gyro(comparison, nudge_ms)
         rotation, doubts = confirmed(motion, camera_rotation(motion, synced)) if synced else (None, ())
     except SyncError as error:
-        return None, (f"the gyroscope log was not used; falling back to visual motion: {error}",)
+        return None, (gyro_notes.log_not_used(str(error)),)
     return rotation, (*comparison.notes, *doubts)

@@ -8,6 +8,7 @@ from pathlib import Path
 from stabilize.config import Config
 from stabilize.core import Motion, Timeline
 from stabilize.handover.placement import Placement, place
+from stabilize.notes import handover as handover_notes
 from stabilize.path.measure import SolvedPath
 from stabilize.pipeline.clip import Clip, lazy
 from stabilize.pipeline.plan import plan_run
@@ -39,8 +40,7 @@ class Footage(Clip):
         """Of the active area; a saved file has its own."""
         check_area(self.info, self.geometry, config.decode)
         if self.geometry.bars:
-            area = area_text(self.geometry)
-            self.notes += (f"the export covers the active area {area}, without the black bars (see --active-area)",)
+            self.notes += (handover_notes.active_area_only(area_text(self.geometry)),)
 
     @lazy
     def path(self) -> SolvedPath:

@@ -13,6 +13,7 @@ from stabilize.errors import UsageError, file_errors
 from stabilize.handover import mlt, otio, stmap, tables, tracking, trf, tum, vidstab
 from stabilize.handover.footage import Footage
 from stabilize.handover.gyroflow import gyroflow_files
+from stabilize.notes import handover as handover_notes
 from stabilize.video.image_sequence import PLACEHOLDER, sequence_outputs
 
 
@@ -40,10 +41,6 @@ FORMATS = {
 LOCAL_MOTIONS = {"text": trf.motions_text, "binary": trf.motions_binary}
 GYROFLOW = (".gcsv", ".gyroflow")
 SUFFIXES = (*FORMATS, *stmap.ENCODERS, *GYROFLOW, ".tum")
-UNEVEN = (
-    "the video has a variable frame rate, so an editor may apply corrections to the wrong frames; convert it to a "
-    "constant frame rate first"
-)
 
 
 @dataclass(frozen=True, slots=True)
@@ -117,7 +114,7 @@ def hand_over(footage: Footage, wanted: Wanted) -> list[Written]:
         )
     has_frame_numbers = any(target.suffix.lower() != ".tum" for target in wanted.targets)
     if footage.info.video.variable_rate and has_frame_numbers:
-        footage.notes += (UNEVEN,)
+        footage.notes += (handover_notes.variable_frame_rate(),)
     return [_write_target(footage, target, wanted) for target in wanted.targets]
 
 

@@ -15,6 +15,7 @@ from stabilize.core import StablePath, WarpField
 from stabilize.core.geometry import NO_BARS, Bars, FrameGeometry, turned_sides
 from stabilize.errors import InputError, MotionError, file_errors
 from stabilize.handover import maps
+from stabilize.notes import handover as handover_notes
 from stabilize.pipeline.plan import plan_run
 from stabilize.pipeline.request import Request
 from stabilize.rendering.backends import open_backend
@@ -87,8 +88,8 @@ def render_inverse(
             writer.write(frame)
             if progress:
                 progress("render", writer.frames, total)
-    fewer = f"the edit has only {writer.frames} of the path's {total} frames; they were assumed to be the first ones"
-    return writer.frames, (*reading.report.warnings, *writer.warnings, *([fewer] if writer.frames < total else []))
+    fewer = [handover_notes.short_edit(writer.frames, total)] if writer.frames < total else []
+    return writer.frames, (*reading.report.warnings, *writer.warnings, *fewer)
 
 
 def _bars_of_edit(edited: MediaInfo, path: StablePath) -> Bars:

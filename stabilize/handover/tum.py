@@ -7,6 +7,8 @@ from numpy.typing import NDArray
 
 from stabilize.core import Motion, PairStatus
 from stabilize.handover.footage import Footage
+from stabilize.notes import handover as handover_notes
+from stabilize.notes.note import Note
 from stabilize.structure.trajectory import Trajectory
 
 CONFIDENCE_MIN = 0.5  # below it, the user is told that the translation was not observed
@@ -40,7 +42,7 @@ def tum_poses(footage: Footage) -> str:
     return "\n".join(lines) + "\n"
 
 
-def tracking_warnings(motion: Motion, logged: NDArray[np.bool_] | None) -> tuple[str, ...]:
+def tracking_warnings(motion: Motion, logged: NDArray[np.bool_] | None) -> tuple[Note, ...]:
     """Name the times at which the rotation is unreliable. `logged` (n,) marks the frames that a gyro log covers."""
     is_visual = motion.status != PairStatus.CUT
     if logged is not None:
@@ -49,18 +51,13 @@ def tracking_warnings(motion: Motion, logged: NDArray[np.bool_] | None) -> tuple
     is_weak = is_lost | (is_visual & (motion.coverage < COVERAGE_MIN))
     runs = np.flatnonzero(np.diff(np.pad(is_weak, 1))).reshape(-1, 2).tolist()
     untracked = [slice(start, stop + 1) for start, stop in runs if is_lost[start:stop].any()]
-    if not untracked:
-        return ()
-    return (
-        f"the camera could not be tracked reliably from {motion.timeline.describe(untracked)}; do not rely on the "
-        "rotation or the position there, or add a gyro log that covers those times (--gyro)",
-    )
+    return (handover_notes.pose_untracked(motion.timeline.ranges_s(untracked)),) if untracked else ()
 
 
-def trajectory_warnings(trajectory: Trajectory, motion: Motion) -> tuple[str, ...]:
+def trajectory_warnings(trajectory: Trajectory, motion: Motion) -> tuple[Note, ...]:
     """Name the times at which the translation is unknown, and those that share a scale."""
     if len(motion.timeline) == 1:
-        return ("a single frame shows no camera motion, so the trajectory is one pose; use a longer clip",)
+        return (handover_notes.single_pose(),)
     timeline, unobserved, warnings = motion.timeline, [], []
     for shot in motion.shots:
         is_weak = np.pad(trajectory.confidence[shot] < CONFIDENCE_MIN, 1)
@@ -68,13 +65,7 @@ def trajectory_warnings(trajectory: Trajectory, motion: Motion) -> tuple[str, ..
             if slice(start, stop) == shot or (stop - start) * timeline.interval_s >= REPORTED_S:
                 unobserved.append(slice(start, stop))
     if unobserved:
-        warnings.append(
-            f"the camera's translation could not be measured reliably from {timeline.describe(unobserved)} (too little "
-            "parallax, or too few tracks); do not rely on the position there"
-        )
+        warnings.append(handover_notes.translation_unobserved(timeline.ranges_s(unobserved)))
     if len(trajectory.segments) > 1:
-        warnings.append(
-            f"the trajectory has {len(trajectory.segments)} parts with their own scale and origin, from "
-            f"{timeline.describe(trajectory.segments)}; align each part separately"
-        )
+        warnings.append(handover_notes.separate_scales(timeline.ranges_s(trajectory.segments)))
     return tuple(warnings)

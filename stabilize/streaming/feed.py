@@ -12,6 +12,8 @@ from itertools import chain
 from typing import TypeVar
 
 from stabilize.errors import InputError
+from stabilize.notes import live as live_notes
+from stabilize.notes.note import Note
 from stabilize.streaming.newest import LOOK_S, Newest, SilenceError
 from stabilize.streaming.sources import Opened, Source
 from stabilize.video.frame import Frame
@@ -27,7 +29,7 @@ class Feed:
     """
 
     def __init__(
-        self, source: Source, patience_s: float, say: Callable[[str], None], is_over: Callable[[], bool]
+        self, source: Source, patience_s: float, say: Callable[[Note], None], is_over: Callable[[], bool]
     ) -> None:
         self.dropped = 0
         self._source, self._patience_s, self._say = source, patience_s, say
@@ -89,7 +91,7 @@ class Feed:
         return self._closed or self._is_asked_to_end()
 
     def _say_silent(self) -> None:
-        self._say(f"{self._source.name}: no video was received for {self._patience_s:g} s; reconnecting")
+        self._say(live_notes.source_silent(self._source.name, self._patience_s))
 
     def _release(self, silent: Opened) -> None:
         """Close a source, or it could not be opened again; packets that still wait belong to it."""

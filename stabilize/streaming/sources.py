@@ -15,6 +15,7 @@ import av
 
 from localfiles.videos import DEMUXERS, MAX_PIXELS, METADATA_OPTIONS, open_video
 from stabilize.errors import InputError, UsageError, file_errors
+from stabilize.notes import live as live_notes
 from stabilize.settings import DecodeConfig
 from stabilize.settings.values import HwAccel
 from stabilize.streaming.newest import SilenceError
@@ -120,7 +121,7 @@ def _stdin(hwaccel: HwAccel) -> Opened:
     if stream.peek(len(MAGIC)).startswith(MAGIC):
         header = read_header(stream)
         warnings: list[str] = []
-        frames = read_y4m(stream, header, lambda: warnings.append("the input ends early: its last frame is incomplete"))
+        frames = read_y4m(stream, header, lambda: warnings.append(live_notes.last_frame_incomplete()))
         return Opened(OpenInput(with_hwaccel(raw_info(header), hwaccel), None), frames, header, lambda: tuple(warnings))
     name = "standard input"
     return _stream(partial(_open, name, _Pipe(stream), None, {"format_whitelist": DEMUXERS}), name, hwaccel)

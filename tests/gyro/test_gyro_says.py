@@ -189,9 +189,10 @@ def test_sync_names_its_log_and_tries_all_candidates(
     facts = json.loads(capsys.readouterr().out)
     assert facts["accepted"] and facts["log"].endswith("clip_gyro.txt") and facts["format"] == "gcsv"
     assert any("clip.csv, which was found" in note for note in facts["notes"])
-    assert any("clip.gcsv was not used: contradictory" in note for note in facts["notes"])
+    assert any("clip.gcsv was not used: nothing fits" in note for note in facts["notes"])  # without the tag
     assert run(["gyro", "sync", str(tmp_path / "clip.mp4"), str(tmp_path / "clip.gcsv")]) == 1
-    assert f"log  {tmp_path / 'clip.gcsv'} (gcsv)" in capsys.readouterr().out
+    printed = capsys.readouterr().out
+    assert f"log  {tmp_path / 'clip.gcsv'} (gcsv)" in printed and "result  nothing fits" in printed
 
 
 def test_sync_uses_the_log_of_the_lens(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, command: Command) -> None:

@@ -51,5 +51,5 @@ def test_a_chapter_without_a_log_is_a_gap_and_is_named(chapters):
     write_log(chapters[0], 0, 0)
     write_log(chapters[2], 2, 0)
     note, found = candidates(chapters)
-    assert "1.mp4" in note.problem
+    assert note.problem.kind == "gyro_incomplete" and "1.mp4" in note.problem
     assert np.allclose(found.log.gaps_s, [[1, 2]], atol=0.01)

@@ -111,7 +111,8 @@ def test_frames_get_their_capture_times(defects, tmp_path):
     assert match.sync.accepted
     error_s = match.sync.log_time(match.capture_s) - samples.truth(spec).time_s - GYRO.offset_s
     assert np.abs(error_s + match.log.origin_s).max() < 0.004
-    assert any("captured at 30 frames" in note for note in comparison.notes) == (defects.stated_fps == 24)
+    adjusted = [note for note in comparison.notes if (note.kind, note.severity) == ("gyro_adjusted", "note")]
+    assert any("at 30 frames" in note for note in adjusted) == (defects.stated_fps == 24)
     assert_bridges_the_dark(truth, motion, rotation_by(motion, comparison, 0)[0])
 
 
@@ -146,7 +147,8 @@ def test_a_dark_clip_is_stabilised_by_the_stated_timing_if_the_camera_did_not(st
     motion = darkened(truth, slice(None))
     rotation, notes = rotation_by(motion, compared(motion, log), 0)
     assert (rotation is not None) == (stabilised is False)
-    assert {False: "the camera states", None: "0 frame pairs", True: "HyperSmooth was on"}[stabilised] in notes[0]
+    assert notes[0].kind == ("gyro_adjusted" if stabilised is False else "gyro_unused")
+    assert {False: "the camera states", None: "0 frame pairs", True: "HyperSmooth"}[stabilised] in notes[0]
     if rotation is not None:
         with_log, without = (acceleration_error_px(truth, motion, one).mean() for one in (rotation, None))
         assert with_log < 0.3 * without
@@ -180,5 +182,10 @@ def test_no_clock_makes_the_log_of_another_clip_fit(duration_s, tmp_path):
     log = logged(replace(CLIP, seed=6), tmp_path)
     log = replace(log, first_frame_s=1.0, R_cam_gyro=np.eye(3), camera_stabilization=False, embedded=True)
     motion = true_motion(replace(CLIP, duration_s=duration_s))
-    rotation, notes = rotation_by(motion, compared(motion, log), 0)
-    assert rotation is None and "contradictory" in notes[0]
+    comparison = compared(motion, log)
+    rotation, (note,) = rotation_by(motion, comparison, 0)
+    assert rotation is None and comparison.match.sync.refusal.startswith("contradictory: ")
+    assert (note.kind, note.severity) == ("gyro_unused", "warning") and "contradictory" not in note
+    # In-camera stabilisation explains why a camera's own log does not fit, and leaves nothing to do.
+    (note,) = compared(motion, replace(log, embedded=True, camera_stabilization=True)).notes
+    assert (note.kind, note.severity) == ("gyro_unused", "note") and "contradictory" not in note

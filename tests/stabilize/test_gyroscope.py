@@ -124,7 +124,7 @@ def test_a_log_of_another_clip_is_refused(handheld: Path, handheld_motion: Motio
     samples.write_log(samples.sample_log(other), tmp_path / "other.csv")
     fields, notes = rotation_of(handheld, handheld_motion, tmp_path / "other.csv")
     assert fields is None
-    assert "falling back to visual motion" in notes[0]
+    assert notes[0].kind == "gyro_unused"
     (tmp_path / "none.csv").write_text("nothing\n")
     with pytest.raises(GyroError):
         rotation_of(handheld, handheld_motion, tmp_path / "none.csv")
@@ -136,22 +136,22 @@ def test_a_file_with_only_the_name_of_a_log_causes_a_note(tmp_path: Path) -> Non
     clip, motion = tmp_path / "clip.mp4", motion_of(CAMERAS["global"])
     shutil.copy(CLIP, clip)
     (tmp_path / "clip.csv").write_text("frame,x,y,w,h\n" + "".join(f"{i},{i % 7},3,40,50\n" for i in range(60)))
-    message = "clip.csv, which was found for this video, was not used: "
     fields, notes = rotation_of(clip, motion)
     assert fields is None
-    assert len(notes) == 1 and notes[0].startswith(message)
+    assert [note.kind for note in notes] == ["gyro_unused"] and "clip.csv" in notes[0]
     with pytest.raises(GyroError):  # it is an error only where it is named
         rotation_of(clip, motion, tmp_path / "clip.csv")
     shutil.copy(CLIP.with_suffix(".csv"), tmp_path / "clip_gyro.csv")
     fields, notes = rotation_of(clip, generated.motion_of(clip))
     assert fields is not None and fields.known.any()
-    assert len(notes) == 1 and notes[0].startswith(message)
+    assert [note.kind for note in notes] == ["gyro_unused"] and "clip.csv" in notes[0]
 
 
 def test_given_files_are_read_before_any_work_and_unused_logs_are_noted(tmp_path: Path) -> None:
     motion, log = motion_of(CAMERAS["global"]), CLIP.with_suffix(".csv")
     off = Config(gyro=GyroConfig(use="off"))
-    assert rotation_of(CLIP, motion, log, off) == (None, (f"the gyroscope log {log} was not used: gyro.use is off",))
+    rotation, (note,) = rotation_of(CLIP, motion, log, off)
+    assert rotation is None and note.kind == "gyro_off" and str(log) in note
     assert rotation_of(CLIP, motion, config=off) == (None, ())
     (tmp_path / "lens.json").write_text("{}")
     stages: list[str] = []

@@ -51,6 +51,7 @@ def test_walking_around_a_corner_does_not_tilt_a_level_clip():
     assert np.abs(error.mean(axis=1)).max() < 0.3 and np.abs(error).max() < 1.5
     assert np.abs(np.diff(error, 2)).max() < 0.05  # the shake is still removed
     [note] = horizon_notes(LOCK, rotation)
+    assert note.kind == "horizon_uncertain"
     assert f"within {np.degrees(rotation.horizon_error.std_rad.mean()):.1f} degrees" in note
 
 
@@ -69,12 +70,12 @@ def test_an_uncertain_mount_limits_a_small_correction_and_hardly_a_large_one():
 
 def test_the_note_states_the_reason():
     level = camera(0.0)
-    for rotation, reason in (
-        (None, "no log is in use"),
-        (replace(level, known=~level.known), "no log is in use"),
-        (replace(level, gravity=False), "has no accelerometer"),
-        (camera(0.0, pitch_deg=-88), "straight up or down"),
+    for rotation, kind in (
+        (None, "horizon_no_log"),
+        (replace(level, known=~level.known), "horizon_no_log"),
+        (replace(level, gravity=False), "horizon_no_gravity"),
+        (camera(0.0, pitch_deg=-88), "horizon_out_of_view"),
     ):
         [note] = horizon_notes(LOCK, rotation)
-        assert reason in note and ("accelerometer" in note) == ("accelerometer" in reason)
+        assert note.kind == kind
         assert horizon_notes(PathConfig(), rotation) == ()

@@ -38,7 +38,7 @@ def test_a_log_that_the_image_confirms_is_used_fully() -> None:
 def test_a_log_that_the_picture_contradicts_is_left_out(gain: float) -> None:
     found, notes = confirmed(motion(gain * TURNED), log(TURNED, last_line(TURNED)))
     assert found is None
-    assert len(notes) == 1 and "was not used" in notes[0]
+    assert [note.kind for note in notes] == ["gyro_unused"]
 
 
 def test_a_spike_of_the_log_costs_its_own_frames() -> None:
@@ -57,7 +57,7 @@ def test_a_part_that_the_camera_has_stabilised_is_left_out(status: PairStatus) -
     found, notes = confirmed(picture, log(TURNED, last_line(0.01 * TURNED)))
     assert found is not None and found.in_use[: half - 5].all() and not found.in_use[half + 10 : -1].any()
     assert not rotation_fields(found, (ROWS, COLS)).shutter(slice(half + 10, FRAMES - 1)).any()
-    assert len(notes) == 1 and "was ignored from 1." in notes[0]
+    assert [note.kind for note in notes] == ["gyro_disagrees"] and 1 <= notes[0].ranges_s[0][0] < 2
 
 
 @pytest.mark.parametrize("gain", [1.0, 0.05])

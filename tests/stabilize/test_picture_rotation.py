@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import re
 from dataclasses import replace
 from itertools import pairwise
 from pathlib import Path
@@ -101,7 +100,7 @@ def test_the_output_stands_still_and_differs_from_the_input_by_rotations(clip, m
     encode = EncodeConfig(preset="ultrafast")
     report = stabilize_video(clip, turned, replace(_config(), encode=encode), analysis=lambda *_: (motion, ()))
     assert not report.gyro_used
-    assert any("px is estimated from perspective" in warning for warning in report.warnings)
+    assert ("focal_estimated", "note") in [(note.kind, note.severity) for note in report.notes]
     l1 = Config(path=replace(STILL, solver="l1"), encode=encode)
     render(clip, solve(motion, l1), flat, l1)
     before, after, similar = (_frames(path) for path in (clip, turned, flat))
@@ -120,7 +119,7 @@ def test_the_output_stands_still_and_differs_from_the_input_by_rotations(clip, m
 def test_a_known_focal_length_is_used_as_it_is(handheld_motion: Motion, scale: float) -> None:
     path = _solved(handheld_motion, _config(focal_px=scale * F_PX))
     assert path.camera.lens.focal * WIDTH / 2 == pytest.approx(scale * F_PX)
-    assert not any("focal length of" in note for note in path.notes)
+    assert [note.kind for note in path.notes] == ["rotation_from_video"]
 
 
 @pytest.mark.slow
@@ -142,4 +141,4 @@ def test_a_camera_that_slides_along_a_wall_gets_a_lens_that_the_message_does_not
     spec = replace(SPEC, world="wall", motion=samples.CameraMotion(tremor_m=0.15, tremor_hz=(0.5, 4.0)), duration_s=1.5)
     path = _solved(analyse(generated_clip(spec, preset="veryfast")), _config())
     (note,) = path.notes
-    assert re.search(r"of \d+ px is assumed", note) and "--focal" in note
+    assert note.kind == "focal_assumed" and "--focal" in note.remedy

@@ -17,14 +17,14 @@ from tests.short_clips import copy_start, write_small
 pytestmark = pytest.mark.slow
 
 
-def export(capsys: pytest.CaptureFixture[str], video: Path, target: Path, *options: str) -> tuple[np.ndarray, str]:
+def export(capsys: pytest.CaptureFixture[str], video: Path, target: Path, *options: str) -> tuple[np.ndarray, dict]:
     assert run(["handover", str(video), "-o", str(target), "--json", *options], False) == 0
-    return np.loadtxt(target), " ".join(json.loads(capsys.readouterr().out)["warnings"])
+    return np.loadtxt(target), {note["kind"]: note for note in json.loads(capsys.readouterr().out)["notes"]}
 
 
 def test_poses_are_camera_to_world_in_displayed_axes(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     video = copy_start(FOLDER / "walk.mp4", tmp_path / "portrait.mp4", 50, 90)
-    rows, warnings = export(capsys, video, tmp_path / "camera.tum", "--start", "0.2", "--end", "1.4")
+    rows, notes = export(capsys, video, tmp_path / "camera.tum", "--start", "0.2", "--end", "1.4")
     true, frames = truth(CLIPS["walk"]), slice(6, 42)
     R = true.R_world_cam[frames]
     # After a clockwise quarter turn, the stored frame's top is on the right.
@@ -36,7 +36,7 @@ def test_poses_are_camera_to_world_in_displayed_axes(tmp_path: Path, capsys: pyt
     assert (
         np.degrees((Rotation.from_quat(rows[:, 4:]).inv() * Rotation.from_matrix(R[0].T @ R)).magnitude()).max() < 0.1
     )
-    assert "translation" not in warnings and "scale" not in warnings
+    assert not {"trajectory_no_translation", "trajectory_parts"} & notes.keys()
 
 
 def test_with_a_log_the_world_is_upright(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
@@ -48,5 +48,6 @@ def test_with_a_log_the_world_is_upright(tmp_path: Path, capsys: pytest.CaptureF
 
 def test_a_camera_that_only_rotates_is_reported(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     video = write_small("handheld", tmp_path / "small.mp4", 16, (320, 180))
-    rows, warnings = export(capsys, video, tmp_path / "camera.tum")
-    assert not rows[:, 1:4].any() and "translation could not be measured reliably from 0.00 to 0.50 s" in warnings
+    rows, notes = export(capsys, video, tmp_path / "camera.tum")
+    assert not rows[:, 1:4].any()
+    assert notes["trajectory_no_translation"]["ranges_s"] == [[0, pytest.approx(0.5)]]

@@ -21,12 +21,13 @@ def motion_of(*pairs: tuple[PairStatus, float]) -> Any:
 def test_lost_pairs_and_their_weak_neighbours_are_reported_unless_logged() -> None:
     good, weak = (PairStatus.OK, 0.8), (PairStatus.OK, 0.05)
     motion = motion_of(weak, good, weak, (PairStatus.BLURRED, 0), (PairStatus.FAINT, 0.5), good, (PairStatus.CUT, 0))
-    assert "tracked reliably from 0.20 to 0.50 s;" in tracking_warnings(motion, None)[0]
-    assert "tracked reliably from 0.40 to 0.50 s;" in tracking_warnings(motion, np.arange(8) < 5)[0]
+    for logged, range_s in ((None, (0.2, 0.5)), (np.arange(8) < 5, (0.4, 0.5))):
+        (note,) = tracking_warnings(motion, logged)
+        assert (note.kind, note.ranges_s) == ("trajectory_untracked", (range_s,))
     assert tracking_warnings(motion, np.ones(8, bool)) == ()
 
 
 def test_a_single_frame_has_no_time_range() -> None:
     trajectory: Any = None
     assert tracking_warnings(motion_of(), None) == ()
-    assert "a single frame" in trajectory_warnings(trajectory, motion_of())[0]
+    assert trajectory_warnings(trajectory, motion_of())[0].kind == "trajectory_single_pose"

@@ -154,7 +154,7 @@ def test_a_camera_that_falls_silent_is_opened_again(tmp_path: Path) -> None:
     feed = Feed(Source("camera", opened, waits=False), 2.0, said.append, lambda: False)
     feed.open()
     came = [frame.pts for frame in feed]
-    assert len(asked) == 2 and len(said) == 1 and "camera: no video was received for 2 s" in said[0]
+    assert len(asked) == 2 and len(said) == 1 and said[0].kind == "source_silent"
     assert len(came) + feed.dropped == 24 and came == sorted(set(came))
     resumed = came[int(np.argmax(np.diff(came))) + 1]
     assert 2.0 <= resumed * probe(clip).video.time_base < 60

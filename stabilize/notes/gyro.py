@@ -1,0 +1,110 @@
+"""Warnings and notes about gyroscope logs, the horizon lock, and a rotation that is estimated without a log."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from stabilize.notes.note import Note, Severity, TimeRanges, describe_ranges
+
+FALLBACK = "was not used; falling back to visual motion"
+FROM_VIDEO = "without a gyroscope log, the camera rotation is estimated from the video"
+GIVE_LENS = "if you know the lens, give --focal or --lens"
+
+
+def log_switched_off(log: str) -> Note:
+    return Note("gyro_off", "warning", f"the gyroscope log {log} was not used: gyro.use is off")
+
+
+def log_not_used(reason: str) -> Note:
+    return Note("gyro_unused", "warning", f"the gyroscope log {FALLBACK}: {reason}")
+
+
+def log_without_motion(reason: str) -> Note:
+    return Note("gyro_unused", "warning", f"the gyroscope log was not used: {reason}")
+
+
+def log_refused(log: str, reason: str, *, is_expected: bool) -> Note:
+    severity: Severity = "note" if is_expected else "warning"
+    return Note("gyro_unused", severity, f"the gyroscope log {log} {FALLBACK}: {reason}")
+
+
+def log_passed_over(message: str) -> Note:
+    """`message` is the `gyro` package's account of a log that it could not read or synchronise."""
+    return Note("gyro_unused", "warning", message)
+
+
+def log_contradicted() -> Note:
+    return log_not_used("the video does not show the logged rotation")
+
+
+def log_outside_video() -> Note:
+    return log_not_used("it does not cover the video")
+
+
+def chapter_logs_not_used(reason: str) -> Note:
+    return Note("gyro_unused", "warning", f"the gyroscope logs of the chapters were not used: {reason}")
+
+
+def log_disagrees(ranges_s: TimeRanges) -> Note:
+    text = f"the gyroscope log was ignored {describe_ranges(ranges_s)}: it disagrees with the video there"
+    return Note("gyro_disagrees", "warning", text, ranges_s=ranges_s)
+
+
+def log_partly_read(log: str, defect: str) -> Note:
+    return Note("gyro_incomplete", "warning", f"the gyroscope log {log}: {defect}")
+
+
+def chapters_without_log(names: Sequence[str]) -> Note:
+    text = f"no gyroscope log was found for {', '.join(names)}; visual motion is used there"
+    return Note("gyro_incomplete", "warning", text)
+
+
+def sync_adjusted(message: str) -> Note:
+    """`message` says which unit, frame rate or timing the `gyro` package chose for a log that it accepted."""
+    return Note("gyro_adjusted", "note", message)
+
+
+def horizon_without_log() -> Note:
+    text = "the horizon was not levelled, because no log is in use"
+    return Note("horizon_no_log", "warning", text, remedy="add --gyro with a log that gives the direction of gravity")
+
+
+def horizon_without_accelerometer() -> Note:
+    text = "the horizon was not levelled: the gyroscope log has no accelerometer data"
+    return Note("horizon_no_gravity", "warning", text)
+
+
+def horizon_out_of_view() -> Note:
+    text = "the horizon was not levelled: the camera points almost straight up or down"
+    return Note("horizon_out_of_view", "warning", text)
+
+
+def horizon_uncertain(std_deg: float, left_deg: float) -> Note:
+    text = (
+        f"the horizon was not fully levelled: the log gives the direction of gravity only to within {std_deg:.1f} "
+        f"degrees, so up to {left_deg:.1f} degrees of the measured tilt were left; gravity is uncertain in short clips "
+        "and while the camera changes speed or direction"
+    )
+    return Note("horizon_uncertain", "warning", text)
+
+
+def rotation_from_video() -> Note:
+    return Note("rotation_from_video", "note", FROM_VIDEO)
+
+
+def focal_estimated(focal_px: float, error_px: float) -> Note:
+    text = f"{FROM_VIDEO}, and so is the focal length of {focal_px:.0f} +- {error_px:.0f} px"
+    return Note("focal_estimated", "note", text)
+
+
+def long_focal_assumed(focal_px: float) -> Note:
+    text = (
+        f"{FROM_VIDEO}. The image shifts without a change of perspective, as it does with a telephoto lens, so a long "
+        f"focal length of {focal_px:.0f} px is assumed"
+    )
+    return Note("focal_assumed", "warning", text, remedy=GIVE_LENS)
+
+
+def typical_focal_assumed(focal_px: float) -> Note:
+    text = f"{FROM_VIDEO}. The focal length could not be estimated, so a typical value of {focal_px:.0f} px is assumed"
+    return Note("focal_assumed", "warning", text, remedy=GIVE_LENS)
