@@ -44,7 +44,7 @@ class Log:
         squares = np.sum((picture - log) ** 2, axis=1)
         return {
             "name": page_text(Path(match.log.source).name),
-            "refusal": match.sync.refusal and page_text(match.sync.refusal),
+            "refusal": match.sync.refusal and page_text(match.sync.refusal_text),
             "offsetMs": 1000 * float(match.sync.log_time(np.array(-self._skipped_s))),  # at the first frame of the file
             "errorMs": 1000 * match.sync.std["offset_s"],
             "residual": float(np.sqrt(np.nanmean(squares))) if np.isfinite(squares).any() else None,
