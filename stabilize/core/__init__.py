@@ -185,6 +185,10 @@ class Motion:
     It includes the foreground and is NaN for cells without matches. Only the check of the solved path reads it. None in
     old files.
     """
+    texture: Float32 | None = field(default=None, kw_only=True)
+    """(n-1,) fraction of the visible scene that has clear corners, in the later frame. None in old files."""
+    overlay: Float32 | None = field(default=None, kw_only=True)
+    """(n-1,) fraction of the frame that detected overlays cover. None in old files."""
 
     def __post_init__(self) -> None:
         frames = len(self.timeline)
@@ -201,9 +205,14 @@ class Motion:
         require(self.subject is None or len(self.subject.share) == frames, f"subject must have {frames} frames")
         if self.subject is not None and self.subject.cover is not None:
             check_array(self.subject.cover, "cover", np.uint8, (frames, *(nodes - 1 for nodes in self.mesh_shape)))
-        if self.match_residual is not None and len(self.match_residual) != pairs:
-            # A program that predates this field has cut the other arrays with `dataclasses.replace`.
-            object.__setattr__(self, "match_residual", None)
+        for name in ("match_residual", "texture", "overlay"):
+            if getattr(self, name) is not None and len(getattr(self, name)) != pairs:
+                # A program that predates this field has cut the other arrays with `dataclasses.replace`.
+                object.__setattr__(self, name, None)
+        for name in ("texture", "overlay"):
+            if (values := getattr(self, name)) is not None:
+                check_array(values, name, np.float32, (pairs,))
+                require(bool(((values >= 0) & (values <= 1)).all()), f"{name} must be 0 to 1")
         if self.match_residual is not None:
             check_array(self.match_residual, "match_residual", np.float16, (pairs, *MATCH_PARTS, 2))
             require(not _any_infinite(self.match_residual), "match_residual must not be infinite")

@@ -17,6 +17,7 @@ MARGIN_PX = 6  # half a window of Lucas-Kanade: nearer to the border it is cut o
 # Smallest eigenvalue of the structure tensor (gray levels^2 per pixel) that can be told from sensor noise of about 2
 # levels.
 MIN_EIGENVALUE = 2.5e-5
+CLEAR_EIGENVALUE = 4 * MIN_EIGENVALUE  # the noise of a compressed plain sky reaches twice the minimum
 BLOCK_PX = 5
 BARE_SHARE_MAX = 0.5  # of the cells with a corner, up to which a picture is bare
 REDUCED_FROM_PX = 160  # short side from which on a quarter of it still holds a picture
@@ -45,6 +46,11 @@ class Corners:
     def visible_cells(self) -> int:
         """Number of cells that show the scene, at least 1."""
         return max(self.grid[0] * self.grid[1] - len(self.hidden), 1)
+
+    @property
+    def texture(self) -> float:
+        """Fraction of the visible cells with a corner that is clearly more than noise."""
+        return 0.0 if self.faint else np.count_nonzero(self.strength > CLEAR_EIGENVALUE) / self.visible_cells
 
     @property
     def coarseness(self) -> int:

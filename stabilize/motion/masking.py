@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections import deque
+from dataclasses import replace
 from functools import reduce
 
 import numpy as np
@@ -10,7 +11,7 @@ import numpy as np
 from stabilize.core import FrameGeometry
 from stabilize.fields.coherence import BLOCK_PX
 from stabilize.motion.features import Corners
-from stabilize.motion.overlays import Mask, OverlayDetector
+from stabilize.motion.overlays import MASKS_MIN, Mask, OverlayDetector, overlay_regions
 from stabilize.motion.regions import excluded_blocks
 from stabilize.motion.view import CellHider, View, is_another_view
 from stabilize.settings import MotionConfig
@@ -30,6 +31,8 @@ class SceneFilter:
         self._waiting: deque[tuple[View, Mask]] = deque()
         self._before: Corners | None = None
         self._regions, self._overlays = CellHider(), CellHider()
+        self._latest: deque[Mask] = deque(maxlen=MASKS_MIN)
+        self._lasting = 0.0
 
     def push(self, view: View) -> list[View]:
         """The views that are decided now. Each view but the first must have its matches."""
@@ -42,7 +45,9 @@ class SceneFilter:
             decided, before = self.finish(), None  # the overlays of one shot say nothing of the next
         else:
             decided = []
-        self._waiting.append((view, self._detector.push(view.picture.gray, before, view.matches)))
+        mask = self._detector.push(view.picture.gray, before, view.matches)
+        self._count(mask)
+        self._waiting.append((view, mask))
         return [*decided, self._next()] if len(self._waiting) > self.look_ahead else decided
 
     def finish(self) -> list[View]:
@@ -52,7 +57,15 @@ class SceneFilter:
     def _next(self) -> View:
         masks = [mask for mask in {id(mask): mask for _, mask in self._waiting}.values() if mask.any()]
         view, _ = self._waiting.popleft()
+        view = replace(view, overlay=self._lasting)
         return self._overlays.hide(view, _cells_in(view.corners, reduce(np.logical_or, masks)) if masks else None)
+
+    def _count(self, mask: Mask) -> None:
+        """Update the fraction of the frame that has been an overlay in each of the latest masks."""
+        if not self._latest or mask is not self._latest[-1]:
+            self._latest.append(mask)
+            lasting = reduce(np.logical_and, self._latest)
+            self._lasting = sum(area for *_, area in overlay_regions(lasting)) / mask.size if lasting.any() else 0.0
 
 
 def _cells_in(corners: Corners, blocks: Mask) -> Mask:

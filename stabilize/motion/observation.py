@@ -59,6 +59,10 @@ class FrameMotion:
     followed: Followed = NOTHING
     match_residual: Float16 | None = None
     """That of `Motion`, once the frame's motion is final."""
+    texture: float = 0.0
+    """Fraction of the visible scene that has clear corners."""
+    overlay: float = 0.0
+    """Fraction of the frame that detected overlays cover."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -4,12 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-import cv2
 import numpy as np
 
 from stabilize.core import FrameGeometry
 from stabilize.fields.coherence import BLOCK_PX
-from stabilize.motion.overlays import TEST_FRAMES, Mask, OverlayDetector
+from stabilize.motion.overlays import MASKS_MIN, TEST_FRAMES, Mask, OverlayDetector, overlay_regions
 from stabilize.motion.regions import displayed_px
 from stabilize.motion.sources import SOURCES
 from stabilize.motion.stream import Shown, follow_views, prepare_view
@@ -17,9 +16,6 @@ from stabilize.motion.stream import Shown, follow_views, prepare_view
 Box = tuple[int, int, int, int]
 """Left, top, width and height in pixels of the displayed frame."""
 EXCERPT_FRAMES = 5 * TEST_FRAMES + 1
-MASKS_MIN = 3  # in which a block must be: the analysis also masks what is fixed only for a moment
-BLOCKS_MIN = 6
-WORD_GAP_BLOCKS = 3
 
 
 def overlay_boxes(excerpts: Iterable[list[Shown]], geometry: FrameGeometry) -> list[Box]:
@@ -30,11 +26,8 @@ def overlay_boxes(excerpts: Iterable[list[Shown]], geometry: FrameGeometry) -> l
         size = frames[0][1].shape[1], frames[0][1].shape[0]
     if not masks:
         return []
-    gap = np.ones((WORD_GAP_BLOCKS, WORD_GAP_BLOCKS), np.uint8)
-    joined = cv2.morphologyEx(np.any(masks, axis=0).astype(np.uint8), cv2.MORPH_CLOSE, gap)
-    stats = sorted(cv2.connectedComponentsWithStats(joined)[2][1:].tolist(), key=lambda row: -row[4])
     boxes = []
-    for left, top, width, height, _ in (row for row in stats if row[4] >= BLOCKS_MIN):
+    for left, top, width, height, _ in overlay_regions(np.any(masks, axis=0)):
         corners = displayed_px(geometry, np.array([[left, top], [left + width, top + height]]) * BLOCK_PX / size)
         (x0, y0), (x1, y1) = np.rint(np.sort(corners + 0.5, axis=0).clip(0)).astype(int).tolist()
         boxes.append((x0, y0, x1 - x0, y1 - y0))

@@ -34,6 +34,10 @@ STRAYS = 0.03  # fraction of the moving cells, at each end, that do not count fo
 SMALL_AREA = 0.08  # of the frame; a smaller part is never chosen as the background (`choice.RIVAL_SHARE`)
 SIDE_CELLS, SIDE_CELLS_MIN = 2, 3  # width of a side of the frame; how many cells must move there
 SHAKE_PX = 0.25  # RMS acceleration per frame that tracking noise does not reach
+# What users are told of. The analysis also masks single blocks, and what is fixed only for a moment.
+MASKS_MIN = 3  # in which a block must be
+BLOCKS_MIN = 6
+WORD_GAP_BLOCKS = 3
 
 
 class OverlayDetector:
@@ -81,6 +85,14 @@ class OverlayDetector:
             self._overlay = fixed
         elif _reaches_both_sides(moved) and _shakes_as_one(_against_rest(steps, moved)):
             self._overlay = self._confirmed = fixed
+
+
+def overlay_regions(blocks: Mask) -> list[list[int]]:
+    """Return left, top, width, height and area, in blocks, of each region that is large enough; the largest first."""
+    gap = np.ones((WORD_GAP_BLOCKS, WORD_GAP_BLOCKS), np.uint8)
+    joined = cv2.morphologyEx(blocks.astype(np.uint8), cv2.MORPH_CLOSE, gap)
+    regions = cv2.connectedComponentsWithStats(joined)[2][1:].tolist()
+    return sorted((region for region in regions if region[4] >= BLOCKS_MIN), key=lambda region: -region[4])
 
 
 def _cell_steps(before: Corners, matches: PointMatches) -> Float32:

@@ -35,6 +35,8 @@ PAIR = np.dtype(
         ("residual", np.float32),
         ("H_next_prev", np.float64, (3, 3)),
         ("followed", FOLLOWED),
+        ("texture", np.float32),
+        ("overlay", np.float32),
     ]
 )
 MATCH = np.dtype(
@@ -94,6 +96,8 @@ class Records:
             timeline=timeline,
             geometry=self._geometry,
             **{name: pairs[name] for name in ("H_next_prev", "status", "model", "coverage", "residual")},
+            texture=pairs["texture"],
+            overlay=pairs["overlay"],
             mesh=self._mesh.array,
             match_residual=self._match_residual.array,
             sharpness=np.array(self._sharpness, np.float32),
@@ -157,7 +161,8 @@ def pair_row(frame: FrameMotion) -> tuple[Any, ...]:
     """Return the motion from the previous frame as a row of type PAIR."""
     motion = frame.motion
     assert motion is not None
-    return motion.status, motion.model, motion.coverage, motion.residual, motion.H_next_prev, _followed_row(frame)
+    fit = motion.status, motion.model, motion.coverage, motion.residual, motion.H_next_prev
+    return *fit, _followed_row(frame), frame.texture, frame.overlay
 
 
 def match_rows(pair: int, frame: FrameMotion) -> NDArray[np.void]:

@@ -275,7 +275,7 @@ class _PairEstimator:
         branch.belief = fitted.belief
         branch.stand = stand = self._advance(branch.stand, key, view, fitted)
         motion = self._since_last(fitted.motion) if self._config.reference else fitted.motion
-        frame = FrameMotion(view.pts, view.sharpness, motion, kept)
+        frame = FrameMotion(view.pts, view.sharpness, motion, kept, texture=view.corners.texture, overlay=view.overlay)
         index, covered = (stand.index, stand.covered > 0) if stand else (None, False)
         branch.observations.append(Observation(frame, fitted.tracked, view.thumbnail, index, covered))
         branch.corner_shares.append(fitted.corner_share)

@@ -26,6 +26,8 @@ class View:
     thumbnail: UInt8
     matches: PointMatches | None = None
     """Where the corners of the view before are in this one, where that was looked for already."""
+    overlay: float = 0.0
+    """Fraction of the frame that detected overlays cover."""
 
 
 def is_another_view(matches: PointMatches) -> bool:

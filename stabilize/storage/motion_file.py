@@ -40,6 +40,7 @@ OPENCV_PACKAGES = (
     "opencv-contrib-python",
 )  # one of them is installed
 NO_MATCH_RESIDUAL = np.zeros((0, *MATCH_PARTS, 2), np.float16)
+FRACTION_ARRAYS, NO_FRACTIONS = ("texture", "overlay"), np.zeros(0, np.float32)  # empty where they are unknown
 SCHEMA_1_MESH = 10, 17  # rows and columns of nodes, whichever side of the frame is the longer
 
 
@@ -137,12 +138,18 @@ def _schema_5(archive: Archive) -> None:
     archive.add("match_residual", NO_MATCH_RESIDUAL)
 
 
+def _schema_6(archive: Archive) -> None:
+    """Migrate from schema 5, which recorded neither texture nor overlays."""
+    for name in FRACTION_ARRAYS:
+        archive.add(name, NO_FRACTIONS)
+
+
 MOTION = FileKind(
-    5,
+    6,
     "a motion file saved by `stabilize analyse`",
     "analyse the video again",
     "H_next_prev",
-    {1: _schema_2, 2: _schema_3, 3: _schema_4, 4: _schema_5},
+    {1: _schema_2, 2: _schema_3, 3: _schema_4, 4: _schema_5, 5: _schema_6},
 )
 
 
@@ -155,6 +162,8 @@ def save_motion(
     arrays |= _subject_arrays(motion.subject)
     arrays["subject_cover"] = _cover_array(motion.subject, motion.mesh_shape)
     arrays["match_residual"] = NO_MATCH_RESIDUAL if motion.match_residual is None else motion.match_residual
+    for name in FRACTION_ARRAYS:
+        arrays[name] = NO_FRACTIONS if getattr(motion, name) is None else getattr(motion, name)
     header = video_header(motion.timeline, motion.geometry, source)
     write_archive(path, MOTION, header, {"pts": motion.timeline.pts} | arrays, overwrite)
 
@@ -167,6 +176,7 @@ def load_motion(path: PathLike) -> tuple[Motion, Fingerprint | None]:
         specs = _array_specs(len(timeline), mesh)
         matches, subject = _read_matches(archive), _read_subject(archive, len(timeline), mesh)
         residual = archive.array("match_residual", np.float16, (None, *MATCH_PARTS, 2), len(timeline))
+        fractions = {name: archive.array(name, np.float32, (None,), len(timeline)) for name in FRACTION_ARRAYS}
         motion = Motion(
             timeline,
             geometry,
@@ -174,6 +184,7 @@ def load_motion(path: PathLike) -> tuple[Motion, Fingerprint | None]:
             matches=matches,
             subject=subject,
             match_residual=residual if len(residual) == len(timeline) - 1 else None,
+            **{name: values if len(values) else None for name, values in fractions.items()},
         )
     return motion, source
 

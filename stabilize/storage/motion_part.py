@@ -17,7 +17,7 @@ from stabilize.motion.observation import Followed, FrameMotion, PairMatches
 from stabilize.motion.records import FOLLOWED, MATCH, NO_MATCHES, PAIR, match_rows, pair_row
 from stabilize.storage.archive import FileKind, read_archive, write_archive
 
-MOTION_PART = FileKind(1, "an analysis checkpoint", "run the command again", "frames")
+MOTION_PART = FileKind(2, "an analysis checkpoint", "run the command again", "frames")
 
 
 def save_motion_part(frames: Iterable[FrameMotion], geometry: FrameGeometry, file: Path) -> None:
@@ -63,6 +63,8 @@ def _frame(row: Any, matches: Any) -> FrameMotion:
         PairMatches(matches["prev_unit"], matches["next_unit"], matches["weight"]) if len(matches) else None,
         Followed(**{name: pair["followed"][name] for name in FOLLOWED.names or ()}, cover=row["cover"]),
         row["match_residual"],
+        pair["texture"],
+        pair["overlay"],
     )
 
 
