@@ -104,6 +104,7 @@ def analyse(
     from stabilize.pipeline.analysis import measure
     from stabilize.pipeline.networks import motion_weights
     from stabilize.pipeline.source import select_video
+    from stabilize.pipeline.tracking_notes import untracked_warnings
     from stabilize.runtime import spool
     from stabilize.storage.motion_file import fingerprint, save_motion
 
@@ -113,6 +114,7 @@ def analyse(
     suggest_kernels(quiet or as_json)
     with spool.use_folder_of(target), progress(not (quiet or as_json)) as step:
         motion, warnings = measure(info, config, step)
+        warnings += untracked_warnings(motion, None, config.motion)
         warnings += (info.decoder_note,) if info.decoder_note else ()
     save_motion(motion, target, origin, overwrite=overwrite)
     show_motion(motion, source, target, warnings, quiet, as_json, weights=motion_weights(config))

@@ -31,11 +31,12 @@ PAIR_LABELS = {
     "no_consensus": "with inconsistent motion",
 }
 GYRO_THROUGHOUT = 0.995  # fraction of the frames; it is printed as 100 %
+MEASURED_THROUGHOUT = 0.95  # fraction of the pairs; cuts alone leave out a few
 
 
 def show_report(report: Report, quiet: bool, as_json: bool) -> None:
     """Print the report of a run; with `quiet`, only its warnings. If the video is piped, print to stderr."""
-    summary = verdict(report, report.path_frames)
+    summary = verdict(report)
     with redirect_stdout(sys.stderr) if report.target == PIPE else nullcontext():
         if as_json:
             say_json({"verdict": summary} | report.record())
@@ -103,13 +104,13 @@ def show_path(
     counts = {"frames": len(path.timeline), "shots": len(path.shots)}
     if as_json:
         facts = {k: v for k, v in asdict(evidence).items() if k != "notes"}
-        summary = {"verdict": verdict(evidence, counts["frames"]), "source": str(source), "target": str(target)}
+        summary = {"verdict": verdict(evidence), "source": str(source), "target": str(target)}
         facts = summary | counts | {"margin": path.margin} | facts
         say_json(facts | {"weights": list(weights), "seconds": solution.seconds} | notes_json(evidence.notes))
     elif quiet:
         show_warnings(evidence.notes)
     else:
-        rows = [*_evidence_rows(evidence, verdict(evidence, counts["frames"]), **counts), *_margin_rows(path.margin)]
+        rows = [*_evidence_rows(evidence, verdict(evidence), **counts), *_margin_rows(path.margin)]
         rows += [*_weights_rows(weights), ("seconds", seconds_line(solution.seconds, counts["frames"]))]
         say_table(str(target), rows + warning_rows(evidence.notes))
 
@@ -126,15 +127,25 @@ def _rows(report: Report, summary: str) -> list[tuple[str, str]]:
 
 
 def _evidence_rows(source: Report | Evidence, summary: str, frames: int, shots: int) -> list[tuple[str, str]]:
-    before, after = source.shake_before, source.shake_after
     return [
         ("summary", summary),
         ("frames", _frames_text(frames, shots, source.unmeasured, _bridging(source))),
         *([("gyro log", _gyro_use(source.gyro_fraction))] if source.gyro_used else []),
         ("cropping ratio", _cropping(source)),
         *([] if source.border == "crop" else [("filled", _filled(source))]),
-        ("residual shake", f"{after.shift_percent:.3f} % of the long side (input {before.shift_percent:.3f} %)"),
-        ("residual roll", f"{after.roll_deg:.3f} degrees (input {before.roll_deg:.3f})"),
+        *([] if source.shake_unknown else _shake_rows(source)),
+    ]
+
+
+def _shake_rows(source: Report | Evidence) -> list[tuple[str, str]]:
+    """Return the rows of shake and roll, except one that would show only zeros."""
+    before, after, fraction = source.shake_before, source.shake_after, source.shake_fraction or 1.0
+    part = f", measured in {100 * fraction:.0f} % of the frames" if fraction < MEASURED_THROUGHOUT else ""
+    shake = f"{after.shift_percent:.3f} % of the long side (input {before.shift_percent:.3f} %){part}"
+    roll = f"{after.roll_deg:.3f} degrees (input {before.roll_deg:.3f})"
+    return [
+        *([("residual shake", shake)] if round(max(before.shift_percent, after.shift_percent), 3) else []),
+        *([("residual roll", roll)] if round(max(before.roll_deg, after.roll_deg), 3) else []),
     ]
 
 
@@ -178,7 +189,8 @@ def _frames_text(frames: int, shots: int, untracked: int, bridging: str = "") ->
 
 
 def seconds_line(seconds: dict[str, float], frames: int) -> str:
-    """Format the seconds per stage and the overall frames per second."""
+    """Format the seconds of each stage that took noticeable time, and the overall frames per second."""
     total = sum(seconds.values())
     speed = f" ({frames / total:.0f} frames/s overall)" if total > 0 else ""
-    return ", ".join(f"{stage} {value:.1f}" for stage, value in seconds.items()) + speed
+    stages = ", ".join(f"{stage} {value:.1f}" for stage, value in seconds.items() if round(value, 1))
+    return (stages or "under 0.1") + speed

@@ -16,6 +16,7 @@ from stabilize.errors import UsageError
 from stabilize.motion.box_track import BoxTrack, Fix
 from stabilize.motion.frame_stack import FrameStack
 from stabilize.motion.observation import NOTHING, Followed
+from stabilize.notes.motion import subject_after_end, subject_in_one_shot, subject_lost, subject_untrackable
 from stabilize.settings import SubjectPoint
 
 PATCH_UNITS = 0.1  # side of the box around a point: with a larger one, a small car is lost to the road behind it
@@ -23,9 +24,7 @@ PATCH_GROWTHS = 1.0, 1.5, 2.25  # of that side, tried in turn where the point is
 PATCH_PX_MIN, BOX_PX_MIN = 24, 12  # fewer pixels look alike everywhere; a box is known to hold only the object
 SHARE_MIN = 0.05  # of the frame: later stages take a smaller subject for a doubtful one, but this one was asked for
 TIME_TOLERANCE_S = 1e-6  # of rounding, where the time is exactly that of a frame
-FROM_START = " (the time is relative to --start)"
 REPORTED_S = 0.3  # shortest stretch without a measured step that the user is told of
-RANGES_MAX = 8  # in one warning
 
 
 class ObjectTracker:
@@ -116,25 +115,16 @@ def lost_notes(motion: Motion, point: SubjectPoint, backwards: bool = True) -> t
     time_s, subject = motion.timeline.time_s, motion.subject
     chosen = int(np.searchsorted(time_s, point.time_s - TIME_TOLERANCE_S))
     if chosen == len(time_s):
-        return (f"--subject: nothing was tracked, because the video ends before {point.time_s:g} s{FROM_START}",)
+        return (subject_after_end(point.time_s),)
     if subject is None or not subject.weight.any():
-        return (
-            f"--subject: nothing could be tracked there at {point.time_s:g} s, so the background was stabilised; "
-            "choose a point with more texture, or give a box around the object: X,Y,W,H@TIME",
-        )
+        return (subject_untrackable(point.time_s),)
     shot = next(shot for shot in motion.shots if chosen < shot.stop)
     shot = shot if backwards else slice(chosen, shot.stop)
     times, notes = time_s[shot], []
     is_doubtful = np.concatenate([[False], subject.weight[shot.start : shot.stop - 1] == 0, [False]])
     gaps = [gap for gap in times[np.flatnonzero(np.diff(is_doubtful))].reshape(-1, 2) if gap[1] - gap[0] > REPORTED_S]
     if gaps:
-        longest = sorted(sorted(map(tuple, gaps), key=lambda gap: gap[0] - gap[1])[:RANGES_MAX])
-        ranges = ", ".join(f"{start:.1f} to {stop:.1f} s" for start, stop in longest)
-        more = f", and in {len(gaps) - RANGES_MAX} shorter intervals" if len(gaps) > RANGES_MAX else ""
-        notes.append(
-            f"--subject was out of sight or could not be tracked reliably from {ranges}{more}; "
-            "the path follows the background there"
-        )
+        notes.append(subject_lost(gaps))
     if len(motion.shots) > 1:
-        notes.append(f"--subject is tracked only in its own shot, from {times[0]:.1f} to {times[-1]:.1f} s")
+        notes.append(subject_in_one_shot(times[0], times[-1]))
     return tuple(notes)

@@ -17,6 +17,7 @@ from stabilize.fields.similarity import to_complex
 from stabilize.fields.smoothing import gaussian_mean, in_frames, running_maximum
 from stabilize.fields.subject import moved_by
 from stabilize.fields.warp import Margin
+from stabilize.notes.path import center_ignored, no_subject_to_center, no_subject_to_frame, subject_off_centre
 from stabilize.path.crop import half_span, output_span
 from stabilize.path.differences import Difference, Tap
 from stabilize.path.head import head_boxes
@@ -46,8 +47,6 @@ CENTER_ROOM = 0.75  # fraction of the crop's room that `center` may use: the res
 OFF_CENTRE_UNITS, OFF_CENTRE_FRAMES = 0.1, 0.25  # a subject that stays further off, in this fraction, gets a note
 MAX_CROP_ADVISED, MAX_FILL = 0.6, 0.5  # the most that a note suggests
 NARROW_MARGIN = 0.2  # of the frame, at each side of a window, from which on it may miss what is filmed
-STAYS_CENTRAL = "no subject was found, so the crop stays near the centre: select one with --subject X,Y@TIME"
-NO_SUBJECT = "--center has no effect, because no subject was found: select one with --subject X,Y@TIME"
 
 
 @dataclass(frozen=True, slots=True)
@@ -186,13 +185,13 @@ def center_notes(path: SolvedPath, config: PathConfig, hyperlapse: bool = False)
     if not config.center:
         is_narrow = min(np.divide(path.margin, (path.geometry.width, path.geometry.height))) < -NARROW_MARGIN
         is_blind = path.camera.subject is None and config.steady != "background" and not hyperlapse
-        return (STAYS_CENTRAL,) if is_narrow and is_blind else ()
+        return (no_subject_to_frame(),) if is_narrow and is_blind else ()
     if hyperlapse:
-        return ("--center has no effect: a hyperlapse always stabilises the background",)
+        return (center_ignored(),)
     camera, subject = path.camera, path.camera.subject
     window = min(path.margin[0], 0), min(path.margin[1], 0)
     if subject is None or not subject.share.any():
-        return (NO_SUBJECT,)
+        return (no_subject_to_center(),)
     seen = subject.share > 0
     away = np.abs(subject.centre[seen])
     lacking = (away - CENTER_ROOM * _room(camera, config, window)[seen]).max(axis=1)
@@ -202,8 +201,8 @@ def center_notes(path: SolvedPath, config: PathConfig, hyperlapse: bool = False)
     needed = np.percentile(away, 90, axis=0) / CENTER_ROOM
     crop = float((1 - (frame - needed) / output).max())
     fill = float(((needed + output) / frame - 1).max() / 2)
-    advice = f"--border fill --max-fill {min(np.ceil(20 * fill) / 20, MAX_FILL):.2g} gives it more room"
-    if config.output_border == "crop" and crop <= MAX_CROP_ADVISED:
-        advice = f"--max-crop {np.ceil(20 * crop) / 20:.2g} gives it enough room"
-    off = f"{50 * np.percentile(lacking, 90):.0f} % of the long side"
-    return (f"--center leaves the subject up to {off} from the centre, because the crop is at its limit: {advice}",)
+    suffices = config.output_border == "crop" and crop <= MAX_CROP_ADVISED
+    option = f"--border fill --max-fill {min(np.ceil(20 * fill) / 20, MAX_FILL):.2g}"
+    if suffices:
+        option = f"--max-crop {np.ceil(20 * crop) / 20:.2g}"
+    return (subject_off_centre(50 * float(np.percentile(lacking, 90)), option, suffices=suffices),)

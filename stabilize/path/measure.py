@@ -1,7 +1,7 @@
 """How shaky a path is, and what a report says of it.
 
-The shake in a report is that of the measured image motion (`path.residual`); the path's own poses stand in where that
-is not known. Results are measured on pixels by the package `metrics`.
+The shake in a report is that of the measured motion (`path.residual`), over the frames in which it is known without a
+break (`path.tracking`). Results are measured on pixels by the package `metrics`.
 """
 
 from __future__ import annotations
@@ -15,8 +15,10 @@ import numpy as np
 from stabilize.core import Float, StablePath
 from stabilize.fields.similarity import Complex, compose, inverse
 from stabilize.fields.smoothing import KERNEL_SIGMAS, gaussian_mean, in_frames
+from stabilize.notes.motion import Unmeasurable, tracking_unreliable
 from stabilize.path.residual import Residual
 from stabilize.path.sweeps import between_sweeps
+from stabilize.path.tracking import Tracking, pair_count
 from stabilize.settings import Border
 
 Signal = TypeVar("Signal", Float, Complex)
@@ -107,13 +109,20 @@ class Evidence:
     """Median speed of the crop's own zoom, percent a second."""
     gyro_fraction: float | None = None
     """Fraction of the frames in which a gyroscope log was used; None for a path saved by an earlier version."""
+    shake_unknown: Unmeasurable | None = None
+    """Why the values of the shake mean nothing, or None if they were measured."""
+    shake_fraction: float | None = None
+    """Fraction of the frame pairs over which the shake was measured; None for a path saved by an earlier version."""
+    zoom_range: tuple[float, float] | None = None
+    """Lowest and highest magnification by the crop; 1 is none."""
 
     def __post_init__(self) -> None:
         shares = (self.crop_kept, self.least_crop_kept, self.crop_breathing, self.crop_limit, self.at_crop_limit)
         if not all(0 <= share < np.inf for share in (*shares, self.crop_speed)) or self.unmeasured < 0:
             raise ValueError("crop statistics and the number of unmeasured pairs must be finite, and 0 or more")
-        if not (0 <= self.support <= 1 and 0 <= (self.gyro_fraction or 0) <= 1):
-            raise ValueError("support and gyro_fraction must be 0 to 1")
+        fractions = self.support, self.gyro_fraction or 0, self.shake_fraction or 0
+        if not all(0 <= fraction <= 1 for fraction in fractions):
+            raise ValueError("support, gyro_fraction and shake_fraction must be 0 to 1")
         if not 0 <= self.filled <= self.most_filled <= 1:
             raise ValueError("filled fractions must be 0 to 1, and their mean must not exceed their maximum")
 
@@ -127,14 +136,21 @@ def evidence(  # noqa: PLR0917
     support: float = 1.0,
     subject: tuple[Shake, Shake] | None = None,
     residual: Residual | None = None,
+    tracking: Tracking | None = None,
 ) -> Evidence:
     """What a report says of a solved path.
 
     `max_crop` (n,) is the share of the width that might be cropped from each frame; `notes` are those of earlier
-    stages. `subject` is its shake in the input and in the output.
+    stages. `subject` is its shake in the input and in the output. Without `tracking`, all steps count as measured.
     """
     filled, cropped = path.filled, path.border == "crop"
-    before, after = shake(path, residual)
+    pairs, interval_s, parts = len(path.timeline) - 1, path.timeline.interval_s, steadied_parts(path)
+    tracking = tracking or Tracking(np.ones(pairs, bool), support=support)
+    unknown, runs = tracking.unmeasurable(parts, interval_s), tracking.runs(parts, interval_s)
+    if unknown:  # programs read these values regardless, so they get the estimate over all frames
+        before, after = shake(path, residual)
+    else:
+        before, after = _shake_in(runs, path, residual)
     return Evidence(
         unmeasured=unmeasured,
         gyro_used=gyro_used,
@@ -148,12 +164,20 @@ def evidence(  # noqa: PLR0917
         border=path.border,
         filled=min(float(filled.mean()), float(filled.max())),
         most_filled=float(filled.max()),
-        notes=tuple(dict.fromkeys((*notes, *path.notes))),
+        notes=tuple(dict.fromkeys((*notes, *path.notes, *tracking_unreliable(unknown)))),
         support=support,
         subject_before=subject and subject[0],
         subject_after=subject and _in_output(subject[1], path),
         crop_speed=crop_speed(path),
+        shake_unknown=unknown,
+        shake_fraction=0.0 if unknown else pair_count(runs) / pairs,
+        zoom_range=zoom_range(path),
     )
+
+
+def zoom_range(path: SolvedPath) -> tuple[float, float]:
+    """Return the lowest and the highest magnification by the crop; 1 is none."""
+    return 1 / float(path.width_share.max()), 1 / float(path.width_share.min())
 
 
 def cropping_ratio(path: SolvedPath) -> float:
@@ -201,8 +225,8 @@ def shake(path: SolvedPath, residual: Residual | None = None) -> tuple[Shake, Sh
 
     Args:
         path: The result of `solve`.
-        residual: Tracked motion before and after the warp, from `stabilize.path.residual.residual_motion`. A `Report`
-            uses it. With None, the path's own poses are used, so the values can differ from a report's.
+        residual: Tracked motion before and after the warp, from `stabilize.path.residual.residual_motion`. With None,
+            the path's own poses are used. A `Report` uses it and leaves out untracked frames, so its values can differ.
 
     Returns:
         before: Shake of the input.
@@ -214,13 +238,16 @@ def shake(path: SolvedPath, residual: Residual | None = None) -> tuple[Shake, Sh
         print(f"{before.shift_percent:.2f} % -> {after.shift_percent:.2f} % of the long side")
         ```
     """
-    parts, steps = steadied_parts(path), np.array([_steps(poses) for poses in path.poses()])
+    return _shake_in([slice(part.start, part.stop - 1) for part in steadied_parts(path)], path, residual)
+
+
+def _shake_in(runs: list[slice], path: SolvedPath, residual: Residual | None) -> tuple[Shake, Shake]:
+    """Return the shake of the input and the output over some ranges of pairs."""
+    steps = np.array([_steps(poses) for poses in path.poses()])
     if residual is not None:
         measured = np.array([residual.step_before, residual.step_after])
         steps = np.where(np.isfinite(measured).all(axis=(0, 2))[:, None], measured, steps)
-    before, after = (
-        shake_of_steps([one[part.start : part.stop - 1] for part in parts], path.timeline.interval_s) for one in steps
-    )
+    before, after = (shake_of_steps([one[run] for run in runs], path.timeline.interval_s) for one in steps)
     return before, _in_output(after, path)
 
 

@@ -18,11 +18,11 @@ from stabilize.core import Float, Motion
 from stabilize.errors import SolveError
 from stabilize.fields.rotation import CameraRotation
 from stabilize.fields.smoothing import in_frames, running_maximum
+from stabilize.notes.path import source_left_out
 from stabilize.path.measure import SolvedPath
 from stabilize.path.residual import Residual, residual_motion
 from stabilize.path.sweeps import stretches
 from stabilize.runtime import spool
-from stabilize.video.encode.notes import NOTE
 
 Mask = NDArray[np.bool_]
 JERK_UNITS = 1 / 320  # by which the output must exceed the input: 1 px at a long side of 640
@@ -79,8 +79,7 @@ def repaired_path(
                 helped = [part for part in parts if trial.excess[part].sum() <= REPAIRED * best.excess[part].sum()]
                 if helped == parts and trial.excess.sum() < best.excess.sum():  # the jerk has not merely moved
                     best = trial
-                    when = timeline.describe(parts)
-                    notes.append(f"{NOTE}{name} was not used from {when}: it would have caused a jerk")
+                    notes.append(source_left_out(name, timeline.ranges_s(parts)))
                 parts = [] if helped == parts else helped
     return best.path, replace(best.sources, notes=tuple(notes))
 

@@ -20,10 +20,12 @@ from stabilize.core import CameraPath, Float, FrameGeometry
 from stabilize.errors import SolveError, UsageError
 from stabilize.fields.rotation import CameraRotation, nearest_rotations, rotate_rays
 from stabilize.fields.smoothing import gaussian_mean, in_frames, running_maximum
+from stabilize.notes.path import rotation_extrapolated
 from stabilize.path.crop import border_points, half_span
 from stabilize.path.keyframes import values_at
 from stabilize.path.lens_correction import LensCorrection, correct_lens
 from stabilize.path.rotation import RotationPath
+from stabilize.path.sweeps import stretches
 from stabilize.runtime.progress import SolverProgress
 from stabilize.settings import AxisStrength, PathConfig
 
@@ -133,14 +135,14 @@ def _notes(rotation: CameraRotation, time_s: Float) -> tuple[str, ...]:
     unknown = np.flatnonzero(~rotation.known)
     if not len(unknown):
         return rotation.notes
-    ends = f"{time_s[unknown[0]]:.2f} and {time_s[unknown[-1]]:.2f} s"
     if len(unknown) > UNKNOWN_SHARE_MAX * len(time_s):
+        ends = f"{time_s[unknown[0]]:.2f} and {time_s[unknown[-1]]:.2f} s"
         raise UsageError(
             f"the gyroscope log does not cover {len(unknown)} of {len(time_s)} frames, between {ends}: "
             "use --solver least-squares"
         )
-    missing = f"the gyroscope log does not cover {len(unknown)} frames, between {ends}"
-    return (*rotation.notes, f"{missing}: the camera is assumed to rotate at a constant rate there")
+    ranges_s = [(time_s[part.start], time_s[part.stop - 1]) for part in stretches(~rotation.known)]
+    return (*rotation.notes, rotation_extrapolated(ranges_s))
 
 
 def _virtual(shot: _Shot, config: PathConfig, time_s: Float, interval_s: float, effort: Float) -> Rotation:

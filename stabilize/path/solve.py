@@ -12,6 +12,7 @@ import numpy as np
 
 from stabilize.core import CameraPath, Float, Float16
 from stabilize.errors import SolveError
+from stabilize.notes import path as path_notes
 from stabilize.path.balance import faded
 from stabilize.path.compare import shake_ratios, shakes_more
 from stabilize.path.crop import IDENTITY, with_yielding_edges
@@ -28,7 +29,6 @@ from stabilize.settings import PathConfig
 AS_FILMED_RATIO = 1.15  # of the input's acceleration: above, in the solution, the input's own path is shown
 ROUNDING_UNITS = 1e-12  # of the step of a camera that stands still
 SHORT_S = 0.5  # of a shot with little to steady
-TOO_FAST = "the camera moves more than the {} limit allows; a larger {} may help"
 
 
 @dataclass(frozen=True, slots=True)
@@ -104,15 +104,14 @@ def _unsolved_notes(camera: CameraPath, unsolved: dict[tuple[int, int], SolveErr
     frames_of_reason: dict[str, list[slice]] = {}
     for ends, error in unsolved.items():
         frames_of_reason.setdefault(str(error), []).append(slice(*ends))
-    times = camera.timeline.describe
-    return tuple(f"not stabilised from {times(frames)}: {reason}" for reason, frames in frames_of_reason.items())
+    ranges_s = camera.timeline.ranges_s
+    return tuple(path_notes.unsolved(ranges_s(frames), reason) for reason, frames in frames_of_reason.items())
 
 
 def _unsteadied_notes(camera: CameraPath, as_filmed: Float, cropped: bool) -> tuple[str, ...]:
     """The times in which the input's own path is shown, by its share (n,) in the solved shots."""
     unsteadied = stretches(as_filmed > 0.5)
-    reason = TOO_FAST.format(*(("crop", "--max-crop") if cropped else ("fill", "--max-fill")))
-    return (f"could not stabilise {camera.timeline.describe(unsteadied)}: {reason}",) if unsteadied else ()
+    return (path_notes.beyond_limit(camera.timeline.ranges_s(unsteadied), cropped=cropped),) if unsteadied else ()
 
 
 def _solve_shot(data: SolverInput, shot: slice) -> _SolvedShot:

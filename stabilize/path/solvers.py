@@ -7,6 +7,7 @@ from dataclasses import replace
 
 from stabilize.core import CameraPath
 from stabilize.fields.rotation import CameraRotation
+from stabilize.notes.path import ignored_by_network
 from stabilize.path.expand import expanded
 from stabilize.path.lens_correction import LensCorrection
 from stabilize.path.measure import SolvedPath
@@ -111,7 +112,7 @@ def ignored_settings(config: PathConfig) -> tuple[str, ...]:
     ignored = [option for name, option in options.items() if getattr(config, name) != getattr(default, name)]
     if config.solver not in NETWORKS or not ignored:
         return ()
-    return (f"--solver {config.solver} ignores {' and '.join(ignored)}: the network chooses the path itself",)
+    return (ignored_by_network(config.solver, ignored),)
 
 
 SOLVERS: Registry[Solver] = Registry(

@@ -20,7 +20,7 @@ from stabilize.fields.subject import moved_by
 from stabilize.path.jerk import allowed_acceleration, limit_acceleration
 from stabilize.path.measure import SHAKE_SIGMA_S, Shake, SolvedPath, from_smooth, running_sum, shake_of_steps
 from stabilize.path.similarity import SimilarityPath
-from stabilize.path.sweeps import stretches
+from stabilize.path.tracking import long_runs
 from stabilize.settings import PathConfig
 
 WINDOW_S = 1.0  # standard deviation of the window over which the shake of both is compared
@@ -64,7 +64,7 @@ def _held(background: Complex, apart: Complex, centre: Float, share: Float) -> F
 
 
 def subject_shake(path: SolvedPath) -> tuple[Shake, Shake] | None:
-    """Of the subject in the input and in the output; None where there is none."""
+    """Of the subject in the input and in the output; None unless one was tracked for long enough."""
     if not isinstance(path, SimilarityPath) or path.camera.subject is None:
         return None
     subject = path.camera.subject
@@ -73,8 +73,9 @@ def subject_shake(path: SolvedPath) -> tuple[Shake, Shake] | None:
     at, shift = subject.centre @ np.array([1, 1j]), displacement(subject, slice(None))
     turn, origin = inverse(to_complex(path.crop_pose)).T  # into the output
     shown = turn[1:] * (at[:-1] + shift) + origin[1:] - turn[:-1] * at[:-1] - origin[:-1]
-    parts = stretches(seen)
     interval_s = path.timeline.interval_s
+    if not (parts := long_runs(seen, interval_s)):
+        return None
     before, after = (
         [np.column_stack([np.ones(part.stop - part.start), moved[part]]) for part in parts] for moved in (shift, shown)
     )

@@ -12,10 +12,10 @@ from dataclasses import replace
 import numpy as np
 
 from stabilize.config import Config
-from stabilize.core import Float, Motion, PairStatus
+from stabilize.core import Float, Motion
 from stabilize.errors import SolveError
-from stabilize.fields.rotation import CameraRotation
 from stabilize.fields.smoothing import gaussian_mean, in_frames
+from stabilize.notes.path import other_layer_shakes, still_shakes
 from stabilize.path.measure import AT_LIMIT_SHARE, SolvedPath
 from stabilize.path.repair import excess_jerk, jerky_stretches
 from stabilize.path.residual import Residual, residual_motion
@@ -26,54 +26,36 @@ from stabilize.settings import AxisStrength, PathConfig
 WINDOW_S = 0.3  # standard deviation of the window in which jerks are averaged
 SHAKY_UNITS = 2 / 320  # mean jerk that viewers see as shake: 2 px at a long side of 640
 SHAKY_FRACTION = 0.6  # of the input's mean jerk
-UNTRACKED_FRACTION = 0.5  # of the pairs in the window
 APART_FRACTION = 0.25  # of the frame's jerk, below which the background's is of another layer
 DURATION_S_MIN = 0.5
 HELPS = 0.75  # an option must reduce the jerk to this fraction
-LITTLE_TO_TRACK = (
-    "--ignore and --track-region leave too little detail to track in most frames: make a larger part of the scene "
-    "available for tracking (in a mask image, the option applies to the white pixels)"
-)
 
 
 def advice(
     motion: Motion,
-    rotation: CameraRotation | None,
     config: Config,
     path: SolvedPath,
     residual: Residual,
     *,
     solve: Callable[[Config], SolvedPath] | None,
 ) -> tuple[str, ...]:
-    """Return warnings about the time ranges that still shake or in which the camera could not be tracked.
+    """Return warnings about the time ranges that still shake.
 
     `solve` solves the same motion with other settings. It is None if the solver must not run again.
     """
-    has_regions = config.motion.ignore is not None or config.motion.track_region is not None
-    if has_regions and motion.unmeasured > UNTRACKED_FRACTION * len(motion.status):
-        return (LITTLE_TO_TRACK,)
-    if solve is None or config.path.strength != AxisStrength():
-        return ()
     timeline, notes = motion.timeline, []
     poor = _poor_stretches(residual, timeline.interval_s)
-    for option, changed in _options(motion, config.path, path, poor):
-        if not poor:
-            break
-        with suppress(SolveError):
-            other = solve(replace(config, path=changed))
-            if helped := _helped(poor, residual, residual_motion(motion, other)):
-                notes.append(f"the output still shakes from {timeline.describe(helped)}: {option} reduces that shake")
-                poor = [part for part in poor if part not in helped]
+    if solve is not None and config.path.strength == AxisStrength():  # a lower strength leaves shake on purpose
+        for option, changed in _options(motion, config.path, path, poor):
+            if not poor:
+                break
+            with suppress(SolveError):
+                other = solve(replace(config, path=changed))
+                if helped := _helped(poor, residual, residual_motion(motion, other)):
+                    notes.append(still_shakes(timeline.ranges_s(helped), option))
+                    poor = [part for part in poor if part not in helped]
     if disputed := [part for part in poor if _shakes_apart(residual, part, timeline.interval_s)]:
-        notes.append(
-            f"most of the frame shakes from {timeline.describe(disputed)} while the tracked region is steady: "
-            "select the shaking region with --track-region to stabilise it"
-        )
-    if untracked := _untracked_stretches(motion, rotation):
-        notes.append(
-            f"the camera could not be tracked from {timeline.describe(untracked)}, so shake remains there: "
-            "if you have a gyro log of the recording, pass it with --gyro"
-        )
+        notes.append(other_layer_shakes(timeline.ranges_s(disputed)))
     return tuple(notes)
 
 
@@ -112,13 +94,3 @@ def _shakes_apart(residual: Residual, part: slice, interval_s: float) -> bool:
     background = np.abs(np.diff(residual.step_before[part, 1]))
     long_enough = np.isfinite(background).sum() * interval_s >= 2 * DURATION_S_MIN
     return bool(long_enough and np.nanmean(background) < APART_FRACTION * np.nanmean(residual.jerk_before[part]))
-
-
-def _untracked_stretches(motion: Motion, rotation: CameraRotation | None) -> list[slice]:
-    """Return the ranges in which most pairs have neither visual nor gyro motion. Dark frames show no shake."""
-    lost = np.isin(motion.status, (PairStatus.BLURRED, PairStatus.NO_CONSENSUS))
-    if rotation is not None:
-        lost &= np.minimum(rotation.weight[1:], rotation.weight[:-1]) == 0
-    interval_s = motion.timeline.interval_s
-    mostly = gaussian_mean(lost.astype(np.float64), in_frames(WINDOW_S, interval_s)) > UNTRACKED_FRACTION
-    return [part for part in stretches(mostly) if (part.stop - part.start) * interval_s >= DURATION_S_MIN]

@@ -13,6 +13,7 @@ from stabilize.gyroscope.fields import rotation_fields
 from stabilize.gyroscope.fuse import camera_path, vertex_flow
 from stabilize.gyroscope.horizon import horizon_notes
 from stabilize.motion.tracker import lost_notes
+from stabilize.notes.path import subject_ignored
 from stabilize.path.framing import center_notes
 from stabilize.path.hyperlapse import hastened, solve_hyperlapse
 from stabilize.path.keyframes import values_at
@@ -22,10 +23,12 @@ from stabilize.path.repair import Sources, repaired_path, with_notes
 from stabilize.path.residual import residual_motion
 from stabilize.path.solvers import FLOW_SOLVERS, FRAME_SOLVERS, ROTATION_SOLVERS, SOLVERS, finished, ignored_settings
 from stabilize.path.subject import subject_shake
+from stabilize.path.tracking import tracking_of
 from stabilize.pipeline.advice import advice
 from stabilize.pipeline.analysis import motion_look_ahead
 from stabilize.pipeline.online import solve_online
 from stabilize.pipeline.rules import check_quality
+from stabilize.pipeline.tracking_notes import overlay_notes, untracked_warnings
 from stabilize.rendering.size import reframed, shaped
 from stabilize.reporting.solution import Solution, timed
 from stabilize.runtime.progress import StageProgress
@@ -34,7 +37,6 @@ from stabilize.video.probe import MediaInfo
 
 # The online solver must not use later frames, and a network's result is to be seen as it is.
 REPAIRED_SOLVERS = ("l1", "rotation")
-NO_SUBJECT = "--subject has no effect: hyperlapse and the rotation-based solvers always stabilise the background"
 
 
 def solve_with(
@@ -50,20 +52,23 @@ def solve_with(
     if config.motion.subject_point is not None:
         unused = config.path.solver in ROTATION_SOLVERS or config.render.hyperlapse is not None
         backwards = motion_look_ahead(config) is None
-        notes += (NO_SUBJECT,) if unused else lost_notes(motion, config.motion.subject_point, backwards)
+        notes += (subject_ignored(),) if unused else lost_notes(motion, config.motion.subject_point, backwards)
     with timed(seconds, "solve"):
         path, used = checked_path(motion, rotation, config, progress, video)
         residual = None if config.render.hyperlapse else residual_motion(motion, path)
         again = partial(solved_path, motion, rotation) if may_solve_again(config) else None
-        notes += () if residual is None else advice(motion, rotation, config, path, residual, solve=again)
-        # After the residual: the coarse motion would take the corrections of its own errors for shake.
-        path = refined_path(path, used, config, progress, video)
+        # Before the refinement, because other settings are tried at standard quality.
+        notes += () if residual is None else advice(motion, config, path, residual, solve=again)
+        if (refined := refined_path(path, used, config, progress, video)) is not path:
+            path, residual = refined, residual_motion(motion, refined)
+    notes += untracked_warnings(motion, used.rotation, config.motion) + overlay_notes(motion, config)
     notes += center_notes(path, config.path, config.render.hyperlapse is not None)
     notes += () if config.render.remove_bars else area_notes(path.geometry)
     max_crop = values_at(config.path.max_crop, path.timeline.time_s)
-    support = 1.0 if rotation is not None else motion.support
-    subject = subject_shake(path)
-    facts = evidence(path, max_crop, motion.unmeasured, rotation is not None, notes, support, subject, residual)
+    tracking, subject = tracking_of(motion, used.rotation, path.timeline), subject_shake(path)
+    facts = evidence(
+        path, max_crop, motion.unmeasured, rotation is not None, notes, tracking.support, subject, residual, tracking
+    )
     fraction = 0.0 if used.rotation is None else float(used.rotation.in_use.mean())
     return Solution(path, replace(facts, gyro_fraction=fraction), seconds)
 

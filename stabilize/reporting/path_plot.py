@@ -33,6 +33,10 @@ tbody th::before { content: ""; display: inline-block; width: 1rem; height: .3re
 tbody th::before { background: var(--line) }
 svg { width: 100%; height: auto } polyline { fill: none; stroke-width: 1.5; vector-effect: non-scaling-stroke }
 text { font-size: 13px; fill: currentColor } line { stroke: currentColor; opacity: .25 }"""
+CAPTION = (
+    "<p>The grey curve is the input. The values describe the solved paths, which interpolate the motion of untracked "
+    "frames; <code>stabilize metrics</code> measures a rendered video."
+)
 Curves = Sequence[tuple[Float, Float, str]]
 """Times (n,), values (n,) and colour of each."""
 
@@ -53,7 +57,7 @@ def path_page(paths: Mapping[str, SolvedPath]) -> str:
     head = (
         f'<!doctype html>\n<html lang="en"><meta charset="utf-8"><title>{escape(title)}</title>\n<style>{STYLE}</style>'
     )
-    return "\n".join([head, f"<h1>{escape(title)}</h1>", _table(paths), "<p>The grey curve is the input.", *plots, ""])
+    return "\n".join([head, f"<h1>{escape(title)}</h1>", _table(paths), CAPTION, *plots, ""])
 
 
 def colour(index: int) -> str:

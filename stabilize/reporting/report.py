@@ -6,6 +6,7 @@ from dataclasses import asdict, dataclass
 from typing import Any
 
 from localfiles.old_names import positional_fields
+from stabilize.notes.motion import Unmeasurable
 from stabilize.notes.note import Note, notes_json
 from stabilize.path.measure import Shake
 from stabilize.settings import Border
@@ -86,6 +87,13 @@ class Report:
     """Number of frames in the stabilised path, to which `unmeasured` refers. It differs from `frames` if retimed."""
     weights: tuple[str, ...] = ()
     """Names of the network weights that this run used, as in `stabilize weights list`."""
+    shake_unknown: Unmeasurable | None = None
+    """None if the shake was measured. Otherwise its values are not measurements, and this gives the cause: "short",
+    "untracked", "interrupted", "texture" or "inconsistent"."""
+    shake_fraction: float | None = None
+    """Fraction of the frame pairs over which the shake was measured; None for a path saved by an earlier version."""
+    zoom_range: tuple[float, float] | None = None
+    """Lowest and highest magnification by the crop; 1 is none."""
     notes: tuple[Note, ...] = ()
     """Each warning and note with its kind, severity, time ranges and remedy."""
 

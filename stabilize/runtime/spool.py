@@ -20,6 +20,7 @@ import numpy as np
 from numpy.typing import DTypeLike, NDArray
 
 from localfiles.reading import PathLike
+from stabilize.notes.motion import no_temporary_folder
 
 SPOOLED_BYTES_MIN = 1 << 18  # smaller arrays are not worth a file
 CHUNK_FRAMES = 1024  # frames processed before their memory is released
@@ -97,12 +98,7 @@ def memory_warning(*arrays: NDArray[Any]) -> tuple[str, ...]:
     """Return a warning for the user if one of the arrays is not in a file, else nothing."""
     if all(_file_of(array) is not None for array in arrays if array.nbytes >= SPOOLED_BYTES_MIN):
         return ()
-    tried = ", ".join(map(str, folders()))
-    reason = f"none has enough free space ({tried})" if tried else "there is none"
-    return (
-        "memory grows with the length of the video: temporary files need a folder on disk, and "
-        f"{reason}; set the environment variable TMPDIR to such a folder",
-    )
+    return (no_temporary_folder([str(folder) for folder in folders()]),)
 
 
 def resized(array: NDArray[Any], length: int) -> NDArray[Any]:

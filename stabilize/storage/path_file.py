@@ -18,25 +18,40 @@ from stabilize.core import MESH_NODES_MAX, CameraPath, FrameGeometry, StablePath
 from stabilize.core.checks import require
 from stabilize.fields.rotation import BANDS, CameraRotation
 from stabilize.motion.mesh import mesh_shape
+from stabilize.notes.note import Note, NoteRecord, as_notes
 from stabilize.path.lens_correction import LensCorrection
-from stabilize.path.measure import Evidence, SolvedPath
+from stabilize.path.measure import Evidence, SolvedPath, zoom_range
 from stabilize.path.rotation import RotationPath
 from stabilize.path.similarity import SimilarityPath
+from stabilize.path.tracking import Tracking
 from stabilize.runtime import spool
 from stabilize.storage.archive import Archive, FileKind, Shape, read_archive, write_archive
 from stabilize.storage.motion_file import Fingerprint, read_video_header, video_header
 
+NOTES_BYTES_MAX, NOTE_CHARACTERS_MAX, NOTE_RANGES_MAX = 1 << 15, 1000, 100  # so that they fit into the header
+Arrays = dict[str, NDArray[Any]]
+Shots = tuple[slice, ...]
+
+
+def _schema_6(archive: Archive) -> None:
+    """Migrate from schema 5, whose notes were strings, and which left it to the summary to doubt the shake."""
+    header = archive.header
+    header["notes"] = [note.record() for note in as_notes(msgspec.convert(header["notes"], list[str]))]
+    evidence, timeline = msgspec.convert(header["evidence"], Evidence), read_video_header(archive)[0]
+    pairs = len(timeline) - 1
+    untracked = min(evidence.unmeasured / max(pairs, 1), 1 - (evidence.gyro_fraction or 0))
+    tracking = Tracking(np.ones(pairs, bool), untracked, evidence.support)
+    header["evidence"]["shake_unknown"] = tracking.unmeasurable([slice(0, len(timeline))], timeline.interval_s)
+
+
 PATH = FileKind(
-    5,
+    6,
     "a path file saved by `stabilize solve`",
     "solve the path again",
     "shot_stops",
     # Schema 3 has one array more, `weight`, which nothing needs; schema 4 has no bars (`read_video_header`).
-    {3: lambda _: None, 4: lambda _: None},
+    {3: lambda _: None, 4: lambda _: None, 5: _schema_6},
 )
-NOTES_BYTES_MAX, NOTE_CHARACTERS_MAX = 1 << 15, 1000  # so that they fit into the header, and are readable
-Arrays = dict[str, NDArray[Any]]
-Shots = tuple[slice, ...]
 
 
 @dataclass(frozen=True, slots=True)
@@ -108,14 +123,15 @@ def load_path(file: str | os.PathLike[str]) -> tuple[SolvedPath, Evidence, Finge
         fmt, shots = PATH_FORMATS[name], _read_shots(archive, len(timeline))
         arrays = archive.arrays(fmt.specs(len(timeline), geometry, archive.header[name]))
         path = fmt.read(timeline, geometry, shots, arrays, archive.header[name])
-        return path, _read_evidence(archive), source
+        return path, _read_evidence(archive, path), source
 
 
-def _limit_notes(notes: tuple[str, ...]) -> list[str]:
+def _limit_notes(notes: tuple[str, ...]) -> list[NoteRecord]:
     """Return as many notes as fit into the header, each of limited length."""
-    limited: list[str] = []
-    for note in notes:
-        longer = [*limited, note[:NOTE_CHARACTERS_MAX]]
+    limited: list[NoteRecord] = []
+    for note in as_notes(notes):
+        text, ranges_s = note.text[:NOTE_CHARACTERS_MAX], note.ranges_s[:NOTE_RANGES_MAX]
+        longer = [*limited, Note(note.kind, note.severity, text, note.remedy, ranges_s).record()]
         if len(json.dumps(longer)) > NOTES_BYTES_MAX:
             break
         limited = longer
@@ -127,9 +143,10 @@ def _read_shots(archive: Archive, frames: int) -> Shots:
     return tuple(slice(start, stop) for start, stop in pairwise([0, *stops]))
 
 
-def _read_evidence(archive: Archive) -> Evidence:
-    fields = {**archive.header["evidence"], "notes": archive.header["notes"]}
-    return msgspec.convert(fields, Evidence)
+def _read_evidence(archive: Archive, path: SolvedPath) -> Evidence:
+    notes = tuple(Note(**record) for record in msgspec.convert(archive.header["notes"], list[NoteRecord]))
+    evidence = msgspec.convert(archive.header["evidence"], Evidence)
+    return replace(evidence, notes=notes, zoom_range=evidence.zoom_range or zoom_range(path))
 
 
 def _similarity_arrays(path: SimilarityPath) -> Arrays:

@@ -62,7 +62,7 @@ class Rendering:
             raise MotionError("a changed setting restarted the motion analysis: press Render again")
         info = trim_video(self._clip.info, self._trim)
         report = stabilize_path(info, solved.solution, self.target, solved.config, self._report)
-        return verdict(report, report.path_frames)
+        return verdict(report)
 
     def _report(self, stage: str, done: int, total: int) -> None:
         if self._stopped.is_set():

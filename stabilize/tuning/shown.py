@@ -38,7 +38,7 @@ def facts(solution: Solution, motion: Motion, first: int = 0) -> dict[str, Any]:
         "unsteadied": [[part.start, part.stop] for part in stretches(_as_filmed(path, shake[0]))],
         "unmeasured": [[part.start, part.stop + 1] for part in stretches(unmeasured)],
         "curves": {name: lines.round(DIGITS).tolist() for name, lines in curves.items()},
-        "verdict": verdict(solution.evidence, frames),
+        "verdict": verdict(solution.evidence),
         "notes": list(map(page_text, solution.evidence.notes)),
     }
 

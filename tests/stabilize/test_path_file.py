@@ -38,6 +38,7 @@ EVIDENCE = Evidence(
     crop_limit=0.2,
     at_crop_limit=0.6,
     notes=("left as filmed", "a log"),
+    zoom_range=(1.1, 1.2),
 )
 Header = dict[str, Any]
 Change = Callable[[Header, dict[str, Any]], object]
@@ -158,7 +159,7 @@ CHANGES: dict[str, tuple[str, Change, str]] = {
     "kind unknown": ("similarity", _set_header(kind="spline"), "kind"),
     "kind list": ("similarity", _set_header(kind=["similarity"]), "kind"),
     "schema unknown": ("similarity", _set_header(schema=99), "schema"),
-    "evidence missing": ("similarity", _set_header(evidence=None), "mapping"),
+    "evidence missing": ("similarity", _set_header(evidence=None), "object"),
     "evidence string": ("similarity", _set_evidence(unmeasured="two"), "int"),
     "evidence infinite": ("similarity", _set_evidence(crop_kept=float("inf")), "finite"),
     "evidence not a number": ("similarity", _set_evidence(crop_kept=float("nan")), "finite"),
@@ -175,7 +176,7 @@ CHANGES: dict[str, tuple[str, Change, str]] = {
     "filled above 1": ("similarity", _set_evidence(most_filled=1.5), "filled"),
     "filled not a number": ("similarity", _set_evidence(filled=float("nan")), "filled"),
     "shake negative": ("similarity", _set_evidence(shake_before={"shift_percent": -1, "roll_deg": 0}), "shake"),
-    "notes of numbers": ("similarity", _set_header(notes=[1, 2]), "str"),
+    "notes of numbers": ("similarity", _set_header(notes=[1, 2]), "object"),
     "rotation of 45 degrees": ("similarity", lambda header, _: header["geometry"].update(rotation=45), "rotation"),
     "shots overlap": ("similarity", _set_item("shot_stops", 0, 0), "shots"),
     "shots beyond the last frame": ("similarity", _set_item("shot_stops", 1, 7), "shots"),

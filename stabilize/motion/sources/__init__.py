@@ -23,6 +23,7 @@ from stabilize.motion.sources.dis import DIS
 from stabilize.motion.sources.klt import KLT
 from stabilize.motion.sources.network import exported_network, network
 from stabilize.motion.sources.picture import Picture, prepare
+from stabilize.notes.motion import network_absent
 from stabilize.runtime.plugins import Registry
 from stabilize.settings import Device, FlowName
 
@@ -52,13 +53,13 @@ SOURCES: Registry[MotionSource] = _Sources(
 
 def further_sources(flow: FlowName, device: Device) -> tuple[list[MotionSource], list[str]]:
     """Those of a source's further ones that are here; and for each that is not, why, and the command that helps."""
-    here, absent = [], []
+    here, absent = [], list[str]()
     for source in SOURCES[flow].further:
         try:
             source.check(device)
             here.append(source)
         except UsageError as error:
-            absent.append(f"--flow {flow} continued without its neural network: {error}")
+            absent.append(network_absent(flow, str(error)))
     return here, absent
 
 

@@ -14,7 +14,14 @@ import av
 import pytest
 
 from stabilize.cli.progress import LINE_INTERVAL_S, Lines, duration
+from tests.short_clips import write_small
 from tests.stabilize.video import clipmaker, hostile
+
+
+@pytest.fixture(scope="module")
+def shaky(tmp_path_factory):
+    """A clip that can be tracked, and is long enough to measure."""
+    return write_small("handheld", tmp_path_factory.mktemp("shaky") / "clip.mp4", 36, (256, 144))
 
 
 def frame_count(path: Path) -> int:
@@ -22,15 +29,15 @@ def frame_count(path: Path) -> int:
         return sum(1 for _ in container.decode(video=0))
 
 
-def test_run_prints_one_table(clip, cli):
-    result = cli("run", clip)
-    target = clip.with_name("clip_stabilized.mp4")
+def test_run_prints_one_table(shaky, cli):
+    result = cli("run", shaky)
+    target = shaky.with_name("clip_stabilized.mp4")
     assert result.code == 0
     lines = result.out.splitlines()
     assert lines[0] == str(target)
     labels = [line.strip().split("  ")[0] for line in lines[1:]]
     assert labels == ["summary", "frames", "cropping ratio", "residual shake", "residual roll", "seconds"]
-    assert frame_count(target) == 12
+    assert frame_count(target) == 36
 
 
 def test_a_full_frame_is_reported_with_what_was_filled(clip, cli):
@@ -63,14 +70,21 @@ def test_the_json_report(clip, cli):
     report = json.loads(result.out)
     assert result.err == ""
     assert report["frames"] == 12 and report["source"] == str(clip)
-    assert report["verdict"].startswith("no motion could be measured in 100 % of the frames")
+    assert report["shake_unknown"] == "untracked" and "steadier" not in report["verdict"]
+    assert [note["kind"] for note in report["notes"]] == ["untracked"] and len(report["warnings"]) == 1
     assert list(report["seconds"]) == ["analyse", "gyro", "solve", "render"]
     assert {"crop_kept", "shake_before", "shake_after", "shots", "unmeasured", "warnings", "target"} <= set(report)
 
 
-def test_quiet_prints_nothing(clip, forked):
-    result = forked("run", clip, "--quiet")
+def test_quiet_prints_nothing(shaky, forked, tmp_path):
+    result = forked("run", shaky, "-o", tmp_path / "out.mp4", "--quiet")
     assert (result.code, result.out, result.err) == (0, "", "")
+
+
+@pytest.mark.parametrize("command", ["run", "analyse"])
+def test_quiet_still_warns_that_nothing_was_tracked(clip, cli, command):
+    result = cli(command, clip, "--quiet")
+    assert (result.code, result.out) == (0, "") and result.err.startswith("warning: ") and "--gyro" in result.err
 
 
 @pytest.mark.parametrize(

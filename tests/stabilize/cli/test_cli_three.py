@@ -97,7 +97,7 @@ def test_the_report_of_solve(solved, cli):
     assert report["frames"] == 12 and report["gyro_used"] is False and set(report["seconds"]) == {"gyro", "solve"}
     assert {"crop_kept", "shake_before", "shake_after", "warnings"} <= set(report)
     result = cli("solve", solved / "m.npz", "-o", solved / "q.npz")
-    assert result.code == 0 and "residual shake" in result.out and "cropping ratio" in result.out
+    assert result.code == 0 and "summary" in result.out and "cropping ratio" in result.out
     assert cli("solve", solved / "m.npz", "-o", solved / "q.npz", "-q", "-y").out == ""
 
 

@@ -22,11 +22,12 @@ EVIDENCE = Evidence(
     crop_breathing=0.2,
     crop_limit=0.2,
     at_crop_limit=0.1,
+    zoom_range=(1.064, 1.064),
 )
 
 
 def of(**changes: Any) -> str:
-    return verdict(replace(EVIDENCE, **changes), FRAMES)
+    return verdict(replace(EVIDENCE, **changes))
 
 
 def test_a_steadied_clip() -> None:
@@ -68,10 +69,15 @@ def test_a_full_frame() -> None:
     assert of(**full | {"crop_kept": 0.92}) == expected.replace("no crop", "cropping ratio 0.92")
 
 
-def test_a_crop_that_breathes() -> None:
-    assert of(crop_breathing=1.21).endswith(", zoom varies by 1.2 % (--zoom static keeps it constant)")
-    assert of(crop_breathing=0.49).endswith(", constant zoom")
-    assert of(crop_speed=2.6).endswith(", zoom drifts by 2.6 % per second (--zoom static keeps it constant)")
+def test_a_zoom_that_changes_has_its_range_and_a_remedy_if_that_is_visible() -> None:
+    assert of(zoom_range=(1.04, 1.19), crop_breathing=0.49).endswith(", zoom 104 to 119 %")
+    assert of(zoom_range=(1.038, 1.043)).endswith(", zoom 103.8 to 104.3 %")
+    for visible in ({"crop_breathing": 1.21}, {"crop_speed": 2.6}):
+        assert of(zoom_range=(1.04, 1.19), **visible).endswith("119 % (--zoom static keeps it constant)")
+
+
+def test_a_steady_input_that_comes_out_shaky_is_not_called_steady() -> None:
+    assert of(shake_before=Shake(0.05, 0.01)).startswith("shakier than the input")
 
 
 @pytest.mark.parametrize(
@@ -92,19 +98,6 @@ def test_the_crop_limit_to_try_next(limit: float, share: float, text: str) -> No
 
 def test_no_advice_where_few_frames_are_at_the_limit_or_it_is_the_largest() -> None:
     assert "--max-crop" not in of(at_crop_limit=0.49) + of(crop_limit=0.6, at_crop_limit=1.0)
-
-
-def test_a_clip_without_motion() -> None:
-    dark = {"shake_before": Shake(0, 0), "shake_after": Shake(0, 0), "crop_kept": 1.0}
-    expected = "no motion could be measured in 90 % of the frames, cropping ratio 1.00"
-    assert of(unmeasured=270, **dark) == expected
-    assert of(unmeasured=270, gyro_used=True, gyro_fraction=1.0).startswith("6.1x steadier")
-    assert of(unmeasured=149).startswith("6.1x steadier")
-
-
-def test_where_hardly_any_background_shows_no_ratio_is_claimed() -> None:
-    """A hand before a plain wall: the judge, whose motion is measured apart, saw 1.2x where the path said 95x."""
-    assert of(support=0.13) == "too little background to measure the shake, cropping ratio 0.88, constant zoom"
 
 
 @pytest.mark.parametrize(

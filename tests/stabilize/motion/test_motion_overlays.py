@@ -201,4 +201,13 @@ def test_a_region_without_detail_is_named_as_the_cause():
     config = Config(motion=MotionConfig(track_region="0,60%,100%,40%"))
     motion = estimate_motion(enumerate(frames), GEOMETRY, TIME_BASE, config.motion)
     [note] = solve_with(motion, None, config).evidence.notes
-    assert "too little detail to track" in note
+    assert note.kind == "regions_too_small"
+
+
+def test_the_motion_records_an_overlay_and_the_texture():
+    clean = layered(SHAKY, STILL, np.s_[:0])
+    assert measured(with_text(1.0)).overlay[:8].min() > 0.02
+    assert not measured(clean).overlay.any()
+    for frame in clean:
+        frame[100:] = 128
+    assert measured(clean[:4]).texture == pytest.approx(0.5, abs=0.1)

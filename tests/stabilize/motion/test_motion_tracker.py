@@ -113,9 +113,9 @@ def test_it_is_the_subject_of_the_motion_and_a_note_says_when_it_was_lost() -> N
     motion = measured(config, 50, range(5, 44))
     assert motion.subject is not None and motion.subject.weight[:4].all() and not motion.subject.weight[4:44].any()
     (note,) = lost_notes(motion, point)
-    assert "0.1 to 1.6 s" in note
+    assert note.kind == "subject_lost" and note.ranges_s[0] == pytest.approx((0.13, 1.57), abs=0.01)
     late = replace(point, time_s=9)
-    assert "ends before 9 s" in lost_notes(motion, late)[0]
+    assert lost_notes(motion, late)[0].kind == "subject_not_found"
 
 
 def clicked(frame: int) -> MotionConfig:
@@ -175,7 +175,7 @@ def test_on_a_straight_edge_nothing_is_measured_and_a_note_says_so() -> None:
     config = MotionConfig(mesh=False, subject="120,68")
     motion = estimate_motion(pictures, GEOMETRY, Fraction(1, RATE), config)
     assert not motion.subject.weight.any()
-    assert "nothing could be tracked" in lost_notes(motion, config.subject_point)[0]
+    assert lost_notes(motion, config.subject_point)[0].kind == "subject_not_found"
 
 
 @pytest.mark.parametrize("rotation, box", [(0, "70,38,100,60"), (90, "38,70,60,100")])

@@ -78,8 +78,9 @@ def test_a_source_that_causes_a_jerk_is_left_out_there(fault, name):
     solution = solve_with(motion, rotation, Config())
     assert true_jerk_px(solution.path) < 1
     [note] = solution.evidence.notes
-    start_s, _, end_s = note.removeprefix(f"note: {name} was not used from ").split()[:3]
-    assert 1.2 < float(start_s) < FAULT / 30 < float(end_s) < 1.8
+    [(start_s, end_s)] = note.ranges_s
+    assert (note.kind, note.severity) == ("source_left_out", "note") and name in note.text
+    assert 1.2 < start_s < FAULT / 30 < end_s < 1.8
 
 
 def test_a_jump_of_the_subject_does_not_reach_the_output():
@@ -128,11 +129,11 @@ def test_advice_names_the_time_and_an_option_that_helps():
     shift[30:60, 0] += 28 * PX * np.cos(0.9 * np.arange(30))
     config = with_settings(Config(), ["path.max_crop=0.02"])
     solution = solve_with(motion_of(shift), None, config)
-    [note] = (note for note in solution.evidence.notes if "still shakes" in note)
-    start_s, _, end_s = note.split(" from ")[1].split()[:3]
-    assert 0.5 < float(start_s) < 1.1
-    assert 1.9 < float(end_s) < 2.5
-    assert "--max-crop 0.1 " in note
+    [note] = (note for note in solution.evidence.notes if note.kind == "still_shakes")
+    [(start_s, end_s)] = note.ranges_s
+    assert 0.5 < start_s < 1.1
+    assert 1.9 < end_s < 2.5
+    assert "--max-crop 0.1 " in note.remedy
     better = solve(motion_of(shift), with_settings(config, ["path.max_crop=0.1"]))
     assert true_jerk_px(better, shift) < 0.75 * true_jerk_px(solution.path, shift)
 
@@ -140,7 +141,7 @@ def test_advice_names_the_time_and_an_option_that_helps():
 def test_advice_where_the_steady_layer_was_tracked():
     residual = np.broadcast_to(5 * SHIFT[:, None, None], (FRAMES - 1, *MATCH_PARTS, 2)).astype(np.float16)
     [note] = solve_with(motion_of(0 * SHIFT, match_residual=residual), None, Config()).evidence.notes
-    assert "--track-region" in note
+    assert note.kind == "other_layer_shakes"
 
 
 def test_the_residuals_of_the_matches_are_saved(tmp_path):

@@ -308,7 +308,7 @@ def test_a_video_that_no_log_covers_is_refused() -> None:
     with pytest.raises(UsageError, match="does not cover 19 of 60 frames"):
         solve_rotation(_shots(), replace(rotation, known=~gap), PathConfig())
     covered = solve_rotation(_shots(), replace(rotation, known=np.arange(FRAMES) > 0), PathConfig())
-    assert "does not cover 1 frames" in covered.notes[0]
+    assert (covered.notes[0].kind, covered.notes[0].ranges_s) == ("rotation_extrapolated", ((0, 0),))
 
 
 def test_memory_does_not_grow_with_the_number_of_different_zooms() -> None:

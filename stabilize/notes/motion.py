@@ -1,0 +1,99 @@
+"""Warnings and notes about the motion analysis."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Literal
+
+from stabilize.notes.note import Note, TimeRanges, describe_ranges
+
+Unmeasurable = Literal["short", "untracked", "interrupted", "texture", "inconsistent"]
+"""Why the shake of a clip is unknown."""
+
+UNMEASURABLE: dict[Unmeasurable, str] = {
+    "short": "too short to measure the shake",
+    "untracked": "no motion could be measured in most frames",
+    "interrupted": "tracking was lost too often to measure the shake",
+    "texture": "too little texture to measure the shake",
+    "inconsistent": "too little texture could be tracked consistently to measure the shake",
+}
+USE_GYRO = "if you have a gyro log of the recording, pass it with --gyro"
+
+
+def tracking_unreliable(reason: Unmeasurable | None) -> tuple[Note, ...]:
+    """The path rests on motion that is too poor to check it. A short clip is not at fault; see `mostly_untracked`."""
+    causes = {
+        "interrupted": "tracking was often lost",
+        "texture": "most of the frame has no texture",
+        "inconsistent": "few features agree on the camera's motion",
+    }
+    if reason is None or reason not in causes:
+        return ()
+    text = f"{causes[reason]}, so the output may not be steadier"
+    return (Note("tracking_unreliable", "warning", text, "watch it, or measure it with `stabilize metrics`"),)
+
+
+def mostly_untracked(fraction: float, ranges_s: TimeRanges) -> Note:
+    """At least half of the pairs have no motion."""
+    text = f"the camera could not be tracked in {100 * fraction:.0f} % of the frames, so any shake remains there"
+    return Note("untracked", "warning", text, USE_GYRO, ranges_s)
+
+
+def untracked(ranges_s: TimeRanges) -> Note:
+    """Neither the frames nor a gyro log gave the camera's motion."""
+    text = f"the camera could not be tracked {describe_ranges(ranges_s)}, so shake remains there"
+    return Note("untracked", "warning", text, USE_GYRO, ranges_s)
+
+
+def regions_too_small() -> Note:
+    """Most frames could not be tracked in the regions that the user chose."""
+    return Note(
+        "regions_too_small",
+        "warning",
+        "--ignore and --track-region leave too little detail to track in most frames",
+        "make a larger part of the scene available for tracking (in a mask image, the option applies to the white "
+        "pixels)",
+    )
+
+
+def overlay_moves() -> Note:
+    """An overlay was left out of the tracking, and is warped with the scene."""
+    text = "something fixed to the frame, such as text or a logo, was not tracked and now moves with the correction"
+    return Note("overlay", "note", text, "--pin-overlays keeps it in place")
+
+
+def network_absent(flow: str, reason: str) -> Note:
+    """An optical flow method ran without the network that it falls back on."""
+    return Note("network_absent", "warning", f"--flow {flow} continued without its neural network: {reason}")
+
+
+def no_temporary_folder(tried: Sequence[str]) -> Note:
+    """Arrays that belong in temporary files are kept in memory."""
+    reason = f"none has enough free space ({', '.join(tried)})" if tried else "there is none"
+    text = f"memory grows with the length of the video, because temporary files need a folder on disk and {reason}"
+    return Note("no_temporary_folder", "warning", text, "set the environment variable TMPDIR to such a folder")
+
+
+def subject_after_end(time_s: float) -> Note:
+    """The time of `--subject` lies beyond the video."""
+    text = f"--subject: nothing was tracked, because the video ends before {time_s:g} s"
+    return Note("subject_not_found", "warning", text, "give a time relative to --start")
+
+
+def subject_untrackable(time_s: float) -> Note:
+    """Nothing at the place of `--subject` could be tracked."""
+    text = f"--subject could not be tracked at {time_s:g} s, so the background was stabilised"
+    remedy = "choose a point with more texture, or give a box around the object as X,Y,W,H@TIME"
+    return Note("subject_not_found", "warning", text, remedy)
+
+
+def subject_lost(ranges_s: TimeRanges) -> Note:
+    """The object of `--subject` was not tracked for a while."""
+    text = f"--subject was out of sight or could not be tracked reliably {describe_ranges(ranges_s)}"
+    return Note("subject_lost", "warning", f"{text}; the path follows the background there", None, ranges_s)
+
+
+def subject_in_one_shot(start_s: float, end_s: float) -> Note:
+    """The video has other shots than that of `--subject`."""
+    text = f"--subject is tracked only in its own shot, from {start_s:.1f} to {end_s:.1f} s"
+    return Note("subject_in_one_shot", "warning", text, None, [(start_s, end_s)])

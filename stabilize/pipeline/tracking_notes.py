@@ -1,0 +1,48 @@
+"""Tell the user where the camera's motion is unknown, and what the analysis left out. No solver changes these."""
+
+from __future__ import annotations
+
+import numpy as np
+from numpy.typing import NDArray
+
+from stabilize.config import Config
+from stabilize.core import Motion, PairStatus
+from stabilize.fields.rotation import CameraRotation
+from stabilize.fields.smoothing import gaussian_mean, in_frames
+from stabilize.notes.motion import mostly_untracked, overlay_moves, regions_too_small, untracked
+from stabilize.notes.note import Note
+from stabilize.path.sweeps import stretches
+from stabilize.path.tracking import UNTRACKED_MAX, known_pairs
+from stabilize.settings import MotionConfig
+
+WINDOW_S = 0.3  # standard deviation of the window in which untracked pairs are counted
+DURATION_S_MIN = 0.5
+OVERLAY_S_MIN = 1.0  # in total; a single detection can be a part of the scene
+
+
+def untracked_warnings(motion: Motion, rotation: CameraRotation | None, config: MotionConfig) -> tuple[Note, ...]:
+    """Return a warning if neither the frames nor the gyro log give the motion for a noticeable time."""
+    has_regions = config.ignore is not None or config.track_region is not None
+    if has_regions and motion.unmeasured > UNTRACKED_MAX * len(motion.status):
+        return (regions_too_small(),)
+    lost, timeline = ~known_pairs(motion, rotation) & (motion.status != PairStatus.CUT), motion.timeline
+    if lost.any() and lost.mean() >= UNTRACKED_MAX:
+        return (mostly_untracked(float(lost.mean()), timeline.ranges_s(_frame_ranges(lost, timeline.interval_s))),)
+    # Dark and blank frames show no shake.
+    visibly_lost = lost & np.isin(motion.status, (PairStatus.BLURRED, PairStatus.NO_CONSENSUS))
+    parts = _frame_ranges(visibly_lost, timeline.interval_s)
+    lasting = [(start, end) for start, end in timeline.ranges_s(parts) if end - start >= DURATION_S_MIN]
+    return (untracked(lasting),) if lasting else ()
+
+
+def _frame_ranges(lost: NDArray[np.bool_], interval_s: float) -> list[slice]:
+    """Return the frame ranges in which most pairs (n-1,) are lost."""
+    mostly = gaussian_mean(lost.astype(np.float64), in_frames(WINDOW_S, interval_s)) > UNTRACKED_MAX
+    return [slice(pairs.start, pairs.stop + 1) for pairs in stretches(mostly)]
+
+
+def overlay_notes(motion: Motion, config: Config) -> tuple[Note, ...]:
+    """Return a note if an overlay was detected and is not pinned."""
+    if motion.overlay is None or config.render.pin_overlays:
+        return ()
+    return (overlay_moves(),) * bool(np.count_nonzero(motion.overlay) * motion.timeline.interval_s >= OVERLAY_S_MIN)

@@ -1,0 +1,113 @@
+"""The summary states only what was measured. The motions are synthetic, so their true shake is known."""
+
+from dataclasses import replace
+
+import numpy as np
+import pytest
+
+from stabilize.cli.summary import _evidence_rows, seconds_line
+from stabilize.config import Config, with_settings
+from stabilize.core import MotionModel, PairStatus, Timeline
+from stabilize.pipeline import solve_with
+from stabilize.reporting.summary import verdict
+from stabilize.storage.motion_file import load_motion, save_motion
+from stabilize.storage.path_file import load_path, save_path
+from stabilize.tuning.excerpt import slice_motion
+from tests.stabilize.path.test_path_result_check import FRAMES, PX, SHIFT, motion_of, wrong_gyro
+
+PAIRS = np.arange(FRAMES - 1)
+
+
+def fractions(value):
+    return np.full(FRAMES - 1, value, np.float32)
+
+
+def losing(lost, status=PairStatus.NO_CONSENSUS, shift=SHIFT):
+    """The motion without an estimate for the pairs `lost`."""
+    return motion_of(
+        np.where(lost[:, None], 0, shift),
+        status=np.where(lost, status, PairStatus.OK).astype(np.uint8),
+        model=np.where(lost, MotionModel.NONE, MotionModel.TRANSLATION).astype(np.uint8),
+    )
+
+
+def evidence_of(motion, *settings, rotation=None):
+    return solve_with(motion, rotation, with_settings(Config(), list(settings))).evidence
+
+
+def kinds(evidence):
+    return [note.kind for note in evidence.notes]
+
+
+@pytest.mark.parametrize(
+    ("motion", "cause", "warnings"),
+    [
+        (slice_motion(motion_of(), None, slice(0, 13))[0], "short", []),
+        (losing(PAIRS >= 0, PairStatus.DARK), "untracked", ["untracked"]),
+        (losing(PAIRS % 7 == 3), "interrupted", ["tracking_unreliable"]),
+        (motion_of(coverage=fractions(0.13), texture=fractions(0.2)), "texture", ["tracking_unreliable"]),
+        (motion_of(coverage=fractions(0.13), texture=fractions(0.9)), "inconsistent", ["tracking_unreliable"]),
+    ],
+)
+def test_an_unknown_shake_has_its_cause_and_no_figures(motion, cause, warnings):
+    evidence = evidence_of(motion)
+    assert (evidence.shake_unknown, evidence.shake_fraction, kinds(evidence)) == (cause, 0, warnings)
+    assert "steadier" not in verdict(evidence) and "already steady" not in verdict(evidence)
+    assert not any(label.startswith("residual") for label, _ in _evidence_rows(evidence, "", FRAMES, 1))
+
+
+def test_untracked_frames_do_not_dilute_the_shake():
+    shift = np.diff(6 * PX * np.exp(1j * np.arange(FRAMES)))[:, None].view(np.float64)  # a circle of radius 6 px
+    evidence = evidence_of(losing(PAIRS >= 55, shift=shift))
+    whole = evidence_of(slice_motion(motion_of(shift), None, slice(0, 56))[0])
+    assert evidence.shake_fraction == pytest.approx(55 / 89)
+    assert evidence.shake_before.shift_percent == pytest.approx(whole.shake_before.shift_percent)
+    assert evidence.shake_before.shift_percent == pytest.approx(100 * 6 / 640, rel=0.25)
+    assert "62 %" in dict(_evidence_rows(evidence, "", FRAMES, 1))["residual shake"]
+
+
+def test_a_gyro_log_measures_what_the_frames_do_not():
+    evidence = evidence_of(losing(PAIRS >= 0, PairStatus.DARK), rotation=wrong_gyro()[1])
+    assert evidence.shake_unknown is None and "untracked" not in kinds(evidence)
+
+
+@pytest.mark.parametrize("setting", ["path.solver=online", "path.strength.x=0.5", "render.hyperlapse=2"])
+def test_untracked_frames_are_named_with_every_solver(setting):
+    notes = evidence_of(losing((PAIRS >= 30) & (PAIRS < 60)), setting).notes
+    [note] = (note for note in notes if note.kind == "untracked")
+    assert note.ranges_s[0] == pytest.approx((1.0, 2.0), abs=0.05) and "--gyro" in note.remedy
+
+
+def test_a_hyperlapse_is_measured_over_its_own_frames():
+    slow = motion_of(timeline=Timeline(4 * np.arange(FRAMES), motion_of().timeline.time_base))
+    assert evidence_of(slow, "render.hyperlapse=3").shake_fraction == 1
+    assert evidence_of(motion_of(), "render.hyperlapse=6").shake_unknown == "short"
+
+
+@pytest.mark.parametrize("zoom", ["static", "dynamic"])
+def test_the_zoom_is_constant_only_if_the_warp_has_one_scale(zoom):
+    shift = SHIFT * np.linspace(0.1, 8, FRAMES - 1)[:, None]
+    solution = solve_with(motion_of(shift), None, with_settings(Config(), [f"path.zoom={zoom}"]))
+    rows = [solution.path.field(index, index / 30).source_px[0] for index in range(FRAMES)]
+    scales = [640 / np.linalg.norm(row[-1] - row[0]) for row in rows]
+    assert solution.evidence.zoom_range == pytest.approx((min(scales), max(scales)), abs=0.002)
+    assert ("constant zoom" in verdict(solution.evidence)) == (zoom == "static")
+
+
+def test_an_overlay_is_mentioned_if_it_lasts():
+    assert kinds(evidence_of(motion_of(overlay=fractions(0.02)))) == ["overlay"]
+    assert not evidence_of(motion_of(overlay=fractions(0.02) * (PAIRS < 10))).notes
+
+
+def test_saved_files_keep_what_the_summary_needs(tmp_path):
+    motion = replace(losing(PAIRS >= 40), overlay=fractions(0.02), texture=fractions(0.7))
+    save_motion(motion, tmp_path / "motion.npz")
+    solution = solve_with(load_motion(tmp_path / "motion.npz")[0], None, Config())
+    save_path(solution.path, solution.evidence, tmp_path / "path.npz")
+    loaded = load_path(tmp_path / "path.npz")[1]
+    assert loaded == evidence_of(motion) and kinds(loaded) == ["untracked", "overlay"]
+    assert [note.record() for note in loaded.notes] == [note.record() for note in solution.evidence.notes]
+
+
+def test_a_stage_that_took_no_time_is_left_out():
+    assert "gyro" not in seconds_line({"analyse": 1.0, "gyro": 1e-6, "render": 2.0}, 90)
