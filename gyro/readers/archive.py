@@ -36,6 +36,7 @@ def read(path: Path, options: ReadOptions) -> GyroLog:
             archive = zipfile.ZipFile(file)
         with archive:
             for name, member in _members(archive, path).items():
+                _check_size(member.file_size, name, path)
                 _unpack(_chunks(archive, member, path), Path(folder, name), path)
         log = delimited.read(Path(folder, GYROSCOPE), options, "phone")
     return replace(log, source=str(path), beside=(), notes=(f"{GYROSCOPE} in {path.name}", *log.notes))
@@ -67,13 +68,17 @@ def _chunks(archive: zipfile.ZipFile, member: zipfile.ZipInfo, path: Path) -> It
             yield chunk
 
 
+def _check_size(size_bytes: int, name: str, path: Path) -> None:
+    if size_bytes > MAX_BYTES:
+        raise LogError(f"{path.name}: {name} in the zip file is larger than {MAX_BYTES >> 20} MiB")
+
+
 def _unpack(chunks: Iterator[bytes], target: Path, path: Path) -> None:
     """Write a member to a file. The size that the archive states is not relied on."""
     try:
         with target.open("wb") as file:
             for chunk in chunks:
-                if file.tell() + len(chunk) > MAX_BYTES:
-                    raise LogError(f"{path.name}: {target.name} in the zip file is larger than {MAX_BYTES >> 20} MiB")
+                _check_size(file.tell() + len(chunk), target.name, path)
                 file.write(chunk)
     except OSError as error:
         raise OutputError(

@@ -165,7 +165,7 @@ def _chunks(path: Path, form: TextForm) -> Iterator[tuple[int, str, float]]:
         while block := file.read(CHUNK_BYTES):
             block += file.readline(MAX_LINE_BYTES)
             read_bytes += len(block)
-            if line > MAX_LINES or read_bytes > MAX_BYTES:
+            if line > MAX_LINES or max(size, read_bytes) > MAX_BYTES:
                 raise LogError(f"{path.name}: too long for a gyroscope log; cut it to the length of the video")
             yield line, plain(block), min(file.buffer.tell() / size, 1.0)
             line += int(np.count_nonzero(np.frombuffer(block.encode(), np.uint8) == ord("\n")))  # faster than count

@@ -50,3 +50,12 @@ def test_a_full_temporary_folder_is_not_called_damage(tmp_path, monkeypatch):
     with monkeypatch.context() as patch, pytest.raises(OutputError, match=r"cannot be unpacked.*TMPDIR"):
         patch.setattr(Path, "open", full)
         archive.read(path, ReadOptions())
+
+
+def test_a_member_over_the_limit_is_refused_before_it_is_unpacked(tmp_path, monkeypatch):
+    with zipfile.ZipFile(tmp_path / "log.zip", "w") as packed:
+        packed.writestr(archive.GYROSCOPE, "0,0,0,0\n" * 100)
+    monkeypatch.setattr(archive, "MAX_BYTES", 100)
+    monkeypatch.setattr(archive, "_unpack", lambda *_: pytest.fail("it was unpacked"))
+    with pytest.raises(LogError, match="larger than"):
+        read_log(tmp_path / "log.zip")
