@@ -14,7 +14,6 @@ from stabilize.errors import UsageError
 from stabilize.handover.footage import Footage
 from stabilize.handover.placement import Placement
 from stabilize.handover.tables import listed
-from stabilize.video.decode.container import open_container
 from stabilize.video.metadata.recording_time import timecode_frames
 from stabilize.video.probe import MediaInfo
 
@@ -54,13 +53,10 @@ def _first_timecode(info: MediaInfo) -> int:
     """Return the start timecode in frames, by which editors locate the frames of a file; 0 if it has none."""
     from opentimelineio import opentime
 
-    with open_container(info.path) as container:
-        tags = [stream.metadata for stream in container.streams] + [container.metadata]
-        timecode = next((text for one in tags for name, text in one.items() if name.lower() == "timecode"), "")
     rate = float(info.video.average_rate)
     smpte = opentime.RationalTime.nearest_smpte_timecode_rate(rate)
     # OpenTimelineIO's own conversion knows no rate above 60 fps.
-    return timecode_frames(timecode, round(smpte if abs(smpte / rate - 1) < RATE_TOLERANCE else rate))
+    return timecode_frames(info.timecode, round(smpte if abs(smpte / rate - 1) < RATE_TOLERANCE else rate))
 
 
 def _transform(placement: Placement, shot: slice) -> dict[str, Any]:

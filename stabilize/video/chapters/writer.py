@@ -16,7 +16,7 @@ from stabilize.video.chapters.timeline import Placement, decoding_times, place_a
 from stabilize.video.decode.open_input import reopen
 from stabilize.video.encode.containers import Container
 from stabilize.video.encode.remux import shift_packet
-from stabilize.video.encode.streams import clean_metadata
+from stabilize.video.encode.streams import clean_metadata, set_timecode
 from stabilize.video.metadata.camera_date import add_avi_date
 from stabilize.video.metadata.matroska import set_pixel_aspect
 from stabilize.video.metadata.recording_time import recording_date
@@ -100,6 +100,7 @@ def write_joined(
             video.codec_context.sample_aspect_ratio = first.info.video.sample_aspect_ratio
             tracks = [_JoinedTrack(output, streams[t.index], placements, n, tick) for n, t in enumerate(first.tracks)]
             output.metadata.update(clean_metadata(first.info.metadata))
+            set_timecode(output, video, first.info.timecode, container)
             if container.chapters:
                 output.set_chapters(list(_markers(placements)))
             output.start_encoding()
@@ -133,6 +134,8 @@ def _add_video(output: Any, source: Any, container: Container, tick: Fraction) -
     stream = output.add_stream_from_template(source, opaque=True)
     stream.time_base, stream.disposition = tick, source.disposition
     stream.metadata.update(clean_metadata(source.metadata))
+    if container.is_quicktime and source.average_rate:  # of the timecode; the bitstream may state only its tick rate
+        stream.codec_context.framerate = source.average_rate
     if container.muxer in ("mov", "avi") and source.codec_context.name not in ("h264", "hevc", "rawvideo"):
         stream.codec_context.codec_tag = source.codec_context.codec_tag  # it selects the variant of ProRes, DV, MPEG-4
     return stream

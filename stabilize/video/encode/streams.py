@@ -168,14 +168,19 @@ def copy_tags(output: Any, stream: Any, source: Any, info: MediaInfo, container:
         output.metadata[PREVIEW_KEY] = "1"
     if reel := next((s.metadata["reel_name"] for s in source.streams if "reel_name" in s.metadata), None):
         stream.metadata["reel_name"] = reel  # the muxer writes it with the timecode, from which editors find a clip
-    owner = stream if container.is_quicktime else output  # where the muxer, and then an editor, looks for it
-    if info.timecode and not any(key.lower() == "timecode" for key in owner.metadata):
-        owner.metadata.update(output_tags({"timecode": info.timecode}, info))
+    set_timecode(output, stream, output_tags({"timecode": info.timecode}, info)["timecode"], container)
     if container.is_quicktime:  # written by `quicktime.add_position`
         for key in [key for key in output.metadata if _POSITION.fullmatch(key)]:
             del output.metadata[key]
     if container.chapters:
         output.set_chapters(list(_chapters_of_part(source.chapters(), info)))
+
+
+def set_timecode(output: Any, stream: Any, timecode: str, container: Container) -> None:
+    """Put a timecode where the muxer looks for it, unless it is empty or the copied tags have one there."""
+    tags = (stream if container.is_quicktime else output).metadata
+    if timecode and not any(key.lower() == "timecode" for key in tags):
+        tags["timecode"] = timecode
 
 
 def _chapters_of_part(chapters: list[Any], info: MediaInfo) -> Iterator[Any]:

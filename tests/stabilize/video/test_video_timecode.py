@@ -3,9 +3,11 @@
 import av
 import pytest
 
+from stabilize.cli.boundary import run
 from stabilize.config import Config, with_settings
 from stabilize.pipeline.plan import plan_run
 from stabilize.pipeline.request import Request
+from stabilize.video.chapters.joining import join
 from stabilize.video.decode.reader import read_frames
 from stabilize.video.encode.plan import plan_output
 from stabilize.video.encode.writer import VideoWriter
@@ -37,6 +39,20 @@ def timecodes(path):
 def test_the_output_has_the_timecode(sony, suffix):
     transcode(sony, target := sony.with_name(f"out{suffix}"))
     assert timecodes(target) == {TIMECODE}
+
+
+def test_joined_chapters_have_the_timecode_of_the_first(sony):
+    second = sony.with_name("second.mp4")
+    second.write_bytes(sony.read_bytes())
+    with join([sony, second], sony.parent) as joined:
+        assert timecodes(joined) == {TIMECODE}
+
+
+def test_a_timeline_starts_at_the_timecode(sony):
+    otio, target = pytest.importorskip("opentimelineio"), sony.with_name("a.otio")
+    assert run(["handover", str(sony), "-o", str(target)]) == 0
+    (clip,) = otio.adapters.read_from_file(str(target)).find_clips()
+    assert clip.source_range.start_time.to_timecode() == TIMECODE
 
 
 def test_a_container_without_timecodes_names_the_loss(sony):
