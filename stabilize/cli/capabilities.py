@@ -39,4 +39,4 @@ def suggest_kernels(quiet: bool) -> None:
     from stabilize.kernels.status import kernel_status
 
     if not quiet and (status := kernel_status()).remedy:
-        complain(rendering_notes.missing_kernels(status.reason, status.remedy))
+        complain(rendering_notes.missing_kernels(str(status.reason), status.remedy))

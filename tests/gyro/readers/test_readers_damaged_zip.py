@@ -9,7 +9,7 @@ import numpy as np
 import pytest
 
 from gyro.errors import LogError, OutputError
-from gyro.readers import ReadOptions, archive
+from gyro.readers import ReadOptions, archive, read_log
 
 ROWS = 40
 
