@@ -121,7 +121,9 @@ def _new_buffer(planes: Any, layout: PixelLayout, size: tuple[int, int]) -> Any:
 
 def frame_to_ndarray(frame: Frame, pix_fmt: str, matrix: int, colour_range: int) -> Any:
     """Convert a frame to an array in one of FFmpeg's packed formats, using the given colour matrix and range."""
-    buffer = _reusable_buffer(frame) or _new_buffer(frame.planes, frame.layout, frame.size)
+    # swscale follows the chroma siting of a decoder's buffer, which PyAV cannot give to a rendered frame. With a copy,
+    # the result depends on the pixels alone.
+    buffer = _new_buffer(frame.planes, frame.layout, frame.size)
     buffer.colorspace, buffer.color_range = matrix, colour_range
     return to_packed(buffer, pix_fmt)
 

@@ -8,7 +8,6 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
-import av
 import numpy as np
 import pytest
 
@@ -21,6 +20,8 @@ from stabilize.path.measure import SolvedPath
 from stabilize.path.solvers import SOLVERS
 from stabilize.rendering.backends import BACKENDS, Warp
 from stabilize.runtime.plugins import Registry
+from stabilize.video.buffers import frame_to_ndarray
+from stabilize.video.decode.reader import read_frames
 from stabilize.video.frame import Frame
 from stabilize.video.probe import probe
 from tests.stabilize.video import clipmaker
@@ -35,8 +36,8 @@ def written(tmp_path_factory: pytest.TempPathFactory) -> list[np.ndarray]:
     """What `stabilize_video` writes, as RGB."""
     target = tmp_path_factory.mktemp("written") / "steady.mkv"
     stabilize.stabilize_video(CLIP, target, with_settings(SHORT, ["encode.codec=ffv1"]))
-    with av.open(str(target)) as container:
-        return [frame.to_ndarray(format="rgb24") for frame in container.decode(video=0)]
+    colour = probe(target).video.colour
+    return [frame_to_ndarray(frame, "rgb24", colour.matrix, colour.range) for frame in read_frames(target)]
 
 
 @pytest.mark.slow
