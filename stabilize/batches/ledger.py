@@ -21,7 +21,7 @@ from localfiles.errors import DISK_FULL
 from localfiles.leftovers import LOCK_SUFFIX
 from localfiles.locks import try_lock
 from stabilize.batches.jobs import LEDGER, Job
-from stabilize.batches.provenance import footage_of, has_footage, output_change, output_state
+from stabilize.batches.provenance import describe_footage, footage_of, has_footage, output_change, output_state
 from stabilize.batches.tuned import output_name
 from stabilize.errors import OutputError
 
@@ -62,13 +62,7 @@ class Ledger:
             return None
         if change := output_change(record, job.target):
             return f"was changed after the batch wrote it ({change})"
-        if has_footage(job, record):
-            return None
-        if (chapters := len(record.get("footage", ()))) > len(job.videos):
-            return f"was joined from {chapters} chapters, and would be replaced by the result of {len(job.videos)}"
-        if record["source"] == str(job.source):
-            return f"is the result of other footage, which was at {job.source} before"
-        return f"is the result of other footage, {record['source']}"
+        return None if has_footage(job, record) else describe_footage(job, record)
 
     def is_done(self, job: Job, key: str) -> bool:
         """Whether the output is there, was made with this key, and has not changed since."""

@@ -20,7 +20,7 @@ from stabilize.video.probe import MediaInfo, probe
 Record = Mapping[str, Any]
 Footage = list[list[Any]]
 """Size and hash of each video file of a clip, as JSON holds them."""
-LENGTH_TOLERANCE_FRAMES = 2  # per file; some containers state only a duration
+LENGTH_TOLERANCE_FRAMES = 2  # per file; headers round their lengths
 
 
 def footage_of(job: Job) -> Footage:
@@ -63,6 +63,17 @@ def has_footage(job: Job, record: Record) -> bool:
         return False
 
 
+def describe_footage(job: Job, record: Record) -> str:
+    """Say what an output was made from, given that the job lacks some of it."""
+    if "footage" not in record:
+        return f"seems to be the result of other footage (an earlier version made it from {record['source']})"
+    if (chapters := len(record["footage"])) > len(job.videos):
+        return f"was joined from {chapters} chapters, and would be replaced by the result of {len(job.videos)}"
+    if record["source"] == str(job.source):
+        return f"is the result of other footage, which was at {job.source} before"
+    return f"is the result of other footage, {record['source']}"
+
+
 def _resembles_source(job: Job, record: Record) -> bool:
     """Judge a record of version 0.3 or earlier, which has no hash of its footage, by what the output has kept of it.
 
@@ -70,7 +81,10 @@ def _resembles_source(job: Job, record: Record) -> bool:
     """
     output, videos = probe(job.target), [probe(video) for video in job.videos]
     frame_s = 1 / min(float(info.video.average_rate) for info in (output, *videos))
-    if abs(_length_s(output) - sum(map(_length_s, videos))) > LENGTH_TOLERANCE_FRAMES * len(videos) * frame_s:
+    # Either may be off: a transport stream misstates its frames, and a file's duration includes the other tracks.
+    video_s = _video_s(output) - sum(map(_video_s, videos))
+    file_s = output.duration_s - sum(info.duration_s for info in videos)
+    if min(abs(video_s), abs(file_s)) > LENGTH_TOLERANCE_FRAMES * len(videos) * frame_s:
         return False
     if all(times := [_recording_time(output), _recording_time(videos[0])]):
         return times[0] == times[1]
@@ -78,7 +92,7 @@ def _resembles_source(job: Job, record: Record) -> bool:
     return str(job.source) in paths or os.path.abspath(job.source) in paths
 
 
-def _length_s(info: MediaInfo) -> float:
+def _video_s(info: MediaInfo) -> float:
     return info.video.frames / float(info.video.average_rate)
 
 
