@@ -67,6 +67,7 @@ nav:
       - Training and export: training.md
   - Reference:
       - Command line: cli.md
+      - Summary, warnings and notes: messages.md
       - Settings: settings.md
       - Size limits: limits.md
       - Compatibility: compatibility.md

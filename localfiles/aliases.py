@@ -26,6 +26,7 @@ def _renamed(**names: str) -> dict[str, Today]:
 
 OLD_NAMES: Mapping[str, Mapping[str, Today]] = {
     "stabilize.config": {"WarpConfig": Today("RenderConfig")},
+    "stabilize.notes.note": _renamed(NOTE="NOTE_PREFIX"),
     "stabilize.config.Config": {"warp": Today("render")},
     "stabilize.nets.fill.fusta": _renamed(brought="warp_to_output", beyond="margin_between", stretched="rescale_flow"),
     "stabilize.nets.fill.neighbours": _renamed(
@@ -196,6 +197,7 @@ OLD_NAMES: Mapping[str, Mapping[str, Today]] = {
 """A module (by its current path), a class, or a group of names -> released name -> its replacement."""
 
 OLD_MODULES: Mapping[str, str] = {
+    "stabilize.video.encode.notes": "stabilize.notes.note",
     "stabilize.archive": "stabilize.storage.archive",
     "stabilize.artifacts": "stabilize.storage.motion_file",
     "stabilize.batches.footage": "stabilize.training.clip_loader",

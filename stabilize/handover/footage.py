@@ -18,7 +18,7 @@ from stabilize.rendering.matching import check_video
 from stabilize.runtime.progress import StageProgress
 from stabilize.structure.trajectory import Trajectory
 from stabilize.structure.video import video_trajectory
-from stabilize.video.decode.active_area import area_notes, area_text, check_area
+from stabilize.video.decode.active_area import area_text, check_area
 
 
 class Footage(Clip):
@@ -46,7 +46,7 @@ class Footage(Clip):
     def path(self) -> SolvedPath:
         path = self.saved_path or self.solution.path
         if self.saved_path is None:
-            self.notes = tuple(note for note in self.solution.evidence.notes if note not in area_notes(path.geometry))
+            self.notes = self.solution.without_notes("black_bars", "overlay").evidence.notes
         check_video(self.info, path)  # a saved motion may be of one eye, or of fields
         return path
 

@@ -14,6 +14,7 @@ from stabilize.handover import mlt, otio, stmap, tables, tracking, trf, tum, vid
 from stabilize.handover.footage import Footage
 from stabilize.handover.gyroflow import gyroflow_files
 from stabilize.notes import handover as handover_notes
+from stabilize.video.encode.sequence_writer import stale_image_warnings
 from stabilize.video.image_sequence import PLACEHOLDER, sequence_outputs
 
 
@@ -159,6 +160,7 @@ def _write_stmaps(footage: Footage, pattern: Path, wanted: Wanted) -> Written:
         _write(names[index], data, wanted)
         if footage.progress:
             footage.progress("stmap", index + 1, len(names))
+    footage.notes += stale_image_warnings(pattern, set(names))
     return Written(str(pattern), len(names), f"{len(names)} STmaps; read them as raw data, without colour conversion")
 
 

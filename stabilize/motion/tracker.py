@@ -124,7 +124,7 @@ def lost_notes(motion: Motion, point: SubjectPoint, backwards: bool = True) -> t
     is_doubtful = np.concatenate([[False], subject.weight[shot.start : shot.stop - 1] == 0, [False]])
     gaps = [gap for gap in times[np.flatnonzero(np.diff(is_doubtful))].reshape(-1, 2) if gap[1] - gap[0] > REPORTED_S]
     if gaps:
-        notes.append(subject_lost(gaps))
+        notes.append(subject_lost([(start, end) for start, end in gaps]))
     if len(motion.shots) > 1:
         notes.append(subject_in_one_shot(times[0], times[-1]))
     return tuple(notes)

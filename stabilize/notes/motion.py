@@ -56,10 +56,10 @@ def regions_too_small() -> Note:
     )
 
 
-def overlay_moves() -> Note:
+def overlay_moves(*, can_pin: bool) -> Note:
     """An overlay was left out of the tracking, and is warped with the scene."""
     text = "something fixed to the frame, such as text or a logo, was not tracked and now moves with the correction"
-    return Note("overlay", "note", text, "--pin-overlays keeps it in place")
+    return Note("overlay", "note", text, "--pin-overlays keeps it in place" if can_pin else None)
 
 
 def network_absent(flow: str, reason: str) -> Note:

@@ -50,18 +50,18 @@ def rotation_extrapolated(ranges_s: TimeRanges) -> Note:
 def ignored_by_network(solver: str, options: Sequence[str]) -> Note:
     """A learned solver was given settings of the path."""
     text = f"--solver {solver} ignores {' and '.join(options)}: the network chooses the path itself"
-    return Note("setting_ignored", "warning", text)
+    return Note("ignored_setting", "warning", text)
 
 
 def subject_ignored() -> Note:
     """`--subject` was given to a solver that cannot follow one."""
     text = "--subject has no effect: hyperlapse and the rotation-based solvers always stabilise the background"
-    return Note("setting_ignored", "warning", text)
+    return Note("ignored_setting", "warning", text)
 
 
 def center_ignored() -> Note:
     """`--center` was given for a hyperlapse."""
-    return Note("setting_ignored", "warning", "--center has no effect: a hyperlapse always stabilises the background")
+    return Note("ignored_setting", "warning", "--center has no effect: a hyperlapse always stabilises the background")
 
 
 def no_subject_to_center() -> Note:

@@ -194,6 +194,7 @@ class Clip:
                 notes = (*notes, *(self._folder.notes if self._folder else ()))
         notes = (*warnings, *notes)
         notes += (self.info.decoder_note,) if self.info.decoder_note else ()
+        solution = solution.without_notes("overlay") if self.config.render.pin_overlays else solution
         report = solution.report(self.info, target, self._seconds, notes, plan.request.mask, frames=frames)
         weights = dict.fromkeys(name for of_stage in self._stage_weights for name in of_stage(self.config))
         return replace(report, weights=tuple(weights))

@@ -42,7 +42,7 @@ def _frame_ranges(lost: NDArray[np.bool_], interval_s: float) -> list[slice]:
 
 
 def overlay_notes(motion: Motion, config: Config) -> tuple[Note, ...]:
-    """Return a note if an overlay was detected and is not pinned."""
-    if motion.overlay is None or config.render.pin_overlays:
+    """Return a note if an overlay was detected. A run that pins overlays leaves it out of its report."""
+    if motion.overlay is None or np.count_nonzero(motion.overlay) * motion.timeline.interval_s < OVERLAY_S_MIN:
         return ()
-    return (overlay_moves(),) * bool(np.count_nonzero(motion.overlay) * motion.timeline.interval_s >= OVERLAY_S_MIN)
+    return (overlay_moves(can_pin=config.render.hyperlapse is None),)

@@ -32,6 +32,11 @@ class Solution:
         evidence = replace(self.evidence, notes=(*notes, *self.evidence.notes))
         return replace(self, seconds=seconds | self.seconds, evidence=evidence)
 
+    def without_notes(self, *kinds: str) -> Solution:
+        """Leave out the notes that do not apply to the way in which the path is used."""
+        notes = tuple(note for note in as_notes(self.evidence.notes) if note.kind not in kinds)
+        return replace(self, evidence=replace(self.evidence, notes=notes))
+
     def report(
         self,
         info: MediaInfo,

@@ -176,7 +176,7 @@ def load_motion(path: PathLike) -> tuple[Motion, Fingerprint | None]:
         specs = _array_specs(len(timeline), mesh)
         matches, subject = _read_matches(archive), _read_subject(archive, len(timeline), mesh)
         residual = archive.array("match_residual", np.float16, (None, *MATCH_PARTS, 2), len(timeline))
-        fractions = {name: archive.array(name, np.float32, (None,), len(timeline)) for name in FRACTION_ARRAYS}
+        texture, overlay = (archive.array(name, np.float32, (None,), len(timeline)) for name in FRACTION_ARRAYS)
         motion = Motion(
             timeline,
             geometry,
@@ -184,7 +184,8 @@ def load_motion(path: PathLike) -> tuple[Motion, Fingerprint | None]:
             matches=matches,
             subject=subject,
             match_residual=residual if len(residual) == len(timeline) - 1 else None,
-            **{name: values if len(values) else None for name, values in fractions.items()},
+            texture=texture if len(texture) else None,
+            overlay=overlay if len(overlay) else None,
         )
     return motion, source
 

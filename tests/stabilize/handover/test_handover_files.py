@@ -83,6 +83,14 @@ def test_stmaps_make_the_rendered_frames(cases: Cases, tmp_path: Path, kind: str
         assert np.abs(made.astype(int) - steady)[inside].max() <= 1
 
 
+def test_older_stmaps_beyond_the_last_frame_are_named(cases: Cases, tmp_path: Path, capsys) -> None:
+    case = cases("mesh")
+    (tmp_path / "999.png").write_bytes(b"older")
+    capsys.readouterr()
+    case.handed(tmp_path / "%d.png", "--overwrite", "--json")
+    assert "stale_images" in [note["kind"] for note in json.loads(capsys.readouterr().out)["notes"]]
+
+
 @pytest.mark.parametrize("kind", ["mesh", pytest.param("rotation", marks=slow)])
 def test_inverse_stmaps_lead_each_pixel_back(cases: Cases, tmp_path: Path, kind: str) -> None:
     case = cases(kind)
