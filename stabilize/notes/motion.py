@@ -7,11 +7,12 @@ from typing import Literal
 
 from stabilize.notes.note import Note, TimeRanges, describe_ranges
 
-Unmeasurable = Literal["short", "untracked", "interrupted", "texture", "inconsistent"]
+Unmeasurable = Literal["short", "fast", "untracked", "interrupted", "texture", "inconsistent"]
 """Why the shake of a clip is unknown."""
 
 UNMEASURABLE: dict[Unmeasurable, str] = {
     "short": "too short to measure the shake",
+    "fast": "the camera pans too fast to measure the shake",
     "untracked": "no motion could be measured in most frames",
     "interrupted": "tracking was lost too often to measure the shake",
     "texture": "too little texture to measure the shake",

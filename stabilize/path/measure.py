@@ -146,7 +146,7 @@ def evidence(  # noqa: PLR0917
     filled, cropped = path.filled, path.border == "crop"
     pairs, interval_s, parts = len(path.timeline) - 1, path.timeline.interval_s, steadied_parts(path)
     tracking = tracking or Tracking(np.ones(pairs, bool), support=support)
-    unknown, runs = tracking.unmeasurable(parts, interval_s), tracking.runs(parts, interval_s)
+    unknown, runs = tracking.unmeasurable(path.shots, parts, interval_s), tracking.runs(parts, interval_s)
     if unknown:  # programs read these values regardless, so they get the estimate over all frames
         before, after = shake(path, residual)
     else:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import dataclass
 
 import numpy as np
@@ -32,22 +33,24 @@ class Tracking:
     texture: float | None = None
     """Median fraction of the frame with clear corners, if the motion records it."""
 
-    def runs(self, parts: list[slice], interval_s: float) -> list[slice]:
+    def runs(self, parts: Sequence[slice], interval_s: float) -> list[slice]:
         """Return the ranges of known pairs, inside the given frame ranges, that are long enough to show shake."""
         inside = np.zeros(len(self.known), bool)
         for part in parts:
             inside[part.start : part.stop - 1] = True
         return long_runs(inside & self.known, interval_s)
 
-    def unmeasurable(self, parts: list[slice], interval_s: float) -> Unmeasurable | None:
-        """Return why the shake in these frame ranges cannot be stated, or None if it can."""
+    def unmeasurable(self, shots: Sequence[slice], parts: Sequence[slice], interval_s: float) -> Unmeasurable | None:
+        """Return why the shake cannot be stated, or None if it can. `parts` are the shots without their sweeps."""
+        ideal = Tracking(np.ones_like(self.known))
         if self.untracked >= UNTRACKED_MAX:
             return "untracked"
-        possible = pair_count(Tracking(np.ones_like(self.known)).runs(parts, interval_s))
-        if not possible:
+        if not ideal.runs(shots, interval_s):
             return "short"
-        if self.support < SUPPORT_MIN:
+        if self.support < SUPPORT_MIN:  # before the sweeps, because wrong estimates look like them
             return "texture" if self.texture is not None and self.texture < TEXTURE_MIN else "inconsistent"
+        if not (possible := pair_count(ideal.runs(parts, interval_s))):
+            return "fast"
         return "interrupted" if pair_count(self.runs(parts, interval_s)) < (1 - UNTRACKED_MAX) * possible else None
 
 

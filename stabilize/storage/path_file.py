@@ -41,7 +41,8 @@ def _schema_6(archive: Archive) -> None:
     pairs = len(timeline) - 1
     untracked = min(evidence.unmeasured / max(pairs, 1), 1 - (evidence.gyro_fraction or 0))
     tracking = Tracking(np.ones(pairs, bool), untracked, evidence.support)
-    header["evidence"]["shake_unknown"] = tracking.unmeasurable([slice(0, len(timeline))], timeline.interval_s)
+    shots = _read_shots(archive, len(timeline))
+    header["evidence"]["shake_unknown"] = tracking.unmeasurable(shots, shots, timeline.interval_s)
 
 
 PATH = FileKind(

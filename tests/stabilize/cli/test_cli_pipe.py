@@ -11,6 +11,7 @@ from typing import Any
 import av
 import pytest
 
+from tests.short_clips import write_small
 from tests.stabilize.cli.result import CommandResult
 from tests.stabilize.video import clipmaker
 
@@ -45,7 +46,8 @@ def test_uneven_frames_are_shown_when_they_are_due(tmp_path, piped):
 
 
 @pytest.mark.parametrize("stream, code", [("full", 4), ("gone", 0)])
-def test_a_full_disk_is_one_line_and_a_closed_player_none(stream, code, clip, forked):
+def test_a_full_disk_is_one_line_and_a_closed_player_none(stream, code, tmp_path, forked):
+    clip = write_small("handheld", tmp_path / "clip.mp4", 12, (160, 90))  # it can be tracked, so there is no warning
     result = forked("run", clip, "-o", "-", "--quiet", out=stream)
     assert result.code == code
     assert result.err.count("\n") == int(code != 0) and "internal" not in result.err

@@ -14,7 +14,7 @@ import numpy as np
 import pytest
 
 from tests.products import every_value_once
-from tests.short_clips import copy_start
+from tests.short_clips import copy_start, write_small
 from tests.stabilize.cli.result import ROOT
 from tests.stabilize.video import clipmaker
 
@@ -140,8 +140,9 @@ def test_unwritable_streams_do_not_change_the_exit_code_of_an_error(stream, fold
         assert forked(*line.split(), cwd=folder, err=stream, out=stream).code == code
 
 
-def test_quiet_writes_nothing_to_stdout(folder, forked):
-    result = forked(*["run", "clip.mp4", "-o", "quiet.mp4", "-q"], cwd=folder, out="closed")
+def test_quiet_writes_nothing_to_stdout(tmp_path, forked):
+    write_small("handheld", tmp_path / "clip.mp4", 12, (160, 90))  # it can be tracked, so there is no warning
+    result = forked(*["run", "clip.mp4", "-o", "quiet.mp4", "-q"], cwd=tmp_path, out="closed")
     assert (result.code, result.err) == (0, "")
 
 

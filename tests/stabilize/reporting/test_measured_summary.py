@@ -43,6 +43,7 @@ def kinds(evidence):
     ("motion", "cause", "warnings"),
     [
         (slice_motion(motion_of(), None, slice(0, 13))[0], "short", []),
+        (motion_of(SHIFT + np.array([60 * PX, 0])), "fast", []),
         (losing(PAIRS >= 0, PairStatus.DARK), "untracked", ["untracked"]),
         (losing(PAIRS % 7 == 3), "interrupted", ["tracking_unreliable"]),
         (motion_of(coverage=fractions(0.13), texture=fractions(0.2)), "texture", ["tracking_unreliable"]),
