@@ -35,8 +35,10 @@ img { width: 100%; border-radius: .4rem }
 button { font: inherit; padding: .5rem 1rem }"""
 VIEWPORT = '<meta name="viewport" content="width=device-width, initial-scale=1">'
 AS_FILE = f"<style>{STYLE}</style>", "To adjust a clip, run the batch again with <code>--tune</code>."
-HEAD = f'<!doctype html>\n<html lang="en"><meta charset="utf-8">{VIEWPORT}<title>'
-OWN_START = re.compile(re.escape(HEAD).encode() + rb"\d+ clips? (?:stabilised|steadied)")  # of every released version
+HEAD = '<!doctype html>\n<html lang="en"><meta charset="utf-8">'
+OWN_START = re.compile(  # of every released version; the first had no viewport
+    rf"{re.escape(HEAD)}(?:{re.escape(VIEWPORT)})?<title>\d+ clips? (?:stabilised|steadied)".encode()
+)
 START_BYTES = 1024
 SERVED = (
     '<link rel="icon" href="data:,"><link rel="stylesheet" href="batch.css">'
@@ -56,7 +58,7 @@ def page(records: Iterable[Mapping[str, Any]], folder: Path, tuning: Mapping[str
     title = f"{done} {'clip' if done == 1 else 'clips'} stabilised" + (f", {failed} failed" if failed else "")
     items = "\n".join(_item(one, folder, tuning or {}) + _settings(tuned.get(one["target"])) for one in ordered)
     style, advice = AS_FILE if tuning is None else SERVED
-    head = f"{HEAD}{title}</title>\n{style}"
+    head = f"{HEAD}{VIEWPORT}<title>{title}</title>\n{style}"
     order = "Failed clips come first, then those with the most residual shake."
     return f"{head}\n<h1>{title}</h1>\n<p>{order} {advice}\n<ul>\n{items}\n</ul>\n"
 

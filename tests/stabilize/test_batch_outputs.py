@@ -123,5 +123,16 @@ def test_a_page_of_the_user_is_replaced_only_with_overwrite():
         result_of()
     assert "mine" in (OUT / PAGE).read_text() and not RESULT.exists()
     assert result_of(CLIP, with_overwrite(Config())).status == "done"
-    (OUT / PAGE).write_text((OUT / PAGE).read_text().replace("clip stabilised", "clips steadied"))  # as of version 0.2
     assert result_of().status == "kept"
+
+
+@pytest.mark.parametrize(
+    "head",
+    ["", '<meta name="viewport" content="width=device-width, initial-scale=1">'],
+    ids=["ba5d727", "0b6750e"],
+)
+def test_the_page_of_an_earlier_release_needs_no_overwrite(head):
+    OUT.mkdir()
+    (OUT / PAGE).write_text(f'<!doctype html>\n<html lang="en"><meta charset="utf-8">{head}<title>2 clips steadied')
+    assert result_of().status == "done"
+    assert CLIP.name in (OUT / PAGE).read_text()
