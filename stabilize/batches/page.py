@@ -59,7 +59,7 @@ def page(records: Iterable[Mapping[str, Any]], folder: Path, tuning: Mapping[str
     items = "\n".join(_item(one, folder, tuning or {}) + _settings(tuned.get(one["target"])) for one in ordered)
     style, advice = AS_FILE if tuning is None else SERVED
     head = f"{HEAD}{VIEWPORT}<title>{title}</title>\n{style}"
-    order = "Failed clips come first, then those with the most residual shake."
+    order = "Failed clips come first, then those that were hard to track, then those with the most residual shake."
     return f"{head}\n<h1>{title}</h1>\n<p>{order} {advice}\n<ul>\n{items}\n</ul>\n"
 
 
@@ -75,6 +75,8 @@ def is_own_page(file: Path) -> bool:
 def _needs_a_look(record: Mapping[str, Any]) -> tuple[bool, float]:
     if record["status"] != DONE or record["report"] is None:
         return record["status"] == DONE, -math.inf
+    if cause := record["report"].get("shake_unknown"):  # its shake is no measurement
+        return True, 0.0 if cause == "short" else -math.inf
     return True, -float(record["report"]["shake_after"]["shift_percent"])
 
 

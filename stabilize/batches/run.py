@@ -210,7 +210,7 @@ def _heard(event: Event, ledger: Ledger, running: Running, progress: ClipProgres
     # A worker that was lost too often, or one that has another version
     ended = event.result() if error is None else Ended("failed", None, f"{one.job.source}: {error}")
     report = None if ended.report is None else ended.report.record()
-    said = "" if ended.report is None else verdict(ended.report, ended.report.path_frames)
+    said = "" if ended.report is None else verdict(ended.report)
     facts = {"seconds": ended.seconds, "verdict": said, "report": report, "error": ended.error}
     ledger.write(one.job, one.key, ended.status, **facts, footage=one.footage)
     return Result(one.job, ended.status, ended.seconds, ended.report, said, ended.error)

@@ -110,6 +110,18 @@ def test_a_list_of_names_in_any_bytes_is_read_again(tmp_path: Path) -> None:
     assert jobs[0].gyro == tmp_path / "a.csv"
 
 
+def test_the_page_lists_poorly_tracked_clips_before_the_measured_ones(tmp_path: Path) -> None:
+    def record(name: str, shift_percent: float, **more: str) -> dict[str, Any]:
+        report = {"shake_after": {"shift_percent": shift_percent}, "warnings": []} | more
+        return {"status": DONE, "source": name, "target": name, "verdict": "", "report": report}
+
+    records = [record("steady", 0.1), record("shaky", 2.0), record("dark", 0.0, shake_unknown="untracked")]
+    records += [record("brief", 5.0, shake_unknown="short"), record("broken", 0.0) | {"status": "failed"}]
+    text = page.page(records, tmp_path)
+    order = ["broken", "dark", "shaky", "steady", "brief"]
+    assert sorted(order, key=lambda name: text.index(f">{name}<")) == order
+
+
 def test_the_page_links_names_that_are_not_utf_8(tmp_path: Path) -> None:
     record = {"status": DONE, "source": "x", "target": NOT_UTF_8, "verdict": "", "report": None}
     assert 'href="Z%FCrich.mp4"' in page.page([record], tmp_path)
