@@ -8,7 +8,7 @@ from stabilize.config import Config, entries
 from stabilize.errors import UsageError
 from stabilize.path.solvers import FRAME_SOLVERS
 from stabilize.pipeline.request import Purpose, Request
-from stabilize.settings import Border
+from stabilize.settings import Border, RenderConfig
 from stabilize.settings.entry import Entry
 from stabilize.settings.live import LIVE_SETTINGS
 from stabilize.settings.schema import brief
@@ -42,10 +42,10 @@ def check_rules(
     if config.fuse.quality == "high" and request.purpose in (*RUN, "handover"):
         check_quality(config, bool(stereo))
     render, solver, parallel = config.render, config.path.solver, request.workers > 1
-    pinned, hyperlapse = render.pin_overlays, render.hyperlapse is not None
+    hyperlapse = render.hyperlapse is not None
     not_a_file = request.is_pipe or request.is_sequence
     unused = min((name for name in request.named - INVERSE_SETTINGS if name.startswith("render.")), default=None)
-    pinning = "--pin-overlays is not possible with {}: {}; remove one of them".format
+    conflict = pinning_conflict(render, stereo=bool(stereo), reshaped=reshaped)
     # The entry points, the combination, and why it is refused.
     rules: tuple[tuple[tuple[Purpose, ...], object, str], ...] = (
         (RUN, request.scheduler is not None and not parallel,
@@ -72,14 +72,8 @@ def check_rules(
          f"--interpolator {render.between} has no frames to interpolate: add --slow, --speed or --fps"),
         (RENDER, render.restore == "nafssr" and stereo is False,
          "--restore nafssr needs both views of a 3-D video: add --stereo sbs or --stereo tab"),
-        (RENDER, pinned and reshaped,
-         pinning("--aspect, --frame expand or --output-size with another aspect ratio", "the overlay would not fit")),
-        (RENDER, pinned and stereo,
-         pinning("stereo video", "the overlay would get the wrong depth")),
-        (RENDER, pinned and render.has_own_times,
-         pinning("--slow, --speed, --output-fps or --hyperlapse", "overlays cannot be pinned in retimed video")),
-        (RENDER, pinned and render.fill_net,
-         pinning("--fill-net", "the network would copy the overlay into the border")),
+        (RENDER, render.pin_overlays and conflict,
+         f"--pin-overlays is not possible with {conflict}; remove one of them"),
         (("tune",), hyperlapse,
          "`tune` cannot preview a hyperlapse: use --hyperlapse with `stabilize run`"),
         (("handover",), hyperlapse,
@@ -94,6 +88,17 @@ def check_rules(
     for purposes, applies, message in rules:
         if applies and request.purpose in purposes:
             raise UsageError(message)
+
+
+def pinning_conflict(render: RenderConfig, *, stereo: bool, reshaped: bool) -> str | None:
+    """Return what rules out `--pin-overlays`, and why; None if nothing does. See `check_rules` for the arguments."""
+    if reshaped:
+        return "--aspect, --frame expand or --output-size with another aspect ratio: the overlay would not fit"
+    if stereo:
+        return "stereo video: the overlay would get the wrong depth"
+    if render.has_own_times:
+        return "--slow, --speed, --output-fps or --hyperlapse: overlays cannot be pinned in retimed video"
+    return "--fill-net: the network would copy the overlay into the border" if render.fill_net else None
 
 
 def check_quality(config: Config, stereo: bool | None) -> None:

@@ -27,7 +27,7 @@ from stabilize.path.tracking import tracking_of
 from stabilize.pipeline.advice import advice
 from stabilize.pipeline.analysis import motion_look_ahead
 from stabilize.pipeline.online import solve_online
-from stabilize.pipeline.rules import check_quality
+from stabilize.pipeline.rules import check_quality, pinning_conflict
 from stabilize.pipeline.tracking_notes import overlay_notes, untracked_warnings
 from stabilize.rendering.size import reframed, shaped
 from stabilize.reporting.solution import Solution, timed
@@ -61,7 +61,9 @@ def solve_with(
         notes += () if residual is None else advice(motion, config, path, residual, solve=again)
         if (refined := refined_path(path, used, config, progress, video)) is not path:
             path, residual = refined, residual_motion(motion, refined)
-    notes += untracked_warnings(motion, used.rotation, config.motion) + overlay_notes(motion, config)
+    stereo = video is not None and video.video.stereo is not None
+    can_pin = pinning_conflict(config.render, stereo=stereo, reshaped=any(path.margin)) is None
+    notes += untracked_warnings(motion, used.rotation, config.motion) + overlay_notes(motion, can_pin=can_pin)
     notes += center_notes(path, config.path, config.render.hyperlapse is not None)
     notes += () if config.render.remove_bars else area_notes(path.geometry)
     max_crop = values_at(config.path.max_crop, path.timeline.time_s)

@@ -5,7 +5,6 @@ from __future__ import annotations
 import numpy as np
 from numpy.typing import NDArray
 
-from stabilize.config import Config
 from stabilize.core import Motion, PairStatus
 from stabilize.fields.rotation import CameraRotation
 from stabilize.fields.smoothing import gaussian_mean, in_frames
@@ -41,8 +40,8 @@ def _frame_ranges(lost: NDArray[np.bool_], interval_s: float) -> list[slice]:
     return [slice(pairs.start, pairs.stop + 1) for pairs in stretches(mostly)]
 
 
-def overlay_notes(motion: Motion, config: Config) -> tuple[Note, ...]:
+def overlay_notes(motion: Motion, *, can_pin: bool) -> tuple[Note, ...]:
     """Return a note if an overlay was detected. A run that pins overlays leaves it out of its report."""
     if motion.overlay is None or np.count_nonzero(motion.overlay) * motion.timeline.interval_s < OVERLAY_S_MIN:
         return ()
-    return (overlay_moves(can_pin=config.render.hyperlapse is None),)
+    return (overlay_moves(can_pin=can_pin),)

@@ -100,6 +100,14 @@ def test_an_overlay_is_mentioned_if_it_lasts():
     assert not evidence_of(motion_of(overlay=fractions(0.02) * (PAIRS < 10))).notes
 
 
+@pytest.mark.parametrize(
+    "setting", ["path.max_crop=0.1", "path.aspect=1:1", "path.frame=expand", "render.slow=2", "render.fill_net=ovs"]
+)
+def test_pinning_is_recommended_only_where_it_would_be_accepted(setting):
+    notes = evidence_of(motion_of(overlay=fractions(0.02)), setting).notes
+    assert [note.remedy is not None for note in notes if note.kind == "overlay"] == [setting == "path.max_crop=0.1"]
+
+
 def test_saved_files_keep_what_the_summary_needs(tmp_path):
     motion = replace(losing(PAIRS >= 40), overlay=fractions(0.02), texture=fractions(0.7))
     save_motion(motion, tmp_path / "motion.npz")
