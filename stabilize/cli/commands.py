@@ -114,7 +114,7 @@ def analyse(
     suggest_kernels(quiet or as_json)
     with spool.use_folder_of(target), progress(not (quiet or as_json)) as step:
         motion, warnings = measure(info, config, step)
-        warnings += untracked_warnings(motion, None, config.motion)
+        warnings += opened.warnings + untracked_warnings(motion, None, config.motion)
         warnings += (info.decoder_note,) if info.decoder_note else ()
     save_motion(motion, target, origin, overwrite=overwrite)
     show_motion(motion, source, target, warnings, quiet, as_json, weights=motion_weights(config))
@@ -208,7 +208,7 @@ def render(
             shake_again(opened[0], path, video, output, config, quiet=quiet, as_json=as_json)
         else:
             plan, loaded, solution = saved.plan_saved(opened[0].file, config, opened[1], motion, path, quiet or as_json)
-            write_clip(plan, quiet, as_json, loaded, solution)
+            write_clip(plan, quiet, as_json, loaded, solution, warnings=opened[0].warnings)
 
 
 @with_settings_options("part", "decode", "motion", "gyro", "fuse", "path", "render", "encode")

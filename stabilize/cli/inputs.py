@@ -32,6 +32,15 @@ class Input:
     """The file itself, the first chapter, or a name beside the images or their folder."""
     pictures: ImageSequence | None = None
 
+    @property
+    def warnings(self) -> tuple[str, ...]:
+        """The defects that `file` no longer shows, for the report."""
+        return _gap_warnings(self.pictures)
+
+
+def _gap_warnings(pictures: ImageSequence | None) -> tuple[str, ...]:
+    return (input_notes.sequence_gaps(pictures.missing),) if pictures and pictures.missing else ()
+
 
 @contextmanager
 def video_file(source: Path, pictures: ImageSequence | None, output: Path | None, config: Config) -> Iterator[Input]:
@@ -89,13 +98,11 @@ def _is_folder_of_videos(sources: Sequence[Path]) -> bool:
     return len(sources) > 1 or any(Path(name).suffix.lower() in VIDEO_SUFFIXES for name in below)
 
 
-def describe(pictures: ImageSequence, config: Config, quiet: bool) -> Iterator[str]:
-    """Yield the messages that describe an image sequence; with `quiet`, only the warnings."""
+def describe(pictures: ImageSequence, config: Config) -> Iterator[str]:
+    """Yield the messages that describe an image sequence before a run."""
     from stabilize.video.image_sequence import DEFAULT_FPS
 
     fps = config.decode.fps
     other = "; --fps sets another rate" if fps is None else ""
-    if not quiet:
-        yield f"{pictures.pattern}: {len(pictures.files)} images at {fps or DEFAULT_FPS:g} fps{other}"
-    if pictures.missing:
-        yield f"warning: {input_notes.sequence_gaps(pictures.missing)}"
+    yield f"{pictures.pattern}: {len(pictures.files)} images at {fps or DEFAULT_FPS:g} fps{other}"
+    yield from (f"warning: {warning}" for warning in _gap_warnings(pictures))

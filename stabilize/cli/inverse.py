@@ -32,6 +32,7 @@ def shake_again(
         check_origin(video, origin, file)
     with progress(not (quiet or as_json)) as step:
         frames, warnings = render_inverse(info, path, target, config, filmed=filmed, progress=step)
+    warnings = (*edited.warnings, *warnings)
     if as_json:
         say_json({"source": str(edited.name), "target": str(target), "frames": frames} | notes_json(warnings))
         return

@@ -111,7 +111,7 @@ def run(
         plan = plan_run(found.file, config, request)
         if preview is not None:
             plan = _plan_preview(plan, preview, silent=silent)
-        write_clip(plan, quiet, as_json, warnings=warnings)
+        write_clip(plan, quiet, as_json, warnings=(*warnings, *found.warnings))
 
 
 @contextmanager
@@ -142,7 +142,7 @@ def open_source(
     gyro = None if request.gyro is None else Path(request.gyro)
     others = [*others, *(file for chapter in chapters[1:] for file in source_files(chapter, None, config))]
     check_outputs([*others, *source_files(source, pictures, config, gyro)], request, config.encode.overwrite)
-    for line in () if pictures is None else describe(pictures, config, quiet):
+    for line in () if pictures is None or quiet else describe(pictures, config):
         complain(line)
     prepare_process()
     if chapters:

@@ -132,3 +132,14 @@ def test_images_that_a_shorter_sequence_leaves_are_named(cli, clip, tmp_path):
     (text,) = stale("--end", "0.2")
     assert "f006.png" in text and "f012.png" in text
     assert len(list(tmp_path.glob("*.png"))) == 12
+
+
+@pytest.mark.parametrize("command", ["run", "analyse", "render"])
+def test_skipped_numbers_are_in_the_report(tmp_path, cli, command):
+    write(tmp_path / "shot", "s_%04d.png", [1, 2, 5])
+    words = [command, tmp_path / "shot", "-o", tmp_path / ("out.npz" if command == "analyse" else "out.mkv"), "-y"]
+    if command == "render":
+        assert cli("analyse", tmp_path / "shot", "-o", tmp_path / "motion.npz").code == 0
+        words += ["--motion", tmp_path / "motion.npz"]
+    assert "sequence_gaps" in [note["kind"] for note in json.loads(cli(*words, "--json").out)["notes"]]
+    assert cli(*words, "-q").err.count("(2 missing)") == 1
