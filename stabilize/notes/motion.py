@@ -46,6 +46,12 @@ def untracked(ranges_s: TimeRanges) -> Note:
     return Note("untracked", "warning", text, USE_GYRO, ranges_s)
 
 
+def blank(ranges_s: TimeRanges) -> Note:
+    """Frames without a motion, in which no shake is visible either."""
+    text = f"the frames {describe_ranges(ranges_s)} are too dark or too plain to track"
+    return Note("blank", "note", text, None, ranges_s)
+
+
 def regions_too_small() -> Note:
     """Most frames could not be tracked in the regions that the user chose."""
     return Note(

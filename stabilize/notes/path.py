@@ -40,6 +40,16 @@ def beyond_limit(ranges_s: TimeRanges, *, cropped: bool) -> Note:
     return Note("beyond_limit", "warning", text, f"a larger --max-{limit} may help", ranges_s)
 
 
+def summary_of_whole_path() -> Note:
+    """Only a part of a saved motion or path was rendered."""
+    return Note("summary_scope", "note", "the summary describes the whole saved path, not only the part rendered")
+
+
+def summary_at_input_speed() -> Note:
+    """The output is retimed, and the shake is not."""
+    return Note("summary_scope", "note", "the summary's shake is measured at the input's speed")
+
+
 def rotation_extrapolated(ranges_s: TimeRanges) -> Note:
     """A rotation-based solver had no gyro samples for some frames."""
     text = f"the gyroscope log has no samples {describe_ranges(ranges_s)}"

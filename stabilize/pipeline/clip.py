@@ -16,6 +16,7 @@ from stabilize.errors import UsageError
 from stabilize.fields.rotation import CameraRotation
 from stabilize.gyroscope.find import candidate_logs
 from stabilize.motion.records import Heard
+from stabilize.notes.path import summary_at_input_speed, summary_of_whole_path
 from stabilize.pipeline import networks, sinks
 from stabilize.pipeline.analysis import measure
 from stabilize.pipeline.motion_cache import through_cache
@@ -192,12 +193,19 @@ class Clip:
                 frames = self._frame_count(solution.path)
                 notes = rendering(self.info, solution, target, self.config, self.progress)
                 notes = (*notes, *(self._folder.notes if self._folder else ()))
-        notes = (*warnings, *notes)
+        notes = (*warnings, *notes, *self._scope_notes(solution))
         notes += (self.info.decoder_note,) if self.info.decoder_note else ()
         solution = solution.without_notes("overlay") if self.config.render.pin_overlays else solution
         report = solution.report(self.info, target, self._seconds, notes, plan.request.mask, frames=frames)
         weights = dict.fromkeys(name for of_stage in self._stage_weights for name in of_stage(self.config))
         return replace(report, weights=tuple(weights))
+
+    def _scope_notes(self, solution: Solution) -> Iterator[str]:
+        """Say where the figures of the path are not those of the output."""
+        if not self.info.span.contains_each(solution.path.timeline.pts[[0, -1]]).all():
+            yield summary_of_whole_path()
+        if (self.config.render.slow != 1 or self.config.render.speed != 1) and not solution.evidence.shake_unknown:
+            yield summary_at_input_speed()
 
     def render(self, path: StablePath) -> tuple[int, tuple[str, ...]]:
         """Render a path into the sinks. Returns the number of frames and the warnings."""

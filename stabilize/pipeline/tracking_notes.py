@@ -8,7 +8,7 @@ from numpy.typing import NDArray
 from stabilize.core import Motion, PairStatus
 from stabilize.fields.rotation import CameraRotation
 from stabilize.fields.smoothing import gaussian_mean, in_frames
-from stabilize.notes.motion import mostly_untracked, overlay_moves, regions_too_small, untracked
+from stabilize.notes.motion import blank, mostly_untracked, overlay_moves, regions_too_small, untracked
 from stabilize.notes.note import Note
 from stabilize.path.sweeps import stretches
 from stabilize.path.tracking import UNTRACKED_MAX, known_pairs
@@ -20,18 +20,21 @@ OVERLAY_S_MIN = 1.0  # in total; a single detection can be a part of the scene
 
 
 def untracked_warnings(motion: Motion, rotation: CameraRotation | None, config: MotionConfig) -> tuple[Note, ...]:
-    """Return a warning if neither the frames nor the gyro log give the motion for a noticeable time."""
+    """Return a warning or note if neither the frames nor the gyro log give the motion for a noticeable time."""
     has_regions = config.ignore is not None or config.track_region is not None
     if has_regions and motion.unmeasured > UNTRACKED_MAX * len(motion.status):
         return (regions_too_small(),)
     lost, timeline = ~known_pairs(motion, rotation) & (motion.status != PairStatus.CUT), motion.timeline
     if lost.any() and lost.mean() >= UNTRACKED_MAX:
         return (mostly_untracked(float(lost.mean()), timeline.ranges_s(_frame_ranges(lost, timeline.interval_s))),)
-    # Dark and blank frames show no shake.
-    visibly_lost = lost & np.isin(motion.status, (PairStatus.BLURRED, PairStatus.NO_CONSENSUS))
-    parts = _frame_ranges(visibly_lost, timeline.interval_s)
-    lasting = [(start, end) for start, end in timeline.ranges_s(parts) if end - start >= DURATION_S_MIN]
-    return (untracked(lasting),) if lasting else ()
+
+    def lasting(pairs: NDArray[np.bool_]) -> list[tuple[float, float]]:
+        ranges_s = timeline.ranges_s(_frame_ranges(pairs, timeline.interval_s))
+        return [(start, end) for start, end in ranges_s if end - start >= DURATION_S_MIN]
+
+    is_blank = np.isin(motion.status, (PairStatus.DARK, PairStatus.TEXTURELESS))
+    found = (untracked, lasting(lost & ~is_blank)), (blank, lasting(lost & is_blank))
+    return tuple(note(ranges_s) for note, ranges_s in found if ranges_s)
 
 
 def _frame_ranges(lost: NDArray[np.bool_], interval_s: float) -> list[slice]:

@@ -81,6 +81,17 @@ def test_quiet_prints_nothing(shaky, forked, tmp_path):
     assert (result.code, result.out, result.err) == (0, "", "")
 
 
+def test_figures_that_are_not_those_of_the_output_say_so(shaky, cli, tmp_path):
+    motion = tmp_path / "m.npz"
+    assert cli("analyse", shaky, "-o", motion).code == 0
+
+    def scope_notes(*options):
+        result = cli("render", shaky, "--motion", motion, "-o", tmp_path / "a.mp4", "-y", "--json", *options)
+        return [note["kind"] for note in json.loads(result.out)["notes"]].count("summary_scope")
+
+    assert (scope_notes(), scope_notes("--end", "0.3"), scope_notes("--speed", "4")) == (0, 1, 1)
+
+
 @pytest.mark.parametrize("command", ["run", "analyse"])
 def test_quiet_still_warns_that_nothing_was_tracked(clip, cli, command):
     result = cli(command, clip, "--quiet")

@@ -120,3 +120,9 @@ def test_saved_files_keep_what_the_summary_needs(tmp_path):
 
 def test_a_stage_that_took_no_time_is_left_out():
     assert "gyro" not in seconds_line({"analyse": 1.0, "gyro": 1e-6, "render": 2.0}, 90)
+
+
+def test_a_black_passage_is_a_note_with_its_times():
+    [note] = evidence_of(losing(PAIRS >= 55, PairStatus.DARK)).notes
+    assert (note.kind, note.severity) == ("blank", "note")
+    assert note.ranges_s[0] == pytest.approx((55 / 30, 89 / 30), abs=0.05)
