@@ -11,6 +11,7 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from itertools import groupby
 from pathlib import Path
+from typing import Any, Self
 
 from gyro.readers import logs_beside
 from localfiles.datasets import recognise_dataset
@@ -21,6 +22,7 @@ from stabilize.batches.tuned import output_name, read_tuned, with_values
 from stabilize.config import Config, to_toml, with_overwrite
 from stabilize.errors import InputError, UsageError, file_errors
 from stabilize.notes import files as notes
+from stabilize.notes.note import Note
 from stabilize.storage.input_files import setting_files
 from stabilize.storage.motion_file import fingerprint
 from stabilize.video.chapters.detection import group_chapters, left_out_among
@@ -30,8 +32,20 @@ LEDGER = "stabilize-batch.jsonl"  # in the folder of a batch's results
 VIDEO_SUFFIXES = frozenset({*CONTAINERS, ".mpg", ".mpeg", ".wmv", ".insv"})  # of files that are taken from a folder
 LIST_SUFFIX = ".csv"
 LIST_BYTES_MAX = 1 << 24
-Note = Callable[[str], None]
-"""Called with a warning or note, which is a `stabilize.notes.note.Note`."""
+NoteCallback = Callable[[Note], None]
+"""Called with a warning or note."""
+
+
+class _UnprefixedNote(Note):
+    """A note whose string does not begin with "note: ", because callers of version 0.3 add their own label."""
+
+    def __new__(cls, note: Note) -> Self:
+        unprefixed = str.__new__(cls, note.message)
+        vars(unprefixed).update(vars(note))
+        return unprefixed
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return _UnprefixedNote, (Note(**self.record()),)
 
 
 @dataclass(frozen=True, slots=True)
@@ -82,7 +96,7 @@ def replacing(job: Job) -> Job:
 
 
 def find_jobs(
-    sources: Sequence[Path], folder: Path, config: Config, *, note: Note | None = None, join: bool = False
+    sources: Sequence[Path], folder: Path, config: Config, *, note: NoteCallback | None = None, join: bool = False
 ) -> list[Job]:
     """Create the jobs of a batch from videos, folders and clip lists.
 
@@ -96,7 +110,8 @@ def find_jobs(
         sources: Videos, folders (searched recursively) and clip lists (.csv).
         folder: Output folder.
         config: Settings for all clips. A clip list, and values chosen on the batch's `tune` page, override them.
-        note: Called with each warning or note, such as for a missing chapter or an ignored column of a clip list.
+        note: Called with each warning or note, such as for a missing chapter or an ignored column of a clip list. It
+            gets a `Note` whose string is the message alone, without "note: " in front.
         join: Whether to make one job of the chapter files of each recording, named after the first chapter.
 
     Returns:
@@ -106,15 +121,16 @@ def find_jobs(
         InputError: A source is missing, no video was found, or a list cannot be read.
         UsageError: A list is invalid, or two clips have the same output.
     """
-    jobs = clips(sources, folder, config, note=note)
+    on_note = None if note is None else lambda message: note(_UnprefixedNote(message))
+    jobs = clips(sources, folder, config, note=on_note)
     if _same_target(jobs):
         jobs = clips(sources, folder, config, _shared_folder(jobs))
     if clash := _same_target(jobs):
         raise UsageError(f"{clash[0].source} and {clash[1].source} would both be written to {clash[0].target}")
-    return with_tuned(_join_chapters(jobs, note) if join else jobs, folder)
+    return with_tuned(_join_chapters(jobs, on_note) if join else jobs, folder)
 
 
-def _join_chapters(jobs: Sequence[Job], note: Note | None) -> list[Job]:
+def _join_chapters(jobs: Sequence[Job], note: NoteCallback | None) -> list[Job]:
     """Merge the jobs of each recording. Chapters that are listed twice, or with other settings or logs, stay apart."""
     counts = Counter(job.source for job in jobs)
     job_of = {job.source: job for job in jobs if counts[job.source] == 1}
@@ -139,7 +155,7 @@ def with_tuned(jobs: Sequence[Job], folder: Path) -> list[Job]:
 
 
 def clips(
-    sources: Sequence[Path], folder: Path, config: Config, home: Path | None = None, *, note: Note | None = None
+    sources: Sequence[Path], folder: Path, config: Config, home: Path | None = None, *, note: NoteCallback | None = None
 ) -> list[Job]:
     """Like `find_jobs`, but several may have the same output. Results lie in `folder` as the clips do in `home`."""
     jobs = [job for source in sources for job in _jobs(source, folder, config, home, note)]
@@ -161,7 +177,7 @@ def _shared_folder(jobs: Sequence[Job]) -> Path | None:
         return None
 
 
-def _jobs(source: Path, folder: Path, config: Config, home: Path | None, note: Note | None) -> Iterator[Job]:
+def _jobs(source: Path, folder: Path, config: Config, home: Path | None, note: NoteCallback | None) -> Iterator[Job]:
     if source.suffix.lower() == LIST_SUFFIX:
         yield from _listed(source, folder, config, home, note)
     elif os.path.isdir(source):  # (Path's own raises OSError where a name is too long)
@@ -186,7 +202,7 @@ def _videos(root: Path, without: Path) -> Iterator[Path]:
                 yield here / name
 
 
-def _without_results(root: Path, videos: list[Path], note: Note | None) -> list[Path]:
+def _without_results(root: Path, videos: list[Path], note: NoteCallback | None) -> list[Path]:
     """Leave out the stabilised videos of a published dataset, such as NUS's `0stb.avi`."""
     dataset = recognise_dataset(root, videos)
     skipped = dataset.non_inputs(videos) if dataset else set()
@@ -205,7 +221,7 @@ def _target(video: Path, home: Path, folder: Path, config: Config) -> Path:
     return wanted.with_suffix(output_suffix(wanted, config.encode.named_codec))
 
 
-def _listed(path: Path, folder: Path, config: Config, home: Path | None, note: Note | None) -> Iterator[Job]:
+def _listed(path: Path, folder: Path, config: Config, home: Path | None, note: NoteCallback | None) -> Iterator[Job]:
     with file_errors():
         rows = read_list(path, LIST_BYTES_MAX, "list of clips", [SOURCE])
     if rows is None:

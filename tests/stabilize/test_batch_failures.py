@@ -37,7 +37,7 @@ def test_other_columns_are_ignored_with_one_note(tmp_path, capsys):
         Config().path.smoothness_s,
     ]
     assert run(["batch", str(listing), "-o", str(tmp_path / "out")]) == 7  # the clips are missing
-    assert capsys.readouterr().err.count("ignored columns: no., remarks") == 1
+    assert capsys.readouterr().err.count(f"note: {listing}: ignored columns: no., remarks") == 1
 
 
 @pytest.mark.parametrize("last, clips", [("Total", 1), ("Summe: 3.5 min", 1), ("b.mp4", 2), ("take", 2), ("in/b", 2)])
@@ -47,6 +47,7 @@ def test_a_summary_row_is_skipped_with_a_note(last, clips, tmp_path):
     notes = []
     assert len(find_jobs([tmp_path / "list.csv"], tmp_path / "out", Config(), note=notes.append)) == clips
     assert sum(note.kind == "list_summary_skipped" and "line 3" in note for note in notes) == 2 - clips
+    assert all(note.startswith(str(tmp_path)) and note.severity == "note" for note in notes)
 
 
 def test_a_setting_written_in_words_is_not_ignored(tmp_path):
