@@ -8,7 +8,7 @@ import os
 import tomllib
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from itertools import groupby
 from pathlib import Path
 from typing import Any, Self
@@ -62,6 +62,8 @@ class Job:
     """Path of a gyroscope log. None searches for a log beside the video, then for one embedded in it."""
     later_chapters: tuple[Path, ...] = ()
     """Further chapter files of the same recording, in order. They are joined to `source`."""
+    notes: tuple[Note, ...] = field(default=(), kw_only=True)
+    """Warnings from the search for the clip, such as for a missing chapter. They are added to its report."""
 
     @property
     def videos(self) -> tuple[Path, ...]:
@@ -136,15 +138,20 @@ def _join_chapters(jobs: Sequence[Job], note: NoteCallback | None) -> list[Job]:
     job_of = {job.source: job for job in jobs if counts[job.source] == 1}
     later: dict[Path, tuple[Path, ...]] = {}
     groups = group_chapters(job_of)
+    breaks = left_out_among(job_of, groups)
     if note:
-        for warning in left_out_among(job_of, groups):
+        for warning in breaks.values():
             note(warning)
     for group in groups:
         for _, alike in groupby(group, key=lambda file: (job_of[file].config, job_of[file].gyro)):
             first, *rest = alike
             later[first] = tuple(rest)
     merged = {file for rest in later.values() for file in rest}
-    return [replace(job, later_chapters=later.get(job.source, ())) for job in jobs if job.source not in merged]
+    joined = (replace(job, later_chapters=later.get(job.source, ())) for job in jobs if job.source not in merged)
+    return [
+        replace(job, notes=tuple(warning for pair, warning in breaks.items() if set(pair).intersection(job.videos)))
+        for job in joined
+    ]
 
 
 def with_tuned(jobs: Sequence[Job], folder: Path) -> list[Job]:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from concurrent.futures import Future
 from contextlib import ExitStack
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from queue import SimpleQueue
 from typing import Literal
@@ -22,6 +22,7 @@ from stabilize.batches.worker import Ended, Progress
 from stabilize.batches.workers import Workers, cluster, processes
 from stabilize.errors import ClusterError, OutputError, StabilizeError, file_errors
 from stabilize.nets.weights import stored_files
+from stabilize.notes.note import Note, as_notes, merge_notes
 from stabilize.reporting.report import Report
 from stabilize.reporting.summary import verdict
 from stabilize.storage.input_files import clip_files
@@ -209,8 +210,15 @@ def _heard(event: Event, ledger: Ledger, running: Running, progress: ClipProgres
     one, error = running.pop(event), event.exception()
     # A worker that was lost too often, or one that has another version
     ended = event.result() if error is None else Ended("failed", None, f"{one.job.source}: {error}")
+    if ended.report is not None and one.job.notes:
+        ended = ended._replace(report=_with_notes(ended.report, one.job.notes))
     report = None if ended.report is None else ended.report.record()
     said = "" if ended.report is None else verdict(ended.report)
     facts = {"seconds": ended.seconds, "verdict": said, "report": report, "error": ended.error}
     ledger.write(one.job, one.key, ended.status, **facts, footage=one.footage)
     return Result(one.job, ended.status, ended.seconds, ended.report, said, ended.error)
+
+
+def _with_notes(report: Report, notes: Sequence[Note]) -> Report:
+    all_notes = as_notes((*notes, *(report.notes or report.warnings)))
+    return replace(report, notes=all_notes, warnings=merge_notes(all_notes))

@@ -106,13 +106,13 @@ def left_out_after(last: Path) -> Note | None:
     return None if following is None else _left_out(last, following)
 
 
-def left_out_among(files: Iterable[Path], groups: Sequence[Sequence[Path]]) -> list[Note]:
-    """Return a warning for each recording among `files` that `group_chapters` could not make one of its `groups`."""
+def left_out_among(files: Iterable[Path], groups: Sequence[Sequence[Path]]) -> dict[tuple[Path, Path], Note]:
+    """Return a warning for each break that splits a recording among the `groups`, by the files before and after it."""
     chapters = {file for group in groups for file in group}
     joined = {pair for group in groups for pair in pairwise(group)}
     # Between two single clips, a skipped number is a photo or a deleted clip.
     pairs = (pair for pair in _neighbours(files) if _gopro_name(pair[0]) or chapters.intersection(pair))
-    return [note for pair in pairs if pair not in joined and (note := _left_out(*pair))]
+    return {pair: note for pair in pairs if pair not in joined and (note := _left_out(*pair))}
 
 
 def _left_out(last: Path, following: Path) -> Note | None:

@@ -128,6 +128,18 @@ def test_a_batch_names_the_gap_that_splits_a_recording(tmp_path, names, step_s, 
     assert [(note.kind, missing in note) for note in notes] == [("chapter_left_out", True)] * bool(missing)
 
 
+@pytest.mark.slow
+def test_a_batch_reports_the_gap_for_the_clips_on_both_sides(cli, tmp_path):
+    files, out = write_recording(tmp_path, "GOPR0077 GP020077 GOPR0078"), tmp_path / "out"
+    printed = cli("batch", *files, "--join", "--json", "-o", out).out
+    for text in (printed, (out / "stabilize-batch.jsonl").read_text()):
+        records = json.loads("[" + text.replace("}\n{", "},{") + "]")
+        done = (record for record in records if record["status"] == "done")
+        kinds = {one["source"]: [note["kind"] for note in one["report"]["notes"]] for one in done}
+        assert [kinds[str(file)].count("chapter_left_out") for file in files] == [1, 1, 0]
+    assert (out / "stabilize-batch.html").read_text().count("GP010077.MP4 is missing") == 2
+
+
 def test_names_alone_can_contradict_a_join(tmp_path):
     first, second, _ = (clipmaker.write(tmp_path / name, frames=2) for name in ("trip 1.mp4", "trip 2.mp4", "dog.mp4"))
     assert (continues(first, second), continues(second, first)) == (None, False)
