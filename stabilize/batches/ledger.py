@@ -56,9 +56,11 @@ class Ledger:
         return self._name(job) in self._finished and job.target.exists() and self.conflict(job) is None
 
     def conflict(self, job: Job) -> str | None:
-        """Say why the output of a finished clip must not be replaced by this job; None if it may, or there is none."""
+        """Say why the file at a job's target must not be replaced by it; None if it may, or there is none."""
         record = self._finished.get(self._name(job))
-        if record is None or not job.target.exists():
+        if record is None:
+            return "already exists, and no batch has recorded it as its result" if job.target.is_file() else None
+        if not job.target.exists():
             return None
         if change := output_change(record, job.target):
             return f"was changed after the batch wrote it ({change})"

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from concurrent.futures import Future
 from contextlib import ExitStack
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from queue import SimpleQueue
 from typing import Literal
@@ -50,6 +50,8 @@ class Result:
     """A one-line summary of the results."""
     error: str = ""
     """The error message if the status is "failed"."""
+    is_refused: bool = field(default=False, kw_only=True)
+    """Whether it failed because its output exists and may not be replaced. Running it again does not help."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -178,19 +180,20 @@ def _start(  # noqa: PLR0917
     job: Job, size_bytes: int, ledger: Ledger, workers: Workers, running: Running, events: SimpleQueue[Event]
 ) -> Result | None:
     """Start a clip; a result at once where there is nothing to do, or it cannot be done."""
-    key = ""
+    key, conflict = "", None
     try:
         key, footage = job.key(), footage_of(job)
         if ledger.is_done(job, key):
             ledger.close(job, key)
             return Result(job, "kept")
         if not job.config.encode.overwrite and (conflict := ledger.conflict(job)):
-            raise OutputError(f"{job.target}: {conflict}; use --overwrite to replace it, or choose another folder")
+            remedy = "choose another output folder, or use --overwrite to replace it"
+            raise OutputError(f"{job.target}: {conflict}; {remedy}")
         is_replaced = ledger.made(job)
         job.target.parent.mkdir(parents=True, exist_ok=True)
     except (StabilizeError, OSError) as error:
         ledger.write(job, key, FAILED, error=str(error))
-        return Result(job, "failed", error=str(error))
+        return Result(job, "failed", error=str(error), is_refused=conflict is not None)
     ledger.write(job, key, STARTED)
     future = workers.start(replacing(job) if is_replaced else job)
     running[future] = _Running(job, key, footage, size_bytes)

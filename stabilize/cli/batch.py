@@ -222,7 +222,7 @@ def _steady(jobs: list[Job], output: Path, quiet: bool, as_json: bool, logs: Pat
     from stabilize.batches.run import batch as run_batch
 
     jobs = _with_logs(jobs, logs, not (quiet or as_json))
-    counts = {"done": 0, "kept": 0, "failed": 0}
+    counts, refused = {"done": 0, "kept": 0, "failed": 0}, 0
     with _resume_note(jobs), _progress(len(jobs), not (quiet or as_json)) as (step, clip_done):
 
         def report(job: Job, stage: str, done: int, total: int) -> None:
@@ -233,12 +233,23 @@ def _steady(jobs: list[Job], output: Path, quiet: bool, as_json: bool, logs: Pat
 
         for result in run_batch(jobs, output, progress=report, **limits):
             counts[result.status] += 1
+            refused += result.is_refused
             clip_done(result)
             _show(result, quiet, as_json)
     if not (quiet or as_json):
         say(f"{counts['done']} done, {counts['kept']} already done, {counts['failed']} failed; {output / PAGE}")
     if counts["failed"]:
-        raise BatchError(f"{counts['failed']} of {len(jobs)} clips failed; run the same command to retry them")
+        raise BatchError(f"{counts['failed']} of {len(jobs)} clips failed; {_remedy(counts['failed'], refused)}")
+
+
+def _remedy(failed: int, refused: int) -> str:
+    """Say what to do about the `failed` clips, of which `refused` have an output that may not be replaced."""
+    retry = "fix the cause and run the same command to retry"
+    if not refused:
+        return f"{retry} them"
+    if refused == failed:
+        return "their outputs already exist, so choose another output folder for them"
+    return f"choose another output folder for the {refused} whose output already exists; {retry} the rest"
 
 
 @contextmanager

@@ -12,6 +12,7 @@ from stabilize import Config, batch, find_jobs
 from stabilize.batches.jobs import LEDGER, Job
 from stabilize.batches.run import PAGE
 from stabilize.batches.worker import Ended
+from stabilize.cli.boundary import run
 from stabilize.config import with_overwrite, with_settings
 from stabilize.errors import OutputError
 from tests.stabilize.video import clipmaker
@@ -62,6 +63,27 @@ def test_the_result_of_other_footage_is_replaced_only_with_overwrite(folder, is_
     assert RESULT.read_bytes() == first
     assert result_of(other, with_overwrite(Config())).status == "done"
     assert RESULT.read_bytes() == other.read_bytes()
+
+
+@pytest.mark.parametrize("has_ledger", [True, False])
+def test_a_retry_is_suggested_only_for_clips_that_were_not_refused(capsys, has_ledger):
+    result_of()
+    clipmaker.write(CLIP, frames=11)
+    if not has_ledger:
+        (OUT / LEDGER).unlink()
+
+    def errors(*names):
+        Path("list.csv").write_text("\n".join(["source", *map(str, names)]))
+        assert run(["batch", "list.csv", "-o", str(OUT), "-q"]) == 7
+        return capsys.readouterr().err.splitlines()
+
+    refusal, last = errors(CLIP)
+    assert refusal.index("another output folder") < refusal.index("--overwrite")
+    assert "another output folder" in last and "retry" not in last
+    last = errors(CLIP, "missing.mp4")[-1]
+    assert "another output folder for the 1 " in last and "retry the rest" in last
+    last = errors("missing.mp4")[-1]
+    assert "another output folder" not in last and "retry them" in last
 
 
 def test_a_refusal_does_not_undo_the_finished_clip():
