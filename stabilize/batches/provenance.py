@@ -64,9 +64,10 @@ def has_footage(job: Job, record: Record) -> bool:
 
 
 def describe_footage(job: Job, record: Record) -> str:
-    """Say what an output was made from, given that the job lacks some of it."""
+    """Say what an output was made from, given that `has_footage` is false."""
     if "footage" not in record:
-        return f"seems to be the result of other footage (an earlier version made it from {record['source']})"
+        origin = f"an earlier version made it from {record['source']} and saved no checksum"
+        return f"cannot be verified as the result of this footage ({origin})"
     if (chapters := len(record["footage"])) > len(job.videos):
         return f"was joined from {chapters} chapters, and would be replaced by the result of {len(job.videos)}"
     if record["source"] == str(job.source):

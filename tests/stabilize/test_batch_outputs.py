@@ -106,6 +106,16 @@ def test_an_old_ledger_tells_clips_of_one_length_by_their_recording_times():
     assert result_of(Path(first), SMOOTHER).status == "done"
 
 
+def test_a_trimmed_result_in_an_old_ledger_is_not_called_other_footage():
+    result_of()
+    clipmaker.write(RESULT.with_stem("trimmed"), frames=4).replace(RESULT)
+    strip_ledger()
+    done = json.loads((OUT / LEDGER).read_text().splitlines()[-1])
+    (OUT / LEDGER).write_text(json.dumps(done | {"bytes": RESULT.stat().st_size}) + "\n")
+    error = result_of(CLIP, SMOOTHER).error
+    assert "cannot be verified" in error and "other footage" not in error
+
+
 def test_moved_folders_and_other_settings_need_no_overwrite():
     result_of()
     card, folder = CLIP.parent.rename("card"), OUT.rename("steady")
