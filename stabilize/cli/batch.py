@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
@@ -254,15 +255,23 @@ def _remedy(failed: int, refused: int) -> str:
 
 @contextmanager
 def _resume_note(jobs: list[Job]) -> Iterator[None]:
-    """After a stop signal, say how to continue if a clip has left checkpoints; its process cannot say so."""
-    from stabilize.storage.checkpoints import RESUME_NOTE, SUFFIX, resume_folder
+    """After a stop signal, say if a clip has deleted checkpoints or left some; its process cannot say so."""
+    from stabilize.storage.checkpoints import DELETED_NOTE, RESUME_NOTE, SUFFIX, resume_folder, saved_receipts
 
+    earlier = [(job.target, _modified_s(job.target), saved_receipts(job.target)) for job in jobs]
     try:
         yield
     except Interrupted as interrupt:
+        # A clip that has written its output has removed the checkpoints that it used, too.
+        if any(saved - saved_receipts(target) for target, time_s, saved in earlier if _modified_s(target) == time_s):
+            interrupt.add_note(DELETED_NOTE)
         if any(resume_folder(job.target).exists() for job in jobs):
             interrupt.add_note(RESUME_NOTE.format(f"*{SUFFIX}"))
         raise
+
+
+def _modified_s(file: Path) -> float | None:
+    return os.path.getmtime(file) if os.path.exists(file) else None
 
 
 def _show(result: Result, quiet: bool, as_json: bool) -> None:

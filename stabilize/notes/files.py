@@ -15,8 +15,8 @@ def checkpoints_outdated() -> Note:
 
 
 def checkpoints_deleted() -> Note:
-    """A run has completed an output without the checkpoints that an interrupted run had left for it."""
-    text = "saved work of an interrupted run to the same output was deleted because this run could not use it"
+    """A run has deleted the checkpoints that an interrupted run had left for its output."""
+    text = "saved work of an earlier run to the same output was deleted because this run could not use it"
     return Note("checkpoints_deleted", "note", text)
 
 

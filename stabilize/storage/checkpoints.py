@@ -34,6 +34,7 @@ LOCK_TEXT = (
 )
 RESUME_NOTE = "run the same command again to resume; the finished work is saved beside the output, in the folder {}"
 KEPT_NOTE = "the finished work is saved beside the output, in the folder {}"  # after errors that would recur
+DELETED_NOTE = notes.checkpoints_deleted().text  # for a run that ends without a report
 DISCARDED_NOTE = notes.checkpoints_outdated()
 OUTPUT_STAGE = "output"  # its checkpoint says that the output is complete, and only the comparison is missing
 OWN_NAME = re.compile(r"[a-z]+-[0-9a-f]{32}-\d+\.(?:checkpoint|json)")
@@ -121,20 +122,25 @@ def resume_folder(target: PathLike) -> Path:
     return file.with_name(f"{name[:NAME_BYTES_MAX].decode(errors='ignore')}-{zlib.crc32(name):08x}{SUFFIX}")
 
 
-def saved_stages(target: PathLike) -> set[str]:
-    """Return the stages that have finished checkpoints beside an output."""
+def saved_receipts(target: PathLike) -> set[Path]:
+    """Return the receipts of the finished checkpoints beside an output."""
     try:
-        return {file.name.partition("-")[0] for file in _own_files(resume_folder(target)) if file.suffix == ".json"}
+        return {file for file in _own_files(resume_folder(target)) if file.suffix == ".json"}
     except (OSError, ValueError):
         return set()
+
+
+def saved_stages(target: PathLike) -> set[str]:
+    """Return the stages that have finished checkpoints beside an output."""
+    return {file.name.partition("-")[0] for file in saved_receipts(target)}
 
 
 class CheckpointFolder:
     """The folder for the checkpoints of an output, as a context manager around a whole run.
 
     It is created on first use and removed when the context ends normally. After an exception it stays if it holds
-    finished work, and the exception gets a note that says so. If another run holds it, or its name is taken by
-    something else, the run uses a temporary folder and cannot be resumed.
+    finished work, and the exception gets a note that says so, and another if work of an earlier run was deleted. If
+    another run holds it, or its name is taken by something else, the run uses a temporary folder and cannot be resumed.
 
     Args:
         target: The output.
@@ -157,6 +163,8 @@ class CheckpointFolder:
 
     def __exit__(self, kind: type[BaseException] | None, error: BaseException | None, trace: object) -> None:
         self._path = None
+        if error is not None and (self._has_outdated or not self._unused <= saved_stages(self._target)):
+            error.add_note(DELETED_NOTE)
         self._stack.__exit__(kind, error, None)
 
     @property

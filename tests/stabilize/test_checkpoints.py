@@ -1,6 +1,7 @@
 """The folder of checkpoints, and which tasks complete a stage from it."""
 
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
 from dataclasses import dataclass, field
 
 import pytest
@@ -73,6 +74,38 @@ def test_damaged_checkpoints_and_those_of_another_key_are_discarded(tmp_path):
         assert folder.stage("render", OTHER_KEY, 4).finished() == {}
         assert folder.notes == (DISCARDED_NOTE,)
         assert not old.file(3).exists()
+
+
+@pytest.mark.parametrize("key, saved", [(KEY, []), (OTHER_KEY, []), (OTHER_KEY, [0])])
+def test_an_interrupted_run_says_that_it_deleted_earlier_work(tmp_path, capfd, key, saved):
+    interrupt(tmp_path / "out.mp4", [0])
+    with pytest.raises(signals.Interrupted) as stopped, CheckpointFolder(tmp_path / "out.mp4") as folder:
+        checkpoints = folder.stage("render", key, 4)
+        for number in saved:
+            save(checkpoints, number)
+        raise signals.Interrupted(2)
+    signals.report(stopped.value)
+    message = capfd.readouterr().err
+    assert ("was deleted" in message, "to resume" in message) == (key != KEY, key == KEY or bool(saved))
+
+
+@pytest.mark.parametrize("key, is_finished", [(KEY, False), (KEY, True), (OTHER_KEY, False)])
+def test_an_interrupted_batch_says_that_a_clip_deleted_earlier_work(tmp_path, monkeypatch, key, is_finished):
+    def stopped_batch(jobs, *_, **__):
+        with suppress(KeyboardInterrupt), CheckpointFolder(jobs[0].target) as folder:
+            folder.stage("render", key, 4)
+            if not is_finished:
+                raise KeyboardInterrupt
+            jobs[0].target.touch()
+        raise signals.Interrupted(2)
+
+    monkeypatch.setattr("stabilize.batches.run.batch", stopped_batch)
+    (tmp_path / "in.mp4").touch()
+    (tmp_path / "out").mkdir()
+    interrupt(tmp_path / "out" / "in.mp4", [0])
+    with pytest.raises(signals.Interrupted) as stopped:
+        boundary.run(["batch", str(tmp_path / "in.mp4"), "-o", str(tmp_path / "out"), "-q"])
+    assert any("was deleted" in note for note in getattr(stopped.value, "__notes__", ())) == (key != KEY)
 
 
 def test_nothing_of_the_user_is_deleted(tmp_path):
