@@ -97,7 +97,7 @@ def run(
     from stabilize.pipeline.request import Request
 
     request = Request(output, gyro=gyro, mask=mask, compare=compare, workers=workers, scheduler=scheduler)
-    request = replace(request, cached=cached, preview=preview is not None)
+    request = replace(request, cached=cached, preview=preview is not None, local_workers=scheduler is None)
     if not join and pictures is None and (len(sources or ()) > 1 or os.path.isdir(source)):
         _run_several(sources or [], config, request, choices.file, quiet=quiet, as_json=as_json)
         return

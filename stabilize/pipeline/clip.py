@@ -231,8 +231,9 @@ class Clip:
         if self._folder is not None or target is None or not self.plan.request.is_video_file:
             yield
             return
+        is_shared = self._workers is not None and not self.plan.request.local_workers
         try:
-            with CheckpointFolder(target, is_temporary=is_preview, is_shared=self._workers is not None) as self._folder:
+            with CheckpointFolder(target, is_temporary=is_preview, is_shared=is_shared) as self._folder:
                 yield
         finally:
             self._folder = None

@@ -41,6 +41,8 @@ class Request:
     """The numbers of the image sequence that the source was made from; empty for a video."""
     named: frozenset[str] = frozenset()
     """Dotted names of the settings that the user gave explicitly, even at their default value."""
+    local_workers: bool = False
+    """Whether the workers are known to run as this user. Those of a cluster or of a caller's executor may not."""
 
     @property
     def is_pipe(self) -> bool:

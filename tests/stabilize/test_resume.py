@@ -269,6 +269,26 @@ def test_workers_of_another_user_can_read_their_files_and_write_checkpoints(clip
     assert modes == [0o070, 0o070]
 
 
+@pytest.mark.parametrize("words, mode", [([], 0o755), (["--scheduler", "local"], 0o1777)], ids=["local", "cluster"])
+def test_only_a_cluster_opens_the_checkpoints_to_other_users(clip, tmp_path, monkeypatch, words, mode):
+    modes = []
+
+    class Stopping(ThreadPoolExecutor):
+        def submit(self, task, *_):
+            modes.append(task.checkpoints.folder.stat().st_mode & 0o1777)
+            raise OutputError("stopped")
+
+    for name in ("process_executor", "cluster_executor"):
+        monkeypatch.setattr(f"stabilize.batches.workers.{name}", lambda *_: Stopping())
+    tmp_path.chmod(0o1777)
+    umask = os.umask(0o022)
+    try:
+        run(["run", str(clip), "-o", str(tmp_path / "out.mkv"), "--no-cache", "--workers", "2", *words])
+    finally:
+        os.umask(umask)
+    assert modes == [mode]
+
+
 def test_a_disk_that_cannot_hold_the_output_twice_loses_each_segment_once_it_is_copied(clip, tmp_path, monkeypatch):
     target, left = tmp_path / "out.mkv", []
 
