@@ -208,7 +208,7 @@ def render(
             shake_again(opened[0], path, video, output, config, quiet=quiet, as_json=as_json)
         else:
             plan, loaded, solution = saved.plan_saved(opened[0].file, config, opened[1], motion, path, quiet or as_json)
-            write_clip(plan, quiet, as_json, loaded, solution, warnings=opened[0].warnings)
+            write_clip(plan, quiet, as_json, loaded, solution, warnings=opened[0].warnings, source=opened[0].argument)
 
 
 @with_settings_options("part", "decode", "motion", "gyro", "fuse", "path", "render", "encode")
@@ -230,6 +230,6 @@ def info(
     target = output or default_output(opened.name.absolute(), config.encode.named_codec)
     planned = plan(opened.file, target, config, opened.pictures.numbers if opened.pictures else ())
     if as_json:
-        say_json(as_dict(planned))
+        say_json(as_dict(planned) | ({"path": str(source)} if opened.pictures else {}))
     else:
         say_table(str(source), rows(planned))

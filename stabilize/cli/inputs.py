@@ -31,6 +31,8 @@ class Input:
     name: Path
     """The file itself, the first chapter, or a name beside the images or their folder."""
     pictures: ImageSequence | None = None
+    argument: Path | None = None
+    """The input as the user named it, for reports, if `file` is a copy of images or of standard input."""
 
     @property
     def warnings(self) -> tuple[str, ...]:
@@ -54,7 +56,7 @@ def video_file(source: Path, pictures: ImageSequence | None, output: Path | None
     with file_errors(), temporary_folder(scratch_parent(output or name)) as folder:
         file = folder / f"{pictures.stem} {pictures.numbers[0]} to {pictures.numbers[-1]}.mov"
         write_sequence_video(pictures, config.decode.fps, file)
-        yield Input(file, name, pictures)
+        yield Input(file, name, pictures, source)
 
 
 def scratch_parent(output: Path) -> Path | None:

@@ -34,7 +34,8 @@ def shake_again(
         frames, warnings = render_inverse(info, path, target, config, filmed=filmed, progress=step)
     warnings = (*edited.warnings, *warnings)
     if as_json:
-        say_json({"source": str(edited.name), "target": str(target), "frames": frames} | notes_json(warnings))
+        source = edited.argument or edited.name
+        say_json({"source": str(source), "target": str(target), "frames": frames} | notes_json(warnings))
         return
     if not quiet:
         say(f"{target}: restored the original camera motion in {frames} frames")

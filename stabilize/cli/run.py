@@ -111,7 +111,7 @@ def run(
         plan = plan_run(found.file, config, request)
         if preview is not None:
             plan = _plan_preview(plan, preview, silent=silent)
-        write_clip(plan, quiet, as_json, warnings=(*warnings, *found.warnings))
+        write_clip(plan, quiet, as_json, warnings=(*warnings, *found.warnings), source=found.argument)
 
 
 @contextmanager
@@ -161,10 +161,11 @@ def write_clip(
     solution: Solution | None = None,
     *,
     warnings: Sequence[str] = (),
+    source: Path | None = None,
 ) -> None:
     """Execute a plan with progress on stderr, and print its report, to which the caller's `warnings` are added.
 
-    `motion` or `solution` is a saved one.
+    `motion` or `solution` is a saved one. `source` names the input in the report, in place of a temporary file.
     """
     from stabilize.cli.progress import progress
     from stabilize.cli.summary import show_report
@@ -175,7 +176,7 @@ def write_clip(
         say_forecast(plan)
     with progress(not (quiet or as_json)) as step, _executor(plan.request) as executor:
         report = Clip(plan, step, motion=motion, solution=solution, executor=executor).write(warnings=warnings)
-    show_report(report, quiet, as_json)
+    show_report(report if source is None else replace(report, source=str(source)), quiet, as_json)
 
 
 def _executor(request: Request) -> AbstractContextManager[Executor | None]:
@@ -254,4 +255,4 @@ def _from_stdin(output: Path) -> Iterator[Input]:
                 checksum = zlib.crc32(data, checksum)
         with suppress(OSError):  # checkpoints recognise their input by its modification time, among other things
             os.utime(file, (checksum >> 1, checksum >> 1))
-        yield Input(file, file)
+        yield Input(file, file, argument=Path(PIPE))

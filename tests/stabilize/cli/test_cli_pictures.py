@@ -143,3 +143,10 @@ def test_skipped_numbers_are_in_the_report(tmp_path, cli, command):
         words += ["--motion", tmp_path / "motion.npz"]
     assert "sequence_gaps" in [note["kind"] for note in json.loads(cli(*words, "--json").out)["notes"]]
     assert cli(*words, "-q").err.count("(2 missing)") == 1
+
+
+@pytest.mark.parametrize("command, key", [("run", "source"), ("info", "path")])
+def test_the_report_names_the_images_and_not_their_temporary_video(tmp_path, cli, command, key):
+    write(tmp_path / "shot", "s_%04d.png", [1, 2, 3])
+    source = tmp_path / "shot" / "s_%04d.png"
+    assert json.loads(cli(command, source, "-o", tmp_path / "out.mkv", "--json").out)[key] == str(source)
