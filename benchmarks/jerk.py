@@ -18,6 +18,7 @@ from tempfile import TemporaryDirectory
 
 import cv2
 import numpy as np
+from numpy.typing import NDArray
 from scipy.ndimage import map_coordinates
 
 from stabilize import Config
@@ -76,18 +77,24 @@ def jerks(tracks: Sequence[Float]) -> Float:
     return np.array([np.nan, *(np.median(one) if len(one) >= MIN_INLIERS else np.nan for one in lengths), np.nan])
 
 
-def output_jerks(tracks: Sequence[Float], path: StablePath) -> tuple[Float, Float]:
-    """The jerk (n,) of the input's tracks that stay in view, in source pixels, and the zoom (n,) of each frame."""
-    if len(tracks) + 2 != len(path.timeline):
-        raise ValueError(f"{len(tracks) + 2} frames were tracked, but the path has {len(path.timeline)}")
+def output_jerks(
+    tracks: Sequence[Float], path: StablePath, path_frames: NDArray[np.intp] | None = None
+) -> tuple[Float, Float]:
+    """The jerk (n,) of the input's tracks that stay in view, in source pixels, and the zoom (n,) of each frame.
+
+    `path_frames` (n,) gives the path's frame for each tracked one, if the path has others between them.
+    """
+    path_frames = np.arange(len(path.timeline)) if path_frames is None else path_frames
+    if len(tracks) + 2 != len(path_frames):
+        raise ValueError(f"{len(tracks) + 2} frames were tracked, but the path has {len(path_frames)}")
     source_px, output_px = (
         np.array(size) * LONG_SIDE / max(filmed_size(path)) for size in (filmed_size(path), steady_size(path))
     )
-    zoom = np.ones(len(path.timeline))
+    zoom = np.ones(len(path_frames))
 
     @lru_cache(3)
     def inverse(frame: int) -> Float:
-        forward = steady_map(path, frame)
+        forward = steady_map(path, int(path_frames[frame]))
         corners = (forward[[0, 0, -1, -1], [0, -1, -1, 0]] * source_px).astype(np.float32)
         zoom[frame] = np.sqrt(output_px.prod() / cv2.contourArea(corners))
         return inverse_map(forward)

@@ -1,0 +1,51 @@
+"""The robustness benchmark's ground truth agrees with the pixels of its disturbed frames."""
+
+from collections import Counter
+
+import cv2
+import numpy as np
+import pytest
+
+from benchmarks.disturbances import DISTURBANCES, Footage
+from benchmarks.jerk import jerks
+from benchmarks.robustness import CLIPS, draw_cases, warped_tracks
+from benchmarks.tracks import three_frame_tracks
+
+FRAMES = 45
+NOISE = np.random.default_rng(0).integers(0, 255, (2, 22, 40), np.uint8)
+WORLD, OTHER = (cv2.resize(noise, (320, 176), interpolation=cv2.INTER_CUBIC) for noise in NOISE)
+
+
+def disturbed(name, seed=0):
+    clean = Footage.of([WORLD] * FRAMES, [OTHER] * FRAMES, np.zeros((FRAMES, 2)))
+    return DISTURBANCES[name](clean, np.random.default_rng(seed))
+
+
+@pytest.mark.parametrize("name", ["bump", "row_vibration"])
+def test_warped_tracks_are_those_of_the_warped_frames(name):
+    clip, [still] = disturbed(name), three_frame_tracks([WORLD] * 3)
+    expected = jerks(list(warped_tracks([still] * (FRAMES - 2), clip)))
+    measured = jerks(list(three_frame_tracks(clip.images)))
+    assert np.nanmax(expected) > 1
+    assert measured == pytest.approx(expected, rel=0.25, abs=0.05, nan_ok=True)
+
+
+@pytest.mark.parametrize("name", DISTURBANCES)
+def test_a_disturbance_is_seeded_and_changes_the_clip(name):
+    clip, again = disturbed(name), disturbed(name)
+    assert np.array_equal(clip.images, again.images) and clip.crf == again.crf
+    assert clip.crf > 18 or not np.array_equal(clip.images, [WORLD] * FRAMES)
+    assert len(clip.frame) == FRAMES and clip.frame[-1] < len(clip.images)
+
+
+def test_frames_of_the_other_shot_are_not_judged():
+    clip = disturbed("transition")
+    assert clip.absent.any() and not (clip.absent & ~clip.hidden).any()
+    assert [np.array_equal(image, WORLD) for image in clip.images] == (~clip.hidden).tolist()
+
+
+def test_cases_cover_each_disturbance_alone_and_in_pairs_on_separate_clips():
+    cases = draw_cases(CLIPS["tuning"], 4 * len(DISTURBANCES), 0)
+    assert Counter(one.disturbances for one in cases if len(one.disturbances) == 1) == {(n,): 2 for n in DISTURBANCES}
+    assert sum(len(one.disturbances) == 2 for one in cases) == len(cases) / 2
+    assert not set(CLIPS["tuning"]) & set(CLIPS["held-out"])
