@@ -6,7 +6,7 @@ leave a tenth of a pixel on every fit; only time tells this from a hand's slow d
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 
 import numpy as np
 
@@ -14,6 +14,7 @@ from stabilize.core import Float, Float32, PairMotion, PairStatus
 from stabilize.motion.belief import Belief
 from stabilize.motion.faint import REDUCED
 from stabilize.motion.features import Corners
+from stabilize.motion.hypotheses import Mask
 from stabilize.motion.sources import Picture, PicturePair
 from stabilize.motion.sources.klt import klt
 from stabilize.motion.view import View
@@ -44,36 +45,54 @@ class Stand:
     """Frames in a row, the last ones, that have not."""
     support: int = 0
     """Corners that stood at first."""
-
-
-def standing(stand: Stand, now: View, belief: Belief) -> int:
-    """How many corners of the believed background lie in `now` where they lay; 0 where the camera may have moved."""
-    matches = klt(PicturePair(stand.picture, now.picture, stand.corners.points))
-    ok = (matches.weight > 0) & ~np.isin(stand.corners.cell, now.corners.hidden)  # an overlay may be found later
-    if ok.sum() < POINTS_MIN:
-        return 0
-    shift: Float32 = (matches.points - stand.corners.points)[ok]
-    chance = belief.cells.ravel()[stand.corners.cell[ok]]
-    near = np.linalg.norm(shift, axis=1) < NEAR_PX * stand.corners.coarseness
-    share = SHARE_KEPT if stand.run >= STAND_MIN_FRAMES else SHARE_NEW
-    if near.sum() < POINTS_MIN or chance[near].sum() < share * chance.sum():
-        return 0
-    drift_px = np.linalg.norm(np.median(shift[near], axis=0))
-    return int(near.sum()) if drift_px < DRIFT_PX * stand.corners.coarseness else 0
+    still: Mask = field(default_factory=lambda: np.zeros(0, bool))
+    """(k,) the corners that stood when the stand was last seen."""
 
 
 def advance(stand: Stand | None, fresh: Stand, now: View, belief: Belief, may_begin: bool) -> Stand | None:
     """The stand after one more frame: the running one, or one that begins at the previous frame (`fresh`), or none."""
     if stand and (may_begin or stand.run >= STAND_MIN_FRAMES):
-        support = standing(stand, now, belief)
-        if support:
-            worn = support < RENEW_SHARE * stand.support  # hidden by and by: what has come into view takes over
-            base = replace(fresh, index=stand.index, support=support) if worn and not stand.covered else stand
-            return replace(base, run=stand.run + 1, covered=0)
-        if stand.run >= STAND_MIN_FRAMES and stand.covered < COVERED_MAX_FRAMES:
+        shift_px = _shifts(stand, now)
+        if (still := _still_corners(stand, shift_px, belief)).any():
+            if still.sum() < RENEW_SHARE * stand.support and not stand.covered:  # what has come into view takes over
+                stand = replace(fresh, index=stand.index, run=stand.run, support=int(still.sum()))
+                still = np.linalg.norm(_shifts(stand, now), axis=1) < NEAR_PX * stand.corners.coarseness
+            return replace(stand, run=stand.run + 1, covered=0, still=still)
+        may_be_covered = stand.run >= STAND_MIN_FRAMES and stand.covered < COVERED_MAX_FRAMES
+        if may_be_covered and not _has_moved(stand, shift_px):
             return replace(stand, covered=stand.covered + 1)
-    support = standing(fresh, now, belief) if may_begin else 0
-    return replace(fresh, run=1, support=support) if support else None
+    if may_begin and (still := _still_corners(fresh, _shifts(fresh, now), belief)).any():
+        return replace(fresh, run=1, support=int(still.sum()), still=still)
+    return None
+
+
+def _shifts(stand: Stand, now: View) -> Float32:
+    """Return how far each corner of the stand's frame has moved (k, 2), in px; NaN where it was not found."""
+    matches = klt(PicturePair(stand.picture, now.picture, stand.corners.points), SHARE_KEPT)  # enough to go on
+    found = (matches.weight > 0) & ~np.isin(stand.corners.cell, now.corners.hidden)  # an overlay may be found later
+    return np.where(found[:, None], matches.points - stand.corners.points, np.float32(np.nan))
+
+
+def _still_corners(stand: Stand, shift_px: Float32, belief: Belief) -> Mask:
+    """Return the corners (k,) that lie where they lay; none unless they show that the camera is still."""
+    near = np.linalg.norm(shift_px, axis=1) < NEAR_PX * stand.corners.coarseness
+    chance = belief.cells.ravel()[stand.corners.cell] * np.isfinite(shift_px[:, 0])
+    share = SHARE_KEPT if stand.run >= STAND_MIN_FRAMES else SHARE_NEW
+    is_enough = near.sum() >= POINTS_MIN and chance[near].sum() >= share * chance.sum()
+    return np.asarray(near & (is_enough and not _drifts(stand, shift_px[near])))
+
+
+def _has_moved(stand: Stand, shift_px: Float32) -> bool:
+    """Return whether most of the corners were last seen still and are now found elsewhere: nothing covers them.
+
+    A few are not enough, because the edge of a passing object drags the corners beside it.
+    """
+    found = stand.still & np.isfinite(shift_px[:, 0])
+    return bool(found.sum() >= max(SHARE_NEW * len(found), POINTS_MIN) and _drifts(stand, shift_px[found]))
+
+
+def _drifts(stand: Stand, shift_px: Float32) -> bool:
+    return bool(np.linalg.norm(np.median(shift_px, axis=0)) >= DRIFT_PX * stand.corners.coarseness)
 
 
 def slow(motion: PairMotion, pixel: float) -> bool:

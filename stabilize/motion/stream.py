@@ -122,7 +122,7 @@ class MotionStream:
         self._last: View | None = None  # that was pushed
         self._pairs = _PairEstimator(geometry, config, branches)
         self._cuts = CutFilter(shape, cuts)
-        self._stands = StandFilter(2 / max(picture_size(geometry, config)), stands)
+        self._stands = StandFilter(stands)
         self._subject = SubjectFollower(geometry.half_extent, time_base, geometry.rotation)
         point = config.subject_point
         self._tracker = None if point is None else ObjectTracker(geometry, point, backwards=look_ahead_max is None)

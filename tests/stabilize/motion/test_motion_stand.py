@@ -1,91 +1,75 @@
-"""Stands decided as the frames come, against the same with the whole video at hand."""
+"""A camera on a tripod is exactly still, except while it really moves. The frames are rendered at known offsets."""
 
-from __future__ import annotations
+from fractions import Fraction
 
+import cv2
 import numpy as np
 import pytest
 
-from stabilize.core import MotionModel, PairMotion, PairStatus
-from stabilize.motion.observation import FrameMotion, Observation
-from stabilize.motion.stand_filter import StandFilter
-from tests.stabilize.motion.whole_video_stand import still_pairs
+from stabilize.core import FrameGeometry, PairStatus
+from stabilize.motion.estimate import estimate_motion
+from stabilize.motion.stream import MotionStream
+from stabilize.settings import MotionConfig
+from tests.stabilize.motion.test_motion_background import textured
 
-HALF_PX, THUMB = 320.0, np.zeros((36, 64), np.uint8)
-Story = tuple[list[tuple[int | None, bool]], np.ndarray, np.ndarray]
-
-
-def made_up(seed: int, pairs: int) -> Story:
-    """Stands, covers and gaps of all lengths, as `stand.advance` gives them: a stand is covered only once it has lasted
-    ten frames, for 45 at the most, and has a new number each time.
-    """
-    rng = np.random.default_rng(seed)
-    stands: list[tuple[int | None, bool]] = []
-    while len(stands) < pairs:
-        stands += [(None, False)] * int(rng.choice([0, 1, 5, 12, 13, 30, 90]))
-        number, run = len(stands), int(rng.choice([1, 3, 9, 10, 11, 25]))
-        stands += [(number, False)] * run
-        while run >= 10 and rng.random() < 0.7:
-            stands += [(number, True)] * int(rng.integers(1, 46))
-            stands += [(number, False)] * (run := int(rng.choice([0, 1, 12])))
-    still = rng.random(pairs) < rng.choice([0.3, 0.75, 0.95])
-    shift = rng.normal(0, rng.choice([0.05, 0.4, 1.5]), (pairs, 2)) * ~still[:, None]
-    return stands[:pairs], still, shift
+WIDTH, HEIGHT, MARGIN = 256, 144, 20
+GEOMETRY, TIME_BASE = FrameGeometry(WIDTH, HEIGHT), Fraction(1, 30)
+WORLD, OTHER = (
+    textured(np.random.default_rng(seed), HEIGHT + 2 * MARGIN, WIDTH + 2 * MARGIN).astype(np.float32) for seed in (1, 2)
+)
 
 
-def observations(story: Story) -> list[Observation]:
-    found = [Observation(FrameMotion(0, 1.0, None), 1.0, THUMB)]
-    for i, ((stand, covered), still, shift) in enumerate(zip(*story, strict=True)):
-        H = np.eye(3)
-        H[:2, 2] = shift / HALF_PX
-        model = MotionModel.STILL if still else MotionModel.TRANSLATION
-        motion = PairMotion(PairStatus.OK, model, H, np.ones((10, 17, 2), np.float16), 1.0, 0.0)
-        found.append(Observation(FrameMotion(i + 1, 1.0, motion), 1.0, THUMB, stand, covered))
-    return found
+def filmed(offsets, world=WORLD):
+    """Noisy frames of a camera at the offsets (n, 2), in px."""
+    rng, centre = np.random.default_rng(0), (np.array(world.shape[::-1]) - 1) / 2
+    views = (cv2.getRectSubPix(world, (WIDTH, HEIGHT), tuple(centre + offset)) for offset in offsets)
+    return [(view + rng.normal(0, 2, view.shape)).clip(0, 255).astype(np.uint8) for view in views]
 
 
-def held(frames: list[FrameMotion]) -> np.ndarray:
-    return np.array([not frame.motion.mesh.any() for frame in frames if frame.motion is not None])
+def shaking(frames, amplitude_px=5):
+    """Offsets that start and end at rest."""
+    index = np.arange(frames)[:, None]
+    return amplitude_px * np.sin(index * (1.1, 0.8)) * np.sin(np.pi * index / (frames - 1))
 
 
-@pytest.mark.parametrize("seed", range(150))
-def test_a_stand_in_the_stream_is_what_the_whole_video_says(seed: int) -> None:
-    story = made_up(seed, pairs=280)
-    stream = StandFilter(1 / HALF_PX)
-    out = [frame for one in observations(story) for frame in stream.push(one)] + stream.finish()
-    assert [frame.pts for frame in out] == list(range(281))
-    np.testing.assert_array_equal(held(out), still_pairs(*story))
+def at_rest(frames):
+    return np.zeros((frames, 2))
 
 
-def test_the_made_up_stories_are_not_all_alike() -> None:
-    shares = [still_pairs(*made_up(seed, 280)).mean() for seed in range(150)]
-    assert sum(0.05 < share < 0.95 for share in shares) > 75
+def measured(frames):
+    motion = estimate_motion(enumerate(frames), GEOMETRY, TIME_BASE, MotionConfig())
+    return motion, -motion.H_next_prev[:, :2, 2] * WIDTH / 2
 
 
-@pytest.mark.parametrize("look_ahead", [0, 1, 20, 60, 300])
-@pytest.mark.parametrize("seed", range(10))
-def test_no_frame_waits_longer_than_the_declared_look_ahead(seed: int, look_ahead: int) -> None:
-    stream = StandFilter(1 / HALF_PX, look_ahead)
-    out: list[int] = []
-    for i, one in enumerate(observations(made_up(seed, 900))):
-        out += [frame.pts for frame in stream.push(one)]
-        assert len(out) >= i + 1 - look_ahead
-    out += [frame.pts for frame in stream.finish()]
-    assert out == list(range(901))
+@pytest.mark.parametrize(("frames", "amplitude_px"), [(6, 5), (30, 5), (20, 1)])
+def test_a_bump_is_measured_although_the_camera_returns_to_its_place(frames, amplitude_px):
+    offsets = np.vstack([at_rest(14), shaking(frames, amplitude_px), at_rest(14)])
+    steps_px = measured(filmed(offsets))[1]
+    assert np.abs(steps_px - np.diff(offsets, axis=0)).max() < 0.2
+    assert not steps_px[:12].any() and not steps_px[-12:].any()
 
 
-def test_a_stand_longer_than_any_look_ahead_stays_still() -> None:
-    """Once it has lasted, nothing waits any more."""
-    stream = StandFilter(1 / HALF_PX, look_ahead=20)
-    story: Story = [(0, False)] * 900, np.zeros(900, bool), np.full((900, 2), 0.1)
-    out = [frame for one in observations(story) for frame in stream.push(one)]
-    assert held(out).all() and len(out) == 901
+def test_a_shaky_insert_between_two_tripod_shots_is_measured():
+    offsets, brighter = shaking(16), 0.4 * OTHER + 150
+    motion, steps_px = measured(filmed(at_rest(14)) + filmed(offsets, brighter) + filmed(at_rest(14)))
+    assert np.flatnonzero(motion.status == PairStatus.CUT).tolist() == [13, 29]
+    assert np.abs(steps_px[14:29] - np.diff(offsets, axis=0)).max() < 0.2
 
 
-def test_what_was_not_measured_is_not_held() -> None:
-    stream = StandFilter(1 / HALF_PX)
-    story: Story = [(0, False)] * 20, np.zeros(20, bool), np.zeros((20, 2))
-    frames = observations(story)
-    lost = PairMotion(PairStatus.BLURRED, MotionModel.NONE, np.eye(3), np.ones((10, 17, 2), np.float16), 0.0, 0.0)
-    frames[5] = Observation(FrameMotion(5, 1.0, lost), 0.0, THUMB, 0, False)
-    out = [frame for one in frames for frame in stream.push(one)] + stream.finish()
-    assert out[5].motion is lost
+def test_a_vehicle_that_covers_the_view_does_not_move_a_tripod():
+    frames = filmed(at_rest(60))
+    for index, frame in enumerate(frames):
+        right = 20 * (index - 14)
+        visible = slice(max(right - OTHER.shape[1], 0), min(max(right, 0), WIDTH))
+        frame[:, visible] = np.roll(OTHER, right, axis=1)[:HEIGHT, visible].clip(0, 255)
+    assert not measured(frames)[1].any()
+
+
+@pytest.mark.parametrize("look_ahead_max", [None, 0, 5])
+def test_frames_come_in_order_and_within_the_declared_look_ahead(look_ahead_max):
+    frames = filmed(at_rest(14)) + filmed(shaking(6), OTHER) + filmed(at_rest(14))
+    stream, done = MotionStream(GEOMETRY, TIME_BASE, MotionConfig(), look_ahead_max=look_ahead_max), []
+    for index, frame in enumerate(frames):
+        done += stream.push((index, frame))
+        assert len(done) > index - stream.look_ahead
+    assert [frame.pts for frame in done + stream.finish()] == list(range(len(frames)))
