@@ -7,6 +7,10 @@ from numpy.typing import NDArray
 
 from stabilize.core import Float, Motion
 from stabilize.fields.grid import sample
+from stabilize.fields.smoothing import gaussian_mean, in_frames
+
+PAN_S = 0.5  # standard deviation of the window that separates a pan from shake, as in the summary
+CORRELATION_MAX = 0.99  # of neighbouring steps; at 1 the weights are undefined
 
 
 def picture_motion(motion: Motion, part: slice, nodes: Float) -> Float:
@@ -27,10 +31,28 @@ def transferred(H_next_prev: Float, points: Float) -> Float:
     return np.asarray(image[..., :2] / image[..., 2:])
 
 
-def bridge_gaps(values: Float, known: NDArray[np.bool_]) -> None:
-    """Interpolate, in place, the unknown values (n, c) of one shot over its pairs; where none is known, they stay."""
+def bridge_gaps(values: Float, known: NDArray[np.bool_], interval_s: float = 1 / 30) -> None:
+    """Fill, in place, the unknown steps (n, c) of one shot with their expected values; if none is known, they stay.
+
+    The prior is the camera's mean velocity plus shake, a first-order autoregressive process with the shot's own
+    correlation. So the shake at the edge of a gap fades out, instead of running on as a pan.
+    """
     if known.all() or not known.any():
         return
-    index = np.arange(len(values))
-    for column in range(values.shape[1]):
-        values[~known, column] = np.interp(index[~known], index[known], values[known, column])
+    seen, lost = np.flatnonzero(known), np.flatnonzero(~known)
+    weighted = np.column_stack([np.where(known[:, None], values, 0), known])
+    sums = gaussian_mean(np.pad(weighted, ((1, 1), (0, 0))), in_frames(PAN_S, interval_s))[1:-1]  # no weight beyond
+    mean = sums[seen, :-1] / sums[seen, -1:]
+    shake, adjacent = values[seen] - mean, np.diff(seen) == 1
+    first, second = shake[:-1][adjacent], shake[1:][adjacent]
+    power = np.maximum((first**2 + second**2).sum(axis=0) / 2, np.finfo(float).tiny)
+    correlation = ((first * second).sum(axis=0) / power).clip(0, CORRELATION_MAX)
+    after = np.searchsorted(seen, lost)
+    before, after = after - 1, after % len(seen)
+    # Without a known step on one side, its distance is negative, and it has no influence.
+    left, right = (
+        np.where(distance[:, None] > 0, correlation ** np.abs(distance)[:, None], 0)
+        for distance in (lost - seen[before], seen[after] - lost)
+    )
+    faded = (left * (1 - right**2) * shake[before] + right * (1 - left**2) * shake[after]) / (1 - (left * right) ** 2)
+    values[lost] = np.column_stack([np.interp(lost, seen, column) for column in mean.T]) + faded

@@ -39,7 +39,7 @@ def picture_rotation(motion: Motion, lens: UnitLens, config: FuseConfig, notes: 
     orientation, sigma = np.zeros((frames, 3)), in_frames(config.wobble_s, motion.timeline.interval_s)
     for shot in motion.shots:
         pairs = slice(shot.start, shot.stop - 1)
-        bridge_gaps(turn[pairs], known[pairs])
+        bridge_gaps(turn[pairs], known[pairs], motion.timeline.interval_s)
         orientation[shot] = accumulated(turn[pairs])
         accumulate_wobble(wobble[shot], sigma)
     limit_wobble(wobble, config.wobble_limit)

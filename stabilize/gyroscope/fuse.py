@@ -89,7 +89,7 @@ def _pair_motion(motion: Motion, rotation: RotationFields | None, local: Float16
     step[~valid] = (1, 0, 0, 0)
     local[~valid] = 0
     for pairs in map(_pairs_of, motion.shots):
-        bridge_gaps(step[pairs], valid[pairs])
+        bridge_gaps(step[pairs], valid[pairs], motion.timeline.interval_s)
     return step, measured
 
 

@@ -174,7 +174,7 @@ def _integrate(steps: Float, solved: Bool, motion: Motion, rotation: CameraRotat
             rotvec, known = np.where(known[:, None], rotvec, logged), known | (weight > 0.5)
             R_world_cam[shot] = rotation_matrices(rotation.orientation[shot])
             pull = weight * min(motion.timeline.interval_s / GYRO_PULL_S, 1)
-        bridge_gaps(rotvec, known)
+        bridge_gaps(rotvec, known, motion.timeline.interval_s)
         for frame, R_prev_next in enumerate(rotation_matrices(-rotvec), start=shot.start):
             chained, fraction = R_world_cam[frame] @ R_prev_next, pull[frame - shot.start]
             if fraction:
