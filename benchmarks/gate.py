@@ -1,7 +1,7 @@
 """`python -m benchmarks.gate [--cases NAME...] [--update [--noise]]`: the quality gate of CI.
 
 It runs `stabilize run` on short cuts of real clips, measures the output pixels, and fails if a result is worse than
-gate_baseline.json by more than its tolerance.
+gate_baseline.json by more than its tolerance. Without `--cases`, a few cases of the robustness benchmark must pass too.
 """
 
 from __future__ import annotations
@@ -24,8 +24,9 @@ from stabilize.cli.boundary import run
 from stabilize.runtime.parallel import prepare_process
 
 from . import judge
-from .gate_cases import CASES
+from .gate_cases import CASES, DISTURBED
 from .peers import CLIPS, Encoder, PeerError, ours, run_arguments
+from .robustness import run_cases
 from .tracks import track_acceleration
 
 Results = dict[str, float]
@@ -113,6 +114,12 @@ def _save(baseline: Baseline) -> None:
     BASELINE.write_text("{\n" + ",\n".join(lines) + "\n}\n")
 
 
+def _passes_disturbed(jobs: int) -> bool:
+    results = list(run_cases(DISTURBED, jobs))
+    print(*results, sep="\n")
+    return all(result.passed for result in results)
+
+
 def _parser() -> argparse.ArgumentParser:
     parser = argparse.ArgumentParser(prog="python -m benchmarks.gate", description=__doc__)
     parser.add_argument("--cases", nargs="+", choices=CASES, default=list(CASES), metavar="NAME", help="default: all")
@@ -145,7 +152,8 @@ def main(arguments: Sequence[str]) -> int:
         print("\n".join(failed))
         advice = "" if args.update else "If this is intended, run again with --update. "
         print(f"{advice}The commit that changes the baseline must say why it gets worse.")
-    return int(bool(failed) and not args.update)
+    is_robust = args.cases != list(CASES) or _passes_disturbed(args.jobs)
+    return int((bool(failed) and not args.update) or not is_robust)
 
 
 if __name__ == "__main__":

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
+from . import robustness
 from .gyro_real import RECORDINGS
 from .scenes import OVERLAYS, Scene, bars, lowered, timelapse
 from .tracks import WHOLE_FRAME, Region
@@ -48,3 +49,14 @@ CASES: dict[str, Case] = {
     "gyro_hero7_dark": _with_log("hero7_dark", frames=170),
     "gyro_hero5": _with_log("hero5"),
 }
+# Cases of the robustness benchmark. They have no baseline: each must meet the benchmark's own conditions.
+DISTURBED = (
+    robustness.Case("corridor", False, ("local_light",), "hippo", 970323),
+    robustness.Case("hippo", False, ("local_light", "overlay"), "walkin", 199515),
+    robustness.Case("noticeboards", False, ("particles",), "cat", 775691),
+    robustness.Case("noticeboards", False, ("noise",), "cat", 748248),
+    robustness.Case("corridor", False, ("blur",), "hippo", 383831),
+    robustness.Case("sculpture", False, ("occluder", "exposure_steps"), "walkin", 226214),
+    robustness.Case("corridor", True, ("bump",), "walkin", 864778),
+    robustness.Case("sculpture", True, ("occluder",), "hippo", 24),
+)
