@@ -10,6 +10,7 @@ from stabilize.fields.grid import sample
 from stabilize.fields.smoothing import gaussian_mean, in_frames
 
 PAN_S = 0.5  # standard deviation of the window that separates a pan from shake, as in the summary
+SHAKE_MEDIANS = 3.0  # of the change from step to step, which a pan hardly affects; a larger deviation is a whip pan
 CORRELATION_MAX = 0.99  # of neighbouring steps; at 1 the weights are undefined
 
 
@@ -34,16 +35,18 @@ def transferred(H_next_prev: Float, points: Float) -> Float:
 def bridge_gaps(values: Float, known: NDArray[np.bool_], interval_s: float = 1 / 30) -> None:
     """Fill, in place, the unknown steps (n, c) of one shot with their expected values; if none is known, they stay.
 
-    The prior is the camera's mean velocity plus shake, a first-order autoregressive process with the shot's own
-    correlation. So the shake at the edge of a gap fades out, instead of running on as a pan.
+    The prior is the camera's pan plus shake, a first-order autoregressive process with the shot's own correlation. The
+    shake at the edge of a gap fades out. The pan, which includes any step far beyond the usual shake, is interpolated.
     """
     if known.all() or not known.any():
         return
     seen, lost = np.flatnonzero(known), np.flatnonzero(~known)
     weighted = np.column_stack([np.where(known[:, None], values, 0), known])
     sums = gaussian_mean(np.pad(weighted, ((1, 1), (0, 0))), in_frames(PAN_S, interval_s))[1:-1]  # no weight beyond
-    mean = sums[seen, :-1] / sums[seen, -1:]
-    shake, adjacent = values[seen] - mean, np.diff(seen) == 1
+    deviation = values[seen] - sums[seen, :-1] / sums[seen, -1:]
+    limit = SHAKE_MEDIANS * np.median(np.abs(np.diff(values[seen], axis=0)), axis=0) if len(seen) > 1 else 0.0
+    shake = deviation * limit**4 / np.maximum(limit**4 + deviation**4, np.finfo(float).tiny)
+    pan, adjacent = values[seen] - shake, np.diff(seen) == 1
     first, second = shake[:-1][adjacent], shake[1:][adjacent]
     power = np.maximum((first**2 + second**2).sum(axis=0) / 2, np.finfo(float).tiny)
     correlation = ((first * second).sum(axis=0) / power).clip(0, CORRELATION_MAX)
@@ -55,4 +58,4 @@ def bridge_gaps(values: Float, known: NDArray[np.bool_], interval_s: float = 1 /
         for distance in (lost - seen[before], seen[after] - lost)
     )
     faded = (left * (1 - right**2) * shake[before] + right * (1 - left**2) * shake[after]) / (1 - (left * right) ** 2)
-    values[lost] = np.column_stack([np.interp(lost, seen, column) for column in mean.T]) + faded
+    values[lost] = np.column_stack([np.interp(lost, seen, column) for column in pan.T]) + faded

@@ -34,3 +34,12 @@ def test_it_is_nearer_the_truth_than_linear_interpolation():
     known = index % 60 < 45
     linear = np.column_stack([np.interp(index, index[known], column[known]) for column in steps.T])
     assert np.std(bridged(steps, known) - steps) < 0.95 * np.std(linear - steps)
+
+
+@pytest.mark.parametrize("count", [90, 900])
+def test_a_whip_pan_continues_through_its_blurred_frames(count):
+    index = np.arange(count) - count // 2
+    shake = np.diff(np.random.default_rng(0).normal(0, 1.4, count + 1))
+    steps, lost = (40 * np.exp(-0.5 * (index / 4) ** 2) + shake)[:, None], np.abs(index) <= 4
+    edge = steps[np.abs(index) == 5].mean()
+    assert bridged(steps, ~lost)[lost].min() > 0.7 * edge
