@@ -218,7 +218,7 @@ def main(arguments: Sequence[str]) -> int:
     print(f"{passed} of {len(results)} passed; {silent} are worse than their input without a warning")
     WORK.mkdir(exist_ok=True)
     (WORK / "robustness.json").write_text(json.dumps([asdict(one) for one in results], indent=1))
-    return int(passed < PASS_RATE_MIN * len(results) or silent > 0)
+    return int(not results or passed < PASS_RATE_MIN * len(results) or silent > 0)
 
 
 if __name__ == "__main__":

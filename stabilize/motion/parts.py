@@ -82,7 +82,7 @@ def in_parts(
             # After a seek there are no matches with the previous frame, so the state never gets them.
             open_parts.append(_Part(number, stream, deque(stream.push(replace(view, matches=None)))))
         for part, follower in pairwise(open_parts):
-            if time_s(view.pts) >= follower.number * PART_S + WARM_UP_S:  # its look-ahead would last 10 s or more
+            if time_s(view.pts) >= follower.number * PART_S + WARM_UP_S:  # its look-ahead would last about 4 s
                 part.frames.extend(part.stream.finish())
         yield from ready()
     for part in open_parts:

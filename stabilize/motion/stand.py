@@ -79,7 +79,7 @@ def _still_corners(stand: Stand, shift_px: Float32, belief: Belief) -> Mask:
     chance = belief.cells.ravel()[stand.corners.cell] * np.isfinite(shift_px[:, 0])
     share = SHARE_KEPT if stand.run >= STAND_MIN_FRAMES else SHARE_NEW
     is_enough = near.sum() >= POINTS_MIN and chance[near].sum() >= share * chance.sum()
-    return np.asarray(near & (is_enough and not _drifts(stand, shift_px[near])))
+    return np.asarray(near & (is_enough and not _drifts(stand, shift_px, near)))
 
 
 def _has_moved(stand: Stand, shift_px: Float32) -> bool:
@@ -88,11 +88,18 @@ def _has_moved(stand: Stand, shift_px: Float32) -> bool:
     A few are not enough, because the edge of a passing object drags the corners beside it.
     """
     found = stand.still & np.isfinite(shift_px[:, 0])
-    return bool(found.sum() >= max(SHARE_NEW * len(found), POINTS_MIN) and _drifts(stand, shift_px[found]))
+    return bool(found.sum() >= max(SHARE_NEW * len(found), POINTS_MIN) and _drifts(stand, shift_px, found))
 
 
-def _drifts(stand: Stand, shift_px: Float32) -> bool:
-    return bool(np.linalg.norm(np.median(shift_px, axis=0)) >= DRIFT_PX * stand.corners.coarseness)
+def _drifts(stand: Stand, shift_px: Float32, chosen: Mask) -> bool:
+    """Return whether the chosen corners have shifted together, or clearly rolled or zoomed about their centre."""
+    limit_px, median = DRIFT_PX * stand.corners.coarseness, np.median(shift_px[chosen], axis=0)
+    at, moved = (one @ (1, 1j) for one in (stand.corners.points[chosen], shift_px[chosen] - median))
+    at -= at.mean()
+    turn = np.vdot(at, moved) / np.vdot(at, at)
+    is_clear = np.median(np.abs(moved - turn * at)) < np.median(np.abs(moved)) / 2
+    turned_px = abs(turn) * min(stand.corners.size) / 2 if is_clear else 0.0
+    return bool(max(np.linalg.norm(median), turned_px) >= limit_px)
 
 
 def slow(motion: PairMotion, pixel: float) -> bool:

@@ -11,7 +11,7 @@ from dataclasses import replace
 
 import numpy as np
 
-from stabilize.core import MotionModel, PairStatus
+from stabilize.core import MotionModel
 from stabilize.motion.mesh import flat_mesh
 from stabilize.motion.observation import FrameMotion, Observation
 from stabilize.motion.stand import COVERED_MAX_FRAMES, STAND_MIN_FRAMES
@@ -22,19 +22,19 @@ STAND_LOOK_AHEAD_FRAMES = max(COVERED_MAX_FRAMES, STAND_MIN_FRAMES)
 class StandFilter:
     """Decides each pair at most `look_ahead` frames after it was pushed; one that is still open keeps its motion."""
 
-    def __init__(self, look_ahead: int = STAND_LOOK_AHEAD_FRAMES) -> None:
+    def __init__(self, *, look_ahead: int = STAND_LOOK_AHEAD_FRAMES) -> None:
         self.look_ahead = look_ahead
         self._waiting: deque[FrameMotion] = deque()
         self._stand: int | None = None
-        self._seen = 0  # pairs of this shot that have shown that stand
+        self._seen = 0  # pairs that have shown that stand
 
     def push(self, observation: Observation) -> list[FrameMotion]:
         """Add a frame, and return those that are decided now."""
         frame, decided = observation.frame, []
-        if observation.stand != self._stand or (frame.motion and frame.motion.status == PairStatus.CUT):
+        if observation.stand != self._stand:
             decided, self._stand, self._seen = self.finish(), observation.stand, 0
         self._waiting.append(frame)
-        if self._stand is None or (observation.covered and self._seen < STAND_MIN_FRAMES):
+        if self._stand is None:
             return decided + self.finish()
         if not observation.covered:
             self._seen += 1

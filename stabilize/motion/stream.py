@@ -15,7 +15,7 @@ import numpy as np
 from stabilize.core import FrameGeometry, PairMotion, PairStatus, UInt8, possible
 from stabilize.motion.belief import first_belief
 from stabilize.motion.branches import BRANCH_LOOK_AHEAD_FRAMES, Branch, Branches
-from stabilize.motion.cuts import FLASH_FRAMES, CutFilter, thumbnail
+from stabilize.motion.cuts import FLASH_FRAMES, CutFilter, is_cut, thumbnail
 from stabilize.motion.drift import DRIFT_LOOK_AHEAD_FRAMES, DriftFilter
 from stabilize.motion.features import corners
 from stabilize.motion.masking import SceneFilter
@@ -122,7 +122,7 @@ class MotionStream:
         self._last: View | None = None  # that was pushed
         self._pairs = _PairEstimator(geometry, config, branches)
         self._cuts = CutFilter(shape, cuts)
-        self._stands = StandFilter(stands)
+        self._stands = StandFilter(look_ahead=stands)
         self._subject = SubjectFollower(geometry.half_extent, time_base, geometry.rotation)
         point = config.subject_point
         self._tracker = None if point is None else ObjectTracker(geometry, point, backwards=look_ahead_max is None)
@@ -205,7 +205,7 @@ def _is_outdated(key: View, view: View) -> bool:
 
 
 def _look_aheads(most: int | None) -> tuple[int, int, int]:
-    """Frames that a disputed motion, a cut and a stand may wait for. A moving camera would always wait for a stand."""
+    """Frames that a disputed motion, a cut and a stand may wait for. With a limit, a stand gets none of it."""
     if most is None:
         return BRANCH_LOOK_AHEAD_FRAMES, FLASH_FRAMES - 1, STAND_LOOK_AHEAD_FRAMES
     cuts = min(FLASH_FRAMES - 1, most)
@@ -305,6 +305,8 @@ class _PairEstimator:
     def _advance(self, stand: Stand | None, key: View, view: View, fitted: FittedPair) -> Stand | None:
         fresh = Stand(self._index - 1, key.picture, key.corners)
         may_begin = slow(fitted.motion, 2 / max(view.picture.gray.shape))
+        if stand and is_cut([key.thumbnail], [view.thumbnail], fitted.tracked):
+            return None
         return advance(stand, fresh, view, fitted.belief, may_begin)
 
     def _since_last(self, motion: PairMotion) -> PairMotion:

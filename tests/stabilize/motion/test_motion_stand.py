@@ -19,9 +19,9 @@ WORLD, OTHER = (
 )
 
 
-def filmed(offsets, world=WORLD):
+def filmed(offsets, world=WORLD, seed=0):
     """Noisy frames of a camera at the offsets (n, 2), in px."""
-    rng, centre = np.random.default_rng(0), (np.array(world.shape[::-1]) - 1) / 2
+    rng, centre = np.random.default_rng(seed), (np.array(world.shape[::-1]) - 1) / 2
     views = (cv2.getRectSubPix(world, (WIDTH, HEIGHT), tuple(centre + offset)) for offset in offsets)
     return [(view + rng.normal(0, 2, view.shape)).clip(0, 255).astype(np.uint8) for view in views]
 
@@ -47,6 +47,21 @@ def test_a_bump_is_measured_although_the_camera_returns_to_its_place(frames, amp
     steps_px = measured(filmed(offsets))[1]
     assert np.abs(steps_px - np.diff(offsets, axis=0)).max() < 0.2
     assert not steps_px[:12].any() and not steps_px[-12:].any()
+
+
+@pytest.mark.parametrize("amplitude_deg", [0.7, 1.5])
+def test_a_bump_in_roll_is_measured(amplitude_deg):
+    roll_deg = np.r_[np.zeros(14), shaking(10, amplitude_deg)[:, 0], np.zeros(14)]
+    centre, size = (np.array(WORLD.shape[::-1]) - 1) / 2, WORLD.shape[::-1]
+    worlds = (cv2.warpAffine(WORLD, cv2.getRotationMatrix2D(centre, -angle, 1), size) for angle in roll_deg)
+    H = measured([filmed(at_rest(1), world, seed)[0] for seed, world in enumerate(worlds)])[0].H_next_prev
+    assert np.degrees(np.arctan2(H[:, 1, 0], H[:, 0, 0])) == pytest.approx(np.diff(roll_deg), abs=0.07)
+
+
+def test_a_tripod_shot_after_another_is_still_from_its_first_frame():
+    creeping = np.random.default_rng(0).uniform(-0.05, 0.05, (14, 2))  # within the noise of a stand
+    steps_px = measured(filmed(at_rest(14)) + filmed(creeping, 0.4 * OTHER + 150))[1]
+    assert not steps_px.any()
 
 
 def test_a_shaky_insert_between_two_tripod_shots_is_measured():
