@@ -33,6 +33,8 @@ GAIN_LIMITS = (0.4, 2.5)  # of contrast: beyond, the image shows something else
 FOUND_MIN = 0.6  # fraction of the points; real clips in even light have 0.7 to 1, and flicker leaves 0.1 to 0.25
 MORE_FOUND_MIN = 1.25  # ratio; without it, a clip with strong vibration had 1.3 times the acceleration
 LIGHT_PX = 9  # side of the neighbourhood whose mean is the light, on every level; with 25, flicker bands remain
+CORRELATION_MIN = 0.5  # of a match on local contrast: it removes chance matches at cuts, and hardly any real ones
+REMAP_ROWS_MAX = 1 << 14  # OpenCV takes fewer than 2^15
 Pyramid = list[UInt8]
 Tracked = tuple[Float32, NDArray[np.bool_]]  # where points (k, 2) are, and whether each was found (k,)
 
@@ -72,6 +74,7 @@ def _track_in_any_light(
         second = _pyramid(next_.gray, PYRAMID_LEVELS, window_px)  # an offset would change its contrast
         first, second = ([_local_contrast(level) for level in pyramid] for pyramid in (first, second))
         again, found_again = _track_both_ways(first, second, points, shift, window_px)
+        found_again[found_again] = _are_alike(first[0], second[0], points[found_again], again[found_again])
         if found_again.sum() > MORE_FOUND_MIN * found.sum():  # otherwise blur or occlusion lost them
             there, found = again, found_again
     return PointMatches(there, found.astype(np.float32))
@@ -83,6 +86,24 @@ def _local_contrast(gray: UInt8) -> UInt8:
     # 128 + 255 (level - light) / (level + light), in fewer passes
     fraction = cv2.divide(level, level + cv2.blur(level, (LIGHT_PX, LIGHT_PX)))
     return np.asarray(cv2.addWeighted(fraction, 510, fraction, 0, -127, dtype=cv2.CV_8U), np.uint8)
+
+
+def _are_alike(first: UInt8, second: UInt8, points: Float32, there: Float32) -> NDArray[np.bool_]:
+    """Return whether the windows around matches (k, 2) correlate, in two images of local contrast."""
+    one, other = _windows(first, points) - 128, _windows(second, there) - 128
+    product, *powers = (np.einsum("ij,ij->i", a, b) for a, b in ((one, other), (one, one), (other, other)))
+    return np.asarray(product > CORRELATION_MIN * np.sqrt(powers[0] * powers[1]))
+
+
+def _windows(gray: UInt8, points: Float32) -> Float32:
+    """Return the pixels (k, WINDOW_PX ** 2) around points (k, 2)."""
+    offsets = np.indices((WINDOW_PX, WINDOW_PX), np.float32).reshape(2, 1, -1) - WINDOW_PX // 2
+    x, y = points.T.astype(np.float32)[..., None] + offsets
+    windows = np.empty(x.shape, np.float32)
+    for start in range(0, len(points), REMAP_ROWS_MAX):
+        rows = slice(start, start + REMAP_ROWS_MAX)
+        windows[rows] = cv2.remap(gray, x[rows], y[rows], cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)
+    return windows
 
 
 def _pyramid(gray: UInt8, levels: int, window_px: int) -> Pyramid:
