@@ -16,7 +16,7 @@ from numpy.typing import NDArray
 from .judge import Float, Gray
 from .scenes import OVERLAYS
 
-Warp = Callable[[Float, int], Float]
+Warp = Callable[[NDArray[np.floating], int], NDArray[np.floating]]
 """warp(points (..., 2), index): the displacement of points in a frame of the clean clip."""
 RATE = 30
 HIDDEN_FROM = 0.8  # fraction of the frame
@@ -65,8 +65,8 @@ class Footage:
     @property
     def grid(self) -> tuple[NDArray[np.float32], NDArray[np.float32]]:
         """The coordinates x and y (h, w) of the pixels."""
-        y, x = np.indices(self.images[0].shape, np.float32)
-        return x, y
+        indices = np.indices(self.images[0].shape, np.float32)
+        return indices[1], indices[0]
 
 
 def bump(clip: Footage, rng: Generator) -> Footage:

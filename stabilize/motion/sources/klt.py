@@ -119,7 +119,7 @@ def _track_both_ways(first: Pyramid, second: Pyramid, points: Float32, shift: Fl
     if by_kernel:
         border = (kernels.compiled.BORDER,) * 4
         first, second = (
-            [np.asarray(cv2.copyMakeBorder(level, *border, cv2.BORDER_REFLECT_101)) for level in pyramid]
+            [np.asarray(cv2.copyMakeBorder(level, *border, cv2.BORDER_REFLECT_101), np.uint8) for level in pyramid]
             for pyramid in (first, second)
         )
 
