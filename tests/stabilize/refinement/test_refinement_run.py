@@ -13,6 +13,7 @@ from benchmarks.tracks import track_acceleration
 from stabilize.config import with_settings
 from stabilize.errors import UsageError
 from stabilize.motion.sources import SOURCES
+from stabilize.path.residual import residual_motion
 from stabilize.pipeline.solving import solve_with
 from stabilize.refinement.flow import FlowMeter
 from stabilize.storage.path_file import load_path, save_path
@@ -45,6 +46,8 @@ def test_jello_is_removed_inside_the_crop_and_the_path_can_be_saved(clip, motion
         np.testing.assert_array_equal(loaded.field(index, time_s).source_px, field)
         assert (field >= -0.55).all() and (field <= (319.55, 179.55)).all()  # nodes lie on the edges of the pixels
     standard = stabilize.solve(motion)
+    of_rendered, of_standard = (stabilize.shake(one, residual_motion(motion, one))[1] for one in (loaded, standard))
+    assert solution.evidence.shake_after == of_rendered != of_standard
     assert stabilize.cropping_ratio(loaded) > stabilize.cropping_ratio(standard) - 0.02
     for name, path in (("high", loaded), ("standard", standard)):
         stabilize.render(clip, path, tmp_path / f"{name}.mp4")
