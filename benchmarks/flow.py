@@ -30,9 +30,9 @@ from metrics import judge
 from stabilize import Config, stabilize_video
 from stabilize.config import with_settings
 from stabilize.errors import StabilizeError
-from stabilize.motion.features import corners
 from stabilize.motion.sources import NETWORKS, PicturePair, prepare
 from stabilize.motion.sources.klt import klt
+from stabilize.motion.tracking.corners import corners
 from stabilize.nets.onnx_runtime import ExportedFlow
 
 from .arguments import make_parser

@@ -18,18 +18,21 @@ import os
 import sys
 from collections.abc import Iterator, Sequence
 from concurrent.futures import ProcessPoolExecutor
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, dataclass, replace
+from functools import partial
 from itertools import groupby, islice
 from multiprocessing import get_context
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any
+from unittest.mock import patch
 
 import av
 import cv2
 import numpy as np
 
 from stabilize import Config
+from stabilize.motion.parameters import PARAMETERS, MotionParameters
 from stabilize.notes.note import as_notes
 from stabilize.pipeline import analyse, solve_motion
 from stabilize.reporting.solution import Solution
@@ -114,8 +117,13 @@ def draw_cases(clips: Sequence[str], count: int, seed: int) -> list[Case]:
     return cases
 
 
-def measure(cases: Sequence[Case]) -> list[Result]:
+def measure(cases: Sequence[Case], parameters: MotionParameters = PARAMETERS) -> list[Result]:
     """Run some cases of the same clip and camera."""
+    with patch("stabilize.motion.stream.PARAMETERS", parameters):
+        return _measure(cases)
+
+
+def _measure(cases: Sequence[Case]) -> list[Result]:
     images = _images(cases[0].clip)
     images = [images[0]] * FRAMES if cases[0].tripod else images
     tracks = list(three_frame_tracks(images))
@@ -183,11 +191,11 @@ def _solve(clip: Footage) -> Solution:
         return solve_motion(analyse(video), Config())
 
 
-def run_cases(cases: Sequence[Case], jobs: int | None) -> Iterator[Result]:
+def run_cases(cases: Sequence[Case], jobs: int | None, parameters: MotionParameters = PARAMETERS) -> Iterator[Result]:
     """Yield the results, grouped by clip."""
     groups = [list(group) for _, group in groupby(sorted(cases), lambda case: (case.clip, case.tripod))]
     with ProcessPoolExecutor(jobs, get_context("spawn"), prepare_process) as pool:
-        for results in pool.map(measure, groups):
+        for results in pool.map(partial(measure, parameters=parameters), groups):
             yield from results
 
 
@@ -207,10 +215,16 @@ def main(arguments: Sequence[str]) -> int:
     parser.add_argument("--seed", type=int, default=0)
     parser.add_argument("--only", nargs="+", choices=DISTURBANCES, metavar="NAME", help="run only the cases with these")
     parser.add_argument("--jobs", type=int, default=os.cpu_count(), help="processes (default: %(default)s)")
+    parser.add_argument("--set", nargs="+", default=[], metavar="NAME=VALUE", help="change motion/parameters.py")
     args = parser.parse_args(arguments)
+    try:
+        parameters = replace(PARAMETERS, **{name: float(value) for name, value in (one.split("=") for one in args.set)})
+    except (TypeError, ValueError):
+        parser.error(f"--set takes NAME=NUMBER, with one of these names: {', '.join(asdict(PARAMETERS))}")
     cases = draw_cases(CLIPS[args.clips], args.cases, args.seed)
     results = []
-    for result in run_cases([one for one in cases if {*one.disturbances} & {*(args.only or DISTURBANCES)}], args.jobs):
+    chosen = [one for one in cases if {*one.disturbances} & {*(args.only or DISTURBANCES)}]
+    for result in run_cases(chosen, args.jobs, parameters):
         print(result, flush=True)
         results.append(result)
     passed, silent = sum(one.passed for one in results), sum(one.silently_worse for one in results)

@@ -29,7 +29,7 @@ from stabilize import Config, render, solve
 from stabilize.config import with_settings
 from stabilize.core import FrameGeometry, Motion, MotionModel, PairStatus, Timeline
 from stabilize.errors import UsageError
-from stabilize.motion.mesh import mesh_shape
+from stabilize.motion.fitting.mesh import mesh_shape
 from stabilize.nets import weights
 from stabilize.nets.weights.checkpoints import checkpoint
 from stabilize.nets.weights.entries import Bundled

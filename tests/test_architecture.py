@@ -192,7 +192,7 @@ def test_this_test_sees_every_form_of_import(source: str, found: str) -> None:
     "own, name, wrong",
     [
         ("path", "stabilize.pipeline", True),
-        ("path", "stabilize.motion.mesh", True),
+        ("path", "stabilize.motion.fitting.mesh", True),
         ("path", "stabilize", True),
         ("path", "stabilize.*", True),
         ("path", "stabilize.Config", True),

@@ -28,6 +28,7 @@ Int = NDArray[np.int64]
 UInt8 = NDArray[np.uint8]
 MESH_NODES_MAX = 65  # along either side
 MATCH_PARTS = (6, 8)  # rows and columns of the parts of a frame over which matches are spread evenly
+PAIR_FRACTIONS = ("texture", "overlay", "error", "duplicate", "transition")  # optional in `Motion`; 0 to 1
 MESH_UNITS_MAX = 4.0  # twice the long side
 AREA_RATIO_MIN, AREA_RATIO_MAX = 1e-3, 1e3  # of a motion between two frames, anywhere in the frame
 SHIFT_UNITS_MAX = 16.0  # of a corner of the frame between two frames
@@ -109,7 +110,9 @@ class PairMotion:
     coverage: float
     """Fraction of the frame's area that supports the motion."""
     residual: float
-    """Median distance of the inliers, units."""
+    """Typical distance of the inliers, units."""
+    error: float = 0.0
+    """Standard error of the motion, units; 0 if it is unknown or there is no motion."""
 
     @property
     def measured(self) -> bool:
@@ -172,7 +175,7 @@ class Motion:
     coverage: Float32
     """(n-1,) fraction of the frame's area whose features agree with the estimate."""
     residual: Float32
-    """(n-1,) median reprojection error of the inliers, in the unit frame."""
+    """(n-1,) typical reprojection error of the inliers, in the unit frame."""
     sharpness: Float32 = field(default_factory=lambda: np.zeros(0, np.float32))
     """(n,) mean image gradient of each frame."""
     matches: Matches = field(default_factory=no_matches)
@@ -189,6 +192,12 @@ class Motion:
     """(n-1,) fraction of the visible scene that has clear corners, in the later frame. None in old files."""
     overlay: Float32 | None = field(default=None, kw_only=True)
     """(n-1,) fraction of the frame that detected overlays cover. None in old files."""
+    error: Float32 | None = field(default=None, kw_only=True)
+    """(n-1,) standard error of each measured motion, in the unit frame. None in old files."""
+    duplicate: Float32 | None = field(default=None, kw_only=True)
+    """(n-1,) 1 where the later frame repeats the earlier one, else 0. None in old files."""
+    transition: Float32 | None = field(default=None, kw_only=True)
+    """(n-1,) 1 for a cut that is the middle of a dissolve or a wipe, else 0. None in old files."""
 
     def __post_init__(self) -> None:
         frames = len(self.timeline)
@@ -205,11 +214,11 @@ class Motion:
         require(self.subject is None or len(self.subject.share) == frames, f"subject must have {frames} frames")
         if self.subject is not None and self.subject.cover is not None:
             check_array(self.subject.cover, "cover", np.uint8, (frames, *(nodes - 1 for nodes in self.mesh_shape)))
-        for name in ("match_residual", "texture", "overlay"):
+        for name in ("match_residual", *PAIR_FRACTIONS):
             if getattr(self, name) is not None and len(getattr(self, name)) != pairs:
                 # A program that predates this field has cut the other arrays with `dataclasses.replace`.
                 object.__setattr__(self, name, None)
-        for name in ("texture", "overlay"):
+        for name in PAIR_FRACTIONS:
             if (values := getattr(self, name)) is not None:
                 check_array(values, name, np.float32, (pairs,))
                 require(bool(((values >= 0) & (values <= 1)).all()), f"{name} must be 0 to 1")

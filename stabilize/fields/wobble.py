@@ -7,7 +7,7 @@ from collections.abc import Iterator
 import numpy as np
 from numpy.typing import NDArray
 
-from stabilize.core import Float, Float16, Float32
+from stabilize.core import Float, Float16
 from stabilize.fields.smoothing import KERNEL_SIGMAS, gaussian_mean
 from stabilize.runtime import spool
 
@@ -16,7 +16,7 @@ STRAIN_MAX = 0.4  # difference between the corrections of neighbouring nodes ove
 RELAXATIONS = 8
 
 
-def neighbourhoods(fields: Float32 | Float16, reach: int) -> Iterator[tuple[slice, slice, Float32 | Float16]]:
+def neighbourhoods(fields: NDArray[np.floating], reach: int) -> Iterator[tuple[slice, slice, NDArray[np.floating]]]:
     """Parts of an array that may be changed one after the other.
 
     Yields where each lies in the array, where it lies in its neighbourhood, and the neighbourhood: `reach` further on

@@ -12,9 +12,10 @@ from collections.abc import Iterator
 import numpy as np
 from numpy.typing import NDArray
 
-from stabilize.core import CameraPath, Float, Float16, Float32, Motion, PairStatus
+from stabilize.core import CameraPath, Float, Float16, Float32, Motion, MotionModel, PairStatus
 from stabilize.fields.grid import node_positions
 from stabilize.fields.picture_motion import bridge_gaps, picture_motion
+from stabilize.fields.prior import smooth_uncertain
 from stabilize.fields.pumping import pumping, scale_jitter
 from stabilize.fields.similarity import nearest_similarity, to_complex, to_real
 from stabilize.fields.smoothing import in_frames, running_median, stretch_maximum
@@ -90,6 +91,10 @@ def _pair_motion(motion: Motion, rotation: RotationFields | None, local: Float16
     local[~valid] = 0
     for pairs in map(_pairs_of, motion.shots):
         bridge_gaps(step[pairs], valid[pairs], motion.timeline.interval_s)
+        if rotation is None and motion.error is not None:
+            error = np.where(motion.model[pairs] == MotionModel.STILL, 0.0, motion.error[pairs]).astype(np.float64)
+            error[~valid[pairs]] = error.max(initial=0)  # a bridged step is no better than the worst measurement
+            smooth_uncertain(step[pairs], local[pairs], error, motion.timeline.interval_s)
     return step, measured
 
 

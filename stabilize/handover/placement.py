@@ -12,7 +12,7 @@ import numpy as np
 from stabilize.core import Float, StablePath
 from stabilize.fields.similarity import Complex, inverse, nearest_similarity
 from stabilize.handover.maps import Size, filmed_size, identity_map, steady_map, steady_size
-from stabilize.motion.models import homography, transfer
+from stabilize.motion.fitting.models import homography, transfer
 from stabilize.runtime.progress import StageProgress
 
 CORNER_NAMES = ("upper_left", "upper_right", "lower_left", "lower_right")

@@ -17,9 +17,12 @@ from stabilize.fields.similarity import Complex, inverse
 from stabilize.handover import trf
 from stabilize.handover.footage import Footage
 from stabilize.handover.maps import Size, turned_size
-from stabilize.motion import models
-from stabilize.motion.mesh import flat_mesh, mesh_shape
+from stabilize.motion.fitting import models
+from stabilize.motion.fitting.homography import Hypotheses, WeightedMatches, fit_homography
+from stabilize.motion.fitting.mesh import flat_mesh, mesh_shape
+from stabilize.motion.fitting.models import as_complex
 from stabilize.motion.observation import FrameMotion
+from stabilize.motion.parameters import PARAMETERS
 from stabilize.motion.records import Records
 from stabilize.runtime.progress import StageProgress
 from stabilize.video.decode.reader import read_frames
@@ -109,9 +112,12 @@ def _of_fields(fields: Int, geometry: FrameGeometry) -> PairMotion:
     if agree.sum() < FIELDS_MIN:
         return _unmeasured(geometry)
     prev, next_ = prev[agree], next_[agree]
-    model, H_next_prev = models.choose((prev, next_, np.ones(len(prev))), 2 * scale, noise, geometry.half_extent)
-    residual = float(np.median(models.errors(H_next_prev, prev, next_)))
-    return _measured(geometry, model, H_next_prev, float(agree.mean()), residual)
+    # vid.stab rounds to whole pixels, so the fit's pixel is the tolerance of the consensus.
+    matches = WeightedMatches(
+        as_complex(prev), as_complex(next_), np.full(len(prev), noise**2), np.ones(len(prev)), scale
+    )
+    fit = fit_homography(matches, Hypotheses(matches, matches.weight, PARAMETERS).best(matches.weight)[0], PARAMETERS)
+    return _measured(geometry, MotionModel.HOMOGRAPHY, fit.H_next_prev, float(agree.mean()), fit.spread)
 
 
 def _of_step(step: Complex, geometry: FrameGeometry) -> PairMotion:

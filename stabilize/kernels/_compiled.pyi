@@ -15,6 +15,7 @@ BLOCK: int
 MEAN_SIDE_MAX: int
 
 _Samples: TypeAlias = NDArray[np.uint8 | np.uint16]
+_Level: TypeAlias = NDArray[np.int16]
 
 def warp_bicubic(
     source: _Samples, x: Float32, y: Float32, node_row: Float32, node_col: Float32, out: _Samples, deep: bool, /
@@ -25,9 +26,21 @@ def warp_bicubic(
     """
 
 def refine_matches(
-    prev: UInt8, next_: UInt8, points: Float32, guesses: Float32, found: UInt8, iterations: int, step_min_px: float, /
+    prev: _Level,
+    next_: _Level,
+    points: Float32,
+    guesses: Float32,
+    moments: Float32,
+    iterations: int,
+    step_min_px: float,
+    edge_px: int,
+    /,
 ) -> None:
-    """Move `guesses` (k, 2) to where the `points` are, and set `found` (1, k). The pictures have a `BORDER`."""
+    """Move `guesses` (k, 2) to where the `points` are. The images have a `BORDER`; `edge_px` more are ignored.
+
+    `moments` (k, 4) gets the means over each window of the first image squared, of the product of both, of the second
+    squared, and of the squared gradient in its weakest direction; zeros for a point that leaves the image.
+    """
 
 def strongest_corners(gray: UInt8, best: Float32, places: NDArray[np.intc], margin_px: int, /) -> None:
     """For each cell of a grid, write the `best` smallest eigenvalue over a `BLOCK`; if above 0, its pixel's index."""
@@ -39,14 +52,6 @@ def area_means(plane: _Samples, out: _Samples, deep: bool, /) -> None:
     """Fill `out`, which is not larger than the plane, with the rounded means of the areas that its samples cover.
 
     Samples have 8 bits, or 16 if `deep`.
-    """
-
-def fit_robustly(
-    matches: Float, scales: Float, H: Float, distances: Float, parameters: int, outlier_medians: float, /
-) -> None:
-    """Move `H` (1, 9) from the identity to `matches` (5, n): x, y, next x, next y, weight.
-
-    The first k are weighted anew for each of the `scales` (1, m), and their `distances` (1, k) are written.
     """
 
 def transfer_points(H: Float, points: Float, out: Float, /) -> None:

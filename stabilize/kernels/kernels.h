@@ -67,12 +67,11 @@ static inline int clamp(int value, int low, int high) { return value < low ? low
 /* What they do is said in _compiled.pyi. */
 void warp_bicubic(Array source, Array x, Array y, const float *node_row, const float *node_col, Array out, int deep,
                   float *scratch); /* 10 rows, each 2 LANES longer than one of `out` */
-void refine_matches(Array prev, Array next, Array points, Array guesses, uint8_t *found, int iterations, float step_min);
+void refine_matches(Array prev, Array next, Array points, Array guesses, Array moments, int iterations, float step_min,
+                    int edge);
 void strongest_corners(Array gray, int margin, Array best, Array places, void *scratch); /* 3 (BLOCK + 2) rows of zeros */
 void block_means(Array plane, Array out, uint16_t *scratch); /* a row */
 void area_means(Array plane, Array out, int deep, int64_t *scratch); /* 3 rows of zeros, each one longer */
-void fit_robustly(Array matches, Array scales, int parameters, double medians, double *H, Array distances,
-                  double *scratch); /* a row */
 void transfer_points(const double *H, Array points, Array out);
 void transfer_errors(const double *H, Array prev, Array next, double *out);
 void fit_group(Array prev, Array next, const double *trust, Array scales, double *H, double *scratch); /* 2 per match */

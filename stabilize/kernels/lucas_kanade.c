@@ -2,13 +2,14 @@
 #include "kernels.h"
 
 #define HALF (WINDOW / 2)
-#define EIGENVALUE_MIN (1e-4f * (1 << 20) * WINDOW * WINDOW) /* OpenCV's default, for sums of levels * 32 */
+#define RIDGE (WINDOW * WINDOW) /* above the rounding of the gradients: no step along an edge or on a flat window */
 #define SWING_PX 0.01f /* two steps that cancel to within so much swing about the answer */
 
 /* A window of the earlier picture, in lanes 1 to WINDOW; the gradients of all others are 0. */
 typedef struct {
-    I16 levels[WINDOW + 2]; /* * 128, with a row above and one below */
-    I16 dx[WINDOW], dy[WINDOW]; /* levels * 32 a pixel */
+    I16 levels[WINDOW + 2]; /* with a row above and one below */
+    I16 dx[WINDOW], dy[WINDOW]; /* a quarter of the gradient */
+    I16 weight[WINDOW]; /* of 32767 */
     float xx, xy, yy;
 } Patch;
 
@@ -20,17 +21,15 @@ INLINE int touches(Array picture, float x, float y) {
 
 INLINE I16 between(I16 first, I16 second, I16 share) { return add(first, mul(sub(second, first), share)); }
 
-INLINE I16 loaded(const uint8_t *at) { return shift_left(load_u8(at), 7); }
-
 /* So many rows around a point, bilinear. */
 INLINE void read_rows(Array picture, float x, float y, int count, I16 *rows) {
     float left = floorf(x), top = floorf(y);
     I16 right = all((int16_t)((x - left) * 32767)), below = all((int16_t)((y - top) * 32767));
-    const uint8_t *at = ROW(uint8_t, picture, (int)top + BORDER - count / 2) + (int)left + BORDER - HALF - 1;
-    I16 upper = between(loaded(at), loaded(at + 1), right);
+    const int16_t *at = ROW(int16_t, picture, (int)top + BORDER - count / 2) + (int)left + BORDER - HALF - 1;
+    I16 upper = between(load(at), load(at + 1), right);
     for (int row = 0; row < count; row++) {
-        at += picture.stride;
-        I16 lower = between(loaded(at), loaded(at + 1), right);
+        at += picture.stride / (ptrdiff_t)sizeof *at;
+        I16 lower = between(load(at), load(at + 1), right);
         rows[row] = between(upper, lower, below);
         upper = lower;
     }
@@ -54,31 +53,31 @@ INLINE I16 inside(float first, int size) {
     return narrow_halves(shares[0], shares[1]);
 }
 
-/* 0 where the window has too little texture to be followed. */
-INLINE int read_patch(Array picture, float x, float y, Patch *patch) {
+/* Only what both pictures show counts: the window around (x, y), and that around the `guess`, without an `edge`. */
+INLINE void read_patch(Array picture, float x, float y, const float *guess, int edge, Patch *patch) {
     static const int16_t window[LANES] = {0, -1, -1, -1, -1, -1, -1, -1, -1, -1, -1, -1, -1, -1, 0, 0};
     I16 *levels = patch->levels, across[WINDOW + 2];
     I32 xx = all_i32(0), xy = xx, yy = xx;
-    I16 of_cols = bit_and(load(window), inside(x - HALF - 1, picture.cols - 2 * BORDER));
+    int cols = picture.cols - 2 * (BORDER + edge), rows = picture.rows - 2 * (BORDER + edge), back = HALF + edge;
+    I16 of_cols = bit_and(load(window), minimum(inside(x - back - 1, cols), inside(guess[0] - back - 1, cols)));
     int16_t of_rows[LANES];
-    store(of_rows, inside(y - HALF, picture.rows - 2 * BORDER));
+    store(of_rows, minimum(inside(y - back, rows), inside(guess[1] - back, rows)));
     read_rows(picture, x, y, WINDOW + 2, levels);
     for (int row = 0; row < WINDOW + 2; row++) across[row] = sub(from_right(levels[row]), from_left(levels[row]));
     for (int row = 0; row < WINDOW; row++) {
-        I16 down = sub(levels[row + 2], levels[row]), weight = mul(of_cols, all(of_rows[row]));
+        I16 down = sub(levels[row + 2], levels[row]), weight = patch->weight[row] = mul(of_cols, all(of_rows[row]));
         I16 dx = patch->dx[row] = mul(scharr(across[row], across[row + 1], across[row + 2]), weight);
         I16 dy = patch->dy[row] = mul(scharr(from_left(down), down, from_right(down)), weight);
         xx = plus_product(xx, dx, dx), xy = plus_product(xy, dx, dy), yy = plus_product(yy, dy, dy);
     }
-    float a = patch->xx = total(xx), b = patch->xy = total(xy), c = patch->yy = total(yy);
-    return (a + c - sqrtf((a - c) * (a - c) + 4 * b * b)) / 2 >= EIGENVALUE_MIN;
+    patch->xx = total(xx), patch->xy = total(xy), patch->yy = total(yy);
 }
 
-/* Move `at` (x, y) to where the picture shows the patch; 0 where that leads out of it. */
-INLINE int descend(const Patch *patch, Array picture, float *at, int iterations, float step_min) {
-    float inverse = 1 / (patch->xx * patch->yy - patch->xy * patch->xy), last_x = 0, last_y = 0;
+/* Move `at` (x, y) to where the picture shows the patch, and keep the last `levels`; 0 where that leads out of it. */
+INLINE int descend(const Patch *patch, Array picture, float *at, I16 *levels, int iterations, float step_min) {
+    float xx = patch->xx + RIDGE, yy = patch->yy + RIDGE, xy = patch->xy;
+    float inverse = 1 / (xx * yy - xy * xy), last_x = 0, last_y = 0;
     for (int i = 0; i < iterations && touches(picture, at[0], at[1]); i++) {
-        I16 levels[WINDOW];
         I32 along_x = all_i32(0), along_y = along_x;
         read_rows(picture, at[0], at[1], WINDOW, levels);
         for (int row = 0; row < WINDOW; row++) {
@@ -86,7 +85,7 @@ INLINE int descend(const Patch *patch, Array picture, float *at, int iterations,
             along_x = plus_product(along_x, off, patch->dx[row]), along_y = plus_product(along_y, off, patch->dy[row]);
         }
         float bx = total(along_x), by = total(along_y);
-        float x = (patch->xy * by - patch->yy * bx) * inverse, y = (patch->xy * bx - patch->xx * by) * inverse;
+        float x = (xy * by - yy * bx) * inverse, y = (xy * bx - xx * by) * inverse;
         at[0] += x, at[1] += y;
         if (x * x + y * y <= step_min * step_min) break;
         if (fabsf(x + last_x) < SWING_PX && fabsf(y + last_y) < SWING_PX) {
@@ -95,15 +94,32 @@ INLINE int descend(const Patch *patch, Array picture, float *at, int iterations,
         }
         last_x = x, last_y = y;
     }
-    return touches(picture, at[0], at[1]);
+    return iterations > 0 && touches(picture, at[0], at[1]);
 }
 
-KERNEL void refine_matches(Array prev, Array next, Array points, Array guesses, uint8_t *found, int iterations,
-                         float step_min) {
+/* Means over the window: the patch squared, its product with the match, the match squared, the weakest gradient squared. */
+INLINE void compare(const Patch *patch, const I16 *levels, float *moments) {
+    I32 first = all_i32(0), both = first, second = first;
+    for (int row = 0; row < WINDOW; row++) {
+        I16 weight = shift_right(patch->weight[row], 2);
+        I16 a = mul(patch->levels[row + 1], weight), b = mul(levels[row], weight);
+        first = plus_product(first, a, a), both = plus_product(both, a, b), second = plus_product(second, b, b);
+    }
+    float a = patch->xx, b = patch->xy, c = patch->yy, scale = 16.0f / (WINDOW * WINDOW);
+    moments[0] = total(first) * scale, moments[1] = total(both) * scale, moments[2] = total(second) * scale;
+    moments[3] = (a + c - sqrtf((a - c) * (a - c) + 4 * b * b)) / 2 * scale;
+}
+
+KERNEL void refine_matches(Array prev, Array next, Array points, Array guesses, Array moments, int iterations,
+                           float step_min, int edge) {
     for (int i = 0; i < points.rows; i++) {
-        float x = ROW(float, points, i)[0], y = ROW(float, points, i)[1];
+        float x = ROW(float, points, i)[0], y = ROW(float, points, i)[1], *guess = ROW(float, guesses, i);
         Patch patch;
-        found[i] = touches(prev, x, y) && read_patch(prev, x, y, &patch) &&
-                   descend(&patch, next, ROW(float, guesses, i), iterations, step_min);
+        I16 levels[WINDOW] = {0};
+        memset(ROW(float, moments, i), 0, 4 * sizeof(float));
+        if (!touches(prev, x, y) || !touches(next, guess[0], guess[1])) continue;
+        read_patch(prev, x, y, guess, edge, &patch);
+        if (descend(&patch, next, guess, levels, iterations, step_min))
+            compare(&patch, levels, ROW(float, moments, i));
     }
 }

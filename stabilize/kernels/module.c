@@ -5,7 +5,7 @@
 #include "kernels.h"
 #include "processor.h"
 
-#define INTERFACE 3 /* as in __init__.py */
+#define INTERFACE 4 /* as in __init__.py */
 #define ARRAYS_MAX 6
 #define SIDE_MAX 32000 /* coordinates have 16 bits */
 
@@ -77,15 +77,15 @@ static PyObject *call_warp_bicubic(PyObject *module, PyObject *arguments) {
 static PyObject *call_refine_matches(PyObject *module, PyObject *arguments) {
     Arguments given = {0};
     PyObject **o = given.objects;
-    int iterations;
+    int iterations, edge;
     float step_min;
-    int fit = PyArg_ParseTuple(arguments, "OOOOOif", o, o + 1, o + 2, o + 3, o + 4, &iterations, &step_min) &&
-              hold(&given, "BBffB", 2);
-    Array *a = given.arrays, prev = a[0], next = a[1], points = a[2], guesses = a[3], found = a[4];
+    int fit = PyArg_ParseTuple(arguments, "OOOOOifi", o, o + 1, o + 2, o + 3, o + 4, &iterations, &step_min, &edge) &&
+              hold(&given, "hhfff", 2);
+    Array *a = given.arrays, prev = a[0], next = a[1], points = a[2], guesses = a[3], moments = a[4];
     fit = fit && is_plane(prev) && is_plane(next) && points.cols == 2 && has_shape(guesses, points.rows, 2) &&
-          has_shape(found, 1, points.rows);
+          has_shape(moments, points.rows, 4) && edge >= 0 && edge <= BORDER;
     Py_BEGIN_ALLOW_THREADS
-    if (fit) refine_matches(prev, next, points, guesses, ROW(uint8_t, found, 0), iterations, step_min);
+    if (fit) refine_matches(prev, next, points, guesses, moments, iterations, step_min, edge);
     Py_END_ALLOW_THREADS
     return release(&given, fit);
 }
@@ -131,22 +131,6 @@ static PyObject *call_area_means(PyObject *module, PyObject *arguments) {
     fit = fit && is_grid(out, plane) && reserve(&given, 3 * (plane.cols + 1), sizeof(int64_t));
     Py_BEGIN_ALLOW_THREADS
     if (fit) area_means(plane, out, deep, given.scratch);
-    Py_END_ALLOW_THREADS
-    return release(&given, fit);
-}
-
-static PyObject *call_fit_robustly(PyObject *module, PyObject *arguments) {
-    Arguments given = {0};
-    PyObject **o = given.objects;
-    int parameters;
-    double medians;
-    int fit = PyArg_ParseTuple(arguments, "OOOOid", o, o + 1, o + 2, o + 3, &parameters, &medians) &&
-              hold(&given, "dddd", 2);
-    Array *a = given.arrays, matches = a[0], scales = a[1], H = a[2], distances = a[3];
-    fit = fit && matches.rows == 5 && scales.rows == 1 && has_shape(H, 1, 9) && distances.rows == 1 && distances.cols > 0 &&
-          distances.cols <= matches.cols && parameters >= 2 && parameters <= 8 && reserve(&given, matches.cols, sizeof(double));
-    Py_BEGIN_ALLOW_THREADS
-    if (fit) fit_robustly(matches, scales, parameters, medians, ROW(double, H, 0), distances, given.scratch);
     Py_END_ALLOW_THREADS
     return release(&given, fit);
 }
@@ -246,7 +230,6 @@ static PyMethodDef functions[] = {
     {"strongest_corners", call_strongest_corners, METH_VARARGS, NULL},
     {"block_means", call_block_means, METH_VARARGS, NULL},
     {"area_means", call_area_means, METH_VARARGS, NULL},
-    {"fit_robustly", call_fit_robustly, METH_VARARGS, NULL},
     {"transfer_points", call_transfer_points, METH_VARARGS, NULL},
     {"transfer_errors", call_transfer_errors, METH_VARARGS, NULL},
     {"fit_group", call_fit_group, METH_VARARGS, NULL},

@@ -1,1 +1,1 @@
-"""From two frames to the motion between them."""
+"""Estimate the motion of the camera, and of a subject, from the frames of a video."""

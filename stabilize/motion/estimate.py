@@ -13,7 +13,7 @@ from typing import TypeVar
 from stabilize.core import FrameGeometry, Motion
 from stabilize.motion.eyes import of_both_eyes, with_left_subject
 from stabilize.motion.observation import FrameMotion
-from stabilize.motion.parts import in_parts
+from stabilize.motion.parts import in_parts, part_starts
 from stabilize.motion.records import Heard, collect
 from stabilize.motion.sources import SOURCES
 from stabilize.motion.stream import Keep, MotionStream, Shown, View, follow_views, prepare_view
@@ -23,7 +23,7 @@ from stabilize.settings import MotionConfig
 from stabilize.video.stereo_packing import Packing
 
 T = TypeVar("T")
-AHEAD_FRAMES = 16  # prepared before they are needed: a pair that is tried again takes as long as so many
+AHEAD_FRAMES = 16  # tracked before they are needed
 
 
 def estimate_motion(
@@ -87,11 +87,11 @@ def estimate_frames(
         return in_parts(views, begin, time_base, first_pts)
 
     if eyes is None:
-        with prefetch(_views(pictures, config), AHEAD_FRAMES) as views:
+        with prefetch(_views(pictures, config, time_base, first_pts), AHEAD_FRAMES) as views:
             yield from estimate(_counted(views, progress))
         return
     halves = ([(pts, half.copy()) for half in eyes.halves(picture)] for pts, picture in pictures)
-    followed = [_views(eye, config) for eye in _apart(halves)]
+    followed = [_views(eye, config, time_base, first_pts) for eye in _apart(halves)]
     with prefetch(zip(*followed, strict=True), AHEAD_FRAMES) as pairs:
         left, right = _apart(pairs)
         join = of_both_eyes if config.subject is None else with_left_subject
@@ -128,11 +128,12 @@ def estimate_part(
         return [frame for _, frame in takewhile(lambda one: is_last or one[0] == number, frames)]
 
 
-def _views(pictures: Iterable[Shown], config: MotionConfig) -> Iterator[View]:
-    """Detect and track features, which does not depend on any earlier motion."""
-    views = map(prepare_view, pictures)
-    # The key frame that a frame is held against is not known ahead.
-    return views if config.reference else follow_views(views, SOURCES[config.flow], config.device)
+def _views(
+    pictures: Iterable[Shown], config: MotionConfig, time_base: Fraction, first_pts: int | None
+) -> Iterator[View]:
+    """Detect and track features, which does not depend on the camera's motion."""
+    restarts = None if config.is_undivided else part_starts(time_base, first_pts)
+    return follow_views(map(prepare_view, pictures), SOURCES[config.flow], config.device, restarts)
 
 
 def _counted(views: Iterable[View], progress: FrameProgress | None) -> Iterator[View]:

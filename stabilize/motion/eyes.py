@@ -14,7 +14,7 @@ APART_UNITS_MAX = 0.01  # between the shifts of both eyes, 3 px of 640: beyond, 
 
 def of_both_eyes(left: FrameMotion, right: FrameMotion) -> FrameMotion:
     """Their mean, by their support. Where one shows nothing, as behind a finger, or something else, the better."""
-    if left.motion is None or right.motion is None:
+    if left.motion is None or right.motion is None or right.is_transition:  # the left eye places a transition
         return left
     worse, better = sorted((right.motion, left.motion), key=_merit)
     apart = np.linalg.norm(better.H_next_prev[:2, 2] - worse.H_next_prev[:2, 2])

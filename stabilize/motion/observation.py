@@ -7,7 +7,7 @@ from dataclasses import dataclass
 
 import numpy as np
 
-from stabilize.core import Float, Float16, Float32, PairMotion, UInt8
+from stabilize.core import Float, Float16, Float32, MotionModel, PairMotion, PairStatus, UInt8
 
 
 @dataclass(frozen=True, slots=True)
@@ -63,17 +63,19 @@ class FrameMotion:
     """Fraction of the visible scene that has clear corners."""
     overlay: float = 0.0
     """Fraction of the frame that detected overlays cover."""
+    is_duplicate: bool = False
+    """Whether it repeats the previous frame."""
+    is_transition: bool = False
+    """Whether the cut before it is the middle of a dissolve or a wipe."""
+    row_term: Float | None = None
+    """(rows, cols, 2) the part of the mesh that is a vibration of the sensor; not stored."""
 
 
-@dataclass(frozen=True, slots=True)
-class Observation:
-    """A frame that later ones may yet change: its pair may turn out to be a cut, or part of a stand."""
+def unmeasured(status: PairStatus, shape: tuple[int, int]) -> PairMotion:
+    """Return the motion of a pair without a measurement; `shape` is that of the mesh."""
+    return PairMotion(status, MotionModel.NONE, np.eye(3), np.zeros((*shape, 2), np.float16), 0.0, 0.0)
 
-    frame: FrameMotion
-    tracked: float
-    """Share of the corners of the frame before that were found again."""
-    thumbnail: UInt8
-    stand: int | None = None
-    """The frame that the camera has stood still since; None: it has not."""
-    covered: bool = False
-    """Something hides whether it still stands."""
+
+def still_motion(shape: tuple[int, int]) -> PairMotion:
+    """Return the motion between two copies of a frame."""
+    return PairMotion(PairStatus.OK, MotionModel.STILL, np.eye(3), np.zeros((*shape, 2), np.float16), 1.0, 0.0)

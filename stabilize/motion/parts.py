@@ -38,6 +38,24 @@ def part_count(duration_s: float) -> int:
     return math.ceil(duration_s / PART_S)
 
 
+def part_starts(time_base: Fraction, first_pts: int | None) -> Callable[[int, int], bool]:
+    """Return a test of whether a part's warm-up begins between two timestamps. The tracks must begin anew there.
+
+    Without `first_pts`, the first timestamp that is tested is that of the video's first frame.
+    """
+
+    def starts(before: int, pts: int) -> bool:
+        nonlocal first_pts
+        first_pts = before if first_pts is None else first_pts
+        return len({_latest_part((one - first_pts) * float(time_base)) for one in (before, pts)}) > 1
+
+    return starts
+
+
+def _latest_part(time_s: float) -> int:
+    return int((time_s + WARM_UP_S) // PART_S)
+
+
 def in_parts(
     views: Iterable[View], begin: Callable[[int], MotionStream], time_base: Fraction, first_pts: int | None = None
 ) -> Iterator[tuple[int, FrameMotion]]:
@@ -73,7 +91,7 @@ def in_parts(
 
     for view in views:
         first_pts = view.pts if first_pts is None else first_pts
-        number = int((time_s(view.pts) + WARM_UP_S) // PART_S)
+        number = _latest_part(time_s(view.pts))
         is_new = not open_parts or number > open_parts[-1].number
         for part in open_parts:
             part.frames.extend(part.stream.push(view))
@@ -82,7 +100,7 @@ def in_parts(
             # After a seek there are no matches with the previous frame, so the state never gets them.
             open_parts.append(_Part(number, stream, deque(stream.push(replace(view, matches=None)))))
         for part, follower in pairwise(open_parts):
-            if time_s(view.pts) >= follower.number * PART_S + WARM_UP_S:  # its look-ahead would last about 4 s
+            if time_s(view.pts) >= follower.number * PART_S + WARM_UP_S:  # its look-ahead would last over 2 s
                 part.frames.extend(part.stream.finish())
         yield from ready()
     for part in open_parts:

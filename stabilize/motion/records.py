@@ -10,12 +10,12 @@ from typing import Any
 import numpy as np
 from numpy.typing import DTypeLike, NDArray
 
-from stabilize.core import MATCH_PARTS, FrameGeometry, Motion, Subject, Timeline, UInt8, shots_of
+from stabilize.core import MATCH_PARTS, PAIR_FRACTIONS, FrameGeometry, Motion, Subject, Timeline, UInt8, shots_of
 from stabilize.core.matches import Matches
 from stabilize.errors import MotionError
-from stabilize.motion.mesh import mesh_shape
+from stabilize.motion.fitting.mesh import mesh_shape
+from stabilize.motion.layers.subject import subject_of
 from stabilize.motion.observation import FrameMotion
-from stabilize.motion.subject import subject_of
 from stabilize.runtime import spool
 
 FOLLOWED = np.dtype(
@@ -35,8 +35,7 @@ PAIR = np.dtype(
         ("residual", np.float32),
         ("H_next_prev", np.float64, (3, 3)),
         ("followed", FOLLOWED),
-        ("texture", np.float32),
-        ("overlay", np.float32),
+        *((name, np.float32) for name in PAIR_FRACTIONS),
     ]
 )
 MATCH = np.dtype(
@@ -96,8 +95,7 @@ class Records:
             timeline=timeline,
             geometry=self._geometry,
             **{name: pairs[name] for name in ("H_next_prev", "status", "model", "coverage", "residual")},
-            texture=pairs["texture"],
-            overlay=pairs["overlay"],
+            **{name: pairs[name] for name in PAIR_FRACTIONS},
             mesh=self._mesh.array,
             match_residual=self._match_residual.array,
             sharpness=np.array(self._sharpness, np.float32),
@@ -162,7 +160,15 @@ def pair_row(frame: FrameMotion) -> tuple[Any, ...]:
     motion = frame.motion
     assert motion is not None
     fit = motion.status, motion.model, motion.coverage, motion.residual, motion.H_next_prev
-    return *fit, _followed_row(frame), frame.texture, frame.overlay
+    return (
+        *fit,
+        _followed_row(frame),
+        frame.texture,
+        frame.overlay,
+        min(motion.error, 1),
+        frame.is_duplicate,
+        frame.is_transition,
+    )
 
 
 def match_rows(pair: int, frame: FrameMotion) -> NDArray[np.void]:

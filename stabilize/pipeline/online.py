@@ -30,7 +30,7 @@ from stabilize.fields.smoothing import in_frames
 from stabilize.fields.warp import window_margin
 from stabilize.gyroscope.fields import RotationFields
 from stabilize.gyroscope.fuse import camera_path
-from stabilize.motion.mesh import mesh_shape
+from stabilize.motion.fitting.mesh import mesh_shape
 from stabilize.motion.observation import NOTHING as NOTHING_FOLLOWED
 from stabilize.motion.observation import Followed, FrameMotion
 from stabilize.motion.records import subject_among

@@ -11,7 +11,7 @@ from localfiles import check_files, collisions
 from stabilize.config import Config, with_overwrite
 from stabilize.core import StablePath
 from stabilize.errors import UsageError, file_errors
-from stabilize.motion.regions import excluded_blocks
+from stabilize.motion.layers.regions import excluded_blocks
 from stabilize.motion.stream import picture_size
 from stabilize.pipeline.preview import is_preview
 from stabilize.pipeline.request import Request

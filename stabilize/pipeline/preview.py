@@ -15,7 +15,7 @@ from stabilize.core import Motion
 from stabilize.errors import MotionError, StabilizeError, UsageError
 from stabilize.fields.smoothing import in_frames
 from stabilize.motion.estimate import estimate_motion
-from stabilize.motion.overlay_boxes import EXCERPT_FRAMES, Box, overlay_boxes
+from stabilize.motion.layers.overlay_boxes import EXCERPT_FRAMES, Box, overlay_boxes
 from stabilize.motion.stream import picture_size
 from stabilize.path.keyframes import counted_from
 from stabilize.path.measure import from_smooth

@@ -5,7 +5,7 @@ from __future__ import annotations
 from stabilize.config import Config
 from stabilize.core import CameraPath, Motion
 from stabilize.fields.rotation import CameraRotation
-from stabilize.motion.regions import excluded_blocks
+from stabilize.motion.layers.regions import excluded_blocks
 from stabilize.motion.sources import SOURCES
 from stabilize.motion.stream import picture_size
 from stabilize.path.lens_correction import LensCorrection

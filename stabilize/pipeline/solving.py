@@ -8,11 +8,12 @@ from functools import partial
 
 from stabilize.config import Config
 from stabilize.core import CameraPath, Motion
+from stabilize.fields.duplicates import distinct_frames, originals, select_frames, without_duplicates
 from stabilize.fields.rotation import CameraRotation
-from stabilize.gyroscope.fields import rotation_fields
+from stabilize.gyroscope.fields import RotationFields, rotation_fields
 from stabilize.gyroscope.fuse import camera_path, vertex_flow
 from stabilize.gyroscope.horizon import horizon_notes
-from stabilize.motion.tracker import lost_notes
+from stabilize.motion.objects.tracker import lost_notes
 from stabilize.notes.path import subject_ignored
 from stabilize.path.framing import center_notes
 from stabilize.path.hyperlapse import hastened, solve_hyperlapse
@@ -21,9 +22,12 @@ from stabilize.path.lens_correction import LensCorrection
 from stabilize.path.measure import SolvedPath, evidence
 from stabilize.path.repair import Sources, repaired_path, with_notes
 from stabilize.path.residual import residual_motion
+from stabilize.path.similarity import SimilarityPath
+from stabilize.path.solve import solve_path
 from stabilize.path.solvers import FLOW_SOLVERS, FRAME_SOLVERS, ROTATION_SOLVERS, SOLVERS, finished, ignored_settings
 from stabilize.path.subject import subject_shake
 from stabilize.path.tracking import tracking_of
+from stabilize.path.transitions import join_transitions
 from stabilize.pipeline.advice import advice
 from stabilize.pipeline.analysis import motion_look_ahead
 from stabilize.pipeline.online import solve_online
@@ -31,10 +35,11 @@ from stabilize.pipeline.rules import check_quality, pinning_conflict
 from stabilize.pipeline.tracking_notes import overlay_notes, untracked_warnings
 from stabilize.rendering.size import reframed, shaped
 from stabilize.reporting.solution import Solution, timed
-from stabilize.runtime.progress import StageProgress
+from stabilize.runtime.progress import SolverProgress, StageProgress
 from stabilize.video.decode.active_area import area_notes
 from stabilize.video.probe import MediaInfo
 
+Refine = Callable[[CameraPath, LensCorrection | None], CameraPath]
 # The online solver must not use later frames, and a network's result is to be seen as it is.
 REPAIRED_SOLVERS = ("l1", "rotation")
 
@@ -121,7 +126,7 @@ def solved_path(
     progress: StageProgress | None = None,
     video: MediaInfo | None = None,
     *,
-    refine: Callable[[CameraPath, LensCorrection | None], CameraPath] | None = None,
+    refine: Refine | None = None,
 ) -> SolvedPath:
     """Solve the path once, without the check. Only `refine` applies the corrections of `--quality high`."""
     config = replace(config, path=shaped(config.held_path, config.render, motion.geometry))
@@ -140,6 +145,10 @@ def solved_path(
         return finished(path, correction, config.path)
     if config.path.solver == "online":
         return replace(solve_online(motion, config, fields, solver_progress), correction=correction)
+    if config.path.solver == "l1":
+        refined = None if refine is None else lambda camera: refine(camera, correction)
+        path = _similarity_path(motion, fields, config, solver_progress, refined)
+        return finished(join_transitions(path, motion.transition), correction, config.path)
     camera = camera_path(motion, config.fuse, fields)
     if refine is not None:
         camera = refine(camera, correction)
@@ -154,6 +163,26 @@ def solved_path(
         path = solve_by_flow(camera, config.path, solver_progress, flow=vertex_flow(motion, fields), fuse=config.fuse)
         return finished(path, correction, config.path)
     return SOLVERS[config.path.solver](camera, rotation, correction, config.path, solver_progress)
+
+
+def _similarity_path(
+    motion: Motion,
+    fields: RotationFields | None,
+    config: Config,
+    progress: SolverProgress | None,
+    refine: Callable[[CameraPath], CameraPath] | None,
+) -> SimilarityPath:
+    """Run the default solver. Without a log, it solves for the distinct frames, and a duplicate copies its original."""
+    if fields is not None or (distinct := distinct_frames(motion)) is None:
+        camera = camera_path(motion, config.fuse, fields)
+        return solve_path(camera if refine is None else refine(camera), config.path, progress)
+    original = originals(distinct, len(motion.timeline))
+    camera = camera_path(without_duplicates(motion, distinct), config.fuse)
+    if refine is not None:  # it reads every frame of the video
+        camera = select_frames(refine(select_frames(camera, original, motion.timeline)), distinct, camera.timeline)
+    path = solve_path(camera, config.path, progress)
+    camera = select_frames(path.camera, original, motion.timeline)
+    return replace(path, camera=camera, crop_pose=path.crop_pose[original])
 
 
 def _camera_rotation(motion: Motion, config: Config, gyro: CameraRotation | None) -> CameraRotation | None:

@@ -17,14 +17,14 @@ from numpy.typing import NDArray
 from localfiles import local_file
 from localfiles.reading import PathLike
 from stabilize import __version__
-from stabilize.core import MATCH_PARTS, Float16, FrameGeometry, Motion, PairStatus, Subject, Timeline
+from stabilize.core import MATCH_PARTS, PAIR_FRACTIONS, Float16, FrameGeometry, Motion, PairStatus, Subject, Timeline
 from stabilize.core.checks import require
 from stabilize.core.geometry import NO_BARS, Bars
 from stabilize.core.matches import COORDINATE_UNITS_MAX, Matches
 from stabilize.errors import InputError, file_errors
 from stabilize.fields.grid import node_positions, sample
 from stabilize.gyroscope.stretches import compared_stretches
-from stabilize.motion.mesh import mesh_shape
+from stabilize.motion.fitting.mesh import mesh_shape
 from stabilize.runtime import spool
 from stabilize.storage.archive import Archive, FileKind, Shape, read_archive, write_archive
 
@@ -40,7 +40,7 @@ OPENCV_PACKAGES = (
     "opencv-contrib-python",
 )  # one of them is installed
 NO_MATCH_RESIDUAL = np.zeros((0, *MATCH_PARTS, 2), np.float16)
-FRACTION_ARRAYS, NO_FRACTIONS = ("texture", "overlay"), np.zeros(0, np.float32)  # empty where they are unknown
+NO_FRACTIONS = np.zeros(0, np.float32)  # stored where one of `PAIR_FRACTIONS` is unknown
 SCHEMA_1_MESH = 10, 17  # rows and columns of nodes, whichever side of the frame is the longer
 
 
@@ -140,16 +140,22 @@ def _schema_5(archive: Archive) -> None:
 
 def _schema_6(archive: Archive) -> None:
     """Migrate from schema 5, which recorded neither texture nor overlays."""
-    for name in FRACTION_ARRAYS:
+    for name in ("texture", "overlay"):
+        archive.add(name, NO_FRACTIONS)
+
+
+def _schema_7(archive: Archive) -> None:
+    """Migrate from schema 6, which recorded no errors, duplicate frames or transitions."""
+    for name in PAIR_FRACTIONS[2:]:
         archive.add(name, NO_FRACTIONS)
 
 
 MOTION = FileKind(
-    6,
+    7,
     "a motion file saved by `stabilize analyse`",
     "analyse the video again",
     "H_next_prev",
-    {1: _schema_2, 2: _schema_3, 3: _schema_4, 4: _schema_5, 5: _schema_6},
+    {1: _schema_2, 2: _schema_3, 3: _schema_4, 4: _schema_5, 5: _schema_6, 6: _schema_7},
 )
 
 
@@ -162,7 +168,7 @@ def save_motion(
     arrays |= _subject_arrays(motion.subject)
     arrays["subject_cover"] = _cover_array(motion.subject, motion.mesh_shape)
     arrays["match_residual"] = NO_MATCH_RESIDUAL if motion.match_residual is None else motion.match_residual
-    for name in FRACTION_ARRAYS:
+    for name in PAIR_FRACTIONS:
         arrays[name] = NO_FRACTIONS if getattr(motion, name) is None else getattr(motion, name)
     header = video_header(motion.timeline, motion.geometry, source)
     write_archive(path, MOTION, header, {"pts": motion.timeline.pts} | arrays, overwrite)
@@ -176,7 +182,8 @@ def load_motion(path: PathLike) -> tuple[Motion, Fingerprint | None]:
         specs = _array_specs(len(timeline), mesh)
         matches, subject = _read_matches(archive), _read_subject(archive, len(timeline), mesh)
         residual = archive.array("match_residual", np.float16, (None, *MATCH_PARTS, 2), len(timeline))
-        texture, overlay = (archive.array(name, np.float32, (None,), len(timeline)) for name in FRACTION_ARRAYS)
+        fractions = {name: archive.array(name, np.float32, (None,), len(timeline)) for name in PAIR_FRACTIONS}
+        optional: dict[str, Any] = {name: values for name, values in fractions.items() if len(values)}
         motion = Motion(
             timeline,
             geometry,
@@ -184,8 +191,7 @@ def load_motion(path: PathLike) -> tuple[Motion, Fingerprint | None]:
             matches=matches,
             subject=subject,
             match_residual=residual if len(residual) == len(timeline) - 1 else None,
-            texture=texture if len(texture) else None,
-            overlay=overlay if len(overlay) else None,
+            **optional,
         )
     return motion, source
 

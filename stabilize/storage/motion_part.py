@@ -12,12 +12,12 @@ from typing import Any
 import numpy as np
 
 from stabilize.core import MATCH_PARTS, FrameGeometry, MotionModel, PairMotion, PairStatus
-from stabilize.motion.mesh import mesh_shape
+from stabilize.motion.fitting.mesh import mesh_shape
 from stabilize.motion.observation import Followed, FrameMotion, PairMatches
 from stabilize.motion.records import FOLLOWED, MATCH, NO_MATCHES, PAIR, match_rows, pair_row
 from stabilize.storage.archive import FileKind, read_archive, write_archive
 
-MOTION_PART = FileKind(2, "an analysis checkpoint", "run the command again", "frames")
+MOTION_PART = FileKind(3, "an analysis checkpoint", "run the command again", "frames")
 
 
 def save_motion_part(frames: Iterable[FrameMotion], geometry: FrameGeometry, file: Path) -> None:
@@ -59,12 +59,14 @@ def _frame(row: Any, matches: Any) -> FrameMotion:
     return FrameMotion(
         pts,
         sharpness,
-        PairMotion(*kind, pair["H_next_prev"], row["mesh"], pair["coverage"], pair["residual"]),
+        PairMotion(*kind, pair["H_next_prev"], row["mesh"], pair["coverage"], pair["residual"], pair["error"]),
         PairMatches(matches["prev_unit"], matches["next_unit"], matches["weight"]) if len(matches) else None,
         Followed(**{name: pair["followed"][name] for name in FOLLOWED.names or ()}, cover=row["cover"]),
         row["match_residual"],
         pair["texture"],
         pair["overlay"],
+        bool(pair["duplicate"]),
+        bool(pair["transition"]),
     )
 
 

@@ -17,7 +17,7 @@ from numpy.typing import NDArray
 from stabilize.core import MESH_NODES_MAX, CameraPath, FrameGeometry, StablePath, Timeline
 from stabilize.core.checks import require
 from stabilize.fields.rotation import BANDS, CameraRotation
-from stabilize.motion.mesh import mesh_shape
+from stabilize.motion.fitting.mesh import mesh_shape
 from stabilize.notes.note import Note, NoteRecord, as_notes
 from stabilize.path.lens_correction import LensCorrection
 from stabilize.path.measure import Evidence, SolvedPath, zoom_range

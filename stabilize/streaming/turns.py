@@ -11,7 +11,7 @@ from stabilize.core import Float, FrameGeometry
 from stabilize.fields.picture_rotation import accumulated
 from stabilize.fields.rotation import BANDS, CameraRotation
 from stabilize.gyroscope.fields import RotationFields
-from stabilize.motion.mesh import mesh_shape
+from stabilize.motion.fitting.mesh import mesh_shape
 
 
 class Turns:

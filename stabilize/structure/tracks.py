@@ -14,7 +14,7 @@ from stabilize.core import Float, Float32, Motion, PairStatus, UInt8
 from stabilize.errors import MotionError
 from stabilize.fields.coherence import BLOCK_PX
 from stabilize.fields.picture_motion import moved_points
-from stabilize.motion.features import corners
+from stabilize.motion.tracking.corners import corners
 from stabilize.runtime import spool
 from stabilize.runtime.progress import FrameProgress
 

@@ -8,7 +8,7 @@ from contextlib import contextmanager
 from stabilize.core import Motion, Timeline, UInt8
 from stabilize.errors import MotionError
 from stabilize.fields.rotation import CameraRotation
-from stabilize.motion.regions import excluded_blocks
+from stabilize.motion.layers.regions import excluded_blocks
 from stabilize.motion.stream import picture_size
 from stabilize.path.frame_networks import one_for_each
 from stabilize.rendering.matching import BEYOND_S, check_video

@@ -14,10 +14,12 @@ from stabilize.batches.jobs import LIST_SUFFIX, VIDEO_SUFFIXES, clips
 from stabilize.config import Config
 from stabilize.core import UInt8
 from stabilize.errors import InputError
-from stabilize.motion.cuts import FLASH_FRAMES, is_cut, thumbnail
-from stabilize.motion.features import corners
+from stabilize.motion.shots import FLASH_FRAMES, is_cut
 from stabilize.motion.sources import PicturePair, prepare
 from stabilize.motion.sources.klt import klt
+from stabilize.motion.tracking.corners import corners
+from stabilize.motion.tracking.tracks import found_fraction
+from stabilize.motion.tracking.view import thumbnail
 from stabilize.pipeline.source import select_video
 from stabilize.runtime import spool
 from stabilize.runtime.progress import StageProgress
@@ -57,9 +59,7 @@ def read_footage(
     files = list(dict.fromkeys(job.source.resolve() for job in clips(sources, Path(os.devnull), Config())))
     each = max(frames // len(files), CLIP_FRAMES_MIN, 2 * run)
     if (step := -(-len(files) // max(frames // each, 2))) > 1:
-        warn(
-            f"warning: {len(files[::step])} of {len(files)} clips are used; all need --frames {each * len(files)}"
-        )
+        warn(f"warning: {len(files[::step])} of {len(files)} clips are used; all need --frames {each * len(files)}")
     usable = []
     for done, file in enumerate(files[::step], 1):
         try:
@@ -118,8 +118,8 @@ def _cuts(frames: UInt8) -> list[int]:
 def _tracked(first: UInt8, second: UInt8) -> float:
     """Return the fraction of corners that are tracked into the second frame."""
     before, after = prepare(_gray(first)), prepare(_gray(second))
-    weight = klt(PicturePair(before, after, corners(before.gray).points)).weight
-    return float(weight.mean()) if len(weight) else 0.0
+    at = corners(before.gray)
+    return found_fraction(at, klt(PicturePair(before, after, at.points)))
 
 
 def _gray(frame: UInt8) -> UInt8:

@@ -20,7 +20,7 @@ from localfiles.old_names import OldNameWarning
 from stabilize.config import load_config
 from stabilize.core import FrameGeometry
 from stabilize.errors import MotionError
-from stabilize.motion.mesh import mesh_shape
+from stabilize.motion.fitting.mesh import mesh_shape
 from stabilize.storage.archive import Archive, FileKind, read_archive, write_archive
 from stabilize.storage.motion_file import MOTION, load_motion
 from stabilize.storage.path_file import PATH, load_path

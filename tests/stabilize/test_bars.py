@@ -18,7 +18,7 @@ from stabilize.handover.footage import Footage
 from stabilize.handover.formats import Wanted, hand_over
 from stabilize.handover.inverse import render_inverse
 from stabilize.handover.maps import steady_map
-from stabilize.motion.regions import excluded_blocks
+from stabilize.motion.layers.regions import excluded_blocks
 from stabilize.notes.note import as_notes
 from stabilize.rendering.renderer import FrameRenderer
 from stabilize.rendering.size import planned_size

@@ -7,15 +7,15 @@ import numpy as np
 import pytest
 
 from stabilize import kernels
-from stabilize.core import MotionModel, WarpField
+from stabilize.core import WarpField
 from stabilize.fields import banded
 from stabilize.kernels.status import kernel_status
-from stabilize.motion.features import corners
-from stabilize.motion.mesh import local_motion
-from stabilize.motion.models import choose, errors, transfer
+from stabilize.motion.fitting.mesh import fit_mesh
+from stabilize.motion.fitting.models import errors, transfer
+from stabilize.motion.layers.subject import _group_motion
 from stabilize.motion.sources import PicturePair, prepare
 from stabilize.motion.sources.klt import klt
-from stabilize.motion.subject import _group_motion
+from stabilize.motion.tracking.corners import corners
 from stabilize.rendering.planes import CpuWarp
 from stabilize.settings import RenderConfig
 from stabilize.video.decode.downscale import downscale_plane
@@ -91,25 +91,25 @@ def test_corners_are_those_of_opencv(shape):
 
 @built
 @pytest.mark.parametrize("shift", [(0, 0), (0.3, -0.6), (-5.25, 3.5), (21.7, 9.1)])
-def test_points_are_followed_to_where_they_went_as_by_opencv(shift):
+def test_points_are_followed_to_where_they_went_as_by_numpy(shift):
     scene = texture(240, 380)
     first, moved = scene[30:-30, 30:-30], np.column_stack([np.eye(2), np.subtract(shift, 30)])
     second = np.asarray(cv2.warpAffine(scene, moved, (320, 180)), np.uint8)
     pair = PicturePair(prepare(first), prepare(second), corners(first).points)
     compiled, plain = with_and_without(lambda: klt(pair))
     both = compiled.weight * plain.weight > 0
-    assert both.mean() > 0.7 and np.mean(compiled.weight != plain.weight) < 0.03
+    assert both.mean() > 0.7 and np.mean(np.abs(compiled.weight - plain.weight) > 0.05) < 0.03
     assert np.quantile(np.abs(compiled.points - plain.points)[both], 0.95) < 0.01
     assert np.median(np.abs(compiled.points - pair.points - shift)[both]) < 0.05
 
 
 @built
 def test_points_that_are_nowhere_are_not_found():
-    gray, found = texture(100, 100), np.ones((1, 4), np.uint8)
+    level, moments = texture(100, 100).astype(np.int16), np.ones((4, 4), np.float32)
     nowhere = np.array([[np.nan, 5], [5, np.inf], [-8, 5], [5, 1e30]], np.float32)
     for points, guesses in ((nowhere, np.full_like(nowhere, 30)), (np.full_like(nowhere, 30), nowhere)):
-        kernels.compiled.refine_matches(gray, gray, points, guesses, found, 8, 0.02)
-        assert not found.any()
+        kernels.compiled.refine_matches(level, level, points, guesses, moments, 8, 0.02, 3)
+        assert not moments.any()
 
 
 @built
@@ -175,37 +175,15 @@ def test_the_largest_group_is_found_as_by_numpy(count):
 
 
 @built
-@pytest.mark.parametrize(("shape", "half_extent"), [((10, 17), (1.0, 0.5625)), ((17, 10), (0.75, 1.0))])
-def test_the_mesh_is_fitted_as_by_numpy(shape, half_extent):
+@pytest.mark.parametrize("half_extent", [(1.0, 0.5625), (0.75, 1.0)])
+def test_the_mesh_is_fitted_as_by_numpy(half_extent):
     rng = np.random.default_rng(4)
     points = rng.uniform(-1.05, 1.05, (400, 2)) * half_extent  # some lie outside
     residual, trust = 0.005 * np.sin(3 * points[:, ::-1]) + rng.normal(0, 1e-4, points.shape), rng.uniform(0, 1, 400)
     residual[:20] += 0.03
-    compiled, plain = with_and_without(lambda: local_motion(points, residual, trust, half_extent, shape))
+    compiled, plain = with_and_without(lambda: fit_mesh(points, residual, trust, half_extent, 0.012))
     assert np.abs(plain).max() > 0.003
     np.testing.assert_allclose(compiled, plain, atol=1e-7, rtol=1e-3)
-
-
-@built
-@pytest.mark.parametrize("reach", [1.0, 0.5])  # the latter leaves parts of the frame without points
-@pytest.mark.parametrize(
-    ("model", "entries"),
-    [
-        (MotionModel.TRANSLATION, [0, 0, 3, 0, 0, -2, 0, 0, 0]),
-        (MotionModel.SIMILARITY, [1, -2, 3, 2, 1, -2, 0, 0, 0]),
-        (MotionModel.AFFINE, [1, -2, 3, 1.5, 1.5, -2, 0, 0, 0]),
-        (MotionModel.HOMOGRAPHY, [1, -2, 3, 2, 1, -2, 0.8, -0.5, 0]),
-    ],
-)
-def test_models_are_fitted_as_by_numpy(model, entries, reach):
-    rng, true = np.random.default_rng(2), np.eye(3) + np.reshape(entries, (3, 3)) / 100
-    prev = rng.uniform(-reach, reach, (301, 2))
-    next_ = transfer(true, prev) + rng.normal(0, 1e-4, prev.shape)
-    next_[:10] += 0.02
-    matches = prev, next_, rng.uniform(0.3, 1, len(prev))
-    compiled, plain = with_and_without(lambda: choose(matches, 0.0025, 1e-4, (1.0, 1.0)))
-    assert compiled[0] == plain[0] and (reach < 1 or compiled[0] == model)
-    np.testing.assert_allclose(compiled[1], plain[1], atol=1e-9)
 
 
 @pytest.mark.parametrize(("height", "size"), [(1, 3), (4, 4), (9, 5), (26, 70)])

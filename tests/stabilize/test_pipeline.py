@@ -26,9 +26,9 @@ from stabilize.config import with_settings
 from stabilize.core import Motion, Timeline
 from stabilize.core.matches import no_matches
 from stabilize.errors import InputError, MotionError, OutputError, UsageError
-from stabilize.path import solvers
 from stabilize.path.similarity import SimilarityPath
 from stabilize.path.solve import solve_path
+from stabilize.pipeline import solving
 from stabilize.runtime import spool
 from stabilize.runtime.parallel import prefetch
 from stabilize.storage.motion_file import load_motion, save_motion
@@ -259,7 +259,7 @@ def test_temporary_files_may_be_in_the_folder_of_the_output(tmp_path: Path, monk
 def test_notes_of_the_path_are_in_the_report_once(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     original = solve_path
     notes = ("left as filmed", "left as filmed")
-    monkeypatch.setattr(solvers, "solve_path", lambda *args: replace(original(*args), notes=notes))
+    monkeypatch.setattr(solving, "solve_path", lambda *args: replace(original(*args), notes=notes))
     assert stabilize_video(CLIP, tmp_path / "a.mp4", BRIEF).warnings.count("left as filmed") == 1
 
 

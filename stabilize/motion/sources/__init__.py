@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from dataclasses import replace
 from pathlib import Path
 
@@ -51,16 +52,22 @@ SOURCES: Registry[MotionSource] = _Sources(
 )
 
 
-def further_sources(flow: FlowName, device: Device) -> tuple[list[MotionSource], list[str]]:
-    """Those of a source's further ones that are here; and for each that is not, why, and the command that helps."""
-    here, absent = [], list[str]()
-    for source in SOURCES[flow].further:
+def available_sources(sources: Iterable[MotionSource], device: Device) -> tuple[list[MotionSource], list[str]]:
+    """Return the sources that can be used, and for each other one the reason."""
+    here, reasons = [], []
+    for source in sources:
         try:
             source.check(device)
             here.append(source)
         except UsageError as error:
-            absent.append(network_absent(flow, str(error)))
-    return here, absent
+            reasons.append(str(error))
+    return here, reasons
+
+
+def further_sources(flow: FlowName, device: Device) -> tuple[list[MotionSource], list[str]]:
+    """Return the fallback methods of a source that are installed, and for each other one a note with the remedy."""
+    here, reasons = available_sources(SOURCES[flow].further, device)
+    return here, [network_absent(flow, reason) for reason in reasons]
 
 
 __all__ = [

@@ -48,6 +48,8 @@ class PointMatches:
     """(k, 2) pixel coordinates (x, y) in `PicturePair.next`."""
     weight: Float32
     """(k,) confidence from 0 (not found) to 1."""
+    error_px: Float32 | None = None
+    """(k,) standard error of each position in pixels. With None, it is derived from the weight and the texture."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -87,7 +89,9 @@ def at_points(answer: PointMatches | DenseField, pair: PicturePair) -> PointMatc
     if isinstance(answer, PointMatches):
         return answer
     there = (pair.points + read_field(answer.flow, pair)).astype(np.float32)
-    weight = read_field(answer.confidence, pair).reshape(-1).clip(0, 1)
+    # Flow that is interpolated with a doubtful sample is doubtful too.
+    confidence = np.asarray(cv2.erode(np.asarray(answer.confidence, np.float32), np.ones((3, 3), np.uint8)), np.float32)
+    weight = read_field(confidence, pair).reshape(-1).clip(0, 1)
     height, width = pair.next.gray.shape
     inside = ((there >= 0) & (there <= (width - 1, height - 1))).all(axis=1)
     return PointMatches(there, np.where(inside, weight, 0).astype(np.float32))

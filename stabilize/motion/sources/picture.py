@@ -5,13 +5,14 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 import cv2
-import numpy as np
 
-from stabilize.core import Float, Float32, UInt8
+from stabilize.core import Float32, UInt8
+from stabilize.motion.tracking.lucas_kanade import Pyramid, contrast_pyramid
 from stabilize.video.decode.downscale import downscale_plane
 
 COARSE = 4  # factor of the picture on which a large common shift is looked for
 COARSE_MIN_PX = 8  # side of that picture
+FLAT_LEVELS = 1.0  # standard deviation below which a frame is black or white
 
 
 @dataclass(frozen=True, slots=True)
@@ -27,9 +28,11 @@ class Picture:
     deviation: float
     """Standard deviation of the gray levels of `coarse`."""
     faint: bool = False
-    """Whether its features were detected on a downscaled copy and must be tracked there."""
+    """Whether the frame is mostly noise. The analysis no longer sets it, because its tracker adapts by itself."""
     rgb: UInt8 | None = None
     """(h, w, 3) RGB image, if `Needs.pixels` is "rgb"."""
+    pyramid: Pyramid = ()
+    """For the built-in tracker, which computes it if it is empty."""
 
 
 def prepare(gray: UInt8, faint: bool = False, rgb: UInt8 | None = None) -> Picture:
@@ -37,10 +40,4 @@ def prepare(gray: UInt8, faint: bool = False, rgb: UInt8 | None = None) -> Pictu
     size = (max(gray.shape[1] // COARSE, COARSE_MIN_PX), max(gray.shape[0] // COARSE, COARSE_MIN_PX))
     coarse = downscale_plane(gray, size).astype("float32")
     mean, deviation = cv2.meanStdDev(coarse)
-    return Picture(gray, coarse, float(mean.item()), float(deviation.item()), faint, rgb)
-
-
-def coarse_motion(H_px: Float) -> Float:
-    """A motion (3, 3) in pixels of a picture as one in pixels of its `coarse` copy."""
-    T = np.array([[1 / COARSE, 0, 0.5 / COARSE - 0.5], [0, 1 / COARSE, 0.5 / COARSE - 0.5], [0, 0, 1]])
-    return np.asarray(T @ H_px @ np.linalg.inv(T))
+    return Picture(gray, coarse, float(mean.item()), float(deviation.item()), faint, rgb, contrast_pyramid(gray))

@@ -11,6 +11,7 @@ from fractions import Fraction
 from pathlib import Path
 
 import av
+import numpy as np
 import pytest
 
 from stabilize.cli.progress import LINE_INTERVAL_S, Lines, duration
@@ -40,6 +41,17 @@ def test_run_prints_one_table(shaky, cli):
     assert frame_count(target) == 36
 
 
+@pytest.fixture
+def blank(clip):
+    """The clip, with nothing in it to track."""
+    with av.open(str(clip), "w") as output:
+        stream = output.add_stream("libx264", 30, width=96, height=64)
+        for _ in range(12):
+            output.mux(stream.encode(av.VideoFrame.from_ndarray(np.full((96, 96), 128, np.uint8), "yuv420p")))
+        output.mux(stream.encode())
+
+
+@pytest.mark.usefixtures("blank")
 def test_a_full_frame_is_reported_with_what_was_filled(clip, cli):
     result = cli("run", clip, "--border", "blur")
     assert result.code == 0
@@ -48,6 +60,7 @@ def test_a_full_frame_is_reported_with_what_was_filled(clip, cli):
     assert "no crop, 0.0 % filled" in lines[0][1]
 
 
+@pytest.mark.usefixtures("blank")
 def test_masks_are_written_beside_a_larger_output(clip, cli):
     mask = clip.with_name("mask.mkv")
     report = json.loads(cli("run", clip, "--frame", "expand", "--mask", mask, "--json").out)
@@ -65,6 +78,7 @@ def test_what_a_cropped_output_cannot_have_is_refused_before_any_work(words, cli
     assert os.listdir(clip.parent) == ["clip.mp4"]
 
 
+@pytest.mark.usefixtures("blank")
 def test_the_json_report(clip, cli):
     result = cli("run", clip, "--json")
     report = json.loads(result.out)
@@ -93,6 +107,7 @@ def test_figures_that_are_not_those_of_the_output_say_so(shaky, cli, tmp_path):
 
 
 @pytest.mark.parametrize("command", ["run", "analyse"])
+@pytest.mark.usefixtures("blank")
 def test_quiet_still_warns_that_nothing_was_tracked(clip, cli, command):
     result = cli(command, clip, "--quiet")
     assert (result.code, result.out) == (0, "") and result.err.startswith("warning: ") and "--gyro" in result.err
@@ -200,7 +215,7 @@ def test_an_unexpected_exception_is_an_internal_error(clip, cli, monkeypatch):
     def broken(*_):
         raise RuntimeError("a\nb")
 
-    monkeypatch.setattr("stabilize.path.solvers.solve_path", broken)
+    monkeypatch.setattr("stabilize.pipeline.solving.solve_path", broken)
     result = cli("run", clip, "-q")
     assert result.code == 70
     assert (

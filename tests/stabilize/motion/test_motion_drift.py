@@ -10,9 +10,9 @@ import pytest
 
 from benchmarks.scenes import drifting_layer, timelapse_shake
 from stabilize.core import FrameGeometry
-from stabilize.motion.drift import CellFlow, drifting_cells
 from stabilize.motion.estimate import estimate_motion
-from stabilize.motion.features import Corners
+from stabilize.motion.layers.drift import CellFlow, drifting_cells
+from stabilize.motion.tracking.corners import Corners
 from stabilize.settings import MotionConfig
 
 GRID, PAIRS = (18, 32), 75

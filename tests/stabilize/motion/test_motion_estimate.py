@@ -15,9 +15,8 @@ import pytest
 from samples import CLIPS, truth
 from stabilize.core import FrameGeometry, Motion, MotionModel, PairStatus
 from stabilize.errors import MotionError
-from stabilize.motion import pair
 from stabilize.motion.estimate import estimate_motion
-from stabilize.motion.mesh import least_stretch
+from stabilize.motion.fitting.mesh import least_stretch
 from stabilize.motion.sources import NETWORKS, SOURCES
 from stabilize.motion.stream import analysis_size
 from stabilize.nets.weights import store
@@ -215,24 +214,6 @@ def test_times_beyond_use_are_said_to_be_so(pts: list[int]) -> None:
     pictures = [(at, np.zeros((90, 160), np.uint8)) for at in pts]
     with pytest.raises(MotionError, match="timestamps are too damaged"):
         estimate_motion(pictures, FrameGeometry(160, 90), Fraction(1, 30), MotionConfig())
-
-
-@pytest.mark.slow
-def test_a_motion_that_no_camera_makes_is_no_consensus(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Whatever a fit makes of points on a line: what is handed on is a motion, or a reason for none."""
-    crushed = np.diag([1.0, 1e-6, 1.0])
-    monkeypatch.setattr(pair, "choose", lambda *_: (MotionModel.AFFINE, crushed))
-    motion = _estimate([p for _, p in _grays("flat-handheld", 0.2)])
-    assert (motion.status == PairStatus.NO_CONSENSUS).all()
-    assert (motion.model == MotionModel.NONE).all()
-
-
-def test_points_that_no_model_fits_carry_none(monkeypatch: pytest.MonkeyPatch) -> None:
-    """The simplest model is no answer where it is pixels off: a quick camera would seem to stand."""
-    monkeypatch.setattr(pair, "choose", lambda *_: (MotionModel.STILL, np.eye(3)))
-    pictures = [p for _, p in _grays("flat-handheld", 0.1)]
-    motion = _estimate([pictures[0], np.roll(pictures[0], 6, axis=1)])
-    assert (motion.status == PairStatus.NO_CONSENSUS).all()
 
 
 def _motion_of_walk() -> Motion:

@@ -4,7 +4,7 @@ import numpy as np
 import pytest
 
 from stabilize.core import PairStatus
-from tests.stabilize.motion.test_motion_stand import HEIGHT, WIDTH, filmed, measured, shaking
+from tests.stabilize.motion.test_motion_still import HEIGHT, WIDTH, filmed, measured, shaking
 
 Y, X = np.indices((HEIGHT, WIDTH))
 

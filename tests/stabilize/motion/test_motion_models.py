@@ -1,67 +1,103 @@
-"""The model ladder on points with a known motion."""
-
-from __future__ import annotations
+"""The fits of global motion, on points with a known motion."""
 
 import numpy as np
 import pytest
 
-from stabilize.core import MotionModel
-from stabilize.motion.models import LADDER, choose, errors, transfer
+from stabilize.motion.fitting.field import FieldFitter
+from stabilize.motion.fitting.homography import WeightedMatches
+from stabilize.motion.fitting.models import affine, as_complex, errors, homography, similarity, transfer
+from stabilize.motion.fitting.smoother import OffsetSmoother
+from stabilize.motion.parameters import PARAMETERS
 
 TRUE = {
-    MotionModel.STILL: np.eye(3),
-    MotionModel.TRANSLATION: np.array([[1, 0, 0.02], [0, 1, -0.01], [0, 0, 1.0]]),
-    MotionModel.SIMILARITY: np.array([[1.01, -0.02, 0.02], [0.02, 1.01, -0.01], [0, 0, 1.0]]),
-    MotionModel.AFFINE: np.array([[1.02, -0.02, 0.02], [0.05, 0.99, -0.01], [0, 0, 1.0]]),
-    MotionModel.HOMOGRAPHY: np.array([[1.02, -0.02, 0.02], [0.05, 0.99, -0.01], [0.02, -0.03, 1.0]]),
+    "still": np.eye(3),
+    "translation": np.array([[1, 0, 0.02], [0, 1, -0.01], [0, 0, 1.0]]),
+    "similarity": np.array([[1.01, -0.02, 0.02], [0.02, 1.01, -0.01], [0, 0, 1.0]]),
+    "affine": np.array([[1.02, -0.02, 0.02], [0.03, 1.005, -0.01], [0, 0, 1.0]]),
+    "homography": np.array([[1.02, -0.02, 0.02], [0.03, 1.005, -0.01], [0.005, -0.008, 1.0]]),
 }
-NOISE = 3e-4  # 0.1 px of 640
+PIXEL, EXTENT = 1 / 320, (1.0, 0.5625)
+NOISE = 0.1 * PIXEL
 
 
-def _points(model: MotionModel, count: int = 300, seed: int = 0) -> tuple[np.ndarray, np.ndarray]:
+def points(H, count=300, seed=0, noise=NOISE):
     rng = np.random.default_rng(seed)
-    prev = rng.uniform(-1, 1, (count, 2)) * [1, 0.56]
-    image = np.column_stack([prev, np.ones(count)]) @ TRUE[model].T
-    return prev, image[:, :2] / image[:, 2:] + rng.normal(0, NOISE, prev.shape)
+    prev = rng.uniform(-1, 1, (count, 2)) * EXTENT
+    image = np.column_stack([prev, np.ones(count)]) @ H.T
+    return prev, image[:, :2] / image[:, 2:] + rng.normal(0, 1, prev.shape) * np.reshape(noise, (-1, 1))
 
 
-@pytest.mark.parametrize("model", LADDER)
-def test_the_evidence_chooses_the_true_rung(model: MotionModel) -> None:
-    chosen, H = choose((*_points(model), np.ones(300)), scale=0.0025, floor=1e-4, half_extent=(1.0, 0.5625))
-    assert chosen == model
-    np.testing.assert_allclose(H, TRUE[model], atol=5e-4)
+def fit(prev, next_, noise=NOISE):
+    weight = np.ones(len(prev))
+    matches = WeightedMatches(as_complex(prev), as_complex(next_), weight * noise**2, weight, PIXEL)
+    return FieldFitter(EXTENT, PARAMETERS).fit(matches, weight, weight)
 
 
-@pytest.mark.parametrize("model", LADDER)
-def test_every_rung_is_exact_on_its_own_motion(model: MotionModel) -> None:
-    prev = np.random.default_rng(1).uniform(-1, 1, (40, 2))
-    image = np.column_stack([prev, np.ones(40)]) @ TRUE[model].T
-    H = LADDER[model][0](prev, image[:, :2] / image[:, 2:], np.ones(40))
-    np.testing.assert_allclose(H / H[2, 2], TRUE[model], atol=1e-6)
+@pytest.mark.parametrize("name", TRUE)
+def test_the_robust_fit_finds_each_kind_of_motion(name):
+    np.testing.assert_allclose(fit(*points(TRUE[name])).global_fit.H_next_prev, TRUE[name], atol=5e-4)
 
 
-def test_outliers_do_not_move_the_fit() -> None:
-    prev, next_ = _points(MotionModel.HOMOGRAPHY)
-    next_[:60] += 0.05
-    _, H = choose((prev, next_, np.ones(300)), scale=0.0025, floor=1e-4, half_extent=(1.0, 0.5625))
-    assert np.median(errors(H, prev[60:], next_[60:])) < 2 * NOISE
+@pytest.mark.parametrize("model", [similarity, affine, homography])
+def test_least_squares_are_exact_on_their_own_motion(model):
+    H = model(*points(TRUE[model.__name__], 40, noise=0), np.ones(40))
+    np.testing.assert_allclose(H / H[2, 2], TRUE[model.__name__], atol=1e-6)
 
 
-def test_transfer_composes() -> None:
-    points = np.random.default_rng(2).uniform(-1, 1, (10, 2))
-    A, B = TRUE[MotionModel.HOMOGRAPHY], TRUE[MotionModel.AFFINE]
-    np.testing.assert_allclose(transfer(A, transfer(B, points)), transfer(A @ B, points), atol=1e-12)
+def test_outliers_do_not_move_the_fit():
+    prev, next_ = points(TRUE["homography"])
+    next_[:100] += 0.05
+    field = fit(prev, next_)
+    assert np.median(errors(field.global_fit.H_next_prev, prev[100:], next_[100:])) < 2 * NOISE
+    assert field.agreement[:100].max() < 0.01 and field.agreement[100:].min() > 0.8
+
+
+def test_imprecise_matches_count_less():
+    noise = np.where(np.arange(300) < 60, 0.05, 0.6) * PIXEL
+    misses = []
+    for seed in range(10):
+        prev, next_ = points(TRUE["similarity"], seed=seed, noise=noise)
+        fits = (fit(prev, next_, stated).global_fit.H_next_prev for stated in (noise, noise.mean()))
+        misses.append([errors(H, prev, transfer(TRUE["similarity"], prev)).mean() for H in fits])
+    knowing, ignorant = np.mean(misses, axis=0)
+    assert knowing < 0.6 * ignorant
+
+
+def test_the_variance_shows_where_the_fit_extrapolates():
+    prev, next_ = points(TRUE["similarity"], 1200)
+    corner = (prev > (0.4, 0.1)).all(axis=1)
+    count = corner.sum()
+    assert (
+        fit(prev[corner], next_[corner]).global_fit.variance > 10 * fit(prev[:count], next_[:count]).global_fit.variance
+    )
+
+
+def test_transfer_composes():
+    at, A, B = np.random.default_rng(2).uniform(-1, 1, (10, 2)), TRUE["homography"], TRUE["affine"]
+    np.testing.assert_allclose(transfer(A, transfer(B, at)), transfer(A @ B, at), atol=1e-12)
 
 
 @pytest.mark.parametrize("seed", range(5))
-def test_a_tenth_of_the_frame_does_not_say_how_the_rest_moves(seed: int) -> None:
+def test_a_tenth_of_the_frame_does_not_say_how_the_rest_moves(seed):
     """Points on a tilted thing in a corner: what they say of perspective is not extrapolated over the frame."""
     rng = np.random.default_rng(seed)
     prev = rng.uniform([0.6, 0.2], [0.95, 0.55], (120, 2))
     image = np.column_stack([prev, np.ones(120)]) @ np.array([[1, 0, 0.02], [0, 1, -0.01], [0.15, -0.1, 1.0]]).T
     next_ = image[:, :2] / image[:, 2:] + rng.normal(0, NOISE, prev.shape)
-    _, H = choose((prev, next_, np.ones(120)), scale=0.0025, floor=1e-4, half_extent=(1.0, 0.5625))
-    similarity = LADDER[MotionModel.SIMILARITY][0](prev, next_, np.ones(120))
+    H = fit(prev, next_).global_fit.H_next_prev
     corners = np.array([[-1, -0.5625], [-1, 0.5625], [0, 0.0]])
-    assert np.abs(transfer(H, corners) - transfer(similarity, corners)).max() < 0.1
+    assert np.abs(transfer(H, corners) - transfer(similarity(prev, next_, np.ones(120)), corners)).max() < 0.1
     assert np.median(errors(H, prev, next_)) < 0.006
+
+
+def test_the_smoother_gives_the_least_squares_solution():
+    """The offsets are small against the errors, so that no measurement is an outlier."""
+    rng, count = np.random.default_rng(0), 12
+    jump, (jump_variance, direct_variance) = rng.normal(0, 1e-4, (count, 9)), rng.uniform(0.5, 2, (2, count))
+    direct_variance[4:8] = np.inf  # the background is hidden
+    smoother = OffsetSmoother(9)
+    for pair in range(count):
+        smoother.add(jump[pair] if pair else None, jump_variance[pair], direct_variance[pair])
+    rows = np.vstack([np.diag(direct_variance**-0.5), np.diff(np.eye(count), axis=0) / jump_variance[1:, None] ** 0.5])
+    wanted = np.vstack([np.zeros((count, 9)), jump[1:] / jump_variance[1:, None] ** 0.5])
+    np.testing.assert_allclose([smoother.pop() for _ in range(count)], np.linalg.lstsq(rows, wanted)[0], atol=1e-9)

@@ -13,8 +13,8 @@ from stabilize.config import Config
 from stabilize.core import FrameGeometry
 from stabilize.errors import InputError, UsageError
 from stabilize.motion.estimate import estimate_motion
-from stabilize.motion.overlay_boxes import overlay_boxes
-from stabilize.motion.regions import excluded_blocks
+from stabilize.motion.layers.overlay_boxes import overlay_boxes
+from stabilize.motion.layers.regions import excluded_blocks
 from stabilize.motion.stream import MotionStream
 from stabilize.pipeline import solve_with
 from stabilize.settings import MotionConfig
@@ -74,6 +74,8 @@ def test_a_dashboard_is_not_the_background_in_tripod_mode():
 @pytest.mark.slow
 def test_a_dashboard_is_not_the_background_from_the_first_frame_on():
     frames = layered(SHAKY, STILL, np.s_[130:])
+    assert errors_px(measured(frames).H_next_prev, SHAKY).max() < 0.1
+    frames = layered(SHAKY, STILL, np.s_[:-130])  # at the top, the prior does not speak against it
     assert errors_px(measured(frames).H_next_prev, SHAKY).max() < 0.1
     assert np.median(errors_px(measured(frames, overlays="off").H_next_prev, SHAKY)) > 2
 

@@ -9,45 +9,45 @@ import pytest
 
 from samples import MOTIONS, ClipSpec, Shutter, generate
 from stabilize.core import FrameGeometry
-from stabilize.motion.belief import Belief
-from stabilize.motion.choice import camera_motion
+from stabilize.fields.picture_motion import moved_points
 from stabilize.motion.estimate import estimate_motion
-from stabilize.motion.hypotheses import Found, Hypothesis
-from stabilize.motion.shutter import is_one_scene
 from stabilize.settings import MotionConfig
-
-Y, X = np.mgrid[10:360:20, 10:640:20].reshape(2, -1)
-
-
-def matches(across_px, columns):
-    """Of points that move to the side by so much."""
-    prev = np.column_stack([X, Y]).astype(np.float32)
-    moved = np.column_stack([across_px + 5, np.full(len(X), 2)]) + np.random.default_rng(0).normal(0, 0.1, prev.shape)
-    a, b = (np.ascontiguousarray(at[:, ::-1] if columns else at, np.float32) for at in (prev, prev + moved))
-    return Found(a, b, np.ones(len(X), np.float32), np.arange(len(X)), 1)
+from tests.stabilize.motion.test_motion_blur import scene
 
 
-@pytest.mark.parametrize("columns", [False, True])
-@pytest.mark.parametrize("amplitude_px", [8, 20])
-def test_lines_that_sway_are_no_rivals(amplitude_px, columns):
-    found = matches(amplitude_px * np.sin(Y / 130), columns)
-    best, rival = camera_motion(found, Belief(np.full((18, 32), 0.7, np.float32)))
-    assert best is not None
-    assert best.support.mean() < 0.85  # no homography holds it all
-    assert rival is None
+def sway_px(line_px, frame, waves):
+    return 2 * np.sin(2 * np.pi * waves * line_px / 360 + 2.4 * frame)
 
 
-@pytest.mark.parametrize("columns", [False, True])
-@pytest.mark.parametrize("covered", [Y > 220, (abs(X - 320) < 130) & (Y > 80)], ids=["whole lines", "person"])
-@pytest.mark.parametrize("apart_px", [3, 12])
-def test_an_object_is_not_the_scene(apart_px, covered, columns):
-    groups = (Hypothesis(np.eye(3), group) for group in (~covered, covered))
-    assert not is_one_scene(matches(apart_px * covered, columns), *groups)
+@pytest.mark.parametrize(("waves", "is_upright"), [(1, False), (3, False), (2, True)])
+def test_a_vibrating_sensor_is_measured_line_by_line(waves, is_upright):
+    y, x = np.indices((360, 640), np.float32)
+    world = scene(0).astype(np.uint8)
+    frames = [cv2.remap(world, x + 50 - sway_px(y, frame, waves), y + 50, cv2.INTER_CUBIC) for frame in range(10)]
+    points = np.dstack([x, y])[15::30, 20::40].reshape(-1, 2).astype(np.float64)
+    true = np.diff([sway_px(points[:, 1], frame, waves) for frame in range(10)], axis=0)[..., None] * (1, 0)
+    if is_upright:
+        frames, points, true = [frame.T.copy() for frame in frames], points[:, ::-1], true[..., ::-1]
+    geometry = FrameGeometry(*frames[0].shape[::-1])
+    motion = estimate_motion(enumerate(frames), geometry, Fraction(1, 30), MotionConfig())
+    at = np.tile(geometry.to_unit(points), (9, 1, 1))
+    missed = (moved_points(motion, slice(0, 9), at) - at) * 320 - true
+    assert np.sqrt(np.mean(missed[3:] ** 2)) < 0.3 * np.sqrt(np.mean(true**2))
+    assert motion.subject is None
+
+
+def test_a_train_that_fills_some_rows_is_no_vibration():
+    world, frames = scene(0).astype(np.uint8), []
+    for frame in range(20):
+        frames.append(world[:360, :640].copy())
+        frames[-1][120:250] = world[500:630, 3 * frame :][:, :640]
+    motion = estimate_motion(enumerate(frames), FrameGeometry(640, 360), Fraction(1, 30), MotionConfig())
+    assert np.abs(motion.H_next_prev[:, :2, 2]).max() * 320 < 0.1
+    assert np.abs(motion.mesh[14:]).max() * 320 < 0.5
 
 
 @pytest.mark.slow
 def test_no_part_of_a_bent_scene_becomes_foreground():
-    """Without the shutter model, the coverage falls to 0.2 from frame 35 on."""
     shutter = Shutter(0.033, "columns")
     spec = ClipSpec("bent", duration_s=3, world="plaza", motion=MOTIONS["jello"], shutter=shutter, noise=1.0, seed=42)
     grays = (cv2.cvtColor(rgb, cv2.COLOR_RGB2GRAY) for _, rgb in islice(generate(spec), 42))

@@ -1,9 +1,8 @@
-"""The stream: frame by frame, in parts or all at once, it gives the same, and nothing later than it declares."""
+"""The stream: frame by frame or all at once, it gives the same, and nothing later than it declares."""
 
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from dataclasses import fields
 from fractions import Fraction
 from functools import cache
 from itertools import pairwise
@@ -15,8 +14,9 @@ import pytest
 from stabilize.core import FrameGeometry, Motion, MotionModel
 from stabilize.motion.estimate import estimate_motion
 from stabilize.motion.observation import FrameMotion
-from stabilize.motion.sources import SOURCES, DenseField, MotionSource, Needs, PicturePair
-from stabilize.motion.stream import MotionStream, View, follow_views, picture_size, prepare_view
+from stabilize.motion.sources import SOURCES, DenseField, MotionSource, Needs, PicturePair, PointMatches
+from stabilize.motion.stream import MotionStream, follow_views, picture_size, prepare_view
+from stabilize.motion.tracking.lucas_kanade import WINDOW_PX
 from stabilize.settings import MotionConfig
 from tests.short_clips import small_pictures
 
@@ -65,20 +65,6 @@ def test_frame_by_frame_is_the_same_as_all_at_once(name: str) -> None:
     assert len(motion.shots) == 2  # the cut is in it,
     assert name == "reference" or (motion.model == MotionModel.STILL).sum() >= 15  # and the stand
     same_as_whole(frames, motion)
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("name", CONFIGS)
-def test_two_halves_are_the_same_as_the_whole(name: str) -> None:
-    """Each half prepared and followed by itself, as on another machine."""
-    config = CONFIGS[name]
-    stream = MotionStream(GEOMETRY, TIME_BASE, config, keep=lambda _: True)
-    middle, frames = len(clip()) // 2, []
-    for half in (clip()[:middle], clip()[middle:]):
-        views: list[View] = list(map(prepare_view, half))
-        for view in views if config.reference else follow_views(views, SOURCES[config.flow]):
-            frames += stream.push(view)
-    same_as_whole(frames + stream.finish(), whole(config))
 
 
 @pytest.mark.parametrize("most", [None, 7, *(pytest.param(most, marks=pytest.mark.slow) for most in (0, 1, 60))])
@@ -170,10 +156,10 @@ def test_a_doubtful_match_pulls_less(own_source: list[int], monkeypatch: pytest.
 
         def field(pair: PicturePair, weight: float = weight) -> DenseField:
             known = known_field(pair)
-            flow, confidence = known.flow.copy(), np.ones_like(known.confidence)
-            flow[:, : flow.shape[1] // 2] += (0.5, 0)
+            flow, confidence = np.zeros_like(known.flow) + SHIFT_PX, np.ones_like(known.confidence)
+            flow[:, : flow.shape[1] // 2] += (0.1, 0)
             confidence[:, : flow.shape[1] // 2] = weight
-            return DenseField(np.where(flow > 10, SHIFT_PX, flow).astype(np.float32), confidence)
+            return DenseField(flow, confidence)
 
         source = MotionSource(lambda _: lambda pairs: [field(pair) for pair in pairs], Needs())
         monkeypatch.setitem(SOURCES, "dis", source)
@@ -182,12 +168,41 @@ def test_a_doubtful_match_pulls_less(own_source: list[int], monkeypatch: pytest.
     assert abs(found[0.15] - 3) < abs(found[1.0] - 3)
 
 
-def test_the_stages_know_no_more_than_two_frames() -> None:
-    """What the second stage says of a pair does not depend on what came before."""
-    views = [prepare_view(shown) for shown in clip()[:6]]
-    together = list(follow_views(views, SOURCES["klt"]))
-    for (a, b), followed in zip(pairwise(views), together[1:], strict=True):
-        alone = list(follow_views([a, b], SOURCES["klt"]))[1]
-        assert alone.matches is not None and followed.matches is not None
-        for field in fields(alone.matches):
-            np.testing.assert_array_equal(getattr(alone.matches, field.name), getattr(followed.matches, field.name))
+def test_tracks_continue_and_keep_no_memory_of_frames_before_a_restart() -> None:
+    views = [prepare_view(shown) for shown in clip()[6:14]]
+    whole = list(follow_views(views, SOURCES["klt"], restarts=lambda _, pts: pts == views[3].pts))
+    for one, other in zip(whole[4:], list(follow_views(views[3:], SOURCES["klt"]))[1:], strict=True):
+        np.testing.assert_array_equal(one.matches.points, other.matches.points)
+    for before, view in pairwise(whole[3:]):
+        origin = view.corners.origin[view.corners.cell]
+        arrived = view.matches.points[np.searchsorted(before.corners.cell, origin[origin >= 0])]
+        assert np.abs(view.corners.points[origin >= 0] - arrived).max() < WINDOW_PX / 2
+        assert np.mean(origin >= 0) > 0.5
+
+
+def test_tracking_in_batches_does_not_depend_on_where_it_starts() -> None:
+    views = [prepare_view(shown) for shown in clip()[6:16]]
+    source = MotionSource(SOURCES["klt"].open, Needs(batch=3))
+    whole, late = list(follow_views(views, source)), list(follow_views(views[2:], source))
+    for one, other in zip(whole[3:], late[1:], strict=True):
+        np.testing.assert_array_equal(one.matches.points, other.matches.points)
+
+
+@pytest.mark.parametrize("spoilt", ["points", "weight", "error_px"])
+def test_matches_of_a_source_that_are_not_finite_are_dropped(spoilt: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    def matches(pair: PicturePair) -> PointMatches:
+        ones = np.ones(len(pair.points), np.float32)
+        found = PointMatches(pair.points + np.float32([3, 0]), ones, 0.1 * ones)
+        getattr(found, spoilt)[::5] = np.nan
+        return found
+
+    monkeypatch.setitem(SOURCES, "dis", MotionSource(lambda _: lambda pairs: [matches(pair) for pair in pairs]))
+    motion = estimate_motion(clip()[6:10], GEOMETRY, TIME_BASE, MotionConfig(flow="dis"))
+    assert motion.H_next_prev[:, 0, 2] * 160 == pytest.approx(3, abs=0.01)
+
+
+@pytest.mark.parametrize("flow", ["auto", "dis"])
+def test_the_step_into_a_flat_frame_is_not_measured(flow: str) -> None:
+    frames = [*clip()[:3], (3, np.full_like(clip()[0][1], 128))]
+    motion = estimate_motion(frames, GEOMETRY, TIME_BASE, MotionConfig(flow=flow))
+    assert motion.measured.tolist() == [True, True, False]

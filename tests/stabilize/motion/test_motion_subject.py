@@ -13,13 +13,13 @@ import pytest
 from samples import CLIPS
 from samples.truth import truth
 from stabilize.core import FrameGeometry, Motion, MotionModel, PairMotion, PairStatus, Subject
-from stabilize.motion.candidate import Candidate, Sighting
 from stabilize.motion.estimate import estimate_motion
-from stabilize.motion.mesh import flat_mesh
+from stabilize.motion.fitting.mesh import flat_mesh
+from stabilize.motion.layers.candidate import Candidate, Sighting
+from stabilize.motion.layers.outline import cover_of_people
+from stabilize.motion.layers.subject import SubjectFollower
 from stabilize.motion.observation import FrameMotion, PairMatches
-from stabilize.motion.outline import cover_of_people
 from stabilize.motion.records import collect
-from stabilize.motion.subject import SubjectFollower
 from stabilize.settings import MotionConfig
 from tests.generated import generated_frames
 

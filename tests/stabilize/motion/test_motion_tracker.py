@@ -15,11 +15,10 @@ from stabilize import Config
 from stabilize.config import with_settings
 from stabilize.core import FrameGeometry, Motion, PairStatus, UInt8
 from stabilize.errors import UsageError
-from stabilize.motion import frame_stack
 from stabilize.motion.estimate import estimate_motion
-from stabilize.motion.observation import Followed
-from stabilize.motion.pair import failed
-from stabilize.motion.tracker import ObjectTracker, check_point, lost_notes, point_unit
+from stabilize.motion.objects import frame_stack
+from stabilize.motion.objects.tracker import ObjectTracker, check_point, lost_notes, point_unit
+from stabilize.motion.observation import Followed, unmeasured
 from stabilize.pipeline import solve
 from stabilize.settings import MotionConfig, SubjectPoint
 from stabilize.video.stereo_packing import Packing
@@ -151,7 +150,7 @@ def test_in_stereo_it_is_the_left_eye_that_counts() -> None:
 
 
 def test_tracking_stops_at_cuts_in_both_directions() -> None:
-    tracker, cut = ObjectTracker(GEOMETRY, clicked(7).subject_point, backwards=True), failed(PairStatus.CUT, (2, 2))
+    tracker, cut = ObjectTracker(GEOMETRY, clicked(7).subject_point, backwards=True), unmeasured(PairStatus.CUT, (2, 2))
     found = [tracker.push(drawn(i), i / RATE, cut if i in (4, 10) else None) for i in range(14)]
     assert [one.weight > 0 for one in found[7].backwards] == [True] * 3  # the steps into frames 7, 6 and 5
     assert found[9].weight and not any(one.share or one.weight for one in found[10:])

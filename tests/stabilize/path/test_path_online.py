@@ -13,7 +13,7 @@ from stabilize.core import Float, FrameGeometry, Motion, MotionModel, Timeline
 from stabilize.errors import UsageError
 from stabilize.fields.similarity import compose, inverse
 from stabilize.motion.estimate import estimate_motion
-from stabilize.motion.mesh import mesh_shape
+from stabilize.motion.fitting.mesh import mesh_shape
 from stabilize.path.crop import margins
 from stabilize.pipeline.online import solve_online
 from tests.short_clips import small_pictures

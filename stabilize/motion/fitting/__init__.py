@@ -1,0 +1,1 @@
+"""Fit the motion of the camera to the tracks, with its uncertainty."""

@@ -1,0 +1,162 @@
+"""A robust homography with its uncertainty, from matches of known variance.
+
+Points are complex numbers x + iy in the unit frame. Random similarities give the start, and iteratively reweighted
+least squares refine it. The equations are the linear ones of the DLT (Hartley & Zisserman 4.1) for the entries of
+H - I, with a prior that holds zoom, shear and perspective near zero where the matches do not determine them.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+import numpy as np
+
+from stabilize.core import Float
+from stabilize.fields.similarity import Complex
+from stabilize.motion.fitting.models import median
+from stabilize.motion.parameters import MotionParameters
+
+SEEDS = np.random.default_rng(0).random((2, 32))  # fixed, so that a pair always gives the same result
+ITERATIONS_MAX, GROWTH = 8, 1.3  # a fit goes on while the weight of its inliers grows by this factor
+SIGMAS = 3.0  # of its own error, by which a match may miss a motion and still support it
+INDEPENDENT_MAX = 50  # matches: neighbours err alike
+ANCHOR, EXTENT2_MIN = 0.012, 0.06  # weight against bending, where the inliers' mean squared radius is smaller
+_SHEARS = np.array([[1, 0, 0, 0, -1, 0, 0, 0], [0, 1, 0, 1, 0, 0, 0, 0], *np.eye(8)[6:]])
+_DIAGONAL = np.array([1, 0, 0, 0, 1, 0, 0, 0])
+_BENDING, _ZOOM = _SHEARS.T @ _SHEARS, np.outer(_DIAGONAL, _DIAGONAL) / 3
+
+
+@dataclass(frozen=True, slots=True)
+class WeightedMatches:
+    """k matches, in units."""
+
+    prev: Complex
+    next: Complex
+    variance: Float
+    """(k,) of each position."""
+    weight: Float
+    """(k,) how much each counts, apart from its variance."""
+    pixel: float
+    """The side of an analysed pixel."""
+
+    def agreement(self, residual: Complex, tolerance: float) -> Float:
+        """Return how well each match (k,) agrees with a motion, 0 to 1, from its residual and a tolerance in units."""
+        return np.asarray(1 / (1 + (squared(residual) / (tolerance**2 + SIGMAS**2 * self.variance)) ** 2))
+
+
+@dataclass(frozen=True, slots=True)
+class RobustFit:
+    """A homography, and optionally a linear term, fitted to k matches."""
+
+    H_next_prev: Float
+    term: Complex
+    """(m,) coefficient of each basis function."""
+    residual: Complex
+    """(k,) of the matches."""
+    spread: float
+    """RMS residual of the inliers."""
+    variance: float
+    """Of the homography's displacement, averaged over the frame."""
+
+
+def squared(values: Complex) -> Float:
+    """Return the squared magnitudes."""
+    return np.asarray(values.real**2 + values.imag**2)
+
+
+class Hypotheses:
+    """No motion, and the similarities through random pairs of matches (RANSAC), drawn by their votes (k,)."""
+
+    def __init__(self, matches: WeightedMatches, vote: Float, parameters: MotionParameters) -> None:
+        prev, flow = self._prev, self._flow = matches.prev, matches.next - matches.prev
+        chance = np.cumsum(np.maximum(vote, 0) * _precision(matches, parameters) + 1e-9)
+        one, other = np.searchsorted(chance, SEEDS * chance[-1])
+        base = prev[one] - prev[other]
+        turn = (flow[one] - flow[other]) * base.conj() / (squared(base) + (parameters.local_px * matches.pixel) ** 2)
+        self._turn, self._shift = np.append(0, turn), np.append(0, flow[one] - turn * prev[one])
+        # The residuals of all hypotheses and matches, as one product of matrices
+        a, b, x, y = self._turn.real, self._turn.imag, self._shift.real, self._shift.imag
+        zero, unit = np.zeros(len(a)), np.ones(len(a))
+        motions = np.array([[-a, b, -x, unit, zero], [-b, -a, -y, zero, unit]], np.float32).transpose(0, 2, 1)
+        tolerance = np.sqrt((parameters.inlier_px * matches.pixel / 2) ** 2 + SIGMAS**2 / 2 * matches.variance)
+        points = np.array([prev.real, prev.imag, np.ones(len(prev)), flow.real, flow.imag]) / tolerance
+        off = motions @ points.astype(np.float32)
+        off *= off
+        self._nearness = 1 / (1 + off[0] + off[1])
+
+    def best(self, vote: Float) -> tuple[Complex, float]:
+        """Return the residuals (k,) of the hypothesis with the most votes, and their sum; votes may be negative."""
+        scores = self._nearness @ vote.astype(np.float32)
+        best = int(scores.argmax())
+        return self._flow - self._turn[best] * self._prev - self._shift[best], float(scores[best])
+
+
+def fit_homography(
+    matches: WeightedMatches,
+    residual: Complex,
+    parameters: MotionParameters,
+    basis: Float | None = None,
+    scales_px: Sequence[float] = (),
+) -> RobustFit:
+    """Refine the motion that leaves these residuals (k,), with Geman-McClure weights.
+
+    Their scale follows the spread of the inliers, so it is tight on a flat scene and wide on a deep one, unless
+    `scales_px` prescribes it for each iteration. A `basis` (m, k) adds a linear term to the displacement.
+    """
+    pixel, design = matches.pixel, _design(matches.prev, matches.next, basis)
+    flat, inlier2 = design.reshape(len(design), -1), (parameters.inlier_px * pixel) ** 2
+    precision, tolerance2 = matches.weight * _precision(matches, parameters), SIGMAS**2 * matches.variance
+    ridge = np.diag(np.where(np.arange(len(design) - 1) < 8, 1e-6, 0.05))  # a term without matches is zero
+    expected2 = inlier2 / 2 + parameters.distortion**2 * median(squared(matches.next - matches.prev))
+    distance2, scale2, total = squared(residual), inlier2 / 4, 0.0
+    for iteration, given_px in enumerate(scales_px or (0,) * ITERATIONS_MAX):
+        weight = precision / (1 + distance2 / (((given_px * pixel) ** 2 or scale2) + tolerance2)) ** 2 + 1e-12
+        product = (design[:-1] * weight).reshape(len(ridge), -1) @ flat.T
+        normal, before, total = product[:, :-1] + ridge, total, weight.sum()
+        # Whatever bends a small part of the frame is no evidence for the rest.
+        extent2 = (product[0, 0] + product[1, 1] - (product[0, 2] ** 2 + product[1, 2] ** 2) / total) / total
+        noise2 = weight @ matches.variance + total * (parameters.model_error_px * pixel) ** 2
+        normal[:8, :8] += (_BENDING + _ZOOM) * (noise2 / expected2 / INDEPENDENT_MAX)
+        normal[:8, :8] += _BENDING * (total * ANCHOR * max(1 - extent2 / EXTENT2_MIN, 0))
+        solution = np.linalg.solve(normal, product[:, -1])
+        x, y = (flat[-1] - solution @ flat[:-1]).reshape(2, -1)
+        distance2 = x * x + y * y
+        spread2 = float(weight @ distance2 / total)
+        scale2 = min(max(2 * SIGMAS * spread2, inlier2 / 64), (parameters.local_px * pixel) ** 2)
+        if not given_px and iteration >= 2 and total < GROWTH * before:
+            break
+    overlapping = 2 * np.sum(weight / _precision(matches, parameters))  # coarse windows share their pixels
+    independent = np.clip(np.minimum(total**2 / (weight @ weight) - 6, overlapping), 0.5, 4 * INDEPENDENT_MAX)
+    noise2 = spread2 / 4 + weight @ matches.variance / total / SIGMAS**2
+    variance = noise2 * total / independent * np.sum(np.linalg.inv(normal[:8, :8]) * _FRAME_MOMENTS)
+    H_next_prev, term = np.eye(3) + np.append(solution[:8], 0).reshape(3, 3), solution[8:].reshape(2, -1)
+    return RobustFit(H_next_prev, term[0] + 1j * term[1], x + 1j * y, spread2**0.5, float(variance))
+
+
+def _precision(matches: WeightedMatches, parameters: MotionParameters) -> Float:
+    return 1 / (1 + matches.variance / (parameters.model_error_px * matches.pixel) ** 2)
+
+
+def _design(prev: Complex, next_: Complex, basis: Float | None) -> Float:
+    """Return the derivatives (n, 2, k) of x and y by each unknown, and the displacement as one more row."""
+    terms = 0 if basis is None else len(basis)
+    design, before = np.zeros((9 + 2 * terms, 2, len(prev))), np.array([prev.real, prev.imag])
+    after = np.array([next_.real, next_.imag])
+    design[:2, 0] = design[3:5, 1] = before
+    design[2, 0] = design[5, 1] = 1
+    design[6:8], design[-1] = -before[:, None] * after, after - before
+    if basis is not None:
+        design[8 : 8 + terms, 0] = design[8 + terms : -1, 1] = basis
+    return design
+
+
+def _frame_moments() -> Float:
+    """Return the matrix (8, 8) that turns a covariance of the entries into the mean variance over a frame."""
+    axis = np.linspace(-0.7, 0.7, 5)
+    points = np.asarray(axis[:, None] * 1j + axis, np.complex128).ravel()
+    rows = _design(points, points, None)[:8].reshape(8, -1)
+    return np.asarray(rows @ rows.T / len(points))
+
+
+_FRAME_MOMENTS = _frame_moments()

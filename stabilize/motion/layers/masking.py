@@ -1,0 +1,77 @@
+"""Remove the corners that do not belong to the scene: those on overlays, and those that the user excludes."""
+
+from __future__ import annotations
+
+from collections import deque
+from dataclasses import replace
+from functools import reduce
+
+import numpy as np
+
+from stabilize.core import FrameGeometry
+from stabilize.fields.coherence import BLOCK_PX
+from stabilize.motion.layers.overlays import MASKS_MIN, Mask, OverlayDetector, overlay_regions
+from stabilize.motion.layers.regions import excluded_blocks
+from stabilize.motion.tracking.corners import Corners
+from stabilize.motion.tracking.view import CellHider, View
+from stabilize.settings import MotionConfig
+
+
+class SceneFilter:
+    """Passes views on with only the scene's corners and matches, `look_ahead` frames late.
+
+    The delay lets an overlay be masked from its first frame on. Raises like `regions.excluded_blocks`.
+    """
+
+    def __init__(self, geometry: FrameGeometry, size: tuple[int, int], config: MotionConfig, look_ahead: int) -> None:
+        detects = config.overlays == "auto"
+        self.look_ahead = look_ahead if detects else 0
+        self._detector = OverlayDetector(geometry.lies_on_its_side) if detects else None
+        self._excluded = excluded_blocks(geometry, size, config)
+        self._waiting: deque[tuple[View, Mask]] = deque()
+        self._before: Corners | None = None
+        self._regions, self._overlays = CellHider(), CellHider()
+        self._latest: deque[Mask] = deque(maxlen=MASKS_MIN)
+        self._lasting = 0.0
+
+    def push(self, view: View) -> list[View]:
+        """The views that are decided now. Each view but the first must have its matches."""
+        if self._excluded is not None:  # first, so that what the user excludes cannot make the rest an overlay
+            view = self._regions.hide(view, _cells_in(view.corners, self._excluded))
+        if self._detector is None:
+            return [view]
+        before, self._before = self._before, view.corners
+        if view.is_cut:
+            decided, before = self.finish(), None  # the overlays of one shot say nothing of the next
+        else:
+            decided = []
+        mask = self._detector.push(view.picture.gray, before, view.matches)
+        self._count(mask)
+        self._waiting.append((view, mask))
+        return [*decided, self._next()] if len(self._waiting) > self.look_ahead else decided
+
+    def finish(self) -> list[View]:
+        """The rest, at the end of the video or of a shot."""
+        return [self._next() for _ in range(len(self._waiting))]
+
+    def _next(self) -> View:
+        masks = [mask for mask in {id(mask): mask for _, mask in self._waiting}.values() if mask.any()]
+        view, _ = self._waiting.popleft()
+        view = replace(view, overlay=self._lasting)
+        return self._overlays.hide(view, _cells_in(view.corners, reduce(np.logical_or, masks)) if masks else None)
+
+    def _count(self, mask: Mask) -> None:
+        """Update the fraction of the frame that has been an overlay in each of the latest masks."""
+        if not self._latest or mask is not self._latest[-1]:
+            self._latest.append(mask)
+            lasting = reduce(np.logical_and, self._latest)
+            self._lasting = sum(area for *_, area in overlay_regions(lasting)) / mask.size if lasting.any() else 0.0
+
+
+def _cells_in(corners: Corners, blocks: Mask) -> Mask:
+    """The cells (rows * cols,) whose corner, or else whose centre, lies in one of the blocks."""
+    rows, cols = corners.grid
+    points_px = (np.indices((rows, cols))[::-1].reshape(2, -1).T + 0.5) * corners.size / (cols, rows)
+    points_px[corners.cell] = corners.points
+    col, row = np.minimum(points_px.astype(np.intp) // BLOCK_PX, np.array(blocks.shape[::-1]) - 1).T
+    return np.asarray(blocks[row, col])

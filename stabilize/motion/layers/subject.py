@@ -1,0 +1,246 @@
+"""What is filmed: a part of the picture that moves apart from the background for a while, and stays in view.
+
+Two motions are held against each other in every pair: the camera's, and that of a group of points which is followed
+from frame to frame. Cells of the picture that move with the group gain belief, and take it along as the group moves.
+The believed region is a candidate until `layers.candidate` confirms it; then it counts from where it first appeared.
+Matches that stand still in the frame while the camera moves (text, dirt, the sensor's pattern) belong to neither.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from fractions import Fraction
+
+import cv2
+import numpy as np
+from numpy.typing import NDArray
+
+from stabilize import kernels
+from stabilize.core import Float, Float32, PairStatus, Subject, Timeline, UInt8
+from stabilize.fields.grid import sample
+from stabilize.fields.smoothing import gaussian_mean, in_frames, running_maximum, stretch_maximum
+from stabilize.fields.subject import moved_by
+from stabilize.motion.fitting.mesh import mesh_shape
+from stabilize.motion.fitting.models import errors, packed, robust_weight, similarity
+from stabilize.motion.layers.candidate import Candidate, Sighting
+from stabilize.motion.observation import NOTHING, Followed, FrameMotion, PairMatches
+from stabilize.runtime import spool
+
+NOISE_UNITS = 0.002  # distance below which a match does not tell one motion from another: 0.6 px of 640
+APART_UNITS = 0.006  # distance from the camera's motion from which on a match surely has another
+FIXED_UNITS = 0.00125  # shift below which a match stands still in the frame: 0.4 px of 640
+GROUP_UNITS = 0.015, 0.006  # distance from the group's motion at which a match counts for a quarter, fit by fit
+SCALES = 0.8, 1.25  # of the group from frame to frame; others come from matches that agree on nothing
+LEARN_S = 0.5  # in which a cell that clearly moves with the group gains most of its belief
+FORGET_S = 4.0  # in which it loses it while nothing speaks for either motion
+FIRST = 0.1  # weight of what moves apart and is not yet believed: the largest group in the middle is followed first
+CANDIDATE = 0.15  # belief from which a cell is part of a candidate
+CELLS_MIN = 4  # of a candidate
+PART_MIN = 0.3  # fraction of the largest connected part's belief, from which another one belongs to the candidate
+BELIEVED = 0.4, 0.75  # fractions of the best cell's belief from which a cell belongs to the subject in part, and wholly
+BEST_MIN = 0.75  # belief that the best cell is taken to have at least; limbs and thin shapes reach less
+COVERED = 0.1, 0.4  # the same, as beliefs, for its outline, which had better be too wide
+SHARE_MIN = 0.01, 0.03  # of the picture: a group below is none, and is one from the other on
+MATCHES_MIN = 12
+RECOGNISED_S = 1.2  # after which a subject is known: it was there before
+WHOLE = 0.6  # of the area that it has by then, from which on its outline is known
+FADE_S = 0.2  # standard deviation of the share's smoothing: it fades in and out within half a second
+
+
+class SubjectFollower:
+    """Adds to each frame what is followed in it."""
+
+    def __init__(self, half_extent: tuple[float, float], time_base: Fraction, rotation: int | None = 0) -> None:
+        rows, cols = mesh_shape(half_extent)
+        self._cells = np.zeros((rows - 1, cols - 1))  # belief, 0 to 1, that each shows the subject
+        self._region = np.zeros(self._cells.shape, bool)  # the cells of the candidate
+        self._candidate = Candidate()
+        self._lies_on_its_side = (rotation or 0) % 180 != 0
+        self._time_base = float(time_base)
+        self._pts: int | None = None
+        self._half_extent, self._extent = half_extent, np.array(half_extent)
+        scale = np.array([cols - 1, rows - 1]) / 2 / self._extent
+        self._T_cells_unit = np.array([[scale[0], 0, cols / 2 - 1], [0, scale[1], rows / 2 - 1], [0, 0, 1]])
+        self._T_unit_cells = np.linalg.inv(self._T_cells_unit)
+        y, x = np.mgrid[: rows - 1, : cols - 1].reshape(2, -1)
+        self._places = self._T_unit_cells[:2] @ [x, y, np.ones(len(x))]  # (2, cells) units
+
+    def push(self, frame: FrameMotion) -> FrameMotion:
+        """The frame with what is followed; frames come in their order."""
+        before, self._pts = self._pts, frame.pts
+        motion, matches = frame.motion, frame.matches
+        if before is None or motion is None:
+            return frame
+        if motion.status == PairStatus.CUT:
+            self._cells[:], self._region[:] = 0, False
+        if not motion.measured or matches is None:
+            return replace(frame, followed=self._followed(NOTHING.step, 0.0))
+        if frame.row_term is not None:  # rows that vibrate are no subject
+            vibration = sample(frame.row_term[None], matches.prev_unit[None].astype(np.float64), self._half_extent)[0]
+            matches = replace(matches, next_unit=(matches.next_unit - vibration).astype(np.float32))
+        followed = self._advance(motion.H_next_prev, matches, (frame.pts - before) * self._time_base)
+        return replace(frame, followed=followed)
+
+    def _advance(self, H_next_prev: Float, matches: PairMatches, interval_s: float) -> Followed:
+        """Learn from a pair."""
+        prev, next_ = matches.prev_unit.astype(np.float64), matches.next_unit.astype(np.float64)
+        from_camera, moved = errors(H_next_prev, prev, next_), np.hypot(*(next_ - prev).T)
+        weight = matches.weight * ((moved >= FIXED_UNITS) | (from_camera <= 2 * moved))
+        if np.count_nonzero(weight) < MATCHES_MIN:
+            return self._followed(NOTHING.step, 0.0)
+        cell = self._cell_of(prev)
+        apart = 1 - 1 / (1 + (from_camera / APART_UNITS) ** 4)  # small parallax is everywhere, and outweighs a person
+        inner = 1 - np.abs(prev / self._extent).max(axis=1).clip(0, 1) ** 2
+        belief = self._cells.ravel()[cell]
+        H_group = _group_motion(prev, next_, weight * (belief**3 + FIRST * apart * inner) + 1e-9)
+        if not SCALES[0] < np.hypot(*H_group[:2, 0]) < SCALES[1]:
+            return self._followed(NOTHING.step, 0.0)
+        from_group = errors(H_group, prev, next_)
+        self._learn(cell, _evidence(from_camera, from_group), weight, interval_s)
+        size = self._cells.shape[::-1]
+        H_cells = self._T_cells_unit @ H_group @ self._T_unit_cells
+        self._cells = np.asarray(cv2.warpPerspective(self._cells, H_cells, size, flags=cv2.INTER_LINEAR), np.float64)
+        belonging = weight * belief
+        agreeing = belonging[from_group < GROUP_UNITS[-1]].sum()
+        trust = min(float(agreeing / max(belonging.sum(), 1.0)), 1.0)  # rounding may differ between the sums
+        step = np.array([H_group[0, 0], H_group[1, 0], H_group[0, 2], H_group[1, 2]])
+        before, self._region = self._region, _region(self._cells)
+        if not (before & self._region).any():  # another candidate, or none: a frame without a share parts the two
+            self._candidate = Candidate()
+            return replace(NOTHING, step=step, weight=trust)
+        follows = self._region.ravel()[cell] & (from_camera > APART_UNITS) & (from_group < from_camera / 2)
+        self._candidate.add(self._sighting(step, float(weight @ follows)), interval_s)
+        return self._followed(step, trust)
+
+    def _cell_of(self, points: Float) -> NDArray[np.intp]:
+        rows, cols = self._cells.shape
+        at = ((points / self._extent + 1) / 2 * (cols, rows)).astype(np.intp).clip(0, (cols - 1, rows - 1))
+        return np.asarray(at[:, 1] * cols + at[:, 0])
+
+    def _learn(self, cell: NDArray[np.intp], evidence: Float, weight: Float32, interval_s: float) -> None:
+        """Move the belief of each cell by the mean evidence (k,), -1 to 1, of its matches."""
+        count = self._cells.size
+        total = np.bincount(cell, weight, count)
+        mean = (np.bincount(cell, weight * evidence, count) / np.maximum(total, 1e-9)).reshape(self._cells.shape)
+        towards = np.where(mean > 0, 1 - self._cells, self._cells)
+        self._cells += (1 - np.exp(-interval_s / LEARN_S)) * mean * towards
+        self._cells *= np.exp(-interval_s / FORGET_S)
+
+    def _sighting(self, step: Float, support: float) -> Sighting:
+        belief = self._cells * self._region
+        outline = _ramp(belief, COVERED)
+        heights = outline.sum(axis=1 if self._lies_on_its_side else 0)
+        side = max(heights[0], heights[-1]) / heights.max()
+        turn = complex(*step[:2])
+        shift = (turn - 1) * complex(*self._centre(belief)) + complex(*step[2:])
+        return Sighting(outline.mean(), belief.max(), side, support, shift, np.log(abs(turn)))
+
+    def _centre(self, weight: Float) -> Float:
+        """The weighted mean (2,) of the cells, units."""
+        return np.asarray(self._places @ weight.ravel() / weight.sum())
+
+    def _followed(self, step: Float, trust: float) -> Followed:
+        if self._candidate.rejected or not self._region.any():
+            return replace(NOTHING, step=step, weight=trust)
+        belief = self._cells * cv2.dilate(self._region.astype(np.uint8), np.ones((3, 3), np.uint8))
+        belonging = _ramp(belief / max(belief.max(), BEST_MIN), BELIEVED)
+        cover = np.rint(255 * _ramp(belief, COVERED)).astype(np.uint8)
+        share = float(np.clip(belonging.mean(), SHARE_MIN[0] / 2, self._candidate.area_max))  # 0 would be a break
+        return Followed(step, self._centre(belonging + 1e-3 * belief), share, trust, cover, self._candidate.confirmed)
+
+
+def _region(belief: Float) -> NDArray[np.bool_]:
+    """The cells of the most believed connected part, and of others that come near it."""
+    believed = belief > CANDIDATE
+    if np.count_nonzero(believed) < CELLS_MIN:
+        return np.zeros_like(believed)
+    count, labels = cv2.connectedComponents(believed.view(np.uint8), connectivity=4)
+    if count == 2:
+        return believed
+    mass = np.bincount(np.asarray(labels, np.intp).ravel(), belief.ravel())
+    mass[0] = 0
+    return np.asarray((mass >= PART_MIN * mass.max())[labels])
+
+
+def _ramp(values: Float, ends: tuple[float, float]) -> Float:
+    """0 below the first end, 1 above the second."""
+    return np.interp(values, ends, (0, 1))
+
+
+def _group_motion(prev: Float, next_: Float, weight: Float) -> Float:
+    """The similarity (3, 3) of the largest group among weighted matches."""
+    H = np.eye(3)
+    if kernels.USED:
+        matches = packed(prev), packed(next_), packed(weight)[None]
+        kernels.compiled.fit_group(*matches, np.array([GROUP_UNITS]), H.reshape(1, 9))
+        return H
+    H[:2, 2] = [_weighted_median(axis, weight) for axis in (next_ - prev).T]
+    for scale in GROUP_UNITS:
+        H = similarity(prev, next_, weight * robust_weight(errors(H, prev, next_), scale) + 1e-12)
+    return H
+
+
+def _weighted_median(values: Float, weight: Float) -> float:
+    order = np.argsort(values)
+    reached = np.cumsum(weight[order])
+    return float(values[order][np.searchsorted(reached, reached[-1] / 2)])
+
+
+def _evidence(from_camera: Float, from_group: Float) -> Float:
+    """For the group's motion and against the camera's, -1 to 1, by the distances of matches from both."""
+    camera, group = from_camera**2 + NOISE_UNITS**2, from_group**2 + NOISE_UNITS**2
+    return (camera - group) / (camera + group)
+
+
+def subject_of(
+    followed: NDArray[np.void], covers: UInt8, timeline: Timeline, shots: list[slice], half_extent: tuple[float, float]
+) -> Subject | None:
+    """What was followed through a video, by the fields of `Followed` and its cover of each pair (n-1,): known from
+    where it began, and faded in and out. Only stretches that are confirmed somewhere count; None where there is none.
+    """
+    frames = len(timeline)
+    share, centre = np.zeros(frames), np.zeros((frames, 2))
+    lead = round(in_frames(RECOGNISED_S, timeline.interval_s)) + 1
+    for shot in shots:
+        one = followed[shot.start : max(shot.stop - 1, shot.start)]
+        if not (one["confirmed"] & (one["share"] > 0)).any():
+            continue
+        is_subject = stretch_maximum(one["confirmed"].astype(np.float64), one["share"] > 0)
+        known = np.flatnonzero(is_subject)
+        found = is_subject * one["share"] * _ramp(one["share"], SHARE_MIN)
+        sooner = running_maximum(np.append(found[:1], found), lead, before=0)
+        share[shot] = gaussian_mean(sooner, in_frames(FADE_S, timeline.interval_s)).clip(0, 1)
+        for axis in (0, 1):
+            centre[shot, axis] = np.interp(np.arange(len(sooner)), known + 1, one["centre"][known, axis])
+    if not share.any():
+        return None
+    weight = followed["weight"] * (np.minimum(share[1:], share[:-1]) > 0)
+    cover = spool.zeros((frames, *covers.shape[1:]), np.uint8)
+    subject = Subject(followed["step"].copy(), centre, share, weight, cover)
+    for shot in shots:
+        if share[shot].any():
+            way_cells = _way(subject, shot) / half_extent / 2 * covers.shape[:0:-1]
+            _outline(cover[shot], covers[shot.start : shot.stop - 1], way_cells, lead)
+    return subject
+
+
+def _way(subject: Subject, shot: slice) -> Float:
+    """How far (n, 2) its middle has moved since the first frame of a shot, units."""
+    pairs = slice(shot.start, shot.stop - 1)
+    moved = np.append(0, np.cumsum(moved_by(subject.step[pairs], subject.centre[pairs])))
+    return np.column_stack([moved.real, moved.imag])
+
+
+def _outline(cover: UInt8, of_pairs: UInt8, way_cells: Float, lead: int) -> None:
+    """Fill the cover of a shot's n frames from that of its pairs. Where much more of the subject is known within `lead`
+    frames, that is moved back along its way (n, 2).
+    """
+    area = np.concatenate([of_pairs[part].mean(axis=(1, 2)) for part in spool.chunks(len(of_pairs), of_pairs)])
+    whole = np.flatnonzero(area >= WHOLE * running_maximum(area, lead, before=0))  # the last pair is one
+    pair = whole[np.searchsorted(whole, np.arange(-1, len(area)))]
+    back = way_cells - way_cells[pair + 1]
+    for part in spool.chunks(len(cover), cover, of_pairs):
+        cover[part] = of_pairs[pair[part]]
+        for frame in part.start + np.flatnonzero(back[part].any(axis=1)):
+            shift = np.column_stack([np.eye(2), back[frame]])
+            cover[frame] = cv2.warpAffine(cover[frame], shift, cover.shape[:0:-1], borderMode=cv2.BORDER_REPLICATE)

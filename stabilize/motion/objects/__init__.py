@@ -1,0 +1,1 @@
+"""Track the object that `--subject` names."""

@@ -1,0 +1,112 @@
+"""Find cuts and duplicate frames.
+
+At a cut nothing of the previous frame is found again: not by the point tracker, not by a search over the shifts of a
+thumbnail, not one or two frames later, as after a flash, and, where there is doubt, not in its histogram.
+"""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
+
+import cv2
+import numpy as np
+
+from stabilize.core import Float32, UInt8
+from stabilize.motion.parameters import MotionParameters
+from stabilize.motion.sources.picture import FLAT_LEVELS
+from stabilize.motion.tracking.tracks import FOUND_MIN, found_fraction
+from stabilize.motion.tracking.view import View
+
+SAME_CORRELATION = 0.55  # from which two thumbnails show the same scene
+OTHER_CORRELATION = 0.4  # below which they show two, whatever their histograms
+TONE_CHANGE_MIN = 0.25  # fraction of the pixels that must change their tone, between those correlations
+FLASH_FRAMES = 3
+DUPLICATE_RATIO = 0.1  # of the displacement in the frames around a duplicate
+
+
+def likeness(a: UInt8, b: UInt8) -> float:
+    """Return the best normalised correlation of the middle of either thumbnail over its shifts within the other."""
+    h, w = a.shape
+    best = -1.0
+    for one, other in ((a, b), (b, a)):
+        patch = one[h // 4 : h - h // 4, w // 4 : w - w // 4].astype(np.float32)
+        if patch.std() < FLAT_LEVELS:
+            return 1.0  # a fade, which is no cut
+        best = max(best, float(cv2.matchTemplate(other.astype(np.float32), patch, cv2.TM_CCOEFF_NORMED).max()))
+    return best
+
+
+def tone_change(a: UInt8, b: UInt8) -> float:
+    """Return the fraction of the pixels in which the histograms differ, with equal means."""
+    return float(np.abs(_tones(a) - _tones(b)).sum() / 2)
+
+
+def _tones(image: UInt8) -> Float32:
+    histogram, _ = np.histogram(image.astype(np.float32) - image.mean(), bins=32, range=(-160, 160))
+    return np.asarray(histogram / image.size, dtype=np.float32)
+
+
+def is_cut(before: Sequence[UInt8], after: Sequence[UInt8], tracked: float) -> bool:
+    """Return whether a cut lies between two runs of up to FLASH_FRAMES thumbnails; `tracked` is `found_fraction`."""
+    if tracked >= FOUND_MIN or not before or not after:
+        return False
+    alike = likeness(before[-1], after[0])
+    if alike >= SAME_CORRELATION:
+        return False
+    if alike >= OTHER_CORRELATION and tone_change(before[-1], after[0]) < TONE_CHANGE_MIN:
+        return False
+    # After a flash the scene comes back; before the end of one, the scene before it is the scene after.
+    return all(likeness(b, a) < SAME_CORRELATION for b in before for a in after)
+
+
+@dataclass(frozen=True, slots=True)
+class _Pair:
+    view: View
+    """The later frame."""
+    found: float
+    displacement_px: float
+    """Mean over the tracks."""
+
+
+class ShotFilter:
+    """Marks the views that begin a shot or repeat the previous frame, `look_ahead` frames late."""
+
+    def __init__(self, parameters: MotionParameters, look_ahead: int) -> None:
+        self.look_ahead = look_ahead
+        self._parameters = parameters
+        self._past: deque[_Pair] = deque(maxlen=FLASH_FRAMES)
+        self._waiting: deque[_Pair] = deque()
+        self._before: View | None = None
+
+    def push(self, view: View) -> list[View]:
+        """Add a view, and return those that are decided now. Each but the first must have its matches."""
+        before, self._before = self._before, view
+        found, displacement_px = 1.0, 0.0
+        if before is not None and view.matches is not None:
+            found, weight = found_fraction(before.corners, view.matches), view.matches.weight
+            lengths = np.minimum(np.hypot(*(view.matches.points - before.corners.points).T), self._parameters.local_px)
+            is_tracked = weight.sum() >= self._parameters.support_min
+            displacement_px = float(weight @ lengths / weight.sum()) if is_tracked else self._parameters.local_px
+        self._waiting.append(_Pair(view, found, displacement_px))
+        return [self._next()] if len(self._waiting) > self.look_ahead else []
+
+    def finish(self) -> list[View]:
+        """Return the views that are waiting."""
+        return [self._next() for _ in range(len(self._waiting))]
+
+    def _next(self) -> View:
+        before, after = ([pair.view.thumbnail for pair in pairs] for pairs in (self._past, self._waiting))
+        pair = self._waiting.popleft()
+        view = replace(pair.view, is_cut=is_cut(before, after, pair.found), is_duplicate=self._is_duplicate(pair))
+        self._past.append(pair)
+        return view
+
+    def _is_duplicate(self, pair: _Pair) -> bool:
+        """Return whether all tracks stop for this pair, although they move within two pairs before and after it."""
+        moving_px = min(max((one.displacement_px for one in side), default=0) for side in (self._past, self._waiting))
+        return (
+            pair.displacement_px < min(self._parameters.duplicate_px, DUPLICATE_RATIO * moving_px)
+            and moving_px > 2 * self._parameters.duplicate_px
+        )

@@ -1,0 +1,1 @@
+"""Choose points and track them from frame to frame, each with an estimate of its error."""

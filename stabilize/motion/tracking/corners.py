@@ -1,0 +1,99 @@
+"""Points to follow: the best corner of every cell of a grid, so that support can be counted as area."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+
+import cv2
+import numpy as np
+from numpy.typing import NDArray
+
+from stabilize import kernels
+from stabilize.core import Float, Float32, UInt8
+
+CELL_PX = 20
+MARGIN_PX = 6  # half a window of Lucas-Kanade: nearer to the border it is cut off
+# Smallest eigenvalue of the structure tensor (gray levels^2 per pixel) that can be told from sensor noise of about 2
+# levels.
+MIN_EIGENVALUE = 2.5e-5
+CLEAR_EIGENVALUE = 4 * MIN_EIGENVALUE  # the noise of a compressed plain sky reaches twice the minimum
+BLOCK_PX = 5
+
+
+@dataclass(frozen=True, slots=True)
+class Corners:
+    """Points of one picture that can be followed, one in each cell at the most."""
+
+    points: Float32
+    """(k, 2) pixels."""
+    cell: NDArray[np.intp]
+    """(k,) ascending index into the cells, row by row."""
+    strength: Float32
+    """(k,) smallest eigenvalue of the structure tensor there."""
+    grid: tuple[int, int]
+    """Rows and columns of cells."""
+    size: tuple[int, int]
+    """(width, height) of the picture, pixels."""
+    hidden: NDArray[np.intp] = field(default_factory=lambda: np.zeros(0, np.intp))
+    """The cells that do not show the scene (`layers.masking`); they have no corner."""
+    origin: NDArray[np.intp] | None = None
+    """(rows * cols,) the cell of the previous frame that each cell's track comes from, or -1; None if all are new."""
+
+    @property
+    def visible_cells(self) -> int:
+        """Number of cells that show the scene, at least 1."""
+        return max(self.grid[0] * self.grid[1] - len(self.hidden), 1)
+
+    @property
+    def texture(self) -> float:
+        """Fraction of the visible cells with a corner that is clearly more than noise."""
+        return np.count_nonzero(self.strength > CLEAR_EIGENVALUE) / self.visible_cells
+
+    def to_unit(self, points_px: Float32) -> Float:
+        """Return points (k, 2) of the frame in units."""
+        return np.asarray((points_px - (np.array(self.size) - 1) / 2) * (2 / max(self.size)))
+
+    def to_px(self, points: Float) -> Float32:
+        """Return points (k, 2) in units as pixels of the frame."""
+        return np.asarray(points * (max(self.size) / 2) + (np.array(self.size) - 1) / 2, np.float32)
+
+
+def cell_grid(height: int, width: int) -> tuple[int, int]:
+    """Rows and columns of cells for an image; at least 4x4, so that tiny pictures keep a grid."""
+    return max(4, height // CELL_PX), max(4, width // CELL_PX)
+
+
+def corners(gray: UInt8, strength_min: float = MIN_EIGENVALUE) -> Corners:
+    """Return the strongest corner of each cell (Shi & Tomasi 1994), if it is stronger than `strength_min`."""
+    grid, size = cell_grid(*gray.shape), (gray.shape[1], gray.shape[0])
+    at, best = _strongest(gray, grid)
+    cell = np.flatnonzero(best > strength_min)
+    return Corners(at[cell], cell, best[cell], grid, size)
+
+
+def _strongest(gray: UInt8, grid: tuple[int, int]) -> tuple[Float32, Float32]:
+    """The pixel (cells, 2) of the best corner of each cell of the grid, and its strength (cells,)."""
+    height, width = gray.shape
+    margin_px = min(MARGIN_PX, height // 8, width // 8)
+    if kernels.takes(gray) and kernels.compiled.BLOCK == BLOCK_PX and margin_px > BLOCK_PX // 2:
+        strength, places = np.empty(grid, np.float32), np.zeros(grid, np.intc)
+        kernels.compiled.strongest_corners(gray, strength, places, margin_px)
+        return np.stack(np.divmod(places.ravel(), width)[::-1], axis=1, dtype=np.float32), strength.ravel()
+    strength = _strength(gray, margin_px)
+    ch, cw = height // grid[0], width // grid[1]
+    tiles = strength[: ch * grid[0], : cw * grid[1]].reshape(grid[0], ch, grid[1], cw)
+    blocks = tiles.transpose(0, 2, 1, 3).reshape(grid[0] * grid[1], ch * cw)
+    best = blocks.argmax(axis=1)
+    cell = np.arange(len(best))
+    y = cell // grid[1] * ch + best // cw
+    x = cell % grid[1] * cw + best % cw
+    return np.stack([x, y], axis=1).astype(np.float32), blocks[cell, best]
+
+
+def _strength(gray: UInt8, margin_px: int) -> Float32:
+    """How much of a corner each pixel is; 0 along the border."""
+    strength = np.asarray(cv2.cornerMinEigenVal(gray, BLOCK_PX), np.float32)
+    if margin_px:
+        strength[:margin_px] = strength[-margin_px:] = 0
+        strength[:, :margin_px] = strength[:, -margin_px:] = 0
+    return strength

@@ -1,0 +1,83 @@
+"""A frame as the analysis sees it: its corners, and the matches that lead into it."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+
+import cv2
+import numpy as np
+from numpy.typing import NDArray
+
+from stabilize.core import UInt8
+from stabilize.motion.sources import Picture, PointMatches, prepare
+from stabilize.motion.tracking.corners import Corners, corners
+from stabilize.video.decode.downscale import downscale_plane
+
+THUMBNAIL_PX = (64, 36)  # width, height
+Shown = tuple[int, UInt8]
+"""A timestamp, and the frame at the analysis size: gray (h, w) or RGB (h, w, 3)."""
+
+
+@dataclass(frozen=True, slots=True)
+class View:
+    """What is computed of one frame before the camera's motion is known."""
+
+    pts: int
+    picture: Picture
+    corners: Corners
+    sharpness: float
+    thumbnail: UInt8
+    matches: PointMatches | None = None
+    """Where the corners of the previous view are in this one, once they are tracked."""
+    overlay: float = 0.0
+    """Fraction of the frame that detected overlays cover."""
+    is_cut: bool = False
+    """Whether a new shot begins with this frame."""
+    is_duplicate: bool = False
+    """Whether it repeats the previous frame."""
+    is_transition: bool = False
+    """Whether its cut is the middle of a dissolve or a wipe."""
+
+
+def prepare_view(shown: Shown) -> View:
+    """Compute everything that needs only one frame."""
+    pts, pixels = shown
+    rgb = pixels if pixels.ndim == 3 else None
+    gray = pixels if rgb is None else np.asarray(cv2.cvtColor(rgb, cv2.COLOR_RGB2GRAY), np.uint8)
+    picture = prepare(gray, rgb=rgb)
+    return View(pts, picture, corners(gray, strength_min=0), sharpness(picture), thumbnail(gray))
+
+
+def sharpness(picture: Picture) -> float:
+    """Return the mean absolute difference of neighbouring pixels, in gray levels."""
+    gray = picture.gray
+    across = cv2.norm(gray[:, 1:], gray[:, :-1], cv2.NORM_L1)
+    down = cv2.norm(gray[1:], gray[:-1], cv2.NORM_L1)
+    return float(across + down) / gray.size
+
+
+def thumbnail(gray: UInt8) -> UInt8:
+    """Return a small copy (36, 64) of a frame."""
+    return downscale_plane(gray, THUMBNAIL_PX)
+
+
+class CellHider:
+    """Removes the corners of hidden cells from consecutive views, and their matches from the view after each."""
+
+    def __init__(self) -> None:
+        self._kept: NDArray[np.bool_] | None = None  # which corners of the last view were passed on; None: all
+
+    def hide(self, view: View, cells: NDArray[np.bool_] | None) -> View:
+        """Return the next view without the `cells` (rows * cols,); None hides nothing."""
+        if self._kept is not None and view.matches is not None:
+            points, weight, error = view.matches.points, view.matches.weight, view.matches.error_px
+            error = None if error is None else error[self._kept]
+            view = replace(view, matches=PointMatches(points[self._kept], weight[self._kept], error))
+        if cells is None:
+            self._kept = None
+            return view
+        at = view.corners
+        kept = self._kept = ~cells[at.cell]
+        hidden = np.union1d(at.hidden, np.flatnonzero(cells))
+        at = replace(at, points=at.points[kept], cell=at.cell[kept], strength=at.strength[kept], hidden=hidden)
+        return replace(view, corners=at)

@@ -1,0 +1,85 @@
+"""What interrupts a shot: occluders, duplicate frames and transitions. The frames are rendered at known offsets."""
+
+from fractions import Fraction
+
+import cv2
+import numpy as np
+import pytest
+
+from stabilize.core import FrameGeometry, PairStatus
+from stabilize.motion.estimate import estimate_motion
+from stabilize.pipeline import solve
+from stabilize.settings import MotionConfig
+from tests.stabilize.motion.test_motion_background import textured
+
+WIDTH, HEIGHT, MARGIN = 400, 224, 30
+WORLD, OTHER = (
+    textured(np.random.default_rng(seed), HEIGHT + 2 * MARGIN, WIDTH + 2 * MARGIN).astype(np.float32) for seed in (1, 2)
+)
+
+
+def shake(frames):
+    index = np.arange(frames)[:, None]
+    return 4 * np.sin(index * (0.5, 0.37)) + 2 * np.sin(index * (1.3, 1.7) + 1)
+
+
+def seen(world, offset):
+    return cv2.getRectSubPix(world, (WIDTH, HEIGHT), tuple((np.array(world.shape[::-1]) - 1) / 2 + offset))
+
+
+def measure(frames):
+    rng = np.random.default_rng(0)
+    noisy = [(frame + rng.normal(0, 0.7, frame.shape)).clip(0, 255).astype(np.uint8) for frame in frames]
+    motion = estimate_motion(enumerate(noisy), FrameGeometry(WIDTH, HEIGHT), Fraction(1, 30), MotionConfig())
+    return motion, -motion.H_next_prev[:, :2, 2] * WIDTH / 2
+
+
+def test_the_shake_is_measured_on_a_vehicle_that_hides_the_scene():
+    offsets, frames = shake(80), []
+    for index, offset in enumerate(offsets):
+        right, world = 16 * (index - 10), WORLD.copy()
+        covered = slice(max(right - 560, 0), max(right, 0))
+        world[:, covered] = np.roll(OTHER, right, axis=1)[:, covered]
+        frames.append(seen(world, offset))
+    motion, steps_px = measure(frames)
+    assert motion.measured.all()
+    assert np.abs(steps_px - np.diff(offsets, axis=0)).max() < 0.5
+
+
+def test_a_duplicate_is_shown_like_its_original():
+    offsets = shake(40)
+    source = np.repeat(np.arange(40), np.where(np.arange(40) % 5 == 2, 2, 1))
+    motion = measure([seen(WORLD, offset) for offset in offsets[source]])[0]
+    np.testing.assert_array_equal(motion.duplicate, np.diff(source) == 0)
+    path, plain = solve(motion), solve(measure([seen(WORLD, offset) for offset in offsets])[0])
+    for copy in np.flatnonzero(motion.duplicate) + 1:
+        fields = (path.field(frame, path.timeline.time_at(frame)).source_px for frame in (copy - 1, copy))
+        np.testing.assert_array_equal(*fields)
+    assert np.abs(np.diff(path.crop_pose - plain.crop_pose[source], 2, axis=0)).max() * WIDTH / 2 < 0.3
+
+
+@pytest.mark.parametrize("is_wipe", [False, True])
+@pytest.mark.parametrize("order", [1, -1], ids=["still first", "still last"])
+def test_a_still_shot_stays_still_beside_a_transition(is_wipe, order):
+    frames = []
+    for index, offset in enumerate(shake(70)):
+        progress = np.clip((index - 25) / 14, 0, 1)
+        weight = np.arange(WIDTH) < progress * WIDTH if is_wipe else progress
+        frames.append(weight * seen(OTHER, offset) + (1 - weight) * seen(WORLD, np.zeros(2)))
+    motion = measure(frames[::order])[0]
+    (cut,) = np.flatnonzero(motion.status[::order] == PairStatus.CUT)
+    assert 26 <= cut <= 35 and motion.transition[::order][cut] == motion.transition.sum() == 1
+    pose_px = (solve(motion).crop_pose[::order] - (1, 0, 0, 0)) * WIDTH / 2
+    assert np.abs(pose_px[:26]).max() < 0.3
+    assert np.abs(pose_px[50:, 0]).min() > 3  # the other shot is stabilised
+    assert np.abs(np.diff(pose_px[cut - 1 : cut + 3], axis=0)).max() < 3
+
+
+@pytest.mark.parametrize("noise", [2, 12])
+def test_the_error_estimate_has_the_size_of_the_error(noise):
+    offsets, rng = shake(20), np.random.default_rng(1)
+    motion, _ = measure([seen(WORLD, offset) + rng.normal(0, noise, (HEIGHT, WIDTH)) for offset in offsets])
+    corners = np.array([[-0.7, -0.4, 1], [0.7, -0.4, 1], [0, 0, 1], [-0.7, 0.4, 1], [0.7, 0.4, 1]]).T
+    image = motion.H_next_prev @ corners
+    missed = image[:, :2] / image[:, 2:] - corners[:2] + np.diff(offsets, axis=0)[..., None] / (WIDTH / 2)
+    assert 1 / 3 < np.sqrt(np.mean(np.sum(missed**2, axis=1)) / np.mean(motion.error**2)) < 3

@@ -1,0 +1,96 @@
+"""A camera on a tripod is exactly still, except while it really moves. The frames are rendered at known offsets."""
+
+from fractions import Fraction
+
+import cv2
+import numpy as np
+import pytest
+
+from stabilize.core import FrameGeometry, PairStatus
+from stabilize.motion.estimate import estimate_motion
+from stabilize.motion.stream import MotionStream
+from stabilize.settings import MotionConfig
+from tests.stabilize.motion.test_motion_background import textured
+
+WIDTH, HEIGHT, MARGIN = 256, 144, 20
+GEOMETRY, TIME_BASE = FrameGeometry(WIDTH, HEIGHT), Fraction(1, 30)
+WORLD, OTHER = (
+    textured(np.random.default_rng(seed), HEIGHT + 2 * MARGIN, WIDTH + 2 * MARGIN).astype(np.float32) for seed in (1, 2)
+)
+
+
+def filmed(offsets, world=WORLD, seed=0):
+    """Noisy frames of a camera at the offsets (n, 2), in px."""
+    rng, centre = np.random.default_rng(seed), (np.array(world.shape[::-1]) - 1) / 2
+    views = (cv2.getRectSubPix(world, (WIDTH, HEIGHT), tuple(centre + offset)) for offset in offsets)
+    return [(view + rng.normal(0, 2, view.shape)).clip(0, 255).astype(np.uint8) for view in views]
+
+
+def shaking(frames, amplitude_px=5):
+    """Offsets that start and end at rest."""
+    index = np.arange(frames)[:, None]
+    return amplitude_px * np.sin(index * (1.1, 0.8)) * np.sin(np.pi * index / (frames - 1))
+
+
+def at_rest(frames):
+    return np.zeros((frames, 2))
+
+
+def measured(frames):
+    motion = estimate_motion(enumerate(frames), GEOMETRY, TIME_BASE, MotionConfig())
+    return motion, -motion.H_next_prev[:, :2, 2] * WIDTH / 2
+
+
+@pytest.mark.parametrize(("frames", "amplitude_px"), [(6, 5), (30, 5), (20, 1)])
+def test_a_bump_is_measured_although_the_camera_returns_to_its_place(frames, amplitude_px):
+    offsets = np.vstack([at_rest(14), shaking(frames, amplitude_px), at_rest(14)])
+    steps_px = measured(filmed(offsets))[1]
+    assert np.abs(steps_px - np.diff(offsets, axis=0)).max() < 0.2
+    assert not steps_px[:12].any() and not steps_px[-12:].any()
+
+
+@pytest.mark.parametrize("amplitude_deg", [0.7, 1.5])
+def test_a_bump_in_roll_is_measured(amplitude_deg):
+    roll_deg = np.r_[np.zeros(14), shaking(10, amplitude_deg)[:, 0], np.zeros(14)]
+    centre, size = (np.array(WORLD.shape[::-1]) - 1) / 2, WORLD.shape[::-1]
+    worlds = (cv2.warpAffine(WORLD, cv2.getRotationMatrix2D(centre, -angle, 1), size) for angle in roll_deg)
+    H = measured([filmed(at_rest(1), world, seed)[0] for seed, world in enumerate(worlds)])[0].H_next_prev
+    assert np.degrees(np.arctan2(H[:, 1, 0], H[:, 0, 0])) == pytest.approx(np.diff(roll_deg), abs=0.07)
+
+
+@pytest.mark.parametrize("fps", [24, 60, 120])
+def test_a_tripod_is_still_from_its_first_frame_at_any_frame_rate(fps):
+    motion = estimate_motion(enumerate(filmed(at_rest(50))), GEOMETRY, Fraction(1, fps), MotionConfig())
+    assert (motion.H_next_prev == np.eye(3)).all()
+
+
+def test_a_tripod_shot_after_another_is_still_from_its_first_frame():
+    creeping = np.random.default_rng(0).uniform(-0.05, 0.05, (14, 2))  # within the noise of a stand
+    steps_px = measured(filmed(at_rest(14)) + filmed(creeping, 0.4 * OTHER + 150))[1]
+    assert not steps_px.any()
+
+
+def test_a_shaky_insert_between_two_tripod_shots_is_measured():
+    offsets, brighter = shaking(16), 0.4 * OTHER + 150
+    motion, steps_px = measured(filmed(at_rest(14)) + filmed(offsets, brighter) + filmed(at_rest(14)))
+    assert np.flatnonzero(motion.status == PairStatus.CUT).tolist() == [13, 29]
+    assert np.abs(steps_px[14:29] - np.diff(offsets, axis=0)).max() < 0.2
+
+
+def test_a_vehicle_that_covers_the_view_does_not_move_a_tripod():
+    frames = filmed(at_rest(60))
+    for index, frame in enumerate(frames):
+        right = 20 * (index - 14)
+        visible = slice(max(right - OTHER.shape[1], 0), min(max(right, 0), WIDTH))
+        frame[:, visible] = np.roll(OTHER, right, axis=1)[:HEIGHT, visible].clip(0, 255)
+    assert not measured(frames)[1].any()
+
+
+@pytest.mark.parametrize("look_ahead_max", [None, 0, 5])
+def test_frames_come_in_order_and_within_the_declared_look_ahead(look_ahead_max):
+    frames = filmed(at_rest(14)) + filmed(shaking(6), OTHER) + filmed(at_rest(14))
+    stream, done = MotionStream(GEOMETRY, TIME_BASE, MotionConfig(), look_ahead_max=look_ahead_max), []
+    for index, frame in enumerate(frames):
+        done += stream.push((index, frame))
+        assert len(done) > index - stream.look_ahead
+    assert [frame.pts for frame in done + stream.finish()] == list(range(len(frames)))
