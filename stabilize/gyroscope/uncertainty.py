@@ -33,7 +33,8 @@ def image_error(motion: Motion) -> Float:
 def misleading_pairs(motion: Motion) -> NDArray[np.bool_]:
     """Return the pairs (n-1,) in which the tracker followed noise or blur, which seem to stand still."""
     is_blurred = (motion.model <= MotionModel.STILL) & (_blur(motion) > BLUR_MAX)
-    return np.asarray(is_blurred | (motion.status == PairStatus.DARK))
+    is_faint = (motion.model == MotionModel.STILL) & (motion.status == PairStatus.FAINT)  # only within a large error
+    return np.asarray(is_blurred | is_faint | (motion.status == PairStatus.DARK))
 
 
 def _blur(motion: Motion) -> Float:

@@ -30,8 +30,7 @@ class StillFilter:
         look_ahead: int,
     ) -> None:
         self.look_ahead = look_ahead
-        self._half_extent = half_extent
-        self._tolerances = parameters.still_px * pixel, parameters.faint_px * pixel
+        self._half_extent, self._tolerance = half_extent, parameters.still_px * pixel
         self._ticks = parameters.still_s / tick_s
         self._waiting: deque[FrameMotion] = deque()
         self._window: deque[tuple[int, Complex, float]] = deque()  # pts, step and error of each pair
@@ -58,7 +57,7 @@ class StillFilter:
         while len(self._window) > 2 and frame.pts - self._window[1][0] >= self._ticks:
             self._window.popleft()
         _, steps, errors = zip(*self._window, strict=True)
-        tolerance = np.clip(3 * median(errors), *self._tolerances)  # a poor measurement does not prove stillness
+        tolerance = max(self._tolerance, 3 * median(errors))
         # At high frame rates, the first frames of the window cannot wait until it is full.
         is_full = frame.pts - self._window[0][0] >= self._ticks or 0 < self.look_ahead < len(self._window)
         if not is_full or median(np.abs(steps[-1])) > 3 * tolerance:
