@@ -21,7 +21,7 @@ LIGHT_PX = 9, 9, 9, 9, 31  # side of the neighbourhood whose mean is the light, 
 EDGE_PX = 3, 3, 3, 3, 0  # in which that mean depends on mirrored pixels; on the top level it is nearly global
 LOG_SCALE, LOG_OFFSET = 8192, 16  # the offset, in gray levels, limits the gain of the noise in black
 LOGARITHM = np.rint(LOG_SCALE * np.log1p(np.arange(256) / LOG_OFFSET)).astype(np.int16)
-ITERATIONS, STEP_MIN_PX = 8, 0.02
+ITERATIONS, STEP_MIN_PX = 8, 0.01
 CORRELATION_MIN = 0.5  # of a match; with half of it, a level still guides the next one
 # The error model, fitted on real clips with added noise, blur and compression. Its variable is the ratio of the
 # residual to the weakest gradient of a window, in pixels of the level.
