@@ -21,7 +21,7 @@ from stabilize.motion.fitting import models
 from stabilize.motion.fitting.homography import Hypotheses, WeightedMatches, fit_homography
 from stabilize.motion.fitting.mesh import flat_mesh, mesh_shape
 from stabilize.motion.fitting.models import as_complex
-from stabilize.motion.observation import FrameMotion
+from stabilize.motion.observation import FrameMotion, unmeasured
 from stabilize.motion.parameters import PARAMETERS
 from stabilize.motion.records import Records
 from stabilize.runtime.progress import StageProgress
@@ -134,8 +134,7 @@ def _measured(geometry: FrameGeometry, model: MotionModel, H: Float, coverage: f
 
 
 def _unmeasured(geometry: FrameGeometry) -> PairMotion:
-    mesh = flat_mesh(mesh_shape(geometry.half_extent))
-    return PairMotion(PairStatus.NO_CONSENSUS, MotionModel.NONE, np.eye(3), mesh, 0.0, 0.0)
+    return unmeasured(PairStatus.NO_CONSENSUS, mesh_shape(geometry.half_extent))
 
 
 def _inside(fields: Int, geometry: FrameGeometry) -> NDArray[np.bool_]:

@@ -32,7 +32,6 @@ INLINE I16 load_halves(const void *low, const void *high) {
     return (I16){_mm256_inserti128_si256(first, _mm_loadu_si128((const __m128i *)high), 1)};
 }
 /* A byte for each lane; the store saturates. */
-INLINE I16 load_u8(const uint8_t *at) { return (I16){_mm256_cvtepu8_epi16(_mm_loadu_si128((const __m128i *)at))}; }
 INLINE void store_u8(uint8_t *at, I16 a) {
     _mm_storeu_si128((__m128i *)at, _mm_packus_epi16(_mm256_castsi256_si128(a.v), _mm256_extracti128_si256(a.v, 1)));
 }

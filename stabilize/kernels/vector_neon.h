@@ -31,10 +31,6 @@ INLINE void store(void *at, I16 a) {
     vst1q_u8((uint8_t *)at, vreinterpretq_u8_s16(a.low));
     vst1q_u8((uint8_t *)at + 16, vreinterpretq_u8_s16(a.high));
 }
-INLINE I16 load_u8(const uint8_t *at) {
-    uint8x16_t bytes = vld1q_u8(at);
-    return (I16){vreinterpretq_s16_u16(vmovl_u8(vget_low_u8(bytes))), vreinterpretq_s16_u16(vmovl_high_u8(bytes))};
-}
 INLINE void store_u8(uint8_t *at, I16 a) { vst1q_u8(at, vcombine_u8(vqmovun_s16(a.low), vqmovun_s16(a.high))); }
 
 BINARY(I16, add, vaddq_s16)

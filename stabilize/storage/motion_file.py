@@ -146,7 +146,7 @@ def _schema_6(archive: Archive) -> None:
 
 def _schema_7(archive: Archive) -> None:
     """Migrate from schema 6, which recorded no errors, duplicate frames or transitions."""
-    for name in PAIR_FRACTIONS[2:]:
+    for name in ("error", "duplicate", "transition"):
         archive.add(name, NO_FRACTIONS)
 
 

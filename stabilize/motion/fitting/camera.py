@@ -156,8 +156,8 @@ class CameraEstimator:
         if total < settings.consensus_min:
             return None, 0.0
         weighted = replace(matches, weight=matches.weight * background)
-        vote = matches.weight * (background - settings.foreground)
-        mesh_weight = matches.weight * layers.rigid(cell) * self._mesh_trust(matches, layers.rigid(cell))
+        vote, rigid = matches.weight * (background - settings.foreground), layers.rigid(cell)
+        mesh_weight = matches.weight * rigid * self._mesh_trust(matches, rigid)
         field = self._fitter.fit(weighted, vote, mesh_weight, self._rows, self._sparse(matches))
         if field is None or not self._is_supported(field, matches.weight):
             return None, 0.0

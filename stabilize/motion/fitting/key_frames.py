@@ -40,10 +40,11 @@ class KeyFrames:
             self._key, self._background, self._support = replace(before, picture=picture), background.copy(), 0.0
             self._H_last_key, self._mesh = np.eye(3), np.zeros(chained.mesh.shape)
         at, settings = self._key.corners, self._fitter.parameters
-        guesses = at.to_px(transfer(chained.H_next_prev @ self._H_last_key, at.to_unit(at.points)))
+        H_expected = chained.H_next_prev @ self._H_last_key
+        guesses = at.to_px(transfer(H_expected, at.to_unit(at.points)))
         matches, cell = weighted_matches(at, klt(PicturePair(self._key.picture, view.picture, at.points), guesses))
         weight = matches.weight * self._background[cell] * ~np.isin(cell, view.corners.hidden)
-        expected = self._fitter.moved(matches.prev, chained.H_next_prev @ self._H_last_key, self._mesh + chained.mesh)
+        expected = self._fitter.moved(matches.prev, H_expected, self._mesh + chained.mesh)
         weight *= matches.agreement(matches.next - expected, settings.inlier_px * matches.pixel)  # the same layer
         least = max(settings.support_min, SUPPORT_KEPT * self._support)
         field = self._fitter.fit(replace(matches, weight=weight), weight, weight) if weight.sum() >= least else None

@@ -18,7 +18,7 @@ RIDGE = 1e-9  # keeps the equations of points on a line solvable
 
 def similarity(prev: Float, next_: Float, weight: Float) -> Float:
     """Rotation, uniform scale and shift (Umeyama 1991, in complex numbers)."""
-    p, q = (np.ascontiguousarray(points, np.float64).view(np.complex128)[:, 0] for points in (prev, next_))
+    p, q = as_complex(prev), as_complex(next_)
     total = weight.sum()
     p0, q0 = weight @ p / total, weight @ q / total
     p = p - p0

@@ -42,7 +42,7 @@ class Tracker:
         for index, (pair, answer) in enumerate(zip(pairs, answers, strict=True)):
             prev, view = known[index : index + 2]
             matches = self._or_fallback(_with_errors(at_points(answer, pair), prev.corners), pair, prev.corners)
-            continues = self._continues and index == len(pairs) - 1 and not (restarts and restarts(prev.pts, view.pts))
+            continues = self._continues and not (restarts and restarts(prev.pts, view.pts))
             at = continue_tracks(prev.corners, matches, view.corners) if continues else view.corners
             known[index + 1] = replace(view, corners=at, matches=matches)
         self._before = known[-1]
