@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Iterable
 from dataclasses import dataclass
 
-import cv2
 import numpy as np
 from numpy.lib.stride_tricks import sliding_window_view
 from numpy.typing import NDArray
@@ -14,7 +13,11 @@ from stabilize.core import Float, Float32, Motion, PairStatus, UInt8
 from stabilize.errors import MotionError
 from stabilize.fields.coherence import BLOCK_PX
 from stabilize.fields.picture_motion import moved_points
+from stabilize.motion.sources import Picture, PicturePair, prepare
+from stabilize.motion.sources.klt import klt
 from stabilize.motion.tracking.corners import corners
+from stabilize.motion.tracking.lucas_kanade import WINDOW_PX
+from stabilize.motion.tracking.stored_matches import CELL_WEIGHT
 from stabilize.runtime import spool
 from stabilize.runtime.progress import FrameProgress
 
@@ -23,12 +26,8 @@ SLOTS = 320  # tracks at a time; the cost of tracking and of the bundle adjustme
 CELLS = 300  # over which new tracks are spread
 TRACKS_PER_CELL_MAX = 2  # tracks converge when the camera moves backwards, and would occupy all slots
 DETECT_EVERY_FRAMES = 4
-WINDOW_PX = 11
 MARGIN_PX = WINDOW_PX // 2 + 1
-PYRAMID_LEVELS = 3  # only the parallax has to be found
-CRITERIA = (cv2.TERM_CRITERIA_EPS | cv2.TERM_CRITERIA_COUNT, 10, 0.01)
-ROUND_TRIP_PX_MAX = 0.5  # forward-backward error (Kalal et al. 2010)
-LOCAL_MEAN_PX = 31  # side of the box whose mean is subtracted, so that a change of exposure does not move a track
+ERROR_MAX_PX = 0.2
 STATIC_RATIO, STATIC_PX_MIN = 0.1, 1.0  # a point that moves by this fraction of at least this motion is on an overlay
 EDGE_POWER = 0.5  # of the ratio of the structure tensor's eigenvalues, which gives that of the errors
 SUBJECT_COVER_MAX = 64  # of 255
@@ -75,13 +74,14 @@ def track_features(
         spool.zeros((pairs, 2, SLOTS), np.float32),
     )
     points_px, numbers = np.zeros((0, 2), np.float32), np.zeros(0, np.int32)
-    started, done, prev = 0, 0, np.zeros((0, 0), np.uint8)
+    started = done = 0
+    prev: Picture | None = None
     for done, gray in enumerate(images, start=1):
         if done > pairs + 1:
             break
-        next_, pair = _without_local_mean(gray), done - 2
+        next_, pair = prepare(gray), done - 2
         px_per_unit, centre_px = _unit_frame(gray, motion)
-        if pair >= 0:
+        if prev is not None:
             before = (points_px - centre_px) / px_per_unit
             expected = moved_points(motion, slice(pair, pair + 1), before[None])[0]
             points_px, found = _follow(prev, next_, points_px, expected * px_per_unit + centre_px)
@@ -93,7 +93,7 @@ def track_features(
             tracks.track[pair] = np.pad(numbers, (0, SLOTS - count), constant_values=-1)
             tracks.points[pair, :, :count] = np.hstack([before, after])[found].T
             tracks.deviation[pair, :count] = np.hypot(*(after - expected)[found].T)
-            tracks.edge[pair, :, :count] = _edges(next_, points_px)
+            tracks.edge[pair, :, :count] = _edges(gray, points_px)
         if (done - 1) % DETECT_EVERY_FRAMES == 0 or len(numbers) < SLOTS // 4:
             kept, new_px = _replenish(gray, points_px, excluded)
             points_px = np.vstack([points_px[kept], new_px])
@@ -114,32 +114,12 @@ def _unit_frame(gray: UInt8, motion: Motion) -> tuple[Float, Float]:
     return size / 2 / motion.geometry.half_extent, (size - 1) / 2
 
 
-def _without_local_mean(gray: UInt8) -> UInt8:
-    return np.asarray(cv2.addWeighted(gray, 1, cv2.blur(gray, (LOCAL_MEAN_PX,) * 2), -1, 128), np.uint8)
-
-
-def _follow(prev: UInt8, next_: UInt8, points_px: Float32, guess_px: Float) -> tuple[Float32, Bool]:
-    """Return where points (k, 2) are in the next image, and which of them pass the forward-backward check."""
-    if not len(points_px):
-        return points_px, np.zeros(0, bool)
-    there, found = _lucas_kanade(prev, next_, points_px, guess_px, PYRAMID_LEVELS)
-    back, returned = _lucas_kanade(next_, prev, there, there - (guess_px - points_px), PYRAMID_LEVELS)
-    inside = ((there >= MARGIN_PX) & (there < np.array(prev.shape[::-1]) - MARGIN_PX)).all(axis=1)
-    return there, found & returned & inside & (np.hypot(*(back - points_px).T) < ROUND_TRIP_PX_MAX)
-
-
-def _lucas_kanade(prev: UInt8, next_: UInt8, points_px: Float32, guess_px: Float, levels: int) -> tuple[Float32, Bool]:
-    there, found, _ = cv2.calcOpticalFlowPyrLK(
-        prev,
-        next_,
-        points_px,
-        np.ascontiguousarray(guess_px, np.float32),
-        winSize=(WINDOW_PX, WINDOW_PX),
-        maxLevel=levels - 1,
-        criteria=CRITERIA,
-        flags=cv2.OPTFLOW_USE_INITIAL_FLOW,
-    )
-    return np.asarray(there.reshape(-1, 2), np.float32), found.ravel() > 0
+def _follow(prev: Picture, next_: Picture, points_px: Float32, guess_px: Float) -> tuple[Float32, Bool]:
+    """Return where points (k, 2) are in the next image, and which of them were found precisely."""
+    found = klt(PicturePair(prev, next_, points_px), guess_px.astype(np.float32))
+    assert found.error_px is not None
+    inside = ((found.points >= MARGIN_PX) & (found.points < np.array(prev.gray.shape[::-1]) - MARGIN_PX)).all(axis=1)
+    return found.points, inside & (found.weight >= CELL_WEIGHT) & (found.error_px < ERROR_MAX_PX)
 
 
 def _edges(gray: UInt8, points_px: Float32) -> Float:
