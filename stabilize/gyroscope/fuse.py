@@ -18,7 +18,7 @@ from stabilize.fields.picture_motion import bridge_gaps, picture_motion
 from stabilize.fields.prior import smooth_uncertain
 from stabilize.fields.pumping import pumping, scale_jitter
 from stabilize.fields.similarity import nearest_similarity, to_complex, to_real
-from stabilize.fields.smoothing import in_frames, running_median, stretch_maximum
+from stabilize.fields.smoothing import in_frames
 from stabilize.fields.subject import spare_subject
 from stabilize.fields.wobble import LOCAL_UNITS_MAX, accumulate_wobble, limit_wobble
 from stabilize.gyroscope.blend import blended, pair_fields, reach
@@ -27,8 +27,6 @@ from stabilize.gyroscope.uncertainty import image_error
 from stabilize.runtime import spool
 from stabilize.settings import FuseConfig
 
-COVERAGE_FULL = 0.35  # fraction of the frame in support, from which a sudden motion is believed
-USUAL_PAIRS, HOP_RATIO = 61, 10.0  # around a pair, whose median speed is the usual one; of what leads far away to it
 SCALE_MIN, SCALE_MAX, SHIFT_UNITS_MAX = 0.1, 10.0, 16.0  # of a step that a camera can make
 SHUTTER_UNITS_MAX = 2.0  # more is no rolling shutter
 CHUNK_FRAMES = 256  # whose fields by a log are in memory at once
@@ -83,7 +81,7 @@ def _pair_motion(motion: Motion, rotation: RotationFields | None, local: Float16
 
     Fills `local` (n-1, rows, cols, 2) with the rest of the motion.
     """
-    measured: Mask = motion.measured & ~_beside_nothing(motion)
+    measured: Mask = motion.measured
     fields = _image_fields(motion, local) if rotation is None else _fused_fields(motion, rotation, measured, local)
     step = _split(motion, fields, local)
     valid = (measured if rotation is None else measured | (rotation.trust > 0)) & _is_plausible(step)
@@ -117,19 +115,6 @@ def _rectified(step: Float, wobble: Float16, too_large: Float, half_extent: tupl
         slope = to_slope @ wobble[1:][part].reshape(len(shift[part]), -1, 2)
         shift[part] -= np.einsum("ni,nij->nj", shift[part], slope)
     return np.concatenate([step[:, :2] * size[:-1] / size[1:], shift], axis=1)
-
-
-def _beside_nothing(motion: Motion) -> Mask:
-    """Which pairs (n-1,), beside some that show nothing, lead far away with little support: what they follow is a hand
-    before the lens, not the view.
-    """
-    lost: Mask = ~motion.measured & (motion.status != PairStatus.CUT)
-    if not lost.any():
-        return lost
-    speed = np.linalg.norm(motion.H_next_prev[:, :2, 2], axis=1) / motion.timeline.intervals
-    usual = running_median(speed, USUAL_PAIRS, "edge")
-    doubtful = motion.measured & (motion.coverage < COVERAGE_FULL) & (speed > HOP_RATIO * usual)
-    return (stretch_maximum(lost.astype(np.float64), lost | doubtful) > 0) & ~lost
 
 
 def _is_plausible(step: Float) -> Mask:

@@ -1,7 +1,7 @@
 """How uncertain the image motion of each frame pair is, by the evidence that its measurement left.
 
-The constants were chosen on real recordings, intact and blurred. Blur matters most: a tracker then reports
-too little motion with a small residual and a wide support, so neither of these reveals it.
+The constants were chosen on real recordings, intact and blurred. In blur a tracker reports too little motion with a
+small residual, so the standard error of the fit does not reveal it.
 """
 
 from __future__ import annotations
@@ -14,20 +14,25 @@ from stabilize.fields.grid import node_positions
 from stabilize.fields.smoothing import in_frames, running_maximum
 
 PX = 1 / 320  # units, at a long side of 640
-ERROR_UNITS = 0.03 * PX  # of a sharp pair with full coverage
-COVERAGE_FULL, COVERAGE_POWER = 0.5, 1.2
+ERROR_UNITS = 0.03 * PX  # of the best pairs
+LOCAL = 0.5  # error along one axis and near the matches, over `Motion.error`, which is that of the whole frame
+COVERAGE_FULL, COVERAGE_POWER, FAINT_FACTOR = 0.5, 1.2, 12.0
 SHARP_S = 2.0  # before and after a frame, in which the sharpest one is the reference
 BLUR_POWER, BLUR_MAX = 1.3, 2.2
-FAINT_FACTOR = 12.0
 SUPPORT_SIGMA_UNITS = 0.2  # distance over which matches determine the motion
 SUPPORT_MIN = 0.03
 
 
 def image_error(motion: Motion) -> Float:
     """Return the standard error (n-1,) of each pair's motion where it has matches, units; infinite if unmeasured."""
+    error = _error_from_support(motion) if motion.error is None else np.hypot(ERROR_UNITS, LOCAL * motion.error)
+    return np.where(motion.measured, error * _blur(motion) ** BLUR_POWER, np.inf)
+
+
+def _error_from_support(motion: Motion) -> Float:
+    """Return a guess for a motion file that has no errors."""
     error = ERROR_UNITS * np.maximum(COVERAGE_FULL / np.maximum(motion.coverage, 1e-3), 1.0) ** COVERAGE_POWER
-    error = np.where(motion.status == PairStatus.FAINT, FAINT_FACTOR, 1.0) * error * _blur(motion) ** BLUR_POWER
-    return np.where(motion.measured, error, np.inf)
+    return np.where(motion.status == PairStatus.FAINT, FAINT_FACTOR, 1.0) * error
 
 
 def misleading_pairs(motion: Motion) -> NDArray[np.bool_]:
