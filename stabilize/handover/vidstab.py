@@ -116,7 +116,7 @@ def _of_fields(fields: Int, geometry: FrameGeometry) -> PairMotion:
     matches = WeightedMatches(
         as_complex(prev), as_complex(next_), np.full(len(prev), noise**2), np.ones(len(prev)), scale
     )
-    fit = fit_homography(matches, Hypotheses(matches, matches.weight, PARAMETERS).best(matches.weight)[0], PARAMETERS)
+    fit = fit_homography(matches, Hypotheses(matches, matches.weight, PARAMETERS).best(matches.weight), PARAMETERS)
     return _measured(geometry, MotionModel.HOMOGRAPHY, fit.H_next_prev, float(agree.mean()), fit.spread)
 
 

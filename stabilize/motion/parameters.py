@@ -26,8 +26,6 @@ class MotionParameters:
     """Least square of a motion's support over that of all matches. Agreement by chance grows with their root."""
     sparse: float = 0.3
     """Support per cell below which layers are compared by their extent: a plain wall has few tracks for its size."""
-    rival: float = 0.25
-    """Fraction of the best motion's votes that another needs for that comparison."""
     row_gain: float = 0.6
     """A row term is used if it leaves less than this fraction of the outliers."""
     foreground: float = 0.25
@@ -38,6 +36,10 @@ class MotionParameters:
     """Time constant with which it returns to the prior, so that a wrong choice cannot last."""
     hidden_s: float = 0.7
     """Time constant with which a hidden background stops showing that what hides it is foreground."""
+    fixed: float = 0.8
+    """Probability that a match which stands still is fixed to the frame, if the camera is moving."""
+    moving_px: float = 2.0
+    """Motion per pair from which it is."""
     steady_weight: float = 0.1
     """Weight of a track that moves uniformly, against 1 for the background, in measuring an acceleration."""
     drift_ratio: float = 4.0

@@ -22,7 +22,7 @@ from stabilize.motion.fitting.mesh import mesh_shape, unfold
 from stabilize.motion.fitting.models import as_complex, as_points, median, transfer
 from stabilize.motion.fitting.rows import RowTerm
 from stabilize.motion.fitting.smoother import OffsetSmoother, mean_square
-from stabilize.motion.layers.model import Index, LayerModel
+from stabilize.motion.layers.model import Index, LayerEvidence, LayerModel
 from stabilize.motion.observation import FrameMotion, still_motion, unmeasured
 from stabilize.motion.parameters import MotionParameters
 from stabilize.motion.tracking.stored_matches import CELL_WEIGHT, kept_matches, weighted_matches
@@ -31,6 +31,7 @@ from stabilize.settings import MotionConfig
 
 SMOOTHER_FRAMES = 30
 SPARSE_GAIN = 3.0  # a third of the tracks, missing or in the foreground, has the full effect
+FRAME_EXTENT2 = 0.4  # mean squared radius of tracks that cover the frame, units
 USUAL_FRAMES = 60  # whose median sharpness is the usual one
 DARK_MEAN_LEVEL, DARK_DEVIATION_LEVELS = 28.0, 5.0
 BLURRED_FRACTION = 0.45  # of the usual sharpness
@@ -120,7 +121,8 @@ class CameraEstimator:
         direct, visible = self._fit_background(matches, cell, layers)
         own, known = matches.next - self._moved(matches.prev, direct), np.isfinite(layers.velocity[cell])
         # In a sparse frame an object has most of the tracks, and its own acceleration would outvote the camera's.
-        ignored = 0 if direct is None else min(SPARSE_GAIN * self._sparse(matches), 1) * (1 - direct.agreement)
+        lacking = min(SPARSE_GAIN * self._sparse(matches), 1)
+        ignored = 0 if direct is None else lacking * (1 - direct.agreement)
         jump = self._fit_jump(replace(matches, weight=matches.weight * (1 - ignored)), own, cell, known, layers)
         if direct is not None and jump is None:  # a wild fit must not end the chain of jumps
             alone = self._fit_jump(matches, matches.next - matches.prev, cell, known, layers)
@@ -139,11 +141,16 @@ class CameraEstimator:
         best, weight = (direct, matches.weight) if direct else (jump, matches.weight[known])
         if best is None:
             return None
+        H_filtered = H_next_prev + self._smoother.offset[:9].reshape(3, 3)
+        layers.observe_speed(mean_square((H_filtered - np.eye(3)).ravel()) ** 0.5, interval_s)
         if jump is not None:
             layers.observe_acceleration(cell[known], np.abs(jump.global_fit.residual) / matches.pixel, interval_s)
         followed = direct if self._is_followed(matches) else None
-        agreement = self._agreement(matches, followed, H_next_prev + self._smoother.offset[:9].reshape(3, 3))
-        layers.observe_layers(cell, agreement, matches.weight, visible if followed else 0.0, interval_s)
+        agreement = self._agreement(matches, followed, H_filtered)
+        # In a sparse frame, a compact layer may be an object in front of a plain background.
+        compact = 1 - min(matches.extent2(agreement * matches.weight**2) / FRAME_EXTENT2, 1) ** 2
+        evidence = LayerEvidence(agreement, matches.weight, visible if followed else 0.0, 1 - lacking * compact)
+        layers.observe_layers(cell, evidence, interval_s)
         error = float(np.sqrt(min(variance, jump_variance)))
         status = PairStatus.OK if error < settings.faint_px * matches.pixel else PairStatus.FAINT
         cells = float(best.agreement @ np.minimum(weight / CELL_WEIGHT, 1))
@@ -155,13 +162,13 @@ class CameraEstimator:
         settings, background, total = self._parameters, layers.background[cell], matches.weight.sum()
         if total < settings.consensus_min:
             return None, 0.0
-        weighted = replace(matches, weight=matches.weight * background)
-        vote, rigid = matches.weight * (background - settings.foreground), layers.rigid(cell)
-        mesh_weight = matches.weight * rigid * self._mesh_trust(matches, rigid)
+        weight, rigid = matches.weight * layers.free(matches), layers.rigid(cell)
+        weighted, vote = replace(matches, weight=weight * background), weight * (background - settings.foreground)
+        mesh_weight = weight * rigid * self._mesh_trust(matches, rigid)
         field = self._fitter.fit(weighted, vote, mesh_weight, self._rows, self._sparse(matches))
         if field is None or not self._is_supported(field, matches.weight):
             return None, 0.0
-        excess = weighted.weight @ field.agreement / (matches.weight @ field.agreement) / settings.foreground - 1
+        excess = weighted.weight @ field.agreement / (weight @ field.agreement) / settings.foreground - 1
         return (field, min(float(excess), 1.0)) if excess > 0 else (None, 0.0)
 
     def _fit_jump(
@@ -169,7 +176,7 @@ class CameraEstimator:
     ) -> Field | None:
         """Return the common change of the tracks' `own` velocities (k,); those that are `known` have an earlier one."""
         mesh_trust = self._mesh_trust(matches, layers.rigid(cell))
-        cell, weight, prev = cell[known], matches.weight[known], matches.prev[known]
+        cell, weight, prev = cell[known], (matches.weight * layers.free(matches))[known], matches.prev[known]
         if not self._smoother.is_anchored or weight.sum() < self._parameters.consensus_min:
             return None
         steady = layers.steadiness(cell)

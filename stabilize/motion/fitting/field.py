@@ -9,7 +9,7 @@ import numpy as np
 from stabilize.core import Float, possible
 from stabilize.fields.grid import sample
 from stabilize.fields.similarity import Complex
-from stabilize.motion.fitting.homography import Hypotheses, RobustFit, WeightedMatches, fit_homography, squared
+from stabilize.motion.fitting.homography import Hypotheses, RobustFit, WeightedMatches, fit_homography
 from stabilize.motion.fitting.mesh import fit_mesh, mesh_shape
 from stabilize.motion.fitting.models import as_complex, as_points, transfer
 from stabilize.motion.fitting.rows import RowTerm
@@ -74,18 +74,13 @@ class FieldFitter:
     def _best_homography(self, matches: WeightedMatches, vote: Float, sparse: float) -> RobustFit:
         settings, hypotheses = self.parameters, Hypotheses(matches, vote, self.parameters)
         tolerance = settings.inlier_px * matches.pixel
-        start, score = hypotheses.best(vote)
-        best = fit_homography(matches, start, settings)
+        best = fit_homography(matches, hypotheses.best(vote), settings)
         if not sparse:
             return best
-        start, rival_score = hypotheses.best(np.maximum(vote, 0) * (1 - matches.agreement(best.residual, tolerance)))
-        if rival_score < settings.rival * score:
-            return best
+        rival = hypotheses.best(np.maximum(vote, 0) * (1 - matches.agreement(best.residual, tolerance)))
 
         def merit(fit: RobustFit) -> float:
             agreement = matches.agreement(fit.residual, tolerance)
-            weight = agreement * matches.weight + 1e-12
-            extent2 = weight @ squared(matches.prev - weight @ matches.prev / weight.sum()) / weight.sum()
-            return float(vote @ agreement * extent2 ** (EXTENT_POWER * sparse))
+            return float(vote @ agreement * matches.extent2(agreement * matches.weight) ** (EXTENT_POWER * sparse))
 
-        return max(best, fit_homography(matches, start, settings), key=merit)
+        return max(best, fit_homography(matches, rival, settings), key=merit)

@@ -44,6 +44,11 @@ class WeightedMatches:
         """Return how well each match (k,) agrees with a motion, 0 to 1, from its residual and a tolerance in units."""
         return np.asarray(1 / (1 + (squared(residual) / (tolerance**2 + SIGMAS**2 * self.variance)) ** 2))
 
+    def extent2(self, weight: Float) -> float:
+        """Return the mean squared distance of the matches from their centre, with the given weights (k,)."""
+        weight = (weight + 1e-12) / np.sum(weight + 1e-12)
+        return float(weight @ squared(self.prev - weight @ self.prev))
+
 
 @dataclass(frozen=True, slots=True)
 class RobustFit:
@@ -85,11 +90,10 @@ class Hypotheses:
         off *= off
         self._nearness = 1 / (1 + off[0] + off[1])
 
-    def best(self, vote: Float) -> tuple[Complex, float]:
-        """Return the residuals (k,) of the hypothesis with the most votes, and their sum; votes may be negative."""
-        scores = self._nearness @ vote.astype(np.float32)
-        best = int(scores.argmax())
-        return self._flow - self._turn[best] * self._prev - self._shift[best], float(scores[best])
+    def best(self, vote: Float) -> Complex:
+        """Return the residuals (k,) of the hypothesis with the most votes; votes may be negative."""
+        best = int((self._nearness @ vote.astype(np.float32)).argmax())
+        return np.asarray(self._flow - self._turn[best] * self._prev - self._shift[best])
 
 
 def fit_homography(

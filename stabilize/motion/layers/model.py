@@ -2,22 +2,40 @@
 
 A track that is not background is *steady* if it keeps its velocity, like a vehicle, falling snow or the ground in
 parallax. It shakes with the camera, so it still measures the camera's acceleration. A dancer, a face in a selfie and
-anything fixed to the frame are not steady, and measure nothing.
+anything fixed to the frame are not steady, and measure nothing. A match that stands exactly still while the camera
+moves is probably *fixed*, whatever its track has done before.
 """
 
 from __future__ import annotations
+
+from dataclasses import dataclass
 
 import numpy as np
 from numpy.typing import NDArray
 
 from stabilize.core import Float, FrameGeometry
 from stabilize.fields.similarity import Complex
+from stabilize.motion.fitting.homography import WeightedMatches
 from stabilize.motion.parameters import MotionParameters
 
 Index = NDArray[np.intp]
 PRIOR_CENTRE, PRIOR_BORDER = 0.3, 0.9  # people put what they film in the middle
 PRIOR_BOTTOM = 0.5  # less at the bottom edge, where bodies, bonnets and near ground are
 DISPUTED = 0.1  # fraction of the tracks that must move otherwise for a pair to tell layers apart in full
+
+
+@dataclass(frozen=True, slots=True)
+class LayerEvidence:
+    """What one pair shows of the layers of k tracks. All values are 0 to 1."""
+
+    agreement: Float
+    """(k,) with the camera's motion."""
+    weight: Float
+    """(k,) of the matches."""
+    visible: float
+    """Confidence that this motion was measured on the background."""
+    extensive: float
+    """How far the tracks that agree are spread like a background."""
 
 
 class LayerModel:
@@ -29,7 +47,7 @@ class LayerModel:
         lower = np.maximum(places @ down / np.hypot(*down), 0)
         outer = (PRIOR_BORDER - PRIOR_CENTRE) * np.abs(places).max(axis=1) ** 2
         self._prior = PRIOR_CENTRE + np.maximum(outer - PRIOR_BOTTOM * lower, 0)
-        self._parameters, self._visible = parameters, 0.0
+        self._parameters, self._visible, self._speed = parameters, 0.0, 0.0
         self.background: Float = self._prior.copy()
         """(cells,) probability."""
         self.velocity: Complex = np.full(len(places), np.nan, complex)
@@ -48,6 +66,21 @@ class LayerModel:
         """Return how far the tracks of some cells may bend the mesh, 0 to 1: foreground is no parallax."""
         return np.clip(self.background[cell] / self._parameters.foreground - 0.5, 0, 1)
 
+    def free(self, matches: WeightedMatches) -> Float:
+        """Return how likely each match (k,) is not fixed to the frame.
+
+        The faster the camera has been moving, the less likely the scene stands exactly still. Text and dirt do, and so
+        do the blocks that an encoder copies from the previous frame.
+        """
+        settings = self._parameters
+        moves = min(self._speed / (settings.moving_px * matches.pixel), 1) ** 2
+        stands = 1 / (1 + (np.abs(matches.next - matches.prev) / (settings.duplicate_px * matches.pixel)) ** 4)
+        return np.asarray(1 - settings.fixed * moves * stands)
+
+    def observe_speed(self, speed: float, interval_s: float) -> None:
+        """Record how far the camera moved in a pair, in units."""
+        self._speed += self._rate(interval_s) * (speed - self._speed)
+
     def steadiness(self, cell: Index) -> Float:
         """Return how uniformly the tracks of some cells have moved, 0 to 1; a new one counts as rather unsteady."""
         ratio = self._acceleration2[cell] / (self._parameters.inlier_px / 2) ** 2
@@ -64,15 +97,13 @@ class LayerModel:
         before, now = self._acceleration2[cell], np.minimum(acceleration_px, self._parameters.local_px) ** 2
         self._acceleration2[cell] = np.where(np.isnan(before), now, before + self._rate(interval_s) * (now - before))
 
-    def observe_layers(self, cell: Index, agreement: Float, weight: Float, visible: float, interval_s: float) -> None:
-        """Learn from how well some tracks (k,) agree with the camera's motion, each with a weight up to 1.
-
-        Disagreement counts only while the background is `visible` (0 to 1), or soon after.
-        """
-        self._visible = max(visible, self._visible * np.exp(-interval_s / self._parameters.hidden_s))
+    def observe_layers(self, cell: Index, evidence: LayerEvidence, interval_s: float) -> None:
+        """Learn from some tracks. Disagreement counts only while the background is visible, or soon after."""
+        agreement, weight = evidence.agreement, evidence.weight
+        self._visible = max(evidence.visible, self._visible * np.exp(-interval_s / self._parameters.hidden_s))
         disputed = min(float(weight @ (1 - agreement) / weight.sum()) / DISPUTED, 1)
         change, rate = agreement - self.background[cell], self._rate(interval_s) * disputed * np.sqrt(weight)
-        self.background[cell] += rate * change * np.where(change > 0, 1, self._visible)
+        self.background[cell] += rate * change * np.where(change > 0, evidence.extensive, self._visible)
 
     def _rate(self, interval_s: float) -> float:
         """One pair never decides, however long it is."""

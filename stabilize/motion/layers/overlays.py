@@ -20,7 +20,7 @@ from stabilize.core import Float32, UInt8
 from stabilize.fields.coherence import Gradients, block_grid, coherence
 from stabilize.motion.sources import PointMatches
 from stabilize.motion.tracking.corners import Corners
-from stabilize.motion.tracking.tracks import WEIGHT_MIN
+from stabilize.motion.tracking.stored_matches import CELL_WEIGHT
 
 Mask = NDArray[np.bool_]
 TEST_FRAMES = 6  # between two comparisons, at least
@@ -98,7 +98,7 @@ def overlay_regions(blocks: Mask) -> list[list[int]]:
 def cell_steps(before: Corners, matches: PointMatches) -> Float32:
     """Return how far the point of each cell (cells, 2) moved in a pair, in pixels; NaN where it was not found."""
     steps = np.full((before.grid[0] * before.grid[1], 2), np.nan, np.float32)
-    found = matches.weight >= WEIGHT_MIN
+    found = matches.weight >= CELL_WEIGHT  # a coarser window may show an object beside its cell
     steps[before.cell[found]] = (matches.points - before.points)[found]
     return steps
 

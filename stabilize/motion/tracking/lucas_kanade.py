@@ -22,6 +22,7 @@ EDGE_PX = 3, 3, 3, 3, 0  # in which that mean depends on mirrored pixels; on the
 LOG_SCALE, LOG_OFFSET = 8192, 16  # the offset, in gray levels, limits the gain of the noise in black
 LOGARITHM = np.rint(LOG_SCALE * np.log1p(np.arange(256) / LOG_OFFSET)).astype(np.int16)
 ITERATIONS, STEP_MIN_PX = 8, 0.01
+LOCKING_PX = 0.02  # by which bilinear interpolation draws a match to the middle between two pixels, at most
 CORRELATION_MIN = 0.5  # of a match; with half of it, a level still guides the next one
 # The error model, fitted on real clips with added noise, blur and compression. Its variable is the ratio of the
 # residual to the weakest gradient of a window, in pixels of the level.
@@ -39,6 +40,8 @@ def contrast_pyramid(gray: UInt8) -> Pyramid:
         levels.append(cv2.pyrDown(levels[-1]))
     for level, side in zip(levels, LIGHT_PX, strict=False):
         np.subtract(level, cv2.blur(level, (side, side)), out=level)
+    for level in levels[3:4]:  # flicker bands are about as high as this level's windows, and constant along a row
+        np.subtract(level, cv2.blur(level, (3 * WINDOW_PX, 1)), out=level)
     bordered = (cv2.copyMakeBorder(level, *(BORDER_PX,) * 4, cv2.BORDER_REFLECT_101) for level in levels)
     return tuple(np.asarray(level, np.int16) for level in bordered)
 
@@ -56,9 +59,10 @@ def track_points(
     points, guesses = np.asarray(points, np.float32), np.array(guesses, np.float32)
     gain2 = (LOG_SCALE / (brightness + LOG_OFFSET)) ** 2
     for level in reversed(range(len(first))):
-        scale, there = 2**level, places[level]
+        scale, here, there = 2**level, points / 2**level, places[level]
         np.divide(guesses, scale, out=there)
-        own, product, other, gradient2 = _refine(first[level], second[level], points / scale, there, level).T
+        own, product, other, gradient2 = _refine(first[level], second[level], here, there, level).T
+        there -= LOCKING_PX * (np.sin(2 * np.pi * there) - np.sin(2 * np.pi * here))
         there *= scale
         power = np.sqrt(own * other) + 1
         correlation[level] = product / power
