@@ -70,9 +70,7 @@ Logs = Annotated[
         show_default=False,
     ),
 ]
-Watch = Annotated[
-    bool, typer.Option("--watch", help="Keep watching the folders and process new clips, until Ctrl-C.")
-]
+Watch = Annotated[bool, typer.Option("--watch", help="Keep watching the folders and process new clips, until Ctrl-C.")]
 JoinAll = Annotated[
     bool, typer.Option("--join", help="Write one output for each recording that the camera has split into chapters.")
 ]

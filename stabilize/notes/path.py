@@ -33,13 +33,6 @@ def unsolved(ranges_s: TimeRanges, reason: str) -> Note:
     return Note("unsolved", "warning", f"not stabilised {describe_ranges(ranges_s)}: {reason}", None, ranges_s)
 
 
-def beyond_limit(ranges_s: TimeRanges, *, cropped: bool) -> Note:
-    """The input's own motion is shown, because no path fits into the crop or fill limit."""
-    limit = "crop" if cropped else "fill"
-    text = f"not stabilised {describe_ranges(ranges_s)}, where the camera moves more than the {limit} limit allows"
-    return Note("beyond_limit", "warning", text, f"a larger --max-{limit} may help", ranges_s)
-
-
 def summary_of_whole_path() -> Note:
     """Only a part of a saved motion or path was rendered."""
     return Note("summary_scope", "note", "the summary describes the whole saved path, not only the part rendered")

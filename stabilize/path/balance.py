@@ -25,6 +25,8 @@ FADE_S = 0.5  # standard deviation of the change to and fro
 CALM_UNITS = 0.007  # RMS of the shake that is left (2.2 px of 640), below which it counts for more,
 CALM_FACTOR_MAX = 4.0  # and by how much at most
 CALM_S = 1.0  # standard deviation of the window of that RMS
+UNCERTAIN_UNITS = 0.003  # standard error of a step (1 px of 640) from which the view counts for more,
+VIEW_FACTOR_MAX = 30.0  # and by how much at most
 
 
 @dataclass(frozen=True, slots=True)
@@ -44,6 +46,19 @@ class Balance:
     def even(cls, frames: int) -> Balance:
         """All factors 1."""
         return cls(np.ones(frames), np.ones(frames), np.ones(frames), np.zeros(frames))
+
+
+def first_balance(data: SolverInput, frames: slice) -> Balance:
+    """Return the balance of a first solution. The view counts for more where the steps are mostly uncertain.
+
+    Such steps wander, and a crop that follows them adds shake.
+    """
+    even = Balance.even(frames.stop - frames.start)
+    if data.error is None:
+        return even
+    certain = 1 / (1 + (data.error[frames.start : frames.stop - 1] / UNCERTAIN_UNITS) ** 4)
+    mostly = gaussian_mean(np.append(certain[0], certain), in_frames(CALM_S, data.interval_s))
+    return replace(even, view=1 / np.maximum(mostly**2, 1 / VIEW_FACTOR_MAX))
 
 
 def with_calm(balance: Balance, poses: Float, interval_s: float) -> Balance:

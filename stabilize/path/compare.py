@@ -36,13 +36,6 @@ def shake_ratios(
     return ratio(accelerations, ACCELERATION_UNSEEN_UNITS), ratio(distances, DISTANCE_UNSEEN_UNITS)
 
 
-def shakes_more(camera: CameraPath, shot: slice, pose: Float, intervals: Float, interval_s: float) -> bool:
-    """Whether a whole shot is shakier with crop poses (n, 4) than the input, by however little: see `shake_ratios`."""
-    sigma = in_frames(SHAKE_SIGMA_S, interval_s)
-    before, after = (_from_smooth(s[:, 1], intervals, sigma) for s in _steps(camera, shot, pose))
-    return bool(np.sum(np.abs(after) ** 2) > np.sum(np.abs(before) ** 2))
-
-
 def _steps(camera: CameraPath, shot: slice, pose: Float) -> tuple[Complex, Complex]:
     """Similarities (n-1, 2) from each frame to the next, of the input and of the output."""
     step, crop = to_complex(camera.step[shot.start : shot.stop - 1]), to_complex(pose)

@@ -71,6 +71,8 @@ class SolverInput:
     """Like `camera`, of the background alone, where that is held together with a subject."""
     framing: Framing | None = None
     """Where the window has to be, with `aspect` or `center`."""
+    error: Float | None = None
+    """(n-1,) standard error of each step, units; infinite where it is unknown. None: all are exact."""
 
     def max_crop(self, frames: slice) -> Float:
         """The share of the width (n,) that may be cropped from each frame."""

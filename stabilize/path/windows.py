@@ -12,7 +12,7 @@ from concurrent.futures import ThreadPoolExecutor
 import numpy as np
 
 from stabilize.core import Float
-from stabilize.path.balance import Balance, after_solution, with_calm
+from stabilize.path.balance import after_solution, first_balance, with_calm
 from stabilize.path.crop import half_span, margins
 from stabilize.path.full_frame import at_full_scale, solve_full_frame
 from stabilize.path.interior_point import Term, solve
@@ -88,7 +88,7 @@ def _solve_window(data: SolverInput, window: slice, real_scale: Float | None) ->
     `real_scale` (n,) is given for a static zoom.
     """
     frames, whole = window.stop - window.start, np.tile(half_span(data.camera.geometry), 2)
-    margin, balance = np.zeros((frames, 4)), Balance.even(frames)
+    margin, balance = np.zeros((frames, 4)), first_balance(data, window)
     # Levelling is worth a crop by itself; where the scale is given, or there is no crop, there is nothing to balance.
     may_balance = real_scale is None and data.config.horizon_deg is None and bool(data.max_crop(window).any())
     drift = drift_terms(data, window)

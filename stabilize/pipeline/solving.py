@@ -6,8 +6,10 @@ from collections.abc import Callable
 from dataclasses import replace
 from functools import partial
 
+import numpy as np
+
 from stabilize.config import Config
-from stabilize.core import CameraPath, Motion
+from stabilize.core import CameraPath, Float, Motion
 from stabilize.fields.duplicates import distinct_frames, originals, select_frames, without_duplicates
 from stabilize.fields.rotation import CameraRotation
 from stabilize.gyroscope.fields import RotationFields, rotation_fields
@@ -175,14 +177,20 @@ def _similarity_path(
     """Run the default solver. Without a log, it solves for the distinct frames, and a duplicate copies its original."""
     if fields is not None or (distinct := distinct_frames(motion)) is None:
         camera = camera_path(motion, config.fuse, fields)
-        return solve_path(camera if refine is None else refine(camera), config.path, progress)
+        error = _step_errors(motion) if fields is None else None
+        return solve_path(camera if refine is None else refine(camera), config.path, progress, error=error)
     original = originals(distinct, len(motion.timeline))
-    camera = camera_path(without_duplicates(motion, distinct), config.fuse)
+    reduced = without_duplicates(motion, distinct)
+    camera = camera_path(reduced, config.fuse)
     if refine is not None:  # it reads every frame of the video
         camera = select_frames(refine(select_frames(camera, original, motion.timeline)), distinct, camera.timeline)
-    path = solve_path(camera, config.path, progress)
+    path = solve_path(camera, config.path, progress, error=_step_errors(reduced))
     camera = select_frames(path.camera, original, motion.timeline)
     return replace(path, camera=camera, crop_pose=path.crop_pose[original])
+
+
+def _step_errors(motion: Motion) -> Float | None:
+    return None if motion.error is None else np.where(motion.measured, motion.error, np.inf).astype(np.float64)
 
 
 def _camera_rotation(motion: Motion, config: Config, gyro: CameraRotation | None) -> CameraRotation | None:

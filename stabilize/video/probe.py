@@ -286,9 +286,7 @@ def _sample(container: Any, stream: Any, path: PathLike) -> Sample:
             times = sorted(times)[:-_REORDER_FRAMES_MAX]
             break
     if tagged is None or decoded is None:
-        raise InputError(
-            f"{path}: no frame could be decoded; the file is damaged or its video track is empty"
-        )
+        raise InputError(f"{path}: no frame could be decoded; the file is damaged or its video track is empty")
     return Sample(tagged, decoded, times, starts_s, key_frame)
 
 

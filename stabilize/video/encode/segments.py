@@ -175,9 +175,7 @@ def _check_order(files: list[SegmentFile]) -> None:
     for file in files:
         pts = file.times[:, 0]
         if last is not None and len(pts) and pts.min() <= last:
-            raise UsageError(
-                f"{file.path}: begins before the end of the previous segment; give the segments in order"
-            )
+            raise UsageError(f"{file.path}: begins before the end of the previous segment; give the segments in order")
         last = pts.max() if len(pts) else last
 
 

@@ -212,7 +212,7 @@ def test_info_shows_metadata_that_is_not_utf_8(tmp_path, cli):
 
 
 def test_an_unexpected_exception_is_an_internal_error(clip, cli, monkeypatch):
-    def broken(*_):
+    def broken(*_, **__):
         raise RuntimeError("a\nb")
 
     monkeypatch.setattr("stabilize.pipeline.solving.solve_path", broken)

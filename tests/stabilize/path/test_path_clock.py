@@ -30,7 +30,7 @@ def test_any_valid_clock_has_a_path(steps: np.ndarray, time_base: Fraction) -> N
     timeline = Timeline(np.concatenate([[0], np.cumsum(steps)]), time_base)
     camera = replace(camera_of(shaky_steps(120, 3), 0.003), timeline=timeline)
     path = solve_path(camera, PathConfig())
-    assert all(note.kind == "beyond_limit" for note in path.notes) and stays_inside(path)
+    assert not path.notes and stays_inside(path)
     assert all(np.isfinite([s.shift_percent, s.roll_deg]).all() for s in shake(path))
 
 
