@@ -1,14 +1,15 @@
-"""End a shot in the middle of a dissolve or a wipe, if the camera is still on one side of it.
+"""Find dissolves and wipes, in which one lasting view is replaced by another although the tracks lead nowhere new.
 
-In a transition, one lasting view is replaced by an unrelated one although the tracks have gone nowhere. A pan and a
-passing vehicle also replace the view, but they carry the tracks far. Between two moving shots the tracks pass the
-motion on without a jerk, and a walk can look like a transition, so there is no cut.
+A pan, a walk and a passing vehicle also replace the view, but the tracks explain that. In the middle of a transition
+no motion suits both shots, so its matches are dropped. Beside a still camera the shot ends there too; between two
+moving ones the path goes on, which leaves less shake than a cut.
 """
 
 from __future__ import annotations
 
 from collections import deque
 from dataclasses import dataclass, replace
+from itertools import pairwise
 
 import cv2
 import numpy as np
@@ -16,6 +17,7 @@ import numpy as np
 from stabilize.core import Float32, UInt8
 from stabilize.motion.layers.overlays import cell_steps
 from stabilize.motion.shots import OTHER_CORRELATION, likeness
+from stabilize.motion.tracking.corners import Corners
 from stabilize.motion.tracking.lucas_kanade import LOGARITHM
 from stabilize.motion.tracking.view import View
 
@@ -24,7 +26,7 @@ LASTING_FRAMES = 4  # before and after a span, in which the view must stay the s
 TRANSITION_FRAMES = SPANS[-1] + LASTING_FRAMES
 LASTING_CORRELATION = 0.85
 STILL_PX = 0.3  # median travel of the tracks in those frames
-TRAVEL_MAX = 0.2  # of the long side, for three quarters of the cells
+TRAVEL_MAX = 0.15  # of the long side, for three quarters of the cells
 
 
 @dataclass(slots=True)
@@ -40,7 +42,7 @@ class _Frame:
 
 
 class TransitionFilter:
-    """Marks the cut in the middle of each transition, TRANSITION_FRAMES late."""
+    """Marks the middle of each transition, TRANSITION_FRAMES late."""
 
     look_ahead = TRANSITION_FRAMES
 
@@ -58,7 +60,7 @@ class TransitionFilter:
         self._frames.append(_Frame(view, _contrast(view.thumbnail), travel_px, not view.is_cut))
         self._count += 1
         if self._count % LASTING_FRAMES == 0:
-            self._search(max(view.corners.size))
+            self._search(view.corners)
         return self._take(len(self._frames) - self.look_ahead)
 
     def finish(self) -> list[View]:
@@ -72,42 +74,58 @@ class TransitionFilter:
             frame.view = None
         return views
 
-    def _search(self, long_side_px: int) -> None:
+    def _search(self, corners: Corners) -> None:
         """Test the spans that end LASTING_FRAMES before the newest frame."""
         for span in SPANS:
             frames = list(self._frames)[-span - 2 * LASTING_FRAMES - 1 :]
             if len(frames) <= 3 * LASTING_FRAMES or not all(frame.is_free for frame in frames[1:]):
                 return
-            first, last = frames[LASTING_FRAMES], frames[-1 - LASTING_FRAMES]
-            ends = (frames[0], first), (last, frames[-1])
+            before, after = frames[: LASTING_FRAMES + 1], frames[-1 - LASTING_FRAMES :]
+            between = frames[LASTING_FRAMES:-LASTING_FRAMES]
             if (
-                min(_travel_px(*end, 0.5) for end in ends) < STILL_PX
-                and _travel_px(first, last, 0.75) < TRAVEL_MAX * long_side_px
-                and likeness(first.contrast, last.contrast) < OTHER_CORRELATION
-                and all(likeness(one.contrast, other.contrast) > LASTING_CORRELATION for one, other in ends)
+                _travel_px(between, 0.75) < TRAVEL_MAX * max(corners.size)
+                and likeness(between[0].contrast, between[-1].contrast) < OTHER_CORRELATION
+                and _explained(between, corners) < OTHER_CORRELATION * SPANS[0] / span  # tracks drift over time
+                and all(_explained(end, corners) > LASTING_CORRELATION for end in (before, after))
             ):
-                _mark(frames[LASTING_FRAMES:-LASTING_FRAMES])
+                _mark(between, ends_shot=min(_travel_px(end, 0.5) for end in (before, after)) < STILL_PX)
                 return
 
 
-def _travel_px(first: _Frame, last: _Frame, quantile: float) -> float:
-    lengths = np.sort(np.hypot(*(last.travel_px - first.travel_px).T))
+def _explained(frames: list[_Frame], corners: Corners) -> float:
+    """Return the correlation of the first frame with the places in the last one to which the tracks lead."""
+
+    def at_places(image: Float32 | UInt8) -> Float32:
+        x, y = cv2.split(places * np.array(image.shape[1::-1], np.float32) - 0.5)
+        return np.asarray(cv2.remap(image, x, y, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE), np.float32)
+
+    first = frames[0].contrast
+    places = ((np.dstack(np.indices(first.shape)[::-1]) + 0.5) / first.shape[::-1]).astype(np.float32)  # 0 to 1
+    for one, other in pairwise(frames):
+        places += at_places((other.travel_px - one.travel_px).reshape(*corners.grid, 2)) / corners.size
+    inside = ((places > 0) & (places < 1)).all(axis=-1)
+    if not inside.any():
+        return 0.0
+    a, b = (image[inside] - image[inside].mean() for image in (first, at_places(frames[-1].contrast)))
+    return float(a @ b / (np.linalg.norm(a) * np.linalg.norm(b) + 1))
+
+
+def _travel_px(frames: list[_Frame], quantile: float) -> float:
+    lengths = np.sort(np.hypot(*(frames[-1].travel_px - frames[0].travel_px).T))
     return float(lengths[int(quantile * len(lengths))])
 
 
-def _mark(frames: list[_Frame]) -> None:
-    """Put the cut where the frames turn from resembling the first one to resembling the last.
-
-    The matches around it mix the motion of both shots, and are dropped.
-    """
+def _mark(frames: list[_Frame], *, ends_shot: bool) -> None:
+    """Drop the matches where the frames turn from resembling the first one to resembling the last."""
     old, new = (np.array([likeness(one.contrast, end.contrast) for one in frames]) for end in (frames[0], frames[-1]))
     progress = np.clip((new - old) / (1 - new[0]) / 2 + 0.5, 0, 1)
     middle = min(max(round(float(np.sum(1 - progress))), 1), len(frames) - 1)
-    reach = max(2 * float(np.sum(progress * (1 - progress))), LASTING_FRAMES)
+    reach = max(2 * float(np.sum(progress * (1 - progress))), LASTING_FRAMES / (1 if ends_shot else 2))
     for index, frame in enumerate(frames):
         frame.is_free = False
         if frame.view is not None and frame.view.matches is not None and abs(index - middle) <= reach:
-            matches, is_cut = replace(frame.view.matches, weight=0 * frame.view.matches.weight), index == middle
+            matches = replace(frame.view.matches, weight=0 * frame.view.matches.weight)
+            is_cut = ends_shot and index == middle
             frame.view = replace(frame.view, matches=matches, is_cut=is_cut, is_transition=is_cut, is_duplicate=False)
 
 

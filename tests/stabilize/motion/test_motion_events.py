@@ -75,6 +75,31 @@ def test_a_still_shot_stays_still_beside_a_transition(is_wipe, order):
     assert np.abs(np.diff(pose_px[cut - 1 : cut + 3], axis=0)).max() < 3
 
 
+@pytest.mark.parametrize("is_wipe", [False, True])
+def test_a_transition_between_shaky_shots_adds_no_jerk_to_the_one_that_shows_more(is_wipe):
+    offsets = 2 * shake(70), -shake(110)[40:, ::-1] / 2
+    progress, frames, faint = np.clip((np.arange(70) - 25) / 14, 0, 1), [], OTHER / 2 + 60
+    for share, first, second in zip(progress, *offsets, strict=True):
+        weight = np.arange(WIDTH) < share * WIDTH if is_wipe else share
+        frames.append(weight * seen(faint, second) + (1 - weight) * seen(WORLD, first))
+    shift_px = solve(measure(frames)[0]).crop_pose[:, 2:] * WIDTH / 2
+    for offset, shows in zip(offsets, (progress[1:-1] < 0.5, progress[1:-1] > 0.5), strict=True):
+        before, after = (np.hypot(*np.diff(path, 2, axis=0).T)[shows] for path in (offset, offset + shift_px))
+        assert after.max() < before.max() + 1
+        assert np.median(after) < 0.1 * np.median(before)
+
+
+def test_blocks_that_an_encoder_copies_do_not_stop_a_moving_camera():
+    offsets = shake(30) + np.arange(30)[:, None] * (1.2, 0) - (18, 0)
+    frames = [np.rint(seen(WORLD, offset)) for offset in offsets]
+    copied = np.kron(np.random.default_rng(0).random((HEIGHT // 56, WIDTH // 50)) < 0.7, np.ones((56, 50))) > 0
+    for index in range(15, 21):
+        frames[index] = np.where(copied, frames[14], frames[index])
+    images = (frame.clip(0, 255).astype(np.uint8) for frame in frames[:21])
+    motion = estimate_motion(enumerate(images), FrameGeometry(WIDTH, HEIGHT), Fraction(1, 30), MotionConfig())
+    assert np.abs(motion.H_next_prev[:, :2, 2] * WIDTH / 2 + np.diff(offsets[:21], axis=0)).max() < 0.5
+
+
 @pytest.mark.parametrize("noise", [2, 12])
 def test_the_error_estimate_has_the_size_of_the_error(noise):
     offsets, rng = shake(20), np.random.default_rng(1)
