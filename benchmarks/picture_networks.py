@@ -106,9 +106,7 @@ def cost(names: Sequence[str]) -> None:
     with ProcessPoolExecutor(1, max_tasks_per_child=1) as pool:
         for sizes, published in ((PUBLISHED, True), (STUDENTS, False)):
             for name in (name for name in sizes if name in names):
-                print_row(
-                    name if published else f"{name}, small", *pool.submit(_cost, name, published).result()
-                )
+                print_row(name if published else f"{name}, small", *pool.submit(_cost, name, published).result())
 
 
 def _cost(name: str, published: bool) -> list[str]:

@@ -47,9 +47,11 @@ from .scenes import clip_file
 from .tracks import three_frame_tracks
 
 CLIPS = {
-    "tuning": ["plaza", "corridor", "courtyard", "noticeboards", "sculpture", "walkin", "hippo", "cat"],
-    "held-out": ["brickpath", "citywalk", "dog", "dusk", "slowrot", "plain_wall"]
+    "tuning": ["plaza", "corridor", "courtyard", "noticeboards", "sculpture", "walkin", "hippo", "cat"]
+    + ["brickpath", "citywalk", "dog", "dusk", "slowrot", "plain_wall"]
     + [f"hard/{name}.mp4" for name in ("deer", "hillpan", "palawan", "roadside")],
+    "held-out": [f"real_gyro/{name}.mp4" for name in ("phone/walk301", "phone/walk801t", "glasses/neon")]
+    + [f"gyro/{name}.mp4" for name in ("karma", "euroc", "pantilt", "hero7_eis")],
 }
 FRAMES = 75
 TRIPODS, BUMPED_TRIPODS = 0.12, 0.6  # fraction of all cases, and of those with a bump
