@@ -24,6 +24,16 @@ def test_a_still_camera_keeps_the_whole_picture() -> None:
     assert np.ptp(pose, axis=0).max() < 1e-3
 
 
+def test_less_is_cropped_where_the_steps_are_uncertain() -> None:
+    step = np.tile([1.0, 0, 0, 0], (599, 1))
+    step[:, 2] = 0.004 * np.sin(np.arange(599) / 8)  # a sway of 10 px at 0.6 Hz
+    camera = camera_of(step)
+    exact = solve_path(camera, PathConfig()).crop
+    crop = solve_path(camera, PathConfig(), error=np.where(np.arange(599) < 300, 1e-4, 0.02)).crop
+    np.testing.assert_allclose(crop[:100], exact[:100], atol=0.005)
+    assert crop[450:].mean() < 0.7 * exact[450:].mean()
+
+
 def test_a_constant_pan_is_kept() -> None:
     pan = np.tile([1.0, 0, 0.03, 0], (120, 1))
     pose = solve_path(camera_of(pan), PathConfig()).crop_pose
