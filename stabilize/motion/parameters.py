@@ -36,10 +36,6 @@ class MotionParameters:
     """Time constant with which it returns to the prior, so that a wrong choice cannot last."""
     hidden_s: float = 0.7
     """Time constant with which a hidden background stops showing that what hides it is foreground."""
-    fixed: float = 0.8
-    """Probability that a match which stands still is fixed to the frame, if the camera is moving."""
-    moving_px: float = 2.0
-    """Motion per pair from which it is."""
     steady_weight: float = 0.1
     """Weight of a track that moves uniformly, against 1 for the background, in measuring an acceleration."""
     drift_ratio: float = 4.0

@@ -142,7 +142,6 @@ class CameraEstimator:
         if best is None:
             return None
         H_filtered = H_next_prev + self._smoother.offset[:9].reshape(3, 3)
-        layers.observe_speed(mean_square((H_filtered - np.eye(3)).ravel()) ** 0.5, interval_s)
         if jump is not None:
             layers.observe_acceleration(cell[known], np.abs(jump.global_fit.residual) / matches.pixel, interval_s)
         followed = direct if self._is_followed(matches) else None
@@ -162,7 +161,7 @@ class CameraEstimator:
         settings, background, total = self._parameters, layers.background[cell], matches.weight.sum()
         if total < settings.consensus_min:
             return None, 0.0
-        weight, rigid = matches.weight * layers.free(matches), layers.rigid(cell)
+        weight, rigid = matches.weight, layers.rigid(cell)
         weighted, vote = replace(matches, weight=weight * background), weight * (background - settings.foreground)
         mesh_weight = weight * rigid * self._mesh_trust(matches, rigid)
         field = self._fitter.fit(weighted, vote, mesh_weight, self._rows, self._sparse(matches))
@@ -176,7 +175,7 @@ class CameraEstimator:
     ) -> Field | None:
         """Return the common change of the tracks' `own` velocities (k,); those that are `known` have an earlier one."""
         mesh_trust = self._mesh_trust(matches, layers.rigid(cell))
-        cell, weight, prev = cell[known], (matches.weight * layers.free(matches))[known], matches.prev[known]
+        cell, weight, prev = cell[known], matches.weight[known], matches.prev[known]
         if not self._smoother.is_anchored or weight.sum() < self._parameters.consensus_min:
             return None
         steady = layers.steadiness(cell)

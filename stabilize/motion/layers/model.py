@@ -2,8 +2,7 @@
 
 A track that is not background is *steady* if it keeps its velocity, like a vehicle, falling snow or the ground in
 parallax. It shakes with the camera, so it still measures the camera's acceleration. A dancer, a face in a selfie and
-anything fixed to the frame are not steady, and measure nothing. A match that stands exactly still while the camera
-moves is probably *fixed*, whatever its track has done before.
+anything fixed to the frame are not steady, and measure nothing.
 """
 
 from __future__ import annotations
@@ -15,7 +14,6 @@ from numpy.typing import NDArray
 
 from stabilize.core import Float, FrameGeometry
 from stabilize.fields.similarity import Complex
-from stabilize.motion.fitting.homography import WeightedMatches
 from stabilize.motion.parameters import MotionParameters
 
 Index = NDArray[np.intp]
@@ -47,7 +45,7 @@ class LayerModel:
         lower = np.maximum(places @ down / np.hypot(*down), 0)
         outer = (PRIOR_BORDER - PRIOR_CENTRE) * np.abs(places).max(axis=1) ** 2
         self._prior = PRIOR_CENTRE + np.maximum(outer - PRIOR_BOTTOM * lower, 0)
-        self._parameters, self._visible, self._speed = parameters, 0.0, 0.0
+        self._parameters, self._visible = parameters, 0.0
         self.background: Float = self._prior.copy()
         """(cells,) probability."""
         self.velocity: Complex = np.full(len(places), np.nan, complex)
@@ -65,21 +63,6 @@ class LayerModel:
     def rigid(self, cell: Index) -> Float:
         """Return how far the tracks of some cells may bend the mesh, 0 to 1: foreground is no parallax."""
         return np.clip(self.background[cell] / self._parameters.foreground - 0.5, 0, 1)
-
-    def free(self, matches: WeightedMatches) -> Float:
-        """Return how likely each match (k,) is not fixed to the frame.
-
-        The faster the camera has been moving, the less likely the scene stands exactly still. Text and dirt do, and so
-        do the blocks that an encoder copies from the previous frame.
-        """
-        settings = self._parameters
-        moves = min(self._speed / (settings.moving_px * matches.pixel), 1) ** 2
-        stands = 1 / (1 + (np.abs(matches.next - matches.prev) / (settings.duplicate_px * matches.pixel)) ** 4)
-        return np.asarray(1 - settings.fixed * moves * stands)
-
-    def observe_speed(self, speed: float, interval_s: float) -> None:
-        """Record how far the camera moved in a pair, in units."""
-        self._speed += self._rate(interval_s) * (speed - self._speed)
 
     def steadiness(self, cell: Index) -> Float:
         """Return how uniformly the tracks of some cells have moved, 0 to 1; a new one counts as rather unsteady."""

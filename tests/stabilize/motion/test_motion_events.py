@@ -89,15 +89,13 @@ def test_a_transition_between_shaky_shots_adds_no_jerk_to_the_one_that_shows_mor
         assert np.median(after) < 0.1 * np.median(before)
 
 
-def test_blocks_that_an_encoder_copies_do_not_stop_a_moving_camera():
-    offsets = shake(30) + np.arange(30)[:, None] * (1.2, 0) - (18, 0)
-    frames = [np.rint(seen(WORLD, offset)) for offset in offsets]
-    copied = np.kron(np.random.default_rng(0).random((HEIGHT // 56, WIDTH // 50)) < 0.7, np.ones((56, 50))) > 0
-    for index in range(15, 21):
-        frames[index] = np.where(copied, frames[14], frames[index])
-    images = (frame.clip(0, 255).astype(np.uint8) for frame in frames[:21])
-    motion = estimate_motion(enumerate(images), FrameGeometry(WIDTH, HEIGHT), Fraction(1, 30), MotionConfig())
-    assert np.abs(motion.H_next_prev[:, :2, 2] * WIDTH / 2 + np.diff(offsets[:21], axis=0)).max() < 0.5
+def test_a_camera_that_stops_does_not_follow_a_slow_object():
+    offsets, frames = 1.5 * shake(30)[np.minimum(np.arange(60), 29)], []
+    for index, offset in enumerate(offsets):
+        world, covered = WORLD.copy(), np.s_[40:250, 100 + index : 290 + index]
+        world[covered] = np.roll(OTHER, index, axis=1)[covered]
+        frames.append(seen(world, offset))
+    assert np.abs(measure(frames)[1][29:].sum(axis=0)).max() < 2
 
 
 @pytest.mark.parametrize("noise", [2, 12])
