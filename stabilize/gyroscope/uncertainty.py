@@ -25,12 +25,14 @@ SUPPORT_MIN = 0.03
 
 def image_error(motion: Motion) -> Float:
     """Return the standard error (n-1,) of each pair's motion where it has matches, units; infinite if unmeasured."""
-    error = _error_from_support(motion) if motion.error is None else np.hypot(ERROR_UNITS, LOCAL * motion.error)
+    error = _error_from_support(motion)
+    if motion.error is not None:
+        error = np.where(motion.error > 0, np.hypot(ERROR_UNITS, LOCAL * motion.error), error)
     return np.where(motion.measured, error * _blur(motion) ** BLUR_POWER, np.inf)
 
 
 def _error_from_support(motion: Motion) -> Float:
-    """Return a guess for a motion file that has no errors."""
+    """Return a guess for pairs without an error, as in old motion files and imported motion."""
     error = ERROR_UNITS * np.maximum(COVERAGE_FULL / np.maximum(motion.coverage, 1e-3), 1.0) ** COVERAGE_POWER
     return np.where(motion.status == PairStatus.FAINT, FAINT_FACTOR, 1.0) * error
 
