@@ -51,10 +51,10 @@ class Balance:
 def first_balance(data: SolverInput, frames: slice) -> Balance:
     """Return the balance of a first solution. The view counts for more where the steps are mostly uncertain.
 
-    Such steps wander, and a crop that follows them adds shake.
+    Such steps wander, and a crop that follows them adds shake. A tripod or a level horizon gets its crop regardless.
     """
     even = Balance.even(frames.stop - frames.start)
-    if data.error is None:
+    if data.error is None or data.config.tripod or data.config.horizon_deg is not None:
         return even
     certain = 1 / (1 + (data.error[frames.start : frames.stop - 1] / UNCERTAIN_UNITS) ** 4)
     mostly = gaussian_mean(np.append(certain[0], certain), in_frames(CALM_S, data.interval_s))

@@ -32,6 +32,8 @@ def test_less_is_cropped_where_the_steps_are_uncertain() -> None:
     crop = solve_path(camera, PathConfig(), error=np.where(np.arange(599) < 300, 1e-4, 0.02)).crop
     np.testing.assert_allclose(crop[:100], exact[:100], atol=0.005)
     assert crop[450:].mean() < 0.7 * exact[450:].mean()
+    locked = (solve_path(camera, PathConfig(tripod=True), error=error) for error in (None, np.full(599, 0.02)))
+    np.testing.assert_allclose(*(path.crop_pose for path in locked))
 
 
 def test_a_constant_pan_is_kept() -> None:
