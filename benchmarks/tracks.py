@@ -37,9 +37,13 @@ class Acceleration:
     """(n, 2) median displacement of the corners to the next frame; NaN in the same frames."""
 
     def jitter_px(self, fps: float) -> float:
-        """RMS distance of the path of the steps from its Gaussian mean over 0.5 s; unknown steps are interpolated."""
-        index, known = np.arange(len(self.step_px)), np.isfinite(self.per_frame_px)
-        path = np.column_stack([np.interp(index, index[known], axis[known]).cumsum() for axis in self.step_px.T])
+        """RMS distance of the path of the steps from its Gaussian mean over 0.5 s.
+
+        The path runs from the first known step to the last; unknown ones between them are interpolated.
+        """
+        known = np.flatnonzero(np.isfinite(self.per_frame_px))
+        index = np.arange(known[0], known[-1] + 1)
+        path = np.column_stack([np.interp(index, known, axis[known]).cumsum() for axis in self.step_px.T])
         return float(np.sqrt(np.mean(np.sum((path - smooth(path, SMOOTH_S * fps)) ** 2, axis=1))))
 
     @property
