@@ -102,9 +102,17 @@ class Chromium:
     def wait(self, expression: str) -> None:
         """Until a JavaScript expression is true."""
         deadline = time.monotonic() + TIMEOUT_S
-        while not self.run(expression):
+        while not self._is_true(expression):
             assert time.monotonic() < deadline, f"never true: {expression}"
             time.sleep(0.05)
+
+    def _is_true(self, expression: str) -> bool:
+        try:
+            return bool(self.run(expression))
+        except AssertionError as error:
+            if "target navigated" not in str(error):
+                raise
+            return False  # the page was replaced during the call; ask the new one
 
     def key(self, key: str, code: str, number: int, text: str = "", *, shift: bool = False, ctrl: bool = False) -> None:
         """Press and release a key, as a keyboard does."""
