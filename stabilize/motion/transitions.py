@@ -100,7 +100,8 @@ def _explained(frames: list[_Frame], corners: Corners) -> float:
         return np.asarray(cv2.remap(image, x, y, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE), np.float32)
 
     first = frames[0].contrast
-    places = ((np.dstack(np.indices(first.shape)[::-1]) + 0.5) / first.shape[::-1]).astype(np.float32)  # 0 to 1
+    pixels = np.dstack([*np.indices(first.shape)[::-1]])
+    places = ((pixels + 0.5) / first.shape[::-1]).astype(np.float32)  # 0 to 1
     for one, other in pairwise(frames):
         places += at_places((other.travel_px - one.travel_px).reshape(*corners.grid, 2)) / corners.size
     inside = ((places > 0) & (places < 1)).all(axis=-1)

@@ -40,8 +40,6 @@ def contrast_pyramid(gray: UInt8) -> Pyramid:
         levels.append(cv2.pyrDown(levels[-1]))
     for level, side in zip(levels, LIGHT_PX, strict=False):
         np.subtract(level, cv2.blur(level, (side, side)), out=level)
-    for level in levels[3:4]:  # flicker bands are about as high as this level's windows, and constant along a row
-        np.subtract(level, cv2.blur(level, (3 * WINDOW_PX, 1)), out=level)
     bordered = (cv2.copyMakeBorder(level, *(BORDER_PX,) * 4, cv2.BORDER_REFLECT_101) for level in levels)
     return tuple(np.asarray(level, np.int16) for level in bordered)
 
