@@ -46,7 +46,7 @@ def solve_path(
             unwarped.append(shot)  # a single frame has no path: it is left as filmed
             continue
         try:
-            if _has_motion(camera, shot) or _is_placed(data, shot):
+            if _has_motion(data.camera, shot) or _is_placed(data, shot):
                 pose[shot] = solve_shot(data, shot)
         except SolveError as failure:
             unsolved[shot.start, shot.stop] = failure

@@ -259,7 +259,7 @@ def test_temporary_files_may_be_in_the_folder_of_the_output(tmp_path: Path, monk
 def test_notes_of_the_path_are_in_the_report_once(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     original = solve_path
     notes = ("left as filmed", "left as filmed")
-    monkeypatch.setattr(solving, "solve_path", lambda *args: replace(original(*args), notes=notes))
+    monkeypatch.setattr(solving, "solve_path", lambda *args, **kw: replace(original(*args, **kw), notes=notes))
     assert stabilize_video(CLIP, tmp_path / "a.mp4", BRIEF).warnings.count("left as filmed") == 1
 
 
