@@ -57,8 +57,10 @@ class Footage:
 
         def edit(image: NDArray[np.float32], index: int) -> NDArray[np.float32]:
             source = pixels - warp(pixels - warp(pixels, index), index)  # two fixed-point steps invert it
-            x, y = cv2.split(source.astype(np.float32))
-            return np.asarray(cv2.remap(image, x, y, cv2.INTER_CUBIC, borderMode=cv2.BORDER_REPLICATE), np.float32)
+            # OpenCV's cubic kernel shifts the image by up to 0.03 px, and its Lanczos remap rounds the coordinates.
+            double = cv2.resize(image, None, fx=2, fy=2, interpolation=cv2.INTER_LANCZOS4)
+            x, y = cv2.split(2 * source.astype(np.float32) + 0.5)
+            return np.asarray(cv2.remap(double, x, y, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE), np.float32)
 
         return replace(self.edited(edit), warps=(*self.warps, warp))
 
