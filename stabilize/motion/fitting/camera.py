@@ -124,7 +124,8 @@ class CameraEstimator:
         lacking = min(SPARSE_GAIN * self._sparse(matches), 1)
         ignored = 0 if direct is None else lacking * (1 - direct.agreement)
         jump = self._fit_jump(replace(matches, weight=matches.weight * (1 - ignored)), own, cell, known, layers)
-        if direct is not None and jump is None:  # a wild fit must not end the chain of jumps
+        is_poor = jump is None or jump.global_fit.variance > (settings.inlier_px * matches.pixel) ** 2
+        if direct is not None and is_poor:  # a wild fit must not end the chain of jumps
             alone = self._fit_jump(matches, matches.next - matches.prev, cell, known, layers)
             if alone is not None and alone.global_fit.variance < direct.global_fit.variance:
                 direct, own, jump = None, matches.next - matches.prev, alone

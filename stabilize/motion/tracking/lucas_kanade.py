@@ -27,6 +27,8 @@ CORRELATION_MIN = 0.5  # of a match; with half of it, a level still guides the n
 # The error model, fitted on real clips with added noise, blur and compression. Its variable is the ratio of the
 # residual to the weakest gradient of a window, in pixels of the level.
 NOISE_LEVELS = 0.8, 0.55, 0.35, 0.2, 0.1  # least residual: an encoder copies fainter detail, which then stands still
+COPIED_PX, COPIED_NOISE = 0.12, 3.0  # a match that moves less, on its level, has so many times that residual
+WITNESSES = 25  # strong corners that stand still, from which the faint ones are believed
 ERROR_PER_RATIO, ERROR_PER_LEVEL = 0.1, 1.5
 MIXED_ERROR_PX = 0.03  # of a level: a larger window holds more than one motion
 RATIO_DOUBTFUL_PX, RATIO_MAX_PX = 1.5, 3.0
@@ -53,7 +55,8 @@ def track_points(
     found) to 1, and their standard errors (k,) in pixels.
     """
     count = len(points)
-    places, (ratio2, correlation) = np.empty((len(first), count, 2), np.float32), np.empty((2, len(first), count), "f")
+    places = np.empty((len(first), count, 2), np.float32)
+    ratio2, floor2, correlation = np.empty((3, len(first), count), np.float32)
     points, guesses = np.asarray(points, np.float32), np.array(guesses, np.float32)
     gain2 = (LOG_SCALE / (brightness + LOG_OFFSET)) ** 2
     for level in reversed(range(len(first))):
@@ -64,10 +67,14 @@ def track_points(
         there *= scale
         power = np.sqrt(own * other) + 1
         correlation[level] = product / power
-        ratio2[level] = (2 * (power - product) + gain2 * NOISE_LEVELS[level] ** 2) / np.maximum(gradient2, 1)
+        gradient2 = np.maximum(gradient2, 1)
+        floor2[level] = gain2 * NOISE_LEVELS[level] ** 2 / gradient2
+        ratio2[level] = 2 * (power - product) / gradient2 + floor2[level]
         guides = (correlation[level] > CORRELATION_MIN / 2) & (ratio2[level] < 2 * RATIO_MAX_PX**2)
         np.copyto(guesses, there, where=guides[:, None])
     levels = np.arange(len(first), dtype=np.float32)[:, None]
+    shift = (places - points).view(np.complex64)[..., 0]
+    ratio2 += _copied(np.abs(shift) / 2**levels, floor2)
     doubt = np.minimum(ratio2, RATIO_MAX_PX**2) / RATIO_DOUBTFUL_PX**2
     error = ERROR_PER_RATIO * RATIO_DOUBTFUL_PX * ERROR_PER_LEVEL**levels * np.sqrt(doubt) * (1 + doubt)
     error = np.hypot(error, MIXED_ERROR_PX * (2**levels - 1))
@@ -81,6 +88,16 @@ def track_points(
     height, width = np.array(first[0].shape) - 2 * BORDER_PX
     inside = (found[:, 0] >= 0) & (found[:, 0] <= width - 1) & (found[:, 1] >= 0) & (found[:, 1] <= height - 1)
     return found, weight[best] * inside, error[best]
+
+
+def _copied(shift_px: Float32, floor2: Float32) -> Float32:
+    """Return what adds to the squared ratios (levels, k) of matches that may stand still only because of the encoder.
+
+    It leaves a faint block in place although the scene moves. Strong corners that stand still too speak against that.
+    """
+    still, raised2 = 1 / (1 + (shift_px / COPIED_PX) ** 4), COPIED_NOISE**2 * floor2
+    witnesses = float(still[0] @ (raised2[0] < 1))
+    return np.asarray(still * raised2 / (1 + (witnesses / WITNESSES) ** 4), np.float32)
 
 
 def _refine(prev: Level, next_: Level, points: Float32, there: Float32, level: int) -> Float32:
