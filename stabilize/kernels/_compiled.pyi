@@ -25,22 +25,19 @@ def warp_bicubic(
     Samples have 8 bits, or 10 if `deep`.
     """
 
-def refine_matches(
-    prev: _Level,
-    next_: _Level,
-    points: Float32,
-    guesses: Float32,
-    moments: Float32,
-    iterations: int,
-    step_min_px: float,
-    edge_px: int,
-    /,
-) -> None:
-    """Move `guesses` (k, 2) to where the `points` are. The images have a `BORDER`; `edge_px` more are ignored.
+def local_contrast(level: _Level, out: _Level, reach: int, /) -> None:
+    """Fill `out` with a level less its mean within `reach`, and a mirrored `BORDER`. Samples must not be negative."""
 
-    `moments` (k, 4) gets the means over each window of the first image squared, of the product of both, of the second
-    squared, and of the squared gradient in its weakest direction; zeros for a point that leaves the image.
+def refine_matches(
+    prev: _Level, next_: _Level, points: Float32, gain: Float32, guesses: Float32, out: Float32, /, *search: float
+) -> None:
+    """Measure `points` (k, 2) with a `gain` (1, k) on one level, as `_measure` of `motion.tracking.lucas_kanade`.
+
+    The images have a `BORDER`. `search` holds the members of `Search` in kernels.h.
     """
+
+def combine_levels(points: Float32, measured: Float32, by_level: Float32, out: Float32, /, *model: float) -> None:
+    """Fill `out` (k, 4) from `measured` (levels * k, 5), as `motion.tracking.levels`; `model` is an `ErrorModel`."""
 
 def strongest_corners(gray: UInt8, best: Float32, places: NDArray[np.intc], margin_px: int, /) -> None:
     """For each cell of a grid, write the `best` smallest eigenvalue over a `BLOCK`; if above 0, its pixel's index."""
@@ -64,6 +61,27 @@ def fit_group(prev: Float, next_: Float, weight: Float, scales: Float, H: Float,
     """Move `H` (1, 9) from the identity to the median shift of matches (k, 2) with a `weight` (1, k).
 
     Then fit a similarity to them, with robust weights for each of the `scales` (1, m).
+    """
+
+def score_similarities(prev: Float, flow: Float, tolerance2: Float, similarities: Float, nearness: Float32, /) -> None:
+    """Write how near (m, k), 0 to 1, the `flow` (k, 2) is to that of each similarity (m, 4) less the identity."""
+
+def fit_homography(
+    prev: Float,
+    next_: Float,
+    trust: Float,
+    priors: Float,
+    residual: Float,
+    weight: Float,
+    equations: Float,
+    /,
+    *limits: float,
+) -> bool:
+    """Reweight matches (k, 2) from their `residual` (k, 2), as `_reweighted` of `motion.fitting.homography`.
+
+    `trust` (2, k) holds their precision and variance, and `limits` the members of `FitLimits` in kernels.h. Updates the
+    residual, and writes the `weight` (1, k) and the `equations` (9, 8): the normal matrix above the solution. Returns
+    False if the matrix is not positive definite.
     """
 
 def fit_mesh(points: Float, residuals: Float, trust: Float, scales: Float, bending: Float, values: Float, /) -> bool:

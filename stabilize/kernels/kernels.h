@@ -63,18 +63,38 @@ static inline int clamp(int value, int low, int high) { return value < low ? low
 #define BORDER 20 /* that its pictures have on each side: all of a window that just touches them, and of its registers */
 #define BLOCK 5 /* over which a corner's gradients are summed */
 #define MEAN_SIDE_MAX 16 /* of a block whose sum has 16 bits */
+#define LEVELS_MAX 8 /* of a pyramid */
+
+typedef struct {
+    int iterations, edge;
+    float step_min, scale, locking, noise, correlation_min, ratio2_max;
+} Search;
+
+typedef struct {
+    float correlation_min, ratio_doubtful, ratio_max, copied_noise, resting_px, resting_max;
+} ErrorModel;
+
+typedef struct {
+    int iterations;
+    double growth, sigmas, scale2, scale2_min, scale2_max, model_error2, extent2, ridge;
+} FitLimits;
 
 /* What they do is said in _compiled.pyi. */
 void warp_bicubic(Array source, Array x, Array y, const float *node_row, const float *node_col, Array out, int deep,
                   float *scratch); /* 10 rows, each 2 LANES longer than one of `out` */
-void refine_matches(Array prev, Array next, Array points, Array guesses, Array moments, int iterations, float step_min,
-                    int edge);
+void local_contrast(Array level, Array out, int reach, int32_t *scratch); /* 2 rows of zeros, each `reach` longer */
+void refine_matches(Array prev, Array next, Array points, const float *gain, Array guesses, Array out, Search search);
+void combine_levels(Array points, Array measured, Array by_level, ErrorModel model, Array out);
 void strongest_corners(Array gray, int margin, Array best, Array places, void *scratch); /* 3 (BLOCK + 2) rows of zeros */
 void block_means(Array plane, Array out, uint16_t *scratch); /* a row */
 void area_means(Array plane, Array out, int deep, int64_t *scratch); /* 3 rows of zeros, each one longer */
 void transfer_points(const double *H, Array points, Array out);
 void transfer_errors(const double *H, Array prev, Array next, double *out);
 void fit_group(Array prev, Array next, const double *trust, Array scales, double *H, double *scratch); /* 2 per match */
+void score_similarities(Array prev, Array flow, const double *tolerance2, Array similarities, Array nearness,
+                        float *scratch); /* 5 per match */
+int fit_homography(Array prev, Array next, Array trust, Array priors, FitLimits limits, Array residual, double *weight,
+                   Array equations);
 int fit_mesh(Array points, Array residuals, const double *trust, Array scales, Array bending, Array values,
              double *scratch); /* `bending` and `values` again */
 int band_factorise(Array band);

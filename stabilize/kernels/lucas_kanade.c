@@ -110,16 +110,30 @@ INLINE void compare(const Patch *patch, const I16 *levels, float *moments) {
     moments[3] = (a + c - sqrtf((a - c) * (a - c) + 4 * b * b)) / 2 * scale;
 }
 
-KERNEL void refine_matches(Array prev, Array next, Array points, Array guesses, Array moments, int iterations,
-                           float step_min, int edge) {
+/* sin(2 pi turns), to 0.001. */
+INLINE float sine(float turns) {
+    float near = turns - floorf(turns + 0.5f), rough = 16 * near * (0.5f - fabsf(near));
+    return rough + 0.225f * (rough * fabsf(rough) - rough);
+}
+
+KERNEL void refine_matches(Array prev, Array next, Array points, const float *gain, Array guesses, Array out,
+                           Search search) {
     for (int i = 0; i < points.rows; i++) {
-        float x = ROW(float, points, i)[0], y = ROW(float, points, i)[1], *guess = ROW(float, guesses, i);
-        Patch patch;
-        I16 levels[WINDOW] = {0};
-        memset(ROW(float, moments, i), 0, 4 * sizeof(float));
-        if (!touches(prev, x, y) || !touches(next, guess[0], guess[1])) continue;
-        read_patch(prev, x, y, guess, edge, &patch);
-        if (descend(&patch, next, guess, levels, iterations, step_min))
-            compare(&patch, levels, ROW(float, moments, i));
+        float *guess = ROW(float, guesses, i), *found = ROW(float, out, i), moments[4] = {0};
+        float here[2] = {ROW(float, points, i)[0] / search.scale, ROW(float, points, i)[1] / search.scale};
+        float there[2] = {guess[0] / search.scale, guess[1] / search.scale};
+        if (touches(prev, here[0], here[1]) && touches(next, there[0], there[1])) {
+            Patch patch;
+            I16 levels[WINDOW] = {0};
+            read_patch(prev, here[0], here[1], there, search.edge, &patch);
+            if (descend(&patch, next, there, levels, search.iterations, search.step_min)) compare(&patch, levels, moments);
+        }
+        for (int axis = 0; axis < 2; axis++)
+            found[axis] = (there[axis] - search.locking * (sine(there[axis]) - sine(here[axis]))) * search.scale;
+        float power = sqrtf(moments[0] * moments[2]) + 1, gradient2 = moments[3] > 1 ? moments[3] : 1;
+        found[3] = gain[i] * search.noise * gain[i] * search.noise / gradient2;
+        found[2] = 2 * (power - moments[1]) / gradient2 + found[3];
+        found[4] = moments[1] / power;
+        if (found[4] > search.correlation_min && found[2] < search.ratio2_max) guess[0] = found[0], guess[1] = found[1];
     }
 }

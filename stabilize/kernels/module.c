@@ -5,8 +5,8 @@
 #include "kernels.h"
 #include "processor.h"
 
-#define INTERFACE 4 /* as in __init__.py */
-#define ARRAYS_MAX 6
+#define INTERFACE 5 /* as in __init__.py */
+#define ARRAYS_MAX 7
 #define SIDE_MAX 32000 /* coordinates have 16 bits */
 
 typedef struct {
@@ -54,6 +54,10 @@ static PyObject *release(Arguments *given, int fit) {
 
 static int has_shape(Array array, int rows, int cols) { return array.rows == rows && array.cols == cols; }
 
+static int are_matches(Array prev, Array next, Array one_each) {
+    return prev.cols == 2 && has_shape(next, prev.rows, 2) && has_shape(one_each, 1, prev.rows);
+}
+
 static int is_plane(Array array) {
     return array.rows > 0 && array.cols >= LANES && array.rows <= SIDE_MAX && array.cols <= SIDE_MAX;
 }
@@ -74,18 +78,49 @@ static PyObject *call_warp_bicubic(PyObject *module, PyObject *arguments) {
     return release(&given, fit);
 }
 
+static PyObject *call_local_contrast(PyObject *module, PyObject *arguments) {
+    Arguments given = {0};
+    PyObject **o = given.objects;
+    int reach;
+    int fit = PyArg_ParseTuple(arguments, "OOi", o, o + 1, &reach) && hold(&given, "hh", 1);
+    Array *a = given.arrays, level = a[0], out = a[1];
+    fit = fit && level.rows > BORDER && level.cols > BORDER && reach >= 0 && reach <= BORDER &&
+          has_shape(out, level.rows + 2 * BORDER, level.cols + 2 * BORDER) &&
+          reserve(&given, level.cols + reach, 2 * sizeof(int32_t));
+    Py_BEGIN_ALLOW_THREADS
+    if (fit) local_contrast(level, out, reach, given.scratch);
+    Py_END_ALLOW_THREADS
+    return release(&given, fit);
+}
+
 static PyObject *call_refine_matches(PyObject *module, PyObject *arguments) {
     Arguments given = {0};
     PyObject **o = given.objects;
-    int iterations, edge;
-    float step_min;
-    int fit = PyArg_ParseTuple(arguments, "OOOOOifi", o, o + 1, o + 2, o + 3, o + 4, &iterations, &step_min, &edge) &&
-              hold(&given, "hhfff", 2);
-    Array *a = given.arrays, prev = a[0], next = a[1], points = a[2], guesses = a[3], moments = a[4];
-    fit = fit && is_plane(prev) && is_plane(next) && points.cols == 2 && has_shape(guesses, points.rows, 2) &&
-          has_shape(moments, points.rows, 4) && edge >= 0 && edge <= BORDER;
+    Search s;
+    int fit = PyArg_ParseTuple(arguments, "OOOOOOiiffffff", o, o + 1, o + 2, o + 3, o + 4, o + 5, &s.iterations, &s.edge,
+                               &s.step_min, &s.scale, &s.locking, &s.noise, &s.correlation_min, &s.ratio2_max) &&
+              hold(&given, "hhffff", 2);
+    Array *a = given.arrays, prev = a[0], next = a[1], points = a[2], gain = a[3], guesses = a[4], out = a[5];
+    fit = fit && is_plane(prev) && is_plane(next) && are_matches(points, guesses, gain) &&
+          has_shape(out, points.rows, 5) && s.edge >= 0 && s.edge <= BORDER;
     Py_BEGIN_ALLOW_THREADS
-    if (fit) refine_matches(prev, next, points, guesses, moments, iterations, step_min, edge);
+    if (fit) refine_matches(prev, next, points, ROW(float, gain, 0), guesses, out, s);
+    Py_END_ALLOW_THREADS
+    return release(&given, fit);
+}
+
+static PyObject *call_combine_levels(PyObject *module, PyObject *arguments) {
+    Arguments given = {0};
+    PyObject **o = given.objects;
+    ErrorModel m;
+    int fit = PyArg_ParseTuple(arguments, "OOOOffffff", o, o + 1, o + 2, o + 3, &m.correlation_min, &m.ratio_doubtful,
+                               &m.ratio_max, &m.copied_noise, &m.resting_px, &m.resting_max) &&
+              hold(&given, "ffff", 1);
+    Array *a = given.arrays, points = a[0], measured = a[1], by_level = a[2], out = a[3];
+    fit = fit && points.cols == 2 && by_level.cols == 4 && by_level.rows > 0 && by_level.rows <= LEVELS_MAX &&
+          measured.cols == 5 && measured.rows == (int64_t)by_level.rows * points.rows && has_shape(out, points.rows, 4);
+    Py_BEGIN_ALLOW_THREADS
+    if (fit) combine_levels(points, measured, by_level, m, out);
     Py_END_ALLOW_THREADS
     return release(&given, fit);
 }
@@ -135,7 +170,7 @@ static PyObject *call_area_means(PyObject *module, PyObject *arguments) {
     return release(&given, fit);
 }
 
-/* The next three keep the interpreter lock: they take less time than getting it back would. */
+/* The next five keep the interpreter lock: they take less time than getting it back would. */
 static PyObject *call_transfer_points(PyObject *module, PyObject *arguments) {
     Arguments given = {0};
     PyObject **o = given.objects;
@@ -144,10 +179,6 @@ static PyObject *call_transfer_points(PyObject *module, PyObject *arguments) {
     fit = fit && has_shape(H, 1, 9) && points.cols == 2 && has_shape(out, points.rows, 2);
     if (fit) transfer_points(ROW(double, H, 0), points, out);
     return release(&given, fit);
-}
-
-static int are_matches(Array prev, Array next, Array one_each) {
-    return prev.cols == 2 && has_shape(next, prev.rows, 2) && has_shape(one_each, 1, prev.rows);
 }
 
 static PyObject *call_transfer_errors(PyObject *module, PyObject *arguments) {
@@ -169,6 +200,34 @@ static PyObject *call_fit_group(PyObject *module, PyObject *arguments) {
           reserve(&given, prev.rows, 2 * sizeof(double));
     if (fit) fit_group(prev, next, ROW(double, trust, 0), scales, ROW(double, H, 0), given.scratch);
     return release(&given, fit);
+}
+
+static PyObject *call_score_similarities(PyObject *module, PyObject *arguments) {
+    Arguments given = {0};
+    PyObject **o = given.objects;
+    int fit = PyArg_ParseTuple(arguments, "OOOOO", o, o + 1, o + 2, o + 3, o + 4) && hold(&given, "ddddf", 1);
+    Array *a = given.arrays, prev = a[0], flow = a[1], tolerance2 = a[2], similarities = a[3], nearness = a[4];
+    fit = fit && are_matches(prev, flow, tolerance2) && prev.rows > 0 && similarities.cols == 4 &&
+          has_shape(nearness, similarities.rows, prev.rows) && reserve(&given, prev.rows, 5 * sizeof(float));
+    if (fit) score_similarities(prev, flow, ROW(double, tolerance2, 0), similarities, nearness, given.scratch);
+    return release(&given, fit);
+}
+
+static PyObject *call_fit_homography(PyObject *module, PyObject *arguments) {
+    Arguments given = {0};
+    PyObject **o = given.objects;
+    FitLimits l;
+    int fit = PyArg_ParseTuple(arguments, "OOOOOOOidddddddd", o, o + 1, o + 2, o + 3, o + 4, o + 5, o + 6, &l.iterations,
+                               &l.growth, &l.sigmas, &l.scale2, &l.scale2_min, &l.scale2_max, &l.model_error2,
+                               &l.extent2, &l.ridge) &&
+              hold(&given, "ddddddd", 3);
+    Array *a = given.arrays, prev = a[0], next = a[1], trust = a[2], priors = a[3], residual = a[4], weight = a[5];
+    Array equations = a[6];
+    fit = fit && are_matches(prev, next, weight) && has_shape(trust, 2, prev.rows) && has_shape(priors, 16, 8) &&
+          has_shape(residual, prev.rows, 2) && has_shape(equations, 9, 8);
+    int definite = fit && fit_homography(prev, next, trust, priors, l, residual, ROW(double, weight, 0), equations);
+    Py_XDECREF(release(&given, fit));
+    return fit ? PyBool_FromLong(definite) : NULL;
 }
 
 static PyObject *call_fit_mesh(PyObject *module, PyObject *arguments) {
@@ -226,13 +285,17 @@ static PyObject *call_band_multiply(PyObject *module, PyObject *arguments) {
 
 static PyMethodDef functions[] = {
     {"warp_bicubic", call_warp_bicubic, METH_VARARGS, NULL},
+    {"local_contrast", call_local_contrast, METH_VARARGS, NULL},
     {"refine_matches", call_refine_matches, METH_VARARGS, NULL},
+    {"combine_levels", call_combine_levels, METH_VARARGS, NULL},
     {"strongest_corners", call_strongest_corners, METH_VARARGS, NULL},
     {"block_means", call_block_means, METH_VARARGS, NULL},
     {"area_means", call_area_means, METH_VARARGS, NULL},
     {"transfer_points", call_transfer_points, METH_VARARGS, NULL},
     {"transfer_errors", call_transfer_errors, METH_VARARGS, NULL},
     {"fit_group", call_fit_group, METH_VARARGS, NULL},
+    {"score_similarities", call_score_similarities, METH_VARARGS, NULL},
+    {"fit_homography", call_fit_homography, METH_VARARGS, NULL},
     {"fit_mesh", call_fit_mesh, METH_VARARGS, NULL},
     {"band_factorise", call_band_factorise, METH_VARARGS, NULL},
     {"band_solve", call_band_solve, METH_VARARGS, NULL},

@@ -132,8 +132,9 @@ def _mark(frames: list[_Frame], *, ends_shot: bool) -> None:
 
 def _steps(steps: Float32) -> Float32:
     """A cell without a match moves like the others."""
-    known = np.isfinite(steps[:, 0])
-    return np.where(known[:, None], steps, steps[known].mean(axis=0) if known.any() else 0).astype(np.float32)
+    shift = steps.view(np.complex64)
+    known = np.isfinite(shift)
+    return np.where(known, shift, shift[known].mean() if known.any() else np.complex64()).view(np.float32)
 
 
 def _contrast(thumbnail: UInt8) -> UInt8:

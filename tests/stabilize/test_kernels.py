@@ -10,12 +10,16 @@ from stabilize import kernels
 from stabilize.core import WarpField
 from stabilize.fields import banded
 from stabilize.kernels.status import kernel_status
+from stabilize.motion.fitting.homography import Hypotheses, WeightedMatches, fit_homography
 from stabilize.motion.fitting.mesh import fit_mesh
 from stabilize.motion.fitting.models import errors, transfer
 from stabilize.motion.layers.subject import _group_motion
+from stabilize.motion.parameters import PARAMETERS
 from stabilize.motion.sources import PicturePair, prepare
 from stabilize.motion.sources.klt import klt
 from stabilize.motion.tracking.corners import corners
+from stabilize.motion.tracking.levels import combine_levels
+from stabilize.motion.tracking.lucas_kanade import contrast_pyramid, track_points
 from stabilize.rendering.planes import CpuWarp
 from stabilize.settings import RenderConfig
 from stabilize.video.decode.downscale import downscale_plane
@@ -105,11 +109,49 @@ def test_points_are_followed_to_where_they_went_as_by_numpy(shift):
 
 @built
 def test_points_that_are_nowhere_are_not_found():
-    level, moments = texture(100, 100).astype(np.int16), np.ones((4, 4), np.float32)
-    nowhere = np.array([[np.nan, 5], [5, np.inf], [-8, 5], [5, 1e30]], np.float32)
+    pyramid, brightness = contrast_pyramid(texture(100, 100)), np.full(4, 100, np.float32)
+    nowhere = np.array([[np.nan, 5], [5, np.inf], [-200, 5], [5, 1e30]], np.float32)
     for points, guesses in ((nowhere, np.full_like(nowhere, 30)), (np.full_like(nowhere, 30), nowhere)):
-        kernels.compiled.refine_matches(level, level, points, guesses, moments, 8, 0.02, 3)
-        assert not moments.any()
+        assert not track_points(pyramid, pyramid, points, guesses, brightness)[1].any()
+
+
+@built
+@pytest.mark.parametrize("shape", [(21, 21), (45, 83), (360, 640)])
+def test_the_local_contrast_is_that_of_opencv(shape):
+    gray = np.random.default_rng(0).choice(np.array([0, 90, 255], np.uint8), shape)
+    for compiled, plain in zip(*with_and_without(lambda: contrast_pyramid(gray)), strict=True):
+        np.testing.assert_allclose(compiled, plain, atol=1)
+
+
+@built
+@pytest.mark.parametrize("still", [0, 10, 200], ids="{} still".format)
+def test_levels_are_combined_as_by_numpy(still):
+    rng = np.random.default_rng(5)
+    points = rng.uniform(0, 600, (300, 2)).astype(np.float32)
+    places = points + (np.arange(300) >= still)[:, None] * (4 + rng.normal(0, 0.3, (5, 300, 2)))
+    floor2 = rng.exponential(0.3, (5, 300))
+    quality = floor2 + rng.exponential(3, floor2.shape), floor2, rng.uniform(0.3, 1, floor2.shape)
+    measured = np.dstack([places, *quality]).astype(np.float32)
+    np.testing.assert_allclose(*with_and_without(lambda: combine_levels(points, measured)), atol=1e-3)
+
+
+@built
+@pytest.mark.parametrize(("count", "extent"), [(1, 1.0), (12, 1.0), (500, 1.0), (500, 0.1)])
+def test_the_homography_is_fitted_as_by_numpy(count, extent):
+    rng, pixel = np.random.default_rng(6), 1 / 320
+    prev = rng.uniform(-extent, extent, (count, 2)) @ (1, 1j)
+    next_ = prev * (1.004 + 0.01j) / (1 + 0.003 * prev.real) + 0.02 + rng.normal(0, 0.1 * pixel, (count, 2)) @ (1, 1j)
+    next_[2::3] += 0.03j
+    matches = WeightedMatches(prev, next_, (rng.uniform(0.05, 0.3, count) * pixel) ** 2, rng.random(count), pixel)
+
+    def fit():
+        return fit_homography(matches, Hypotheses(matches, matches.weight, PARAMETERS).best(matches.weight), PARAMETERS)
+
+    compiled, plain = with_and_without(fit)
+    assert np.abs(compiled.residual[::3]).max() < 0.5 * pixel
+    np.testing.assert_allclose(compiled.H_next_prev, plain.H_next_prev, atol=1e-7)
+    np.testing.assert_allclose(compiled.residual, plain.residual, atol=1e-7)
+    assert compiled.variance == pytest.approx(plain.variance, rel=1e-4)
 
 
 @built

@@ -12,9 +12,10 @@ from dataclasses import dataclass
 
 import numpy as np
 
+from stabilize import kernels
 from stabilize.core import Float
 from stabilize.fields.similarity import Complex
-from stabilize.motion.fitting.models import median
+from stabilize.motion.fitting.models import as_points, median
 from stabilize.motion.parameters import MotionParameters
 
 SEEDS = np.random.default_rng(0).random((2, 32))  # fixed, so that a pair always gives the same result
@@ -25,6 +26,7 @@ ANCHOR, EXTENT2_MIN = 0.012, 0.06  # weight against bending, where the inliers' 
 _SHEARS = np.array([[1, 0, 0, 0, -1, 0, 0, 0], [0, 1, 0, 1, 0, 0, 0, 0], *np.eye(8)[6:]])
 _DIAGONAL = np.array([1, 0, 0, 0, 1, 0, 0, 0])
 _BENDING, _ZOOM = _SHEARS.T @ _SHEARS, np.outer(_DIAGONAL, _DIAGONAL) / 3
+_RIDGE, _TERM_RIDGE = 1e-6, 0.05  # a term without matches is zero
 
 
 @dataclass(frozen=True, slots=True)
@@ -79,21 +81,21 @@ class Hypotheses:
         one, other = np.searchsorted(chance, SEEDS * chance[-1])
         base = prev[one] - prev[other]
         turn = (flow[one] - flow[other]) * base.conj() / (squared(base) + (parameters.local_px * matches.pixel) ** 2)
-        self._turn, self._shift = np.append(0, turn), np.append(0, flow[one] - turn * prev[one])
-        # The residuals of all hypotheses and matches, as one product of matrices
-        a, b, x, y = self._turn.real, self._turn.imag, self._shift.real, self._shift.imag
-        zero, unit = np.zeros(len(a)), np.ones(len(a))
-        motions = np.array([[-a, b, -x, unit, zero], [-b, -a, -y, zero, unit]], np.float32).transpose(0, 2, 1)
-        tolerance = np.sqrt((parameters.inlier_px * matches.pixel / 2) ** 2 + SIGMAS**2 / 2 * matches.variance)
-        points = np.array([prev.real, prev.imag, np.ones(len(prev)), flow.real, flow.imag]) / tolerance
-        off = motions @ points.astype(np.float32)
-        off *= off
-        self._nearness = 1 / (1 + off[0] + off[1])
+        self._motions = np.zeros((1 + len(turn), 2), complex)  # the flow is turn * point + shift
+        self._motions[1:, 0], self._motions[1:, 1] = turn, flow[one] - turn * prev[one]
+        tolerance2 = (parameters.inlier_px * matches.pixel / 2) ** 2 + SIGMAS**2 / 2 * matches.variance
+        self._nearness = np.empty((len(self._motions), len(prev)), np.float32)
+        if kernels.USED:
+            given = as_points(prev), as_points(flow), tolerance2[None], self._motions.view(np.float64)
+            kernels.compiled.score_similarities(*given, self._nearness)
+        else:
+            off2 = squared(flow - self._motions[:, :1] * prev - self._motions[:, 1:])
+            np.divide(tolerance2, tolerance2 + off2, out=self._nearness)
 
     def best(self, vote: Float) -> Complex:
         """Return the residuals (k,) of the hypothesis with the most votes; votes may be negative."""
-        best = int((self._nearness @ vote.astype(np.float32)).argmax())
-        return np.asarray(self._flow - self._turn[best] * self._prev - self._shift[best])
+        turn, shift = self._motions[(self._nearness @ vote.astype(np.float32)).argmax()]
+        return np.asarray(self._flow - turn * self._prev - shift)
 
 
 def fit_homography(
@@ -108,34 +110,59 @@ def fit_homography(
     Their scale follows the spread of the inliers, so it is tight on a flat scene and wide on a deep one, unless
     `scales_px` prescribes it for each iteration. A `basis` (m, k) adds a linear term to the displacement.
     """
-    pixel, design = matches.pixel, _design(matches.prev, matches.next, basis)
-    flat, inlier2 = design.reshape(len(design), -1), (parameters.inlier_px * pixel) ** 2
-    precision, tolerance2 = matches.weight * _precision(matches, parameters), SIGMAS**2 * matches.variance
-    ridge = np.diag(np.where(np.arange(len(design) - 1) < 8, 1e-6, 0.05))  # a term without matches is zero
+    precision = _precision(matches, parameters)
+    solution, normal, weight, residual = _reweighted(matches, precision, residual, parameters, (basis, scales_px))
+    total = weight.sum()
+    spread2 = float(weight @ squared(residual) / total)
+    overlapping = 2 * weight @ (1 / precision)  # coarse windows share their pixels
+    independent = min(max(min(total**2 / (weight @ weight) - 6, overlapping), 0.5), 4 * INDEPENDENT_MAX)
+    noise2 = spread2 / 4 + weight @ matches.variance / total / SIGMAS**2
+    variance = noise2 * total / independent * np.vdot(np.linalg.inv(normal), _FRAME_MOMENTS)
+    H_next_prev, term = np.eye(3), solution[8:].reshape(2, -1)
+    H_next_prev.flat[:8] += solution[:8]
+    return RobustFit(H_next_prev, term[0] + 1j * term[1], residual, spread2**0.5, float(variance))
+
+
+def _reweighted(
+    matches: WeightedMatches,
+    precision: Float,
+    residual: Complex,
+    parameters: MotionParameters,
+    term: tuple[Float | None, Sequence[float]],
+) -> tuple[Float, Float, Float, Complex]:
+    """Return the unknowns, the homography's normal matrix (8, 8), and the weights and residuals (k,) of the matches."""
+    (basis, scales_px), pixel, precision = term, matches.pixel, matches.weight * precision
+    inlier2, model_error2 = (parameters.inlier_px * pixel) ** 2, (parameters.model_error_px * pixel) ** 2
+    scale2, scale2_min, scale2_max = inlier2 / 4, inlier2 / 64, (parameters.local_px * pixel) ** 2
     expected2 = inlier2 / 2 + parameters.distortion**2 * median(squared(matches.next - matches.prev))
-    distance2, scale2, total = squared(residual), inlier2 / 4, 0.0
+    priors = np.array([(_BENDING + _ZOOM) / (expected2 * INDEPENDENT_MAX), ANCHOR * _BENDING])
+    if kernels.USED and basis is None and not scales_px:
+        residual, weight, equations = residual.copy(), np.empty(len(residual)), np.empty((9, 8))
+        given = as_points(matches.prev), as_points(matches.next), np.array([precision, matches.variance])
+        written = as_points(residual), weight[None], equations
+        limits = ITERATIONS_MAX, GROWTH, SIGMAS, scale2, scale2_min, scale2_max, model_error2, EXTENT2_MIN, _RIDGE
+        if not kernels.compiled.fit_homography(*given, priors.reshape(-1, 8), *written, *limits):
+            raise np.linalg.LinAlgError("the matrix is not positive definite")
+        return equations[8], equations[:8], weight, residual
+    design = _design(matches.prev, matches.next, basis)
+    flat, tolerance2 = design.reshape(len(design), -1), SIGMAS**2 * matches.variance
+    ridge = np.diag(np.where(np.arange(len(design) - 1) < 8, _RIDGE, _TERM_RIDGE))
+    distance2, total = squared(residual), 0.0
     for iteration, given_px in enumerate(scales_px or (0,) * ITERATIONS_MAX):
         weight = precision / (1 + distance2 / (((given_px * pixel) ** 2 or scale2) + tolerance2)) ** 2 + 1e-12
         product = (design[:-1] * weight).reshape(len(ridge), -1) @ flat.T
         normal, before, total = product[:, :-1] + ridge, total, weight.sum()
         # Whatever bends a small part of the frame is no evidence for the rest.
         extent2 = (product[0, 0] + product[1, 1] - (product[0, 2] ** 2 + product[1, 2] ** 2) / total) / total
-        noise2 = weight @ matches.variance + total * (parameters.model_error_px * pixel) ** 2
-        normal[:8, :8] += (_BENDING + _ZOOM) * (noise2 / expected2 / INDEPENDENT_MAX)
-        normal[:8, :8] += _BENDING * (total * ANCHOR * max(1 - extent2 / EXTENT2_MIN, 0))
+        noise2, compact = weight @ matches.variance + total * model_error2, max(1 - extent2 / EXTENT2_MIN, 0)
+        normal[:8, :8] += noise2 * priors[0] + total * compact * priors[1]
         solution = np.linalg.solve(normal, product[:, -1])
         x, y = (flat[-1] - solution @ flat[:-1]).reshape(2, -1)
         distance2 = x * x + y * y
-        spread2 = float(weight @ distance2 / total)
-        scale2 = min(max(2 * SIGMAS * spread2, inlier2 / 64), (parameters.local_px * pixel) ** 2)
+        scale2 = min(max(2 * SIGMAS * (weight @ distance2) / total, scale2_min), scale2_max)
         if not given_px and iteration >= 2 and total < GROWTH * before:
             break
-    overlapping = 2 * np.sum(weight / _precision(matches, parameters))  # coarse windows share their pixels
-    independent = np.clip(np.minimum(total**2 / (weight @ weight) - 6, overlapping), 0.5, 4 * INDEPENDENT_MAX)
-    noise2 = spread2 / 4 + weight @ matches.variance / total / SIGMAS**2
-    variance = noise2 * total / independent * np.sum(np.linalg.inv(normal[:8, :8]) * _FRAME_MOMENTS)
-    H_next_prev, term = np.eye(3) + np.append(solution[:8], 0).reshape(3, 3), solution[8:].reshape(2, -1)
-    return RobustFit(H_next_prev, term[0] + 1j * term[1], x + 1j * y, spread2**0.5, float(variance))
+    return solution, normal[:8, :8], weight, x + 1j * y
 
 
 def _precision(matches: WeightedMatches, parameters: MotionParameters) -> Float:

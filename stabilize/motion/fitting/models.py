@@ -10,7 +10,7 @@ import numpy as np
 from numpy.typing import ArrayLike
 
 from stabilize import kernels
-from stabilize.core import Float
+from stabilize.core import Float, Float32
 from stabilize.fields.similarity import Complex
 
 RIDGE = 1e-9  # keeps the equations of points on a line solvable
@@ -108,7 +108,7 @@ def as_points(values: Complex) -> Float:
     return np.ascontiguousarray(values).view(np.float64).reshape(-1, 2)
 
 
-def as_complex(points: Float) -> Complex:
+def as_complex(points: Float | Float32) -> Complex:
     """Return points (k, 2) as complex numbers (k,)."""
     return np.ascontiguousarray(points, np.float64).view(np.complex128)[:, 0]
 

@@ -18,6 +18,7 @@ from numpy.typing import NDArray
 
 from stabilize.core import Float32, UInt8
 from stabilize.fields.coherence import Gradients, block_grid, coherence
+from stabilize.motion.fitting.models import as_complex
 from stabilize.motion.sources import PointMatches
 from stabilize.motion.tracking.corners import Corners
 from stabilize.motion.tracking.stored_matches import CELL_WEIGHT
@@ -97,10 +98,10 @@ def overlay_regions(blocks: Mask) -> list[list[int]]:
 
 def cell_steps(before: Corners, matches: PointMatches) -> Float32:
     """Return how far the point of each cell (cells, 2) moved in a pair, in pixels; NaN where it was not found."""
-    steps = np.full((before.grid[0] * before.grid[1], 2), np.nan, np.float32)
+    steps = np.full(before.grid[0] * before.grid[1], complex(np.nan, np.nan), np.complex64)
     found = matches.weight >= CELL_WEIGHT  # a coarser window may show an object beside its cell
-    steps[before.cell[found]] = (matches.points - before.points)[found]
-    return steps
+    steps[before.cell[found]] = as_complex(matches.points - before.points)[found]
+    return steps[:, None].view(np.float32)
 
 
 def _moved(steps: Float32) -> Mask:

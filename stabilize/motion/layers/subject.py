@@ -88,9 +88,10 @@ class SubjectFollower:
         weight = matches.weight * ((moved >= FIXED_UNITS) | (from_camera <= 2 * moved))
         if np.count_nonzero(weight) < MATCHES_MIN:
             return self._followed(NOTHING.step, 0.0)
-        cell = self._cell_of(prev)
+        relative = np.ascontiguousarray(prev.T) / self._extent[:, None]
+        cell = self._cell_of(relative)
         apart = 1 - 1 / (1 + (from_camera / APART_UNITS) ** 4)  # small parallax is everywhere, and outweighs a person
-        inner = 1 - np.abs(prev / self._extent).max(axis=1).clip(0, 1) ** 2
+        inner = 1 - np.minimum(np.maximum(*np.abs(relative)), 1) ** 2
         belief = self._cells.ravel()[cell]
         H_group = _group_motion(prev, next_, weight * (belief**3 + FIRST * apart * inner) + 1e-9)
         if not SCALES[0] < np.hypot(*H_group[:2, 0]) < SCALES[1]:
@@ -112,10 +113,11 @@ class SubjectFollower:
         self._candidate.add(self._sighting(step, float(weight @ follows)), interval_s)
         return self._followed(step, trust)
 
-    def _cell_of(self, points: Float) -> NDArray[np.intp]:
+    def _cell_of(self, relative: Float) -> NDArray[np.intp]:
+        """Return the cell of each point, from its coordinates (2, k) of -1 to 1."""
         rows, cols = self._cells.shape
-        at = ((points / self._extent + 1) / 2 * (cols, rows)).astype(np.intp).clip(0, (cols - 1, rows - 1))
-        return np.asarray(at[:, 1] * cols + at[:, 0])
+        col, row = ((relative.clip(-1, 1 - 1e-9) + 1) * [[cols / 2], [rows / 2]]).astype(np.intp)
+        return np.asarray(row * cols + col)
 
     def _learn(self, cell: NDArray[np.intp], evidence: Float, weight: Float32, interval_s: float) -> None:
         """Move the belief of each cell by the mean evidence (k,), -1 to 1, of its matches."""

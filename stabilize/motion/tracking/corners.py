@@ -10,6 +10,7 @@ from numpy.typing import NDArray
 
 from stabilize import kernels
 from stabilize.core import Float, Float32, UInt8
+from stabilize.motion.fitting.models import as_complex, as_points
 
 CELL_PX = 20
 MARGIN_PX = 6  # half a window of Lucas-Kanade: nearer to the border it is cut off
@@ -51,7 +52,7 @@ class Corners:
 
     def to_unit(self, points_px: Float32) -> Float:
         """Return points (k, 2) of the frame in units."""
-        return np.asarray((points_px - (np.array(self.size) - 1) / 2) * (2 / max(self.size)))
+        return as_points((as_complex(points_px) - complex(*self.size) / 2 + (0.5 + 0.5j)) * (2 / max(self.size)))
 
     def to_px(self, points: Float) -> Float32:
         """Return points (k, 2) in units as pixels of the frame."""
@@ -68,7 +69,7 @@ def corners(gray: UInt8, strength_min: float = MIN_EIGENVALUE) -> Corners:
     grid, size = cell_grid(*gray.shape), (gray.shape[1], gray.shape[0])
     at, best = _strongest(gray, grid)
     cell = np.flatnonzero(best > strength_min)
-    return Corners(at[cell], cell, best[cell], grid, size)
+    return Corners(at.take(cell, axis=0), cell, best[cell], grid, size)
 
 
 def _strongest(gray: UInt8, grid: tuple[int, int]) -> tuple[Float32, Float32]:

@@ -7,7 +7,9 @@ from dataclasses import replace
 from itertools import islice, pairwise
 
 import numpy as np
+from numpy.typing import NDArray
 
+from stabilize.motion.fitting.models import as_complex, as_points
 from stabilize.motion.sources import Follow, MotionSource, PicturePair, PointMatches, at_points, available_sources
 from stabilize.motion.tracking.corners import MARGIN_PX, MIN_EIGENVALUE, Corners
 from stabilize.motion.tracking.view import View
@@ -80,7 +82,7 @@ def follow_views(
 def found_fraction(at: Corners, matches: PointMatches) -> float:
     """Return the weight of the matches that move like a neighbour, over the number of corners above the noise."""
     is_found, flow = matches.weight > 0, matches.points - at.points
-    agrees = (np.abs(np.diff(flow, axis=0)).max(axis=1, initial=0) < CONTINUED_ERROR_PX) & is_found[1:] & is_found[:-1]
+    agrees = (_longer_axis(flow[1:] - flow[:-1]) < CONTINUED_ERROR_PX) & is_found[1:] & is_found[:-1]
     return float(matches.weight[1:] @ agrees) / max(int(np.count_nonzero(at.strength > MIN_EIGENVALUE)), 1)
 
 
@@ -91,17 +93,22 @@ def continue_tracks(before: Corners, matches: PointMatches, fresh: Corners) -> C
     inside = np.minimum(np.minimum(x, width - 1 - x), np.minimum(y, height - 1 - y)) >= MARGIN_PX / 2
     found = np.flatnonzero(inside & (matches.weight > 0) & (matches.error_px < CONTINUED_ERROR_PX))
     found = found[np.argsort(matches.error_px[found], kind="stable")]
-    col, row = np.minimum(x[found] // (width // cols), cols - 1), np.minimum(y[found] // (height // rows), rows - 1)
-    reached, first = np.unique((row * cols + col).astype(np.intp), return_index=True)
-    points, strength = np.zeros((rows * cols, 2), np.float32), np.zeros(rows * cols, np.float32)
+    col, row = (x[found].astype(np.intp) // (width // cols), y[found].astype(np.intp) // (height // rows))
+    reached, first = np.unique(np.minimum(row, rows - 1) * cols + np.minimum(col, cols - 1), return_index=True)
+    points, strength = np.zeros(rows * cols, np.complex64), np.zeros(rows * cols, np.float32)
     origin = np.full(rows * cols, -1)
-    points[fresh.cell], strength[fresh.cell] = fresh.points, fresh.strength
-    arrived, origin[reached] = matches.points[found[first]], before.cell[found[first]]
+    points[fresh.cell], strength[fresh.cell] = as_complex(fresh.points), fresh.strength
+    arrived, origin[reached] = as_complex(matches.points)[found[first]], before.cell[found[first]]
     # A track slides off its corner over time, so it is put back on a corner that is found nearby.
-    is_near = (strength[reached] > MIN_EIGENVALUE) & (np.abs(points[reached] - arrived).max(axis=1) < SNAP_PX)
-    points[reached[~is_near]] = arrived[~is_near]
+    corner = points[reached]
+    is_near = (strength[reached] > MIN_EIGENVALUE) & (_longer_axis(as_points(corner - arrived)) < SNAP_PX)
+    points[reached] = np.where(is_near, corner, arrived)
     cell = np.flatnonzero((strength > 0) | (origin >= 0))
-    return replace(fresh, points=points[cell], cell=cell, strength=strength[cell], origin=origin)
+    return replace(fresh, points=points[cell, None].view(np.float32), cell=cell, strength=strength[cell], origin=origin)
+
+
+def _longer_axis(vectors: NDArray[np.floating]) -> NDArray[np.floating]:
+    return np.asarray(np.maximum(*np.abs(vectors).T))
 
 
 def _with_errors(matches: PointMatches, at: Corners) -> PointMatches:
@@ -111,6 +118,6 @@ def _with_errors(matches: PointMatches, at: Corners) -> PointMatches:
         weight = np.where(weight >= WEIGHT_MIN, weight, 0) * np.minimum(at.strength / MIN_EIGENVALUE, 1) ** 2
         error = ASSUMED_ERROR_PX / np.sqrt(np.maximum(weight, WEIGHT_MIN**2))
     is_finite = np.isfinite(matches.points[:, 0] + matches.points[:, 1] + weight + error)
-    points = np.where((is_finite & (weight > 0))[:, None], matches.points, at.points)
+    points = as_points(np.where(is_finite & (weight > 0), as_complex(matches.points), as_complex(at.points)))
     weight, error = np.where(is_finite, weight, 0), np.where(is_finite, error, CONTINUED_ERROR_PX)
     return PointMatches(*(np.asarray(values, np.float32) for values in (points, weight, error)))

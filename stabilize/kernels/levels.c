@@ -1,0 +1,44 @@
+/* The loop of motion/tracking/levels.py, which explains it. */
+#include "kernels.h"
+
+enum { X, Y, RATIO2, FLOOR2, CORRELATION };
+
+INLINE float square(float value) { return value * value; }
+
+INLINE float stillness(const float *measured, const float *point, float reach_px) {
+    return 1 / (1 + square((square(measured[X] - point[0]) + square(measured[Y] - point[1])) / square(reach_px)));
+}
+
+KERNEL void combine_levels(Array points, Array measured, Array by_level, ErrorModel model, Array out) {
+    int count = points.rows, levels = by_level.rows;
+    float resting = 0, strong = 0, raised = square(model.copied_noise);
+    for (int i = 0; i < count; i++) {
+        const float *finest = ROW(float, measured, i);
+        if (raised * finest[FLOOR2] < 1) strong++, resting += stillness(finest, ROW(float, points, i), model.resting_px);
+    }
+    raised /= 1 + square(square((resting + 1) / (strong - resting + 1) / model.resting_max));
+    for (int i = 0; i < count; i++) {
+        float error[LEVELS_MAX] = {0}, weight[LEVELS_MAX] = {0}, most = 0, x = 0, y = 0, total = 0;
+        int best = 0;
+        for (int level = 0; level < levels; level++) {
+            const float *one = ROW(float, measured, level * count + i), *of_level = ROW(float, by_level, level);
+            float ratio2 = one[RATIO2] + raised * one[FLOOR2] * stillness(one, ROW(float, points, i), of_level[3]);
+            int is_found = one[CORRELATION] > model.correlation_min && ratio2 < square(model.ratio_max);
+            float doubt = (ratio2 < square(model.ratio_max) ? ratio2 : square(model.ratio_max)) / square(model.ratio_doubtful);
+            float error2 = square(of_level[0] * (1 + doubt)) * doubt + square(of_level[1]);
+            error[level] = sqrtf(error2), weight[level] = is_found * of_level[2] / (1 + square(doubt));
+            if (weight[level] > most * error2) most = weight[level] / error2, best = level;
+        }
+        const float *chosen = ROW(float, measured, best * count + i);
+        for (int level = 0; level <= best; level++) {
+            const float *one = ROW(float, measured, level * count + i);
+            if (!(weight[level] > 0)) continue;
+            float dx = one[X] - chosen[X], dy = one[Y] - chosen[Y];
+            float pull = 1 / (error[level] * square(1 + (dx * dx + dy * dy) / square(2 * error[level])));
+            x += pull * dx, y += pull * dy, total += pull;
+        }
+        float *found = ROW(float, out, i);
+        found[0] = chosen[X] + x / (total + 1e-12f), found[1] = chosen[Y] + y / (total + 1e-12f);
+        found[2] = weight[best], found[3] = error[best];
+    }
+}

@@ -1,0 +1,70 @@
+"""Combine the measurements of a point on all pyramid levels into one match, with a weight and a standard error.
+
+The most informative level gives the match. So a corner gets a precise one, and a point in noise, blur or a plain area
+gets a coarse one with a larger error and a smaller weight.
+
+The error model was fitted on real clips with added noise, blur and compression. Its variable is the *ratio* of the
+residual to the weakest gradient of a window, in pixels of the level.
+"""
+
+from __future__ import annotations
+
+from functools import cache
+
+import numpy as np
+
+from stabilize import kernels
+from stabilize.core import Float, Float32
+
+CORRELATION_MIN = 0.5  # of a match
+ERROR_PER_RATIO, ERROR_PER_LEVEL = 0.1, 1.5
+MIXED_ERROR_PX = 0.03  # of a level: a larger window holds more than one motion
+RATIO_DOUBTFUL_PX, RATIO_MAX_PX = 1.5, 3.0
+FULL_WEIGHT_SCALE = 20 / 13  # spacing of the points over the window: larger windows overlap, and share their weight
+# An encoder leaves a faint block in place although the scene moves. So a match that stands still is held to a higher
+# noise floor, if nearly all strong corners move.
+COPIED_PX, COPIED_NOISE = 0.12, 3.0
+RESTING_PX, RESTING_MAX = 0.5, 0.4  # strong corners that move less, over those that move more
+
+
+def combine_levels(points: Float32, measured: Float32) -> Float32:
+    """Return x, y, weight and standard error (k, 4) of the matches of points (k, 2). Lengths are pixels of level 0.
+
+    `measured` (levels, k, 5) holds x, y, the squared ratio, the noise floor in it, and the correlation.
+    """
+    by_level, matches = _by_level(len(measured)), np.empty((len(points), 4), np.float32)
+    if kernels.USED and len(points):
+        model = CORRELATION_MIN, RATIO_DOUBTFUL_PX, RATIO_MAX_PX, COPIED_NOISE, RESTING_PX, RESTING_MAX
+        kernels.compiled.combine_levels(points, measured.reshape(-1, 5), by_level, matches, *model)
+        return matches
+    x, y, ratio2, floor2, correlation = measured.transpose(2, 0, 1)
+    error_per_doubt, mixed_error, full_weight, copied_px = by_level.T[..., None]
+    place = x + 1j * y
+    shift_px, raised2 = np.abs(place - points @ (1, 1j)), COPIED_NOISE**2 * floor2
+    is_strong = raised2[0] < 1
+    resting = is_strong @ _below(shift_px[0], RESTING_PX)
+    scene_moves = _below((resting + 1) / (is_strong.sum() - resting + 1), RESTING_MAX)
+    ratio2 = ratio2 + scene_moves * _below(shift_px, copied_px) * raised2
+    doubt = np.minimum(ratio2, RATIO_MAX_PX**2) / RATIO_DOUBTFUL_PX**2
+    error = np.hypot(error_per_doubt * np.sqrt(doubt) * (1 + doubt), mixed_error)
+    weight = full_weight / (1 + doubt**2) * ((correlation > CORRELATION_MIN) & (ratio2 < RATIO_MAX_PX**2))
+    best = (weight / error**2).argmax(axis=0), np.arange(len(points))
+    # The finer levels hold other frequencies, so those that agree with the best one lower its noise.
+    offset, is_finer = place - place[best], np.arange(len(measured))[:, None] <= best[0]
+    pull = ((weight > 0) & is_finer) / error / (1 + (np.abs(offset) / (2 * error)) ** 2) ** 2
+    found = place[best] + (pull * offset).sum(axis=0) / (pull.sum(axis=0) + 1e-12)
+    return np.stack([found.real, found.imag, weight[best], error[best]], axis=1, out=matches)
+
+
+def _below(values: Float, limit: float | Float32) -> Float:
+    """Return 1 well below a limit and 0 well above it."""
+    return np.asarray(1 / (1 + (values / limit) ** 4))
+
+
+@cache
+def _by_level(count: int) -> Float32:
+    """Return for each level (count, 4): the error of a doubtful ratio, the least error, the weight, and COPIED_PX."""
+    scale = 2.0 ** np.arange(count)
+    error_px = ERROR_PER_RATIO * RATIO_DOUBTFUL_PX * ERROR_PER_LEVEL ** np.arange(count)
+    weight = np.minimum(FULL_WEIGHT_SCALE / scale, 1) ** 2
+    return np.stack([error_px, MIXED_ERROR_PX * (scale - 1), weight, COPIED_PX * scale], axis=1, dtype=np.float32)
