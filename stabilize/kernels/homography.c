@@ -66,7 +66,7 @@ INLINE int solve(Array normal, double *x) {
 KERNEL int fit_homography(Array prev, Array next, Array trust, Array priors, FitLimits limits, Array residual,
                           double *weight, Array equations) {
     const double *precision = ROW(double, trust, 0), *variance = ROW(double, trust, 1);
-    double *h = ROW(double, equations, UNKNOWNS), scale2 = limits.scale2, total = 0;
+    double *h = ROW(double, equations, UNKNOWNS), scale2 = limits.scale2_min, total = 0;
     for (int iteration = 0; iteration < limits.iterations; iteration++) {
         double sums[6][FACTORS] = {{0}}, before = total, spread2 = 0;
         for (int i = 0; i < prev.rows; i++) {

@@ -76,7 +76,7 @@ typedef struct {
 
 typedef struct {
     int iterations;
-    double growth, sigmas, scale2, scale2_min, scale2_max, model_error2, extent2, ridge;
+    double growth, sigmas, scale2_min, scale2_max, model_error2, extent2, ridge;
 } FitLimits;
 
 /* What they do is said in _compiled.pyi. */

@@ -217,9 +217,8 @@ static PyObject *call_fit_homography(PyObject *module, PyObject *arguments) {
     Arguments given = {0};
     PyObject **o = given.objects;
     FitLimits l;
-    int fit = PyArg_ParseTuple(arguments, "OOOOOOOidddddddd", o, o + 1, o + 2, o + 3, o + 4, o + 5, o + 6, &l.iterations,
-                               &l.growth, &l.sigmas, &l.scale2, &l.scale2_min, &l.scale2_max, &l.model_error2,
-                               &l.extent2, &l.ridge) &&
+    int fit = PyArg_ParseTuple(arguments, "OOOOOOOiddddddd", o, o + 1, o + 2, o + 3, o + 4, o + 5, o + 6, &l.iterations,
+                               &l.growth, &l.sigmas, &l.scale2_min, &l.scale2_max, &l.model_error2, &l.extent2, &l.ridge) &&
               hold(&given, "ddddddd", 3);
     Array *a = given.arrays, prev = a[0], next = a[1], trust = a[2], priors = a[3], residual = a[4], weight = a[5];
     Array equations = a[6];

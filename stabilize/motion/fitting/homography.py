@@ -83,7 +83,7 @@ class Hypotheses:
         turn = (flow[one] - flow[other]) * base.conj() / (squared(base) + (parameters.local_px * matches.pixel) ** 2)
         self._motions = np.zeros((1 + len(turn), 2), complex)  # the flow is turn * point + shift
         self._motions[1:, 0], self._motions[1:, 1] = turn, flow[one] - turn * prev[one]
-        tolerance2 = (parameters.inlier_px * matches.pixel / 2) ** 2 + SIGMAS**2 / 2 * matches.variance
+        tolerance2 = (parameters.model_error_px * matches.pixel) ** 2 + SIGMAS**2 / 2 * matches.variance
         self._nearness = np.empty((len(self._motions), len(prev)), np.float32)
         if kernels.USED:
             given = as_points(prev), as_points(flow), tolerance2[None], self._motions.view(np.float64)
@@ -107,8 +107,8 @@ def fit_homography(
 ) -> RobustFit:
     """Refine the motion that leaves these residuals (k,), with Geman-McClure weights.
 
-    Their scale follows the spread of the inliers, so it is tight on a flat scene and wide on a deep one, unless
-    `scales_px` prescribes it for each iteration. A `basis` (m, k) adds a linear term to the displacement.
+    Their scale starts tight, which keeps a slow object apart, and then follows the spread of the inliers, so it becomes
+    wide on a deep scene. `scales_px` prescribes it instead. A `basis` (m, k) adds a linear term to the displacement.
     """
     precision = _precision(matches, parameters)
     solution, normal, weight, residual = _reweighted(matches, precision, residual, parameters, (basis, scales_px))
@@ -133,21 +133,21 @@ def _reweighted(
     """Return the unknowns, the homography's normal matrix (8, 8), and the weights and residuals (k,) of the matches."""
     (basis, scales_px), pixel, precision = term, matches.pixel, matches.weight * precision
     inlier2, model_error2 = (parameters.inlier_px * pixel) ** 2, (parameters.model_error_px * pixel) ** 2
-    scale2, scale2_min, scale2_max = inlier2 / 4, inlier2 / 64, (parameters.local_px * pixel) ** 2
+    scale2_min, scale2_max = inlier2 / 64, (parameters.local_px * pixel) ** 2
     expected2 = inlier2 / 2 + parameters.distortion**2 * median(squared(matches.next - matches.prev))
     priors = np.array([(_BENDING + _ZOOM) / (expected2 * INDEPENDENT_MAX), ANCHOR * _BENDING])
     if kernels.USED and basis is None and not scales_px:
         residual, weight, equations = residual.copy(), np.empty(len(residual)), np.empty((9, 8))
         given = as_points(matches.prev), as_points(matches.next), np.array([precision, matches.variance])
         written = as_points(residual), weight[None], equations
-        limits = ITERATIONS_MAX, GROWTH, SIGMAS, scale2, scale2_min, scale2_max, model_error2, EXTENT2_MIN, _RIDGE
+        limits = ITERATIONS_MAX, GROWTH, SIGMAS, scale2_min, scale2_max, model_error2, EXTENT2_MIN, _RIDGE
         if not kernels.compiled.fit_homography(*given, priors.reshape(-1, 8), *written, *limits):
             raise np.linalg.LinAlgError("the matrix is not positive definite")
         return equations[8], equations[:8], weight, residual
     design = _design(matches.prev, matches.next, basis)
     flat, tolerance2 = design.reshape(len(design), -1), SIGMAS**2 * matches.variance
     ridge = np.diag(np.where(np.arange(len(design) - 1) < 8, _RIDGE, _TERM_RIDGE))
-    distance2, total = squared(residual), 0.0
+    distance2, scale2, total = squared(residual), scale2_min, 0.0
     for iteration, given_px in enumerate(scales_px or (0,) * ITERATIONS_MAX):
         weight = precision / (1 + distance2 / (((given_px * pixel) ** 2 or scale2) + tolerance2)) ** 2 + 1e-12
         product = (design[:-1] * weight).reshape(len(ridge), -1) @ flat.T
