@@ -16,7 +16,7 @@ KERNEL void combine_levels(Array points, Array measured, Array by_level, ErrorMo
         const float *finest = ROW(float, measured, i);
         if (raised * finest[FLOOR2] < 1) strong++, resting += stillness(finest, ROW(float, points, i), model.resting_px);
     }
-    raised /= 1 + square(square((resting + 1) / (strong - resting + 1) / model.resting_max));
+    raised /= 1 + square(square((resting + 4) / (strong - resting + 1) / model.resting_max));
     for (int i = 0; i < count; i++) {
         float error[LEVELS_MAX] = {0}, weight[LEVELS_MAX] = {0}, most = 0, x = 0, y = 0, total = 0;
         int best = 0;

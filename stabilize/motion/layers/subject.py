@@ -16,7 +16,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from stabilize import kernels
-from stabilize.core import Float, Float32, PairStatus, Subject, Timeline, UInt8
+from stabilize.core import Float, Float32, PairMotion, PairStatus, Subject, Timeline, UInt8
 from stabilize.fields.grid import sample
 from stabilize.fields.smoothing import gaussian_mean, in_frames, running_maximum, stretch_maximum
 from stabilize.fields.subject import moved_by
@@ -75,16 +75,14 @@ class SubjectFollower:
             self._cells[:], self._region[:] = 0, False
         if not motion.measured or matches is None:
             return replace(frame, followed=self._followed(NOTHING.step, 0.0))
-        if frame.row_term is not None:  # rows that vibrate are no subject
-            vibration = sample(frame.row_term[None], matches.prev_unit[None].astype(np.float64), self._half_extent)[0]
-            matches = replace(matches, next_unit=(matches.next_unit - vibration).astype(np.float32))
-        followed = self._advance(motion.H_next_prev, matches, (frame.pts - before) * self._time_base)
+        followed = self._advance(motion, matches, (frame.pts - before) * self._time_base)
         return replace(frame, followed=followed)
 
-    def _advance(self, H_next_prev: Float, matches: PairMatches, interval_s: float) -> Followed:
+    def _advance(self, motion: PairMotion, matches: PairMatches, interval_s: float) -> Followed:
         """Learn from a pair."""
         prev, next_ = matches.prev_unit.astype(np.float64), matches.next_unit.astype(np.float64)
-        from_camera, moved = errors(H_next_prev, prev, next_), np.hypot(*(next_ - prev).T)
+        local = sample(motion.mesh[None], prev[None], self._half_extent)[0]  # parallax and vibration are no subject
+        from_camera, moved = errors(motion.H_next_prev, prev, next_ - local), np.hypot(*(next_ - prev).T)
         weight = matches.weight * ((moved >= FIXED_UNITS) | (from_camera <= 2 * moved))
         if np.count_nonzero(weight) < MATCHES_MIN:
             return self._followed(NOTHING.step, 0.0)

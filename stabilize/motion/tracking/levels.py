@@ -18,13 +18,13 @@ from stabilize.core import Float, Float32
 
 CORRELATION_MIN = 0.5  # of a match
 ERROR_PER_RATIO, ERROR_PER_LEVEL = 0.1, 1.5
-MIXED_ERROR_PX = 0.03  # of a level: a larger window holds more than one motion
+MIXED_ERROR_PX = 0.035  # of a level: a larger window holds more than one motion
 RATIO_DOUBTFUL_PX, RATIO_MAX_PX = 1.5, 3.0
 FULL_WEIGHT_SCALE = 20 / 13  # spacing of the points over the window: larger windows overlap, and share their weight
 # An encoder leaves a faint block in place although the scene moves. So a match that stands still is held to a higher
 # noise floor, if nearly all strong corners move.
 COPIED_PX, COPIED_NOISE = 0.12, 3.0
-RESTING_PX, RESTING_MAX = 0.5, 0.4  # strong corners that move less, over those that move more
+RESTING_PX, RESTING_MAX = 1.0, 0.4  # strong corners that move less, over those that move more
 
 
 def combine_levels(points: Float32, measured: Float32) -> Float32:
@@ -43,7 +43,7 @@ def combine_levels(points: Float32, measured: Float32) -> Float32:
     shift_px, raised2 = np.abs(place - points @ (1, 1j)), COPIED_NOISE**2 * floor2
     is_strong = raised2[0] < 1
     resting = is_strong @ _below(shift_px[0], RESTING_PX)
-    scene_moves = _below((resting + 1) / (is_strong.sum() - resting + 1), RESTING_MAX)
+    scene_moves = _below((resting + 4) / (is_strong.sum() - resting + 1), RESTING_MAX)
     ratio2 = ratio2 + scene_moves * _below(shift_px, copied_px) * raised2
     doubt = np.minimum(ratio2, RATIO_MAX_PX**2) / RATIO_DOUBTFUL_PX**2
     error = np.hypot(error_per_doubt * np.sqrt(doubt) * (1 + doubt), mixed_error)

@@ -12,15 +12,18 @@ from numpy.typing import NDArray
 
 from stabilize import kernels
 from stabilize.core import Float32, UInt8
+from stabilize.motion.fitting.models import as_complex
 from stabilize.motion.tracking.levels import CORRELATION_MIN, RATIO_MAX_PX, combine_levels
 
 Level = NDArray[np.int16]
 Pyramid = tuple[Level, ...]
+_Tracked = tuple[Float32, Float32, Float32]  # points (k, 2), the contrast (k,) of one gray level there, guesses (k, 2)
 WINDOW_PX, BORDER_PX = 13, 20  # as in kernels.h
 LIGHT_PX = 9, 9, 9, 9, 31  # side of the neighbourhood whose mean is the light, by level; flicker bands need 9
 EDGE_PX = 3, 3, 3, 3, 0  # in which that mean depends on mirrored pixels; on the top level it is nearly global
 LOG_SCALE, LOG_OFFSET = 8192, 16  # the offset, in gray levels, limits the gain of the noise in black
 LOGARITHM = np.rint(LOG_SCALE * np.log1p(np.arange(256) / LOG_OFFSET)).astype(np.int16)
+RETRY_LEVEL, RETRY_GAIN = 2, 0.1  # the correlation by which a second attempt must be better
 ITERATIONS, STEP_MIN_PX = 8, 0.01
 LOCKING_PX = 0.02  # by which bilinear interpolation draws a match to the middle between two pixels, at most
 NOISE_LEVELS = 0.8, 0.55, 0.35, 0.2, 0.1  # least residual: an encoder copies fainter detail, which then stands still
@@ -51,22 +54,37 @@ def track_points(
     `brightness` (k,) is the gray level around each point. Returns the positions (k, 2), their weights (k,) from 0 (not
     found) to 1, and their standard errors (k,) in pixels.
     """
-    points, guesses = np.ascontiguousarray(points, np.float32), np.array(guesses, np.float32, order="C")
+    points, start = np.ascontiguousarray(points, np.float32), np.asarray(guesses, np.float32)
+    guesses = start.copy()
     gain = np.asarray(LOG_SCALE / (brightness + LOG_OFFSET), np.float32)
     measured = np.empty((len(first), len(points), 5), np.float32)
     for level in reversed(range(len(first) if len(points) else 0)):
         _measure(first[level], second[level], level, (points, gain, guesses), measured[level])
+        if level == RETRY_LEVEL:
+            _retry(first[level], second[level], (points, gain, guesses), start, measured[level:])
     matches = combine_levels(points, measured)
     found, (x, y, weight, error) = matches[:, :2], matches.T
     height, width = (side - 2 * BORDER_PX for side in first[0].shape)
     return found, weight * ((x >= 0) & (x <= width - 1) & (y >= 0) & (y <= height - 1)), error
 
 
-def _measure(prev: Level, next_: Level, level: int, tracked: tuple[Float32, Float32, Float32], out: Float32) -> None:
-    """Fill `out` (k, 5) for `combine_levels`, and replace the guesses by the results that may guide the next level.
+def _retry(prev: Level, next_: Level, tracked: _Tracked, start: Float32, measured: Float32) -> None:
+    """Search again from the `start` (k, 2) where coarser levels have led far away, and keep the better results.
 
-    `tracked` holds the points (k, 2), the contrast (k,) that one gray level makes there, and the guesses (k, 2).
+    Large windows follow light bands and nearby objects. `measured` holds RETRY_LEVEL and those above it.
     """
+    points, gain, guesses = tracked
+    far = np.flatnonzero(np.abs(as_complex(guesses - start)) > WINDOW_PX // 2)
+    if len(far):
+        again, other = start[far], np.empty((len(far), 5), np.float32)
+        _measure(prev, next_, RETRY_LEVEL, (points[far], gain[far], again), other)
+        is_better = other[:, 4] > np.maximum(measured[0, far, 4] + RETRY_GAIN, CORRELATION_MIN)
+        measured[0, far[is_better]], guesses[far[is_better]] = other[is_better], again[is_better]
+        measured[1:, far[is_better], 4] = 0
+
+
+def _measure(prev: Level, next_: Level, level: int, tracked: _Tracked, out: Float32) -> None:
+    """Fill `out` (k, 5) for `combine_levels`, and replace the guesses by the results that may guide the next level."""
     (points, gain, guesses), scale = tracked, 2**level
     correlation_min, ratio2_max = CORRELATION_MIN / 2, 2 * RATIO_MAX_PX**2
     if kernels.USED and max(prev.shape) <= kernels.compiled.SIDE_MAX:

@@ -106,3 +106,16 @@ def test_the_error_estimate_has_the_size_of_the_error(noise):
     image = motion.H_next_prev @ corners
     missed = image[:, :2] / image[:, 2:] - corners[:2] + np.diff(offsets, axis=0)[..., None] / (WIDTH / 2)
     assert 1 / 3 < np.sqrt(np.mean(np.sum(missed**2, axis=1)) / np.mean(motion.error**2)) < 3
+
+
+def test_faint_blocks_that_an_encoder_leaves_in_place_are_no_still_background():
+    offsets, frames = 1.5 * shake(30), []
+    pattern = cv2.resize(np.random.default_rng(3).normal(120, 2, (28, 50)), (WIDTH, HEIGHT), interpolation=0)
+    world = cv2.resize(np.random.default_rng(4).uniform(30, 220, (28, 46)), WORLD.shape[::-1], interpolation=0)
+    for offset in offsets:
+        frames.append(pattern.copy())
+        frames[-1][50:170, 80:320] = seen(world.astype(np.float32), offset)[50:170, 80:320]
+    motion = estimate_motion(
+        enumerate(np.rint(frames).astype(np.uint8)), FrameGeometry(WIDTH, HEIGHT), Fraction(1, 30), MotionConfig()
+    )
+    assert np.median(np.abs(motion.H_next_prev[:, :2, 2] * WIDTH / 2 + np.diff(offsets, axis=0))) < 0.3
