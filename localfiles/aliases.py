@@ -27,6 +27,7 @@ def _renamed(**names: str) -> dict[str, Today]:
 OLD_NAMES: Mapping[str, Mapping[str, Today]] = {
     "stabilize.config": {"WarpConfig": Today("RenderConfig")},
     "stabilize.motion.shots": {"thumbnail": Today("stabilize.motion.tracking.view:thumbnail")},
+    "stabilize.motion.stream": {"follow_views": Today("stabilize.motion.tracking.tracks:follow_views")},
     "stabilize.notes.note": _renamed(NOTE="NOTE_PREFIX"),
     "stabilize.config.Config": {"warp": Today("render")},
     "stabilize.nets.fill.fusta": _renamed(brought="warp_to_output", beyond="margin_between", stretched="rescale_flow"),

@@ -16,7 +16,9 @@ from stabilize.motion.observation import FrameMotion
 from stabilize.motion.parts import in_parts, part_starts
 from stabilize.motion.records import Heard, collect
 from stabilize.motion.sources import SOURCES
-from stabilize.motion.stream import Keep, MotionStream, Shown, View, follow_views, prepare_view
+from stabilize.motion.stream import Keep, MotionStream
+from stabilize.motion.tracking.tracks import follow_views
+from stabilize.motion.tracking.view import Shown, View, prepare_view
 from stabilize.runtime.parallel import prefetch
 from stabilize.runtime.progress import FrameProgress
 from stabilize.settings import MotionConfig

@@ -15,7 +15,8 @@ from fractions import Fraction
 from itertools import pairwise
 
 from stabilize.motion.observation import FrameMotion
-from stabilize.motion.stream import MotionStream, View
+from stabilize.motion.stream import MotionStream
+from stabilize.motion.tracking.view import View
 
 PART_S = 60.0  # also the most analysis that an interrupted run loses
 WARM_UP_S = 2.0  # by which a state starts before its part, and ends after it

@@ -23,10 +23,7 @@ from stabilize.motion.shots import FLASH_FRAMES, ShotFilter
 from stabilize.motion.sources import SOURCES
 from stabilize.motion.tracking.stored_matches import median_residuals
 from stabilize.motion.tracking.tracks import Tracker
-from stabilize.motion.tracking.tracks import follow_views as follow_views  # noqa: PLC0414 - released here
-from stabilize.motion.tracking.view import Shown as Shown  # noqa: PLC0414
-from stabilize.motion.tracking.view import View as View  # noqa: PLC0414
-from stabilize.motion.tracking.view import prepare_view as prepare_view  # noqa: PLC0414
+from stabilize.motion.tracking.view import Shown, View, prepare_view
 from stabilize.motion.transitions import TransitionFilter
 from stabilize.nets.person_segmentation import people_net
 from stabilize.settings import MotionConfig

@@ -13,7 +13,8 @@ from stabilize.motion.estimate import estimate_frames
 from stabilize.motion.observation import FrameMotion
 from stabilize.motion.records import Heard, collect
 from stabilize.motion.sources import SOURCES, further_sources
-from stabilize.motion.stream import Shown, picture_size
+from stabilize.motion.stream import picture_size
+from stabilize.motion.tracking.view import Shown
 from stabilize.pipeline.online import frames_ahead
 from stabilize.runtime import spool
 from stabilize.runtime.parallel import prefetch

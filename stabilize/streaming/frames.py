@@ -21,7 +21,9 @@ from stabilize.core import Float, FrameGeometry, Timeline, UInt8
 from stabilize.core.geometry import Bars
 from stabilize.errors import UsageError
 from stabilize.motion.sources import SOURCES
-from stabilize.motion.stream import MotionStream, View, follow_views, picture_size, prepare_view
+from stabilize.motion.stream import MotionStream, picture_size
+from stabilize.motion.tracking.tracks import follow_views
+from stabilize.motion.tracking.view import View, prepare_view
 from stabilize.path.similarity import SimilarityPath
 from stabilize.pipeline.online import OnlinePath, SteadyFrame, frames_ahead
 from stabilize.pipeline.plan import RunPlan

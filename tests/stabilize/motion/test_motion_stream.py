@@ -15,8 +15,10 @@ from stabilize.core import FrameGeometry, Motion, MotionModel
 from stabilize.motion.estimate import estimate_motion
 from stabilize.motion.observation import FrameMotion
 from stabilize.motion.sources import SOURCES, DenseField, MotionSource, Needs, PicturePair, PointMatches
-from stabilize.motion.stream import MotionStream, follow_views, picture_size, prepare_view
+from stabilize.motion.stream import MotionStream, picture_size
 from stabilize.motion.tracking.lucas_kanade import WINDOW_PX
+from stabilize.motion.tracking.tracks import follow_views
+from stabilize.motion.tracking.view import prepare_view
 from stabilize.settings import MotionConfig
 from tests.short_clips import small_pictures
 
