@@ -48,7 +48,7 @@ def possible(H_next_prev: Float) -> NDArray[np.bool_]:
 
     No corner of the unit frame may move to infinity or far away, and the frame may neither fold nor collapse.
     """
-    if np.abs(H_next_prev - np.eye(3)).max(initial=0) < 0.1:  # nearly all are, and this is quicker
+    if np.abs(H_next_prev - np.eye(3)).max(initial=0) < 0.1:  # motions near the identity need no further test
         return np.ones(len(H_next_prev), bool)
     corners = np.array([[-1, -1, 1], [1, -1, 1], [-1, 1, 1], [1, 1, 1.0]]).T
     with np.errstate(all="ignore"):  # values that are not finite fail the comparisons

@@ -5,7 +5,7 @@
 INLINE int mirrored(int at, int size) { return at < 0 ? -at : at >= size ? 2 * size - 2 - at : at; }
 
 INLINE void subtract_means(const int16_t *level, const int32_t *sums, int cols, int reach, int32_t *box, int16_t *out) {
-    float share = 1.0f / ((2 * reach + 1) * (2 * reach + 1));
+    float inverse_area = 1.0f / ((2 * reach + 1) * (2 * reach + 1));
     memcpy(box, sums, cols * sizeof *box);
     for (int d = 1; d <= reach; d++) {
         const int32_t *left = sums - d, *right = sums + d;
@@ -13,7 +13,7 @@ INLINE void subtract_means(const int16_t *level, const int32_t *sums, int cols, 
         for (ptrdiff_t x = 0; x < cols; x++) box[x] += left[x] + right[x];
     }
     INDEPENDENT
-    for (ptrdiff_t x = 0; x < cols; x++) out[x] = (int16_t)(level[x] - (int32_t)(box[x] * share + 0.5f));
+    for (ptrdiff_t x = 0; x < cols; x++) out[x] = (int16_t)(level[x] - (int32_t)(box[x] * inverse_area + 0.5f));
 }
 
 KERNEL void local_contrast(Array level, Array out, int reach, int32_t *scratch) {

@@ -9,14 +9,39 @@ INLINE float stillness(const float *measured, const float *point, float reach_px
     return 1 / (1 + square((square(measured[X] - point[0]) + square(measured[Y] - point[1])) / square(reach_px)));
 }
 
+typedef struct {
+    double total, x, y, squared;
+} Spread;
+
+INLINE void add_point(Spread *sums, const float *point, double weight) {
+    double x = point[0], y = point[1];
+    sums->total += weight, sums->x += weight * x, sums->y += weight * y, sums->squared += weight * (x * x + y * y);
+}
+
+INLINE double variance(Spread sums) {
+    return (sums.squared - (sums.x * sums.x + sums.y * sums.y) / sums.total) / sums.total;
+}
+
+INLINE float below(float value, float limit) { return 1 / (1 + square(square(value / limit))); }
+
+INLINE float scene_moves(Array points, Array measured, ErrorModel model) {
+    Spread every = {0}, moving = {0};
+    float resting = 0;
+    for (int i = 0; i < points.rows; i++) {
+        const float *finest = ROW(float, measured, i), *point = ROW(float, points, i);
+        int is_strong = square(model.copied_noise) * finest[FLOOR2] < 1;
+        float rests = is_strong ? stillness(finest, point, model.resting_px) : 0;
+        if (!isfinite(point[0] + point[1] + rests)) continue;
+        resting += rests, add_point(&every, point, 1), add_point(&moving, point, is_strong - rests + 1e-9);
+    }
+    if (!every.total) return 0;
+    float spread = (float)(variance(moving) / (variance(every) + 1));
+    return below((resting + 4) / ((float)moving.total + 1), model.resting_max) * (1 - below(spread, model.spread_min));
+}
+
 KERNEL void combine_levels(Array points, Array measured, Array by_level, ErrorModel model, Array out) {
     int count = points.rows, levels = by_level.rows;
-    float resting = 0, strong = 0, raised = square(model.copied_noise);
-    for (int i = 0; i < count; i++) {
-        const float *finest = ROW(float, measured, i);
-        if (raised * finest[FLOOR2] < 1) strong++, resting += stillness(finest, ROW(float, points, i), model.resting_px);
-    }
-    raised /= 1 + square(square((resting + 4) / (strong - resting + 1) / model.resting_max));
+    float raised = square(model.copied_noise) * scene_moves(points, measured, model);
     for (int i = 0; i < count; i++) {
         float error[LEVELS_MAX] = {0}, weight[LEVELS_MAX] = {0}, most = 0, x = 0, y = 0, total = 0;
         int best = 0;

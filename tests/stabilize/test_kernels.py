@@ -109,10 +109,13 @@ def test_points_are_followed_to_where_they_went_as_by_numpy(shift):
 
 @built
 def test_points_that_are_nowhere_are_not_found():
-    pyramid, brightness = contrast_pyramid(texture(100, 100)), np.full(4, 100, np.float32)
-    nowhere = np.array([[np.nan, 5], [5, -1e9], [-200, 5], [5, 1e30]], np.float32)
-    for points, guesses in ((nowhere, np.full_like(nowhere, 30)), (np.full_like(nowhere, 30), nowhere)):
-        assert not track_points(pyramid, pyramid, points, guesses, brightness)[1].any()
+    pyramid, brightness = contrast_pyramid(texture(100, 100)), np.full(5, 100, np.float32)
+    points = np.full((5, 2), 30, np.float32)
+    nowhere = np.array([[np.nan, 5], [5, -1e9], [-200, 5], [5, 1e30], [30, 30]], np.float32)
+    with np.errstate(all="ignore"):
+        results = with_and_without(lambda: track_points(pyramid, pyramid, points, nowhere, brightness))
+    for _, weight, _ in (*results, track_points(pyramid, pyramid, nowhere, points, brightness)):
+        assert not weight[:4].any() and weight[4] > 0
 
 
 @built

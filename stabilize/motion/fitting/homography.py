@@ -137,13 +137,12 @@ def _reweighted(
     expected2 = inlier2 / 2 + parameters.distortion**2 * median(squared(matches.next - matches.prev))
     priors = np.array([(_BENDING + _ZOOM) / (expected2 * INDEPENDENT_MAX), ANCHOR * _BENDING])
     if kernels.USED and basis is None and not scales_px:
-        residual, weight, equations = residual.copy(), np.empty(len(residual)), np.empty((9, 8))
+        left, weight, equations = residual.copy(), np.empty(len(residual)), np.empty((9, 8))
         given = as_points(matches.prev), as_points(matches.next), np.array([precision, matches.variance])
-        written = as_points(residual), weight[None], equations
+        written = as_points(left), weight[None], equations
         limits = ITERATIONS_MAX, GROWTH, SIGMAS, scale2_min, scale2_max, model_error2, EXTENT2_MIN, _RIDGE
-        if not kernels.compiled.fit_homography(*given, priors.reshape(-1, 8), *written, *limits):
-            raise np.linalg.LinAlgError("the matrix is not positive definite")
-        return equations[8], equations[:8], weight, residual
+        if kernels.compiled.fit_homography(*given, priors.reshape(-1, 8), *written, *limits):
+            return equations[8], equations[:8], weight, left
     design = _design(matches.prev, matches.next, basis)
     flat, tolerance2 = design.reshape(len(design), -1), SIGMAS**2 * matches.variance
     ridge = np.diag(np.where(np.arange(len(design) - 1) < 8, _RIDGE, _TERM_RIDGE))

@@ -13,7 +13,6 @@ from dataclasses import dataclass
 import numpy as np
 
 AREA_MIN = 0.04  # fraction of the frame
-BELIEF_MIN = 0.35  # of its best cell
 SUPPORT_MIN = 8.0  # weighted matches that follow it and clearly not the camera, on average
 SIDE_MAX = 0.6  # fraction of its height along which it may touch the left or right edge of the frame
 DRIFT_MAX = 0.35  # units per second: faster, it crosses the frame within six seconds
@@ -29,8 +28,6 @@ class Sighting:
 
     area: float
     """Fraction of the frame."""
-    belief: float
-    """Of its best cell, 0 to 1."""
     side: float
     """Fraction of its height along which it touches the left or the right edge of the displayed frame."""
     support: float
@@ -67,7 +64,7 @@ class Candidate:
         self._looks_like_background = passes or seen.side > SIDE_MAX
         if not self._looks_like_background:
             self.area_max = max(seen.area, AREA_MIN)
-        is_clear = seen.area >= AREA_MIN and seen.belief >= BELIEF_MIN and self._support >= SUPPORT_MIN
+        is_clear = seen.area >= AREA_MIN and self._support >= SUPPORT_MIN
         if is_clear and not self._looks_like_background:
             self._evidence_s = min(self._evidence_s + interval_s, CREDIT_S)
         elif self._looks_like_background or not self.confirmed:

@@ -35,8 +35,6 @@ LEARN_S = 0.5  # in which a cell that clearly moves with the group gains most of
 FORGET_S = 4.0  # in which it loses it while nothing speaks for either motion
 FIRST = 0.1  # weight of what moves apart and is not yet believed: the largest group in the middle is followed first
 CANDIDATE = 0.15  # belief from which a cell is part of a candidate
-CELLS_MIN = 4  # of a candidate
-PART_MIN = 0.3  # fraction of the largest connected part's belief, from which another one belongs to the candidate
 BELIEVED = 0.4, 0.75  # fractions of the best cell's belief from which a cell belongs to the subject in part, and wholly
 BEST_MIN = 0.75  # belief that the best cell is taken to have at least; limbs and thin shapes reach less
 COVERED = 0.1, 0.4  # the same, as beliefs, for its outline, which had better be too wide
@@ -75,15 +73,17 @@ class SubjectFollower:
             self._cells[:], self._region[:] = 0, False
         if not motion.measured or matches is None:
             return replace(frame, followed=self._followed(NOTHING.step, 0.0))
-        followed = self._advance(motion, matches, (frame.pts - before) * self._time_base)
+        followed = self._advance(motion, frame.row_term, matches, (frame.pts - before) * self._time_base)
         return replace(frame, followed=followed)
 
-    def _advance(self, motion: PairMotion, matches: PairMatches, interval_s: float) -> Followed:
+    def _advance(self, motion: PairMotion, row_term: Float | None, matches: PairMatches, interval_s: float) -> Followed:
         """Learn from a pair."""
         prev, next_ = matches.prev_unit.astype(np.float64), matches.next_unit.astype(np.float64)
-        local = sample(motion.mesh[None], prev[None], self._half_extent)[0]  # parallax and vibration are no subject
+        local = sample(motion.mesh[None], prev[None], self._half_extent)[0]  # parallax is no subject
         from_camera, moved = errors(motion.H_next_prev, prev, next_ - local), np.hypot(*(next_ - prev).T)
         weight = matches.weight * ((moved >= FIXED_UNITS) | (from_camera <= 2 * moved))
+        if row_term is not None:  # nor is a vibration a part of its motion
+            next_ -= sample(row_term[None], prev[None], self._half_extent)[0]
         if np.count_nonzero(weight) < MATCHES_MIN:
             return self._followed(NOTHING.step, 0.0)
         relative = np.ascontiguousarray(prev.T) / self._extent[:, None]
@@ -133,7 +133,7 @@ class SubjectFollower:
         side = max(heights[0], heights[-1]) / heights.max()
         turn = complex(*step[:2])
         shift = (turn - 1) * complex(*self._centre(belief)) + complex(*step[2:])
-        return Sighting(outline.mean(), belief.max(), side, support, shift, np.log(abs(turn)))
+        return Sighting(outline.mean(), side, support, shift, np.log(abs(turn)))
 
     def _centre(self, weight: Float) -> Float:
         """The weighted mean (2,) of the cells, units."""
@@ -150,16 +150,12 @@ class SubjectFollower:
 
 
 def _region(belief: Float) -> NDArray[np.bool_]:
-    """The cells of the most believed connected part, and of others that come near it."""
+    """Return the cells of the connected part with the most belief."""
     believed = belief > CANDIDATE
-    if np.count_nonzero(believed) < CELLS_MIN:
-        return np.zeros_like(believed)
     count, labels = cv2.connectedComponents(believed.view(np.uint8), connectivity=4)
-    if count == 2:
+    if count <= 2:
         return believed
-    mass = np.bincount(np.asarray(labels, np.intp).ravel(), belief.ravel())
-    mass[0] = 0
-    return np.asarray((mass >= PART_MIN * mass.max())[labels])
+    return np.asarray(labels == 1 + np.bincount(np.asarray(labels, np.intp).ravel(), belief.ravel())[1:].argmax())
 
 
 def _ramp(values: Float, ends: tuple[float, float]) -> Float:

@@ -79,6 +79,7 @@ def _retry(prev: Level, next_: Level, tracked: _Tracked, start: Float32, measure
         again, other = start[far], np.empty((len(far), 5), np.float32)
         _measure(prev, next_, RETRY_LEVEL, (points[far], gain[far], again), other)
         is_better = other[:, 4] > np.maximum(measured[0, far, 4] + RETRY_GAIN, CORRELATION_MIN)
+        is_better &= other[:, 2] < RATIO_MAX_PX**2
         measured[0, far[is_better]], guesses[far[is_better]] = other[is_better], again[is_better]
         measured[1:, far[is_better], 4] = 0
 

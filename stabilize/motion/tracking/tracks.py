@@ -112,12 +112,12 @@ def _longer_axis(vectors: NDArray[np.floating]) -> NDArray[np.floating]:
 
 
 def _with_errors(matches: PointMatches, at: Corners) -> PointMatches:
-    """Drop the matches that are not finite. Without errors from the source, derive them from confidence and texture."""
+    """Drop impossible matches. Without errors from the source, derive them from confidence and texture."""
     weight, error = matches.weight, matches.error_px
     if error is None:
         weight = np.where(weight >= WEIGHT_MIN, weight, 0) * np.minimum(at.strength / MIN_EIGENVALUE, 1) ** 2
         error = ASSUMED_ERROR_PX / np.sqrt(np.maximum(weight, WEIGHT_MIN**2))
-    is_finite = np.isfinite(matches.points[:, 0] + matches.points[:, 1] + weight + error)
-    points = as_points(np.where(is_finite & (weight > 0), as_complex(matches.points), as_complex(at.points)))
-    weight, error = np.where(is_finite, weight, 0), np.where(is_finite, error, CONTINUED_ERROR_PX)
+    is_valid = np.isfinite(weight + error) & (_longer_axis(matches.points) < 2 * max(at.size))
+    points = as_points(np.where(is_valid & (weight > 0), as_complex(matches.points), as_complex(at.points)))
+    weight, error = np.where(is_valid, weight, 0), np.where(is_valid, error, CONTINUED_ERROR_PX)
     return PointMatches(*(np.asarray(values, np.float32) for values in (points, weight, error)))

@@ -114,8 +114,18 @@ def test_faint_blocks_that_an_encoder_leaves_in_place_are_no_still_background():
     world = cv2.resize(np.random.default_rng(4).uniform(30, 220, (28, 46)), WORLD.shape[::-1], interpolation=0)
     for offset in offsets:
         frames.append(pattern.copy())
-        frames[-1][50:170, 80:320] = seen(world.astype(np.float32), offset)[50:170, 80:320]
+        for part in np.s_[20:100, 30:130], np.s_[30:110, 270:370], np.s_[120:190, 140:260]:
+            frames[-1][part] = seen(world.astype(np.float32), offset)[part]
     motion = estimate_motion(
         enumerate(np.rint(frames).astype(np.uint8)), FrameGeometry(WIDTH, HEIGHT), Fraction(1, 30), MotionConfig()
     )
     assert np.median(np.abs(motion.H_next_prev[:, :2, 2] * WIDTH / 2 + np.diff(offsets, axis=0))) < 0.3
+
+
+def test_a_still_camera_does_not_follow_an_object_in_front_of_a_faint_wall():
+    wall, frames = 120 + 11 * cv2.GaussianBlur(np.random.default_rng(3).normal(size=(HEIGHT, WIDTH)), (0, 0), 2), []
+    thing = 128 + 280 * cv2.GaussianBlur(np.random.default_rng(4).normal(size=(125, 100)), (0, 0), 2)
+    for left in np.rint(130 + 30 * np.sin(np.arange(35) / 6)).astype(int):
+        frames.append(wall.copy())
+        frames[-1][60:185, left : left + 100] = thing
+    assert np.ptp(measure(frames)[1].cumsum(axis=0)) < 1

@@ -138,7 +138,7 @@ def test_a_small_subject_counts_from_the_first_frame() -> None:
     assert found.share.min() > 0.03
 
 
-CLEAR = Sighting(area=0.1, belief=0.7, side=0.0, support=30.0, shift=0j, growth=0.0)
+CLEAR = Sighting(area=0.1, side=0.0, support=30.0, shift=0j, growth=0.0)
 
 
 def watched(*stretches: tuple[float, Sighting]) -> Candidate:
@@ -150,7 +150,7 @@ def watched(*stretches: tuple[float, Sighting]) -> Candidate:
 
 
 @pytest.mark.parametrize(
-    "lacking", [{"area": 0.02}, {"belief": 0.2}, {"support": 4}, {"side": 0.9}, {"shift": 0.02j}, {"growth": 0.015}]
+    "lacking", [{"area": 0.02}, {"support": 4}, {"side": 0.9}, {"shift": 0.02j}, {"growth": 0.015}]
 )
 def test_a_candidate_needs_every_kind_of_evidence(lacking: dict) -> None:
     assert not watched((5, replace(CLEAR, **lacking))).confirmed
@@ -158,7 +158,7 @@ def test_a_candidate_needs_every_kind_of_evidence(lacking: dict) -> None:
 
 def test_a_subject_is_confirmed_after_a_second_and_may_then_pause_but_not_stream_past() -> None:
     assert not watched((0.9, CLEAR)).confirmed and watched((1.4, CLEAR)).confirmed
-    assert watched((2, CLEAR), (5, replace(CLEAR, support=0, belief=0.2))).confirmed
+    assert watched((2, CLEAR), (5, replace(CLEAR, support=0))).confirmed
     assert watched((2, CLEAR), (3, replace(CLEAR, shift=0.03j))).rejected
 
 
