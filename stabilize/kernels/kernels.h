@@ -71,7 +71,7 @@ typedef struct {
 } Search;
 
 typedef struct {
-    float correlation_min, ratio_doubtful, ratio_max, copied_noise, resting_px, resting_max, spread_min;
+    float correlation_min, ratio_doubtful, ratio_max, copied_noise, still_max, moving_px, spread_min;
 } ErrorModel;
 
 typedef struct {

@@ -18,30 +18,28 @@ INLINE void add_point(Spread *sums, const float *point, double weight) {
     sums->total += weight, sums->x += weight * x, sums->y += weight * y, sums->squared += weight * (x * x + y * y);
 }
 
-INLINE double variance(Spread sums) {
-    return (sums.squared - (sums.x * sums.x + sums.y * sums.y) / sums.total) / sums.total;
-}
+INLINE double scatter(Spread sums) { return sums.squared - (sums.x * sums.x + sums.y * sums.y) / (sums.total + 1e-9); }
 
 INLINE float below(float value, float limit) { return 1 / (1 + square(square(value / limit))); }
 
-INLINE float scene_moves(Array points, Array measured, ErrorModel model) {
+INLINE float scene_moves(Array points, Array measured, Array by_level, ErrorModel model) {
     Spread every = {0}, moving = {0};
-    float resting = 0;
+    int middle = by_level.rows / 2;
+    float still = 0;
     for (int i = 0; i < points.rows; i++) {
         const float *finest = ROW(float, measured, i), *point = ROW(float, points, i);
-        int is_strong = square(model.copied_noise) * finest[FLOOR2] < 1;
-        float rests = is_strong ? stillness(finest, point, model.resting_px) : 0;
-        if (!isfinite(point[0] + point[1] + rests)) continue;
-        resting += rests, add_point(&every, point, 1), add_point(&moving, point, is_strong - rests + 1e-9);
+        float moves = square(model.copied_noise) * finest[FLOOR2] < 1 ? 1 - stillness(finest, point, model.moving_px) : 0;
+        float rests = stillness(ROW(float, measured, middle * points.rows + i), point, ROW(float, by_level, middle)[3]);
+        if (!isfinite(point[0] + point[1] + moves + rests)) continue;
+        still += rests / points.rows, add_point(&every, point, 1), add_point(&moving, point, moves);
     }
-    if (!every.total) return 0;
-    float spread = (float)(variance(moving) / (variance(every) + 1));
-    return below((resting + 4) / ((float)moving.total + 1), model.resting_max) * (1 - below(spread, model.spread_min));
+    float spread = (float)(scatter(moving) / (moving.total + 10) / (scatter(every) / points.rows + 1));
+    return below(square(still), square(model.still_max)) * (1 - below(spread, model.spread_min));
 }
 
 KERNEL void combine_levels(Array points, Array measured, Array by_level, ErrorModel model, Array out) {
     int count = points.rows, levels = by_level.rows;
-    float raised = square(model.copied_noise) * scene_moves(points, measured, model);
+    float raised = square(model.copied_noise) * scene_moves(points, measured, by_level, model);
     for (int i = 0; i < count; i++) {
         float error[LEVELS_MAX] = {0}, weight[LEVELS_MAX] = {0}, most = 0, x = 0, y = 0, total = 0;
         int best = 0;

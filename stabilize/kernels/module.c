@@ -114,7 +114,7 @@ static PyObject *call_combine_levels(PyObject *module, PyObject *arguments) {
     PyObject **o = given.objects;
     ErrorModel m;
     int fit = PyArg_ParseTuple(arguments, "OOOOfffffff", o, o + 1, o + 2, o + 3, &m.correlation_min, &m.ratio_doubtful,
-                               &m.ratio_max, &m.copied_noise, &m.resting_px, &m.resting_max, &m.spread_min) &&
+                               &m.ratio_max, &m.copied_noise, &m.still_max, &m.moving_px, &m.spread_min) &&
               hold(&given, "ffff", 1);
     Array *a = given.arrays, points = a[0], measured = a[1], by_level = a[2], out = a[3];
     fit = fit && points.cols == 2 && by_level.cols == 4 && by_level.rows > 0 && by_level.rows <= LEVELS_MAX &&

@@ -79,6 +79,7 @@ class ShotFilter:
         self._past: deque[_Pair] = deque(maxlen=FLASH_FRAMES)
         self._waiting: deque[_Pair] = deque()
         self._before: View | None = None
+        self._moving_px = 0.0  # in the last pair that was no duplicate
 
     def push(self, view: View) -> list[View]:
         """Add a view, and return those that are decided now. Each but the first must have its matches."""
@@ -104,9 +105,15 @@ class ShotFilter:
         return view
 
     def _is_duplicate(self, pair: _Pair) -> bool:
-        """Return whether all tracks stop for this pair, although they move within two pairs before and after it."""
-        moving_px = min(max((one.displacement_px for one in side), default=0) for side in (self._past, self._waiting))
-        return (
+        """Return whether all tracks stop for this pair, and move again within two pairs.
+
+        A longer stop is left alone as a whole: with only its end taken for duplicates, a pan would stutter.
+        """
+        before_px = self._moving_px
+        moving_px = min(before_px, max((one.displacement_px for one in self._waiting), default=0))
+        is_duplicate = (
             pair.displacement_px < min(self._parameters.duplicate_px, DUPLICATE_RATIO * moving_px)
             and moving_px > 2 * self._parameters.duplicate_px
         )
+        self._moving_px = before_px if is_duplicate else pair.displacement_px
+        return is_duplicate

@@ -51,7 +51,10 @@ class Tracking:
             return "texture" if self.texture is not None and self.texture < TEXTURE_MIN else "inconsistent"
         if not (possible := pair_count(ideal.runs(parts, interval_s))):
             return "fast"
-        return "interrupted" if pair_count(self.runs(parts, interval_s)) < (1 - UNTRACKED_MAX) * possible else None
+        if pair_count(self.runs(parts, interval_s)) >= (1 - UNTRACKED_MAX) * possible:
+            return None
+        gaps = len(stretches(~self.known)) - (len(shots) - 1)  # a cut is none
+        return "interrupted" if gaps > 1 else "short"
 
 
 def tracking_of(motion: Motion, rotation: CameraRotation | None, timeline: Timeline) -> Tracking:

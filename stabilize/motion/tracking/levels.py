@@ -12,7 +12,6 @@ from __future__ import annotations
 from functools import cache
 
 import numpy as np
-from numpy.typing import NDArray
 
 from stabilize import kernels
 from stabilize.core import Float, Float32
@@ -23,10 +22,10 @@ MIXED_ERROR_PX = 0.035  # of a level: a larger window holds more than one motion
 RATIO_DOUBTFUL_PX, RATIO_MAX_PX = 1.5, 3.0
 FULL_WEIGHT_SCALE = 20 / 13  # spacing of the points over the window: larger windows overlap, and share their weight
 # An encoder leaves a faint block in place although the scene moves. So a match that stands still is held to a higher
-# noise floor, if nearly all strong corners move and are spread like a scene.
+# noise floor, if little of the frame stands still and the strong corners that move are spread like a scene.
 COPIED_PX, COPIED_NOISE = 0.12, 3.0
-RESTING_PX, RESTING_MAX = 1.0, 0.4  # strong corners that move less, over those that move more
-SPREAD_MIN = 0.45  # variance of the positions of the latter, over that of all points
+STILL_MAX = 0.33  # fraction of the points, on the middle level
+MOVING_PX, SPREAD_MIN = 2.0, 0.3  # of such a corner; variance of their positions over that of all points
 
 
 def combine_levels(points: Float32, measured: Float32) -> Float32:
@@ -38,14 +37,15 @@ def combine_levels(points: Float32, measured: Float32) -> Float32:
     if not len(points):
         return matches
     if kernels.USED:
-        model = CORRELATION_MIN, RATIO_DOUBTFUL_PX, RATIO_MAX_PX, COPIED_NOISE, RESTING_PX, RESTING_MAX, SPREAD_MIN
+        model = CORRELATION_MIN, RATIO_DOUBTFUL_PX, RATIO_MAX_PX, COPIED_NOISE, STILL_MAX, MOVING_PX, SPREAD_MIN
         kernels.compiled.combine_levels(points, measured.reshape(-1, 5), by_level, matches, *model)
         return matches
     x, y, ratio2, floor2, correlation = np.nan_to_num(measured, posinf=0, neginf=0).transpose(2, 0, 1)
     error_per_doubt, mixed_error, full_weight, copied_px = by_level.T[..., None]
     place = x + 1j * y
     shift_px, raised2 = np.abs(place - points @ (1, 1j)), COPIED_NOISE**2 * floor2
-    ratio2 = ratio2 + _scene_moves(points, shift_px[0], raised2[0] < 1) * _below(shift_px, copied_px) * raised2
+    still, moving = _below(shift_px, copied_px), (raised2[0] < 1) * (1 - _below(shift_px[0], MOVING_PX))
+    ratio2 = ratio2 + _scene_moves(points, still[len(still) // 2], moving) * still * raised2
     doubt = np.minimum(ratio2, RATIO_MAX_PX**2) / RATIO_DOUBTFUL_PX**2
     error = np.hypot(error_per_doubt * np.sqrt(doubt) * (1 + doubt), mixed_error)
     weight = full_weight / (1 + doubt**2) * ((correlation > CORRELATION_MIN) & (ratio2 < RATIO_MAX_PX**2))
@@ -57,12 +57,12 @@ def combine_levels(points: Float32, measured: Float32) -> Float32:
     return np.stack([found.real, found.imag, weight[best], error[best]], axis=1, out=matches)
 
 
-def _scene_moves(points: Float32, shift_px: Float, is_strong: NDArray[np.bool_]) -> float:
-    """Return how clearly the strong corners among points (k, 2) show a moving camera, 0 to 1."""
-    resting = is_strong * _below(shift_px, RESTING_PX)
-    moving, place = is_strong - resting + 1e-9, points @ (1, 1j)
-    spread = np.average(np.abs(place - np.average(place, weights=moving)) ** 2, weights=moving) / (place.var() + 1)
-    return float(_below((resting.sum() + 4) / (moving.sum() + 1), RESTING_MAX) * (1 - _below(spread, SPREAD_MIN)))
+def _scene_moves(points: Float32, still: Float, moving: Float) -> float:
+    """Return how clearly the camera moves, 0 to 1, from which points (k, 2) are `still` and strong and `moving`."""
+    place = points @ (1, 1j)
+    centre = moving @ place / (moving.sum() + 1e-9)
+    spread = moving @ np.abs(place - centre) ** 2 / (moving.sum() + 10) / (place.var() + 1)  # a few say little
+    return float(_below(still.mean() ** 2, STILL_MAX**2) * (1 - _below(spread, SPREAD_MIN)))
 
 
 def _below(values: Float, limit: float | Float32) -> Float:

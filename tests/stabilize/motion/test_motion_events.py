@@ -129,3 +129,10 @@ def test_a_still_camera_does_not_follow_an_object_in_front_of_a_faint_wall():
         frames.append(wall.copy())
         frames[-1][60:185, left : left + 100] = thing
     assert np.ptp(measure(frames)[1].cumsum(axis=0)) < 1
+
+
+@pytest.mark.parametrize(("copies", "are_duplicates"), [(2, True), (3, True), (4, False), (5, False)])
+def test_all_copies_of_a_frame_are_treated_alike(copies, are_duplicates):
+    source = np.repeat(np.arange(8), copies)[copies - 1 : 1 - copies]
+    motion = measure([seen(WORLD, offset) for offset in shake(8)[source]])[0]
+    np.testing.assert_array_equal(motion.duplicate, (np.diff(source) == 0) & are_duplicates)

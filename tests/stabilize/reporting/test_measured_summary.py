@@ -43,6 +43,7 @@ def kinds(evidence):
     ("motion", "cause", "warnings"),
     [
         (slice_motion(motion_of(), None, slice(0, 13))[0], "short", []),
+        (slice_motion(losing(PAIRS == 20), None, slice(0, 42))[0], "short", []),
         (motion_of(SHIFT + np.array([60 * PX, 0])), "fast", []),
         (losing(PAIRS >= 0, PairStatus.DARK), "untracked", ["untracked"]),
         (losing(PAIRS % 7 == 3), "interrupted", ["tracking_unreliable"]),
