@@ -67,7 +67,7 @@ def measure(name: str, crf: int = INPUT_CRF) -> Results:
     with tempfile.TemporaryDirectory() as folder:
         source, output = case.scene.write(Path(folder, "input.mp4"), crf), Path(folder, "output.mp4")
         _stabilise(source, output, ("--no-cache", *case.options))
-        tracks = track_acceleration(output, case.region)
+        tracks = track_acceleration(output, case.region, slice(case.measured_from, None))
         views = [judge.visible_share(H) for H in judge.placements(source, output, VIEW_EVERY)]
         if not tracks.tracked or not views:
             return dict.fromkeys(TOLERANCES_MIN, np.nan)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from . import robustness
 from .gyro_real import RECORDINGS
@@ -19,6 +19,8 @@ class Case:
     """Of `stabilize run`."""
     region: Region = WHOLE_FRAME
     """The part of the output that is measured: where it shows the scene."""
+    measured_from: int = 0
+    """The first frame that is measured."""
 
 
 def _with_log(name: str, first: int = 0, frames: int = 90) -> Case:
@@ -46,7 +48,8 @@ CASES: dict[str, Case] = {
     "gyro_walk301": _with_log("walk301", 120),
     "gyro_walk801t": _with_log("walk801t", 70),
     "gyro_neon": _with_log("neon", frames=60),
-    "gyro_hero7_dark": _with_log("hero7_dark", frames=170),
+    # Its first 100 frames are too dark for the metric.
+    "gyro_hero7_dark": replace(_with_log("hero7_dark", frames=170), measured_from=100),
     "gyro_hero5": _with_log("hero5"),
 }
 # Cases of the robustness benchmark. They have no baseline: each must meet the benchmark's own conditions.

@@ -25,7 +25,7 @@ FADE_S = 0.5  # standard deviation of the change to and fro
 CALM_UNITS = 0.007  # RMS of the shake that is left (2.2 px of 640), below which it counts for more,
 CALM_FACTOR_MAX = 4.0  # and by how much at most
 CALM_S = 1.0  # standard deviation of the window of that RMS
-UNCERTAIN_UNITS = 0.003  # standard error of a step (1 px of 640) from which the view counts for more,
+UNCERTAIN_UNITS = 0.0014  # standard error of a step (0.45 px of 640) from which the view counts for more,
 VIEW_FACTOR_MAX = 30.0  # and by how much at most
 
 
