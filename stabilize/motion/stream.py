@@ -8,6 +8,7 @@ from dataclasses import replace
 from fractions import Fraction
 from typing import Protocol, TypeVar
 
+from localfiles.old_names import keep_old_names
 from stabilize.core import FrameGeometry, UInt8
 from stabilize.motion.fitting.camera import SMOOTHER_FRAMES, CameraEstimator
 from stabilize.motion.fitting.still import STILL_FRAMES, StillFilter
@@ -164,3 +165,6 @@ class MotionStream:
 
 def _through(stage: Stage[In_contra, Out], frames: Iterable[In_contra], is_end: bool) -> list[Out]:
     return [one for frame in frames for one in stage.push(frame)] + (stage.finish() if is_end else [])
+
+
+keep_old_names(__name__)
