@@ -33,11 +33,16 @@ CHUNK_FRAMES = 256  # whose fields by a log are in memory at once
 Mask = NDArray[np.bool_]
 
 
-def camera_path(motion: Motion, config: FuseConfig, rotation: RotationFields | None = None) -> CameraPath:
-    """The camera path, from the picture alone or from picture and log."""
+def camera_path(
+    motion: Motion, config: FuseConfig, rotation: RotationFields | None = None, *, tripod: bool = False
+) -> CameraPath:
+    """Return the camera path, from the image alone or from image and log.
+
+    A `tripod` is taken to rest while its motion is unknown: its lock would keep an interpolated drift for good.
+    """
     wobble: Float16 = spool.zeros((len(motion.timeline), *motion.mesh.shape[1:]), np.float16)
     # First each pair's local motion, then, in the same array, the wobble of each frame.
-    step, measured = _pair_motion(motion, rotation, wobble[1:])
+    step, measured = _pair_motion(motion, rotation, wobble[1:], bridges=not tripod)
     interval_s, too_large = motion.timeline.interval_s, np.zeros(len(wobble))
     coverage = np.where(measured & (motion.status == PairStatus.OK), motion.coverage, 0).astype(np.float64)
     for shot in motion.shots:
@@ -76,8 +81,10 @@ def vertex_flow(motion: Motion, rotation: RotationFields | None = None) -> Float
     return flow
 
 
-def _pair_motion(motion: Motion, rotation: RotationFields | None, local: Float16 | Float32) -> tuple[Float, Mask]:
-    """Return the steps (n-1, 4) with their gaps bridged, and which pairs the image has measured.
+def _pair_motion(
+    motion: Motion, rotation: RotationFields | None, local: Float16 | Float32, *, bridges: bool = True
+) -> tuple[Float, Mask]:
+    """Return the steps (n-1, 4), interpolated in gaps if it `bridges` them, and which pairs the image has measured.
 
     Fills `local` (n-1, rows, cols, 2) with the rest of the motion.
     """
@@ -88,7 +95,8 @@ def _pair_motion(motion: Motion, rotation: RotationFields | None, local: Float16
     step[~valid] = (1, 0, 0, 0)
     local[~valid] = 0
     for pairs in map(_pairs_of, motion.shots):
-        bridge_gaps(step[pairs], valid[pairs], motion.timeline.interval_s)
+        if bridges:
+            bridge_gaps(step[pairs], valid[pairs], motion.timeline.interval_s)
         if rotation is None and motion.error is not None:
             error = np.where(motion.model[pairs] == MotionModel.STILL, 0.0, motion.error[pairs]).astype(np.float64)
             error[~valid[pairs]] = error.max(initial=0)  # a bridged step is no better than the worst measurement

@@ -176,12 +176,12 @@ def _similarity_path(
 ) -> SimilarityPath:
     """Run the default solver. Without a log, it solves for the distinct frames, and a duplicate copies its original."""
     if fields is not None or (distinct := distinct_frames(motion)) is None:
-        camera = camera_path(motion, config.fuse, fields)
+        camera = camera_path(motion, config.fuse, fields, tripod=config.path.tripod)
         error = _step_errors(motion) if fields is None else None
         return solve_path(camera if refine is None else refine(camera), config.path, progress, error=error)
     original = originals(distinct, len(motion.timeline))
     reduced = without_duplicates(motion, distinct)
-    camera = camera_path(reduced, config.fuse)
+    camera = camera_path(reduced, config.fuse, tripod=config.path.tripod)
     if refine is not None:  # it reads every frame of the video
         camera = select_frames(refine(select_frames(camera, original, motion.timeline)), distinct, camera.timeline)
     path = solve_path(camera, config.path, progress, error=_step_errors(reduced))
