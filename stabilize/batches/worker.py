@@ -17,7 +17,7 @@ import time
 from collections.abc import Callable
 from contextlib import suppress
 from types import FrameType
-from typing import BinaryIO, Literal, NamedTuple
+from typing import BinaryIO, Literal, NamedTuple, NoReturn
 
 from localfiles import check_target
 from localfiles.leftovers import remove_abandoned
@@ -105,15 +105,23 @@ def _stop_when(is_stopped: Callable[[], bool], over: threading.Event, process: s
 
 def main(message: bytes) -> None:
     """Steady the clip of a message, and say by standard output how far it is and how it ended."""
-    signal.signal(signal.SIGTERM, _stop)
-    with os.fdopen(os.dup(sys.stdout.fileno()), "wb") as out:
-        os.dup2(sys.stderr.fileno(), sys.stdout.fileno())  # what a library prints is no message
-        try:
-            ended = _run(pickle.loads(message), out)  # noqa: S301 - of the batch that started this process
-            _stopped.set()  # once the batch has the answer, it closes the input, which is no reason to stop any more
-            _send(out, ended)
-        except (KeyboardInterrupt, BrokenPipeError, EOFError):
-            os._exit(1)  # threads of a library may still run; the files are closed
+    try:
+        signal.signal(signal.SIGTERM, _stop)  # from here on, any line may raise KeyboardInterrupt
+        _answer(message)
+    except KeyboardInterrupt:
+        os._exit(1)
+
+
+def _answer(message: bytes) -> NoReturn:
+    """Exit without the interpreter's shutdown: threads of a library may still run, and the files are closed."""
+    out = os.fdopen(os.dup(sys.stdout.fileno()), "wb")
+    os.dup2(sys.stderr.fileno(), sys.stdout.fileno())  # what a library prints is no message
+    try:
+        ended = _run(pickle.loads(message), out)  # noqa: S301 - of the batch that started this process
+        _stopped.set()  # once the batch has the answer, it closes the input, which is no reason to stop any more
+        _send(out, ended)
+    except (BrokenPipeError, EOFError):
+        os._exit(1)
     os._exit(0)
 
 

@@ -92,6 +92,15 @@ def test_no_process_goes_on_without_its_command(
     assert not [file.name for file in (place / "out").iterdir() if file.name.startswith(".")]
 
 
+def test_a_worker_that_is_stopped_while_it_starts_ends_quietly() -> None:
+    program = (
+        "import os, signal; from stabilize.batches.worker import main; "
+        "os.dup = lambda _: signal.raise_signal(signal.SIGTERM); main(b'')"
+    )
+    ended = subprocess.run([sys.executable, "-c", program], cwd=ROOT, capture_output=True, check=False)
+    assert (ended.returncode, ended.stderr) == (1, b"")
+
+
 def test_the_copy_of_a_killed_run_from_standard_input_is_removed(
     place: Path, cli: Callable[..., CommandResult]
 ) -> None:
