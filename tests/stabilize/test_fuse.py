@@ -259,3 +259,11 @@ def test_a_step_that_no_camera_can_make_is_bridged() -> None:
     path = fused(motion(shake(rng)), rotation_fields(jumping, (ROWS, COLS)))
     np.testing.assert_allclose(path.step[40:42, :2], [[1, 0], [1, 0]], atol=1e-3)
     assert np.abs(path.step).max() < 2 and np.abs(path.wobble).max() < 4
+
+
+def test_a_tripod_rests_where_a_pan_would_be_continued() -> None:
+    pan = motion(np.tile([0.01, 0], (FRAMES - 1, 1)))
+    pan.status[40:54], pan.model[40:54] = PairStatus.TEXTURELESS, MotionModel.NONE
+    continued, resting = (camera_path(pan, FuseConfig(), tripod=one).step[40:54, 2] for one in (False, True))
+    assert continued == pytest.approx(0.01)
+    assert resting == pytest.approx(0)
