@@ -24,9 +24,10 @@ from stabilize.motion.tracking.view import View
 SPANS = 12, 24, 40  # frames that may contain a transition; the short ones suit a shot that pans
 LASTING_FRAMES = 4  # before and after a span, in which the view must stay the same
 TRANSITION_FRAMES = SPANS[-1] + LASTING_FRAMES
-LASTING_CORRELATION = 0.85
+LASTING_CORRELATION = 0.85  # mean of both ends
+CHANGED_CORRELATION = 0.3  # over the shortest span; tracks drift, so a longer one must show less
 STILL_PX = 0.3  # median travel of the tracks in those frames
-TRAVEL_MAX = 0.15  # of the long side, for three quarters of the cells
+TRAVEL_MAX = 0.2  # of the long side, for three quarters of the cells
 
 
 @dataclass(slots=True)
@@ -56,7 +57,7 @@ class TransitionFilter:
         before, self._before = self._before, view
         travel_px = np.zeros((view.corners.grid[0] * view.corners.grid[1], 2), np.float32)
         if before is not None and view.matches is not None:
-            travel_px = self._frames[-1].travel_px + _steps(cell_steps(before.corners, view.matches))
+            travel_px = self._frames[-1].travel_px + _filled(cell_steps(before.corners, view.matches), view.corners)
         self._frames.append(_Frame(view, _contrast(view.thumbnail), travel_px, not view.is_cut))
         self._count += 1
         if self._count % LASTING_FRAMES == 0:
@@ -85,8 +86,8 @@ class TransitionFilter:
             if (
                 _travel_px(between, 0.75) < TRAVEL_MAX * max(corners.size)
                 and likeness(between[0].contrast, between[-1].contrast) < OTHER_CORRELATION
-                and _explained(between, corners) < OTHER_CORRELATION * SPANS[0] / span  # tracks drift over time
-                and all(_explained(end, corners) > LASTING_CORRELATION for end in (before, after))
+                and _explained(between, corners) < CHANGED_CORRELATION * SPANS[0] / span
+                and _explained(before, corners) + _explained(after, corners) > 2 * LASTING_CORRELATION
             ):
                 _mark(between, ends_shot=min(_travel_px(end, 0.5) for end in (before, after)) < STILL_PX)
                 return
@@ -121,7 +122,9 @@ def _mark(frames: list[_Frame], *, ends_shot: bool) -> None:
     old, new = (np.array([likeness(one.contrast, end.contrast) for one in frames]) for end in (frames[0], frames[-1]))
     progress = np.clip((new - old) / (1 - new[0]) / 2 + 0.5, 0, 1)
     middle = min(max(round(float(np.sum(1 - progress))), 1), len(frames) - 1)
-    reach = max(2 * float(np.sum(progress * (1 - progress))), LASTING_FRAMES / (1 if ends_shot else 2))
+    reach = 2 * float(np.sum(progress * (1 - progress)))
+    # Between moving shots, the resemblance also changes with the shake, and a long gap would leave that in.
+    reach = max(reach, LASTING_FRAMES) if ends_shot else np.clip(reach, LASTING_FRAMES / 2, LASTING_FRAMES)
     for index, frame in enumerate(frames):
         frame.is_free = False
         if frame.view is not None and frame.view.matches is not None and abs(index - middle) <= reach:
@@ -130,11 +133,16 @@ def _mark(frames: list[_Frame], *, ends_shot: bool) -> None:
             frame.view = replace(frame.view, matches=matches, is_cut=is_cut, is_transition=is_cut, is_duplicate=False)
 
 
-def _steps(steps: Float32) -> Float32:
-    """A cell without a match moves like the others."""
-    shift = steps.view(np.complex64)
+def _filled(steps: Float32, corners: Corners) -> Float32:
+    """Give the cells without a match the similarity that fits the steps (cells, 2) of the others."""
+    shift = steps.view(np.complex64)[:, 0]
     known = np.isfinite(shift)
-    return np.where(known, shift, shift[known].mean() if known.any() else np.complex64()).view(np.float32)
+    if not known.any():
+        return np.zeros_like(steps)
+    row, col = np.divmod(np.arange(len(shift)), corners.grid[1])
+    lever = col - col[known].mean() + 1j * (row - row[known].mean())
+    turn = np.vdot(lever[known], shift[known]) / (np.vdot(lever[known], lever[known]) + len(shift))
+    return np.where(known, shift, shift[known].mean() + turn * lever).astype(np.complex64)[:, None].view(np.float32)
 
 
 def _contrast(thumbnail: UInt8) -> UInt8:
