@@ -12,7 +12,7 @@ from stabilize.motion.fitting.models import as_points
 from stabilize.motion.parameters import MotionParameters
 
 SCALES = 3.0, 1.2, 0.5, 0.3  # times `local_px`: the homography alone may have followed one slope of a wave
-OUTLIERS_MIN = 0.15  # fraction of the matches; with fewer, the mesh is enough
+OUTLIERS_MIN = 0.15  # fraction of the matches; with fewer, no vibration is looked for
 EVIDENCE_RATE = 0.4  # per pair, so that two in a row must show a vibration
 
 
@@ -32,12 +32,14 @@ class RowTerm:
         """Return the fit with the term, and the term (rows, cols, 2); None if the `plain` homography is to be used."""
         last, self._last = self._last, None
         self._evidence *= 1 - EVIDENCE_RATE
-        if (outliers := self._outliers(matches, plain)) <= OUTLIERS_MIN * matches.weight.sum():
+        total, outliers = float(matches.weight.sum()), self._outliers(matches, plain)
+        if outliers <= OUTLIERS_MIN * total and self._evidence < EVIDENCE_RATE / 2:
             return None
         axis, basis = self._basis(matches, plain.residual)
         scales_px = [scale * self._parameters.local_px for scale in SCALES]
         fit = fit_homography(matches, plain.residual, self._parameters, basis, scales_px)
-        if self._outliers(matches, fit) >= self._parameters.row_gain * outliers:
+        # Snow or traffic may be most of the outliers, and no row term explains those.
+        if outliers - self._outliers(matches, fit) <= self._parameters.row_gain * min(outliers, total - outliers):
             return None
         term = np.broadcast_to(np.expand_dims(as_points(fit.term), 1 - axis), (*mesh_shape(self._half_extent), 2))
         self._last = term
