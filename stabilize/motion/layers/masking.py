@@ -6,12 +6,15 @@ from collections import deque
 from dataclasses import replace
 from functools import reduce
 
+import cv2
 import numpy as np
 
 from stabilize.core import FrameGeometry
 from stabilize.fields.coherence import BLOCK_PX
 from stabilize.motion.layers.overlays import MASKS_MIN, Mask, OverlayDetector, overlay_regions
 from stabilize.motion.layers.regions import excluded_blocks
+from stabilize.motion.parameters import PARAMETERS
+from stabilize.motion.sources import PointMatches
 from stabilize.motion.tracking.corners import Corners
 from stabilize.motion.tracking.view import CellHider, View
 from stabilize.settings import MotionConfig
@@ -33,6 +36,7 @@ class SceneFilter:
         self._regions, self._overlays = CellHider(), CellHider()
         self._latest: deque[Mask] = deque(maxlen=MASKS_MIN)
         self._lasting = 0.0
+        self._beside: tuple[Corners, Mask] | None = None  # the last view's corners, and its cells with an overlay
 
     def push(self, view: View) -> list[View]:
         """The views that are decided now. Each view but the first must have its matches."""
@@ -58,7 +62,12 @@ class SceneFilter:
         masks = [mask for mask in {id(mask): mask for _, mask in self._waiting}.values() if mask.any()]
         view, _ = self._waiting.popleft()
         view = replace(view, overlay=self._lasting)
-        return self._overlays.hide(view, _cells_in(view.corners, reduce(np.logical_or, masks)) if masks else None)
+        cells = _cells_in(view.corners, reduce(np.logical_or, masks)) if masks else None
+        view = self._overlays.hide(view, cells)
+        beside, self._beside = self._beside, None if cells is None or not cells.any() else (view.corners, cells)
+        if beside is None or view.matches is None:
+            return view
+        return replace(view, matches=replace(view.matches, weight=view.matches.weight * ~_held(*beside, view.matches)))
 
     def _count(self, mask: Mask) -> None:
         """Update the fraction of the frame that has been an overlay in each of the latest masks."""
@@ -66,6 +75,14 @@ class SceneFilter:
             self._latest.append(mask)
             lasting = reduce(np.logical_and, self._latest)
             self._lasting = sum(area for *_, area in overlay_regions(lasting)) / mask.size if lasting.any() else 0.0
+
+
+def _held(corners: Corners, cells: Mask, matches: PointMatches) -> Mask:
+    """Return which matches stand still because their coarse window shows one of the overlay's cells (rows * cols,)."""
+    distance = cv2.distanceTransform((~cells).reshape(corners.grid).astype(np.uint8), cv2.DIST_L2, 3).ravel()
+    # Overlapping windows share their weight, so the window of a match covers about 1 / weight cells.
+    shows_overlay = 2 * matches.weight * distance[corners.cell] ** 2 < 1
+    return np.asarray(shows_overlay & (np.hypot(*(matches.points - corners.points).T) < PARAMETERS.inlier_px / 2))
 
 
 def _cells_in(corners: Corners, blocks: Mask) -> Mask:
