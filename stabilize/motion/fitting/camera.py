@@ -16,7 +16,7 @@ from numpy.typing import NDArray
 from stabilize.core import Float, FrameGeometry, MotionModel, PairMotion, PairStatus, possible
 from stabilize.fields.similarity import Complex
 from stabilize.motion.fitting.field import Field, FieldFitter
-from stabilize.motion.fitting.homography import WeightedMatches
+from stabilize.motion.fitting.homography import SIGMAS, WeightedMatches
 from stabilize.motion.fitting.key_frames import KeyFrames
 from stabilize.motion.fitting.mesh import mesh_shape, unfold
 from stabilize.motion.fitting.models import as_complex, as_points, median, transfer
@@ -215,7 +215,9 @@ class CameraEstimator:
         inlier = self._parameters.inlier_px * matches.pixel
         if direct is None:
             predicted = as_complex(transfer(H_filtered, as_points(matches.prev)))
-            return matches.agreement(matches.next - predicted, 2 * inlier)
+            # The prediction drifts, and must not make foreground of the background that comes back.
+            tolerance = np.hypot(2 * inlier, SIGMAS * np.sqrt(self._smoother.variance))
+            return matches.agreement(matches.next - predicted, tolerance)
         tolerance = min(max(3 * direct.global_fit.spread, inlier / 2), 2 * inlier)
         tolerance = max(tolerance, self._sparse(matches) * 1.25 * self._parameters.local_px * matches.pixel)
         return matches.agreement(direct.global_fit.residual, tolerance)

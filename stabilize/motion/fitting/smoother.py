@@ -35,7 +35,7 @@ class OffsetSmoother:
     """Filters the offsets as the pairs arrive, and smooths each with the pairs that have come since."""
 
     def __init__(self, size: int) -> None:
-        self.offset, self._variance = np.zeros(size), np.inf
+        self.offset, self.variance = np.zeros(size), np.inf
         self._steps: deque[_Step] = deque()
 
     def add(self, jump: Float | None, jump_variance: float, direct_variance: float, elapsed: float = 0.0) -> None:
@@ -44,20 +44,20 @@ class OffsetSmoother:
         `elapsed` is the pair's duration over the time in which another layer takes over.
         """
         if jump is None or not self.is_anchored:
-            self.offset, self._variance = np.zeros_like(self.offset), direct_variance
+            self.offset, self.variance = np.zeros_like(self.offset), direct_variance
             self._steps.append(_Step(self.offset, self.offset, 0.0))
             return
         predicted = self.offset + jump
         doubt = mean_square(predicted) / 4
-        predicted_variance = self._variance + jump_variance + doubt * elapsed**2
+        predicted_variance = self.variance + jump_variance + doubt * elapsed**2
         kept = 1 / (1 + predicted_variance / (direct_variance + doubt))
-        self._steps.append(_Step(kept * predicted, (kept - 1) * predicted, self._variance / predicted_variance))
-        self.offset, self._variance = kept * predicted, kept * predicted_variance
+        self._steps.append(_Step(kept * predicted, (kept - 1) * predicted, self.variance / predicted_variance))
+        self.offset, self.variance = kept * predicted, kept * predicted_variance
 
     @property
     def is_anchored(self) -> bool:
         """Whether a direct measurement is connected to the last pair, so that a jump can continue from it."""
-        return bool(np.isfinite(self._variance))
+        return bool(np.isfinite(self.variance))
 
     def pop(self) -> Float:
         """Remove the oldest pair, and return its smoothed offset."""
