@@ -5,9 +5,7 @@ their structure in two such comparisons in a row are fixed to the frame.
 
 A tripod shot with a large moving object looks much the same, and there the fixed part is the background. So a fixed
 part counts as an overlay only if what moves is spread over the frame. If it is large enough to be a background, what
-moves must also reach both sides of the frame and shake as one, which clouds, water and traffic do not. Coarse matches
-then count for its extent, since a plain wall has no others. Beside a small part they do not: they follow an object far
-into the wall around it, whose few marks are the background.
+moves must also reach both sides of the frame and shake as one, which clouds, water and traffic do not.
 """
 
 from __future__ import annotations
@@ -49,7 +47,7 @@ class OverlayDetector:
     def __init__(self, lies_on_its_side: bool) -> None:
         self._lies_on_its_side = lies_on_its_side
         self._reference: Gradients | None = None
-        self._steps: deque[Float32] = deque()  # (2, cells, 2) of each pair since the reference: precise, and all
+        self._steps: deque[Float32] = deque()  # (cells, 2) of each pair since the reference, px; NaN: not tracked
         self._candidates: Mask = np.zeros((0, 0), bool)  # fixed in the last comparison
         self._overlay: Mask = np.zeros((0, 0), bool)
         self._confirmed: Mask = np.zeros((0, 0), bool)  # by the scene's shake: they stay when the camera calms down
@@ -65,30 +63,28 @@ class OverlayDetector:
             self._candidates = self._overlay = self._confirmed = np.zeros(block_grid(gray.shape), bool)
             self._steps.clear()
             return self._overlay
-        self._steps.append(np.array([cell_steps(before, matches, least) for least in (CELL_WEIGHT, 0)]))
+        self._steps.append(cell_steps(before, matches))
         if len(self._steps) % TEST_FRAMES:
             return self._overlay
-        steps = np.array(self._steps).reshape(len(self._steps), 2, *before.grid, 2)
-        precise, coarse = (steps.swapaxes(2, 3) if self._lies_on_its_side else steps).swapaxes(0, 1)
-        extent, current = _moved(coarse), Gradients(gray)
-        is_spread = _is_spread(extent)
+        steps = np.array(self._steps).reshape(len(self._steps), *before.grid, 2)
+        steps = steps.swapaxes(1, 2) if self._lies_on_its_side else steps
+        moved, current = _moved(steps), Gradients(gray)
+        is_spread = _is_spread(moved)
         if not is_spread and len(self._steps) < BASELINE_FRAMES_MAX:
             return self._overlay
         coherent = coherence(self._reference, current) > COHERENCE_MIN
         self._overlay, self._confirmed = self._overlay & coherent, self._confirmed & coherent
         if is_spread:
-            self._update(coherent, precise, extent)
+            self._update(coherent & ~_amid(moved.T if self._lies_on_its_side else moved, coherent.shape), steps, moved)
         self._reference = current
         self._steps.clear()
         return self._overlay
 
-    def _update(self, coherent: Mask, steps: Float32, extent: Mask) -> None:
-        moved = _moved(steps)
-        coherent = coherent & ~_amid(moved.T if self._lies_on_its_side else moved, coherent.shape)
+    def _update(self, coherent: Mask, steps: Float32, moved: Mask) -> None:
         fixed, self._candidates = coherent & self._candidates, coherent
         if (fixed & ~self._confirmed).mean() <= SMALL_AREA:
-            self._overlay = fixed if _is_spread(moved) else self._overlay
-        elif _reaches_both_sides(extent) and _shakes_as_one(_against_rest(steps, moved)):
+            self._overlay = fixed
+        elif _reaches_both_sides(moved) and _shakes_as_one(_against_rest(steps, moved)):
             self._overlay = self._confirmed = fixed
 
 
@@ -100,10 +96,10 @@ def overlay_regions(blocks: Mask) -> list[list[int]]:
     return sorted((region for region in regions if region[4] >= BLOCKS_MIN), key=lambda region: -region[4])
 
 
-def cell_steps(before: Corners, matches: PointMatches, weight_min: float = CELL_WEIGHT) -> Float32:
+def cell_steps(before: Corners, matches: PointMatches) -> Float32:
     """Return how far the point of each cell (cells, 2) moved in a pair, in pixels; NaN where it was not found."""
     steps = np.full(before.grid[0] * before.grid[1], complex(np.nan, np.nan), np.complex64)
-    found = matches.weight > weight_min  # a coarser window may show an object beside its cell
+    found = matches.weight >= CELL_WEIGHT  # a coarser window may show an object beside its cell
     steps[before.cell[found]] = as_complex(matches.points - before.points)[found]
     return steps[:, None].view(np.float32)
 
