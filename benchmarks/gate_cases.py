@@ -62,4 +62,9 @@ DISTURBED = (
     robustness.Case("sculpture", False, ("occluder", "exposure_steps"), "walkin", 226214),
     robustness.Case("corridor", True, ("bump",), "walkin", 864778),
     robustness.Case("sculpture", True, ("occluder",), "hippo", 24),
+    robustness.Case("dog", False, ("occluder",), "hard/deer.mp4", 908769),
+    robustness.Case("dusk", True, ("particles", "duplicates"), "slowrot", 741770),
+    robustness.Case("slowrot", False, ("row_vibration",), "sculpture", 445076),
+    robustness.Case("gyro/karma.mp4", False, ("particles", "row_vibration"), "real_gyro/phone/walk301.mp4", 25780),
+    robustness.Case("real_gyro/phone/walk301.mp4", False, ("overlay",), "gyro/hero7_eis.mp4", 585162),
 )
