@@ -146,6 +146,7 @@ def updated(config: Any, changes: Mapping[str, Any], where: str = "") -> Any:
     known = hints(type(config))
     settings = [name for name, hint in known.items() if is_dataclass(hint) or is_described(hint)]
     values: dict[str, Any] = {}
+    changes = config.with_implied(changes) if isinstance(config, Settings) else changes
     for given, value in changes.items():
         name = f"{where}.{given}" if where else given
         key = given if given in settings else name_today(type(config), given, f"the setting {name}")

@@ -199,11 +199,15 @@ def _with_option(config: Config, entry: Entry, text: str | bool | list[str]) -> 
     if isinstance(text, str) and not any(str in (kind, *typing.get_args(kind)[:1]) for kind in kinds(entry.hint)):
         value = PARSERS.get(entry.name, _parse_value)(text)
     try:
-        if isinstance(text, str) and not isinstance(value, dict):
+        if isinstance(text, str) and not isinstance(value, dict) and not _is_auto_smoothness(entry, text):
             checked(value, entry.hint, option, typed=text)
         return typing.cast(Config, updated(config, nested(entry.name, value)))
     except UsageError as error:
         raise UsageError(_with_option_name(str(error), entry)) from error
+
+
+def _is_auto_smoothness(entry: Entry, text: str) -> bool:
+    return entry.name == "path.smoothness_s" and text.lower() == "auto"
 
 
 def _with_option_name(message: str, entry: Entry) -> str:

@@ -13,7 +13,7 @@ from localfiles.terminal import complain, say, say_json
 from stabilize.cli.inputs import PIPE
 from stabilize.cli.text import say_table
 from stabilize.notes.note import as_notes, merge_notes, notes_json
-from stabilize.reporting.summary import verdict
+from stabilize.reporting.summary import smoothing_text, verdict
 
 if TYPE_CHECKING:
     from stabilize.core import Motion
@@ -131,6 +131,7 @@ def _evidence_rows(source: Report | Evidence, summary: str, frames: int, shots: 
         ("summary", summary),
         ("frames", _frames_text(frames, shots, source.unmeasured, _bridging(source))),
         *([("gyro log", _gyro_use(source.gyro_fraction))] if source.gyro_used else []),
+        *([("smoothing", smoothing_text(source.smoothness_range_s))] if source.smoothness_range_s else []),
         ("cropping ratio", _cropping(source)),
         *([] if source.border == "crop" else [("filled", _filled(source))]),
         *([] if source.shake_unknown else _shake_rows(source)),

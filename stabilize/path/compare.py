@@ -13,6 +13,7 @@ COMPARE_S = 0.5  # standard deviation of the window over which shake is compared
 # RMS that is not seen, in units of half the width: a pan that starts softly may begin before the input's does.
 ACCELERATION_UNSEEN_UNITS = 1e-3  # per frame^2, 0.3 px of 640
 DISTANCE_UNSEEN_UNITS = 6e-3  # from the smooth path, 2 px of 640
+ROLL_RADIUS_UNITS = 0.65  # RMS distance of a frame's points from its centre
 
 
 def shake_ratios(
@@ -34,6 +35,13 @@ def shake_ratios(
     accelerations = [_acceleration(s[:, 1], intervals) for s in (step, shown)]
     distances = [_from_smooth(s[:, 1], intervals, sigma) for s in (step, shown)]
     return ratio(accelerations, ACCELERATION_UNSEEN_UNITS), ratio(distances, DISTANCE_UNSEEN_UNITS)
+
+
+def output_shake(camera: CameraPath, shot: slice, pose: Float, intervals: Float, interval_s: float) -> Float:
+    """Return how far (n,) the output is from its smooth path, in units. The arguments are those of `shake_ratios`."""
+    shown, sigma = _steps(camera, shot, pose)[1], in_frames(SHAKE_SIGMA_S, interval_s)
+    shift, roll = (_from_smooth(steps, intervals, sigma) for steps in (shown[:, 1], 1j * np.angle(shown[:, 0])))
+    return np.asarray(np.hypot(np.abs(shift), ROLL_RADIUS_UNITS * np.abs(roll)))
 
 
 def _steps(camera: CameraPath, shot: slice, pose: Float) -> tuple[Complex, Complex]:

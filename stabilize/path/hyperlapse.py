@@ -67,7 +67,8 @@ def solve_hyperlapse(
         raise UsageError(f"--hyperlapse {times} allows at most {times * rate:.4g} fps for this video: lower --fps")
     camera = _without_slow_roll(camera) if camera.level is None else camera
     chosen = [frames for shot in camera.shots if len(frames := chosen_frames(camera, shot, max(stride, 1)))]
-    path = solve_path(_of_frames(camera, chosen, timeline.interval_s * stride / times), config, progress)
+    fixed = replace(config, auto_smoothness=False)
+    path = solve_path(_of_frames(camera, chosen, timeline.interval_s * stride / times), fixed, progress)
     shown = Timeline(timeline.pts[np.concatenate(chosen)], timeline.time_base / times)
     return replace(path, camera=replace(path.camera, timeline=shown))
 

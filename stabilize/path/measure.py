@@ -115,6 +115,8 @@ class Evidence:
     """Fraction of the frame pairs over which the shake was measured; None for a path saved by an earlier version."""
     zoom_range: tuple[float, float] | None = None
     """Lowest and highest magnification by the crop; 1 is none."""
+    smoothness_range_s: tuple[float, float] | None = None
+    """Shortest and longest smoothing time that was chosen automatically; None if the time was fixed."""
 
     def __post_init__(self) -> None:
         shares = (self.crop_kept, self.least_crop_kept, self.crop_breathing, self.crop_limit, self.at_crop_limit)

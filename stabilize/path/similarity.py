@@ -56,6 +56,8 @@ class SimilarityPath:
 
     Positive values need a border other than "crop". Negative values make it smaller, as when reframing to vertical.
     """
+    smoothness_range_s: tuple[float, float] | None = None
+    """Shortest and longest smoothing time, if the solver chose it. A path file has it in its evidence only."""
 
     def __post_init__(self) -> None:
         check_array(self.crop_pose, "crop_pose", np.float64, (len(self.camera.timeline), 4))

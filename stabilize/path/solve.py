@@ -15,8 +15,9 @@ from stabilize.errors import SolveError
 from stabilize.notes import path as path_notes
 from stabilize.path.crop import IDENTITY, with_yielding_edges
 from stabilize.path.similarity import SimilarityPath
+from stabilize.path.smoothness import chooses_smoothness
 from stabilize.path.terms import SolverInput, solver_input
-from stabilize.path.windows import solve_shot
+from stabilize.path.windows import shot_smoothness, solve_shot
 from stabilize.runtime import spool
 from stabilize.runtime.progress import SolverProgress
 from stabilize.settings import PathConfig
@@ -37,6 +38,9 @@ def solve_path(
         camera = with_yielding_edges(camera)
     data = replace(solver_input(camera, config), error=error)
     frames = len(camera.timeline)
+    chosen_s = data.smoothness_s(slice(0, frames)) if chooses_smoothness(data) else None
+    data = replace(data, chosen_s=chosen_s)
+    smoothed = np.zeros(frames, bool)
     pose = np.tile(IDENTITY, (frames, 1))
     done = 0
     unwarped: list[slice] = []
@@ -47,7 +51,9 @@ def solve_path(
             continue
         try:
             if _has_motion(data.camera, shot) or _is_placed(data, shot):
-                pose[shot] = solve_shot(data, shot)
+                if chosen_s is not None:
+                    chosen_s[shot] = shot_smoothness(data, shot)
+                pose[shot], smoothed[shot] = solve_shot(data, shot), True
         except SolveError as failure:
             unsolved[shot.start, shot.stop] = failure
             unwarped.append(shot)
@@ -57,7 +63,10 @@ def solve_path(
     if unsolved and len(unsolved) == sum(shot.stop - shot.start > 1 for shot in camera.shots):
         raise next(iter(unsolved.values()))
     camera = _without_wobble(camera, unwarped)
-    return SimilarityPath(camera, pose, _unsolved_notes(camera, unsolved), border=border, margin=data.window)
+    path = SimilarityPath(camera, pose, _unsolved_notes(camera, unsolved), border=border, margin=data.window)
+    if chosen_s is None or not smoothed.any():
+        return path
+    return replace(path, smoothness_range_s=(float(chosen_s[smoothed].min()), float(chosen_s[smoothed].max())))
 
 
 def _without_wobble(camera: CameraPath, shots: list[slice]) -> CameraPath:

@@ -73,6 +73,14 @@ class SolverInput:
     """Where the window has to be, with `aspect` or `center`."""
     error: Float | None = None
     """(n-1,) standard error of each step, units; infinite where it is unknown. None: all are exact."""
+    chosen_s: Float | None = None
+    """(n,) smoothing time at each frame, where it replaces that of the settings."""
+
+    def smoothness_s(self, frames: slice) -> Float:
+        """Return the smoothing time (n,) at some frames."""
+        if self.chosen_s is None:
+            return values_at(self.config.smoothness_s, self.time_s[frames])
+        return self.chosen_s[frames]
 
     def max_crop(self, frames: slice) -> Float:
         """The share of the width (n,) that may be cropped from each frame."""
@@ -108,7 +116,7 @@ def objective_terms(data: SolverInput, frames: slice, shake: Float, zoom: Float,
     steps = _wanted_steps(data, frames)
     of_path = differences(steps, data.intervals[pairs], orders=2)
     of_crop, upright = _own_differences(data.intervals[pairs], roll), np.exp(-1j * roll)
-    horizon_frames = np.minimum(values_at(config.smoothness_s, time_s) / data.interval_s, HORIZON_FRAMES_MAX)
+    horizon_frames = np.minimum(data.smoothness_s(frames) / data.interval_s, HORIZON_FRAMES_MAX)
     of_shake = shake[:, None] * PATH * SHAKE_CURVATURE
     of_zoom = zoom[:, None] * ZOOM * ZOOM_CURVATURE
     terms = [_squares(between_paths(len(time_s)).times(upright), of_shake + of_zoom)]
@@ -160,8 +168,8 @@ def drift_terms(data: SolverInput, frames: slice) -> tuple[Term, ...]:
 
     There half a swing is as smooth as a pan. It is told from one by how little it moves the picture.
     """
-    config, time_s, pairs = data.config, data.time_s[frames], slice(frames.start, frames.stop - 1)
-    horizon_s = min(float(values_at(config.smoothness_s, time_s).mean()), DRIFT_HORIZON_MAX_S)
+    pairs = slice(frames.start, frames.stop - 1)
+    horizon_s = min(float(data.smoothness_s(frames).mean()), DRIFT_HORIZON_MAX_S)
     shortness = min(2 - data.intervals[pairs].sum() * data.interval_s / horizon_s, 1)
     if shortness <= 0 or frames not in data.camera.shots:
         return ()

@@ -18,6 +18,7 @@ from stabilize.path.full_frame import at_full_scale, solve_full_frame
 from stabilize.path.interior_point import Term, solve
 from stabilize.path.problem import SAFETY_UNITS, crop_problem, within_max_crop
 from stabilize.path.shrink import shrink_into_frame
+from stabilize.path.smoothness import choose_smoothness
 from stabilize.path.terms import SolverInput, drift_terms, zoom_limit_terms
 from stabilize.runtime import heap
 from stabilize.runtime.parallel import cores
@@ -34,9 +35,7 @@ def solve_shot(data: SolverInput, shot: slice) -> Float:
 
     Raises SolveError where there is no solution.
     """
-    frames, cropped = shot.stop - shot.start, data.config.output_border == "crop"
-    starts = range(0, max(frames - OVERLAP_FRAMES, 1), WINDOW_FRAMES)
-    windows = [slice(shot.start + s, shot.start + min(s + WINDOW_FRAMES + OVERLAP_FRAMES, frames)) for s in starts]
+    frames, cropped, windows = shot.stop - shot.start, data.config.output_border == "crop", _windows(shot)
 
     def solve_one(window: slice, real_scale: Float | None) -> Float:
         pose = _solve_window(data, window, real_scale) if cropped else solve_full_frame(data, window)
@@ -60,6 +59,25 @@ def solve_shot(data: SolverInput, shot: slice) -> Float:
     return pose
 
 
+def shot_smoothness(data: SolverInput, shot: slice) -> Float:
+    """Return the smoothing time (n,) that `choose_smoothness` finds for a shot of at least two frames, in seconds."""
+
+    def choose(window: slice) -> Float:
+        smoothness_s = choose_smoothness(data, window)
+        heap.trim()
+        return smoothness_s[:, None]
+
+    windows = _windows(shot)
+    with ThreadPoolExecutor(max_workers=min(cores(), len(windows))) as pool:
+        parts = list(pool.map(choose, windows))
+    return _blend(parts, [window.start - shot.start for window in windows], shot.stop - shot.start)[:, 0]
+
+
+def _windows(shot: slice) -> list[slice]:
+    starts = range(shot.start, max(shot.stop - OVERLAP_FRAMES, shot.start + 1), WINDOW_FRAMES)
+    return [slice(start, min(start + WINDOW_FRAMES + OVERLAP_FRAMES, shot.stop)) for start in starts]
+
+
 def _scales(pose: Float) -> Float:
     return np.asarray(np.hypot(pose[:, 0], pose[:, 1]))
 
@@ -72,7 +90,7 @@ def _equal_scales(pose: Float) -> Float:
 
 def _blend(parts: list[Float], starts: list[int], frames: int) -> Float:
     """Cross-fade windows where they overlap: a blend of two poses inside a convex set is inside it."""
-    out = np.zeros((frames, 4))
+    out = np.zeros((frames, parts[0].shape[1]))
     for part, start in zip(parts, starts, strict=True):
         shared = max(0, min(OVERLAP_FRAMES, len(part))) if start else 0
         t = np.linspace(0, 1, shared + 2)[1:-1, None] if shared else np.zeros((0, 1))

@@ -79,7 +79,8 @@ def solve_with(
         path, max_crop, motion.unmeasured, rotation is not None, notes, tracking.support, subject, residual, tracking
     )
     fraction = 0.0 if used.rotation is None else float(used.rotation.in_use.mean())
-    return Solution(path, replace(facts, gyro_fraction=fraction), seconds)
+    chosen_s = path.smoothness_range_s if isinstance(path, SimilarityPath) else None
+    return Solution(path, replace(facts, gyro_fraction=fraction, smoothness_range_s=chosen_s), seconds)
 
 
 def checked_path(

@@ -96,6 +96,8 @@ class Report:
     """Lowest and highest magnification by the crop; 1 is none."""
     notes: tuple[Note, ...] = ()
     """Each warning and note with its kind, severity, time ranges and remedy."""
+    smoothness_range_s: tuple[float, float] | None = None
+    """Shortest and longest smoothing time that was chosen automatically; None if the time was fixed."""
 
     def record(self) -> dict[str, Any]:
         """Return the fields as `--json` prints them."""

@@ -98,6 +98,11 @@ def _zoom(zoom_range: tuple[float, float], breathing: float, speed: float) -> st
     return f"{text} (--zoom static keeps it constant)" if is_visible else text
 
 
+def smoothing_text(range_s: tuple[float, float]) -> str:
+    """Describe the smoothing times that were chosen, for example "1 to 3.5 s (automatic)"."""
+    return " to ".join(dict.fromkeys(f"{round(one, 1):g}" for one in range_s)) + " s (automatic)"
+
+
 def larger_max_crop(limit: float) -> float:
     """Return the next larger crop limit to try, as a fraction of the width."""
     return round(min(max(MAX_CROP_FACTOR * limit, MAX_CROP_LEAST), MAX_CROP_MOST), 2)

@@ -6,6 +6,7 @@ import typing
 from dataclasses import asdict, dataclass, is_dataclass
 from typing import Any
 
+from stabilize.settings.path import SMOOTHNESS_S
 from stabilize.settings.schema import description
 from stabilize.settings.toml import toml_value
 
@@ -42,6 +43,8 @@ class Entry:
         """The default as text."""
         if self.default is None:
             return str(self.extra["none"])
+        if self.name == "path.smoothness_s" and self.default == SMOOTHNESS_S:
+            return "auto"
         if is_dataclass(self.default):
             return ", ".join(f"{name}={value:g}" for name, value in asdict(self.default).items())  # type: ignore[call-overload, arg-type, unused-ignore]
         return (

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
-from typing import Annotated, Literal
+from functools import wraps
+from typing import Annotated, Any, Literal, TypeVar
 
 from msgspec import Meta
 
@@ -23,6 +25,21 @@ from stabilize.settings.values import (
     SolverName,
     Zoom,
 )
+
+SMOOTHNESS_S = 1.0
+Section = TypeVar("Section", bound=Settings)
+
+
+def _sets_implied(kind: type[Section]) -> type[Section]:
+    """Decorate a keyword-only settings class, so that its constructor applies `with_implied`."""
+    create: Callable[..., None] = kind.__init__
+
+    @wraps(create)
+    def initialise(self: Section, **named: Any) -> None:
+        create(self, **kind.with_implied(named))
+
+    kind.__init__ = initialise  # type: ignore[assignment, method-assign]
+    return kind
 
 
 @positional_fields("wobble_s wobble_limit unused_doubt")
@@ -108,6 +125,7 @@ class AxisStrength(Settings):
     "smoothness_s max_crop zoom loss tripod strength horizon_deg",
 )
 @takes_old_names
+@_sets_implied
 @dataclass(frozen=True, slots=True, kw_only=True)
 class PathConfig(Settings):
     """Settings of the smoothed camera path: smoothness, crop limit, borders and framing.
@@ -160,9 +178,17 @@ class PathConfig(Settings):
             "--smoothness",
             "s",
             "SECONDS",
-            details="It may vary over time, as keyframes SECONDS:VALUE such as 0:1,10:2.5.",
+            details="auto is 1 s, which the default solver raises up to 4 s where that crops little. "
+            "It may vary over time, as keyframes SECONDS:VALUE such as 0:1,10:2.5.",
         ),
-    ] = 1.0
+    ] = SMOOTHNESS_S
+    auto_smoothness: Annotated[
+        bool,
+        about(
+            "Raise the default smoothing time up to 4 s where that removes much sway for little crop.",
+            details="Any other smoothing time is used as it is, and so is 1 s if it is given without this setting.",
+        ),
+    ] = True
     max_crop: Annotated[
         KeyedCrop,
         about(
@@ -274,6 +300,20 @@ class PathConfig(Settings):
         default=None, compare=False
     )
     """Deprecated and without effect: the value that was passed as `loss`."""
+
+    @staticmethod
+    def with_implied(values: Mapping[str, Any]) -> Mapping[str, Any]:
+        """Accept "auto" as a smoothing time, and keep a given time fixed although it equals the default."""
+        given = values.get("smoothness_s")
+        if isinstance(given, str) and given.lower() == "auto":
+            return {**values, "smoothness_s": SMOOTHNESS_S, "auto_smoothness": True}
+        is_default = isinstance(given, int | float) and given == SMOOTHNESS_S
+        return {"auto_smoothness": False, **values} if is_default else values
+
+    @property
+    def has_auto_smoothness(self) -> bool:
+        """Whether the solver may choose the smoothing time."""
+        return self.auto_smoothness and self.smoothness_s == SMOOTHNESS_S
 
     @property
     def output_border(self) -> Border:

@@ -80,6 +80,11 @@ class Settings:
 
     __slots__ = ()
 
+    @staticmethod
+    def with_implied(values: Mapping[str, Any]) -> Mapping[str, Any]:
+        """Return values that were given for some fields, with those of other fields that they imply."""
+        return values
+
     def __post_init__(self) -> None:
         for name, hint in hints(type(self)).items():
             value = getattr(self, name)

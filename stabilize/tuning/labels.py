@@ -5,6 +5,7 @@ from __future__ import annotations
 SECTIONS: dict[str, dict[str, str]] = {
     "Stabilisation": {
         "path.smoothness_s": "Smoothness",
+        "path.auto_smoothness": "Automatic smoothing",
         "path.max_crop": "Maximum crop",
         "path.zoom": "Zoom mode",
         "path.horizon_deg": "Maximum horizon tilt",

@@ -11,7 +11,7 @@ from stabilize.path.measure import SolvedPath, kept, shake_along, steadied_parts
 from stabilize.path.sweeps import stretches
 from stabilize.reporting.path_plot import scene_motion
 from stabilize.reporting.solution import Solution
-from stabilize.reporting.summary import STEADY_SHIFT_PERCENT, verdict
+from stabilize.reporting.summary import STEADY_SHIFT_PERCENT, smoothing_text, verdict
 from stabilize.tuning.text import page_text
 
 FIELDS_MAX = 128  # that are asked for at once
@@ -32,6 +32,7 @@ def facts(solution: Solution, motion: Motion, first: int = 0) -> dict[str, Any]:
     curves = {"across": across, "down": down, "roll": roll, "edges": edges}
     curves |= {"shake": 100 / 2 * np.array(shake), "zoom": 1 / path.width_share[None]}
     unmeasured = (~motion.measured & (motion.status != PairStatus.CUT))[first : first + frames - 1]
+    chosen_s = solution.evidence.smoothness_range_s
     return outline(path, first) | {
         "pts": motion.timeline.pts.tolist(),
         "cuts": [shot.start for shot in path.shots[1:]],
@@ -39,6 +40,7 @@ def facts(solution: Solution, motion: Motion, first: int = 0) -> dict[str, Any]:
         "unmeasured": [[part.start, part.stop + 1] for part in stretches(unmeasured)],
         "curves": {name: lines.round(DIGITS).tolist() for name, lines in curves.items()},
         "verdict": verdict(solution.evidence),
+        "smoothing": chosen_s and smoothing_text(chosen_s),
         "notes": list(map(page_text, solution.evidence.notes)),
     }
 

@@ -256,6 +256,7 @@ function show(facts) {
   path = new Path(facts, draw);
   clock.learn(facts.pts, facts.whole);
   byId("verdict").textContent = byId("verdict").title = facts.whole ? facts.verdict : `So far: ${facts.verdict}`;
+  byId("smoothing").textContent = facts.smoothing ? `Smoothing time: ${facts.smoothing}` : "";
   byId("notes").replaceChildren(...(facts.whole ? facts.notes : []).map((note) => make("li", "", note)));
   showTimeline();
   go(frame);

@@ -1,0 +1,84 @@
+"""Automatic smoothing, on camera paths whose intended part is known. Lengths are px at a long side of 640."""
+
+from dataclasses import replace
+
+import numpy as np
+import pytest
+from scipy.ndimage import gaussian_filter1d
+
+from stabilize.config import Config, PathConfig, load_config, to_toml, with_preset, with_settings
+from stabilize.gyroscope.fuse import camera_path
+from stabilize.path.solve import solve_path
+from stabilize.settings import FuseConfig
+from tests.stabilize.test_fuse import motion
+
+FIXED = PathConfig(smoothness_s=1)
+
+
+def times(seconds):
+    return np.arange(round(30 * seconds)) / 30
+
+
+def sway(time_s, amplitude):
+    return amplitude * np.sin(2 * np.pi * time_s[:, None] * (0.3, 0.37) + (0, 1))
+
+
+def solved(intended, swaying, config):
+    """Return the path, and how far (n, 2) its output is from the intended positions."""
+    jitter = gaussian_filter1d(np.random.default_rng(0).normal(0, 5, intended.shape), 1.5, axis=0)
+    filmed = intended + swaying + jitter
+    path = solve_path(camera_path(motion(-np.diff(filmed, axis=0) / 320), FuseConfig()), config)
+    return path, filmed + 320 * path.crop_pose[:, 2:] - intended
+
+
+@pytest.mark.parametrize("speed", [0, 60], ids=["standing", "steady pan"])
+def test_light_sway_is_removed_for_little_crop(speed):
+    time_s = times(10)
+    intended = np.outer(time_s, (speed, 0))
+    (auto, left), (fixed, left_fixed) = (solved(intended, sway(time_s, 5), one) for one in (PathConfig(), FIXED))
+    assert left.std(axis=0).max() < 0.5 * left_fixed.std(axis=0).min()
+    assert np.mean(fixed.width_share**2 - auto.width_share**2) < 0.08
+    assert auto.smoothness_range_s[0] > 1.5 and fixed.smoothness_range_s is None
+
+
+def test_sway_that_would_take_much_of_the_view_stays():
+    time_s = times(10)
+    auto, fixed = (solved(np.zeros((300, 2)), sway(time_s / 2, 40), one)[0] for one in (PathConfig(), FIXED))
+    assert np.mean(fixed.width_share**2 - auto.width_share**2) < 0.01
+
+
+@pytest.mark.parametrize("hold_s", [1.5, 4])
+@pytest.mark.parametrize(("distance", "duration_s"), [(60, 1), (150, 3), (400, 2), (400, 7)])
+def test_a_pan_between_holds_keeps_its_timing(hold_s, distance, duration_s):
+    time_s = times(2 * hold_s + duration_s)
+    intended = np.outer(((time_s - hold_s) / duration_s).clip(0, 1), (distance, 0))
+    auto, fixed = (np.abs(solved(intended, 0, one)[1][:, 0]).max() for one in (PathConfig(), FIXED))
+    assert auto < fixed + 0.5
+
+
+def test_a_long_shot_is_smoothed_beside_its_pan():
+    time_s = times(30)
+    intended = np.outer(((time_s - 20) / 2).clip(0, 1), (300, 0))
+    auto, fixed = (solved(intended, sway(time_s, 5), one)[1] for one in (PathConfig(), FIXED))
+    assert np.diff(auto[:300], axis=0).std(axis=0).max() < 0.5 * np.diff(fixed[:300], axis=0).std(axis=0).min()
+    assert np.abs(auto).max() < np.abs(fixed).max() + 0.5
+
+
+def test_a_given_time_is_fixed_however_it_is_given(tmp_path):
+    (tmp_path / "old.toml").write_text("[path]\nsmoothness_s = 1.0\n")
+    given = [
+        PathConfig(smoothness_s=1),
+        PathConfig("l1", 30, 1.0),
+        replace(PathConfig(), smoothness_s=2),
+        with_settings(Config(), ["path.smoothness_s=1"]).path,
+        with_preset(Config(), "walk").path,
+        load_config(tmp_path / "old.toml").path,
+    ]
+    assert not any(one.has_auto_smoothness for one in given)
+
+
+def test_the_default_stays_automatic_and_a_number(tmp_path):
+    (tmp_path / "new.toml").write_text(to_toml(Config()))
+    again = with_settings(with_preset(Config(), "walk"), ["path.smoothness_s=auto"])
+    for path in (load_config(tmp_path / "new.toml").path, replace(PathConfig(), max_crop=0.1), again.path):
+        assert path.has_auto_smoothness and 2 * path.smoothness_s == 2
