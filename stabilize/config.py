@@ -102,7 +102,7 @@ class Preset:
 # Chosen on clips of each kind: see docs/decisions.md.
 PRESETS: dict[str, Preset] = {
     "handheld": Preset("a handheld phone or camera", {}),
-    "walk": Preset("walking; smoother, with more crop", {"path": {"smoothness_s": 1.5, "max_crop": 0.25}}),
+    "walk": Preset("walking; a fixed smoothing time, with more crop", {"path": {"smoothness_s": 1.5, "max_crop": 0.25}}),
     "action": Preset(
         "strong shake and fast motion; the largest crop", {"path": {"smoothness_s": 1.5, "max_crop": 0.3}}
     ),

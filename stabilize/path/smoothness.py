@@ -21,6 +21,7 @@ from stabilize.path.interior_point import solve
 from stabilize.path.measure import SHAKE_SIGMA_S, from_smooth, running_sum
 from stabilize.path.problem import SAFETY_UNITS, crop_problem
 from stabilize.path.terms import SolverInput, drift_terms
+from stabilize.settings import PathConfig
 
 
 @dataclass(frozen=True, slots=True)
@@ -29,8 +30,8 @@ class SmoothnessParameters:
 
     doublings: int = 2
     """Of the smoothing time, at most."""
-    halving_crop: float = 0.1
-    """Loss of cropping ratio that is worth halving the shake. Twice that loss must gain four halvings."""
+    crop_budget: float = 0.115
+    """Loss of cropping ratio beyond which the price rises steeply. Half of it must remove a sixth of the shake."""
     unseen: float = 0.0015
     """Shake that is not worth removing: 0.5 px at a long side of 640."""
     enough: float = 0.05
@@ -58,7 +59,7 @@ PARAMETERS = SmoothnessParameters()
 
 def chooses_smoothness(data: SolverInput) -> bool:
     """Return whether the smoothing time is free: neither the settings, nor a tripod, nor a subject's framing fix it."""
-    return data.config.has_auto_smoothness and not data.config.tripod and data.framing is None
+    return data.config.auto_smoothness and not data.config.tripod and data.framing is None
 
 
 def choose_smoothness(data: SolverInput, frames: slice, parameters: SmoothnessParameters = PARAMETERS) -> Float:
@@ -71,7 +72,8 @@ def choose_smoothness(data: SolverInput, frames: slice, parameters: SmoothnessPa
         return shortest_s
     shake, area = np.swapaxes(trials, 0, 1)
     floor = parameters.unseen + parameters.enough * shake[0]
-    costs = np.log2(shake + floor) + (np.maximum(area[0] - area, 0) / parameters.halving_crop) ** 2
+    loss = np.maximum(area[0] - area, 0) / parameters.crop_budget
+    costs = np.log2(shake + floor) + loss**2 + loss**8
     gains = np.array([costs[count] - costs[count + 1 :].min(axis=0) for count in counts[:-1]])
     doublings = np.cumprod((gains / parameters.clear_gain).clip(0, 1), axis=0).sum(axis=0)
     doublings = gaussian_mean(doublings, in_frames(parameters.guard_s, data.interval_s))
@@ -81,6 +83,8 @@ def choose_smoothness(data: SolverInput, frames: slice, parameters: SmoothnessPa
 def _trial(data: SolverInput, frames: slice, smoothness_s: Float, parameters: SmoothnessParameters) -> Float:
     """Solve without the wobble's margins, and return the RMS shake and the cropping ratio (2, n) around each frame."""
     trial = replace(data, chosen_s=np.pad(smoothness_s, (frames.start, 0)))
+    if data.config.output_border != "crop":  # the crop then stands for the filled area, and its settings do not apply
+        trial = replace(trial, config=replace(data.config, max_crop=PathConfig().max_crop, zoom="dynamic"))
     room = np.tile(half_span(data.camera.geometry) - SAFETY_UNITS, (len(smoothness_s), 2))
     pose = solve(crop_problem(trial, frames, room, first_balance(data, frames), None, drift_terms(data, frames)))[:, 0]
     # The camera path may be a blend with a subject, and a steadier blend may show in neither layer.
@@ -88,7 +92,7 @@ def _trial(data: SolverInput, frames: slice, smoothness_s: Float, parameters: Sm
     intervals = data.intervals[frames.start : frames.stop - 1]
     shake = np.max([output_shake(camera, frames, pose, intervals, data.interval_s) for camera in cameras], axis=0)
     area = np.sum(pose[:, :2] ** 2, axis=1)
-    if data.config.zoom == "static":
+    if trial.config.zoom == "static":
         area[:] = area.min()
     shake2, area = _local_mean(np.column_stack([shake**2, area]), in_frames(parameters.stretch_s, data.interval_s)).T
     return np.array([np.sqrt(shake2), area])

@@ -185,8 +185,8 @@ class PathConfig(Settings):
     auto_smoothness: Annotated[
         bool,
         about(
-            "Raise the default smoothing time up to 4 s where that removes much sway for little crop.",
-            details="Any other smoothing time is used as it is, and so is 1 s if it is given without this setting.",
+            "Choose the smoothing time automatically: 1 s, and up to 4 s where that removes much sway for little crop.",
+            details="Setting a smoothing time turns this off.",
         ),
     ] = True
     max_crop: Annotated[
@@ -303,17 +303,16 @@ class PathConfig(Settings):
 
     @staticmethod
     def with_implied(values: Mapping[str, Any]) -> Mapping[str, Any]:
-        """Accept "auto" as a smoothing time, and keep a given time fixed although it equals the default."""
-        given = values.get("smoothness_s")
+        """Keep the two settings of the smoothing time consistent. "auto" is accepted as a time.
+
+        A given time is fixed, unless it is the default and comes with `auto_smoothness`.
+        """
+        given = values.get("smoothness_s", "auto" if values.get("auto_smoothness") is True else None)
         if isinstance(given, str) and given.lower() == "auto":
             return {**values, "smoothness_s": SMOOTHNESS_S, "auto_smoothness": True}
-        is_default = isinstance(given, int | float) and given == SMOOTHNESS_S
-        return {"auto_smoothness": False, **values} if is_default else values
-
-    @property
-    def has_auto_smoothness(self) -> bool:
-        """Whether the solver may choose the smoothing time."""
-        return self.auto_smoothness and self.smoothness_s == SMOOTHNESS_S
+        if isinstance(given, int | float) and given == SMOOTHNESS_S:
+            return {"auto_smoothness": False, **values}
+        return values if given is None else {**values, "auto_smoothness": False}
 
     @property
     def output_border(self) -> Border:

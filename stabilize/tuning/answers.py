@@ -10,7 +10,6 @@ from localfiles import check_target, write_text
 from localfiles.reading import PathLike
 from stabilize.config import Config, to_toml, with_overwrite
 from stabilize.errors import UsageError, file_errors
-from stabilize.settings.path import SMOOTHNESS_S
 from stabilize.settings.schema import brief
 from stabilize.storage.input_files import run_inputs
 from stabilize.tuning import form, shown
@@ -65,17 +64,10 @@ class Session:
 
     def config_of(self, asked: Mapping[str, Any]) -> Config:
         """The settings of a request."""
-        return form.changed(self.config, self.values_of(asked))
-
-    def values_of(self, asked: Mapping[str, Any]) -> Mapping[str, Any]:
-        """Return the changed settings of a request, by their full names."""
         values = asked.get("settings", {})
         if not isinstance(values, Mapping):
             raise UsageError("settings must be a JSON object of names and values")
-        if values.get("path.smoothness_s") != SMOOTHNESS_S or "path.auto_smoothness" in values:
-            return values
-        # In a file this value turns automatic smoothing off, but the page has a check box for that.
-        return {**values, "path.auto_smoothness": self.config.path.auto_smoothness}
+        return form.changed(self.config, values)
 
     def trim_of(self, asked: Mapping[str, Any]) -> Span:
         """The in and out points of a request."""
@@ -200,7 +192,7 @@ def put_back(session: Session, asked: Mapping[str, Any]) -> dict[str, Any]:
     if session.trim_of(asked) != WHOLE:
         raise UsageError("a batch processes whole clips: clear the in and out points, or use Render")
     config = session.config_of(asked)
-    session.put_back(session.values_of(asked))
+    session.put_back(asked.get("settings", {}))
     session.config = config
     return {}
 

@@ -34,6 +34,8 @@ from stabilize.video.encode.containers import default_output
 FIXED_SECTIONS, FIXED = ("part", "decode"), ("gyro.lens", "render.hyperlapse", "encode.overwrite")
 REGIONS = ("motion.ignore", "motion.track_region")
 """The page sees and changes only their rectangles; mask images of the command line stay."""
+SMOOTHING = ("path.smoothness_s", "path.auto_smoothness")
+"""Each implies a value of the other, so they are applied together."""
 
 
 def controls(config: Config) -> list[dict[str, Any]]:
@@ -55,7 +57,7 @@ def mask_names(config: Config) -> dict[str, list[str]]:
 def presets() -> list[dict[str, Any]]:
     """Each preset with the values of all that presets set."""
     tables = [table for preset in PRESETS.values() for table in preset.changes.items()]
-    names = {f"{section}.{name}" for section, values in tables for name in values}
+    names = {f"{section}.{name}" for section, values in tables for name in values}.union(SMOOTHING)
     found = []
     for name, preset in PRESETS.items():
         values = {entry.name: entry.default for entry in entries(with_preset(Config(), name)) if entry.name in names}
@@ -73,8 +75,10 @@ def changed(config: Config, values: Mapping[str, Any]) -> Config:
         if choices and value is not None and value != known[name].default and value not in list(choices):
             raise UsageError(f"{name} must be one of {', '.join(choices)}, not {brief(value)}")  # and no plug-in
         whole = _with_masks(known[name], value) if name in REGIONS else value
-        config = cast(Config, updated(config, nested(name, whole)))
-    return config
+        if name not in SMOOTHING:
+            config = cast(Config, updated(config, nested(name, whole)))
+    smoothing = {name.partition(".")[2]: values[name] for name in SMOOTHING if name in values}
+    return cast(Config, updated(config, {"path": smoothing}))
 
 
 replacing = with_overwrite  # its released name
@@ -87,6 +91,8 @@ def command(source: Path, config: Config, gyro: Path | None, output: Path) -> st
     is_tripod = with_preset(config, "tripod") == config
     words += ["--tripod"] if is_tripod else []
     base = with_preset(Config(), "tripod") if is_tripod else Config()
+    if config.path.smoothness_s != base.path.smoothness_s:  # its option turns automatic smoothing off
+        base = cast(Config, updated(base, {"path": {"auto_smoothness": False}}))
     for entry, usual in zip(entries(config), entries(base), strict=True):
         if entry.default != usual.default and not is_dataclass(entry.default) and entry.name != "encode.overwrite":
             words += _words(entry)

@@ -49,7 +49,7 @@ class SceneFilter:
             decided, before = self.finish(), None  # the overlays of one shot say nothing of the next
         else:
             decided = []
-        if not view.is_duplicate:  # it stops all traffic at once, which would pass for the shake of a scene
+        if view.is_cut or not view.is_duplicate:  # a copy stops all traffic at once, which would pass for shake
             self._count(self._detector.push(view.picture.gray, before, view.matches))
         self._waiting.append((view, self._latest[-1]))
         return [*decided, self._next()] if len(self._waiting) > self.look_ahead else decided

@@ -5,6 +5,7 @@ import { button, byId, make } from "./dom.js";
 import { same } from "./state.js";
 
 const HIGHEST = 100; // of a setting without a maximum
+const TIME = "path.smoothness_s", AUTO = "path.auto_smoothness";
 
 export class Controls {
   #controls; #shown = new Map(); #store; #playhead; #notice;
@@ -33,7 +34,8 @@ export class Controls {
 
   // The settings after a click on a preset, which leaves those with keyframes alone.
   withPreset({ values }) {
-    return this.#with(Object.fromEntries(Object.entries(values).filter(([name]) => !Array.isArray(this.get(name)))));
+    const isKeyed = (name) => Array.isArray(this.get(name === AUTO ? TIME : name));
+    return this.#with(Object.fromEntries(Object.entries(values).filter(([name]) => !isKeyed(name))));
   }
 
   // The labels of the settings that a preset would set if they had no keyframes.
@@ -58,7 +60,8 @@ export class Controls {
   }
 
   #put(name, value, dragging = false) {
-    this.set({ [name]: value }, dragging);
+    const implied = name === TIME ? { [AUTO]: false } : name === AUTO && value ? { [TIME]: this.#controls.get(TIME).default } : {};
+    this.set({ ...implied, [name]: value }, dragging);
   }
 
   #section(place, title, isFirst) {

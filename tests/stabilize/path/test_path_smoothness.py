@@ -10,6 +10,7 @@ from stabilize.config import Config, PathConfig, load_config, to_toml, with_pres
 from stabilize.gyroscope.fuse import camera_path
 from stabilize.path.solve import solve_path
 from stabilize.settings import FuseConfig
+from stabilize.tuning.form import changed
 from tests.stabilize.test_fuse import motion
 
 FIXED = PathConfig(smoothness_s=1)
@@ -70,15 +71,29 @@ def test_a_given_time_is_fixed_however_it_is_given(tmp_path):
         PathConfig(smoothness_s=1),
         PathConfig("l1", 30, 1.0),
         replace(PathConfig(), smoothness_s=2),
+        replace(PathConfig(smoothness_s=2), smoothness_s=1),
         with_settings(Config(), ["path.smoothness_s=1"]).path,
         with_preset(Config(), "walk").path,
         load_config(tmp_path / "old.toml").path,
     ]
-    assert not any(one.has_auto_smoothness for one in given)
+    assert not any(one.auto_smoothness for one in given)
 
 
 def test_the_default_stays_automatic_and_a_number(tmp_path):
     (tmp_path / "new.toml").write_text(to_toml(Config()))
     again = with_settings(with_preset(Config(), "walk"), ["path.smoothness_s=auto"])
     for path in (load_config(tmp_path / "new.toml").path, replace(PathConfig(), max_crop=0.1), again.path):
-        assert path.has_auto_smoothness and 2 * path.smoothness_s == 2
+        assert path.auto_smoothness and 2 * path.smoothness_s == 2
+
+
+def test_the_page_applies_both_settings_in_any_order():
+    walk, values = with_preset(Config(), "walk"), {"path.auto_smoothness": True, "path.smoothness_s": 1}
+    assert changed(walk, values).path.auto_smoothness
+    assert changed(walk, dict(reversed(values.items()))).path.auto_smoothness
+    assert changed(walk, {"path.smoothness_s": 3, "path.auto_smoothness": True}).path.smoothness_s == 3
+
+
+def test_the_crop_limit_does_not_change_an_uncropped_output():
+    swaying = sway(times(6), 5)
+    paths = [solved(0 * swaying, swaying, PathConfig(border="fill", max_crop=limit))[0] for limit in (0, 0.2)]
+    np.testing.assert_array_equal(paths[0].crop_pose, paths[1].crop_pose)
