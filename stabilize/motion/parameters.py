@@ -26,7 +26,7 @@ class MotionParameters:
     """Least square of a motion's support over that of all matches. Agreement by chance grows with their root."""
     sparse: float = 0.3
     """Support per cell below which layers are compared by their extent: a plain wall has few tracks for its size."""
-    row_gain: float = 0.3
+    row_gain: float = 0.45
     """Fraction of the outliers, or of the inliers if they are fewer, that a row term must turn into inliers."""
     foreground: float = 0.25
     """Probability of background below which a track counts against the motion that it supports."""
