@@ -43,7 +43,8 @@ CASES: dict[str, Case] = {
     "timelapse": Case(Scene("plaza", frames=75, edit=timelapse()), ("--tripod",), (0, 0.7, 1, 1)),
     "selfie_vertical": Case(Scene("selfie"), ("--aspect", "9:16")),
     "courtyard_vertical": Case(Scene("courtyard", 30), ("--aspect", "9:16")),
-    "lowered": Case(Scene("hippo", 60, 150, lowered(134, 0.07))),
+    # With a fixed time, any loss of view is the sweep's.
+    "lowered": Case(Scene("hippo", 60, 150, lowered(134, 0.07)), ("--smoothness", "1")),
     "courtyard_subject": Case(Scene("courtyard", 30), ("--subject", "319,180@2.002")),
     "gyro_walk301": _with_log("walk301", 120),
     "gyro_walk801t": _with_log("walk801t", 70),
