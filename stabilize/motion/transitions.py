@@ -19,6 +19,7 @@ from stabilize.motion.layers.overlays import cell_steps
 from stabilize.motion.shots import OTHER_CORRELATION, likeness
 from stabilize.motion.tracking.corners import Corners
 from stabilize.motion.tracking.lucas_kanade import LOGARITHM
+from stabilize.motion.tracking.tracks import FOUND_MIN, found_fraction
 from stabilize.motion.tracking.view import View
 
 SPANS = 12, 24, 40  # frames that may contain a transition; the short ones suit a shot that pans
@@ -40,6 +41,8 @@ class _Frame:
     """(cells, 2) sum of all steps in each cell so far."""
     is_free: bool
     """Whether it may be part of a new transition."""
+    is_lost: bool
+    """Whether no tracks lead into it."""
 
 
 class TransitionFilter:
@@ -56,9 +59,11 @@ class TransitionFilter:
         """Add a view, and return those that are decided now."""
         before, self._before = self._before, view
         travel_px = np.zeros((view.corners.grid[0] * view.corners.grid[1], 2), np.float32)
+        is_lost = False
         if before is not None and view.matches is not None:
+            is_lost = found_fraction(before.corners, view.matches) < FOUND_MIN
             travel_px = self._frames[-1].travel_px + _filled(cell_steps(before.corners, view.matches), view.corners)
-        self._frames.append(_Frame(view, _contrast(view.thumbnail), travel_px, not view.is_cut))
+        self._frames.append(_Frame(view, _contrast(view.thumbnail), travel_px, not view.is_cut, is_lost))
         self._count += 1
         if self._count % LASTING_FRAMES == 0:
             self._search(view.corners)
@@ -122,6 +127,10 @@ def _mark(frames: list[_Frame], *, ends_shot: bool) -> None:
     old, new = (np.array([likeness(one.contrast, end.contrast) for one in frames]) for end in (frames[0], frames[-1]))
     progress = np.clip((new - old) / (1 - new[0]) / 2 + 0.5, 0, 1)
     middle = min(max(round(float(np.sum(1 - progress))), 1), len(frames) - 1)
+    lost = [index for index, frame in enumerate(frames) if frame.is_lost]
+    if lost == [middle] and (view := frames[middle].view) is not None:  # a cut between shots that resemble each other
+        frames[middle].view, frames[middle].is_free = replace(view, is_cut=True), False
+        return
     reach = 2 * float(np.sum(progress * (1 - progress)))
     # Between moving shots, the resemblance also changes with the shake, and a long gap would leave that in.
     reach = max(reach, LASTING_FRAMES) if ends_shot else np.clip(reach, LASTING_FRAMES / 2, LASTING_FRAMES)

@@ -136,3 +136,11 @@ def test_all_copies_of_a_frame_are_treated_alike(copies, are_duplicates):
     source = np.repeat(np.arange(8), copies)[copies - 1 : 1 - copies]
     motion = measure([seen(WORLD, offset) for offset in shake(8)[source]])[0]
     np.testing.assert_array_equal(motion.duplicate, (np.diff(source) == 0) & are_duplicates)
+
+
+def test_a_cut_between_shots_with_the_same_light_is_found():
+    light = np.linspace(0.2, 1, WIDTH) ** 2
+    frames = [light * seen(WORLD if index < 30 else OTHER, offset) for index, offset in enumerate(shake(60))]
+    motion = measure(frames)[0]
+    assert np.flatnonzero(~motion.measured).tolist() == [29]
+    assert motion.status[29] == PairStatus.CUT and not motion.transition.any()
