@@ -99,13 +99,12 @@ class Preset:
     """Section -> setting -> value."""
 
 
+_FIXED_TIME = {"smoothness_s": 1.5, "auto_smoothness": False}
 # Chosen on clips of each kind: see docs/decisions.md.
 PRESETS: dict[str, Preset] = {
     "handheld": Preset("a handheld phone or camera", {}),
-    "walk": Preset("walking; a fixed smoothing time, with more crop", {"path": {"smoothness_s": 1.5, "max_crop": 0.25}}),
-    "action": Preset(
-        "strong shake and fast motion; the largest crop", {"path": {"smoothness_s": 1.5, "max_crop": 0.3}}
-    ),
+    "walk": Preset("walking; a fixed smoothing time, with more crop", {"path": _FIXED_TIME | {"max_crop": 0.25}}),
+    "action": Preset("strong shake and fast motion; the largest crop", {"path": _FIXED_TIME | {"max_crop": 0.3}}),
     "drone": Preset(
         "aerial views; the smallest crop, with constant zoom", {"path": {"max_crop": 0.09, "zoom": "static"}}
     ),

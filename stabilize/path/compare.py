@@ -40,7 +40,8 @@ def shake_ratios(
 def output_shake(camera: CameraPath, shot: slice, pose: Float, intervals: Float, interval_s: float) -> Float:
     """Return how far (n,) the output is from its smooth path, in units. The arguments are those of `shake_ratios`."""
     shown, sigma = _steps(camera, shot, pose)[1], in_frames(SHAKE_SIGMA_S, interval_s)
-    shift, roll = (_from_smooth(steps, intervals, sigma) for steps in (shown[:, 1], 1j * np.angle(shown[:, 0])))
+    steps = shown[:, 1], np.angle(shown[:, 0]).astype(np.complex128)
+    shift, roll = (_from_smooth(one, intervals, sigma) for one in steps)
     return np.asarray(np.hypot(np.abs(shift), ROLL_RADIUS_UNITS * np.abs(roll)))
 
 

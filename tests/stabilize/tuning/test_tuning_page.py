@@ -157,6 +157,18 @@ def test_a_slider_solves_again(browser: Chromium, served: Served) -> None:
     assert complaints(browser) == []
 
 
+def test_automatic_smoothing_and_a_fixed_time_replace_each_other(browser: Chromium, served: Served) -> None:
+    box = "document.getElementById('set-path-auto_smoothness')"
+    open_page(browser, served)
+    says(browser, "#smoothing", "(automatic)")
+    change(browser, "set-path-smoothness_s", "2", "change")
+    assert "auto_smoothness" not in says(browser, "#command", "--smoothness 2")
+    assert not browser.run(f"{box}.checked") and not browser.run("document.getElementById('smoothing').textContent")
+    browser.run(f"{box}.click()")
+    says(browser, "#smoothing", "(automatic)")
+    assert browser.run(SMOOTHNESS) == "1" and complaints(browser) == []
+
+
 def test_it_plays_and_steps_by_keys(browser: Chromium, served: Served) -> None:
     open_page(browser, served)
     browser.key("ArrowRight", "ArrowRight", 39)
