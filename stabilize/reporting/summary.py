@@ -13,6 +13,7 @@ if TYPE_CHECKING:
 STEADY_SHIFT_PERCENT, STEADY_ROLL_DEG = 0.1, 0.05  # shake of a camera on a tripod, as `metrics` measures it
 STEADIER_RATIO_MIN = 1.05  # a smaller improvement is not visible
 STEADIER_RATIO_MAX = 100.0  # a larger ratio only means that the output is still
+RESOLVED_PERCENT = 0.08  # below this residual shake, the tracking errors that it omits are a large part of the true one
 CONSTANT_ZOOM_RATIO = 1.002  # of the highest to the lowest zoom: 2 px at the edges of a 1080p frame
 BREATHING_PERCENT = 0.5  # a smaller variation of the zoom is not visible
 DRIFT_PERCENT_S = 2.0  # a lower median zoom speed is not visible
@@ -65,9 +66,24 @@ def _steadiness(figures: Report | Evidence) -> str:
     if _stays_steady(figures):
         return "already steady"
     if figures.subject_before and figures.subject_after and figures.subject_before.shift_percent > STEADY_SHIFT_PERCENT:
-        ratio = figures.subject_before.shift_percent / max(figures.subject_after.shift_percent, 1e-9)
-        return f"subject {_steadier(ratio)}, background {_steadier(_steadier_ratio(figures))}"
-    return _steadier(_steadier_ratio(figures))
+        subject = _shift_gain(figures.subject_before, figures.subject_after)
+        return f"subject {subject}, background {_camera_gain(figures.shake_before, figures.shake_after)}"
+    return _camera_gain(figures.shake_before, figures.shake_after)
+
+
+def _camera_gain(before: Shake, after: Shake) -> str:
+    """Describe the reduction in shake, or in roll if the camera only rolled."""
+    if _is_steady(before):  # and the output is not
+        return _steadier(0.0)
+    if before.shift_percent >= STEADY_SHIFT_PERCENT:
+        return _shift_gain(before, after)
+    return _steadier(before.roll_deg / max(after.roll_deg, 1e-9))
+
+
+def _shift_gain(before: Shake, after: Shake) -> str:
+    ratio = before.shift_percent / max(after.shift_percent, RESOLVED_PERCENT)
+    is_bound = after.shift_percent < RESOLVED_PERCENT and ratio <= STEADIER_RATIO_MAX
+    return f"{'at least ' if is_bound else ''}{_steadier(ratio)}"
 
 
 def _steadier(ratio: float) -> str:
@@ -76,16 +92,6 @@ def _steadier(ratio: float) -> str:
     if ratio > STEADIER_RATIO_MAX:
         return f"more than {STEADIER_RATIO_MAX:.0f}x steadier"
     return f"{ratio:.{1 if ratio < 10 else 0}f}x steadier"
-
-
-def _steadier_ratio(figures: Report | Evidence) -> float:
-    """Return the input's shake divided by the residual shake, or the same for roll if the camera only rolled."""
-    before, after = figures.shake_before, figures.shake_after
-    if _is_steady(before):  # and the output is not
-        return 0.0
-    if before.shift_percent >= STEADY_SHIFT_PERCENT:
-        return before.shift_percent / max(after.shift_percent, 1e-9)
-    return before.roll_deg / max(after.roll_deg, 1e-9)
 
 
 def _zoom(zoom_range: tuple[float, float], breathing: float, speed: float) -> str:

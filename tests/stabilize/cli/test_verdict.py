@@ -37,9 +37,9 @@ def test_a_steadied_clip() -> None:
 @pytest.mark.parametrize(
     "after, text",
     [
-        (0.0, "more than 100x steadier"),
-        (0.0304, "more than 100x steadier"),
-        (0.0306, "100x steadier"),
+        (0.0, "at least 38x steadier"),
+        (0.079, "at least 38x steadier"),
+        (0.1, "30x steadier"),
         (0.2, "15x steadier"),
         (2.5, "1.2x steadier"),
         (2.91, "no steadier than the input"),
