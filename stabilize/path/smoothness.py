@@ -58,13 +58,15 @@ PARAMETERS = SmoothnessParameters()
 
 
 def chooses_smoothness(data: SolverInput) -> bool:
-    """Return whether the smoothing time is free: neither the settings, nor a tripod, nor a subject's framing fix it."""
-    return data.config.auto_smoothness and not data.config.tripod and data.framing is None
+    """Return whether the smoothing time is free. A tripod, a horizon and a subject's framing are weighed against it."""
+    config = data.config
+    return config.auto_smoothness and not config.tripod and config.horizon_deg is None and data.framing is None
 
 
 def choose_smoothness(data: SolverInput, frames: slice, parameters: SmoothnessParameters = PARAMETERS) -> Float:
     """Return the smoothing time (n,), in seconds, for at least two frames of one shot."""
-    shortest_s, free = data.smoothness_s(frames), 1 - _panning(data, frames, parameters)
+    certain = 1 / first_balance(data, frames).view  # uncertain steps wander, which would pass for sway
+    shortest_s, free = data.smoothness_s(frames), certain * (1 - _panning(data, frames, parameters))
     counts = range(parameters.doublings + 1)
     try:
         trials = [_trial(data, frames, shortest_s * 2 ** (count * free), parameters) for count in counts]
