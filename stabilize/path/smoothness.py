@@ -118,6 +118,8 @@ def _panning(data: SolverInput, frames: slice, parameters: SmoothnessParameters)
     sway2 = _local_mean(np.abs(path - pans)[:, None] ** 2, in_frames(parameters.stretch_s, interval_s))[:, 0]
     rounding = np.abs(from_smooth(pans, in_frames(parameters.rounding_s, interval_s)))
     is_pan = np.interp(rounding / (np.sqrt(sway2) + parameters.unseen), parameters.pan_ratios, (0, 1))
+    if data.swept is not None:  # what is left of a sweep needs room, and a slow zoom would make it for seconds
+        is_pan[1:][data.swept[pairs]] = 1
     guard = in_frames(parameters.guard_s, interval_s)
     return gaussian_mean(running_maximum(is_pan, 2 * round(guard) + 1), guard / 3).clip(0, 1)
 

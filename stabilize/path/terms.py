@@ -75,6 +75,8 @@ class SolverInput:
     """(n-1,) standard error of each step, units; infinite where it is unknown. None: all are exact."""
     chosen_s: Float | None = None
     """(n,) smoothing time at each frame, where it replaces that of the settings."""
+    swept: NDArray[np.bool_] | None = None
+    """(n-1,) the steps from which a sweep was taken out."""
 
     def smoothness_s(self, frames: slice) -> Float:
         """Return the smoothing time (n,) at some frames."""
@@ -96,12 +98,14 @@ def solver_input(camera: CameraPath, config: PathConfig, *, whole_shots: bool = 
     timeline = camera.timeline
     intervals = capture_intervals(camera)
     followed = partial(without_sweeps, intervals=intervals, whole_shots=whole_shots)
-    steadied = followed(with_subject(camera, config))
+    held = with_subject(camera, config)
+    steadied = followed(held)
     window = window_margin(camera.geometry, config.width_over_height)
     background = followed(camera) if camera.subject is not None and config.steady == "auto" else None
     times = timeline.time_s, intervals, timeline.interval_s
     framing = framing_of(camera, config, window)
-    return SolverInput(steadied, config, *times, window, background=background, framing=framing)
+    swept = ~np.isclose(steadied.step, held.step).all(axis=1)
+    return SolverInput(steadied, config, *times, window, background=background, framing=framing, swept=swept)
 
 
 def objective_terms(data: SolverInput, frames: slice, shake: Float, zoom: Float, roll: Float) -> tuple[Term, ...]:
