@@ -104,7 +104,7 @@ def solver_input(camera: CameraPath, config: PathConfig, *, whole_shots: bool = 
     background = followed(camera) if camera.subject is not None and config.steady == "auto" else None
     times = timeline.time_s, intervals, timeline.interval_s
     framing = framing_of(camera, config, window)
-    swept = ~np.isclose(steadied.step, held.step).all(axis=1)
+    swept = np.asarray(~np.isclose(steadied.step, held.step).all(axis=1))
     return SolverInput(steadied, config, *times, window, background=background, framing=framing, swept=swept)
 
 
