@@ -32,7 +32,7 @@ from stabilize.rendering.compose import COMPOSERS
 from stabilize.rendering.matching import SourceFrame
 from stabilize.rendering.renderer import FrameRenderer, output_frames
 from stabilize.rendering.schedule import Slot
-from stabilize.settings import Between, PartConfig, RenderConfig
+from stabilize.settings import Between, PartConfig, PathConfig, RenderConfig
 from stabilize.video.frame import Frame
 from stabilize.video.pixel_formats import LAYOUTS
 from stabilize.video.probe import probe
@@ -53,7 +53,8 @@ def steadied(clip: Path) -> Pictures:
     if not store.exists():
         info = probe(clip)
         start_s = max(0.0, (info.duration_s - STEADIED_S) / 2)
-        used, solution = solve_video(info, Config(part=PartConfig(start_s, start_s + STEADIED_S)))
+        path = PathConfig(smoothness_s=1)  # fixed, so that the material keeps its motion whatever the default is
+        used, solution = solve_video(info, Config(part=PartConfig(start_s, start_s + STEADIED_S), path=path))
         render = RenderConfig(scale=min(1.0, LONG_SIDE_PX / max(info.video.width, info.video.height)))
         FOLDER.mkdir(parents=True, exist_ok=True)
         np.save(store, [_packed(frame) for frame in FrameRenderer(used, solution.path, render).frames()])
