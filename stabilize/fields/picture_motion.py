@@ -7,7 +7,7 @@ from numpy.typing import NDArray
 
 from stabilize.core import Float, Motion
 from stabilize.fields.grid import sample
-from stabilize.fields.smoothing import gaussian_mean, in_frames
+from stabilize.fields.smoothing import in_frames, local_mean
 
 PAN_S = 0.5  # standard deviation of the window that separates a pan from shake, as in the summary
 SHAKE_MEDIANS = 3.0  # of the change from step to step, which a pan hardly affects; a larger deviation is a whip pan
@@ -41,9 +41,7 @@ def bridge_gaps(values: Float, known: NDArray[np.bool_], interval_s: float = 1 /
     if known.all() or not known.any():
         return
     seen, lost = np.flatnonzero(known), np.flatnonzero(~known)
-    weighted = np.column_stack([np.where(known[:, None], values, 0), known])
-    sums = gaussian_mean(np.pad(weighted, ((1, 1), (0, 0))), in_frames(PAN_S, interval_s))[1:-1]  # no weight beyond
-    deviation = values[seen] - sums[seen, :-1] / sums[seen, -1:]
+    deviation = values[seen] - local_mean(values, in_frames(PAN_S, interval_s), known)
     limit = SHAKE_MEDIANS * np.median(np.abs(np.diff(values[seen], axis=0)), axis=0) if len(seen) > 1 else 0.0
     shake = deviation * limit**4 / np.maximum(limit**4 + deviation**4, np.finfo(float).tiny)
     pan, adjacent = values[seen] - shake, np.diff(seen) == 1

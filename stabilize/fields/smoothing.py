@@ -31,6 +31,17 @@ def gaussian_mean(signal: Float, sigma: float) -> Float:
     return np.asarray(mean, np.float64).reshape(signal.shape)
 
 
+def local_mean(signal: Float, sigma: float, known: NDArray[np.bool_] | None = None) -> Float:
+    """Return the Gaussian mean of the `known` samples (n,) of `signal` (n, k), at each of them; by default all.
+
+    Unlike in `gaussian_mean`, nothing beyond the ends has any weight.
+    """
+    known = np.ones(len(signal), bool) if known is None else known
+    weighted = np.column_stack([np.where(known[:, None], signal, 0), known])
+    sums = gaussian_mean(np.pad(weighted, ((1, 1), (0, 0))), sigma)[1:-1][known]
+    return np.asarray(sums[:, :-1] / sums[:, -1:])
+
+
 def running_maximum(signal: Float, length: int, before: int | None = None) -> Float:
     """The largest of `length` samples of `signal` (n, ...), `before` of which precede each; by default half."""
     if not signal.size:

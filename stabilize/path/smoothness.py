@@ -13,7 +13,7 @@ import numpy as np
 
 from stabilize.core import Float
 from stabilize.errors import SolveError
-from stabilize.fields.smoothing import gaussian_mean, in_frames, running_maximum, running_median
+from stabilize.fields.smoothing import gaussian_mean, in_frames, local_mean, running_maximum, running_median
 from stabilize.path.balance import first_balance
 from stabilize.path.compare import output_shake
 from stabilize.path.crop import half_span
@@ -96,7 +96,7 @@ def _trial(data: SolverInput, frames: slice, smoothness_s: Float, parameters: Sm
     area = np.sum(pose[:, :2] ** 2, axis=1)
     if trial.config.zoom == "static":
         area[:] = area.min()
-    shake2, area = _local_mean(np.column_stack([shake**2, area]), in_frames(parameters.stretch_s, data.interval_s)).T
+    shake2, area = local_mean(np.column_stack([shake**2, area]), in_frames(parameters.stretch_s, data.interval_s)).T
     return np.array([np.sqrt(shake2), area])
 
 
@@ -108,23 +108,17 @@ def _panning(data: SolverInput, frames: slice, parameters: SmoothnessParameters)
     """
     pairs, interval_s = slice(frames.start, frames.stop - 1), data.interval_s
     steps = data.camera.step[pairs, 2:] / data.intervals[pairs, None]
-    velocity = _local_mean(steps, in_frames(SHAKE_SIGMA_S, interval_s))
+    velocity = local_mean(steps, in_frames(SHAKE_SIGMA_S, interval_s))
     # On a pan that never stops, sway comes back only after the pan is subtracted.
     low, usual, high = np.quantile(velocity, (parameters.hold_fraction, 0.5, 1 - parameters.hold_fraction), axis=0)
     never_stops = low * high > parameters.hold_speed * np.maximum(low**2, high**2)
     path = running_sum((velocity - usual * never_stops) @ (1, 1j))
     window = 2 * round(in_frames(parameters.sway_s, interval_s)) + 1
     pans = running_median(path.real, window, "symmetric") + 1j * running_median(path.imag, window, "symmetric")
-    sway2 = _local_mean(np.abs(path - pans)[:, None] ** 2, in_frames(parameters.stretch_s, interval_s))[:, 0]
+    sway2 = local_mean(np.abs(path - pans)[:, None] ** 2, in_frames(parameters.stretch_s, interval_s))[:, 0]
     rounding = np.abs(from_smooth(pans, in_frames(parameters.rounding_s, interval_s)))
     is_pan = np.interp(rounding / (np.sqrt(sway2) + parameters.unseen), parameters.pan_ratios, (0, 1))
     if data.swept is not None:  # what is left of a sweep needs room, and a slow zoom would make it for seconds
         is_pan[1:][data.swept[pairs]] = 1
     guard = in_frames(parameters.guard_s, interval_s)
     return gaussian_mean(running_maximum(is_pan, 2 * round(guard) + 1), guard / 3).clip(0, 1)
-
-
-def _local_mean(values: Float, sigma: float) -> Float:
-    """Return the Gaussian mean of values (n, k) over those that there are; an end value is not repeated."""
-    sums = gaussian_mean(np.pad(np.column_stack([values, np.ones(len(values))]), ((1, 1), (0, 0))), sigma)[1:-1]
-    return np.asarray(sums[:, :-1] / sums[:, -1:])

@@ -57,7 +57,7 @@ def mask_names(config: Config) -> dict[str, list[str]]:
 def presets() -> list[dict[str, Any]]:
     """Each preset with the values of all that presets set."""
     tables = [table for preset in PRESETS.values() for table in preset.changes.items()]
-    names = {f"{section}.{name}" for section, values in tables for name in values}.union(SMOOTHING)
+    names = {f"{section}.{name}" for section, values in tables for name in values}
     found = []
     for name, preset in PRESETS.items():
         values = {entry.name: entry.default for entry in entries(with_preset(Config(), name)) if entry.name in names}
