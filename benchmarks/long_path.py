@@ -14,7 +14,7 @@ from rich.console import Console
 from scipy.signal import butter, sosfilt
 
 from stabilize.core import CameraPath, Float16, FrameGeometry, Timeline
-from stabilize.path.solve import solve_path
+from stabilize.path.crop_solver.solve import solve_path
 from stabilize.runtime import spool
 from stabilize.settings import PathConfig
 

@@ -24,6 +24,10 @@ def _renamed(**names: str) -> dict[str, Today]:
     return {old: Today(new) for old, new in names.items()}
 
 
+def _moved(module: str, names: str) -> dict[str, Today]:
+    return {name: Today(f"{module}:{name}") for name in names.split()}
+
+
 OLD_NAMES: Mapping[str, Mapping[str, Today]] = {
     "stabilize.config": {"WarpConfig": Today("RenderConfig")},
     "stabilize.motion.shots": {"thumbnail": Today("stabilize.motion.tracking.view:thumbnail")},
@@ -89,7 +93,17 @@ OLD_NAMES: Mapping[str, Mapping[str, Today]] = {
     "stabilize.settings.path.PathConfig": {
         "loss": Today("unused_loss", "no longer has any effect: the solver always minimises squared shake"),
     },
-    "stabilize.path.frame_networks": {
+    "stabilize.path.crop_solver.hyperlapse": _renamed(hastened="scale_wobble_window"),
+    "stabilize.path.learned": _moved(
+        "stabilize.path.learned.dvs", "solve_dvs poses_between turns_by_time picture_flow"
+    ),
+    "stabilize.path.measure": _moved("stabilize.reporting.evidence", "Evidence evidence crop_breathing crop_speed")
+    | _moved("stabilize.fields.smoothing", "running_sum from_smooth"),
+    "stabilize.path.online": _moved("stabilize.path.online.window", "next_poses"),
+    "stabilize.path.prepare.subject": _moved("stabilize.reporting.evidence", "subject_shake"),
+    "stabilize.path.rotation": _moved("stabilize.path.rotation.path", "RotationPath"),
+    "stabilize.pipeline.online": _moved("stabilize.pipeline.legacy", "solve_online"),
+    "stabilize.path.learned.frame_networks": {
         name: Today(f"stabilize.pipeline.legacy:{name}") for name in ("solve_dut", "solve_yu2020", "vertex_paths")
     },
     "stabilize.pipeline": {
@@ -199,7 +213,6 @@ OLD_NAMES: Mapping[str, Mapping[str, Today]] = {
 """A module (by its current path), a class, or a group of names -> released name -> its replacement."""
 
 OLD_MODULES: Mapping[str, str] = {
-    "stabilize.video.encode.notes": "stabilize.notes.note",
     "stabilize.archive": "stabilize.storage.archive",
     "stabilize.artifacts": "stabilize.storage.motion_file",
     "stabilize.batches.footage": "stabilize.training.clip_loader",
@@ -290,9 +303,35 @@ OLD_MODULES: Mapping[str, str] = {
     "stabilize.nets.yu2020": "stabilize.nets.path.yu2020",
     "stabilize.online": "stabilize.pipeline.online",
     "stabilize.parallel": "stabilize.runtime.parallel",
-    "stabilize.path.learned_mesh": "stabilize.path.frame_networks",
+    "stabilize.path.balance": "stabilize.path.crop_solver.balance",
+    "stabilize.path.capture_time": "stabilize.path.prepare.capture_time",
+    "stabilize.path.compare": "stabilize.path.shake",
+    "stabilize.path.differences": "stabilize.path.crop_solver.differences",
+    "stabilize.path.dvs_compat": "stabilize.path.learned.dvs_compat",
+    "stabilize.path.dvs_narrow": "stabilize.path.learned.dvs_narrow",
+    "stabilize.path.flow_networks": "stabilize.path.learned.flow_networks",
+    "stabilize.path.frame_networks": "stabilize.path.learned.frame_networks",
+    "stabilize.path.framing": "stabilize.path.prepare.framing",
+    "stabilize.path.full_frame": "stabilize.path.crop_solver.full_frame",
+    "stabilize.path.head": "stabilize.path.prepare.head",
+    "stabilize.path.hyperlapse": "stabilize.path.crop_solver.hyperlapse",
+    "stabilize.path.interior_point": "stabilize.path.crop_solver.interior_point",
+    "stabilize.path.jerk": "stabilize.path.prepare.acceleration_limit",
+    "stabilize.path.keyframes": "stabilize.settings.keyframes",
+    "stabilize.path.learned_mesh": "stabilize.path.learned.frame_networks",
+    "stabilize.path.mesh_warp": "stabilize.path.learned.mesh_warp",
+    "stabilize.path.problem": "stabilize.path.crop_solver.problem",
+    "stabilize.path.rotation_solver": "stabilize.path.rotation.solver",
+    "stabilize.path.shrink": "stabilize.path.crop_solver.shrink",
+    "stabilize.path.solve": "stabilize.path.crop_solver.solve",
+    "stabilize.path.subject": "stabilize.path.prepare.subject",
+    "stabilize.path.sweeps": "stabilize.path.prepare.sweeps",
+    "stabilize.path.target": "stabilize.path.crop_solver.target",
+    "stabilize.path.terms": "stabilize.path.crop_solver.terms",
+    "stabilize.path.windows": "stabilize.path.crop_solver.loop",
     "stabilize.path_file": "stabilize.storage.path_file",
     "stabilize.path_page": "stabilize.reporting.path_plot",
+    "stabilize.pipeline.advice": "stabilize.path.diagnose",
     "stabilize.plugins": "stabilize.runtime.plugins",
     "stabilize.preview": "stabilize.pipeline.preview",
     "stabilize.progress": "stabilize.runtime.progress",
@@ -310,6 +349,7 @@ OLD_MODULES: Mapping[str, str] = {
     "stabilize.video.completeness": "stabilize.video.decode.completeness",
     "stabilize.video.containers": "stabilize.video.encode.containers",
     "stabilize.video.description": "stabilize.video.metadata.description",
+    "stabilize.video.encode.notes": "stabilize.notes.note",
     "stabilize.video.even_times": "stabilize.video.encode.constant_rate",
     "stabilize.video.fields": "stabilize.video.decode.interlace_detection",
     "stabilize.video.interlacing": "stabilize.video.decode.deinterlace",

@@ -17,7 +17,7 @@ from stabilize.reporting.summary import smoothing_text, verdict
 
 if TYPE_CHECKING:
     from stabilize.core import Motion
-    from stabilize.path.measure import Evidence
+    from stabilize.reporting.evidence import Evidence
     from stabilize.reporting.report import Report
     from stabilize.reporting.solution import Solution
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Literal
+from typing import Literal, TypeVar
 
 import cv2
 import numpy as np
@@ -12,6 +12,7 @@ from numpy.typing import NDArray
 from stabilize.core import Float
 from stabilize.runtime import spool
 
+Signal = TypeVar("Signal", Float, NDArray[np.complex128])
 KERNEL_SIGMAS = 3.0  # standard deviations from the middle of the kernel to its end
 SIGMA_FRAMES_MAX = 2000.0  # memory and time grow with it
 
@@ -42,6 +43,20 @@ def local_mean(signal: Float, sigma: float, known: NDArray[np.bool_] | None = No
     return np.asarray(sums[:, :-1] / sums[:, -1:])
 
 
+def from_smooth(path: Signal, sigma: float) -> Signal:
+    """Return a path (n,) less its Gaussian mean over `sigma` samples. A straight line gives 0, also at its ends."""
+    pad = int(KERNEL_SIGMAS * sigma) + 1 if len(path) > 1 else 0
+    longer = np.pad(path, pad, mode="reflect", reflect_type="odd")
+    columns = gaussian_mean(np.stack([longer.real, longer.imag], axis=1), sigma)
+    smooth = columns[:, 0] + 1j * columns[:, 1] if np.iscomplexobj(path) else columns[:, 0]
+    return np.asarray((longer - smooth)[pad : pad + len(path)], path.dtype)
+
+
+def running_sum(steps: Signal) -> Signal:
+    """Return the path (n,) of steps (n-1,), starting at 0."""
+    return np.concatenate([np.zeros(1, steps.dtype), np.cumsum(steps)])
+
+
 def running_maximum(signal: Float, length: int, before: int | None = None) -> Float:
     """The largest of `length` samples of `signal` (n, ...), `before` of which precede each; by default half."""
     if not signal.size:
@@ -65,3 +80,9 @@ def stretch_maximum(signal: Float, within: NDArray[np.bool_]) -> Float:
     """For each sample (n,) the largest of its unbroken stretch of `within`; 0 outside."""
     begins = np.diff(within, prepend=~within[:1])
     return np.asarray(np.maximum.reduceat(signal, np.flatnonzero(begins))[np.cumsum(begins) - 1] * within)
+
+
+def stretches(values: NDArray[np.bool_]) -> list[slice]:
+    """Return the ranges in which values (n,) are true without a break."""
+    edges = np.flatnonzero(np.diff(np.concatenate([[False], values, [False]])))
+    return [slice(int(start), int(stop)) for start, stop in edges.reshape(-1, 2)]

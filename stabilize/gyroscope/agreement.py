@@ -16,13 +16,12 @@ from stabilize.core import Float, Motion
 from stabilize.fields.grid import node_positions
 from stabilize.fields.picture_motion import picture_motion
 from stabilize.fields.rotation import CameraRotation
-from stabilize.fields.smoothing import gaussian_mean, in_frames
+from stabilize.fields.smoothing import gaussian_mean, in_frames, stretches
 from stabilize.gyroscope.blend import pair_fields
 from stabilize.gyroscope.fields import rotation_fields
 from stabilize.gyroscope.uncertainty import PX, image_error
 from stabilize.notes import gyro as gyro_notes
 from stabilize.notes.note import Note
-from stabilize.path.sweeps import stretches
 from stabilize.runtime import spool
 
 NOISE_SIGMAS = 4.0  # of the image's error, within which an acceleration is no evidence

@@ -8,11 +8,13 @@ wobble around it.
 from __future__ import annotations
 
 from collections.abc import Iterator
+from dataclasses import replace
 
 import numpy as np
 from numpy.typing import NDArray
 
 from stabilize.core import CameraPath, Float, Float16, Float32, Motion, MotionModel, PairStatus
+from stabilize.fields.anchoring import anchor_shot
 from stabilize.fields.grid import node_positions
 from stabilize.fields.picture_motion import bridge_gaps, picture_motion
 from stabilize.fields.prior import smooth_uncertain
@@ -29,6 +31,7 @@ from stabilize.settings import FuseConfig
 
 SCALE_MIN, SCALE_MAX, SHIFT_UNITS_MAX = 0.1, 10.0, 16.0  # of a step that a camera can make
 SHUTTER_UNITS_MAX = 2.0  # more is no rolling shutter
+PERSPECTIVE_LIMITS = 4.0  # largest change of a tripod's perspective, in wobble limits: it bends nothing locally
 CHUNK_FRAMES = 256  # whose fields by a log are in memory at once
 Mask = NDArray[np.bool_]
 
@@ -39,6 +42,7 @@ def camera_path(
     """Return the camera path, from the image alone or from image and log.
 
     A `tripod` is taken to rest while its motion is unknown: its lock would keep an interpolated drift for good.
+    Its wobble includes the slow change of perspective (`fields.anchoring`).
     """
     wobble: Float16 = spool.zeros((len(motion.timeline), *motion.mesh.shape[1:]), np.float16)
     # First each pair's local motion, then, in the same array, the wobble of each frame.
@@ -54,6 +58,8 @@ def camera_path(
     _add_pumping(wobble, too_large, motion.geometry.half_extent)
     too_large *= limit_wobble(wobble, config.wobble_limit)
     step = _rectified(step, wobble, too_large, motion.geometry.half_extent)
+    if tripod and config.wobble_s and config.wobble_limit:
+        _anchor(motion, rotation, config, step, wobble)
     if rotation is not None:
         for part in spool.chunks(len(wobble), wobble, size=CHUNK_FRAMES):
             wobble[part] += rotation.shutter(part).clip(-SHUTTER_UNITS_MAX, SHUTTER_UNITS_MAX).astype(np.float16)
@@ -62,6 +68,15 @@ def camera_path(
             spare_subject(wobble, step, motion.subject, shot, interval_s)
     level = None if rotation is None else rotation.level
     return CameraPath(motion.timeline, motion.geometry, step, wobble, tuple(motion.shots), level, motion.subject)
+
+
+def _anchor(motion: Motion, rotation: RotationFields | None, config: FuseConfig, step: Float, wobble: Float16) -> None:
+    local: Float16 = spool.zeros(motion.mesh.shape, np.float16)
+    raw = _pair_motion(replace(motion, error=None) if rotation is None else motion, rotation, local, bridges=False)[0]
+    sigma, limit = in_frames(config.wobble_s, motion.timeline.interval_s), PERSPECTIVE_LIMITS * config.wobble_limit
+    for shot in motion.shots:
+        pairs, extent = _pairs_of(shot), motion.geometry.half_extent
+        anchor_shot(step[pairs], wobble[shot], (raw[pairs], local[pairs]), extent, sigma=sigma, limit=limit)
 
 
 def vertex_flow(motion: Motion, rotation: RotationFields | None = None) -> Float32:

@@ -46,7 +46,7 @@ class Footage(Clip):
     def path(self) -> SolvedPath:
         path = self.saved_path or self.solution.path
         if self.saved_path is None:
-            self.notes = self.solution.without_notes("black_bars", "overlay").evidence.notes
+            self.notes = self.solution.without_notes("black_bars", "overlay", "sharpness_flickers").evidence.notes
         check_video(self.info, path)  # a saved motion may be of one eye, or of fields
         return path
 

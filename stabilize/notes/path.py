@@ -7,10 +7,17 @@ from collections.abc import Sequence
 from stabilize.notes.note import Note, TimeRanges, describe_ranges
 
 SELECT_SUBJECT = "select one with --subject X,Y@TIME"
+AT_LIMIT_FRAMES = 0.5  # fraction of the frames at the crop limit from which the summary suggests more room
+MAX_CROP_FACTOR, MAX_CROP_LEAST, MAX_CROP_MOST = 1.5, 0.1, 0.6  # of the next crop limit to try
+
+
+def larger_max_crop(limit: float) -> float:
+    """Return the next larger crop limit to try, as a fraction of the width."""
+    return round(min(max(MAX_CROP_FACTOR * limit, MAX_CROP_LEAST), MAX_CROP_MOST), 2)
 
 
 def still_shakes(ranges_s: TimeRanges, option: str) -> Note:
-    """Shake remains, and a solve with the option has reduced it."""
+    """The path itself still shakes, because of a limit that the option lifts."""
     text = f"the output still shakes {describe_ranges(ranges_s)}"
     return Note("still_shakes", "warning", text, f"{option} reduces that shake", ranges_s)
 
@@ -22,9 +29,47 @@ def other_layer_shakes(ranges_s: TimeRanges) -> Note:
     return Note("other_layer_shakes", "warning", text, remedy, ranges_s)
 
 
-def source_left_out(source: str, ranges_s: TimeRanges) -> Note:
-    """The path was solved again without a source of motion."""
-    text = f"{source} was not used {describe_ranges(ranges_s)}, where it would have caused a jerk"
+def view_not_locked(ranges_s: TimeRanges, max_crop: float | None) -> Note:
+    """The motion does not fit the limits of `--tripod`. `max_crop` is a limit that it would fit."""
+    text = f"--tripod cannot hold the view {describe_ranges(ranges_s)}, because the camera moves too far"
+    remedy = "select a stiller part with --start and --end, or remove --tripod"
+    return Note(
+        "view_not_locked", "warning", text, f"--max-crop {max_crop:g} locks it" if max_crop else remedy, ranges_s
+    )
+
+
+def scene_drifts(ranges_s: TimeRanges) -> Note:
+    """The view of `--tripod` is locked, but near and far parts of the scene move differently."""
+    text = f"the scene drifts in the view of --tripod {describe_ranges(ranges_s)}, probably because the camera travels"
+    return Note("view_not_locked", "warning", text, "remove --tripod", ranges_s)
+
+
+def crop_limit_binds() -> Note:
+    """Most frames are at the crop limit, and shake remains."""
+    remedy = "--full-frame is steadier, and fills the borders instead of cropping"
+    return Note("crop_limit_binds", "note", "the crop limit leaves some sway in", remedy)
+
+
+def fine_jitter() -> Note:
+    """Parts of the frame still move against each other."""
+    return Note("fine_jitter", "note", "fine jitter remains", "--quality high reduces it, but is slower")
+
+
+def sharpness_flickers(fraction: float) -> Note:
+    """Shake has blurred some frames, which shows once the image is steady."""
+    text = f"{100 * fraction:.0f} % of the frames are more blurred than their neighbours"
+    return Note("sharpness_flickers", "note", text, "--deblur sharpens them")
+
+
+def single_object() -> Note:
+    """There is no background to track."""
+    text = "only one small part of the frame can be tracked"
+    return Note("single_object", "note", text, "if it is an object, --subject X,Y@TIME follows it more closely")
+
+
+def source_left_out(sources: Sequence[str], ranges_s: TimeRanges) -> Note:
+    """The path was solved again without some sources of motion."""
+    text = f"to avoid a jerk, the path ignores {' and '.join(sources)} {describe_ranges(ranges_s)}"
     return Note("source_left_out", "note", text, None, ranges_s)
 
 

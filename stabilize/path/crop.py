@@ -35,6 +35,11 @@ def output_span(geometry: FrameGeometry, margin: Margin = (0, 0)) -> Float:
     return half_span(geometry) + np.array(margin) * (geometry.pixel_aspect, 1) / geometry.half_long_px
 
 
+def half_size(turn: Float, span: Float) -> Float:
+    """Return half the size (n, 2) of the upright box around an output that is rotated and scaled by (n, 2) (a, b)."""
+    return np.asarray(np.abs(turn) @ np.array([span, span[::-1]]))
+
+
 def corner_rows(span: Float) -> tuple[Float, Float]:
     """Constraint rows (9, 4) on a pose, and the index (8,) in SIDES of the first eight.
 

@@ -1,35 +1,26 @@
-"""Check a solved path before it is rendered, and repair jerks that the input does not have.
+"""The fallback: where a solved path jerks and the input does not, solve again from the image's global motion alone.
 
-Where the output would jerk, the path is solved again without one suspect at a time: the subject, the gyro log, the
-mesh. A suspect is left out only in the stretches where that removes most of the jerk.
+The subject's motion, a gyro log and the mesh can each mislead a solver without its own poses showing it.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
-from contextlib import suppress
+from collections.abc import Callable
 from dataclasses import dataclass, replace
 from typing import Any, cast
 
 import numpy as np
 from numpy.typing import NDArray
 
-from stabilize.core import Float, Motion
+from stabilize.core import Motion
 from stabilize.errors import SolveError
 from stabilize.fields.rotation import CameraRotation
-from stabilize.fields.smoothing import in_frames, running_maximum
 from stabilize.notes.path import source_left_out
 from stabilize.path.measure import SolvedPath
-from stabilize.path.residual import Residual, residual_motion
-from stabilize.path.sweeps import stretches
+from stabilize.path.residual import excess_jerk, jerky_stretches, residual_motion
 from stabilize.runtime import spool
 
-Mask = NDArray[np.bool_]
-JERK_UNITS = 1 / 320  # by which the output must exceed the input: 1 px at a long side of 640
-NEARBY_S = 0.25  # before and after a frame: a jerk of the input in this time hides one of the output
-STRETCH_S = 0.2  # before and after a jerk, in which a suspect is left out
-ROUNDS = 2  # solves without a suspect: in all stretches, then in those where that helped
-REPAIRED = 0.5  # fraction of the excess jerk that may remain
+REPAIRED = 0.5  # fraction of a stretch's excess jerk that may remain
 
 
 @dataclass(frozen=True, slots=True)
@@ -42,17 +33,6 @@ class Sources:
     """What was left out of them, and where."""
 
 
-@dataclass(frozen=True, slots=True)
-class _Attempt:
-    sources: Sources
-    path: SolvedPath
-    excess: Float
-    """(n,) as `excess_jerk` gives it."""
-
-
-LeaveOut = Callable[[Sources, Mask], Sources]
-
-
 def repaired_path(
     sources: Sources, path: SolvedPath, solve: Callable[[Sources], SolvedPath]
 ) -> tuple[SolvedPath, Sources]:
@@ -60,28 +40,25 @@ def repaired_path(
 
     The notes of those sources are not yet in the path: see `with_notes`.
     """
-    timeline = sources.motion.timeline
-
-    def checked(used: Sources, path: SolvedPath) -> _Attempt:
-        return _Attempt(used, path, excess_jerk(residual_motion(sources.motion, path), timeline.interval_s))
-
-    best, notes = checked(sources, path), []
-    for name, leave_out in _suspects(sources):
-        parts = jerky_stretches(best.excess, timeline.interval_s)
-        if leave_out is _without_mesh:  # spares a solve wherever it is too small to be the cause
-            parts = [part for part in parts if _mesh_jerk(sources.motion, part) >= best.excess[part].max()]
-        with suppress(SolveError):
-            for _ in range(ROUNDS):
-                if not parts:
-                    break
-                fewer = leave_out(best.sources, _frames_of(parts, len(timeline)))
-                trial = checked(fewer, solve(fewer))
-                helped = [part for part in parts if trial.excess[part].sum() <= REPAIRED * best.excess[part].sum()]
-                if helped == parts and trial.excess.sum() < best.excess.sum():  # the jerk has not merely moved
-                    best = trial
-                    notes.append(source_left_out(name, timeline.ranges_s(parts)))
-                parts = [] if helped == parts else helped
-    return best.path, replace(best.sources, notes=tuple(notes))
+    motion, timeline = sources.motion, sources.motion.timeline
+    excess = excess_jerk(residual_motion(motion, path), timeline.interval_s)
+    found = [
+        (part, _suspects(sources, part, excess[part].max())) for part in jerky_stretches(excess, timeline.interval_s)
+    ]
+    if not (parts := [part for part, suspects in found if suspects]):
+        return path, sources
+    frames = np.zeros(len(timeline), bool)
+    frames[np.r_[tuple(parts)]] = True
+    plain = _global_motion_only(sources, frames)
+    try:
+        trial = solve(plain)
+    except SolveError:
+        return path, sources
+    left = excess_jerk(residual_motion(motion, trial), timeline.interval_s)
+    if left.sum() >= excess.sum() or all(left[part].sum() > REPAIRED * excess[part].sum() for part in parts):
+        return path, sources
+    names = dict.fromkeys(name for _, suspects in found for name in suspects)
+    return trial, replace(plain, notes=(source_left_out(list(names), timeline.ranges_s(parts)),))
 
 
 def with_notes(path: SolvedPath, sources: Sources) -> SolvedPath:
@@ -89,56 +66,24 @@ def with_notes(path: SolvedPath, sources: Sources) -> SolvedPath:
     return replace(cast(Any, path), notes=(*path.notes, *sources.notes)) if sources.notes else path
 
 
-def excess_jerk(residual: Residual, interval_s: float) -> Float:
-    """(n,) by how much the output's jerk exceeds the input's nearby, units; 0 where it does not clearly."""
-    nearby = 2 * max(round(in_frames(NEARBY_S, interval_s)), 1) + 1
-    excess = np.nan_to_num(residual.jerk_after) - running_maximum(np.nan_to_num(residual.jerk_before), nearby)
-    return np.where(excess > JERK_UNITS, excess, 0.0)
+def _suspects(sources: Sources, frames: slice, jerk: float) -> list[str]:
+    """Return the names of the sources that can have caused a jerk in some frames."""
+    subject, rotation = sources.motion.subject, sources.rotation
+    mesh = np.linalg.norm(sources.motion.mesh[frames.start : frames.stop - 1].astype(np.float64), axis=-1)
+    used = {
+        "the subject's motion": subject is not None and subject.share[frames].any(),
+        "the gyro log": rotation is not None and rotation.weight[frames].any(),
+        "the mesh correction": 2 * np.median(mesh, axis=(1, 2)).max() >= jerk,
+    }
+    return [name for name, is_used in used.items() if is_used]
 
 
-def jerky_stretches(excess: Float, interval_s: float) -> list[slice]:
-    """The frames around each excess jerk (n,)."""
-    return stretches(running_maximum(excess, 2 * max(round(in_frames(STRETCH_S, interval_s)), 1) + 1) > 0)
-
-
-def _frames_of(parts: list[slice], frames: int) -> Mask:
-    chosen = np.zeros(frames, bool)
-    for part in parts:
-        chosen[part] = True
-    return chosen
-
-
-def _suspects(sources: Sources) -> Iterator[tuple[str, LeaveOut]]:
-    """Their names, and how each is left out of some frames (n,); the least trusted comes first."""
-    if sources.motion.subject is not None:
-        yield "the subject's motion", _without_subject
-    if sources.rotation is not None:
-        yield "the gyro log", _without_gyro
-    yield "the mesh correction", _without_mesh
-
-
-def _without_subject(sources: Sources, frames: Mask) -> Sources:
-    """It still frames the output; its motion is interpolated."""
-    subject = sources.motion.subject
-    assert subject is not None
-    subject = replace(subject, weight=np.where(frames[1:] & frames[:-1], 0.0, subject.weight))
-    return replace(sources, motion=replace(sources.motion, subject=subject))
-
-
-def _without_gyro(sources: Sources, frames: Mask) -> Sources:
-    rotation = sources.rotation
-    assert rotation is not None
-    return replace(sources, rotation=replace(rotation, agreement=rotation.weight * ~frames))
-
-
-def _mesh_jerk(motion: Motion, frames: slice) -> float:
-    """An upper bound of the jerk that the mesh can cause in some frames, units."""
-    lengths = np.linalg.norm(motion.mesh[frames.start : frames.stop - 1].astype(np.float64), axis=-1)
-    return 2 * float(np.median(lengths, axis=(1, 2)).max())
-
-
-def _without_mesh(sources: Sources, frames: Mask) -> Sources:
-    mesh = spool.resized(sources.motion.mesh, len(sources.motion.mesh))
-    mesh[frames[1:] & frames[:-1]] = 0
+def _global_motion_only(sources: Sources, frames: NDArray[np.bool_]) -> Sources:
+    """Leave all three out of some frames (n,). The subject still frames the output, with an interpolated motion."""
+    motion, rotation, pairs = sources.motion, sources.rotation, frames[1:] & frames[:-1]
+    mesh = spool.resized(motion.mesh, len(motion.mesh))
+    mesh[pairs] = 0
     spool.release(mesh)
-    return replace(sources, motion=replace(sources.motion, mesh=mesh))
+    subject = motion.subject and replace(motion.subject, weight=motion.subject.weight * ~pairs)
+    rotation = rotation and replace(rotation, agreement=rotation.weight * ~frames)
+    return Sources(replace(motion, mesh=mesh, subject=subject), rotation)

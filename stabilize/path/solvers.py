@@ -1,96 +1,149 @@
-"""The path solvers, by name."""
+"""The path solvers by name, and the one way in which they are called."""
 
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import replace
+from dataclasses import dataclass, field, replace
 
-from stabilize.core import CameraPath
+from stabilize.core import CameraPath, Float, Float32
+from stabilize.errors import UsageError
 from stabilize.fields.rotation import CameraRotation
 from stabilize.notes.path import ignored_by_network
+from stabilize.path.crop_solver.hyperlapse import solve_hyperlapse
+from stabilize.path.crop_solver.solve import solve_path
+from stabilize.path.crop_solver.transitions import join_transitions
 from stabilize.path.expand import expanded
 from stabilize.path.lens_correction import LensCorrection
 from stabilize.path.measure import SolvedPath
+from stabilize.path.online.horizon import WindowCamera, solve_causally
 from stabilize.path.similarity import SimilarityPath
-from stabilize.path.solve import solve_path
 from stabilize.runtime import spool
 from stabilize.runtime.plugins import Registry
 from stabilize.runtime.progress import SolverProgress
-from stabilize.settings import PathConfig, SolverName
+from stabilize.settings import FuseConfig, PathConfig, SolverName
+from stabilize.video.probe import MediaInfo
 
 Solver = Callable[
     [CameraPath, CameraRotation | None, LensCorrection | None, PathConfig, SolverProgress | None], SolvedPath
 ]
-"""To a path inside the crop, from the camera path, the camera's rotation where there is a gyroscope log or the solver
-is one of ROTATION_SOLVERS, and the lens correction of the frames that the camera path is about, if there is one.
+"""The signature of every entry of SOLVERS: the first five fields of a `SolverTask`.
 
-Raises SolveError where there is no path, UsageError where the solver needs the rotation and there is none."""
+A solver raises SolveError if there is no path, and UsageError if it lacks an input, a library or its weights."""
 
 
-def _least_squares(
-    camera: CameraPath,
-    rotation: CameraRotation | None,
-    correction: LensCorrection | None,
-    config: PathConfig,
-    progress: SolverProgress | None,
-) -> SolvedPath:
-    """The steadiest path of similarities; the camera path already includes what the log says of its rotation."""
-    return finished(solve_path(camera, config, progress), correction, config)
+@dataclass(frozen=True, slots=True)
+class SolverTask:
+    """Everything that a solver may use. The built-in ones also work without the optional fields, where they can."""
+
+    camera: CameraPath
+    """It already includes what a gyro log says about the rotation."""
+    rotation: CameraRotation | None
+    """Given if there is a gyro log, or the solver is one of ROTATION_SOLVERS."""
+    correction: LensCorrection | None
+    """Between the frames of the camera path and those of the input."""
+    config: PathConfig
+    progress: SolverProgress | None
+    error: Float | None = None
+    """(n-1,) standard error of each step, in units."""
+    jitter: Float | None = None
+    """(n-1,) acceleration of the tracks that the camera path does not explain, in units."""
+    transition: Float32 | None = None
+    """As in `Motion`."""
+    fuse: FuseConfig = field(default_factory=FuseConfig)
+    """Limits the mesh of a network."""
+    flow: Callable[[], Float32] | None = None
+    """Returns the measured flow of the mesh vertices."""
+    window_camera: WindowCamera | None = None
+    """For a solver that must not use later frames."""
+    video: MediaInfo | None = None
+    hyperlapse: tuple[int, float | None] | None = None
+    """Speed-up factor and output frame rate."""
+
+
+@dataclass(frozen=True, slots=True)
+class TaskSolver:
+    """A `Solver` that can use the whole task."""
+
+    solve: Callable[[SolverTask], SolvedPath]
+
+    def __call__(
+        self,
+        camera: CameraPath,
+        rotation: CameraRotation | None,
+        correction: LensCorrection | None,
+        config: PathConfig,
+        progress: SolverProgress | None,
+    ) -> SolvedPath:
+        return self.solve(SolverTask(camera, rotation, correction, config, progress))
+
+
+def run_solver(task: SolverTask) -> SolvedPath:
+    """Call the solver that the settings name."""
+    if task.hyperlapse is not None and task.config.solver != "l1":
+        raise UsageError(f"--hyperlapse needs the default solver: remove --solver {task.config.solver}")
+    solver = SOLVERS[task.config.solver]
+    if isinstance(solver, TaskSolver):
+        return solver.solve(task)
+    return solver(task.camera, task.rotation, task.correction, task.config, task.progress)
 
 
 def finished(path: SimilarityPath, correction: LensCorrection | None, config: PathConfig) -> SimilarityPath:
-    """A path of similarities, of the size that the settings ask for."""
+    """Add the lens correction to a path, and give it the canvas that the settings ask for."""
     path = replace(path, notes=(*path.notes, *spool.memory_warning(path.camera.wobble)), correction=correction)
     return expanded(path) if config.frame == "expand" else path
 
 
-def _rotation(
-    camera: CameraPath,
-    rotation: CameraRotation | None,
-    correction: LensCorrection | None,
-    config: PathConfig,
-    progress: SolverProgress | None,
-) -> SolvedPath:
-    """A virtual camera that turns smoothly, behind a lens that it corrects itself.
-
-    Loaded on demand: SciPy's rotations take memory.
-    """
-    from stabilize.path.rotation_solver import solve_rotation
-
-    return solve_rotation(camera, rotation, config, progress)
+def _least_squares(task: SolverTask) -> SolvedPath:
+    if task.hyperlapse is not None:
+        path = solve_hyperlapse(task.camera, task.hyperlapse[0], task.config, task.progress, fps=task.hyperlapse[1])
+    else:
+        path = solve_path(task.camera, task.config, task.progress, error=task.error, jitter=task.jitter)
+        path = join_transitions(path, task.transition, task.error)
+    return finished(path, task.correction, task.config)
 
 
-def _dvs(
-    camera: CameraPath,
-    rotation: CameraRotation | None,
-    correction: LensCorrection | None,
-    config: PathConfig,
-    progress: SolverProgress | None,
-) -> SolvedPath:
-    """A virtual camera that a network turns. Raises UsageError where PyTorch or its weights are not here."""
-    from stabilize.path.learned import solve_dvs
-
-    return solve_dvs(camera, rotation, config, progress)
+def _online(task: SolverTask) -> SolvedPath:
+    if task.window_camera is None:
+        raise UsageError("the solver 'online' needs the motion of each frame pair: call it through stabilize.solve")
+    return finished(
+        solve_causally(task.camera, task.window_camera, task.config, task.progress), task.correction, task.config
+    )
 
 
-def _mesh(
-    camera: CameraPath,
-    rotation: CameraRotation | None,
-    correction: LensCorrection | None,
-    config: PathConfig,
-    progress: SolverProgress | None,
-) -> SolvedPath:
-    """One of FLOW_SOLVERS on the flow that a camera path implies; the pipeline passes the measured flow instead.
+# The other solvers are imported on demand, because they load SciPy or PyTorch.
+def _rotation(task: SolverTask) -> SolvedPath:
+    from stabilize.path.rotation.solver import solve_rotation
 
-    Raises UsageError if PyTorch or the weights are missing.
-    """
-    from stabilize.path.flow_networks import solve_by_flow
+    return solve_rotation(task.camera, task.rotation, task.config, task.progress)
 
-    return finished(solve_by_flow(camera, config, progress), correction, config)
+
+def _dvs(task: SolverTask) -> SolvedPath:
+    from stabilize.path.learned.dvs import solve_dvs
+
+    return solve_dvs(task.camera, task.rotation, task.config, task.progress)
+
+
+def _flow_network(task: SolverTask) -> SolvedPath:
+    from stabilize.path.learned.flow_networks import solve_by_flow
+
+    flow = None if task.flow is None else task.flow()
+    return finished(
+        solve_by_flow(task.camera, task.config, task.progress, flow=flow, fuse=task.fuse), task.correction, task.config
+    )
+
+
+def _frame_network(task: SolverTask) -> SolvedPath:
+    from stabilize.path.learned.frame_networks import solve_by_frames
+
+    return finished(
+        solve_by_frames(task.camera, task.video, task.config, task.progress, fuse=task.fuse),
+        task.correction,
+        task.config,
+    )
 
 
 def check_solver(name: SolverName) -> None:
-    """Raises UsageError, with the command that helps, for a network without PyTorch or weights; nothing is loaded."""
+    """Raise UsageError if the solver is a network and PyTorch or its weights are missing. Nothing is loaded."""
     if name in NETWORKS:
         from stabilize.nets.devices import require_torch
         from stabilize.nets.weights import require_weights
@@ -115,12 +168,6 @@ def ignored_settings(config: PathConfig) -> tuple[str, ...]:
     return (ignored_by_network(config.solver, ignored),)
 
 
-SOLVERS: Registry[Solver] = Registry(
-    "stabilize.solvers",
-    dict.fromkeys(("least-squares", "l1"), _least_squares)  # settings store it as "l1"
-    | dict.fromkeys(("dvs", "dvs-gyro", "dvs-compat"), _dvs)
-    | {"rotation": _rotation, "dut": _mesh, "yu2020": _mesh},
-)  # "online" needs the motion, FRAME_SOLVERS the video: stabilize.pipeline
 NETWORKS: dict[SolverName, str] = {
     "dvs": "dvs",
     "dvs-gyro": "dvs",
@@ -136,3 +183,11 @@ FLOW_SOLVERS: tuple[SolverName, ...] = ("dut", "yu2020")
 """Those that work on the flow of the mesh vertices."""
 ROTATION_SOLVERS: tuple[SolverName, ...] = ("rotation", "dvs", "dvs-gyro", "dvs-compat")
 """Those that work on the camera's rotation."""
+SOLVERS: Registry[Solver] = Registry(
+    "stabilize.solvers",
+    dict.fromkeys(("least-squares", "l1"), TaskSolver(_least_squares))  # settings store it as "l1"
+    | {"online": TaskSolver(_online), "rotation": TaskSolver(_rotation)}
+    | dict.fromkeys(("dvs", "dvs-gyro", "dvs-compat"), TaskSolver(_dvs))
+    | dict.fromkeys(FLOW_SOLVERS, TaskSolver(_flow_network))
+    | dict.fromkeys(FRAME_SOLVERS, TaskSolver(_frame_network)),
+)

@@ -233,7 +233,7 @@ def stabilize_video(
             used only if it matches the visual motion.
         mask: Path of a mask video to write; see `render`.
         analysis: Replaces the motion estimation. It is called as `analysis(source, config, progress, matches)`, where
-            `matches` says whether point matches are needed for a log, and returns a `Motion` and a tuple of warnings.
+            `matches` says whether point matches are needed later, and returns a `Motion` and a tuple of warnings.
         rendering: Replaces the rendering. It is called as `rendering(info, solution, target, config, progress)`, with
             the path in `solution.path`, and returns a tuple of warnings.
 

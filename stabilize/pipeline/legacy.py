@@ -8,18 +8,23 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from contextlib import closing
 from dataclasses import replace
+from functools import partial
 
 import numpy as np
 
 from localfiles import collisions
 from localfiles.reading import PathLike
 from stabilize.config import Config
-from stabilize.core import CameraPath, Float, Float32, StablePath
+from stabilize.core import CameraPath, Float, Float32, Motion, StablePath
 from stabilize.fields.similarity import to_complex
-from stabilize.path.flow_networks import solve_by_flow
+from stabilize.gyroscope.fields import RotationFields
+from stabilize.gyroscope.fuse import camera_path
+from stabilize.path.learned.flow_networks import solve_by_flow
 from stabilize.path.measure import SolvedPath
+from stabilize.path.online.horizon import solve_causally
 from stabilize.path.similarity import SimilarityPath
 from stabilize.pipeline import render, solve_video
+from stabilize.pipeline.online import window_camera
 from stabilize.pipeline.plan import check_outputs, plan_run
 from stabilize.pipeline.request import Request
 from stabilize.pipeline.rules import check_rules
@@ -118,3 +123,10 @@ def vertex_paths(camera: CameraPath, frames: slice, nodes: Float) -> Float32:
     turn, shift = to_complex(camera.step[frames.start : frames.stop - 1]).T[..., None, None]
     back = np.pad(np.cumsum((1 - turn) * (nodes @ (1, 1j)) - shift, axis=0), ((1, 0), (0, 0), (0, 0)))
     return np.asarray(np.stack([back.real, back.imag]), np.float32)
+
+
+def solve_online(
+    motion: Motion, config: Config, rotation: RotationFields | None = None, progress: SolverProgress | None = None
+) -> SimilarityPath:
+    camera_of = partial(window_camera, motion, config.fuse, rotation)
+    return solve_causally(camera_path(motion, config.fuse, rotation), camera_of, config.path, progress)

@@ -1,22 +1,18 @@
-"""Steady frames while their motion still comes: `--solver online` over a whole motion, `stabilize live` frame by frame.
-
-Both show the same: the motion of a frame, its wobble and its pose are decided with the same few frames ahead.
-"""
+"""Give the online solver the camera path of a few frames at a time, from a whole motion or from live video."""
 
 from __future__ import annotations
 
 from collections import deque
 from collections.abc import Callable
-from dataclasses import dataclass
 from fractions import Fraction
+from itertools import islice
 
 import numpy as np
 
+from localfiles.old_names import keep_old_names
 from stabilize.config import Config
 from stabilize.core import (
     CameraPath,
-    Float,
-    Float16,
     FrameGeometry,
     Motion,
     MotionModel,
@@ -25,62 +21,26 @@ from stabilize.core import (
     Subject,
     Timeline,
 )
-from stabilize.errors import SolveError, UsageError
-from stabilize.fields.smoothing import in_frames
-from stabilize.fields.warp import window_margin
 from stabilize.gyroscope.fields import RotationFields
 from stabilize.gyroscope.fuse import camera_path
 from stabilize.motion.fitting.mesh import mesh_shape
 from stabilize.motion.observation import NOTHING as NOTHING_FOLLOWED
 from stabilize.motion.observation import Followed, FrameMotion
 from stabilize.motion.records import subject_among
-from stabilize.path.crop import IDENTITY, with_yielding_edges
-from stabilize.path.keyframes import settings_at
-from stabilize.path.online import next_poses
-from stabilize.path.similarity import SimilarityPath
-from stabilize.runtime import spool
-from stabilize.runtime.progress import SolverProgress
-from stabilize.settings import PathConfig
-
-PAST_S, PAST_FRAMES_MAX = 0.75, 60  # that are looked at again: what is smooth, and what wobbles, depends on them
-NOTHING = np.tile(IDENTITY, (1, 2, 1))  # expected of the poses of a crop and its smooth path
-FRAMES_PER_SOLUTION = 6  # of look-ahead for each pose that is kept of a solution beyond the first
-
+from stabilize.path.online.horizon import RecedingHorizon, SteadyFrame, known_ahead
+from stabilize.settings import FuseConfig
 
 RotationOf = Callable[[int, int], RotationFields]
-"""rotation(first, frames): what a gyroscope says of so many frames."""
+"""Returns the gyro log's rotation for a first frame and a number of frames."""
 
 
 def frames_ahead(config: Config) -> int:
-    """How many later frames decide how one is shown: one fewer than it may wait for, whose time is left to compute."""
-    return max(config.path.look_ahead - 1, 0)
-
-
-@dataclass(frozen=True, slots=True)
-class SteadyFrame:
-    """How one frame is shown."""
-
-    pose: Float
-    """(4,) of the crop (`SimilarityPath.crop_pose`)."""
-    wobble: Float16
-    """(rows, cols, 2) as in `CameraPath`."""
-    step: Float
-    """(4,) of the camera from the frame before; that of a still camera for the first of a shot."""
-
-    def path(
-        self, geometry: FrameGeometry, time_base: Fraction, width_over_height: float | None = None
-    ) -> SimilarityPath:
-        """A path of this frame alone, for the renderer, and an output of this shape."""
-        timeline = Timeline(np.zeros(1, np.int64), time_base)
-        camera = CameraPath(timeline, geometry, np.zeros((0, 4)), self.wobble[None], (slice(0, 1),))
-        return SimilarityPath(camera, self.pose[None], margin=window_margin(geometry, width_over_height))
+    """Return how many later frames decide the warp of a frame."""
+    return known_ahead(config.path)
 
 
 class OnlinePath:
-    """`add` frames as their motion is known, and take the `next` one out whenever it is due.
-
-    Key frames of settings count from `first_pts`; None: from the first frame that is added.
-    """
+    """A `RecedingHorizon` that holds the motion of the frames that it still needs."""
 
     def __init__(
         self,
@@ -90,84 +50,33 @@ class OnlinePath:
         rotation: RotationOf | None = None,
         first_pts: int | None = None,
     ) -> None:
-        if config.path.output_border != "crop" or config.path.zoom == "static":
-            raise UsageError(
-                "the solver 'online' always crops with a dynamic zoom: use --solver least-squares for a full frame "
-                "or a static zoom"
-            )
-        self._geometry, self._time_base, self._config = geometry, time_base, config
-        self._rotation, self._first_pts = rotation, first_pts
-        self._frames: deque[FrameMotion] = deque()  # of the current shot: those that were shown last, and all after
+        self._geometry, self._time_base, self._fuse, self._rotation = geometry, time_base, config.fuse, rotation
+        self._horizon = RecedingHorizon(self._camera, time_base, config.path, first_pts)
+        self._frames: deque[FrameMotion] = deque()
         self._first = 0  # index of the first of these
-        self._shown: deque[Float] = deque()  # poses of the first of these
-        self._expected = NOTHING  # poses of all of these, as far as they were solved for
-        self._ready: deque[SteadyFrame] = deque()
 
     def add(self, frame: FrameMotion) -> None:
-        """One more frame, in order."""
-        self._first_pts = frame.pts if self._first_pts is None else self._first_pts
+        """Append a frame."""
         self._frames.append(frame)
+        self._horizon.add(frame.pts, after_cut=_is_cut(frame))
 
     def next(self) -> SteadyFrame:
-        """How the next frame is shown, by all that is known of the frames after it."""
-        if not self._ready:
-            self._begin_shot()
-            self._ready.extend(self._solved())
-        frame = self._ready.popleft()
-        self._shown.append(frame.pose)
-        return frame
+        """Return the warp of the next frame."""
+        return self._horizon.next()
 
-    def _begin_shot(self) -> None:
-        """Forget what lies before a cut, or too far back."""
-        position = len(self._shown)
-        if position and _is_cut(self._frames[position]):
-            past = position
-            self._expected = NOTHING
-        else:
-            past = max(0, position - self._past_frames())
-            self._expected = self._expected[past:] if len(self._expected) > past else self._expected[-1:]
-        for _ in range(past):
+    def _camera(self, frames: slice) -> CameraPath:
+        for _ in range(frames.start - self._first):
             self._frames.popleft()
-            self._shown.popleft()
-        self._first += past
+        self._first, count = frames.start, frames.stop - frames.start
+        motion = _motion(list(islice(self._frames, count)), self._geometry, self._time_base)
+        return camera_path(motion, self._fuse, None if self._rotation is None else self._rotation(self._first, count))
 
-    def _past_frames(self) -> int:
-        ticks = self._frames[-1].pts - self._frames[0].pts
-        interval_s = ticks * float(self._time_base) / max(len(self._frames) - 1, 1) or 1.0
-        return min(round(in_frames(PAST_S, interval_s)), PAST_FRAMES_MAX)
 
-    def _solved(self) -> list[SteadyFrame]:
-        """The next frames, as many as are kept of one solution."""
-        position, shot = len(self._shown), self._shot()
-        count = min(1 + frames_ahead(self._config) // FRAMES_PER_SOLUTION, len(shot) - position)
-        camera = with_yielding_edges(self._camera(shot))
-        shown = np.array(self._shown).reshape(-1, 4)
-        wobble = camera.wobble
-        try:
-            poses = next_poses(camera, shown, count, self._settings(shot[position]), self._expected[: len(shot)])
-            self._expected = poses
-        except SolveError:  # as filmed
-            poses, wobble = np.tile(NOTHING, (len(shot), 1, 1)), np.zeros_like(wobble)
-            self._expected = NOTHING
-        step = np.vstack([IDENTITY, camera.step])
-        soon = range(position, position + count)
-        return [SteadyFrame(poses[i, 0], np.array(wobble[i]), step[i]) for i in soon]
-
-    def _settings(self, frame: FrameMotion) -> PathConfig:
-        """As they are at a frame: those around it are too near for key frames to matter."""
-        assert self._first_pts is not None
-        return settings_at(self._config.path, (frame.pts - self._first_pts) * float(self._time_base))
-
-    def _shot(self) -> list[FrameMotion]:
-        """All frames up to the next cut."""
-        frames, position = list(self._frames), len(self._shown)
-        stop = next((i for i in range(position + 1, len(frames)) if _is_cut(frames[i])), len(frames))
-        return frames[:stop]
-
-    def _camera(self, shot: list[FrameMotion]) -> CameraPath:
-        motion = _motion(shot, self._geometry, self._time_base)
-        rotation = None if self._rotation is None else self._rotation(self._first, len(shot))
-        return camera_path(motion, self._config.fuse, rotation)
+def window_camera(motion: Motion, config: FuseConfig, rotation: RotationFields | None, frames: slice) -> CameraPath:
+    """Return the camera path of some frames of one shot, as live video would compute it."""
+    known = [_frame(motion, index) for index in range(frames.start, frames.stop)]
+    part = None if rotation is None else rotation.part(frames.start, len(known))
+    return camera_path(_motion(known, motion.geometry, motion.timeline.time_base), config, part)
 
 
 def _is_cut(frame: FrameMotion) -> bool:
@@ -191,32 +100,6 @@ def _motion(frames: list[FrameMotion], geometry: FrameGeometry, time_base: Fract
         np.array([frame.sharpness for frame in frames], np.float32),
         subject=subject_among(frames, timeline, geometry),
     )
-
-
-def solve_online(
-    motion: Motion, config: Config, rotation: RotationFields | None = None, progress: SolverProgress | None = None
-) -> SimilarityPath:
-    """The path of a whole motion, each frame decided with as many later ones as `stabilize live` would know.
-
-    Raises UsageError for settings that need all frames, or a border.
-    """
-    timeline, frames = motion.timeline, len(motion.timeline)
-    online = OnlinePath(motion.geometry, timeline.time_base, config, None if rotation is None else rotation.part)
-    pose, step = np.empty((frames, 4)), np.empty((frames, 4))
-    wobble = spool.zeros((frames, *motion.mesh.shape[1:]), np.float16)
-    added, ahead = 0, frames_ahead(config)
-    for index in range(frames):
-        while added < min(index + ahead + 1, frames):
-            online.add(_frame(motion, added))
-            added += 1
-        steady = online.next()
-        pose[index], wobble[index], step[index] = steady.pose, steady.wobble, steady.step
-        if progress:
-            progress(index + 1, frames)
-    shots = tuple(motion.shots)
-    camera = CameraPath(timeline, motion.geometry, step[1:], wobble, shots, subject=motion.subject)
-    margin = window_margin(motion.geometry, config.path.width_over_height)
-    return SimilarityPath(camera, pose, margin=margin)
 
 
 def _frame(motion: Motion, index: int) -> FrameMotion:
@@ -245,3 +128,6 @@ def _followed(subject: Subject | None, index: int) -> Followed:
     share, weight = float(subject.share[index]), float(subject.weight[index - 1])
     cover = None if subject.cover is None else np.array(subject.cover[index])
     return Followed(subject.step[index - 1], subject.centre[index], share, weight, cover)
+
+
+keep_old_names(__name__)

@@ -13,15 +13,14 @@ from localfiles.reading import PathLike
 from stabilize.config import Config
 from stabilize.core import Motion
 from stabilize.errors import MotionError, StabilizeError, UsageError
-from stabilize.fields.smoothing import in_frames
+from stabilize.fields.smoothing import from_smooth, in_frames
 from stabilize.motion.estimate import estimate_motion
 from stabilize.motion.layers.overlay_boxes import EXCERPT_FRAMES, Box, overlay_boxes
 from stabilize.motion.stream import picture_size
-from stabilize.path.keyframes import counted_from
-from stabilize.path.measure import from_smooth
 from stabilize.pipeline.analysis import duration_s
 from stabilize.runtime.parallel import prefetch
 from stabilize.settings import MotionConfig, PartConfig
+from stabilize.settings.keyframes import counted_from
 from stabilize.settings.regions import SEPARATOR
 from stabilize.video.decode.trim import sample_frames
 from stabilize.video.encode.containers import container_of

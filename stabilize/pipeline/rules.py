@@ -103,6 +103,12 @@ def pinning_conflict(render: RenderConfig, *, stereo: bool, reshaped: bool) -> s
 
 def check_quality(config: Config, stereo: bool | None) -> None:
     """Raise UsageError if `--quality high` cannot be used. `stereo` is None if there is no video."""
+    if conflict := quality_conflict(config, stereo):
+        raise UsageError(f"--quality high {conflict}")
+
+
+def quality_conflict(config: Config, stereo: bool | None) -> str | None:
+    """Return why `--quality high` cannot be used, or None if it can."""
     solver, fuse = config.path.solver, config.fuse
     rules = (
         (solver != "l1", f"needs the default solver: remove --solver {solver}"),
@@ -111,9 +117,7 @@ def check_quality(config: Config, stereo: bool | None) -> None:
         (not (fuse.wobble_limit and fuse.wobble_s), "corrects wobble: set fuse.wobble_limit and fuse.wobble_s above 0"),
         (stereo is None, "reads the frames again: give the video with --video, or video= in Python"),
     )
-    for applies, message in rules:
-        if applies:
-            raise UsageError(f"--quality high {message}")
+    return next((message for applies, message in rules if applies), None)
 
 
 def check_live_settings(config: Config, named: Collection[str] = ()) -> None:

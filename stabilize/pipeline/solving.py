@@ -12,32 +12,36 @@ from stabilize.config import Config
 from stabilize.core import CameraPath, Float, Motion
 from stabilize.fields.duplicates import distinct_frames, originals, select_frames, without_duplicates
 from stabilize.fields.rotation import CameraRotation
-from stabilize.gyroscope.fields import RotationFields, rotation_fields
+from stabilize.gyroscope.fields import rotation_fields
 from stabilize.gyroscope.fuse import camera_path, vertex_flow
 from stabilize.gyroscope.horizon import horizon_notes
 from stabilize.motion.objects.tracker import lost_notes
 from stabilize.notes.path import subject_ignored
-from stabilize.path.framing import center_notes
-from stabilize.path.hyperlapse import hastened, solve_hyperlapse
-from stabilize.path.keyframes import values_at
+from stabilize.path.crop_solver.hyperlapse import scale_wobble_window
+from stabilize.path.diagnose import diagnose
 from stabilize.path.lens_correction import LensCorrection
-from stabilize.path.measure import SolvedPath, evidence
+from stabilize.path.measure import SolvedPath
+from stabilize.path.prepare.framing import center_notes
 from stabilize.path.repair import Sources, repaired_path, with_notes
 from stabilize.path.residual import residual_motion
 from stabilize.path.similarity import SimilarityPath
-from stabilize.path.solve import solve_path
-from stabilize.path.solvers import FLOW_SOLVERS, FRAME_SOLVERS, ROTATION_SOLVERS, SOLVERS, finished, ignored_settings
-from stabilize.path.subject import subject_shake
-from stabilize.path.tracking import tracking_of
-from stabilize.path.transitions import join_transitions
-from stabilize.pipeline.advice import advice
+from stabilize.path.solvers import (
+    NETWORKS,
+    ROTATION_SOLVERS,
+    SolverTask,
+    ignored_settings,
+    run_solver,
+)
 from stabilize.pipeline.analysis import motion_look_ahead
-from stabilize.pipeline.online import solve_online
-from stabilize.pipeline.rules import check_quality, pinning_conflict
+from stabilize.pipeline.online import window_camera
+from stabilize.pipeline.rules import check_quality, pinning_conflict, quality_conflict
 from stabilize.pipeline.tracking_notes import overlay_notes, untracked_warnings
 from stabilize.rendering.size import reframed, shaped
+from stabilize.reporting.evidence import evidence, subject_shake
 from stabilize.reporting.solution import Solution, timed
-from stabilize.runtime.progress import SolverProgress, StageProgress
+from stabilize.reporting.tracking import tracking_of
+from stabilize.runtime.progress import StageProgress
+from stabilize.settings.keyframes import values_at
 from stabilize.video.decode.active_area import area_notes
 from stabilize.video.probe import MediaInfo
 
@@ -62,13 +66,12 @@ def solve_with(
         notes += (subject_ignored(),) if unused else lost_notes(motion, config.motion.subject_point, backwards)
     with timed(seconds, "solve"):
         path, used = checked_path(motion, rotation, config, progress, video)
+        path = refined_path(path, used, config, progress, video)
         residual = None if config.render.hyperlapse else residual_motion(motion, path)
-        again = partial(solved_path, motion, rotation) if may_solve_again(config) else None
-        # Before the refinement, because other settings are tried at standard quality.
-        notes += () if residual is None else advice(motion, config, path, residual, solve=again)
-        if (refined := refined_path(path, used, config, progress, video)) is not path:
-            path, residual = refined, residual_motion(motion, refined)
     stereo = video is not None and video.video.stereo is not None
+    if residual is not None:
+        settings = replace(config.held_path, tripod=config.path.tripod and config.path.solver not in NETWORKS)
+        notes += diagnose(motion, path, residual, settings, _unused_options(config, stereo))
     can_pin = pinning_conflict(config.render, stereo=stereo, reshaped=any(path.margin)) is None
     notes += untracked_warnings(motion, used.rotation, config.motion) + overlay_notes(motion, can_pin=can_pin)
     notes += center_notes(path, config.path, config.render.hyperlapse is not None)
@@ -81,6 +84,16 @@ def solve_with(
     fraction = 0.0 if used.rotation is None else float(used.rotation.in_use.mean())
     chosen_s = path.smoothness_range_s if isinstance(path, SimilarityPath) else None
     return Solution(path, replace(facts, gyro_fraction=fraction, smoothness_range_s=chosen_s), seconds)
+
+
+def _unused_options(config: Config, stereo: bool) -> list[str]:
+    """Return the options that the diagnosis may suggest."""
+    unused = {
+        "--quality high": config.fuse.quality == "standard" and quality_conflict(config, stereo) is None,
+        "--deblur": not config.render.deblur and not config.render.restore,
+        "--subject": config.motion.subject_point is None and config.path.solver == "l1",
+    }
+    return [option for option, is_unused in unused.items() if is_unused]
 
 
 def checked_path(
@@ -98,7 +111,7 @@ def checked_path(
     if not is_final:
         check_quality(config, None if video is None else video.video.stereo is not None)
     path = solved_path(motion, gyro, config, progress if is_final else None, video)
-    if not may_solve_again(config):
+    if config.path.solver not in REPAIRED_SOLVERS or config.render.hyperlapse is not None:
         return path, Sources(motion, gyro)
     path, used = repaired_path(Sources(motion, gyro), path, lambda one: solved_path(one.motion, one.rotation, config))
     return with_notes(path, used), used
@@ -117,11 +130,6 @@ def refined_path(
     return with_notes(solved_path(motion, rotation, config, progress, refine=refine), used)
 
 
-def may_solve_again(config: Config) -> bool:
-    """Whether a poor result may be solved again, with other sources or settings."""
-    return config.path.solver in REPAIRED_SOLVERS and config.render.hyperlapse is None
-
-
 def solved_path(
     motion: Motion,
     gyro: CameraRotation | None,
@@ -135,59 +143,44 @@ def solved_path(
     config = replace(config, path=shaped(config.held_path, config.render, motion.geometry))
     if motion.geometry.bars:
         motion = replace(motion, geometry=reframed(motion.geometry, config.path))
-    solver_progress = (lambda done, total: progress("solve", done, total)) if progress else None
     rotation, correction = _camera_rotation(motion, config, gyro), None
     fields = None if gyro is None else rotation_fields(gyro, motion.mesh_shape)
     if config.path.lens_correction > 0:
         from stabilize.gyroscope.corrected import correct_frames  # imported late: most runs do not need it
 
         motion, fields, correction = correct_frames(motion, fields, config.gyro, config.path.lens_correction)
-    if (times := config.render.hyperlapse) is not None:
-        camera = camera_path(motion, hastened(config.fuse, times), fields)
-        path = solve_hyperlapse(camera, times, config.path, solver_progress, fps=config.render.fps)
-        return finished(path, correction, config.path)
-    if config.path.solver == "online":
-        return replace(solve_online(motion, config, fields, solver_progress), correction=correction)
-    if config.path.solver == "l1":
-        refined = None if refine is None else lambda camera: refine(camera, correction)
-        path = _similarity_path(motion, fields, config, solver_progress, refined)
-        return finished(join_transitions(path, motion.transition), correction, config.path)
-    camera = camera_path(motion, config.fuse, fields)
-    if refine is not None:
+    times, timeline = config.render.hyperlapse, motion.timeline
+    fuse = config.fuse if times is None else scale_wobble_window(config.fuse, times)
+    is_default = config.path.solver == "l1" and times is None
+    # Without a log, the default solver gets the distinct frames, and a duplicate copies its original.
+    distinct = distinct_frames(motion) if is_default and fields is None else None
+    motion = motion if distinct is None else without_duplicates(motion, distinct)
+    camera = camera_path(motion, fuse, fields, tripod=is_default and config.path.tripod)
+    if refine is not None and distinct is not None:  # it reads every frame of the video
+        every = select_frames(camera, originals(distinct, len(timeline)), timeline)
+        camera = select_frames(refine(every, correction), distinct, motion.timeline)
+    elif refine is not None:
         camera = refine(camera, correction)
-    if config.path.solver in FRAME_SOLVERS:
-        from stabilize.path.frame_networks import solve_by_frames  # imported late: like above
-
-        path = solve_by_frames(camera, video, config.path, solver_progress, fuse=config.fuse)
-        return finished(path, correction, config.path)
-    if config.path.solver in FLOW_SOLVERS:
-        from stabilize.path.flow_networks import solve_by_flow  # imported late: like above
-
-        path = solve_by_flow(camera, config.path, solver_progress, flow=vertex_flow(motion, fields), fuse=config.fuse)
-        return finished(path, correction, config.path)
-    return SOLVERS[config.path.solver](camera, rotation, correction, config.path, solver_progress)
-
-
-def _similarity_path(
-    motion: Motion,
-    fields: RotationFields | None,
-    config: Config,
-    progress: SolverProgress | None,
-    refine: Callable[[CameraPath], CameraPath] | None,
-) -> SimilarityPath:
-    """Run the default solver. Without a log, it solves for the distinct frames, and a duplicate copies its original."""
-    if fields is not None or (distinct := distinct_frames(motion)) is None:
-        camera = camera_path(motion, config.fuse, fields, tripod=config.path.tripod)
-        error = _step_errors(motion) if fields is None else None
-        return solve_path(camera if refine is None else refine(camera), config.path, progress, error=error)
-    original = originals(distinct, len(motion.timeline))
-    reduced = without_duplicates(motion, distinct)
-    camera = camera_path(reduced, config.fuse, tripod=config.path.tripod)
-    if refine is not None:  # it reads every frame of the video
-        camera = select_frames(refine(select_frames(camera, original, motion.timeline)), distinct, camera.timeline)
-    path = solve_path(camera, config.path, progress, error=_step_errors(reduced))
-    camera = select_frames(path.camera, original, motion.timeline)
-    return replace(path, camera=camera, crop_pose=path.crop_pose[original])
+    task = SolverTask(
+        camera,
+        rotation,
+        correction,
+        config.path,
+        partial(progress, "solve") if progress else None,
+        error=_step_errors(motion) if fields is None else None,
+        jitter=np.sqrt(2) * motion.residual.astype(np.float64),  # an acceleration has the errors of two pairs
+        transition=motion.transition,
+        fuse=fuse,
+        flow=partial(vertex_flow, motion, fields),
+        window_camera=partial(window_camera, motion, fuse, fields),
+        video=video,
+        hyperlapse=None if times is None else (times, config.render.fps),
+    )
+    path = run_solver(task)
+    if distinct is None or not isinstance(path, SimilarityPath):
+        return path
+    original = originals(distinct, len(timeline))
+    return replace(path, camera=select_frames(path.camera, original, timeline), crop_pose=path.crop_pose[original])
 
 
 def _step_errors(motion: Motion) -> Float | None:

@@ -7,11 +7,10 @@ from numpy.typing import NDArray
 
 from stabilize.core import Motion, PairStatus
 from stabilize.fields.rotation import CameraRotation
-from stabilize.fields.smoothing import gaussian_mean, in_frames
+from stabilize.fields.smoothing import gaussian_mean, in_frames, stretches
 from stabilize.notes.motion import blank, mostly_untracked, overlay_moves, regions_too_small, untracked
 from stabilize.notes.note import Note
-from stabilize.path.sweeps import stretches
-from stabilize.path.tracking import UNTRACKED_MAX, known_pairs
+from stabilize.reporting.tracking import UNTRACKED_MAX, known_pairs
 from stabilize.settings import MotionConfig
 
 WINDOW_S = 0.3  # standard deviation of the window in which untracked pairs are counted

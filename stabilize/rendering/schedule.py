@@ -111,6 +111,6 @@ def at_own_times(shown: MediaInfo, timeline: Timeline) -> Schedule:
 
 
 def one_after_another(shown: MediaInfo, timeline: Timeline) -> Schedule:
-    """The frames of a hyperlapse (`path.hyperlapse`), at the constant rate of its output."""
+    """The frames of a hyperlapse (`path.crop_solver.hyperlapse`), at the constant rate of its output."""
     step = _Clock(shown, timeline).step
     return lambda source, following: [Slot(shown.origin + source.index * step, step, source.time_s)]

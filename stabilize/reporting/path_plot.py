@@ -9,7 +9,9 @@ import numpy as np
 
 from stabilize.core import Float
 from stabilize.fields.similarity import Complex, compose, inverse
-from stabilize.path.measure import SolvedPath, crop_breathing, running_sum, shake
+from stabilize.fields.smoothing import running_sum
+from stabilize.path.measure import SolvedPath, shake
+from stabilize.reporting.evidence import crop_breathing
 
 COLOURS = (
     "#0072b2",

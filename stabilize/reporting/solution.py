@@ -10,7 +10,8 @@ from dataclasses import dataclass, fields, replace
 
 from localfiles.reading import PathLike
 from stabilize.notes.note import as_notes, merge_notes
-from stabilize.path.measure import Evidence, SolvedPath
+from stabilize.path.measure import SolvedPath
+from stabilize.reporting.evidence import Evidence
 from stabilize.reporting.report import Report
 from stabilize.video.chapters.manifest import read_manifest
 from stabilize.video.probe import MediaInfo

@@ -5,9 +5,11 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from stabilize.notes.motion import UNMEASURABLE
+from stabilize.notes.path import AT_LIMIT_FRAMES, MAX_CROP_MOST, larger_max_crop
 
 if TYPE_CHECKING:
-    from stabilize.path.measure import Evidence, Shake
+    from stabilize.path.measure import Shake
+    from stabilize.reporting.evidence import Evidence
     from stabilize.reporting.report import Report
 
 STEADY_SHIFT_PERCENT, STEADY_ROLL_DEG = 0.1, 0.05  # shake of a camera on a tripod, as `metrics` measures it
@@ -17,9 +19,7 @@ RESOLVED_PERCENT = 0.08  # below this residual shake, the tracking errors that i
 CONSTANT_ZOOM_RATIO = 1.002  # of the highest to the lowest zoom: 2 px at the edges of a 1080p frame
 BREATHING_PERCENT = 0.5  # a smaller variation of the zoom is not visible
 DRIFT_PERCENT_S = 2.0  # a lower median zoom speed is not visible
-AT_LIMIT_MIN = 0.5  # fraction of frames at the crop limit above which a larger limit is suggested
 NOTHING_CROPPED_MIN = 0.999  # cropping ratio that counts as no crop
-MAX_CROP_FACTOR, MAX_CROP_LEAST, MAX_CROP_MOST = 1.5, 0.1, 0.6  # of the next crop limit to try
 
 
 def verdict(figures: Report | Evidence, frames: int = 0) -> str:
@@ -109,15 +109,10 @@ def smoothing_text(range_s: tuple[float, float]) -> str:
     return " to ".join(dict.fromkeys(f"{round(one, 1):g}" for one in range_s)) + " s (automatic)"
 
 
-def larger_max_crop(limit: float) -> float:
-    """Return the next larger crop limit to try, as a fraction of the width."""
-    return round(min(max(MAX_CROP_FACTOR * limit, MAX_CROP_LEAST), MAX_CROP_MOST), 2)
-
-
 def _advice(figures: Report | Evidence) -> list[str]:
     """Suggest a larger crop limit if most frames are at the current one."""
     limit, share = figures.crop_limit, figures.at_crop_limit
-    if _stays_steady(figures) or share < AT_LIMIT_MIN or limit >= MAX_CROP_MOST:
+    if _stays_steady(figures) or share < AT_LIMIT_FRAMES or limit >= MAX_CROP_MOST:
         return []
     where = "all frames" if share > 0.995 else f"{100 * share:.0f} % of the frames"
     reached = f"the crop limit of {100 * limit:.0f} % of the width was reached in {where}"

@@ -20,10 +20,11 @@ from stabilize.fields.rotation import BANDS, CameraRotation
 from stabilize.motion.fitting.mesh import mesh_shape
 from stabilize.notes.note import Note, NoteRecord, as_notes
 from stabilize.path.lens_correction import LensCorrection
-from stabilize.path.measure import Evidence, SolvedPath, zoom_range
-from stabilize.path.rotation import RotationPath
+from stabilize.path.measure import SolvedPath
+from stabilize.path.rotation.path import RotationPath
 from stabilize.path.similarity import SimilarityPath
-from stabilize.path.tracking import Tracking
+from stabilize.reporting.evidence import Evidence, zoom_range
+from stabilize.reporting.tracking import Tracking
 from stabilize.runtime import spool
 from stabilize.storage.archive import Archive, FileKind, Shape, read_archive, write_archive
 from stabilize.storage.motion_file import Fingerprint, read_video_header, video_header

@@ -24,8 +24,9 @@ from stabilize.motion.sources import SOURCES
 from stabilize.motion.stream import MotionStream, picture_size
 from stabilize.motion.tracking.tracks import follow_views
 from stabilize.motion.tracking.view import View, prepare_view
+from stabilize.path.online.horizon import SteadyFrame
 from stabilize.path.similarity import SimilarityPath
-from stabilize.pipeline.online import OnlinePath, SteadyFrame, frames_ahead
+from stabilize.pipeline.online import OnlinePath, frames_ahead
 from stabilize.pipeline.plan import RunPlan
 from stabilize.rendering.backends import Warp, open_backend
 from stabilize.rendering.bars import BarLayout, bar_layout

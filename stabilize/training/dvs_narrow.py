@@ -18,7 +18,7 @@ from torch.nn import functional
 
 from stabilize.core import Float
 from stabilize.nets.path.dvs import WINDOW_STEPS, NarrowNet, Window
-from stabilize.path.dvs_narrow import BORDER, LEAD_STEPS, NORMALS, in_margins
+from stabilize.path.learned.dvs_narrow import BORDER, LEAD_STEPS, NORMALS, in_margins
 from stabilize.training.cameras import STEP_S, CameraMaker, camera_maker, log_uniform, varied_angles
 from stabilize.training.task import HELD_OUT_SEED, Batch, Task
 

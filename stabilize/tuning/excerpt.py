@@ -11,9 +11,9 @@ from stabilize.config import Config, entries, nested, updated
 from stabilize.core import Motion, Timeline
 from stabilize.core.matches import no_matches
 from stabilize.fields.rotation import CameraRotation
-from stabilize.path.keyframes import values_at
 from stabilize.path.measure import SolvedPath
 from stabilize.pipeline import solve
+from stabilize.settings.keyframes import values_at
 
 SHOWN_S = 3.0
 AROUND_S = 6.0  # on either side of what is shown, since a path is free at its ends: docs/decisions.md

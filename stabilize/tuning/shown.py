@@ -7,8 +7,8 @@ from typing import Any
 import numpy as np
 
 from stabilize.core import Float, Motion, PairStatus, StablePath
+from stabilize.fields.smoothing import stretches
 from stabilize.path.measure import SolvedPath, kept, shake_along, steadied_parts
-from stabilize.path.sweeps import stretches
 from stabilize.reporting.path_plot import scene_motion
 from stabilize.reporting.solution import Solution
 from stabilize.reporting.summary import STEADY_SHIFT_PERCENT, smoothing_text, verdict

@@ -12,8 +12,8 @@ from stabilize.config import Config, with_settings
 from stabilize.core import FrameGeometry
 from stabilize.errors import UsageError
 from stabilize.fields.warp import window_margin
+from stabilize.path.crop_solver.solve import solve_path
 from stabilize.path.measure import kept, shake
-from stabilize.path.solve import solve_path
 from stabilize.rendering.size import planned_size
 from stabilize.settings import PathConfig
 from stabilize.video.probe import probe

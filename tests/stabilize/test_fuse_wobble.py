@@ -9,7 +9,7 @@ import pytest
 
 from stabilize.core import Motion, Subject
 from stabilize.gyroscope.fuse import camera_path
-from stabilize.path.solve import solve_path
+from stabilize.path.crop_solver.solve import solve_path
 from stabilize.runtime import spool
 from stabilize.settings import FuseConfig, PathConfig
 from tests.stabilize.test_fuse import GEOMETRY, motion

@@ -9,7 +9,7 @@ from scipy.spatial.transform import Rotation
 from gyro.estimate import integrate
 from gyro.log import GyroLog
 from stabilize.gyroscope.horizon import horizon_notes, level_roll, with_horizon_error
-from stabilize.path.rotation_solver import solve_rotation
+from stabilize.path.rotation.solver import solve_rotation
 from stabilize.settings import PathConfig
 from tests.stabilize.path.test_path_rotation import FRAMES, Camera, _shots, _sway
 

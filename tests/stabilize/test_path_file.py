@@ -19,9 +19,10 @@ from stabilize.errors import MotionError
 from stabilize.fields.rotation import BANDS, CameraRotation
 from stabilize.gyroscope.lens import UnitFrameLens
 from stabilize.path.lens_correction import LensCorrection
-from stabilize.path.measure import Evidence, Shake, SolvedPath
-from stabilize.path.rotation import RotationPath
+from stabilize.path.measure import Shake, SolvedPath
+from stabilize.path.rotation.path import RotationPath
 from stabilize.path.similarity import SimilarityPath
+from stabilize.reporting.evidence import Evidence
 from stabilize.storage.motion_file import Fingerprint, save_motion
 from stabilize.storage.path_file import load_path, save_path
 

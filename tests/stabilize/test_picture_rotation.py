@@ -17,7 +17,7 @@ from scipy.spatial.transform import Rotation
 import samples
 from stabilize import Config, analyse, render, solve, stabilize_video
 from stabilize.core import Motion
-from stabilize.path.rotation import RotationPath
+from stabilize.path.rotation.path import RotationPath
 from stabilize.settings import EncodeConfig, GyroConfig, PathConfig
 from tests.generated import generated_clip, motion_of
 

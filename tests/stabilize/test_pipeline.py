@@ -26,8 +26,8 @@ from stabilize.config import with_settings
 from stabilize.core import Motion, Timeline
 from stabilize.core.matches import no_matches
 from stabilize.errors import InputError, MotionError, OutputError, UsageError
+from stabilize.path.crop_solver.solve import solve_path
 from stabilize.path.similarity import SimilarityPath
-from stabilize.path.solve import solve_path
 from stabilize.pipeline import solving
 from stabilize.runtime import spool
 from stabilize.runtime.parallel import prefetch

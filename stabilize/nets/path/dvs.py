@@ -6,7 +6,7 @@ the width, and differs in what they see:
 - One set of weights serves pitch, yaw and roll, and the output is an angular acceleration.
 - Angles are in units of the rotation that the crop allows about that axis, so it fits any lens and `--max-crop`.
 - It is told how near each edge of the frame comes, with rolling shutter and OIS.
-- It has no flow encoder: flow is added to the poses beforehand (`path/dvs_narrow.py`).
+- It has no flow encoder: flow is added to the poses beforehand (`path/learned/dvs_narrow.py`).
 """
 
 from __future__ import annotations

@@ -215,7 +215,7 @@ def test_an_unexpected_exception_is_an_internal_error(clip, cli, monkeypatch):
     def broken(*_, **__):
         raise RuntimeError("a\nb")
 
-    monkeypatch.setattr("stabilize.pipeline.solving.solve_path", broken)
+    monkeypatch.setattr("stabilize.path.solvers.solve_path", broken)
     result = cli("run", clip, "-q")
     assert result.code == 70
     assert (

@@ -12,7 +12,7 @@ import numpy as np
 import pytest
 
 from stabilize.core import CameraPath, FrameGeometry, Timeline
-from stabilize.path.hyperlapse import solve_hyperlapse
+from stabilize.path.crop_solver.hyperlapse import solve_hyperlapse
 from stabilize.settings import PathConfig
 from tests.stabilize.nets.formula import weights_by_formula
 from tests.stabilize.video.clipmaker import write

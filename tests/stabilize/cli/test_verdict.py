@@ -8,7 +8,8 @@ from typing import Any
 import pytest
 
 from stabilize.cli.summary import _evidence_rows
-from stabilize.path.measure import Evidence, Shake
+from stabilize.path.measure import Shake
+from stabilize.reporting.evidence import Evidence
 from stabilize.reporting.summary import verdict
 
 FRAMES = 301

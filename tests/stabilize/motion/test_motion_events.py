@@ -70,7 +70,7 @@ def test_a_still_shot_stays_still_beside_a_transition(is_wipe, order):
     (cut,) = np.flatnonzero(motion.status[::order] == PairStatus.CUT)
     assert 26 <= cut <= 35 and motion.transition[::order][cut] == motion.transition.sum() == 1
     pose_px = (solve(motion).crop_pose[::order] - (1, 0, 0, 0)) * WIDTH / 2
-    assert np.abs(pose_px[:26]).max() < 0.3
+    assert np.abs(pose_px[: cut + 4]).max() < 0.3
     assert np.abs(pose_px[50:, 0]).min() > 3  # the other shot is stabilised
     assert np.abs(np.diff(pose_px[cut - 1 : cut + 3], axis=0)).max() < 3
 

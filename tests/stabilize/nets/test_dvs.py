@@ -21,15 +21,15 @@ from stabilize.errors import UsageError
 from stabilize.fields.rotation import BANDS, CameraRotation
 from stabilize.gyroscope.lens import UnitFrameLens
 from stabilize.path.lens_correction import LensCorrection
-from stabilize.path.rotation import RotationPath
+from stabilize.path.rotation.path import RotationPath
 from stabilize.path.solvers import check_solver
 
 torch = pytest.importorskip("torch")
 
 from stabilize.nets.path.dvs import FlowCode, RotationNet  # noqa: E402
 from stabilize.nets.weights.state_dict import load_weights  # noqa: E402
-from stabilize.path.dvs_compat import turns_by_frame  # noqa: E402
-from stabilize.path.learned import picture_flow  # noqa: E402
+from stabilize.path.learned.dvs import picture_flow  # noqa: E402
+from stabilize.path.learned.dvs_compat import turns_by_frame  # noqa: E402
 from tests.stabilize.nets.formula import weights_by_formula  # noqa: E402
 from tests.stabilize.nets.upstream import imported  # noqa: E402
 from tests.stabilize.path.shaking_camera import camera_of, shaky_steps  # noqa: E402

@@ -15,9 +15,9 @@ from stabilize.config import Config, with_settings
 from stabilize.core import CameraPath, Float, Timeline
 from stabilize.fields.rotation import BANDS, CameraRotation
 from stabilize.gyroscope.picture import pinhole
-from stabilize.path.dvs_narrow import residual_flow
-from stabilize.path.learned import solve_dvs
-from stabilize.path.rotation import RotationPath
+from stabilize.path.learned.dvs import solve_dvs
+from stabilize.path.learned.dvs_narrow import residual_flow
+from stabilize.path.rotation.path import RotationPath
 from stabilize.settings import PathConfig
 from tests.stabilize.path.shaking_camera import HD
 

@@ -9,9 +9,9 @@ import numpy as np
 import pytest
 
 from stabilize.core import Timeline
+from stabilize.path.crop_solver.solve import solve_path
 from stabilize.path.measure import shake
 from stabilize.path.similarity import SimilarityPath
-from stabilize.path.solve import solve_path
 from stabilize.settings import PathConfig
 from tests.stabilize.path.shaking_camera import camera_of, shaky_steps, stays_inside
 

@@ -6,8 +6,8 @@ import numpy as np
 import pytest
 
 from stabilize.core import Float
-from stabilize.path.measure import Evidence, evidence
 from stabilize.path.similarity import SimilarityPath
+from stabilize.reporting.evidence import Evidence, evidence
 from tests.stabilize.path.shaking_camera import camera_of
 
 FRAMES, RATE = 300, 30

@@ -9,7 +9,7 @@ import pytest
 
 from stabilize.errors import UsageError
 from stabilize.fields.similarity import to_complex
-from stabilize.path.solve import solve_path
+from stabilize.path.crop_solver.solve import solve_path
 from stabilize.path.solvers import SOLVERS
 from stabilize.settings import PathConfig
 from tests.stabilize.path.shaking_camera import camera_of, shaky_steps

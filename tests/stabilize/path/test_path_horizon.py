@@ -8,8 +8,8 @@ import numpy as np
 import pytest
 
 from stabilize.core import CameraPath
+from stabilize.path.crop_solver.solve import solve_path
 from stabilize.path.similarity import SimilarityPath
-from stabilize.path.solve import solve_path
 from stabilize.settings import PathConfig
 from tests.stabilize.path.shaking_camera import camera_of, stays_inside
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import numpy as np
 import pytest
 
-from stabilize.path.jerk import limit_acceleration
+from stabilize.path.prepare.acceleration_limit import limit_acceleration
 
 LIMIT = 0.002
 

@@ -18,8 +18,8 @@ from stabilize.fields.picture_motion import picture_motion
 from stabilize.gyroscope.corrected import correct_frames
 from stabilize.gyroscope.lens import UnitFrameLens
 from stabilize.path.crop import border_points, half_span
+from stabilize.path.crop_solver.solve import solve_path
 from stabilize.path.lens_correction import correct_lens
-from stabilize.path.solve import solve_path
 from stabilize.settings import GyroConfig, PathConfig
 from tests.stabilize.path.shaking_camera import HD, camera_of, shaky_steps, stays_inside
 

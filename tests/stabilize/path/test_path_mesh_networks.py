@@ -14,8 +14,8 @@ from stabilize import Config, analyse, solve
 from stabilize.config import with_settings
 from stabilize.core import FrameGeometry, Motion, MotionModel, PairStatus, Timeline
 from stabilize.gyroscope.fuse import vertex_flow
-from stabilize.path import flow_networks
-from stabilize.path.frame_networks import one_for_each
+from stabilize.path.learned import flow_networks
+from stabilize.path.learned.frame_networks import one_for_each
 from stabilize.path.residual import residual_motion
 from stabilize.pipeline.legacy import solve_dut, vertex_paths
 from stabilize.settings import PathConfig

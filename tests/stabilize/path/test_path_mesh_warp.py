@@ -11,9 +11,9 @@ from scipy.interpolate import RegularGridInterpolator, interp1d
 
 from stabilize.core import CameraPath, Subject, field_nodes
 from stabilize.errors import SolveError
-from stabilize.path import mesh_warp
-from stabilize.path.measure import evidence
+from stabilize.path.learned import mesh_warp
 from stabilize.path.similarity import SimilarityPath
+from stabilize.reporting.evidence import evidence
 from stabilize.settings import FuseConfig, PathConfig
 from stabilize.storage.path_file import load_path, save_path
 from tests.stabilize.path.shaking_camera import HD, camera_of, field_of_frame, shaky_steps

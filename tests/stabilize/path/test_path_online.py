@@ -15,7 +15,7 @@ from stabilize.fields.similarity import compose, inverse
 from stabilize.motion.estimate import estimate_motion
 from stabilize.motion.fitting.mesh import mesh_shape
 from stabilize.path.crop import margins
-from stabilize.pipeline.online import solve_online
+from stabilize.pipeline import solve
 from tests.short_clips import small_pictures
 
 GEOMETRY, TIME_BASE = FrameGeometry(240, 136), Fraction(1, 30)
@@ -43,7 +43,7 @@ def _shaken(frames: int) -> Motion:
 
 def _online(motion: Motion, look_ahead: int) -> tuple[Float, Float]:
     """Crop poses, and RMS accelerations in the input and the output."""
-    path = solve_online(motion, with_settings(Config(), [f"path.look_ahead={look_ahead}"]))
+    path = solve(motion, with_settings(Config(), ["path.solver=online", f"path.look_ahead={look_ahead}"]))
     assert margins(path.camera, path.crop_pose, slice(0, len(path.timeline)))[1].max() <= 0, "the crop is hard"
     return path.crop_pose, _accelerations(path)
 
@@ -83,7 +83,7 @@ def test_later_frames_change_nothing(motion: Motion, look_ahead: int) -> None:
 @pytest.mark.parametrize("setting", ["path.border=fill", "path.zoom=static"])
 def test_what_needs_all_frames_is_refused(setting: str) -> None:
     with pytest.raises(UsageError, match="--solver least-squares"):
-        solve_online(_shaken(9), with_settings(Config(), [setting]))
+        solve(_shaken(9), with_settings(Config(), ["path.solver=online", setting]))
 
 
 @pytest.mark.slow
@@ -91,6 +91,6 @@ def test_key_frames_count_from_the_first_frame() -> None:
     """More may be cropped from the second half on, and so it is."""
     shaken = _shaken(60)
     keys = "path.max_crop=[[0, 0.01], [3, 0.01], [3.1, 0.3]]"
-    path = solve_online(shaken, with_settings(Config(), ["path.look_ahead=3", keys]))
+    path = solve(shaken, with_settings(Config(), ["path.solver=online", "path.look_ahead=3", keys]))
     before, after = path.crop[shaken.timeline.time_s < 2.9], path.crop[shaken.timeline.time_s > 4]
     assert before.max() < 0.02 and after.mean() > 0.04

@@ -18,7 +18,7 @@ from stabilize.core import CameraPath, FrameGeometry, Timeline
 from stabilize.errors import SolveError
 from stabilize.fields.similarity import compose, inverse, to_complex, to_real
 from stabilize.path.crop import margins
-from stabilize.path.solve import solve_path
+from stabilize.path.crop_solver.solve import solve_path
 from stabilize.settings import PathConfig
 
 WIDE, SQUARE = FrameGeometry(640, 360), FrameGeometry(360, 360)

@@ -19,10 +19,10 @@ from stabilize.errors import SolveError, UsageError
 from stabilize.fields.rotation import BANDS, CameraRotation, rotate_rays
 from stabilize.gyroscope.fuse import camera_path
 from stabilize.gyroscope.lens import UnitFrameLens
-from stabilize.path import rotation_solver
 from stabilize.path.lens_correction import correct_lens
 from stabilize.path.measure import SolvedPath, shake
-from stabilize.path.rotation_solver import solve_rotation
+from stabilize.path.rotation import solver as rotation_solver
+from stabilize.path.rotation.solver import solve_rotation
 from stabilize.path.solvers import SOLVERS
 from stabilize.settings import AxisStrength, FuseConfig, PathConfig
 from tests.products import every_pair_once, every_value_once

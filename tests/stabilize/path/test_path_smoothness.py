@@ -8,7 +8,7 @@ from scipy.ndimage import gaussian_filter1d
 
 from stabilize.config import Config, PathConfig, load_config, to_toml, with_preset, with_settings
 from stabilize.gyroscope.fuse import camera_path
-from stabilize.path.solve import solve_path
+from stabilize.path.crop_solver.solve import solve_path
 from stabilize.settings import FuseConfig
 from stabilize.tuning.form import changed
 from tests.stabilize.test_fuse import motion

@@ -10,9 +10,9 @@ import pytest
 from stabilize.core import CameraPath, field_nodes
 from stabilize.errors import SolveError
 from stabilize.fields.similarity import to_complex
-from stabilize.path.differences import differences
+from stabilize.path.crop_solver.differences import differences
+from stabilize.path.crop_solver.solve import solve_path
 from stabilize.path.measure import shake
-from stabilize.path.solve import solve_path
 from stabilize.settings import AxisStrength, PathConfig
 from tests.stabilize.path.shaking_camera import HD, camera_of, shaky_steps, stays_inside
 

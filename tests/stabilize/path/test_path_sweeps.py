@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from fractions import Fraction
 
 import numpy as np
@@ -9,9 +10,10 @@ import pytest
 from scipy.ndimage import gaussian_filter1d
 
 from stabilize.core import Timeline
+from stabilize.path.crop_solver import loop
+from stabilize.path.crop_solver.solve import solve_path
 from stabilize.path.measure import shake
-from stabilize.path.solve import solve_path
-from stabilize.path.sweeps import between_sweeps, without_sweeps
+from stabilize.path.prepare.sweeps import between_sweeps, without_sweeps
 from stabilize.settings import PathConfig
 from tests.stabilize.path.shaking_camera import camera_of
 
@@ -89,8 +91,9 @@ def steps_of(place: np.ndarray) -> np.ndarray:
 
 
 @pytest.mark.parametrize(("way", "power", "order"), [(0.6, 2, 1), (1.5, 1, 1), (0.75, 1, -1)])
-def test_a_run_out_leaves_the_crop_as_if_the_shot_ended_before_it(way, power, order):
+def test_a_run_out_leaves_the_crop_as_if_the_shot_ended_before_it(monkeypatch, way, power, order):
     """At speeds below those of a sweep, and between them; in reverse order, the camera is raised at the start."""
+    monkeypatch.setattr(loop, "BALANCE", replace(loop.BALANCE, constant_zoom_loss=(-1, 0)))  # only one would get it
     place = CALM_HAND + np.outer(moved(FRAMES - MOMENT, way * ALONG**power), [0, 1])
     whole, trimmed = (
         solve_path(camera_of(steps_of(part[::order])), PathConfig()).crop_pose[::order][: 3 * FPS]

@@ -5,7 +5,7 @@ from __future__ import annotations
 import numpy as np
 import pytest
 
-from stabilize.path.target import solve_towards
+from stabilize.path.crop_solver.target import solve_towards
 from stabilize.settings import AxisStrength, PathConfig
 from tests.stabilize.path.shaking_camera import camera_of, shaky_steps, stays_inside
 

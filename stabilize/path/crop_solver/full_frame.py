@@ -1,0 +1,32 @@
+"""An output that is not cropped: it keeps the scale of the frame, and may reach beyond it up to a limit.
+
+The limit is a hard constraint on the corners of the output in the rectified frame. The wobble is not counted.
+"""
+
+from __future__ import annotations
+
+import numpy as np
+
+from stabilize.core import Float
+from stabilize.path.crop import half_size, half_span, output_span
+from stabilize.path.crop_solver.interior_point import Term
+from stabilize.path.crop_solver.terms import SolverInput, towards
+from stabilize.path.parameters import OBJECTIVE
+
+
+def at_full_scale(data: SolverInput, pose: Float) -> Float:
+    """Set the scale of crop poses (n, 4) to exactly 1, and move them back within the limit where necessary."""
+    turn = pose[:, :2] / np.hypot(pose[:, :1], pose[:, 1:2])
+    free = np.maximum(fill_room(data) - half_size(turn, output_span(data.camera.geometry, data.window)), 0)
+    return np.concatenate([turn, pose[:, 2:].clip(-free, free)], axis=1)
+
+
+def fill_room(data: SolverInput) -> Float:
+    """Return how far (2,) from the centre of the frame the output may reach, in units."""
+    return half_span(data.camera.geometry) * (1 + 2 * data.config.max_fill)
+
+
+def reach_term(data: SolverInput, frames: slice) -> Term:
+    """Return the squares of the output's roll, and of its shift in half widths and half heights."""
+    count, weight = frames.stop - frames.start, np.array([0, 1, *half_span(data.camera.geometry) ** -2])
+    return towards(np.zeros((count, 4)), np.tile(OBJECTIVE.reach * weight, (count, 1)))

@@ -1,0 +1,136 @@
+"""`--hyperlapse`: of the frames near each step, those whose views lie best on a smooth path.
+
+After Joshi et al. 2015, Real-Time Hyperlapse Creation via Optimal Frame Selection: dynamic programming weighs how well
+views fit against an even speed. There each frame is matched with many others; here the camera path says how they lie.
+And each step has one frame, so that the output has its length exactly, and sound stays with the pictures.
+
+The path of a hyperlapse has the chosen frames alone: their own pts, in a time base that is so many times as short.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from functools import reduce
+from itertools import accumulate, pairwise, starmap
+from math import ceil
+
+import numpy as np
+
+from stabilize.core import CameraPath, Float, Int, Timeline
+from stabilize.core.timeline import TIME_BASE_MAX
+from stabilize.errors import SolveError, UsageError
+from stabilize.fields.similarity import compose, to_complex, to_real
+from stabilize.fields.smoothing import from_smooth, in_frames, running_sum
+from stabilize.path.crop_solver.solve import solve_path
+from stabilize.path.similarity import SimilarityPath
+from stabilize.runtime import spool
+from stabilize.runtime.progress import SolverProgress
+from stabilize.settings import FuseConfig, PathConfig
+
+# Why these values: docs/decisions.md.
+REACH_STEPS, REACH_FRAMES_MAX = 8, 64  # from a step to the frames that may stand for it
+# Costs beside that of the view's acceleration, in squared units a frame:
+TURN_COST = 5.0  # of its speed,
+SPEED_COST = 0.02  # of time that passes twice as fast as it should,
+ACCELERATION_COST = 0.05  # and of a change to that from one frame to the next
+STRIDE_MIN = 0.998  # input frames per output frame: 1, but 29.97 frames/s may stand for 30
+SLOW_ROLL_S = 4.0  # of the input: standard deviation of the Gaussian that tells it from shake
+WOBBLE_S_MAX = 1.0  # of the input: parallax over a longer time is more than a warp can take out
+
+
+def scale_wobble_window(config: FuseConfig, times: int) -> FuseConfig:
+    """Widen the wobble filter by the speed-up factor, because slow parallax becomes fast in a hyperlapse."""
+    return replace(config, wobble_s=min(config.wobble_s * times, WOBBLE_S_MAX))
+
+
+def solve_hyperlapse(
+    camera: CameraPath,
+    times: int,
+    config: PathConfig,
+    progress: SolverProgress | None = None,
+    *,
+    fps: float | None = None,
+) -> SimilarityPath:
+    """Return the path of an output that is `times` as fast, at `fps` frames/s or else at the rate of the input.
+
+    Raises SolveError; UsageError for a rate that needs more frames than there are.
+    """
+    timeline = camera.timeline
+    if (timeline.time_base / times).denominator > TIME_BASE_MAX:
+        raise SolveError("the time base is too fine for --hyperlapse; remux first: ffmpeg -i IN -c copy IN.mkv")
+    rate = (len(timeline) - 1) / max(timeline.time_at(len(timeline) - 1), timeline.interval_s)
+    stride = times if fps is None else times * rate / fps
+    if stride < STRIDE_MIN:
+        raise UsageError(f"--hyperlapse {times} allows at most {times * rate:.4g} fps for this video: lower --fps")
+    camera = _without_slow_roll(camera) if camera.level is None else camera
+    chosen = [frames for shot in camera.shots if len(frames := chosen_frames(camera, shot, max(stride, 1)))]
+    fixed = replace(config, auto_smoothness=False)
+    path = solve_path(_of_frames(camera, chosen, timeline.interval_s * stride / times), fixed, progress)
+    shown = Timeline(timeline.pts[np.concatenate(chosen)], timeline.time_base / times)
+    return replace(path, camera=replace(path.camera, timeline=shown))
+
+
+def _without_slow_roll(camera: CameraPath) -> CameraPath:
+    """Slow roll is shown as filmed: over many pairs parallax adds up to one, and to undo that tilts the horizon."""
+    step, sigma = to_complex(camera.step).copy(), in_frames(SLOW_ROLL_S, camera.timeline.interval_s)
+    for shot in camera.shots:
+        turn = step[shot.start : shot.stop - 1, 0]
+        turn[:] = np.abs(turn) * np.exp(1j * np.diff(from_smooth(running_sum(np.angle(turn)), sigma)))
+    return replace(camera, step=to_real(step))
+
+
+def chosen_frames(camera: CameraPath, shot: slice, times: float) -> Int:
+    """Return the frames of a shot, in order: one for each multiple of `times` (at least 1) among its indices."""
+    multiples = np.arange(ceil((shot.start - 0.5) / times), ceil((shot.stop - 0.5) / times)) * times
+    steps = (multiples + 0.5).astype(np.int64).clip(shot.start, shot.stop - 1) - shot.start
+    if len(steps) < 3:
+        return np.asarray(steps + shot.start)
+    reach = min(round(REACH_STEPS * times), REACH_FRAMES_MAX)
+    near = (steps[:, None] + np.arange(-reach, reach + 1)).clip(0, shot.stop - shot.start - 1)
+    near[[0, -1]] = steps[[0, -1], None]  # else what is hard to steady at either end would be left out
+    return np.asarray(shot.start + near[np.arange(len(near)), _cheapest(near, _views(camera, shot), times)])
+
+
+def _views(camera: CameraPath, shot: slice) -> Float:
+    """(n, 3) where each frame looks: its shift, and its roll by how far that moves the picture (RMS), in units."""
+    turn, shift = to_complex(camera.step[shot.start : shot.stop - 1]).T
+    radius = np.hypot(*camera.geometry.half_extent) / np.sqrt(3)
+    return np.column_stack([running_sum(steps) for steps in (shift.real, shift.imag, radius * np.angle(turn))])
+
+
+def _cheapest(near: Int, views: Float, times: float) -> Int:
+    """Which of its frames (steps, k) each step takes, so that view and time change least, and most evenly."""
+
+    def moves(first: Int, second: Int) -> tuple[Float, Float]:
+        """From each frame of a step to each of the next: the cost (k, k), and what is to stay even (k, k, 4)."""
+        speed, turn = (second - first[:, None]) / times, views[second] - views[first, None]
+        cost = TURN_COST * np.square(turn).sum(axis=2) + SPEED_COST * (speed - 1) ** 2
+        return np.where(speed > 0, cost, np.inf), np.dstack([turn, np.sqrt(ACCELERATION_COST) * speed])
+
+    total, last = moves(near[0], near[1])  # by the last two frames
+    came_from = spool.zeros((len(near) - 2, *total.shape), np.uint8)
+    for step, (cost, move) in enumerate(starmap(moves, pairwise(near[1:]))):
+        # |move - last|^2, multiplied out, as (middle, next, first) frame
+        ways = (total + np.square(last).sum(axis=2)).T[:, None] - 2 * move @ last.transpose(1, 2, 0)
+        came_from[step] = ways.argmin(axis=2)
+        spool.release(came_from)
+        total, last = ways.min(axis=2) + np.square(move).sum(axis=2) + cost, move
+    backwards = list(divmod(int(total.argmin()), len(total))[::-1])
+    for before in came_from[::-1]:
+        backwards.append(int(before[backwards[-1], backwards[-2]]))
+    return np.array(backwards[::-1])
+
+
+def _of_frames(camera: CameraPath, chosen: list[Int], interval_s: float) -> CameraPath:
+    """The path of a camera that took only these frames of each shot, one right after the other."""
+    frames, steps, timeline = np.concatenate(chosen), to_complex(camera.step), camera.timeline
+    step = np.array([reduce(compose, steps[a:b][::-1]) for a, b in pairwise(frames)], complex).reshape(-1, 2)
+    starts = list(accumulate(map(len, chosen), initial=0))
+    step[[start - 1 for start in starts[1:-1]]] = 1, 0
+    wobble = spool.zeros((len(frames), *camera.wobble.shape[1:]), np.float16)
+    for part in spool.chunks(len(frames), wobble, camera.wobble):
+        wobble[part] = camera.wobble[frames[part]]
+    even = Timeline(np.arange(len(frames)) * max(1, round(interval_s / timeline.time_base)), timeline.time_base)
+    shots = tuple(slice(*ends) for ends in pairwise(starts))
+    level = None if camera.level is None else camera.level[frames]
+    return CameraPath(even, camera.geometry, to_real(step), wobble, shots, level)

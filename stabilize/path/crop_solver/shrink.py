@@ -1,0 +1,49 @@
+"""Shrinking a crop into the frame, where the solver's constraint did not keep the field inside."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+import numpy as np
+from numpy.typing import NDArray
+
+from stabilize.core import CameraPath, Float
+from stabilize.errors import SolveError
+from stabilize.fields.warp import Margin
+from stabilize.path.crop import margins
+
+SHRINK_FACTORS = (0.999, 0.995, 0.99, 0.98, 0.95, 0.9, 0.8)  # one after the other: few frames need more than the first
+FADE_FRAMES = 30  # on each side of a frame that shrinks, over which its neighbours shrink less and less
+LESS_WOBBLE = (
+    "raise --max-crop, or turn it off with --set fuse.wobble_limit=0 (with a gyro log, also --set gyro.use=off)"
+)
+
+
+def shrink_into_frame(
+    camera: CameraPath, frames: slice, pose: Float, uniform: bool = False, window: Margin = (0, 0)
+) -> Float:
+    """Crop poses (n, 4) of some frames, shrunk towards the frame's centre until the field lies inside.
+
+    Neighbours of a frame that reaches out shrink with it, less and less; with `uniform`, as a static zoom needs it, all
+    frames alike. Raises SolveError where the smallest crop reaches out still.
+    """
+    return shrink_until_inside(pose, lambda trial: margins(camera, trial, frames, window)[1] > 0, uniform)
+
+
+def shrink_until_inside(pose: Float, leaves_frame: Callable[[Float], NDArray[np.bool_]], uniform: bool) -> Float:
+    """Like `shrink_into_frame`, with any test of which poses (n, 4) reach beyond the frame."""
+    for factor in SHRINK_FACTORS:
+        outside = leaves_frame(pose)
+        if not outside.any():
+            return pose
+        amount = np.ones(len(pose)) if uniform else _faded(outside)
+        pose = pose * (1 - amount[:, None] * (1 - factor))
+    if leaves_frame(pose).any():
+        raise SolveError(f"the mesh correction is too large for the crop: {LESS_WOBBLE}")
+    return pose
+
+
+def _faded(outside: NDArray[np.bool_]) -> Float:
+    """1 where frames (n,) reach out, falling to 0 within FADE_FRAMES on both sides."""
+    around = np.convolve(outside, np.hanning(2 * FADE_FRAMES + 1))
+    return np.asarray(around[FADE_FRAMES : FADE_FRAMES + len(outside)].clip(0, 1))

@@ -1,0 +1,49 @@
+"""Paths that others have planned, inside our crop: each crop pose goes to a target as far as the crop allows."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import replace
+
+import numpy as np
+
+from stabilize.core import CameraPath, Float
+from stabilize.fields.similarity import compose, inverse, to_complex, to_real
+from stabilize.path.crop import IDENTITY, with_yielding_edges
+from stabilize.path.crop_solver.loop import solve_shot
+from stabilize.path.crop_solver.shrink import shrink_into_frame
+from stabilize.path.crop_solver.terms import scaled, solver_input, stored_strength
+from stabilize.path.similarity import SimilarityPath
+from stabilize.runtime.progress import SolverProgress
+from stabilize.settings import AxisStrength, PathConfig
+
+Target = Callable[[slice], Float]
+"""target(frames of a shot): crop poses (n, 4) as they would be if there were no crop; their scale does not count."""
+
+
+def solve_towards(
+    camera: CameraPath, target: Target, config: PathConfig, progress: SolverProgress | None = None
+) -> SimilarityPath:
+    """The path that goes to a target, smoothly where it cannot. Raises SolveError where the crop has no room at all."""
+    border = config.output_border
+    if border == "crop":
+        camera = with_yielding_edges(camera)
+    strength, time_s = stored_strength(config.strength, camera.geometry), camera.timeline.time_s
+    aim = scaled(np.concatenate([target(shot) for shot in camera.shots]), strength, time_s)
+    data = solver_input(camera, replace(config, strength=AxisStrength()))
+    data = replace(data, camera=still_at(data.camera, aim), target=aim)
+    pose = np.tile(IDENTITY, (len(aim), 1))
+    for shot in camera.shots:
+        if shot.stop - shot.start > 1:
+            pose[shot] = solve_shot(data, shot)
+        elif border == "crop":
+            pose[shot] = shrink_into_frame(camera, shot, pose[shot], window=data.window)
+        if progress:
+            progress(shot.stop, len(aim))
+    return SimilarityPath(camera, pose, border=border, margin=data.window)
+
+
+def still_at(camera: CameraPath, aim: Float) -> CameraPath:
+    """The camera path as it looks to a crop that follows poses (n, 4): there it stands still."""
+    poses = to_complex(aim)
+    return replace(camera, step=to_real(compose(poses[1:], inverse(poses[:-1]))))

@@ -1,0 +1,169 @@
+"""Read a solved path and say where it falls short, and which options would help. Nothing is solved again."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator
+from itertools import islice
+
+import numpy as np
+
+from stabilize.core import Float, Motion
+from stabilize.fields.similarity import Complex, to_complex
+from stabilize.fields.smoothing import gaussian_mean, in_frames, running_maximum, running_sum, stretches
+from stabilize.notes import path as notes
+from stabilize.notes.note import Note
+from stabilize.notes.path import AT_LIMIT_FRAMES, MAX_CROP_MOST, larger_max_crop
+from stabilize.path.crop import half_span, output_span
+from stabilize.path.crop_solver.tripod import largest_still_view
+from stabilize.path.measure import SolvedPath, at_crop_limit, path_steps, shake
+from stabilize.path.parameters import DIAGNOSIS
+from stabilize.path.residual import Residual, excess_jerk, jerky_stretches
+from stabilize.path.shake import ROLL_RADIUS_UNITS, frame_shake, output_steps
+from stabilize.path.similarity import SimilarityPath
+from stabilize.settings import AxisStrength, PathConfig
+from stabilize.settings.keyframes import values_at
+
+ADVICE_MAX = 2
+
+
+def diagnose(
+    motion: Motion, path: SolvedPath, residual: Residual, config: PathConfig, available: Collection[str]
+) -> tuple[Note, ...]:
+    """Return the warnings about a path, and at most ADVICE_MAX suggestions, the most important first.
+
+    `available` are those of "--quality high", "--deblur" and "--subject" that this run could use and does not.
+    """
+    if config.strength != AxisStrength():  # a lower strength leaves shake on purpose
+        return ()
+    timeline, poor = motion.timeline, _poor_stretches(residual, motion.timeline.interval_s)
+    at_limit = at_crop_limit(path, values_at(config.max_crop, timeline.time_s))
+    own = np.abs(frame_shake(_output_steps(path), timeline.interval_s).acceleration) * path.width_share
+    own[np.isnan(residual.jerk_after)] = 0
+    # Other limits help only where the path itself shakes, rather than what it failed to measure.
+    unsteady = [
+        part for part in poor if own[part].sum() > DIAGNOSIS.own_fraction * np.nansum(residual.jerk_after[part])
+    ]
+    limited = [part for part in unsteady if at_limit[part].any()]
+    is_bound = at_limit.mean() >= AT_LIMIT_FRAMES and config.solver == "l1" and not config.tripod
+    follows = motion.subject is not None and (config.steady == "subject" or config.center or config.aspect)
+    warnings = [*_unlocked(path, residual, config)] if config.tripod and not follows else []
+    if disputed := [part for part in poor if _shakes_apart(residual, part, timeline.interval_s)]:
+        warnings.append(notes.other_layer_shakes(timeline.ranges_s(disputed)))
+
+    def advice() -> Iterator[Note]:
+        if limited and config.solver == "l1":
+            yield notes.still_shakes(timeline.ranges_s(limited), _more_room(config))
+        elif is_bound and shake(path, residual)[1].shift_percent > 50 * DIAGNOSIS.locked:
+            yield notes.crop_limit_binds()
+        subject = motion.subject if config.steady != "background" and not config.tripod else None
+        followed = [part for part in unsteady if part not in limited and subject and subject.share[part].any()]
+        if followed and config.solver == "l1":
+            yield notes.still_shakes(timeline.ranges_s(followed), "--stabilize-on background")
+        if "--subject" in available and _is_one_object(motion):
+            yield notes.single_object()
+        if not len(motion.coverage) or np.median(motion.coverage) < DIAGNOSIS.tracked_fraction:
+            return  # both of the others need the motion
+        if "--deblur" in available and (blurred := _blurred_fraction(motion)) >= DIAGNOSIS.blurred_frames:
+            yield notes.sharpness_flickers(blurred)
+        if "--quality high" in available and _has_fine_jitter(motion, residual, own):
+            yield notes.fine_jitter()
+
+    return (*warnings, *islice(advice(), ADVICE_MAX))
+
+
+def _output_steps(path: SolvedPath) -> Complex:
+    if isinstance(path, SimilarityPath):  # its poses lack the camera's zoom
+        return output_steps(path.camera.step, path.crop_pose)
+    return path_steps(path.poses()[1])
+
+
+def _more_room(config: PathConfig) -> str:
+    limit = config.max_crop
+    if isinstance(limit, float) and larger_max_crop(limit) > limit:
+        return f"--max-crop {larger_max_crop(limit):g} or --full-frame"
+    return "--full-frame"
+
+
+def _unlocked(path: SolvedPath, residual: Residual, config: PathConfig) -> Iterator[Note]:
+    """Yield a warning if the view of `--tripod` moves, and one if it is locked and the scene drifts in it."""
+    steps, timeline = _output_steps(path), path.timeline
+    tracked = np.where(np.isfinite(residual.step_after), residual.step_after, steps)
+    moving, drifting, needed = [], [], 0.0
+    for shot in path.shots:
+        pairs = slice(shot.start, shot.stop - 1)
+        if _travel(steps[pairs]) > DIAGNOSIS.locked:
+            speed = np.hypot(np.abs(steps[pairs, 1]), ROLL_RADIUS_UNITS * np.angle(steps[pairs, 0]))
+            speed = gaussian_mean(speed, in_frames(DIAGNOSIS.window_s, timeline.interval_s))
+            parts = stretches(speed >= min(DIAGNOSIS.locked * timeline.interval_s, speed.max() / 2))
+            moving += [slice(shot.start + part.start, shot.start + part.stop + 1) for part in parts]
+            needed = max(needed, _crop_to_lock(path, pairs))
+        elif _travel(tracked[pairs]) > DIAGNOSIS.drifting:
+            drifting.append(shot)
+    if moving:
+        helps = values_at(config.max_crop, timeline.time_s).max() < needed <= MAX_CROP_MOST
+        yield notes.view_not_locked(timeline.ranges_s(moving), needed if helps else None)
+    if drifting:
+        yield notes.scene_drifts(timeline.ranges_s(drifting))
+
+
+def _travel(steps: Complex) -> float:
+    """Return how far a path of steps (m, 2) gets from its start, by shift and roll, in units."""
+    shift, roll = running_sum(steps[:, 1]), running_sum(np.angle(steps[:, 0]))
+    return float(np.hypot(np.abs(shift), ROLL_RADIUS_UNITS * roll).max())
+
+
+def _crop_to_lock(path: SolvedPath, pairs: slice) -> float:
+    """Return the crop limit at which a shot has a still view, rounded up and with room for the wobble."""
+    if not isinstance(path, SimilarityPath) or path.border != "crop":
+        return np.inf
+    room = np.tile(half_span(path.geometry) - DIAGNOSIS.wobble_room, (pairs.stop - pairs.start + 1, 2))
+    pose = largest_still_view(to_complex(path.camera.step[pairs]), room, output_span(path.geometry, path.margin))
+    return float(np.ceil(20 * (1 - np.hypot(pose[:, 0], pose[:, 1]).min())) / 20)
+
+
+def _poor_stretches(residual: Residual, interval_s: float) -> list[slice]:
+    """Return the frame ranges in which most of a visible shake remains or the output has a new jerk."""
+    sigma = in_frames(DIAGNOSIS.window_s, interval_s)
+    before, after = (gaussian_mean(np.nan_to_num(jerk), sigma) for jerk in (residual.jerk_before, residual.jerk_after))
+    shaky = after > np.maximum(DIAGNOSIS.shaky, DIAGNOSIS.shaky_fraction * before)
+    for part in jerky_stretches(excess_jerk(residual, interval_s), interval_s):
+        shaky[part] = True
+    return stretches(shaky)
+
+
+def _shakes_apart(residual: Residual, part: slice, interval_s: float) -> bool:
+    """Return whether the tracked background is steady for at least a second while most of the input shakes."""
+    background = np.abs(np.diff(residual.step_before[part, 1]))
+    if np.isfinite(background).sum() * interval_s < 1:
+        return False
+    return bool(np.nanmean(background) < DIAGNOSIS.apart_fraction * np.nanmean(residual.jerk_before[part]))
+
+
+def _has_fine_jitter(motion: Motion, residual: Residual, own: Float) -> bool:
+    """Return whether the scene keeps a visible acceleration that is neither the path's nor a subject's."""
+    known = np.isfinite(residual.jerk_after)
+    if known.mean() < 0.5:
+        return False
+    has_subject = motion.subject is not None and motion.subject.share.mean() > DIAGNOSIS.subject_fraction
+    left, before = (float(np.median(jerk[known])) for jerk in (residual.jerk_after, residual.jerk_before))
+    is_shake = before > 2 * left  # or the camera stands, and the scene moves by itself
+    return is_shake and not has_subject and bool(left > np.hypot(np.median(own[known]), DIAGNOSIS.fine_jitter))
+
+
+def _blurred_fraction(motion: Motion) -> float:
+    """Return the fraction of the frames that have a much sharper one shortly before and after them."""
+    if not len(motion.sharpness):
+        return 0.0
+    sharpness, reach = motion.sharpness.astype(np.float64), DIAGNOSIS.sharp_reach_frames
+    before, after = (running_maximum(sharpness, reach + 1, before=side) for side in (reach, 0))
+    return float(np.mean(sharpness < DIAGNOSIS.blurred * np.minimum(before, after)))
+
+
+def _is_one_object(motion: Motion) -> bool:
+    """Return whether all that can be tracked lies in one small part of the frame, as with an aircraft in the sky."""
+    if motion.match_residual is None or motion.texture is None or not len(motion.texture):
+        return False
+    seen = np.isfinite(motion.match_residual[:: len(motion.texture) // 100 + 1, ..., 0])
+    rows, cols = seen.any(axis=2).mean(axis=1), seen.any(axis=1).mean(axis=1)
+    is_compact = (rows > 0) & (np.maximum(rows, cols) <= DIAGNOSIS.object_span)
+    return bool(is_compact.mean() > 0.5 and np.median(motion.texture) < DIAGNOSIS.tracked_fraction)

@@ -1,0 +1,5 @@
+"""The solvers in which a neural network chooses the path."""
+
+from localfiles.old_names import keep_old_names
+
+keep_old_names(__name__)

@@ -1,0 +1,130 @@
+"""The solvers of Deep Online Fused Video Stabilization (Shi et al., WACV 2022): a network rotates a virtual camera.
+
+This module runs networks of the published layout, and `dvs_narrow` the bundled one. Every 40 ms the network gets the
+real camera's poses within 0.4 s, the virtual camera's last poses and the optical flow, and predicts the next rotation.
+The authors' program lets the output leave the frame; here the virtual camera turns back as far as the crop requires.
+
+Orientations are rotations from the world to the camera.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from functools import partial
+
+import cv2
+import numpy as np
+from scipy.spatial.transform import Rotation, RotationSpline, Slerp
+
+from stabilize.core import CameraPath, Float
+from stabilize.errors import UsageError
+from stabilize.fields.grid import node_positions
+from stabilize.fields.rotation import CameraRotation
+from stabilize.fields.similarity import to_complex
+from stabilize.path.learned.dvs_compat import turns_by_frame
+from stabilize.path.learned.dvs_narrow import residual_flow, steer_camera
+from stabilize.path.rotation.path import RotationPath
+from stabilize.path.rotation.solver import FADE_S, NO_ROTATION, solve_rotation
+from stabilize.runtime.progress import SolverProgress
+from stabilize.settings import PathConfig
+
+STEP_S = 0.04  # between the orientations that the network is told
+REACH_STEPS = 10  # before and after the present one
+FLOW_PX = (480, 270)  # width, height
+NO_PUBLISHED_WEIGHTS = (
+    "the solver 'dvs-compat' reproduces the authors' program and needs their weights: "
+    "run `stabilize weights fetch dvs`, or use --solver dvs"
+)
+Flow = Callable[[], Float]
+"""flow(): optical flow (4, 270, 480) there and back; it is only computed where a network asks for it."""
+NextTurn = Callable[[Float, Flow], Float]
+"""next_turn((92,) orientations, flow): a turn (4,), as a quaternion (x, y, z, w)."""
+Poses = Callable[[Float], Rotation]
+"""poses((k,) seconds): the real camera's orientations."""
+
+
+def solve_dvs(
+    camera: CameraPath, rotation: CameraRotation | None, config: PathConfig, progress: SolverProgress | None = None
+) -> RotationPath:
+    """The path of the virtual camera. Raises like `solve_rotation`, and UsageError without PyTorch or the weights."""
+    if rotation is None:
+        raise UsageError(NO_ROTATION)
+    from stabilize.nets.devices import require_torch
+
+    require_torch(f"the solver '{config.solver}'")
+    from stabilize.nets.path.dvs import Dvs, NarrowDvs, is_narrow
+    from stabilize.nets.weights import load, weights_for
+
+    name = weights_for("dvs")
+    state, flow_code = load(name), load(name, "unet") or None
+    narrow, with_flow = is_narrow(state), config.solver != "dvs-gyro"
+    if narrow and config.solver == "dvs-compat":
+        raise UsageError(NO_PUBLISHED_WEIGHTS)
+    if flow_code and not with_flow:
+        raise UsageError(f"the installed weights '{name}' need optical flow: use --solver dvs instead of dvs-gyro")
+    time_s = camera.timeline.time_s
+    virtual_turns = turns_by_frame if config.solver == "dvs-compat" else turns_by_time
+
+    def target(frames: slice) -> Rotation:
+        """Steer the virtual camera of one shot, with a new LSTM state."""
+        real = Rotation.from_rotvec(rotation.orientation[frames]).inv()
+        if len(real) < 2:
+            return real.inv()
+        if narrow:
+            return steer_camera(camera, rotation, frames, config, net=NarrowDvs(state), flow=with_flow)
+        net = Dvs(state, flow_code)
+        flows: list[Flow] = [partial(picture_flow, camera, pair) for pair in range(frames.start, frames.stop - 1)]
+        if net.needs_shift:
+            turns = with_flow * residual_flow(camera, rotation, frames) * STEP_S / camera.timeline.interval_s
+            flows = [partial(np.array, [-yaw, pitch]) for pitch, yaw, _ in turns]
+        return virtual_turns(poses_between(time_s[frames], real), time_s[frames], flows, net).inv()
+
+    # The narrow network knows the crop. A gradual limit would look further ahead than it does, and hide its errors.
+    return solve_rotation(camera, rotation, config, progress, target, fade_s=0.0 if narrow else FADE_S)
+
+
+def poses_between(time_s: Float, orientation: Rotation) -> Poses:
+    """Orientations between known ones, and the first and last of them beyond."""
+    between = Slerp(time_s, orientation)
+    return lambda wanted_s: between(np.clip(wanted_s, time_s[0], time_s[-1]))
+
+
+def turns_by_time(real: Poses, time_s: Float, flows: Sequence[Flow], next_turn: NextTurn) -> Rotation:
+    """The virtual camera's orientations at the times of n frames, with the flow between each and the next.
+
+    The network turns it every 40 ms, whatever the frame rate is; between these times it turns smoothly.
+    """
+    count = int(np.ceil((time_s[-1] - time_s[0]) / STEP_S)) + 1
+    steps_s = time_s[0] + STEP_S * np.arange(-REACH_STEPS - 1, count + REACH_STEPS)
+    orientation = real(steps_s)
+    pair = np.searchsorted(time_s, steps_s, side="right").clip(1, len(time_s) - 1) - 1
+    turn, virtual = Rotation.identity(), [orientation[REACH_STEPS]]
+    for now in range(REACH_STEPS + 1, REACH_STEPS + 1 + count):
+        anchor = orientation[now - 1].inv()
+        told = orientation[now - REACH_STEPS : now + REACH_STEPS + 1] * anchor
+        before = virtual[-1] * anchor
+        numbers = [rotation.as_quat(canonical=True).ravel() for rotation in (told, turn.inv() * before, before)]
+        turn = Rotation.from_quat(next_turn(np.concatenate(numbers), flows[pair[now]]))
+        virtual.append(turn * virtual[-1])
+    return RotationSpline(steps_s[REACH_STEPS : REACH_STEPS + 1 + count], Rotation.concatenate(virtual))(time_s)
+
+
+def picture_flow(camera: CameraPath, pair: int) -> Float:
+    """Flow (4, 270, 480) of the background there and back between two neighbours, as the network was taught it.
+
+    That is px over the picture's size, but x over its height and y over its width.
+    """
+    rows, cols = camera.wobble.shape[1:3]
+    nodes = node_positions(rows, cols, camera.geometry.half_extent)
+    z, w = to_complex(camera.step[pair : pair + 1])[0]
+    before, after = (camera.wobble[frame].astype(np.float64) for frame in (pair, pair + 1))
+    there = _moved(nodes - before, z, w) + after - nodes
+    back = _moved(nodes - after, 1 / z, -w / z) + before - nodes
+    scale = np.array(FLOW_PX) / (2 * np.array(camera.geometry.half_extent)) / np.array(FLOW_PX[::-1])
+    planes = np.concatenate([np.moveaxis(flow * scale, -1, 0) for flow in (there, back)])
+    return np.stack([cv2.resize(plane, FLOW_PX, interpolation=cv2.INTER_LINEAR) for plane in planes])
+
+
+def _moved(points: Float, z: complex, w: complex) -> Float:
+    moved = z * (points[..., 0] + 1j * points[..., 1]) + w
+    return np.stack([moved.real, moved.imag], axis=-1)

@@ -1,0 +1,208 @@
+"""Where the window of `--aspect` or `--center` has to be.
+
+A window of another shape must hold the subject's head, however the background then moves; with no subject it must stay
+near the centre of the frame. Both are a corridor for its pose, in which the solver is free to smooth. Leaving the
+corridor costs far more than shake (an exact penalty), but is not forbidden: so there is a solution where the head does
+not fit, or is at the frame's edge. The corridor itself moves without a jerk that the input lacks.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+
+import numpy as np
+
+from stabilize.core import CameraPath, Float, FrameGeometry, Subject
+from stabilize.fields.similarity import to_complex
+from stabilize.fields.smoothing import gaussian_mean, in_frames, running_maximum, running_sum
+from stabilize.fields.subject import moved_by
+from stabilize.fields.warp import Margin
+from stabilize.notes.path import center_ignored, no_subject_to_center, no_subject_to_frame, subject_off_centre
+from stabilize.path.crop import half_span, output_span
+from stabilize.path.crop_solver.differences import Difference, Tap
+from stabilize.path.crop_solver.interior_point import Term
+from stabilize.path.measure import SolvedPath
+from stabilize.path.prepare.acceleration_limit import allowed_acceleration, limit_acceleration
+from stabilize.path.prepare.head import head_boxes
+from stabilize.path.similarity import SimilarityPath
+from stabilize.settings import PathConfig
+from stabilize.settings.keyframes import values_at
+
+HELD_S = 2.0  # before and after a subject is seen, in which the window stays with it: it may only have paused
+FADE_S = 0.5  # standard deviation of the way between the subject and the centre of the frame
+HEAD_S, SIZE_S = 0.7, 0.5  # standard deviations of the mean of the silhouette's position, and of its size
+PADDING_UNITS = 0.06  # around the head, where the window has room for it
+SLACK_MIN_UNITS = 0.01  # of the corridor to each side: within it, the window ignores the noise of the head's position
+CENTRED_UNITS = 0.25  # how far from the centre a window without a subject may go: an eighth of the long side
+EDGE_UNITS = 0.015  # beyond the frame's edge that a corridor may lie: enough to press the window against it
+SCALE_MAX = 0.94  # that a head which fills the window can claim
+ANYWHERE_UNITS = 2.0  # slack that bounds nothing
+# Per frame and unit, against a reward of 1 for the whole width.
+CORRIDOR_WEIGHT = 1000.0
+SCALE_WEIGHT = 700.0  # more than a shift along the short side gains by a smaller crop
+CENTER_WEIGHT = 2.0  # of `center`, per half height: twice the view that it costs, so that only the crop limit stops it
+PULL_CURVATURE = 5.0  # of the distance from the middle of the corridor, in half widths and half heights
+WEIGHT_MIN = 1e-6  # the solver needs weights above 0
+CENTER_ROOM = 0.75  # fraction of the crop's room that `center` may use: the rest is left to stabilise with
+OFF_CENTRE_UNITS, OFF_CENTRE_FRAMES = 0.1, 0.25  # a subject that stays further off, in this fraction, gets a note
+MAX_CROP_ADVISED, MAX_FILL = 0.6, 0.5  # the most that a note suggests
+NARROW_MARGIN = 0.2  # of the frame, at each side of a window, from which on it may miss what is filmed
+
+
+@dataclass(frozen=True, slots=True)
+class Framing:
+    """Where the window has to be in n frames; positions are in units of the rectified frame."""
+
+    middle: Float
+    """(n, 2) of the corridor."""
+    slack: Float
+    """(n, 2) how far the window's centre may be from it."""
+    scale: Float
+    """(n,) smallest scale of the crop at which the head fits."""
+    presence: Float
+    """(n,) from 0 where the window has no subject to 1 where it follows one."""
+    centred: Float | None
+    """(n, 2) where `center` draws the window; None without that setting."""
+
+
+def framing_of(camera: CameraPath, config: PathConfig, window: Margin) -> Framing | None:
+    """The framing for an output that differs from the frame by `window`; None where nothing asks for one."""
+    subject, frames, interval_s = camera.subject, len(camera.timeline), camera.timeline.interval_s
+    if not (any(window) or (config.center and subject is not None)):
+        return None
+    usual = CENTRED_UNITS if any(window) and not config.tripod else ANYWHERE_UNITS
+    middle, slack, scale = np.zeros((frames, 2)), np.full((frames, 2), usual), np.zeros(frames)
+    presence, centred = np.zeros(frames), np.zeros((frames, 2))
+    room = CENTER_ROOM * _room(camera, config, window)
+    for shot in camera.shots:
+        if subject is None or not subject.share[shot].any():
+            continue
+        presence[shot] = _presence(subject.share[shot], interval_s)
+        there, step = presence[shot, None], camera.step[shot.start : shot.stop - 1]
+        if config.center:
+            centred[shot] = _without_jerks(there * subject.centre[shot].clip(-room[shot], room[shot]), step, interval_s)
+        if any(window):
+            head, around, needed = _around_head(camera, subject, shot, config, window)
+            middle[shot] = _without_jerks(there * head, step, interval_s)
+            slack[shot], scale[shot] = there * around + (1 - there) * usual, presence[shot] * needed
+    return Framing(middle, slack, scale, presence, centred if config.center else None)
+
+
+def _presence(share: Float, interval_s: float) -> Float:
+    """(n,) 1 within HELD_S of a subject, falling smoothly to 0."""
+    held = running_maximum((share > 0).astype(np.float64), 2 * round(in_frames(HELD_S, interval_s)) + 1)
+    return gaussian_mean(held, in_frames(FADE_S, interval_s)).clip(0, 1)
+
+
+def _room(camera: CameraPath, config: PathConfig, window: Margin) -> Float:
+    """How far (n, 2) the window's centre can be from that of the frame."""
+    frame, output = half_span(camera.geometry), output_span(camera.geometry, window)
+    if config.output_border != "crop":
+        return np.tile(frame * (1 + 2 * config.max_fill) - output, (len(camera.timeline), 1))
+    return np.asarray(frame - (1 - values_at(config.max_crop, camera.timeline.time_s))[:, None] * output)
+
+
+def _around_head(
+    camera: CameraPath, subject: Subject, shot: slice, config: PathConfig, window: Margin
+) -> tuple[Float, Float, Float]:
+    """Middle (n, 2) and slack (n, 2) of the corridor in which a window holds the head, and the scale (n,) for that."""
+    interval_s, frame = camera.timeline.interval_s, half_span(camera.geometry)
+    output = output_span(camera.geometry, window)
+    centre, half = head_boxes(subject, camera.geometry, shot)
+    # Its tracked motion is precise from frame to frame, its silhouette only on average.
+    pairs = slice(shot.start, shot.stop - 1)
+    moved = np.where(subject.weight[pairs] > 0, moved_by(subject.step[pairs], centre[:-1]), 0)
+    way = running_sum(moved).view(np.float64).reshape(-1, 2)
+    centre = way + gaussian_mean(centre - way, in_frames(HEAD_S, interval_s))
+    sigma = in_frames(SIZE_S, interval_s)
+    half = gaussian_mean(half, sigma) + PADDING_UNITS
+    for_size = np.minimum((half / output).max(axis=1), SCALE_MAX)
+    for_place = np.minimum(((np.abs(centre) + half - frame) / output + 1).max(axis=1), SCALE_MAX)
+    scale = gaussian_mean(running_maximum(np.maximum(for_size, for_place), 4 * round(sigma) + 1), sigma)
+    shown = np.maximum(scale, 1 - values_at(config.max_crop, camera.timeline.time_s[shot]))[:, None] * output
+    slack = np.maximum(shown - half, SLACK_MIN_UNITS)
+    furthest = frame - shown + slack + EDGE_UNITS
+    return centre.clip(-furthest, furthest), slack, scale
+
+
+def _without_jerks(position: Float, step: Float, interval_s: float) -> Float:
+    """Positions (n, 2) near the given ones, which move against a background of steps (n-1, 4) without a jerk."""
+    if len(step) < 2:
+        return position
+    at = position @ np.array([1, 1j])
+    against = np.diff(at) - moved_by(step, position[:-1])
+    limited = limit_acceleration(against, allowed_acceleration(to_complex(step)[:, 1], interval_s))
+    at = at + running_sum(limited - against)
+    return np.column_stack([at.real, at.imag])
+
+
+def within_reach(framing: Framing, shown: Float, step: Float, interval_s: float) -> Framing:
+    """The corridor widened so that it can be reached without a jerk from the poses that were `shown` (k, 4).
+
+    In live video a subject is found at once, however far from the window. `step` (n-1, 4) is the background's.
+    """
+    count = len(shown)
+    if not 0 < count < len(framing.slack) or len(step) < 2:
+        return framing
+    away = shown[:, 2:] - framing.middle[:count]
+    distance, speed = away[-1], away[-1] - away[max(count - 2, 0)]
+    allowed = allowed_acceleration(to_complex(step)[:, 1], interval_s)[max(count - 2, 0)] / 2
+    # A critically damped approach, at the highest rate whose acceleration is allowed.
+    rate = allowed / (np.abs(speed) + np.sqrt(speed**2 + allowed * np.abs(distance)) + allowed)
+    later = np.arange(1, len(framing.slack) - count + 1)[:, None]
+    approach = (distance + (speed + rate * distance) * later) * np.exp(-rate * later)
+    return replace(framing, slack=np.maximum(framing.slack, np.abs(np.concatenate([away, approach]))))
+
+
+def framing_terms(framing: Framing, frames: slice, geometry: FrameGeometry, view: Float) -> tuple[Term, ...]:
+    """The penalties for some frames, whose width has a reward `view` (n,)."""
+    span, count = half_span(geometry), frames.stop - frames.start
+    middle, slack, nothing = framing.middle[frames], framing.slack[frames], np.zeros(count)
+    terms = []
+    if (slack < ANYWHERE_UNITS).any():
+        low = np.column_stack([framing.scale[frames], nothing, middle - slack])
+        high = np.column_stack([nothing + ANYWHERE_UNITS, nothing, middle + slack])
+        weight = np.tile([SCALE_WEIGHT, WEIGHT_MIN, CORRIDOR_WEIGHT, CORRIDOR_WEIGHT], (count, 1)) / 2
+        # |pose - low| + |pose - high| is constant between the two.
+        terms += [Term(_from(end), weight, floor=float(np.sum(weight * (high - low))) / 2) for end in (low, high)]
+        curvature = np.tile([WEIGHT_MIN, WEIGHT_MIN, *PULL_CURVATURE / span**2], (count, 1))
+        terms.append(Term(_from(np.column_stack([nothing, nothing, middle])), curvature, squared=True))
+    if framing.centred is not None:
+        pull = np.outer(CENTER_WEIGHT / span.min() * np.maximum(view, 1) * framing.presence[frames], [0, 0, 1, 1])
+        terms.append(Term(_from(np.column_stack([nothing, nothing, framing.centred[frames]])), pull + WEIGHT_MIN))
+    return tuple(terms)
+
+
+def _from(pose: Float) -> Difference:
+    """The crop's distance from poses (n, 4)."""
+    return Difference(np.ones((1, len(pose)), complex), -to_complex(pose), (Tap(0),))
+
+
+def center_notes(path: SolvedPath, config: PathConfig, hyperlapse: bool = False) -> tuple[str, ...]:
+    """Why the subject is not in the middle, or a narrow window has none to follow, and which option helps."""
+    if not isinstance(path, SimilarityPath):
+        return ()
+    if not config.center:
+        is_narrow = min(np.divide(path.margin, (path.geometry.width, path.geometry.height))) < -NARROW_MARGIN
+        is_blind = path.camera.subject is None and config.steady != "background" and not hyperlapse
+        return (no_subject_to_frame(),) if is_narrow and is_blind else ()
+    if hyperlapse:
+        return (center_ignored(),)
+    camera, subject = path.camera, path.camera.subject
+    window = min(path.margin[0], 0), min(path.margin[1], 0)
+    if subject is None or not subject.share.any():
+        return (no_subject_to_center(),)
+    seen = subject.share > 0
+    away = np.abs(subject.centre[seen])
+    lacking = (away - CENTER_ROOM * _room(camera, config, window)[seen]).max(axis=1)
+    if np.mean(lacking > OFF_CENTRE_UNITS) < OFF_CENTRE_FRAMES:
+        return ()
+    frame, output = half_span(camera.geometry), output_span(camera.geometry, window)
+    needed = np.percentile(away, 90, axis=0) / CENTER_ROOM
+    crop = float((1 - (frame - needed) / output).max())
+    fill = float(((needed + output) / frame - 1).max() / 2)
+    suffices = config.output_border == "crop" and crop <= MAX_CROP_ADVISED
+    option = f"--border fill --max-fill {min(np.ceil(20 * fill) / 20, MAX_FILL):.2g}"
+    if suffices:
+        option = f"--max-crop {np.ceil(20 * crop) / 20:.2g}"
+    return (subject_off_centre(50 * float(np.percentile(lacking, 90)), option, suffices=suffices),)

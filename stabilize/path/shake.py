@@ -1,0 +1,70 @@
+"""The measure of shake that the solvers, the diagnosis and the reports share.
+
+*Shake* is the distance of a path from its Gaussian mean, so a steady pan has none. *Acceleration* is the second
+difference of the path, and a *jerk* is a peak of it. `path.residual` applies both to the tracked motion.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+import numpy as np
+
+from stabilize.core import Float
+from stabilize.fields.similarity import Complex, compose, inverse, to_complex
+from stabilize.fields.smoothing import Signal, from_smooth, gaussian_mean, in_frames, running_sum
+
+SHAKE_SIGMA_S = 0.5  # standard deviation of that Gaussian, as in the package `metrics`
+ROLL_RADIUS_UNITS = 0.65  # RMS distance of a frame's points from its centre
+
+
+@dataclass(frozen=True, slots=True)
+class FrameShake:
+    """The shake at each of n frames."""
+
+    shift: Complex
+    """(n,) offset x + iy of the frame's centre from the smoothed path, in units."""
+    roll: Float
+    """(n,) the same for the rotation, in radians."""
+    acceleration: Complex
+    """(n,) of the centre, in units per frame squared; 0 at both ends."""
+
+    @property
+    def distance(self) -> Float:
+        """(n,) RMS displacement of the frame's points by shift and roll together, in units."""
+        return np.asarray(np.hypot(np.abs(self.shift), ROLL_RADIUS_UNITS * self.roll))
+
+
+def frame_shake(steps: Complex, interval_s: float, intervals: Float | None = None) -> FrameShake:
+    """Measure the shake of a path from its steps (n-1, 2).
+
+    `intervals` (n-1,) are the times between the captures, relative to the median `interval_s`. Without them, a
+    dropped frame in a pan counts as shake.
+    """
+    intervals = np.ones(len(steps)) if intervals is None else intervals
+    time, sigma = running_sum(intervals), in_frames(SHAKE_SIGMA_S, interval_s)
+    even = np.linspace(0, time[-1], max(round(time[-1]), 1) + 1)
+
+    def deviation(changes: Signal) -> Signal:
+        resampled = np.interp(even, time, running_sum(changes)).astype(changes.dtype)
+        return np.interp(time, even, from_smooth(resampled, sigma)).astype(changes.dtype)
+
+    acceleration = np.zeros(len(time), np.complex128)
+    acceleration[1:-1] = np.diff(steps[:, 1] / intervals)
+    return FrameShake(deviation(steps[:, 1]), deviation(np.angle(steps[:, 0])), acceleration)
+
+
+def output_steps(step: Float, pose: Float) -> Complex:
+    """Return the steps (n-1, 2) of the output, from those of the camera (n-1, 4) and the crop poses (n, 4)."""
+    crop = to_complex(pose)
+    return compose(compose(inverse(crop[1:]), to_complex(step)), crop[:-1])
+
+
+def local_rms(signal: Float | Complex, sigma_s: float, interval_s: float) -> Float:
+    """Return the RMS (n,) of a signal (n,) in a Gaussian window around each frame."""
+    return np.sqrt(gaussian_mean(np.abs(signal) ** 2, in_frames(sigma_s, interval_s)))
+
+
+def rms(values: Float | Complex) -> float:
+    """Return the RMS of some values, or 0 if there are none."""
+    return float(np.sqrt(np.mean(np.abs(values) ** 2))) if len(values) else 0.0

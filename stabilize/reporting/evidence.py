@@ -1,0 +1,180 @@
+"""The statistics of a solved path that a report shows and a path file stores.
+
+The shake is that of the tracked motion (`path.residual`), over the frames in which it is known without a break
+(`reporting.tracking`). The package `metrics` measures results on pixels instead.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+import numpy as np
+
+from stabilize.core import Float
+from stabilize.fields.similarity import inverse, to_complex
+from stabilize.fields.smoothing import from_smooth, in_frames
+from stabilize.notes.motion import Unmeasurable, tracking_unreliable
+from stabilize.path.measure import (
+    Shake,
+    SolvedPath,
+    area_fractions,
+    at_crop_limit,
+    cropping_ratio,
+    in_output,
+    shake,
+    shake_in_pairs,
+    shake_of_steps,
+    steadied_parts,
+)
+from stabilize.path.prepare.subject import displacement
+from stabilize.path.residual import Residual
+from stabilize.path.shake import SHAKE_SIGMA_S, rms
+from stabilize.path.similarity import SimilarityPath
+from stabilize.reporting.tracking import Tracking, long_runs, pair_count
+from stabilize.settings import Border
+
+
+@dataclass(frozen=True, slots=True)
+class Evidence:
+    """The statistics of a solved path. A path file stores them."""
+
+    unmeasured: int
+    """Number of frame pairs, other than cuts, whose motion could not be measured."""
+    gyro_used: bool
+    """Whether a gyroscope log was used."""
+    crop_kept: float
+    """Mean cropping ratio: the fraction of the frame's area that is retained."""
+    least_crop_kept: float
+    """Lowest cropping ratio of any frame."""
+    shake_before: Shake
+    """Shake of the input."""
+    shake_after: Shake
+    """Residual shake of the output."""
+    crop_breathing: float
+    """RMS of the crop's log scale about its own Gaussian smooth (sigma 0.5 s), percent."""
+    crop_limit: float
+    """Largest crop limit of any frame, as a fraction of the width."""
+    at_crop_limit: float
+    """Fraction of the frames that are at their crop limit."""
+    border: Border = "crop"
+    """What the output shows beyond the frame; with any but "crop" nothing is cropped, and the crop has no limit."""
+    filled: float = 0.0
+    """Mean fraction of the output's area that lies outside its source frame."""
+    most_filled: float = 0.0
+    """Highest such fraction."""
+    notes: tuple[str, ...] = ()
+    """Warnings and notes."""
+    support: float = 1.0
+    """Median fraction of the frame that supports the estimated motion; a gyro log counts as all of it."""
+    subject_before: Shake | None = None
+    """Shake of the subject in the input; None without a subject."""
+    subject_after: Shake | None = None
+    """The same in the output."""
+    crop_speed: float = 0.0
+    """Median speed of the crop's own zoom, percent a second."""
+    gyro_fraction: float | None = None
+    """Fraction of the frames in which a gyroscope log was used; None for a path saved by an earlier version."""
+    shake_unknown: Unmeasurable | None = None
+    """Why the values of the shake mean nothing, or None if they were measured."""
+    shake_fraction: float | None = None
+    """Fraction of the frame pairs over which the shake was measured; None for a path saved by an earlier version."""
+    zoom_range: tuple[float, float] | None = None
+    """Lowest and highest magnification by the crop; 1 is none."""
+    smoothness_range_s: tuple[float, float] | None = None
+    """Shortest and longest smoothing time that was chosen automatically; None if the time was fixed."""
+
+    def __post_init__(self) -> None:
+        shares = (self.crop_kept, self.least_crop_kept, self.crop_breathing, self.crop_limit, self.at_crop_limit)
+        if not all(0 <= share < np.inf for share in (*shares, self.crop_speed)) or self.unmeasured < 0:
+            raise ValueError("crop statistics and the number of unmeasured pairs must be finite, and 0 or more")
+        fractions = self.support, self.gyro_fraction or 0, self.shake_fraction or 0
+        if not all(0 <= fraction <= 1 for fraction in fractions):
+            raise ValueError("support, gyro_fraction and shake_fraction must be 0 to 1")
+        if not 0 <= self.filled <= self.most_filled <= 1:
+            raise ValueError("filled fractions must be 0 to 1, and their mean must not exceed their maximum")
+
+
+def evidence(  # noqa: PLR0917
+    path: SolvedPath,
+    max_crop: Float,
+    unmeasured: int,
+    gyro_used: bool,
+    notes: tuple[str, ...],
+    support: float = 1.0,
+    subject: tuple[Shake, Shake] | None = None,
+    residual: Residual | None = None,
+    tracking: Tracking | None = None,
+) -> Evidence:
+    """Collect the statistics of a solved path.
+
+    `max_crop` (n,) is the crop limit of each frame; `notes` are those of earlier
+    stages. `subject` is its shake in the input and in the output. Without `tracking`, all steps count as measured.
+    """
+    filled, cropped = path.filled, path.border == "crop"
+    pairs, interval_s, parts = len(path.timeline) - 1, path.timeline.interval_s, steadied_parts(path)
+    tracking = tracking or Tracking(np.ones(pairs, bool), support=support)
+    unknown, runs = tracking.unmeasurable(path.shots, parts, interval_s), tracking.runs(parts, interval_s)
+    if unknown:  # programs read these values regardless, so they get the estimate over all frames
+        before, after = shake(path, residual)
+    else:
+        before, after = shake_in_pairs(runs, path, residual)
+    return Evidence(
+        unmeasured=unmeasured,
+        gyro_used=gyro_used,
+        crop_kept=cropping_ratio(path),
+        least_crop_kept=float(area_fractions(path).min()),
+        shake_before=before,
+        shake_after=after,
+        crop_breathing=crop_breathing(path),
+        crop_limit=float(max_crop.max()) if cropped else 0.0,
+        at_crop_limit=float(at_crop_limit(path, max_crop).mean()),
+        border=path.border,
+        filled=min(float(filled.mean()), float(filled.max())),
+        most_filled=float(filled.max()),
+        notes=tuple(dict.fromkeys((*notes, *path.notes, *tracking_unreliable(unknown)))),
+        support=support,
+        subject_before=subject and subject[0],
+        subject_after=subject and in_output(subject[1], path),
+        crop_speed=crop_speed(path),
+        shake_unknown=unknown,
+        shake_fraction=0.0 if unknown else pair_count(runs) / pairs,
+        zoom_range=zoom_range(path),
+    )
+
+
+def zoom_range(path: SolvedPath) -> tuple[float, float]:
+    """Return the lowest and the highest magnification by the crop; 1 is none."""
+    return 1 / float(path.width_share.max()), 1 / float(path.width_share.min())
+
+
+def crop_breathing(path: SolvedPath) -> float:
+    """RMS of the crop's log scale about its own Gaussian smooth, percent: the zoom that the input did not have."""
+    sigma = in_frames(SHAKE_SIGMA_S, path.timeline.interval_s)
+    log_scale = np.log(path.width_share)
+    return 100 * rms(np.concatenate([from_smooth(log_scale[shot], sigma) for shot in path.shots]))
+
+
+def crop_speed(path: SolvedPath) -> float:
+    """Median speed of the crop's own zoom, percent a second: a drift that is too even to be breathing."""
+    log_scale = np.log(path.width_share)
+    steps = np.abs(np.concatenate([np.diff(log_scale[shot]) for shot in path.shots]))
+    return 100 * float(np.median(steps)) / path.timeline.interval_s if len(steps) else 0.0
+
+
+def subject_shake(path: SolvedPath) -> tuple[Shake, Shake] | None:
+    """Return the shake of the subject in the input and the output; None unless it was tracked for long enough."""
+    if not isinstance(path, SimilarityPath) or path.camera.subject is None:
+        return None
+    subject = path.camera.subject
+    seen = (np.minimum(subject.share[:-1], subject.share[1:]) > 0) & (subject.weight > 0)
+    seen[[shot.start - 1 for shot in path.shots[1:]]] = False
+    at, shift = subject.centre @ np.array([1, 1j]), displacement(subject, slice(None))
+    turn, origin = inverse(to_complex(path.crop_pose)).T  # into the output
+    shown = turn[1:] * (at[:-1] + shift) + origin[1:] - turn[:-1] * at[:-1] - origin[:-1]
+    interval_s = path.timeline.interval_s
+    if not (parts := long_runs(seen, interval_s)):
+        return None
+    before, after = (
+        [np.column_stack([np.ones(part.stop - part.start), moved[part]]) for part in parts] for moved in (shift, shown)
+    )
+    return shake_of_steps(before, interval_s), shake_of_steps(after, interval_s)

@@ -1,0 +1,93 @@
+"""Which of a path's steps were measured and how well, and whether that is enough to state its shake."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+import numpy as np
+from numpy.typing import NDArray
+
+from stabilize.core import Motion, PairStatus, Timeline
+from stabilize.fields.rotation import CameraRotation
+from stabilize.fields.smoothing import stretches
+from stabilize.notes.motion import Unmeasurable
+
+Mask = NDArray[np.bool_]
+RUN_S_MIN = 1.0  # as in `metrics`: in less time, sway looks like a pan and every path like a perfect one
+UNTRACKED_MAX = 0.5  # fraction of the pairs
+SUPPORT_MIN = 0.2  # fraction of the frame; with less, `metrics` saw 1.2x steadier where the estimate said 95x
+TEXTURE_MIN = 0.5  # fraction of the frame with clear corners: snow and plain walls have up to 0.45, streets over 0.7
+
+
+@dataclass(frozen=True, slots=True)
+class Tracking:
+    """The measurements behind a path of n frames."""
+
+    known: Mask
+    """(n-1,) whether each step comes from the frames or a gyro log, rather than from interpolation."""
+    untracked: float = 0.0
+    """Fraction of the input's pairs, other than cuts, that are not known."""
+    support: float = 1.0
+    """Median fraction of the frame that agrees with the motion of a known pair; a gyro log counts as all of it."""
+    texture: float | None = None
+    """Median fraction of the frame with clear corners, if the motion records it."""
+
+    def runs(self, parts: Sequence[slice], interval_s: float) -> list[slice]:
+        """Return the ranges of known pairs, inside the given frame ranges, that are long enough to show shake."""
+        inside = np.zeros(len(self.known), bool)
+        for part in parts:
+            inside[part.start : part.stop - 1] = True
+        return long_runs(inside & self.known, interval_s)
+
+    def unmeasurable(self, shots: Sequence[slice], parts: Sequence[slice], interval_s: float) -> Unmeasurable | None:
+        """Return why the shake cannot be stated, or None if it can. `parts` are the shots without their sweeps."""
+        ideal = Tracking(np.ones_like(self.known))
+        if self.untracked >= UNTRACKED_MAX:
+            return "untracked"
+        if not ideal.runs(shots, interval_s):
+            return "short"
+        if self.support < SUPPORT_MIN:  # before the sweeps, because wrong estimates look like them
+            return "texture" if self.texture is not None and self.texture < TEXTURE_MIN else "inconsistent"
+        if not (possible := pair_count(ideal.runs(parts, interval_s))):
+            return "fast"
+        if pair_count(self.runs(parts, interval_s)) >= (1 - UNTRACKED_MAX) * possible:
+            return None
+        gaps = len(stretches(~self.known)) - (len(shots) - 1)  # a cut is none
+        return "interrupted" if gaps > 1 else "short"
+
+
+def tracking_of(motion: Motion, rotation: CameraRotation | None, timeline: Timeline) -> Tracking:
+    """Return the measurements behind a path with the given frames; a hyperlapse has only some of the motion's."""
+    known = known_pairs(motion, rotation)
+    frames = np.searchsorted(motion.timeline.pts, timeline.pts)
+    gaps_so_far = np.concatenate([[0], np.cumsum(~known)])[frames]
+    support = np.where(_logged_pairs(motion, rotation), 1.0, motion.coverage)[known]
+    return Tracking(
+        np.diff(gaps_so_far) == 0,
+        np.count_nonzero(~known & (motion.status != PairStatus.CUT)) / max(len(known), 1),
+        float(np.median(support)) if len(support) else 1.0,
+        float(np.median(motion.texture)) if motion.texture is not None and len(known) else None,
+    )
+
+
+def known_pairs(motion: Motion, rotation: CameraRotation | None) -> Mask:
+    """Return whether the frames or the gyro log give the motion of each pair (n-1,)."""
+    return motion.measured | _logged_pairs(motion, rotation)
+
+
+def _logged_pairs(motion: Motion, rotation: CameraRotation | None) -> Mask:
+    if rotation is None:
+        return np.zeros(len(motion.status), bool)
+    return np.asarray(rotation.in_use[1:] & rotation.in_use[:-1] & (motion.status != PairStatus.CUT))
+
+
+def long_runs(pairs: Mask, interval_s: float) -> list[slice]:
+    """Return the unbroken ranges of the chosen pairs (n-1,) whose frames are shown for at least RUN_S_MIN."""
+    frames_min = max(round(RUN_S_MIN / interval_s), 3)  # two frames always lie on a smooth path
+    return [run for run in stretches(pairs) if run.stop - run.start + 1 >= frames_min]
+
+
+def pair_count(runs: list[slice]) -> int:
+    """Return the number of pairs in some ranges of pairs."""
+    return sum(run.stop - run.start for run in runs)

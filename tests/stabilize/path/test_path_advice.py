@@ -1,0 +1,63 @@
+"""Each suggestion appears with its evidence, and only if the run could follow it."""
+
+from dataclasses import replace
+
+import numpy as np
+import pytest
+
+from stabilize.config import Config, with_settings
+from stabilize.core import MATCH_PARTS
+from stabilize.pipeline import solve_with
+from tests.stabilize.path.test_path_result_check import FRAMES, PX, SHIFT, motion_of
+
+CELLS = (FRAMES - 1, *MATCH_PARTS, 2)
+JITTER = np.random.default_rng(1).normal(0, 0.4 * PX, CELLS).astype(np.float16)
+FLICKER = np.where(np.arange(FRAMES) % 3, 10, 6).astype(np.float32)
+SWAY = SHIFT + np.outer(np.diff(0.2 * np.sin(np.arange(FRAMES) / 8)), (0, 1))
+
+
+def kinds(motion, *settings):
+    notes = solve_with(motion, None, with_settings(Config(), settings)).evidence.notes
+    return [note.kind for note in notes if note.severity == "note"]
+
+
+def test_fine_jitter_of_a_shaking_camera_suggests_high_quality():
+    assert kinds(motion_of(match_residual=JITTER)) == ["fine_jitter"]
+    assert kinds(motion_of(match_residual=JITTER / 4)) == []
+    assert kinds(motion_of(0 * SHIFT, match_residual=JITTER)) == []  # leaves before a tripod
+
+
+@pytest.mark.parametrize("setting", ["path.solver=online", "fuse.wobble_limit=0"])
+def test_high_quality_is_not_suggested_where_it_would_be_refused(setting):
+    assert kinds(motion_of(match_residual=JITTER), setting) == []
+
+
+def test_flickering_sharpness_suggests_deblurring_and_a_change_of_focus_does_not():
+    assert kinds(motion_of(sharpness=FLICKER)) == ["sharpness_flickers"]
+    assert kinds(motion_of(sharpness=FLICKER), "render.deblur=true") == []
+    assert kinds(motion_of(sharpness=np.geomspace(10, 1, FRAMES, dtype=np.float32))) == []
+
+
+def test_a_binding_crop_limit_suggests_the_full_frame_which_is_steadier():
+    assert kinds(motion_of(SWAY)) == ["crop_limit_binds"]
+    assert kinds(motion_of(SWAY), "path.solver=online") == []
+    cropped, filled = (
+        solve_with(motion_of(SWAY), None, with_settings(Config(), settings)).evidence
+        for settings in ([], ["path.border=fill"])
+    )
+    assert filled.shake_after.shift_percent < 0.75 * cropped.shake_after.shift_percent and not filled.notes
+
+
+def test_one_object_in_an_empty_frame_suggests_a_subject():
+    residual = np.full(CELLS, np.nan, np.float16)
+    residual[:, 2:4, 3:5] = 0
+    little = np.full(FRAMES - 1, 0.05, np.float32)
+    assert kinds(motion_of(match_residual=residual, texture=little, coverage=little)) == ["single_object"]
+    residual[:, -1] = 0  # the ground below it
+    assert kinds(motion_of(match_residual=residual, texture=little, coverage=little)) == []
+
+
+def test_at_most_two_options_are_suggested():
+    everything = motion_of(2 * SHIFT + SWAY, match_residual=2 * JITTER, sharpness=FLICKER)
+    assert kinds(everything) == ["crop_limit_binds", "sharpness_flickers"]
+    assert kinds(replace(everything, sharpness=np.ones(FRAMES, np.float32))) == ["crop_limit_binds", "fine_jitter"]

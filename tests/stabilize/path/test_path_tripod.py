@@ -1,0 +1,97 @@
+"""`--tripod` on motions with a known camera: where the scene's points appear in the output."""
+
+from dataclasses import replace
+
+import numpy as np
+import pytest
+from scipy.spatial.transform import Rotation
+
+from stabilize.config import Config, with_settings
+from stabilize.path.crop_solver import loop
+from stabilize.pipeline import solve_with
+from tests.stabilize.path.shaking_camera import stays_inside
+from tests.stabilize.test_fuse import motion
+
+FOCAL = 1.6  # units
+
+
+def turning_camera(yaw, sway=0.0, seed=0):
+    """Return the motion of a hand-held camera that only rotates, and the homographies (n, 3, 3) from frame to world."""
+    time_s = np.arange(len(yaw)) / 30
+    angles = np.random.default_rng(seed).normal(0, 0.002, (len(yaw), 3)) + sway * np.sin(
+        np.outer(time_s, (0.5, 0.9, 0.7))
+    )
+    angles[:, 1] += yaw
+    to_world = Rotation.from_rotvec(angles).as_matrix() @ np.diag([1, 1, FOCAL])
+    H = np.linalg.inv(to_world[1:]) @ to_world[:-1]
+    return replace(motion(np.zeros((len(H), 2))), H_next_prev=H / H[:, 2:, 2:]), to_world
+
+
+def solved(filmed, *settings):
+    return solve_with(filmed, None, with_settings(Config(), ["path.tripod=true", *settings]))
+
+
+def drift_px(path, to_world, frames, nodes=np.s_[:, :]):
+    """Return the largest angle, in px, between what a node of the output shows in some frames and in their first."""
+    rays = []
+    for index in frames:
+        points = path.geometry.to_unit(path.field(index, index / 30).source_px[nodes])
+        ray = np.concatenate([points, np.ones_like(points[..., :1])], axis=-1) @ to_world[index].T
+        rays.append(ray / np.linalg.norm(ray, axis=-1, keepdims=True))
+    return 320 * FOCAL * np.linalg.norm(np.array(rays) - rays[0], axis=-1).max()
+
+
+def lock_warnings(solution):
+    return [note for note in solution.evidence.notes if note.kind == "view_not_locked"]
+
+
+@pytest.mark.parametrize("setting", ["path.max_crop=0.35", "path.border=black"])
+def test_every_point_stays_within_a_pixel_if_the_motion_fits(setting):
+    """The camera drifts by 60 px, which also changes the perspective by several px at the corners."""
+    filmed, to_world = turning_camera(np.linspace(0, 0.12, 240), sway=0.02)
+    solution = solved(filmed, setting)
+    inside = np.s_[:, :] if "crop" in setting else np.s_[4:-4, 4:-4]
+    assert drift_px(solution.path, to_world, range(0, 240, 6), inside) < 1
+    assert not lock_warnings(solution)
+    if "crop" in setting:
+        assert stays_inside(solution.path)
+        assert solution.evidence.crop_kept > 0.65  # the limit would allow 0.42
+
+
+def test_a_lock_spans_the_windows_of_a_long_shot(monkeypatch):
+    monkeypatch.setattr(loop, "WINDOW_FRAMES", 60)
+    monkeypatch.setattr(loop, "OVERLAP_FRAMES", 20)
+    filmed, to_world = turning_camera(np.linspace(0, 0.1, 240))
+    assert drift_px(solved(filmed).path, to_world, range(0, 240, 6)) < 1
+
+
+def test_a_bump_at_the_end_is_locked_too():
+    filmed, to_world = turning_camera(np.interp(np.arange(120), (110, 119), (0, 0.13)))
+    assert drift_px(solved(filmed, "path.max_crop=0.3").path, to_world, range(120)) < 1
+
+
+def test_the_holds_of_a_pan_are_locked_and_a_warning_names_the_pan():
+    creep = np.linspace(0, 0.04, 360)
+    filmed, to_world = turning_camera(np.interp(np.arange(360), (150, 210), (0, 0.8)) + creep)
+    solution = solved(filmed, "path.max_crop=0.4")
+    rows, cols = solution.path.field(0, 0).source_px.shape[:2]
+    for hold in (range(0, 110, 5), range(250, 360, 5)):
+        assert drift_px(solution.path, to_world, hold, (rows // 2, cols // 2)) < 1
+    assert solution.evidence.crop_kept > 0.7  # no crop is spent on shortening the pan
+    [warning] = lock_warnings(solution)
+    [(start_s, end_s)] = warning.ranges_s
+    assert warning.severity == "warning" and 3.5 < start_s < 5 and 7 < end_s < 8.5
+    assert "--max-crop" not in warning
+
+
+def test_the_crop_limit_that_a_warning_names_locks_the_view():
+    filmed, to_world = turning_camera(np.linspace(0, 0.25, 150))
+    [warning] = lock_warnings(solved(filmed, "path.max_crop=0.1"))
+    better = solved(filmed, f"path.max_crop={warning.remedy.split()[1]}")
+    assert not lock_warnings(better)
+    assert drift_px(better.path, to_world, range(0, 150, 5)) < 1
+
+
+def test_the_perspective_is_left_alone_without_wobble_correction():
+    filmed, _ = turning_camera(np.linspace(0, 0.12, 60))
+    assert not solved(filmed, "fuse.wobble_limit=0").path.camera.wobble.any()
