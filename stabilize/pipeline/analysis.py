@@ -65,7 +65,7 @@ class Analyser:
     info: MediaInfo
     config: Config
     matches: bool
-    """Whether the matches for the synchronisation with a gyroscope log are stored."""
+    """Whether the matches are stored, for the synchronisation with a gyroscope log and for high quality."""
 
     def __post_init__(self) -> None:
         if not self.config.motion.flat:

@@ -104,13 +104,18 @@ class Clip:
         """The visual motion. Raises InputError, MotionError."""
         with timed(self._seconds, "analyse"):
             if self._analysis is not None:
-                motion, notes = self._analysis(self._input, self.config, self.progress, self.logs is not None)
+                motion, notes = self._analysis(self._input, self.config, self.progress, self._needs_matches)
             elif self.plan.request.cached:
-                motion, notes = through_cache(self.info, self.config, self.logs is not None, self._measure)
+                motion, notes = through_cache(self.info, self.config, self._needs_matches, self._measure)
             else:
                 motion, notes = self._measure()
         self.notes += notes
         return motion
+
+    @property
+    def _needs_matches(self) -> bool:
+        """Whether the analysis must store its matches: for a gyro log, or for the trajectory of high quality."""
+        return self.logs is not None or (self.config.fuse.quality == "high" and self.config.fuse.depth)
 
     @lazy
     def comparison(self) -> Comparison:
@@ -196,6 +201,7 @@ class Clip:
         notes = (*warnings, *notes, *self._scope_notes(solution))
         notes += (self.info.decoder_note,) if self.info.decoder_note else ()
         solution = solution.without_notes("overlay") if self.config.render.pin_overlays else solution
+        solution = solution.without_notes("sharpness_flickers") if self.config.render.deblur else solution
         report = solution.report(self.info, target, self._seconds, notes, plan.request.mask, frames=frames)
         weights = dict.fromkeys(name for of_stage in self._stage_weights for name in of_stage(self.config))
         return replace(report, weights=tuple(weights))
@@ -239,7 +245,7 @@ class Clip:
             self._folder = None
 
     def _measure(self) -> tuple[Motion, tuple[str, ...]]:
-        arguments = self.config, self.progress, self.logs is not None
+        arguments = self.config, self.progress, self._needs_matches
         if self._folder is None or self._on_frame is not None or not has_parts(self.info):
             return measure(self._input, *arguments, self._on_frame)
         return measure_in_parts(self.info, *arguments, folder=self._folder, workers=self._workers)

@@ -1,6 +1,9 @@
-"""The stages of `--quality high` that read the frames again: the camera's trajectory, and the residual flow."""
+"""The stages of `--quality high` after the analysis: the camera's trajectory, and the residual flow."""
 
 from __future__ import annotations
+
+from collections.abc import Callable
+from functools import partial
 
 from stabilize.config import Config
 from stabilize.core import CameraPath, Motion
@@ -14,6 +17,8 @@ from stabilize.refinement.flow import FlowMeter
 from stabilize.refinement.refine import refine
 from stabilize.runtime.parallel import cores
 from stabilize.runtime.progress import StageProgress
+from stabilize.structure.linking import has_tracks, linked_trajectory
+from stabilize.structure.trajectory import Trajectory
 from stabilize.structure.video import analysis_images, video_trajectory
 from stabilize.video.probe import MediaInfo
 
@@ -35,7 +40,11 @@ def refine_camera(
     Raises InputError, UsageError, and MotionError if the motion is not that of the video.
     """
     source, frames = SOURCES[config.motion.flow], len(motion.timeline)
-    trajectory = video_trajectory(video, motion, rotation, config.motion, progress) if config.fuse.depth else None
+    trajectory: Trajectory | Callable[[], Trajectory] | None = None
+    if config.fuse.depth and has_tracks(motion):
+        trajectory = partial(linked_trajectory, motion, rotation, progress)
+    elif config.fuse.depth:
+        trajectory = video_trajectory(video, motion, rotation, config.motion, progress)
     excluded = excluded_blocks(motion.geometry, picture_size(motion.geometry, config.motion), config.motion)
     threads = cores() if config.motion.flow in THREAD_SAFE_FLOWS else 1
     meter = FlowMeter(camera, source.open(config.motion.device), correction, excluded, threads)

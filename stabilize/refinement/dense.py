@@ -11,6 +11,7 @@ nothing could be tracked, the field is interpolated, and weights that flicker ca
 
 from __future__ import annotations
 
+from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 
 import numpy as np
@@ -19,7 +20,8 @@ from scipy import fft
 from stabilize.core import Float32
 from stabilize.fields.smoothing import gaussian_mean, running_maximum
 from stabilize.refinement.flow import PX, Complex64
-from stabilize.refinement.tracks import NodeTracks, apply
+from stabilize.refinement.tracks import NodeTracks
+from stabilize.runtime.parallel import cores
 
 # Chosen on the tuning clips of docs/benchmarks/depth.md, at this frame interval and number of cells.
 STAY, SMOOTH = 0.02, 5.0
@@ -64,7 +66,10 @@ def dense_correction(tracks: NodeTracks, interval_s: float) -> Complex64:
         relative = np.concatenate([weight[1:2], weight[1:-1], weight[-2:-1]]) / TYPICAL_WEIGHT  # the ends have none
         local_stay = np.asarray(stay * (UNTRACKED + relative), np.float32)
         equations = _NormalEquations(tracks, weight, local_stay, smooth, inverse_spectrum)
-        equations.improve(correction, np.asarray(believed * (tracks.acceleration - steady), np.complex64))
+        jitter = np.asarray(believed * (tracks.acceleration - steady), np.complex64)
+        with ThreadPoolExecutor(min(cores(), 2)) as pool:  # the axes are independent
+            x, y = pool.map(equations.improved, (correction.real, correction.imag), (jitter.real, jitter.imag))
+        correction = np.asarray(x + 1j * y, np.complex64)
     return correction
 
 
@@ -77,36 +82,33 @@ class _NormalEquations:
     inverse_spectrum: Float32
     """Of the same equations with equal weights and tracks that stand still, which the cosine transform diagonalises."""
 
-    def improve(self, correction: Complex64, jitter: Complex64) -> None:
-        """Take steps of preconditioned conjugate gradients, in place."""
-        residual = apply(self.tracks.difference.T, self.weight * jitter) - self._times(correction)
+    def improved(self, start: Float32, jitter: Float32) -> Float32:
+        """Return one axis of the correction after some steps of preconditioned conjugate gradients."""
+        correction = start.copy()
+        residual = self._spread(self.weight * jitter) - self._times(correction)
         direction, last = np.zeros_like(residual), np.inf
         for _ in range(ITERATIONS):
-            guess = self._preconditioned(residual)
-            product = _dot(residual, guess)
+            guess = fft.idctn(fft.dctn(residual) * self.inverse_spectrum, overwrite_x=True)
+            product = float(np.sum(residual * guess))
             if not product > CONVERGED:
-                return
-            direction, last = guess + product / last * direction, product
+                break
+            direction, last = np.asarray(guess + product / last * direction, np.float32), product
             image = self._times(direction)
-            length = product / _dot(direction, image)
+            length = product / float(np.sum(direction * image))
             correction += length * direction
             residual -= length * image
+        return correction
 
-    def _times(self, field: Complex64) -> Complex64:
-        difference = self.tracks.difference
-        total = apply(difference.T, self.weight * apply(difference, field))
+    def _times(self, field: Float32) -> Float32:
+        acceleration = (self.tracks.difference @ field.ravel()).reshape(field.shape)
+        total = self._spread(self.weight * acceleration)
         return np.asarray(total + self.stay * field + self.smooth * _bending_force(field))
 
-    def _preconditioned(self, field: Complex64) -> Complex64:
-        spectrum = fft.dctn(field[..., None].view(np.float32), axes=(0, 1, 2)) * self.inverse_spectrum[..., None]
-        return np.asarray(fft.idctn(spectrum, axes=(0, 1, 2))).view(np.complex64)[..., 0]
+    def _spread(self, values: Float32) -> Float32:
+        return np.asarray(self.tracks.difference.T @ values.ravel()).reshape(values.shape)
 
 
-def _dot(one: Complex64, other: Complex64) -> float:
-    return float(np.sum(one.view(np.float32) * other.view(np.float32)))
-
-
-def _bending_force(field: Complex64) -> Complex64:
+def _bending_force(field: Float32) -> Float32:
     """Half the gradient of the thin-plate energy of each frame, which is 0 for an affine field up to the edges."""
     total = np.zeros_like(field)
     for along, force in ((field, total), (field.swapaxes(1, 2), total.swapaxes(1, 2))):

@@ -13,6 +13,7 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
+from stabilize import kernels
 from stabilize.core import CameraPath, Float, Float32, UInt8
 from stabilize.fields.grid import node_positions, sample
 from stabilize.fields.similarity import inverse, to_complex, to_real
@@ -100,9 +101,7 @@ class FlowMeter:
         points += sample(self.camera.wobble[index : index + 1], points, extent)
         source = (points if self.correction is None else on_frame(self.correction.to_frame(points)))[0]
         source = source.reshape(*self.shape, 2)
-        size = image.shape[1], image.shape[0]
-        source_px = _at_pixels(((source / extent + 1) / 2 * size - 0.5).astype(np.float32), size)
-        warped = np.asarray(cv2.remap(image, source_px, None, cv2.INTER_CUBIC, borderMode=cv2.BORDER_REPLICATE))  # type: ignore[call-overload]
+        warped = _warped(image, ((source / extent + 1) / 2 * image.shape[1::-1] - 0.5).astype(np.float32))
         if warped.ndim == 2:
             return prepare(warped), source
         return prepare(np.asarray(cv2.cvtColor(warped, cv2.COLOR_RGB2GRAY)), rgb=warped), source
@@ -127,6 +126,21 @@ def with_neighbours(images: Iterable[UInt8]) -> Iterator[tuple[UInt8 | None, UIn
         before, current = current, image
     if current is not None:
         yield before, current, None
+
+
+def _warped(image: UInt8, source_px: Float32) -> UInt8:
+    """Resample an image bicubically, from the source coordinates (rows, cols, 2) of nodes that span it."""
+    out = np.empty_like(image, order="C")
+    if image.ndim == 2 and kernels.takes(image, out, deep=False):
+        x, y = np.ascontiguousarray(np.moveaxis(source_px, -1, 0))
+        rows, cols = (
+            (np.arange(px, dtype=np.float32)[None] + 0.5) * ((count - 1) / px)
+            for px, count in zip(image.shape, x.shape, strict=True)
+        )
+        kernels.compiled.warp_bicubic(image, x, y, rows, cols, out, False)
+        return out
+    at_pixels = _at_pixels(source_px, (image.shape[1], image.shape[0]))
+    return np.asarray(cv2.remap(image, at_pixels, None, cv2.INTER_CUBIC, borderMode=cv2.BORDER_REPLICATE))  # type: ignore[call-overload]
 
 
 def _at_pixels(nodes: Float32, size: tuple[int, int]) -> Float32:

@@ -5,7 +5,7 @@ The solver then treats the result like any other wobble, so the crop guarantee a
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, replace
 from itertools import islice
 
@@ -17,13 +17,13 @@ from stabilize.fields.similarity import to_complex
 from stabilize.fields.smoothing import gaussian_mean, in_frames
 from stabilize.fields.subject import nearest_affine, subject_weight
 from stabilize.fields.wobble import limit_strain
-from stabilize.path.capture_time import capture_intervals
+from stabilize.path.prepare.capture_time import capture_intervals
 from stabilize.refinement.dense import dense_correction
 from stabilize.refinement.flow import PX, Complex64, FlowMeter, NodeFlow, with_neighbours
 from stabilize.refinement.parallax import Bob, bob_of, parallax_correction, slow_bending
 from stabilize.refinement.tracks import FRAMES_MIN, NodeTracks, node_tracks
 from stabilize.runtime import heap, spool
-from stabilize.runtime.parallel import map_in_order
+from stabilize.runtime.parallel import map_in_order, prefetch
 from stabilize.runtime.progress import FrameProgress
 from stabilize.structure.trajectory import Trajectory
 
@@ -39,7 +39,7 @@ CORRECTION_MAX = 16 * PX
 def refine(
     meter: FlowMeter,
     images: Iterable[UInt8],
-    trajectory: Trajectory | None,
+    trajectory: Trajectory | Callable[[], Trajectory] | None,
     *,
     dense: bool = True,
     progress: FrameProgress | None = None,
@@ -49,18 +49,27 @@ def refine(
     Args:
         meter: Measures the flow that the camera path leaves.
         images: One image of the active area per frame, at the size of the analysis.
-        trajectory: For the depth-aware correction; None leaves it out.
+        trajectory: For the depth-aware correction; None leaves it out. A function is called while the flow is measured.
         dense: Whether the dense correction is applied.
         progress: Called with the number of frames done.
     """
-    camera, frames = meter.camera, iter(images)
+    # A window of flows is measured ahead, while this thread computes the trajectory and the corrections.
+    with prefetch(_flows(meter, iter(images)), WINDOW_FRAMES + 2 * OVERLAP_FRAMES) as flows:
+        known = trajectory() if callable(trajectory) else trajectory
+        return _corrected(meter, _counted(flows, progress), known, dense)
+
+
+def _corrected(
+    meter: FlowMeter, measured: Iterator[NodeFlow], trajectory: Trajectory | None, dense: bool
+) -> CameraPath:
+    camera = meter.camera
     wobble: Float16 = spool.zeros((len(camera.timeline), *meter.shape, 2), np.float16)
     intervals = capture_intervals(camera)
     for shot in camera.shots:
         has_bob = trajectory is not None and shot.stop - shot.start >= FRAMES_MIN
         bob = bob_of(trajectory, shot, camera.timeline.interval_s) if trajectory and has_bob else None
         corrector, tail = _Corrector(camera, intervals, shot, bob, dense), None
-        for window, flows in _windows(_flows(meter, shot, frames, progress), shot):
+        for window, flows in _windows(islice(measured, shot.stop - shot.start), shot):
             correction = corrector.correction(window, flows)
             if tail is not None:
                 fade = np.linspace(-0.5, 1.5, len(tail), dtype=np.float32).clip(0, 1)[:, None, None]
@@ -73,14 +82,17 @@ def refine(
     return replace(camera, wobble=wobble)
 
 
-def _flows(
-    meter: FlowMeter, shot: slice, images: Iterator[UInt8], progress: FrameProgress | None
-) -> Iterator[NodeFlow]:
-    triples = enumerate(with_neighbours(islice(images, shot.stop - shot.start)), shot.start)
-    for done, flow in enumerate(map_in_order(lambda one: meter.measure(*one), triples, meter.threads), shot.start + 1):
-        yield flow
+def _flows(meter: FlowMeter, images: Iterator[UInt8]) -> Iterator[NodeFlow]:
+    for shot in meter.camera.shots:
+        triples = enumerate(with_neighbours(islice(images, shot.stop - shot.start)), shot.start)
+        yield from map_in_order(lambda one: meter.measure(*one), triples, meter.threads)
+
+
+def _counted(flows: Iterator[NodeFlow], progress: FrameProgress | None) -> Iterator[NodeFlow]:
+    for done, flow in enumerate(flows, start=1):
         if progress:
             progress(done)
+        yield flow
 
 
 def _windows(flows: Iterator[NodeFlow], shot: slice) -> Iterator[tuple[slice, list[NodeFlow]]]:

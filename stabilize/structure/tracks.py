@@ -46,6 +46,12 @@ class Tracks:
     edge: Float32
     """(m, 2, s) direction in which a match is uncertain: `I - edge edge^T` makes its error isotropic."""
 
+    @classmethod
+    def zeros(cls, pairs: int, slots: int) -> Tracks:
+        """Return disk-backed arrays to fill."""
+        measured = (spool.zeros((pairs, *shape, slots), np.float32) for shape in ((4,), (), (2,)))
+        return cls(spool.zeros((pairs, slots), np.int32), *measured)
+
     def part(self, pairs: slice) -> Tracks:
         """Return a copy of some pairs, and release the memory that reading them took."""
         measured = (np.array(array[pairs]) for array in (self.points, self.deviation, self.edge))
@@ -67,12 +73,7 @@ def track_features(
     Raises MotionError if the number of images differs.
     """
     pairs = len(motion.timeline) - 1
-    tracks = Tracks(
-        spool.zeros((pairs, SLOTS), np.int32),
-        spool.zeros((pairs, 4, SLOTS), np.float32),
-        spool.zeros((pairs, SLOTS), np.float32),
-        spool.zeros((pairs, 2, SLOTS), np.float32),
-    )
+    tracks = Tracks.zeros(pairs, SLOTS)
     points_px, numbers = np.zeros((0, 2), np.float32), np.zeros(0, np.int32)
     started = done = 0
     prev: Picture | None = None
@@ -86,8 +87,8 @@ def track_features(
             expected = moved_points(motion, slice(pair, pair + 1), before[None])[0]
             points_px, found = _follow(prev, next_, points_px, expected * px_per_unit + centre_px)
             after = (points_px - centre_px) / px_per_unit
-            found &= ~_is_static((after - before) * px_per_unit, (expected - before) * px_per_unit)
-            found &= ~_is_on_subject(motion, pair, before) & (motion.status[pair] != PairStatus.CUT)
+            found &= ~is_static((after - before) * px_per_unit, (expected - before) * px_per_unit)
+            found &= ~is_on_subject(motion, pair, before) & (motion.status[pair] != PairStatus.CUT)
             found &= ~_is_excluded(points_px, excluded)
             points_px, numbers, count = points_px[found], numbers[found], int(found.sum())
             tracks.track[pair] = np.pad(numbers, (0, SLOTS - count), constant_values=-1)
@@ -136,12 +137,14 @@ def _edges(gray: UInt8, points_px: Float32) -> Float:
     return np.array([along.real, along.imag])
 
 
-def _is_static(moved_px: Float, expected_px: Float) -> Bool:
+def is_static(moved_px: Float, expected_px: Float) -> Bool:
+    """Return which points hardly moved (k, 2), although the background did (k, 2)."""
     expected = np.hypot(*expected_px.T)
     return np.asarray((expected > STATIC_PX_MIN) & (np.hypot(*moved_px.T) < STATIC_RATIO * expected))
 
 
-def _is_on_subject(motion: Motion, frame: int, points: Float) -> Bool:
+def is_on_subject(motion: Motion, frame: int, points: Float) -> Bool:
+    """Return which points (k, 2) of a frame lie on its subject."""
     if motion.subject is None or motion.subject.cover is None:
         return np.zeros(len(points), bool)
     cover = motion.subject.cover[frame]

@@ -17,6 +17,7 @@ from stabilize.path.residual import residual_motion
 from stabilize.pipeline.solving import solve_with
 from stabilize.refinement.flow import FlowMeter
 from stabilize.storage.path_file import load_path, save_path
+from stabilize.structure.video import analysis_images
 from stabilize.video.probe import probe
 from tests.short_clips import small_pictures, write_small
 from tests.stabilize.refinement.test_refinement_corrections import camera
@@ -38,7 +39,7 @@ def motion(clip):
 def test_jello_is_removed_inside_the_crop_and_the_path_can_be_saved(clip, motion, tmp_path):
     stages = set()
     solution = solve_with(motion, None, HIGH, lambda stage, *_: stages.add(stage), probe(clip))
-    assert {"track", "refine"} <= stages
+    assert {"trajectory", "refine"} <= stages and "track" not in stages
     save_path(solution.path, solution.evidence, tmp_path / "path.npz")
     loaded = load_path(tmp_path / "path.npz")[0]
     for index, time_s in enumerate(motion.timeline.time_s):
@@ -53,6 +54,20 @@ def test_jello_is_removed_inside_the_crop_and_the_path_can_be_saved(clip, motion
         stabilize.render(clip, path, tmp_path / f"{name}.mp4")
     high, default = (track_acceleration(tmp_path / f"{name}.mp4").mean_px for name in ("high", "standard"))
     assert high < 0.5 * default
+
+
+@pytest.mark.slow
+def test_a_run_reads_the_frames_only_once_between_analysis_and_rendering(clip, tmp_path, monkeypatch):
+    reads = []
+
+    def counted(*arguments):
+        reads.append(arguments)
+        return analysis_images(*arguments)
+
+    for module in ("pipeline.refining", "structure.video"):
+        monkeypatch.setattr(f"stabilize.{module}.analysis_images", counted)
+    stabilize.stabilize_video(clip, tmp_path / "out.mp4", HIGH)
+    assert len(reads) == 1
 
 
 @pytest.mark.parametrize(
