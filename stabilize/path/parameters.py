@@ -86,7 +86,7 @@ class SmoothnessParameters:
 
     doublings: int = 2
     """Of the smoothing time, at most."""
-    crop_budget: float = 0.135
+    crop_budget: float = 0.15
     """Loss of cropping ratio beyond which the price rises steeply. Half of it must remove a sixth of the shake."""
     unseen: float = 0.0015
     """Shake that is not worth removing: 0.5 px at a long side of 640."""
