@@ -52,6 +52,12 @@ def from_smooth(path: Signal, sigma: float) -> Signal:
     return np.asarray((longer - smooth)[pad : pad + len(path)], path.dtype)
 
 
+def smoothstep(value: Float, start: float, stop: float) -> Float:
+    """Rise from 0 at `start` to 1 at `stop`, with zero slope at both."""
+    t = ((value - start) / (stop - start)).clip(0, 1)
+    return np.asarray(t * t * (3 - 2 * t))
+
+
 def running_sum(steps: Signal) -> Signal:
     """Return the path (n,) of steps (n-1,), starting at 0."""
     return np.concatenate([np.zeros(1, steps.dtype), np.cumsum(steps)])

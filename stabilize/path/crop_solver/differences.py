@@ -14,7 +14,7 @@ import numpy as np
 from numpy.typing import ArrayLike
 
 from stabilize.core import Float
-from stabilize.fields.similarity import Complex, inverse
+from stabilize.fields.similarity import Complex, inverse, to_complex
 
 
 @dataclass(frozen=True, slots=True)
@@ -67,6 +67,11 @@ def between_paths(frames: int) -> Difference:
     """How far path 0 is from path 1 in each frame."""
     ones = np.ones(frames, complex)
     return Difference(np.stack([ones, -ones]), np.zeros((frames, 2), complex), (Tap(0, 0), Tap(0, 1)))
+
+
+def distance_from(pose: Float) -> Difference:
+    """Return the crop's distance from some poses (m, 4), in the first m frames."""
+    return Difference(np.ones((1, len(pose)), complex), -to_complex(pose), (Tap(0),))
 
 
 def _complex(quotient: ArrayLike) -> Complex:

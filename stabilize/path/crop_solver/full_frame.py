@@ -29,4 +29,4 @@ def fill_room(data: SolverInput) -> Float:
 def reach_term(data: SolverInput, frames: slice) -> Term:
     """Return the squares of the output's roll, and of its shift in half widths and half heights."""
     count, weight = frames.stop - frames.start, np.array([0, 1, *half_span(data.camera.geometry) ** -2])
-    return towards(np.zeros((count, 4)), np.tile(OBJECTIVE.reach * weight, (count, 1)))
+    return towards(np.zeros((count, 4)), OBJECTIVE.reach * weight)

@@ -12,8 +12,9 @@ added up once. Steps follow Mehrotra's predictor-corrector (SIAM J. Optim. 2(4),
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-from dataclasses import dataclass
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import dataclass, replace
+from itertools import combinations_with_replacement
 
 import numpy as np
 
@@ -25,8 +26,9 @@ from stabilize.path.crop_solver.differences import Difference
 
 ITERATIONS_MAX = 60
 ACCEPTED_GAP_MAX = 1e-2  # mean complementarity against the objective, after the last iteration
-DUAL_RESIDUAL_MAX = 0.05  # share of the cost, at convergence
-STEP_SHARE = 0.9  # share of the way to the nearest boundary
+DUAL_RESIDUAL_MAX = 0.05  # relative to the cost, at convergence
+STEP_FRACTION = 0.9  # of the way to the nearest boundary
+WEIGHT_MIN = 1e-6  # a weight of 0 would leave no interior
 NOT_CONVERGED = "the path solver did not converge: try another --smoothness, and report the clip"
 
 
@@ -35,16 +37,15 @@ class Term:
     """A weighted difference: its squares or its absolute values."""
 
     difference: Difference
-    """Of m rows."""
     weight: Float
-    """(m, 4) for (a, b, x, y), all positive."""
+    """For (a, b, x, y) of each of the difference's m rows; anything that broadcasts to (m, 4)."""
     squared: bool = False
     """Half the squares count, instead of the absolute values."""
     floor: float = 0.0
     """The part of its absolute values that no poses avoid; the solver's relative tolerance does not count it."""
 
     def residual(self, poses: Float) -> Float:
-        """(m, 4) of poses (n, k, 4)."""
+        """Return the differences (m, 4) of poses (n, k, 4)."""
         return to_real(self.difference(to_complex(poses)) + self.difference.offset)
 
 
@@ -53,7 +54,6 @@ class Problem:
     """An objective over the poses of n frames on k paths, and the constraints of the first path, the crop's."""
 
     terms: tuple[Term, ...]
-    """Of the objective."""
     cost: Float
     """(n, 4) linear part of the objective."""
     g: Float
@@ -65,113 +65,79 @@ class Problem:
 
     @property
     def paths(self) -> int:
-        """How many paths there are."""
+        """The number of paths, k."""
         return 1 + max(tap.path for term in self.terms for tap in term.difference.taps)
 
 
 @dataclass(frozen=True, slots=True)
-class _Squares:
-    """All that does not change from step to step: x' H x / 2 + slope . x, over the unknowns of all frames and paths."""
-
-    band: Float
-    """Lower band of H (h, 4 k n)."""
-    slope: Float
-    """(4 k n,)."""
-    constant: float
-
-    def gradient(self, poses: Float) -> Float:
-        """At poses (n, k, 4), in their shape."""
-        return (banded.multiply(self.band, poses.ravel()) + self.slope).reshape(poses.shape)
-
-    def value(self, poses: Float, gradient: Float) -> float:
-        """At poses (n, k, 4), with the gradient there."""
-        return self.constant + float(poses.ravel() @ (gradient.ravel() + self.slope)) / 2
-
-
-@dataclass(frozen=True, slots=True)
 class _State:
-    """An iterate: primal and dual variables, all but `poses` and `y` positive."""
+    """An iterate, or a step between two. The M rows of all absolute terms are stacked."""
 
     poses: Float
     """(n, k, 4)."""
-    u: list[Float]
-    """(m, 4) of each term with absolute values: the positive part of the residual, r = u - v."""
-    v: list[Float]
-    """(m, 4) of each: the negative part."""
-    y: list[Float]
-    """(m, 4) of each: the force, dual of the residual, within the term's weight either way."""
+    u: Float
+    """(M, 4) positive part of the residual, r = u - v."""
+    v: Float
+    """(M, 4) its negative part."""
+    y: Float
+    """(M, 4) its dual variable, whose magnitude stays below the weight."""
     slack: Float
     """(n, c) of each constraint."""
     multiplier: Float
     """(n, c) of each constraint."""
 
 
-@dataclass(frozen=True, slots=True)
-class _Direction:
-    """A step of each variable of a `_State`."""
-
-    poses: Float
-    u: list[Float]
-    v: list[Float]
-    y: list[Float]
-    slack: Float
-    multiplier: Float
-
-
-@dataclass(frozen=True, slots=True)
-class _Linearised:
-    """What predictor and corrector of a step share."""
-
-    gradient: Float
-    """(n, k, 4) of the squares."""
-    d: list[Float]
-    """(m, 4) of each term with absolute values: see `_difference_weights`."""
-    factor: Float
-    """Cholesky's, of the band."""
-
-
-@dataclass(frozen=True, slots=True)
 class _System:
-    """A problem, sorted into what is squared and what is not."""
+    """A problem with its squares summed to x' H x / 2 + slope . x + constant, and its absolute terms stacked."""
 
-    problem: Problem
-    absolutes: tuple[Term, ...]
-    squares: _Squares
-
-    @classmethod
-    def of(cls, problem: Problem) -> _System:
-        """Add up the squares."""
-        shape = (len(problem.start), problem.paths)
-        band, slope = (
-            np.zeros((_band_rows(problem.terms, shape[1]), 4 * shape[0] * shape[1]), order="F"),
-            np.zeros((*shape, 4)),
-        )
-        slope[:, 0], constant = problem.cost, 0.0
+    def __init__(self, problem: Problem) -> None:
+        self.problem, self.shape = problem, (len(problem.start), problem.paths)
+        self.band = np.zeros((_band_rows(problem.terms, problem.paths), 4 * self.shape[0] * problem.paths), order="F")
+        self.slope, self.constant = np.zeros((*self.shape, 4)), 0.0
+        self.slope[:, 0] = problem.cost
+        self.absolutes: list[Term] = []
         for term in problem.terms:
+            offset = to_real(term.difference.offset)
+            weight = np.broadcast_to(np.maximum(term.weight, WEIGHT_MIN), offset.shape)
             if term.squared:
-                _add_normal(band, term.difference, term.weight, shape[1])
-                offset = to_real(term.difference.offset)
-                slope += _adjoint(term, term.weight * offset, shape)
-                constant += float(np.sum(term.weight * offset**2)) / 2
-        absolutes = tuple(term for term in problem.terms if not term.squared)
-        return cls(problem, absolutes, _Squares(band, slope.ravel(), constant))
+                _add_normal(self.band, term.difference, weight, problem.paths)
+                self.slope += to_real(term.difference.adjoint(to_complex(weight * offset), self.shape))
+                self.constant += float(np.sum(weight * offset**2)) / 2
+            else:
+                self.absolutes.append(replace(term, weight=weight))
+                self.constant -= term.floor
+        self.weight = _stack([term.weight for term in self.absolutes])
+        self.offset = _stack([to_real(term.difference.offset) for term in self.absolutes])
+
+    def linear(self, poses: Float) -> Float:
+        """Apply the absolute terms, without their offsets, to poses (n, k, 4); return (M, 4)."""
+        return _stack([to_real(term.difference(to_complex(poses))) for term in self.absolutes])
+
+    def split(self, rows: Float) -> Iterator[tuple[Difference, Float]]:
+        """Pair each absolute term's difference with its part of some rows (M, 4)."""
+        parts = np.split(rows, np.cumsum([len(term.weight) for term in self.absolutes], dtype=np.intp))
+        return ((term.difference, part) for term, part in zip(self.absolutes, parts, strict=False))
+
+    def adjoint(self, rows: Float) -> Float:
+        """Apply the transpose of `linear` to rows (M, 4); return (n, k, 4)."""
+        parts = (to_real(one.adjoint(to_complex(part), self.shape)) for one, part in self.split(rows))
+        return sum(parts, np.zeros((*self.shape, 4)))
 
 
-def _adjoint(term: Term, rows: Float, shape: tuple[int, ...]) -> Float:
-    return to_real(term.difference.adjoint(to_complex(rows), (shape[0], shape[1])))
+def _stack(rows: list[Float]) -> Float:
+    return np.concatenate([np.zeros((0, 4)), *rows])
 
 
 def _band_rows(terms: Sequence[Term], paths: int) -> int:
-    """Rows of the lower band: the furthest that two unknowns of one difference are apart, and the diagonal."""
+    """Return the rows of the lower band: the diagonal, and the largest distance of two unknowns of one difference."""
     places = [[tap.frames_ahead * paths + tap.path for tap in term.difference.taps] for term in terms]
     return max(4, 2 + 4 * max(max(place) - min(place) for place in places))
 
 
 def _add_normal(band: Float, difference: Difference, weight: Float, paths: int) -> None:
     """Add A' diag(weight) A of a difference to the lower band."""
-    for j in range(len(difference.taps)):
-        for k in range(j, len(difference.taps)):
-            _add_pair(band, difference, weight, paths, (j, k))
+    for pair in combinations_with_replacement(range(len(difference.taps)), 2):
+        _add_pair(band, difference, weight, paths, pair)
 
 
 def _add_pair(band: Float, difference: Difference, d: Float, paths: int, pair: tuple[int, int]) -> None:
@@ -195,20 +161,15 @@ def _add_pair(band: Float, difference: Difference, d: Float, paths: int, pair: t
                 band[below, start : start + stride * m : stride] += value
 
 
-def _normal_band(system: _System, d: list[Float], barrier: Float) -> Float:
-    """Lower band of H + A' D A + G' diag(barrier) G."""
-    band, paths, g = system.squares.band.copy(order="F"), system.problem.paths, system.problem.g
-    for term, weight in zip(system.absolutes, d, strict=True):
-        _add_normal(band, term.difference, weight, paths)
+def _factorise(system: _System, d: Float, barrier: Float) -> Float:
+    """Return the Cholesky factor of the band H + A' diag(d) A + G' diag(barrier) G."""
+    band, paths, g = system.band.copy(order="F"), system.problem.paths, system.problem.g
+    for difference, weight in system.split(d):
+        _add_normal(band, difference, weight, paths)
     for column in range(4):
         for row in range(column, 4):
             band[row - column, column :: 4 * paths] += barrier @ (g[:, row] * g[:, column])
-    return band
-
-
-def _factorise(band: Float) -> Float:
-    # 1e-12 of the diagonal keeps the last, ill-conditioned iterations factorisable without moving the answer.
-    band[0] *= 1 + 1e-12
+    band[0] *= 1 + 1e-12  # keeps the last, ill-conditioned iterations factorisable without moving the answer
     try:
         return banded.factorise(band)
     except np.linalg.LinAlgError as error:
@@ -216,153 +177,95 @@ def _factorise(band: Float) -> Float:
 
 
 def _initial_state(system: _System) -> _State:
-    """The start, with multipliers that balance the cost, or without one the squares.
-
-    Far from dual feasible it would need thirty steps more.
-    """
+    """Return the start, with multipliers that balance the cost or else the squares, which saves thirty iterations."""
     problem = system.problem
     poses = np.repeat(problem.start[:, None], problem.paths, axis=1)
-    residuals = [term.residual(poses) for term in system.absolutes]
     slack = problem.limit - problem.start @ problem.g.T
     if slack.min() <= 0:
         raise SolveError("the crop limit leaves no room to stabilise: raise --max-crop")
-    floors = [float(np.abs(r).mean()) + 1e-9 for r in residuals]
-    force = problem.cost if problem.cost.any() else system.squares.slope.reshape(poses.shape)[:, 0]
+    r = system.linear(poses) + system.offset
+    floor = _stack([np.full_like(part, np.abs(part).mean() + 1e-9) for _, part in system.split(r)])
+    force = problem.cost if problem.cost.any() else system.slope[:, 0]
     load = float(np.abs(force).sum(axis=1).mean()) / float(np.abs(problem.g[:, 0]).sum())
-    return _State(
-        poses=poses,
-        u=[np.maximum(r, 0) + floor for r, floor in zip(residuals, floors, strict=True)],
-        v=[np.maximum(-r, 0) + floor for r, floor in zip(residuals, floors, strict=True)],
-        y=[np.zeros_like(r) for r in residuals],
-        slack=slack,
-        multiplier=np.full_like(slack, max(load, 1e-3)),
-    )
+    u, v = np.maximum(r, 0) + floor, np.maximum(-r, 0) + floor
+    return _State(poses, u, v, np.zeros_like(r), slack, np.full_like(slack, max(load, 1e-3)))
 
 
 def _mean_complementarity(system: _System, s: _State) -> float:
-    total = float(np.sum(s.slack * s.multiplier))
-    count = s.slack.size
-    for term, u, v, y in zip(system.absolutes, s.u, s.v, s.y, strict=True):
-        total += float(np.sum(u * (term.weight - y)) + np.sum(v * (term.weight + y)))
-        count += 2 * u.size
-    return total / count
+    total = np.sum(s.slack * s.multiplier) + np.sum(s.u * (system.weight - s.y) + s.v * (system.weight + s.y))
+    return float(total) / (s.slack.size + 2 * s.u.size)
 
 
-def _difference_weights(system: _System, s: _State) -> list[Float]:
-    """The diagonal D that stands for the eliminated u, v."""
-    return [
-        1 / (u / (t.weight - y) + v / (t.weight + y))
-        for t, u, v, y in zip(system.absolutes, s.u, s.v, s.y, strict=True)
-    ]
+def _newton(system: _System, s: _State, gradient: Float, residual: Float) -> Callable[[float, _State | None], _State]:
+    """Factorise the Newton system, and return `step(target, affine)`, which aims at the complementarity `target`.
 
+    With the predictor's step as `affine`, it includes Mehrotra's second-order terms.
+    """
+    g, up, down, barrier = system.problem.g, system.weight - s.y, system.weight + s.y, s.multiplier / s.slack
+    d = 1 / (s.u / up + s.v / down)  # stands for the eliminated u and v
+    factor, gap = _factorise(system, d, barrier), s.poses[:, 0] @ g.T + s.slack - system.problem.limit
 
-def _direction(system: _System, s: _State, at: _Linearised, target: float, affine: _Direction | None) -> _Direction:
-    """Newton step towards complementarity `target`, with Mehrotra's second-order term where `affine` is given."""
-    problem, d, rhs = system.problem, at.d, -at.gradient
-    shift: list[Float] = []
-    for k, term in enumerate(system.absolutes):
-        up, down = term.weight - s.y[k], term.weight + s.y[k]
-        second_u, second_v = _second_order(affine, k)
-        b = term.residual(s.poses) - (target - second_u) / up + (target - second_v) / down
-        rhs -= _adjoint(term, s.y[k] + d[k] * b, s.poses.shape)
-        shift.append(b)
-    second = affine.slack * affine.multiplier if affine else 0.0
-    gap = s.poses[:, 0] @ problem.g.T + s.slack - problem.limit
-    centre = (target - second) / s.slack - s.multiplier
-    barrier = s.multiplier / s.slack
-    rhs[:, 0] -= (s.multiplier + centre + barrier * gap) @ problem.g
-    poses = banded.solve(at.factor, rhs.ravel()).reshape(s.poses.shape)
-    toward = poses[:, 0] @ problem.g.T
-    du, dv, dy = [], [], []
-    for k, term in enumerate(system.absolutes):
-        step_y = d[k] * (to_real(term.difference(to_complex(poses))) + shift[k])
-        up, down = term.weight - s.y[k], term.weight + s.y[k]
-        second_u, second_v = _second_order(affine, k)
-        dy.append(step_y)
-        du.append((target - second_u + s.u[k] * step_y) / up - s.u[k])
-        dv.append((target - second_v - s.v[k] * step_y) / down - s.v[k])
-    return _Direction(poses, du, dv, dy, -toward - gap, centre + barrier * (toward + gap))
+    def step(target: float, affine: _State | None) -> _State:
+        aim_u, aim_v = (target + affine.u * affine.y, target - affine.v * affine.y) if affine else (target, target)
+        centre = (target - (affine.slack * affine.multiplier if affine else 0.0)) / s.slack - s.multiplier
+        shift = residual - aim_u / up + aim_v / down
+        rhs = -gradient - system.adjoint(s.y + d * shift)
+        rhs[:, 0] -= (s.multiplier + centre + barrier * gap) @ g
+        poses = banded.solve(factor, rhs.ravel()).reshape(s.poses.shape)
+        y, used = d * (system.linear(poses) + shift), poses[:, 0] @ g.T + gap
+        u, v = (aim_u + s.u * y) / up - s.u, (aim_v - s.v * y) / down - s.v
+        return _State(poses, u, v, y, -used, centre + barrier * used)
 
-
-def _second_order(affine: _Direction | None, k: int) -> tuple[Float | float, Float | float]:
-    """Mehrotra's second-order terms of the complementarity of u and v, for one term."""
-    return (-affine.u[k] * affine.y[k], affine.v[k] * affine.y[k]) if affine else (0.0, 0.0)
-
-
-def _step_limit(value: Float, step: Float) -> float:
-    """The largest step length that keeps `value` positive."""
-    fastest = float(np.max(-step / value, initial=0.0))
-    return 1 / fastest if fastest > 0 else np.inf
+    return step
 
 
 def _dual_residual(system: _System, s: _State, gradient: Float) -> float:
-    """Largest component of the dual residual, as a share of the largest cost, or of 1 where there is none."""
-    size = float(np.abs(system.problem.cost).max()) or 1.0
-    rest = gradient.copy()
+    """Return the largest component of the dual residual, relative to the largest cost if there is one."""
+    rest = gradient + system.adjoint(s.y)
     rest[:, 0] += s.multiplier @ system.problem.g
-    for k, term in enumerate(system.absolutes):
-        rest += _adjoint(term, s.y[k], s.poses.shape)
-    return float(np.abs(rest).max()) / size
+    return float(np.abs(rest).max()) / (float(np.abs(system.problem.cost).max()) or 1.0)
 
 
-def _step_lengths(system: _System, s: _State, d: _Direction) -> tuple[float, float]:
-    """Primal and dual step lengths that stay inside; one for both where squares tie the two together."""
-    primal, dual = _step_limit(s.slack, d.slack), _step_limit(s.multiplier, d.multiplier)
-    for k, term in enumerate(system.absolutes):
-        primal = min(primal, _step_limit(s.u[k], d.u[k]), _step_limit(s.v[k], d.v[k]))
-        dual = min(dual, _step_limit(term.weight - s.y[k], -d.y[k]), _step_limit(term.weight + s.y[k], d.y[k]))
+def _advance(system: _System, s: _State, step: _State) -> _State:
+    """Take as much of a step as stays inside. Squares tie the primal and the dual step length together."""
+    primal = _step_length((s.slack, step.slack), (s.u, step.u), (s.v, step.v))
+    dual = _step_length((s.multiplier, step.multiplier), (system.weight - s.y, -step.y), (system.weight + s.y, step.y))
     if len(system.absolutes) < len(system.problem.terms):
         primal = dual = min(primal, dual)
-    return min(1.0, STEP_SHARE * primal), min(1.0, STEP_SHARE * dual)
+    u, v, y = s.u + primal * step.u, s.v + primal * step.v, s.y + dual * step.y
+    slack, multiplier = s.slack + primal * step.slack, s.multiplier + dual * step.multiplier
+    return _State(s.poses + primal * step.poses, u, v, y, slack, multiplier)
 
 
-def _advance(s: _State, d: _Direction, primal: float, dual: float) -> _State:
-    return _State(
-        poses=s.poses + primal * d.poses,
-        u=[u + primal * du for u, du in zip(s.u, d.u, strict=True)],
-        v=[v + primal * dv for v, dv in zip(s.v, d.v, strict=True)],
-        y=[y + dual * dy for y, dy in zip(s.y, d.y, strict=True)],
-        slack=s.slack + primal * d.slack,
-        multiplier=s.multiplier + dual * d.multiplier,
-    )
+def _step_length(*pairs: tuple[Float, Float]) -> float:
+    """Return a length of at most 1 that keeps the value of each (value, step) positive."""
+    return STEP_FRACTION / max(float(np.max(-step / value, initial=STEP_FRACTION)) for value, step in pairs)
 
 
-def _objective(system: _System, poses: Float, gradient: Float) -> float:
-    """At poses (n, k, 4), with the gradient of the squares there."""
-    absolutes = (float(np.sum(term.weight * np.abs(term.residual(poses)))) - term.floor for term in system.absolutes)
-    return system.squares.value(poses, gradient) + sum(absolutes)
-
-
+@np.errstate(all="ignore")  # what overflows does not converge, and raises SolveError
 def solve(problem: Problem, tolerance: float = 1e-5) -> Float:
-    """Optimal poses (n, k, 4), the first path strictly inside the constraints.
+    """Return the optimal poses (n, k, 4). The first path is strictly inside the constraints.
 
-    `tolerance` is on the mean complementarity against the mean objective per frame.
-
-    Raises SolveError where the start is not inside, or no convergence is reached.
+    `tolerance` bounds the mean complementarity, relative to the mean objective. Raises SolveError if the start is not
+    inside, or if the iteration does not converge.
     """
-    with np.errstate(all="ignore"):  # what overflows does not converge, and raises SolveError
-        return _solve(_System.of(problem), tolerance)
-
-
-def _solve(system: _System, tolerance: float) -> Float:
+    system = _System(problem)
     state = _initial_state(system)
-    n = len(state.poses)
     for _ in range(ITERATIONS_MAX):
-        mu, gradient = _mean_complementarity(system, state), system.squares.gradient(state.poses)
-        scale = max(abs(_objective(system, state.poses, gradient)) / (n * 4), 1e-9)
-        if not (np.isfinite(mu + scale) and np.isfinite(state.poses).all()):
+        poses, mu = state.poses, _mean_complementarity(system, state)
+        gradient = banded.multiply(system.band, poses.ravel()).reshape(poses.shape) + system.slope
+        residual = system.linear(poses) + system.offset
+        objective = np.sum(poses * (gradient + system.slope)) / 2 + np.sum(system.weight * np.abs(residual))
+        scale = max(abs(float(objective) + system.constant) / problem.start.size, 1e-9)
+        if not (np.isfinite(mu + scale) and np.isfinite(poses).all()):
             raise SolveError(NOT_CONVERGED)
         if mu < tolerance * scale and _dual_residual(system, state, gradient) < DUAL_RESIDUAL_MAX:
-            break
-        d = _difference_weights(system, state)
-        at = _Linearised(gradient, d, _factorise(_normal_band(system, d, state.multiplier / state.slack)))
-        affine = _direction(system, state, at, 0.0, None)
-        trial = _advance(state, affine, *_step_lengths(system, state, affine))
-        target = mu * (_mean_complementarity(system, trial) / mu) ** 3
-        step = _direction(system, state, at, max(target, 1e-3 * tolerance * scale), affine)
-        state = _advance(state, step, *_step_lengths(system, state, step))
-    else:
-        # Every iterate lies inside the crop; one that is near the optimum is accepted.
-        if mu > ACCEPTED_GAP_MAX * scale or not np.isfinite(state.poses).all():
-            raise SolveError(NOT_CONVERGED)
+            return poses
+        step = _newton(system, state, gradient, residual)
+        affine = step(0.0, None)
+        target = mu * (_mean_complementarity(system, _advance(system, state, affine)) / mu) ** 3
+        state = _advance(system, state, step(max(target, 1e-3 * tolerance * scale), affine))
+    # Every iterate lies inside the crop, so one that is near the optimum is accepted.
+    if mu > ACCEPTED_GAP_MAX * scale or not np.isfinite(state.poses).all():
+        raise SolveError(NOT_CONVERGED)
     return state.poses

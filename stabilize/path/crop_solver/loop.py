@@ -16,6 +16,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from stabilize.core import Float
+from stabilize.fields.smoothing import smoothstep
 from stabilize.path.crop import half_span, margins
 from stabilize.path.crop_solver.balance import Balance, after_solution, first_balance, with_calm
 from stabilize.path.crop_solver.full_frame import at_full_scale, fill_room, reach_term
@@ -127,10 +128,8 @@ def _revise(
         needed, outside = margins(data.camera, pose, shot, data.window)
         reaches_out = outside > -SAFETY_UNITS / 2
         wider = np.where(reaches_out[:, None], np.maximum(old.margin, needed + SAFETY_UNITS), old.margin)
-        new, stale = (
-            replace(new, margin=needed if is_first else wider, outside=float(outside.max())),
-            stale | reaches_out,
-        )
+        new = replace(new, margin=needed if is_first else wider, outside=float(outside.max()))
+        stale |= reaches_out
     if is_locked:
         return new, stale
     if old.scale is not None:  # the scale was exact only along the previous roll
@@ -189,8 +188,8 @@ def map_windows(function: Callable[[slice], Float], windows: list[slice]) -> lis
 def cross_fade(parts: list[Float]) -> Float:
     """Join the results (m, ...) of all `shot_windows`. A blend of two poses inside the frame is inside it too."""
     joined = np.concatenate([parts[0], *(part[OVERLAP_FRAMES:] for part in parts[1:])])
-    t = np.linspace(0, 1, OVERLAP_FRAMES + 2)[1:-1].reshape(-1, *[1] * (joined.ndim - 1))
+    fade = smoothstep(np.arange(OVERLAP_FRAMES, dtype=float), -1, OVERLAP_FRAMES).reshape(-1, *[1] * (joined.ndim - 1))
     for index, part in enumerate(parts[1:], start=1):
         shared = joined[index * WINDOW_FRAMES :][:OVERLAP_FRAMES]
-        shared += t * t * (3 - 2 * t) * (part[:OVERLAP_FRAMES] - shared)
+        shared += fade * (part[:OVERLAP_FRAMES] - shared)
     return joined

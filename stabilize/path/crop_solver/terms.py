@@ -18,7 +18,7 @@ from stabilize.core import CameraPath, Float, FrameGeometry
 from stabilize.fields.similarity import Complex, to_complex, to_real
 from stabilize.fields.warp import Margin, window_margin
 from stabilize.path.crop import half_span
-from stabilize.path.crop_solver.differences import Difference, Tap, between_paths, differences
+from stabilize.path.crop_solver.differences import Difference, Tap, between_paths, differences, distance_from
 from stabilize.path.crop_solver.interior_point import Term
 from stabilize.path.parameters import OBJECTIVE
 from stabilize.path.prepare.capture_time import capture_intervals
@@ -29,7 +29,6 @@ from stabilize.settings import AxisStrength, PathConfig
 from stabilize.settings.keyframes import values_at
 
 HORIZON_FRAMES_MAX = 3000  # of smoothing: the weights grow with its fourth power
-WEIGHT_MIN = 1e-6  # the solver needs weights above 0
 ZOOM, PATH, SHIFT = np.array([[1.0, 0, 0, 0], [0, 1, 1, 1], [0, 0, 1, 1]])  # what a penalty is of
 
 
@@ -148,7 +147,7 @@ def zoom_limit_terms(data: SolverInput, frames: slice, pose: Float) -> tuple[Ter
     intervals, turn = data.intervals[frames.start : frames.stop - 1], to_complex(pose)[:, 0]
     limit = OBJECTIVE.zoom_speed_max * data.interval_s * (np.abs(turn[1:]) + np.abs(turn[:-1])) / 2
     speed, offset = _own_differences(intervals, np.angle(turn))[0], to_complex(limit[:, None] * ZOOM)
-    weight = np.tile(np.maximum(OBJECTIVE.zoom_limit_s / data.interval_s / 2 * ZOOM, WEIGHT_MIN), (len(limit), 1))
+    weight = OBJECTIVE.zoom_limit_s / data.interval_s / 2 * ZOOM
     return tuple(Term(replace(speed, offset=sign * offset), weight) for sign in (-1, 1))
 
 
@@ -167,7 +166,7 @@ def drift_terms(data: SolverInput, frames: slice) -> tuple[Term, ...]:
     drift = abs((steps[:, 1] / halfway).sum())
     weight = shortness * (horizon_s / data.interval_s) ** 2 / (1 + (drift / OBJECTIVE.short_pan) ** 6)
     speed = differences(steps, data.intervals[pairs], orders=1)[0].times(halfway)
-    return (_squares(speed, np.tile(weight * SHIFT * OBJECTIVE.shake, (len(steps), 1))),)
+    return (_squares(speed, weight * SHIFT * OBJECTIVE.shake),)
 
 
 def wanted_steps(data: SolverInput, frames: slice, *, with_sweeps: bool = False) -> Complex:
@@ -182,17 +181,16 @@ def _target_term(target: Float, span: Float) -> Term:
     turn, shift = to_complex(target).T
     back = turn.conj() / np.abs(turn)
     offset = np.stack([np.zeros_like(back), -back * shift], axis=1)
-    weight = np.maximum(OBJECTIVE.target / span.min() * PATH, WEIGHT_MIN)
-    return Term(Difference(back[None], offset, (Tap(0),)), np.tile(weight, (len(target), 1)))
+    return Term(Difference(back[None], offset, (Tap(0),)), OBJECTIVE.target / span.min() * PATH)
 
 
 def towards(target: Float, curvature: Float) -> Term:
     """Return the squared distance of the crop from target poses (m, 4), in the first m frames."""
-    return _squares(Difference(np.ones((1, len(target)), complex), -to_complex(target), (Tap(0),)), curvature)
+    return _squares(distance_from(target), curvature)
 
 
 def _squares(difference: Difference, curvature: Float) -> Term:
-    return Term(difference, np.maximum(curvature, WEIGHT_MIN), squared=True)
+    return Term(difference, curvature, squared=True)
 
 
 def stored_strength(strength: AxisStrength, geometry: FrameGeometry) -> AxisStrength:
@@ -216,7 +214,7 @@ def _horizon_terms(level: Float, limit: Float) -> list[Term]:
     The latter is constant within the limit. Frames whose level (n,) is NaN have no such term.
     """
     offsets = (-limit, limit) if limit.any() else (limit,)
-    weight = np.full((len(level), 4), WEIGHT_MIN)
+    weight = np.zeros((len(level), 4))
     weight[np.isfinite(level), 1] = OBJECTIVE.horizon / len(offsets)
     upright = np.nan_to_num(level)
     zero = np.zeros((len(level), 2), complex)

@@ -10,7 +10,7 @@ from stabilize.fields.smoothing import gaussian_mean, in_frames, running_sum
 from stabilize.path.crop import half_size, output_span
 from stabilize.path.crop_solver.differences import differences
 from stabilize.path.crop_solver.interior_point import Term
-from stabilize.path.crop_solver.terms import WEIGHT_MIN, SolverInput, wanted_steps
+from stabilize.path.crop_solver.terms import SolverInput, wanted_steps
 from stabilize.path.parameters import OBJECTIVE
 from stabilize.path.shake import SHAKE_SIGMA_S, output_steps
 
@@ -71,6 +71,6 @@ def hold_term(data: SolverInput, frames: slice, held: Float | None) -> Term:
     """
     steps = wanted_steps(data, frames)
     first = np.minimum(data.smoothness_s(frames)[:-1] / data.interval_s, len(steps))
-    weight = np.maximum(OBJECTIVE.hold * (first if held is None else len(steps) * held), WEIGHT_MIN)
+    weight = OBJECTIVE.hold * (first if held is None else len(steps) * held)
     speed = differences(steps, data.intervals[frames.start : frames.stop - 1], orders=1)[0]
-    return Term(speed, np.tile(weight[:, None], (1, 4)))
+    return Term(speed, weight[:, None])

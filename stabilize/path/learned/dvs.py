@@ -20,16 +20,15 @@ from stabilize.core import CameraPath, Float
 from stabilize.errors import UsageError
 from stabilize.fields.grid import node_positions
 from stabilize.fields.rotation import CameraRotation
-from stabilize.fields.similarity import to_complex
-from stabilize.path.learned.dvs_compat import turns_by_frame
+from stabilize.fields.similarity import inverse, to_complex, to_real
+from stabilize.path.crop import place
+from stabilize.path.learned.dvs_compat import REACH_STEPS, STEP_S, turns_by_frame
 from stabilize.path.learned.dvs_narrow import residual_flow, steer_camera
 from stabilize.path.rotation.path import RotationPath
 from stabilize.path.rotation.solver import FADE_S, NO_ROTATION, solve_rotation
 from stabilize.runtime.progress import SolverProgress
 from stabilize.settings import PathConfig
 
-STEP_S = 0.04  # between the orientations that the network is told
-REACH_STEPS = 10  # before and after the present one
 FLOW_PX = (480, 270)  # width, height
 NO_PUBLISHED_WEIGHTS = (
     "the solver 'dvs-compat' reproduces the authors' program and needs their weights: "
@@ -116,15 +115,10 @@ def picture_flow(camera: CameraPath, pair: int) -> Float:
     """
     rows, cols = camera.wobble.shape[1:3]
     nodes = node_positions(rows, cols, camera.geometry.half_extent)
-    z, w = to_complex(camera.step[pair : pair + 1])[0]
+    forward, backward = camera.step[pair : pair + 1], to_real(inverse(to_complex(camera.step[pair : pair + 1])))
     before, after = (camera.wobble[frame].astype(np.float64) for frame in (pair, pair + 1))
-    there = _moved(nodes - before, z, w) + after - nodes
-    back = _moved(nodes - after, 1 / z, -w / z) + before - nodes
+    there = place(nodes - before, forward) + after - nodes
+    back = place(nodes - after, backward) + before - nodes
     scale = np.array(FLOW_PX) / (2 * np.array(camera.geometry.half_extent)) / np.array(FLOW_PX[::-1])
     planes = np.concatenate([np.moveaxis(flow * scale, -1, 0) for flow in (there, back)])
     return np.stack([cv2.resize(plane, FLOW_PX, interpolation=cv2.INTER_LINEAR) for plane in planes])
-
-
-def _moved(points: Float, z: complex, w: complex) -> Float:
-    moved = z * (points[..., 0] + 1j * points[..., 1]) + w
-    return np.stack([moved.real, moved.imag], axis=-1)

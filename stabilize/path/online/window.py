@@ -118,9 +118,9 @@ def _held_and_centred(shown: Float, known: int, frames: int) -> tuple[Term, ...]
     """The crop stays where it was shown, and in frames that are not known yet it is drawn to the middle."""
     terms = []
     if len(shown):
-        terms.append(towards(shown, np.full((len(shown), 4), HOLD_WEIGHT)))
+        terms.append(towards(shown, np.array(HOLD_WEIGHT)))
     if frames > known:
-        pull = np.full((frames, 4), 1e-6)
+        pull = np.zeros((frames, 4))
         pull[known:, 2:] = CENTRE_CURVATURE
         terms.append(towards(np.zeros((frames, 4)), pull))
     return tuple(terms)

@@ -19,7 +19,7 @@ from stabilize.fields.subject import moved_by
 from stabilize.fields.warp import Margin
 from stabilize.notes.path import center_ignored, no_subject_to_center, no_subject_to_frame, subject_off_centre
 from stabilize.path.crop import half_span, output_span
-from stabilize.path.crop_solver.differences import Difference, Tap
+from stabilize.path.crop_solver.differences import distance_from
 from stabilize.path.crop_solver.interior_point import Term
 from stabilize.path.measure import SolvedPath
 from stabilize.path.prepare.acceleration_limit import allowed_acceleration, limit_acceleration
@@ -42,7 +42,6 @@ CORRIDOR_WEIGHT = 1000.0
 SCALE_WEIGHT = 700.0  # more than a shift along the short side gains by a smaller crop
 CENTER_WEIGHT = 2.0  # of `center`, per half height: twice the view that it costs, so that only the crop limit stops it
 PULL_CURVATURE = 5.0  # of the distance from the middle of the corridor, in half widths and half heights
-WEIGHT_MIN = 1e-6  # the solver needs weights above 0
 CENTER_ROOM = 0.75  # fraction of the crop's room that `center` may use: the rest is left to stabilise with
 OFF_CENTRE_UNITS, OFF_CENTRE_FRAMES = 0.1, 0.25  # a subject that stays further off, in this fraction, gets a note
 MAX_CROP_ADVISED, MAX_FILL = 0.6, 0.5  # the most that a note suggests
@@ -162,20 +161,15 @@ def framing_terms(framing: Framing, frames: slice, geometry: FrameGeometry, view
     if (slack < ANYWHERE_UNITS).any():
         low = np.column_stack([framing.scale[frames], nothing, middle - slack])
         high = np.column_stack([nothing + ANYWHERE_UNITS, nothing, middle + slack])
-        weight = np.tile([SCALE_WEIGHT, WEIGHT_MIN, CORRIDOR_WEIGHT, CORRIDOR_WEIGHT], (count, 1)) / 2
-        # |pose - low| + |pose - high| is constant between the two.
-        terms += [Term(_from(end), weight, floor=float(np.sum(weight * (high - low))) / 2) for end in (low, high)]
-        curvature = np.tile([WEIGHT_MIN, WEIGHT_MIN, *PULL_CURVATURE / span**2], (count, 1))
-        terms.append(Term(_from(np.column_stack([nothing, nothing, middle])), curvature, squared=True))
+        weight = np.array([SCALE_WEIGHT, 0, CORRIDOR_WEIGHT, CORRIDOR_WEIGHT]) / 2
+        floor = float(np.sum(weight * (high - low))) / 2  # |pose - low| + |pose - high| is constant between the two
+        terms += [Term(distance_from(end), weight, floor=floor) for end in (low, high)]
+        curvature = np.array([0, 0, *PULL_CURVATURE / span**2])
+        terms.append(Term(distance_from(np.column_stack([nothing, nothing, middle])), curvature, squared=True))
     if framing.centred is not None:
         pull = np.outer(CENTER_WEIGHT / span.min() * np.maximum(view, 1) * framing.presence[frames], [0, 0, 1, 1])
-        terms.append(Term(_from(np.column_stack([nothing, nothing, framing.centred[frames]])), pull + WEIGHT_MIN))
+        terms.append(Term(distance_from(np.column_stack([nothing, nothing, framing.centred[frames]])), pull))
     return tuple(terms)
-
-
-def _from(pose: Float) -> Difference:
-    """The crop's distance from poses (n, 4)."""
-    return Difference(np.ones((1, len(pose)), complex), -to_complex(pose), (Tap(0),))
 
 
 def center_notes(path: SolvedPath, config: PathConfig, hyperlapse: bool = False) -> tuple[str, ...]:

@@ -17,7 +17,7 @@ import numpy as np
 
 from stabilize.core import CameraPath, Float, Timeline
 from stabilize.fields.similarity import Complex, to_complex, to_real
-from stabilize.fields.smoothing import gaussian_mean, in_frames, running_maximum, stretch_maximum, stretches
+from stabilize.fields.smoothing import gaussian_mean, in_frames, running_maximum, smoothstep, stretch_maximum, stretches
 
 # Speeds of the picture's centre and of its roll, in units (half the long side) or radians a second.
 QUICK = 1.5  # a sweep lasts for as long as the camera is quicker
@@ -67,7 +67,7 @@ def _swept(speed: Float, interval_s: float) -> Float:
     if peak.max(initial=0) <= LET_THROUGH[0]:
         return np.zeros_like(speed)
     let_through, hidden = (
-        gaussian_mean(running_maximum(_rise(peak, *limits), 4 * round(sigma) + 1), sigma)[:, None]
+        gaussian_mean(running_maximum(smoothstep(peak, *limits), 4 * round(sigma) + 1), sigma)[:, None]
         for limits in (LET_THROUGH, HIDDEN)
     )
     return np.asarray(let_through * smooth + hidden * (speed - smooth))
@@ -90,7 +90,7 @@ def _run_out(speed: Float, interval_s: float) -> Float:
     lasting = -running_maximum(-distance, round(in_frames(RETURN_S, interval_s)) + 1, before=0)
     beyond = lasting - usual_speed * duration_s
     first = int(beyond.argmax())
-    share = _rise(beyond[first], *RUN_OUT_UNITS) * (1 - _rise(duration_s[first], *RUN_OUT_S))
+    share = smoothstep(beyond[first], *RUN_OUT_UNITS) * (1 - smoothstep(duration_s[first], *RUN_OUT_S))
     run_out[::-1][: first + 1] = share * unusual[: first + 1]
     return gaussian_mean(run_out, in_frames(ONSET_S, interval_s))
 
@@ -111,9 +111,3 @@ def between_sweeps(shift: Complex, shot: slice, timeline: Timeline) -> list[slic
 def _peaks(speed: Float) -> Float:
     """For each pair (m,) the highest speed of the sweep that it belongs to, 0 outside of sweeps."""
     return stretch_maximum(speed, speed > QUICK)
-
-
-def _rise(value: Float, start: float, stop: float) -> Float:
-    """Smoothly from 0 at `start` to 1 at `stop`."""
-    t = ((value - start) / (stop - start)).clip(0, 1)
-    return np.asarray(t * t * (3 - 2 * t))
