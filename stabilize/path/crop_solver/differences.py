@@ -19,11 +19,11 @@ from stabilize.fields.similarity import Complex, inverse, to_complex
 
 @dataclass(frozen=True, slots=True)
 class Tap:
-    """One pose that a difference takes part of."""
+    """One of the poses in a difference."""
 
     frames_ahead: int
     path: int = 0
-    """Of the paths that are solved for together: 0 is the crop's."""
+    """Index among the paths that are solved jointly; 0 is the crop's."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -41,30 +41,30 @@ class Difference:
     """In the order of the frames, and of the paths within a frame."""
 
     def __call__(self, poses: Complex) -> Complex:
-        """Linear part on poses (n, k, 2): (m, 2)."""
+        """Apply the linear part to poses (n, k, 2), and return (m, 2)."""
         out = np.zeros_like(self.offset)
         for factor, tap in zip(self.factor, self.taps, strict=True):
             out += factor[:, None] * poses[tap.frames_ahead :, tap.path][: len(factor)]
         return out
 
     def adjoint(self, rows: Complex, shape: tuple[int, int]) -> Complex:
-        """Transposed linear part on rows (m, 2): for n frames on k paths, `shape`, (n, k, 2)."""
+        """Apply the transposed linear part to rows (m, 2), and return (n, k, 2); `shape` is (n, k)."""
         out = np.zeros((*shape, 2), complex)
         for factor, tap in zip(self.factor, self.taps, strict=True):
             out[tap.frames_ahead :, tap.path][: len(factor)] += factor.conj()[:, None] * rows
         return out
 
     def times(self, factor: Complex) -> Difference:
-        """The same difference along other axes: each of its rows turned and scaled by a factor (m,)."""
+        """Return the difference with each row rotated and scaled by a factor (m,)."""
         return replace(self, factor=self.factor * factor, offset=self.offset * factor[:, None])
 
     def on_path(self, path: int) -> Difference:
-        """The same difference of another path."""
+        """Return the same difference of another path."""
         return replace(self, taps=tuple(Tap(tap.frames_ahead, path) for tap in self.taps))
 
 
 def between_paths(frames: int) -> Difference:
-    """How far path 0 is from path 1 in each frame."""
+    """Return the distance of path 0 from path 1 in each frame."""
     ones = np.ones(frames, complex)
     return Difference(np.stack([ones, -ones]), np.zeros((frames, 2), complex), (Tap(0, 0), Tap(0, 1)))
 
@@ -75,12 +75,12 @@ def distance_from(pose: Float) -> Difference:
 
 
 def _complex(quotient: ArrayLike) -> Complex:
-    """A complex array divided by a real one, which numpy's stubs call real."""
+    """Cast a complex array that was divided by a real one, which NumPy's stubs take for real."""
     return np.asarray(quotient, np.complex128)
 
 
 def differences(steps: Complex, interval: Float, orders: int = 3) -> list[Difference]:
-    """Operators of orders 1 to `orders` for steps (n-1, 2) from each frame to the next.
+    """Return the differences of orders 1 to `orders`, for the steps (n-1, 2) from each frame to the next.
 
     `interval` (n-1,) is the time between frames in units of the median interval, so that frames at uneven times do not
     look like shake.

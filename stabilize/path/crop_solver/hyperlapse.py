@@ -1,10 +1,10 @@
-"""`--hyperlapse`: of the frames near each step, those whose views lie best on a smooth path.
+"""`--hyperlapse`: select the frames whose views give the smoothest path.
 
-After Joshi et al. 2015, Real-Time Hyperlapse Creation via Optimal Frame Selection: dynamic programming weighs how well
-views fit against an even speed. There each frame is matched with many others; here the camera path says how they lie.
-And each step has one frame, so that the output has its length exactly, and sound stays with the pictures.
+After Joshi et al. 2015, Real-Time Hyperlapse Creation via Optimal Frame Selection: dynamic programming weighs the
+alignment of the views against an even speed. The paper matches each frame with many others; here the camera path gives
+their alignment. Each output slot gets exactly one frame, so the duration is exact and the audio stays in sync.
 
-The path of a hyperlapse has the chosen frames alone: their own pts, in a time base that is so many times as short.
+The path contains only the selected frames, with their own pts and a time base divided by the speed-up factor.
 """
 
 from __future__ import annotations
@@ -28,13 +28,13 @@ from stabilize.runtime.progress import SolverProgress
 from stabilize.settings import FuseConfig, PathConfig
 
 # Why these values: docs/decisions.md.
-REACH_STEPS, REACH_FRAMES_MAX = 8, 64  # from a step to the frames that may stand for it
+REACH_STEPS, REACH_FRAMES_MAX = 8, 64  # from an output slot to its candidate frames
 # Costs beside that of the view's acceleration, in squared units a frame:
 TURN_COST = 5.0  # of its speed,
 SPEED_COST = 0.02  # of time that passes twice as fast as it should,
 ACCELERATION_COST = 0.05  # and of a change to that from one frame to the next
 STRIDE_MIN = 0.998  # input frames per output frame: 1, but 29.97 frames/s may stand for 30
-SLOW_ROLL_S = 4.0  # of the input: standard deviation of the Gaussian that tells it from shake
+SLOW_ROLL_S = 4.0  # of the input: standard deviation of the Gaussian that separates it from shake
 WOBBLE_S_MAX = 1.0  # of the input: parallax over a longer time is more than a warp can take out
 
 
@@ -71,7 +71,7 @@ def solve_hyperlapse(
 
 
 def _without_slow_roll(camera: CameraPath) -> CameraPath:
-    """Slow roll is shown as filmed: over many pairs parallax adds up to one, and to undo that tilts the horizon."""
+    """Leave the slow roll in: parallax accumulates as a false roll, and removing that would tilt the horizon."""
     step, sigma = to_complex(camera.step).copy(), in_frames(SLOW_ROLL_S, camera.timeline.interval_s)
     for shot in camera.shots:
         turn = step[shot.start : shot.stop - 1, 0]
@@ -87,22 +87,22 @@ def chosen_frames(camera: CameraPath, shot: slice, times: float) -> Int:
         return np.asarray(steps + shot.start)
     reach = min(round(REACH_STEPS * times), REACH_FRAMES_MAX)
     near = (steps[:, None] + np.arange(-reach, reach + 1)).clip(0, shot.stop - shot.start - 1)
-    near[[0, -1]] = steps[[0, -1], None]  # else what is hard to steady at either end would be left out
+    near[[0, -1]] = steps[[0, -1], None]  # or a shaky end would be skipped
     return np.asarray(shot.start + near[np.arange(len(near)), _cheapest(near, _views(camera, shot), times)])
 
 
 def _views(camera: CameraPath, shot: slice) -> Float:
-    """(n, 3) where each frame looks: its shift, and its roll by how far that moves the picture (RMS), in units."""
+    """Return the accumulated shift and roll (n, 3) of each frame, in units; the roll as an RMS displacement."""
     turn, shift = to_complex(camera.step[shot.start : shot.stop - 1]).T
     radius = np.hypot(*camera.geometry.half_extent) / np.sqrt(3)
     return np.column_stack([running_sum(steps) for steps in (shift.real, shift.imag, radius * np.angle(turn))])
 
 
 def _cheapest(near: Int, views: Float, times: float) -> Int:
-    """Which of its frames (steps, k) each step takes, so that view and time change least, and most evenly."""
+    """Return the index of the best candidate (slots, k) for each slot, by dynamic programming."""
 
     def moves(first: Int, second: Int) -> tuple[Float, Float]:
-        """From each frame of a step to each of the next: the cost (k, k), and what is to stay even (k, k, 4)."""
+        """Return the cost (k, k) and the velocity (k, k, 4) of each move between the candidates of two slots."""
         speed, turn = (second - first[:, None]) / times, views[second] - views[first, None]
         cost = TURN_COST * np.square(turn).sum(axis=2) + SPEED_COST * (speed - 1) ** 2
         return np.where(speed > 0, cost, np.inf), np.dstack([turn, np.sqrt(ACCELERATION_COST) * speed])
@@ -122,7 +122,7 @@ def _cheapest(near: Int, views: Float, times: float) -> Int:
 
 
 def _of_frames(camera: CameraPath, chosen: list[Int], interval_s: float) -> CameraPath:
-    """The path of a camera that took only these frames of each shot, one right after the other."""
+    """Return the camera path of the chosen frames of each shot, at even intervals."""
     frames, steps, timeline = np.concatenate(chosen), to_complex(camera.step), camera.timeline
     step = np.array([reduce(compose, steps[a:b][::-1]) for a, b in pairwise(frames)], complex).reshape(-1, 2)
     starts = list(accumulate(map(len, chosen), initial=0))

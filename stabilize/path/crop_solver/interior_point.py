@@ -34,7 +34,7 @@ NOT_CONVERGED = "the path solver did not converge: try another --smoothness, and
 
 @dataclass(frozen=True, slots=True)
 class Term:
-    """A weighted difference: its squares or its absolute values."""
+    """A weighted difference, of which the squares or the absolute values are summed."""
 
     difference: Difference
     weight: Float

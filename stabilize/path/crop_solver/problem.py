@@ -30,12 +30,11 @@ def crop_problem(  # noqa: PLR0917
     real_scale: Float | None = None,
     further: tuple[Term, ...] = (),
 ) -> Problem:
-    """The problem of n frames whose crop may reach as far as `room` (n, 4) from the middle to each of `crop.SIDES`.
+    """Return the problem of n frames whose crop may reach `room` (n, 4) from the centre to each of `crop.SIDES`.
 
-    The crop is as large as the settings ask for at least, or has a given scale. That is no linear constraint, but its
-    real part is, `real_scale` (n,), given the roll of a solution before. `further` terms are added to the objective.
-
-    Raises SolveError where the room is less than a crop of SCALE_MIN needs.
+    The scale is bounded by the crop limit, or fixed. A fixed scale is not a linear constraint, so `real_scale` (n,)
+    gives its real part at the previous solution's roll. `further` terms are added to the objective. Raises SolveError
+    if a crop of SCALE_MIN does not fit.
     """
     span = output_span(data.camera.geometry, data.window)
     rows, sides = corner_rows(span)
@@ -55,19 +54,19 @@ def crop_problem(  # noqa: PLR0917
 
 
 def within_max_crop(data: SolverInput, frames: slice, room: Float, pose: Float) -> Float:
-    """Solved poses (n, 4), with those enlarged that turn less than the solution before, and so came out too small.
+    """Enlarge the solved poses (n, 4) that exceed the crop limit because they roll less than the previous solution.
 
-    They move towards the largest upright crop in their `room` (n, 4), which keeps them in it.
+    They move towards the largest upright crop in their `room` (n, 4), so they stay inside it.
     """
     largest = _feasible_scale(np.ones(len(pose)), room, output_span(data.camera.geometry, data.window))
     scale = np.hypot(pose[:, 0], pose[:, 1])
     lacking, gain = 1 - data.max_crop(frames) - scale, largest * pose[:, 0] / scale - scale
-    share = np.divide(lacking, gain, out=np.zeros_like(gain), where=(lacking > 0) & (gain > lacking))
-    return np.asarray(pose + share[:, None] * (largest[:, None] * IDENTITY - pose))
+    fraction = np.divide(lacking, gain, out=np.zeros_like(gain), where=(lacking > 0) & (gain > lacking))
+    return np.asarray(pose + fraction[:, None] * (largest[:, None] * IDENTITY - pose))
 
 
 def _feasible_scale(scale_min: Float, room: Float, span: Float) -> Float:
-    """The lower bound (n,) of each frame's scale, lowered where there is no room for it."""
+    """Return the lower bound (n,) of each frame's scale, reduced where it would not fit the room."""
     largest = (room / np.tile(span, 2)).min(axis=1) * (1 - 5e-4)
     if largest.min() < SCALE_MIN:
         raise SolveError(f"the mesh correction leaves less than a third of the frame: {LESS_WOBBLE}")

@@ -1,4 +1,4 @@
-"""Shrinking a crop into the frame, where the solver's constraint did not keep the field inside."""
+"""Shrink the crop where the solver's constraint did not keep the warp inside the frame."""
 
 from __future__ import annotations
 
@@ -12,8 +12,8 @@ from stabilize.errors import SolveError
 from stabilize.fields.warp import Margin
 from stabilize.path.crop import margins
 
-SHRINK_FACTORS = (0.999, 0.995, 0.99, 0.98, 0.95, 0.9, 0.8)  # one after the other: few frames need more than the first
-FADE_FRAMES = 30  # on each side of a frame that shrinks, over which its neighbours shrink less and less
+SHRINK_FACTORS = (0.999, 0.995, 0.99, 0.98, 0.95, 0.9, 0.8)  # applied in turn; few frames need a second
+FADE_FRAMES = 30  # on each side of a frame that shrinks
 LESS_WOBBLE = (
     "raise --max-crop, or turn it off with --set fuse.wobble_limit=0 (with a gyro log, also --set gyro.use=off)"
 )
@@ -22,10 +22,9 @@ LESS_WOBBLE = (
 def shrink_into_frame(
     camera: CameraPath, frames: slice, pose: Float, uniform: bool = False, window: Margin = (0, 0)
 ) -> Float:
-    """Crop poses (n, 4) of some frames, shrunk towards the frame's centre until the field lies inside.
+    """Shrink the crop poses (n, 4) of some frames towards the centre until the warp stays inside.
 
-    Neighbours of a frame that reaches out shrink with it, less and less; with `uniform`, as a static zoom needs it, all
-    frames alike. Raises SolveError where the smallest crop reaches out still.
+    The change fades out over the neighbours; with `uniform`, all frames shrink alike. Raises SolveError if that fails.
     """
     return shrink_until_inside(pose, lambda trial: margins(camera, trial, frames, window)[1] > 0, uniform)
 
@@ -44,6 +43,6 @@ def shrink_until_inside(pose: Float, leaves_frame: Callable[[Float], NDArray[np.
 
 
 def _faded(outside: NDArray[np.bool_]) -> Float:
-    """1 where frames (n,) reach out, falling to 0 within FADE_FRAMES on both sides."""
+    """Return 1 (n,) in the frames that leave the image, falling to 0 within FADE_FRAMES on both sides."""
     around = np.convolve(outside, np.hanning(2 * FADE_FRAMES + 1))
     return np.asarray(around[FADE_FRAMES : FADE_FRAMES + len(outside)].clip(0, 1))

@@ -1,4 +1,4 @@
-"""Paths that others have planned, inside our crop: each crop pose goes to a target as far as the crop allows."""
+"""Follow the poses that another planner, such as a network, has chosen, as far as the crop allows."""
 
 from __future__ import annotations
 
@@ -18,13 +18,13 @@ from stabilize.runtime.progress import SolverProgress
 from stabilize.settings import AxisStrength, PathConfig
 
 Target = Callable[[slice], Float]
-"""target(frames of a shot): crop poses (n, 4) as they would be if there were no crop; their scale does not count."""
+"""target(frames of a shot): the wanted crop poses (n, 4), regardless of the limits. Their scale is ignored."""
 
 
 def solve_towards(
     camera: CameraPath, target: Target, config: PathConfig, progress: SolverProgress | None = None
 ) -> SimilarityPath:
-    """The path that goes to a target, smoothly where it cannot. Raises SolveError where the crop has no room at all."""
+    """Return the path that is nearest to a target, and smooth where it departs from it. Raises SolveError."""
     border = config.output_border
     if border == "crop":
         camera = with_yielding_edges(camera)
@@ -44,6 +44,6 @@ def solve_towards(
 
 
 def still_at(camera: CameraPath, aim: Float) -> CameraPath:
-    """The camera path as it looks to a crop that follows poses (n, 4): there it stands still."""
+    """Return the camera path for which a crop that follows some poses (n, 4) gives a still output."""
     poses = to_complex(aim)
     return replace(camera, step=to_real(compose(poses[1:], inverse(poses[:-1]))))

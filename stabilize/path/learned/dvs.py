@@ -35,9 +35,9 @@ NO_PUBLISHED_WEIGHTS = (
     "run `stabilize weights fetch dvs`, or use --solver dvs"
 )
 Flow = Callable[[], Float]
-"""flow(): optical flow (4, 270, 480) there and back; it is only computed where a network asks for it."""
+"""flow(): forward and backward optical flow (4, 270, 480), computed only if a network needs it."""
 NextTurn = Callable[[Float, Flow], Float]
-"""next_turn((92,) orientations, flow): a turn (4,), as a quaternion (x, y, z, w)."""
+"""next_turn((92,) orientations, flow): a rotation (4,), as a quaternion (x, y, z, w)."""
 Poses = Callable[[Float], Rotation]
 """poses((k,) seconds): the real camera's orientations."""
 
@@ -45,7 +45,7 @@ Poses = Callable[[Float], Rotation]
 def solve_dvs(
     camera: CameraPath, rotation: CameraRotation | None, config: PathConfig, progress: SolverProgress | None = None
 ) -> RotationPath:
-    """The path of the virtual camera. Raises like `solve_rotation`, and UsageError without PyTorch or the weights."""
+    """Return the virtual camera's path. Raises like `solve_rotation`, and UsageError without PyTorch or weights."""
     if rotation is None:
         raise UsageError(NO_ROTATION)
     from stabilize.nets.devices import require_torch
@@ -83,15 +83,15 @@ def solve_dvs(
 
 
 def poses_between(time_s: Float, orientation: Rotation) -> Poses:
-    """Orientations between known ones, and the first and last of them beyond."""
+    """Return a function that interpolates the orientations, and holds the first and the last one beyond them."""
     between = Slerp(time_s, orientation)
     return lambda wanted_s: between(np.clip(wanted_s, time_s[0], time_s[-1]))
 
 
 def turns_by_time(real: Poses, time_s: Float, flows: Sequence[Flow], next_turn: NextTurn) -> Rotation:
-    """The virtual camera's orientations at the times of n frames, with the flow between each and the next.
+    """Return the virtual camera's orientations at the times of n frames, given the flow of each pair.
 
-    The network turns it every 40 ms, whatever the frame rate is; between these times it turns smoothly.
+    The network runs every 40 ms at any frame rate, and a spline interpolates its results.
     """
     count = int(np.ceil((time_s[-1] - time_s[0]) / STEP_S)) + 1
     steps_s = time_s[0] + STEP_S * np.arange(-REACH_STEPS - 1, count + REACH_STEPS)
@@ -100,18 +100,18 @@ def turns_by_time(real: Poses, time_s: Float, flows: Sequence[Flow], next_turn: 
     turn, virtual = Rotation.identity(), [orientation[REACH_STEPS]]
     for now in range(REACH_STEPS + 1, REACH_STEPS + 1 + count):
         anchor = orientation[now - 1].inv()
-        told = orientation[now - REACH_STEPS : now + REACH_STEPS + 1] * anchor
+        context = orientation[now - REACH_STEPS : now + REACH_STEPS + 1] * anchor
         before = virtual[-1] * anchor
-        numbers = [rotation.as_quat(canonical=True).ravel() for rotation in (told, turn.inv() * before, before)]
+        numbers = [rotation.as_quat(canonical=True).ravel() for rotation in (context, turn.inv() * before, before)]
         turn = Rotation.from_quat(next_turn(np.concatenate(numbers), flows[pair[now]]))
         virtual.append(turn * virtual[-1])
     return RotationSpline(steps_s[REACH_STEPS : REACH_STEPS + 1 + count], Rotation.concatenate(virtual))(time_s)
 
 
 def picture_flow(camera: CameraPath, pair: int) -> Float:
-    """Flow (4, 270, 480) of the background there and back between two neighbours, as the network was taught it.
+    """Return the background's forward and backward flow (4, 270, 480) in one pair, scaled as in training.
 
-    That is px over the picture's size, but x over its height and y over its width.
+    That scale divides x by the image's height and y by its width.
     """
     rows, cols = camera.wobble.shape[1:3]
     nodes = node_positions(rows, cols, camera.geometry.half_extent)

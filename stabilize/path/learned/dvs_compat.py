@@ -1,10 +1,10 @@
-"""How the authors' program of DVS turns its virtual camera, with its quirks: for `--solver dvs-compat`.
+"""`--solver dvs-compat`: rotate the virtual camera as the authors' program of DVS does, with its quirks.
 
-- It turns it once a frame, but always by what 40 ms take; the network's memory counts frames.
-- The virtual camera of 40 ms ago is interpolated between earlier results. Where there are none that late, as below 25
-  frames a second, and at the second frame, the real camera's orientation stands in.
-- The network is asked about the first step twice.
-- Turns of less than .07 degrees about an axis are none, and all others are as much smaller.
+- It applies the rotation for 40 ms once per frame, whatever the frame rate; the network's memory counts frames.
+- The virtual pose of 40 ms ago is interpolated from earlier results. Where none is that recent, as below 25 fps and at
+  the second frame, the real pose is used.
+- The network runs twice for the first step.
+- Rotations about an axis are soft-thresholded at 0.07 degrees.
 """
 
 from __future__ import annotations
@@ -17,26 +17,26 @@ from scipy.spatial.transform import Rotation, Slerp
 
 from stabilize.core import Float
 
-STEP_S = 0.04  # between the orientations that the network is told
+STEP_S = 0.04  # between the orientations in the network's input
 REACH_STEPS = 10  # before and after the frame
-QUIET = 0.0006  # of the vector part of a turn: what is less is none
+THRESHOLD = 0.0006  # that threshold, for the vector part of a quaternion
 
 
 def turns_by_frame(
     real: Callable[[Float], Rotation], time_s: Float, flows: Sequence[Any], next_turn: Callable[[Float, Any], Float]
 ) -> Rotation:
-    """The virtual camera's orientations at the times of n frames, with the flow between each and the next."""
+    """Return the virtual camera's orientations at the times of n frames, given the flow of each pair."""
     times: list[float] = []
     virtual: list[Rotation] = []
     for at_s, flow in zip(time_s[1:], flows, strict=True):
         anchor = real(np.array([at_s - STEP_S]))[0].inv()
-        told = real(at_s + STEP_S * np.arange(-REACH_STEPS, REACH_STEPS + 1)) * anchor
+        context = real(at_s + STEP_S * np.arange(-REACH_STEPS, REACH_STEPS + 1)) * anchor
         before = Rotation.concatenate([_virtual_at(at_s - k * STEP_S, times, virtual, real) for k in (2, 1)])
-        numbers = np.concatenate([told.as_quat(), (before * anchor).as_quat()]).ravel()
+        numbers = np.concatenate([context.as_quat(), (before * anchor).as_quat()]).ravel()
         if not times:
             next_turn(numbers, flow)
         turn = next_turn(numbers, flow)
-        turn[:3] = np.sign(turn[:3]) * np.maximum(np.abs(turn[:3]) - QUIET, 0)
+        turn[:3] = np.sign(turn[:3]) * np.maximum(np.abs(turn[:3]) - THRESHOLD, 0)
         times.append(at_s)
         virtual.append(Rotation.from_quat(turn) * before[1])
     return Rotation.concatenate([virtual[0], *virtual])

@@ -87,8 +87,8 @@ def _yu2020_meshes(network: Yu2020, flow: Float32, extent: Extent) -> Iterator[F
     nodes, offsets = node_positions(NODES, NODES, extent), np.zeros((NODES, NODES, 2))
     yield offsets
     for pairs in spool.chunks(len(flow), flow):
-        ahead = _resampled(flow[pairs.start : pairs.stop + WINDOW], nodes, extent)
-        pan = _resampled(flow[-WINDOW:], nodes, extent).mean(axis=0)  # assumed to go on after the end of the shot
+        ahead = _resample(flow[pairs.start : pairs.stop + WINDOW], nodes, extent)
+        pan = _resample(flow[-WINDOW:], nodes, extent).mean(axis=0)  # assumed to go on after the end of the shot
         ahead = np.concatenate([ahead, np.broadcast_to(pan, (WINDOW, *pan.shape))])
         for index, first in enumerate(flow[pairs]):
             window = ahead[index : index + WINDOW].copy()
@@ -116,7 +116,7 @@ def _dut_meshes(network: Smoother, flow: Float32, extent: Extent) -> Iterator[Fl
     nodes, (paths, limits) = node_positions(rows, cols, extent), _trajectories(flow)
     for part in spool.chunks(len(paths), paths, size=DUT_CHUNK_FRAMES):
         first = max(part.start - REACH_FRAMES, 0)
-        near = _resampled(paths[first : part.stop + REACH_FRAMES], nodes, extent)
+        near = _resample(paths[first : part.stop + REACH_FRAMES], nodes, extent)
         path = torch.tensor(np.moveaxis(near, -1, 0), dtype=torch.float32)
         offsets = (network.smoothed(path, limits=limits) - path).movedim(0, -1)
         yield from offsets[part.start - first : part.stop - first].double().numpy()
@@ -132,7 +132,7 @@ def _trajectories(flow: Float32) -> tuple[Float32, tuple[float, float]]:
     return paths, (least, most)
 
 
-def _resampled(fields: Float32, nodes: Float, extent: Extent) -> Float:
+def _resample(fields: Float32, nodes: Float, extent: Extent) -> Float:
     """Interpolate fields (m, rows, cols, 2) at the nodes (rows', cols', 2) of another mesh."""
     points = np.broadcast_to(nodes.reshape(-1, 2), (len(fields), nodes.size // 2, 2))
     return sample(fields, points, extent).reshape(-1, *nodes.shape)

@@ -85,10 +85,10 @@ def _xu2018(half_extent: tuple[float, float]) -> Predictor:
     return (width, height), predict
 
 
-def one_for_each(pictures: Iterator[tuple[int, UInt8]], timeline: Timeline) -> Iterator[UInt8]:
+def one_for_each(images: Iterator[tuple[int, UInt8]], timeline: Timeline) -> Iterator[UInt8]:
     """Yield an image for each frame of a timeline, from (pts, image) in order. A missing one repeats the previous."""
-    (_, picture), following = next(pictures), next(pictures, None)
+    (_, image), following = next(images), next(images, None)
     for pts in timeline.pts.tolist():
         while following is not None and following[0] <= pts:
-            picture, following = following[1], next(pictures, None)
-        yield picture
+            image, following = following[1], next(images, None)
+        yield image

@@ -1,8 +1,7 @@
-"""The path while frames still come: a receding horizon on the offline solver.
+"""Solve one window of live video with the offline solver's objective and crop constraint.
 
-What was shown stays. The frames that are known ahead, and some more in which the camera is taken to go on as it did,
-are solved for together under the same crop constraint; the next few poses are kept, and the rest is solved for again
-when more is known.
+The poses that were shown are fixed. The known frames ahead are solved together with some more, in which the camera is
+assumed to keep its speed.
 """
 
 from __future__ import annotations
@@ -28,19 +27,19 @@ SPEED_S = 0.25  # of the past, by which the camera is taken to go on
 HOLD_WEIGHT = 1e6  # of the poses that were shown: they stay to a thousandth of a pixel
 CENTRE_CURVATURE = 10.0  # of the crop's distance from the centre in frames not known yet; more helps strong shake alone
 TOLERANCE = 1e-2  # of the solver: what is left is solved for again anyway
-START_SLACK_UNITS = 5e-5  # of the start to the constraints, and by what shares of the way inwards it is looked for
-START_SHARES = (0.1, 0.2, 0.35, 0.5, 0.75)
+START_SLACK_UNITS = 5e-5  # of the start to the constraints, and at which fractions of the way inwards it is looked for
+START_FRACTIONS = (0.1, 0.2, 0.35, 0.5, 0.75)
 
 
 def next_poses(camera: CameraPath, shown: Float, count: int, config: PathConfig, expected: Float) -> Float:
-    """Poses (m, 2, 4) of the crop and of the smooth path for all frames of `camera`, one shot.
+    """Return the poses (m, 2, 4) of the crop and of the smooth path for all frames of `camera`, which is one shot.
 
-    Those of the crop go on from what was `shown` (k, 4), and the next `count` lie inside the frame. `expected` (l, 2,
-    4) is the answer of before for the same frames, as far as there is one. Raises SolveError where there is no path.
+    The crop continues from the poses `shown` (k, 4), and its next `count` poses lie inside the frame. `expected` (l, 2,
+    4) is the previous solution for the same frames, as far as it reaches. Raises SolveError if there is no path.
     """
     known, first = len(camera.timeline), len(shown)
     beyond = max(0, first + round(in_frames(HORIZON_S, camera.timeline.interval_s)) + 1 - known)
-    longer = _going_on(camera, beyond, config.aspect is not None)
+    longer = _extrapolate_camera(camera, beyond, config.aspect is not None)
     frames = known + beyond
     expected = np.concatenate([expected, np.tile(expected[-1:], (frames - len(expected), 1, 1))])
     data = solver_input(longer, config, whole_shots=False)
@@ -55,8 +54,8 @@ def next_poses(camera: CameraPath, shown: Float, count: int, config: PathConfig,
     return poses
 
 
-def _going_on(camera: CameraPath, frames: int, reframed: bool = False) -> CameraPath:
-    """The camera path with some more frames, in which the camera turns and shifts at its recent mean speed."""
+def _extrapolate_camera(camera: CameraPath, frames: int, reframed: bool = False) -> CameraPath:
+    """Append frames in which the camera keeps its recent mean velocity."""
     timeline, last = camera.timeline, len(camera.timeline) - 1
     ticks = max(1, round(timeline.interval_s / float(timeline.time_base)))
     pts = np.concatenate([timeline.pts, timeline.pts[-1] + ticks * np.arange(1, frames + 1)])
@@ -69,16 +68,16 @@ def _going_on(camera: CameraPath, frames: int, reframed: bool = False) -> Camera
         spool.resized(camera.wobble, last + 1 + frames),
         (slice(0, last + 1 + frames),),
         level,
-        None if camera.subject is None else _staying(camera.subject, step, reframed),
+        None if camera.subject is None else _extrapolate_subject(camera.subject, step, reframed),
     )
 
 
-def _staying(subject: Subject, step: Float, reframed: bool) -> Subject:
-    """The subject in some more frames, in which it moves as the camera does, by its `step` (m, 4).
+def _extrapolate_subject(subject: Subject, step: Float, reframed: bool) -> Subject:
+    """Append frames in which the subject moves with the camera's `step` (m, 4).
 
     Where it is `reframed`, those steps count as not measured: the window expects it to keep its place in the frame.
     """
-    last = {name: getattr(subject, name)[-1:] for name in ("centre", "share", "weight")}
+    last = {name: getattr(subject, name)[-1:] for name in ("centre", "fraction", "weight")}
     more = {name: np.repeat(value, len(step), axis=0) for name, value in last.items()} | {"step": step}
     if reframed:
         more["weight"] = np.zeros(len(step))
@@ -88,7 +87,7 @@ def _staying(subject: Subject, step: Float, reframed: bool) -> Subject:
 
 
 def _mean_step(camera: CameraPath) -> Float:
-    """The mean of the last steps, later ones counting for more; zoom is not taken to go on."""
+    """Return an exponentially weighted mean of the last steps, without their zoom."""
     count = min(len(camera.step), max(1, round(in_frames(SPEED_S, camera.timeline.interval_s))))
     if not count:
         return IDENTITY
@@ -98,24 +97,24 @@ def _mean_step(camera: CameraPath) -> Float:
 
 
 def _room(data: SolverInput, crop: Float) -> Float:
-    """How far (n, 4) the crop may reach to each side, by the margins that poses (n, 4) near it need."""
+    """Return how far (n, 4) the crop may reach to each side, from the margins of nearby poses (n, 4)."""
     needed, _ = margins(data.camera, crop, slice(0, len(crop)), data.window)
     return np.asarray(np.tile(half_span(data.camera.geometry), 2) - running_maximum(needed, 5) - SAFETY_UNITS)
 
 
 def _problem(data: SolverInput, room: Float, shown: Float, expected: Float, known: int) -> Problem:
-    """Like that of a window offline, with the poses that were shown held, and a start near the `expected` ones."""
+    """Return the offline problem with the shown poses fixed, and a start near the `expected` ones."""
     frames, first = len(room), len(shown)
     whole, crop = slice(0, frames), expected[:, 0]
     balance = with_calm(Balance.even(frames), expected, data.interval_s)
     problem = crop_problem(data, whole, room, balance, further=_held_and_centred(shown, known, frames))
     limit = problem.limit.copy()
     limit[:first] = np.maximum(limit[:first], shown @ problem.g.T + SAFETY_UNITS)  # they were inside by other margins
-    return replace(problem, limit=limit, start=_near(crop, problem.start, problem.g, limit))
+    return replace(problem, limit=limit, start=_warm_start(crop, problem.start, problem.g, limit))
 
 
 def _held_and_centred(shown: Float, known: int, frames: int) -> tuple[Term, ...]:
-    """The crop stays where it was shown, and in frames that are not known yet it is drawn to the middle."""
+    """Return the terms that fix the shown poses, and pull those of unknown frames to the centre."""
     terms = []
     if len(shown):
         terms.append(towards(shown, np.array(HOLD_WEIGHT)))
@@ -126,11 +125,11 @@ def _held_and_centred(shown: Float, known: int, frames: int) -> tuple[Term, ...]
     return tuple(terms)
 
 
-def _near(expected: Float, inside: Float, rows: Float, limit: Float) -> Float:
-    """A start strictly inside the constraints, and otherwise near the `expected` poses: half as many steps to go."""
+def _warm_start(expected: Float, inside: Float, rows: Float, limit: Float) -> Float:
+    """Return a start strictly inside the constraints and near the `expected` poses, which halves the iterations."""
     start, open_ = inside.copy(), np.ones(len(inside), bool)
-    for share in START_SHARES:
-        nearer = (1 - share) * expected + share * inside
+    for fraction in START_FRACTIONS:
+        nearer = (1 - fraction) * expected + fraction * inside
         fits = open_ & ((limit - nearer @ rows.T).min(axis=1) > START_SLACK_UNITS)
         start[fits], open_ = nearer[fits], open_ & ~fits
     return start

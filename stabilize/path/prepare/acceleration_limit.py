@@ -1,8 +1,7 @@
-"""A bound on the acceleration that following a subject may add to the background.
+"""Limit the acceleration that following a subject may add to the background.
 
-What the output follows, the background does in reverse. A subject's own bounce, or a jump of its tracker, must not
-become a jerk that the input lacks. So the motion to follow is replaced by the nearest one whose acceleration stays
-below that of the input around the same time. It leaves the original only around such moments, and rejoins it.
+A subject's bounce, or a jump of its tracker, must not become a jerk of the background. The motion to follow is replaced
+by the nearest one whose acceleration stays below the input's around the same time.
 """
 
 from __future__ import annotations
@@ -20,20 +19,20 @@ UNSEEN_UNITS = 0.002  # per frame squared, allowed even where the camera stands 
 SHARED_PAIRS = 25  # over which the demands of the axes are compared
 DEMAND_MIN = 0.3  # fraction of the limit that an axis is taken to ask for at least
 ITERATIONS_MAX, TOLERANCE = 80, 1e-4  # of the mean complementarity, in squares of the limit
-CENTRING, STEP_SHARE = 0.15, 0.95  # fractions of the gap that a step aims at, and of its way to the nearest bound
+CENTRING, STEP_FRACTION = 0.15, 0.95  # fractions of the gap that a step aims at, and of its way to the nearest bound
 
 
 def allowed_acceleration(background: Complex, interval_s: float) -> Float:
-    """The limit (m-1,), units per frame squared, between the background's shifts (m,) in the input."""
+    """Return the limit (m-1,) in units per frame squared, from the background's shifts (m,) in the input."""
     around = 2 * round(in_frames(AROUND_S, interval_s)) + 1
     own = np.abs(np.diff(background))  # all of it is needed to follow what stands still in the frame
     return np.asarray(np.maximum(own, OF_INPUT * running_maximum(own, around)) + UNSEEN_UNITS)
 
 
 def limit_acceleration(shift: Complex, limit: Float) -> Complex:
-    """The shifts (m,) nearest to `shift`, in least squares, that change by at most `limit` (m-1,) from pair to pair.
+    """Return the shifts (m,) nearest to `shift`, in least squares, that change by at most `limit` (m-1,) per pair.
 
-    Their sum is the same, so the path ends where it did. The axes share the limit by how much of it each asks for.
+    Their sum is unchanged, so the path ends where it did. The axes divide the limit by their demand.
     """
     change = np.diff(shift)
     if (np.abs(change) <= limit).all():
@@ -45,7 +44,7 @@ def limit_acceleration(shift: Complex, limit: Float) -> Complex:
 
 
 def _nearest(wanted: Float, limit: Float) -> Float:
-    """The same along one axis, by a primal-dual interior-point method: every iterate keeps the limit and the sum."""
+    """Solve one axis by a primal-dual interior-point method, in which every iterate keeps the limit and the sum."""
     values = np.full(len(wanted), wanted.mean())
     sign = np.array([[1.0], [-1.0]])  # of the upper and the lower bound
     multiplier = np.full((2, len(limit)), np.abs(np.cumsum(wanted - values)).max() + limit.max())
@@ -61,6 +60,6 @@ def _nearest(wanted: Float, limit: Float) -> Float:
         step = banded.solve(factor, wanted - values + np.diff(aim[0] - aim[1], prepend=0, append=0))
         used = sign * np.diff(step)
         raised = aim - multiplier + barrier * used
-        length = STEP_SHARE / max(float((used / slack).max()), float((-raised / multiplier).max()), STEP_SHARE)
+        length = STEP_FRACTION / max(float((used / slack).max()), float((-raised / multiplier).max()), STEP_FRACTION)
         values, multiplier = values + length * step, multiplier + length * raised
     return values

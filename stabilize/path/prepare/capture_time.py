@@ -1,8 +1,7 @@
-"""Time between the captures of frames, where the container's time stamps say something else.
+"""Estimate the true intervals between frames where the timestamps are wrong.
 
-Recorders write uneven time stamps over even captures, and containers round them. A path that is smooth in such a time
-is not smooth in the frames that are shown. Where an interval differs from those around it, the camera's motion decides:
-did the picture move on in proportion to the interval, or as from any frame to the next?
+Recorders write uneven timestamps for evenly captured frames, and containers round them. A path that is smooth in those
+timestamps would stutter. An unusual interval is therefore believed only if the image moved in proportion to it.
 """
 
 from __future__ import annotations
@@ -20,33 +19,33 @@ PREDICTION_PRIOR_PAIRS = 10  # of evidence for the plain mean of the neighbours 
 NOISE_UNITS = 3e-4  # of a measured motion, 0.1 px of 640
 EVIDENCE_SIGMA_S = 1.0  # within which intervals are judged together,
 PAIR_EVIDENCE_MAX, NEAR_EVIDENCE_MAX = 4.0, 8.0  # log likelihood ratios that a neighbour, and all, may contribute
-PRIOR = -0.5  # log odds that an odd interval is true: of those in ../shared/data/clips, hardly any is
-PASSES = 4  # each with the speeds by the intervals of the one before
-INTERVAL_MIN, INTERVAL_MAX = 0.25, 4.0  # usual intervals: what an interval may do at most
+PRIOR = -0.5  # log odds that an unusual interval is true; in real recordings, few are
+PASSES = 4  # each uses the intervals of the previous one
+INTERVAL_MIN, INTERVAL_MAX = 0.25, 4.0  # relative to the median interval
 
 
 def capture_intervals(camera: CameraPath) -> Float:
-    """Time (n-1,) between the captures of neighbouring frames, in units of the median interval."""
+    """Return the times (n-1,) between the captures of neighbouring frames, relative to the median interval."""
     intervals = camera.timeline.intervals.clip(INTERVAL_MIN, INTERVAL_MAX)
     sigma = in_frames(EVIDENCE_SIGMA_S, camera.timeline.interval_s)
     shift = to_complex(camera.step)[:, 1]
     for shot in camera.shots:
         pairs = slice(shot.start, max(shot.stop - 1, shot.start))
-        if np.ptp(intervals[pairs]) if shot.stop - shot.start > 2 else False:
-            intervals[pairs] = _of_shot(intervals[pairs], shift[pairs], sigma)
+        if shot.stop - shot.start > 2 and np.ptp(intervals[pairs]):
+            intervals[pairs] = _shot_intervals(intervals[pairs], shift[pairs], sigma)
     return np.asarray(intervals)
 
 
-def _of_shot(intervals: Float, shift: Complex, sigma: float) -> Float:
-    usual = _usual(intervals)
+def _shot_intervals(intervals: Float, shift: Complex, sigma: float) -> Float:
+    usual = _typical_interval(intervals)
     ratio, factor = intervals / usual, np.ones(len(usual))
     for _ in range(PASSES):
-        factor = ratio ** _share(_evidence(ratio, shift / usual, factor), sigma)
+        factor = ratio ** _probability(_evidence(ratio, shift / usual, factor), sigma)
     return np.asarray(usual * factor)
 
 
-def _usual(intervals: Float) -> Float:
-    """The interval (n,) that is usual around each pair: a mean of running medians of the same rate."""
+def _typical_interval(intervals: Float) -> Float:
+    """Return the typical interval (n,) around each pair: a mean of the running medians that have the same rate."""
     median = running_median(intervals, LOCAL_PAIRS, "symmetric")
     padded = np.pad(median, LOCAL_PAIRS // 2, mode="reflect")
     total, count = np.zeros(len(median)), np.zeros(len(median))
@@ -58,8 +57,8 @@ def _usual(intervals: Float) -> Float:
     return np.asarray(total / count)
 
 
-def _share(evidence: Float, sigma: float) -> Float:
-    """Probability (n,) of each interval being true, by its own evidence and that of its neighbourhood."""
+def _probability(evidence: Float, sigma: float) -> Float:
+    """Return the probability (n,) that each interval is true, from its own and its neighbours' evidence."""
     bounded = evidence.clip(-PAIR_EVIDENCE_MAX, PAIR_EVIDENCE_MAX)
     radius = round(4 * sigma)
     bell = np.exp(-0.5 * (np.arange(-radius, radius + 1) / sigma) ** 2)
@@ -69,13 +68,13 @@ def _share(evidence: Float, sigma: float) -> Float:
 
 
 def _evidence(ratio: Float, shift: Complex, factor: Float) -> Float:
-    """Log likelihood ratio (n,) of each interval being true against it being the usual one.
+    """Return the log likelihood ratio (n,) of each stated interval against the typical one.
 
-    By the shift (n,) that the speeds of the neighbouring pairs predict, from their intervals `factor` (n,) so far, in
-    units of the usual one. Errors are of Student's distribution with 2 degrees of freedom: a camera jerks at times.
+    The neighbours' speeds predict each `shift` (n,); `factor` (n,) is the current estimate of their relative intervals.
+    The errors follow Student's distribution with 2 degrees of freedom, because a camera sometimes jerks.
     """
     speed = shift / factor
-    predicted = _predicted(speed)
+    predicted = _predict_speed(speed)
     # The median of |error|^2 is ln 2 times its mean where errors are Gaussian.
     spread = running_median(np.abs(speed - predicted) ** 2, LOCAL_PAIRS, "symmetric") / np.log(2)
     as_usual, as_stated = (
@@ -88,8 +87,8 @@ def _log_likelihood(error2: Float, variance: Float) -> Float:
     return np.asarray(-np.log(variance) - 2 * np.log1p(error2 / (2 * variance)))
 
 
-def _predicted(speed: Complex) -> Complex:
-    """Of each pair (n,), from its neighbours on both sides, by the weights that fit the shot best."""
+def _predict_speed(speed: Complex) -> Complex:
+    """Predict the speed (n,) of each pair from its neighbours, with weights fitted to the shot."""
     padded = np.pad(speed, NEIGHBOUR_PAIRS, mode="reflect")
     n, middle = len(speed), NEIGHBOUR_PAIRS
     both = np.stack(

@@ -1,9 +1,8 @@
-"""Where the window of `--aspect` or `--center` has to be.
+"""Place the output window for `--aspect` and `--center`.
 
-A window of another shape must hold the subject's head, however the background then moves; with no subject it must stay
-near the centre of the frame. Both are a corridor for its pose, in which the solver is free to smooth. Leaving the
-corridor costs far more than shake (an exact penalty), but is not forbidden: so there is a solution where the head does
-not fit, or is at the frame's edge. The corridor itself moves without a jerk that the input lacks.
+A window with another aspect ratio must contain the subject's head, or stay near the centre if there is no subject. Both
+give a corridor for its pose, within which the solver smooths freely. Leaving the corridor has an exact penalty instead
+of a constraint, so there is a solution even if the head does not fit. The corridor itself moves without a new jerk.
 """
 
 from __future__ import annotations
@@ -45,12 +44,12 @@ PULL_CURVATURE = 5.0  # of the distance from the middle of the corridor, in half
 CENTER_ROOM = 0.75  # fraction of the crop's room that `center` may use: the rest is left to stabilise with
 OFF_CENTRE_UNITS, OFF_CENTRE_FRAMES = 0.1, 0.25  # a subject that stays further off, in this fraction, gets a note
 MAX_CROP_ADVISED, MAX_FILL = 0.6, 0.5  # the most that a note suggests
-NARROW_MARGIN = 0.2  # of the frame, at each side of a window, from which on it may miss what is filmed
+NARROW_MARGIN = 0.2  # of the frame, at each side of a window, beyond which it may miss the subject
 
 
 @dataclass(frozen=True, slots=True)
 class Framing:
-    """Where the window has to be in n frames; positions are in units of the rectified frame."""
+    """The corridor of the window in n frames. Positions are in units of the rectified frame."""
 
     middle: Float
     """(n, 2) of the corridor."""
@@ -65,7 +64,7 @@ class Framing:
 
 
 def framing_of(camera: CameraPath, config: PathConfig, window: Margin) -> Framing | None:
-    """The framing for an output that differs from the frame by `window`; None where nothing asks for one."""
+    """Return the framing of an output with the margin `window`, or None if the settings ask for none."""
     subject, frames, interval_s = camera.subject, len(camera.timeline), camera.timeline.interval_s
     if not (any(window) or (config.center and subject is not None)):
         return None
@@ -88,13 +87,13 @@ def framing_of(camera: CameraPath, config: PathConfig, window: Margin) -> Framin
 
 
 def _presence(share: Float, interval_s: float) -> Float:
-    """(n,) 1 within HELD_S of a subject, falling smoothly to 0."""
+    """Return 1 (n,) within HELD_S of a subject, falling smoothly to 0."""
     held = running_maximum((share > 0).astype(np.float64), 2 * round(in_frames(HELD_S, interval_s)) + 1)
     return gaussian_mean(held, in_frames(FADE_S, interval_s)).clip(0, 1)
 
 
 def _room(camera: CameraPath, config: PathConfig, window: Margin) -> Float:
-    """How far (n, 2) the window's centre can be from that of the frame."""
+    """Return how far (n, 2) the window's centre can be from the frame's."""
     frame, output = half_span(camera.geometry), output_span(camera.geometry, window)
     if config.output_border != "crop":
         return np.tile(frame * (1 + 2 * config.max_fill) - output, (len(camera.timeline), 1))
@@ -104,7 +103,7 @@ def _room(camera: CameraPath, config: PathConfig, window: Margin) -> Float:
 def _around_head(
     camera: CameraPath, subject: Subject, shot: slice, config: PathConfig, window: Margin
 ) -> tuple[Float, Float, Float]:
-    """Middle (n, 2) and slack (n, 2) of the corridor in which a window holds the head, and the scale (n,) for that."""
+    """Return the centre (n, 2), slack (n, 2) and smallest scale (n,) at which the window contains the head."""
     interval_s, frame = camera.timeline.interval_s, half_span(camera.geometry)
     output = output_span(camera.geometry, window)
     centre, half = head_boxes(subject, camera.geometry, shot)
@@ -125,7 +124,7 @@ def _around_head(
 
 
 def _without_jerks(position: Float, step: Float, interval_s: float) -> Float:
-    """Positions (n, 2) near the given ones, which move against a background of steps (n-1, 4) without a jerk."""
+    """Return the nearest positions (n, 2) that move without a jerk against a background of steps (n-1, 4)."""
     if len(step) < 2:
         return position
     at = position @ np.array([1, 1j])
@@ -136,7 +135,7 @@ def _without_jerks(position: Float, step: Float, interval_s: float) -> Float:
 
 
 def within_reach(framing: Framing, shown: Float, step: Float, interval_s: float) -> Framing:
-    """The corridor widened so that it can be reached without a jerk from the poses that were `shown` (k, 4).
+    """Widen the corridor so that it can be reached without a jerk from the poses already `shown` (k, 4).
 
     In live video a subject is found at once, however far from the window. `step` (n-1, 4) is the background's.
     """
@@ -154,7 +153,7 @@ def within_reach(framing: Framing, shown: Float, step: Float, interval_s: float)
 
 
 def framing_terms(framing: Framing, frames: slice, geometry: FrameGeometry, view: Float) -> tuple[Term, ...]:
-    """The penalties for some frames, whose width has a reward `view` (n,)."""
+    """Return the penalties for some frames, in which the retained width has the reward `view` (n,)."""
     span, count = half_span(geometry), frames.stop - frames.start
     middle, slack, nothing = framing.middle[frames], framing.slack[frames], np.zeros(count)
     terms = []
@@ -173,7 +172,7 @@ def framing_terms(framing: Framing, frames: slice, geometry: FrameGeometry, view
 
 
 def center_notes(path: SolvedPath, config: PathConfig, hyperlapse: bool = False) -> tuple[str, ...]:
-    """Why the subject is not in the middle, or a narrow window has none to follow, and which option helps."""
+    """Return a warning if the subject cannot be centred, or if a narrow window has none to follow."""
     if not isinstance(path, SimilarityPath):
         return ()
     if not config.center:

@@ -1,6 +1,6 @@
-"""Where a subject's head is, from its silhouette alone: the top of it, about as high as it is wide.
+"""Locate a subject's head without a network, as the top of its silhouette that is about as high as it is wide.
 
-Of something that is wider than high, such as a car or an animal, that is the whole. No network is needed.
+For a wide object, such as a car or an animal, that is the whole silhouette.
 """
 
 from __future__ import annotations
@@ -11,18 +11,18 @@ import numpy as np
 from stabilize.core import Float, FrameGeometry, Subject, UInt8
 from stabilize.runtime import spool
 
-SHOWN = 0.5  # of the best cell's cover, from which a cell is inside the silhouette
+INSIDE = 0.5  # of the best cell's cover, from which a cell is inside the silhouette
 HEIGHT_IN_WIDTHS = 1.0  # of the part of a head that no shoulder reaches into
 BLUR_CELLS = 0.5  # by which a silhouette is wider and higher than what it shows
 NECK_CELLS = 1.75  # added below: a silhouette does not show where the chin is
-LOYALTY = 3.0  # how much more a separate silhouette counts where it was the chosen one in the frame before
+HYSTERESIS = 3.0  # how much more a separate silhouette counts where it was the chosen one in the frame before
 UNKNOWN_HALF_UNITS = 0.08  # half size of a subject without a silhouette
 
 
 def head_boxes(subject: Subject, geometry: FrameGeometry, shot: slice) -> tuple[Float, Float]:
-    """Centre (n, 2) and half size (n, 2) of the head in each frame of a shot, units of the stored frame.
+    """Return the centre (n, 2) and half size (n, 2) of the head in each frame of a shot, in units of the stored frame.
 
-    In frames without a silhouette it keeps its place relative to the subject's centre; if none has one, it is there.
+    In frames without a silhouette, its offset from the subject's centre is interpolated, or 0 if no frame has one.
     """
     frames = shot.stop - shot.start
     boxes = np.full((frames, 4), np.nan)
@@ -45,20 +45,20 @@ def head_boxes(subject: Subject, geometry: FrameGeometry, shot: slice) -> tuple[
 
 
 def _one_silhouette(cover: UInt8, before: Float) -> Float:
-    """The cover (rows, cols), 0 to 1, of the largest connected part; between two people a window would show neither."""
+    """Return the largest connected part (rows, cols), 0 to 1. A window between two people would show neither."""
     level = cover / cover.max()
-    count, labels = cv2.connectedComponents((level >= SHOWN).astype(np.uint8))
+    count, labels = cv2.connectedComponents((level >= INSIDE).astype(np.uint8))
     if count > 2:
-        mass = np.bincount(np.asarray(labels, np.intp).ravel(), (level * (1 + LOYALTY * before)).ravel())
+        mass = np.bincount(np.asarray(labels, np.intp).ravel(), (level * (1 + HYSTERESIS * before)).ravel())
         chosen = (labels == 1 + mass[1:].argmax()).astype(np.uint8)
         level *= cv2.dilate(chosen, np.ones((3, 3), np.uint8))
     return np.asarray(level)
 
 
 def _upright_head(level: Float) -> tuple[float, float, float, float]:
-    """Centre x, y and half width, half height of the top of a silhouette (rows, cols); the frame spans -1 to 1."""
+    """Return the centre and half size of the top of a silhouette (rows, cols), in a frame that spans -1 to 1."""
     rows, cols = level.shape
-    core = (((level - SHOWN) / (1 - SHOWN)).clip(0, 1) + level * (level >= SHOWN / 2)) / 2  # faint cells count less
+    core = (((level - INSIDE) / (1 - INSIDE)).clip(0, 1) + level * (level >= INSIDE / 2)) / 2  # faint cells count less
     widths, filled = core.sum(axis=1), core.max(axis=1)
     below_top = np.cumsum(filled)  # height of the silhouette down to the lower edge of each row
     height = below_top[-1]

@@ -1,12 +1,11 @@
-"""Sweeps of the camera that no crop can follow: a phone that is lowered, a whip pan, a blow.
+"""Exclude the moves that no crop can follow: a whip pan, a blow, or a phone that is lowered.
 
-The squares that the solver minimises would bend the path for seconds around such a moment. So a sweep is taken out of
-what is solved for: it is shown as filmed, and what is around it is steadied as if it were not there.
+A least-squares path would bend for seconds around such a sweep. It is therefore subtracted from the steps: it stays in
+the output, and the frames around it are stabilised as if it were not there.
 
-Within a shot only a very fast move is a sweep, because a slower one is a pan that should be eased in and out. At either
-end of a shot much less is enough: a camera that is raised or lowered there has no path on the other side to ease into,
-and making room for it would change the crop's zoom and position for seconds. Such a run-out is found by comparing the
-end of the shot with the camera's usual speed.
+Within a shot only a very fast move is a sweep; a slower one is a pan, which should be eased. At either end of a shot
+much less is enough, because there is no path beyond it to ease into. Such a run-out is found by comparing the end of
+the shot with the camera's usual speed.
 """
 
 from __future__ import annotations
@@ -19,12 +18,12 @@ from stabilize.core import CameraPath, Float, Timeline
 from stabilize.fields.similarity import Complex, to_complex, to_real
 from stabilize.fields.smoothing import gaussian_mean, in_frames, running_maximum, smoothstep, stretch_maximum, stretches
 
-# Speeds of the picture's centre and of its roll, in units (half the long side) or radians a second.
+# Speeds of the frame's centre and of its roll, in units (half the long side) or radians a second.
 QUICK = 1.5  # a sweep lasts for as long as the camera is quicker
-LET_THROUGH = 2.8, 3.8  # peaks from which on a sweep's smooth motion is let through, from none of it to all
-HIDDEN = 4.0, 6.0  # the same of the shake on it: another view appears within half a second, and nothing is seen before
+LET_THROUGH = 2.8, 3.8  # peak speeds at which none and all of a sweep's smooth motion is kept
+HIDDEN = 4.0, 6.0  # the same for the shake on it, which is invisible if the view changes within half a second
 EDGE_S = 0.2  # before and after a sweep, in which it begins and ends: no report takes them for shake
-SMOOTH_S = 0.15  # standard deviation of the Gaussian that tells a sweep's smooth motion from the shake on it
+SMOOTH_S = 0.15  # standard deviation of the Gaussian that separates a sweep's smooth motion from the shake on it
 USUAL_S = 4.0  # at an end of a shot, over which the camera's usual velocity and the spread about it are measured
 USUAL_MEDIANS = 2.0  # of that spread: 94 % of the speeds of Gaussian shake are lower
 RUN_OUT_UNITS = 0.1, 0.2  # distance beyond the usual speed's at which none and all of a run-out is let through
@@ -34,7 +33,7 @@ ONSET_S = 0.05  # standard deviation of the Gaussian that rounds off the start o
 
 
 def without_sweeps(camera: CameraPath, intervals: Float, *, whole_shots: bool = True) -> CameraPath:
-    """The camera path without its sweeps, over `intervals` (n-1,) in units of the median.
+    """Return the camera path without its sweeps. `intervals` (n-1,) are relative to the median.
 
     Only `whole_shots` have run-outs: the ends of a window of live video are not the ends of a shot.
     """
@@ -46,7 +45,7 @@ def without_sweeps(camera: CameraPath, intervals: Float, *, whole_shots: bool = 
 
 
 def _without_sweeps(step: Float, intervals: Float, interval_s: float, is_whole: bool) -> Float:
-    """The steps (m, 4) of one shot."""
+    """Return the steps (m, 4) of one shot without its sweeps."""
     time_s = intervals[:, None] * interval_s
     turn = to_complex(step)[:, 0]
     speed = np.column_stack([step[:, 2:], np.angle(turn)]) / time_s
@@ -60,7 +59,7 @@ def _without_sweeps(step: Float, intervals: Float, interval_s: float, is_whole: 
 
 
 def _swept(speed: Float, interval_s: float) -> Float:
-    """The part of a shot's velocities (m, 3) that belongs to sweeps."""
+    """Return the part of a shot's velocities (m, 3) that belongs to sweeps."""
     sigma = in_frames(SMOOTH_S, interval_s)
     smooth = gaussian_mean(speed, sigma)
     peak = _peaks(np.linalg.norm(smooth, axis=1))
@@ -74,7 +73,7 @@ def _swept(speed: Float, interval_s: float) -> Float:
 
 
 def _run_out(speed: Float, interval_s: float) -> Float:
-    """The part of a shot's velocities (m, 3) with which the camera leaves its view at the end.
+    """Return the part of a shot's velocities (m, 3) with which the camera leaves its view at the end.
 
     It starts at the frame from which the camera gets farthest beyond where its usual speed would take it: the change
     point of a cumulative sum. A swing that comes back gets nowhere, and a steady pan is the usual velocity.
@@ -90,13 +89,13 @@ def _run_out(speed: Float, interval_s: float) -> Float:
     lasting = -running_maximum(-distance, round(in_frames(RETURN_S, interval_s)) + 1, before=0)
     beyond = lasting - usual_speed * duration_s
     first = int(beyond.argmax())
-    share = smoothstep(beyond[first], *RUN_OUT_UNITS) * (1 - smoothstep(duration_s[first], *RUN_OUT_S))
-    run_out[::-1][: first + 1] = share * unusual[: first + 1]
+    fraction = smoothstep(beyond[first], *RUN_OUT_UNITS) * (1 - smoothstep(duration_s[first], *RUN_OUT_S))
+    run_out[::-1][: first + 1] = fraction * unusual[: first + 1]
     return gaussian_mean(run_out, in_frames(ONSET_S, interval_s))
 
 
 def between_sweeps(shift: Complex, shot: slice, timeline: Timeline) -> list[slice]:
-    """The parts of a shot between sweeps that hide the view, by the steps (n-1,) of its centre, in units."""
+    """Return the parts of a shot between the sweeps that hide the view, from its shifts (n-1,) in units."""
     interval_s = timeline.interval_s
     intervals = timeline.intervals[shot.start : shot.stop - 1].clip(min=0.5)  # a repeated timestamp is no sweep
     speed = shift / (intervals * interval_s)
@@ -109,5 +108,5 @@ def between_sweeps(shift: Complex, shot: slice, timeline: Timeline) -> list[slic
 
 
 def _peaks(speed: Float) -> Float:
-    """For each pair (m,) the highest speed of the sweep that it belongs to, 0 outside of sweeps."""
+    """Return the peak speed (m,) of the sweep that each pair belongs to, or 0."""
     return stretch_maximum(speed, speed > QUICK)

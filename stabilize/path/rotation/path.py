@@ -1,4 +1,4 @@
-"""A path of rotations: a virtual camera that turns smoothly, fed by the real camera and its lens."""
+"""The result of the rotation-based solvers: the orientation and zoom of a virtual camera in each frame."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ AHEAD_MIN = 0.1  # z of the optical axis one frame later: nearer to a right angl
 
 @dataclass(frozen=True, slots=True)
 class RotationPath:
-    """A solved path, as a renderer needs it (`core.StablePath`) and with what a report says of it."""
+    """A virtual camera that views the frames of the real one. It implements `SolvedPath`."""
 
     timeline: Timeline
     """Of n frames."""
@@ -39,11 +39,11 @@ class RotationPath:
     virtual: Float
     """(n, 3) rotation vectors of R_world_virtual."""
     zoom: Float
-    """(n,) by which the picture of the virtual camera is enlarged."""
+    """(n,) magnification of the virtual camera."""
     correction: LensCorrection
-    """The picture of the virtual camera at zoom 1: that of the real lens, or with less of its distortion."""
+    """The virtual camera's lens at zoom 1: the real lens, or one with less distortion."""
     notes: tuple[str, ...] = ()
-    """For the user."""
+    """Messages for the user."""
 
     def __post_init__(self) -> None:
         frames = len(self.timeline)
@@ -68,12 +68,12 @@ class RotationPath:
 
     @property
     def width_share(self) -> Float:
-        """(n,) share of the frame's width that is still shown."""
+        """(n,) retained fraction of the frame's width."""
         return self.correction.width_share(self.geometry) / self.zoom
 
     @property
     def crop(self) -> Float:
-        """(n,) share of the width that is cropped by the zoom, beyond what correcting the lens takes."""
+        """(n,) fraction of the width that the zoom crops, in addition to the lens correction."""
         return 1 - 1 / self.zoom
 
     @property
@@ -83,7 +83,7 @@ class RotationPath:
 
     @property
     def edge_crop(self) -> Float:
-        """(n, 4) shares of the width or height that the left, right, top and bottom edge lose."""
+        """(n, 4) fractions of the width or height that the left, right, top and bottom edge lose."""
         back = (Rotation.from_rotvec(self.camera.orientation).inv() * Rotation.from_rotvec(self.virtual)).as_rotvec()
         middles = []
         for part in spool.chunks(len(self.timeline), self.camera.line_turn):
@@ -92,17 +92,17 @@ class RotationPath:
         return edge_crop(on_frame(np.concatenate(middles)), self.geometry)
 
     def resized(self, geometry: FrameGeometry) -> RotationPath:
-        """The same path for the same frames in another size."""
+        """Return the same path for another frame size."""
         return replace(self, geometry=geometry)
 
     def poses(self) -> tuple[Complex, Complex]:
-        """(n, 2) each: roll and shift of the middle in units, added up over the frames, of the input and the output."""
+        """Return the accumulated roll and shift (n, 2) of the input and of the output, in units."""
         before, after = self._steps(self.camera.orientation), self._steps(self.virtual)
         after[:, 2:] /= self.width_share[1:, None]  # the crop enlarges it
         return poses_along(before), poses_along(after)
 
     def _steps(self, orientation: Float) -> Float:
-        """Similarities (n-1, 4) by which the world at infinity moves in the middle of the frame."""
+        """Return the similarities (n-1, 4) by which distant points move at the centre of the frame."""
         R = Rotation.from_rotvec(orientation)
         relative = R[1:].inv() * R[:-1]
         ahead = relative.apply([0.0, 0.0, 1.0])
@@ -111,18 +111,16 @@ class RotationPath:
         return np.column_stack([np.cos(roll), np.sin(roll), shift])
 
     def field(self, source: int, time_s: float) -> WarpField:
-        """Where each pixel of the output at `time_s` comes from in frame `source`, any frame of the same shot.
+        """Return the warp from the output at `time_s` into frame `source`, row by row as that was exposed.
 
-        The output's rays are those of the virtual camera at that time. Each falls on the line of frame `source` that
-        was exposed to it.
-        Raises ValueError for a frame of another shot.
+        Raises ValueError if the frame belongs to another shot.
         """
         warn_of_active_area(self.geometry)
-        before, after, share = frames_around(self, source, time_s)
+        before, after, fraction = frames_around(self, source, time_s)
         first = Rotation.from_rotvec(self.virtual[before])
         turn = (first.inv() * Rotation.from_rotvec(self.virtual[after])).as_rotvec()
-        virtual = first * Rotation.from_rotvec(share * turn)
-        zoom = (1 - share) * self.zoom[before] + share * self.zoom[after]
+        virtual = first * Rotation.from_rotvec(fraction * turn)
+        zoom = (1 - fraction) * self.zoom[before] + fraction * self.zoom[after]
         R_source_virtual = Rotation.from_rotvec(self.camera.orientation[source]).inv() * virtual
         rays = self.correction.rays(output_nodes(self.geometry)[None] / zoom)
         turn_back = np.broadcast_to(R_source_virtual.as_rotvec(), rays.shape)

@@ -1,4 +1,4 @@
-"""The camera's rotation, smoothed, under the crop: CameraRotation -> RotationPath.
+"""Smooth the camera's rotation within the crop limit: `CameraRotation` to `RotationPath`.
 
 Orientations are smoothed by chordal means (Hartley et al., Rotation averaging, IJCV 2013): Gaussian means of rotation
 matrices over the smoothing horizon, projected back to rotations. Where the output would leave the frame, the horizon
@@ -39,8 +39,8 @@ FADE_S, FADE_FRAMES_MAX = 0.5, 60  # before and after a frame with less effort
 ZOOM_FADE_S, ZOOM_FADE_FRAMES_MAX = 2.0, 240  # and with more zoom: quicker changes are seen
 SIGMA_FRAMES_MIN = 0.1  # a shorter horizon smooths nothing
 SIGMA_RATIO = 1.6  # of neighbouring means that are blended where the smoothing horizon varies over time
-UP_MIN, UP_FULL = 0.2, 0.4  # length of the vertical in the picture: no levelling below, full levelling above
-UNKNOWN_SHARE_MAX = 0.05  # of the frames, that the log need not cover
+UP_MIN, UP_FULL = 0.2, 0.4  # length of the vertical in the image: no levelling below, full levelling above
+UNKNOWN_FRACTION_MAX = 0.05  # of the frames, that the log need not cover
 NO_ROTATION = "the solver 'rotation' needs the camera's rotation, from a gyro log or estimated from the video"
 
 
@@ -55,7 +55,7 @@ class _Shot:
     frames: slice
     """The n frames of the shot."""
     correction: LensCorrection
-    """The picture of the virtual camera at zoom 1."""
+    """The virtual camera's lens at zoom 1."""
     zoom_limit: Float
     """(n,) the largest zoom that the crop allows."""
     fade_frames: int
@@ -69,7 +69,7 @@ class _Shot:
         return Rotation.from_rotvec(self.camera.orientation[self.frames])
 
     def outside(self, virtual: Rotation, zoom: Float) -> Float:
-        """How far the output's border leaves the frame (n,), units; infinite where it leaves the lens."""
+        """Return how far (n,) the output's border leaves the frame, in units; infinite outside the lens model."""
         border = border_points(half_span(self.geometry), BORDER_NODES)
         span = half_span(self.geometry) - SAFETY_UNITS
         back = (self.real.inv() * virtual).as_rotvec()
@@ -97,12 +97,11 @@ def solve_rotation(
     *,
     fade_s: float = FADE_S,
 ) -> RotationPath:
-    """The path of the virtual camera. It goes to a `target`, where there is one, as far as the crop allows.
+    """Return the path of the virtual camera. If there is a `target`, it is followed as far as the crop allows.
 
-    Where it has to give way, it does so gradually over `fade_s`; with 0, each frame is limited by itself.
-
-    Raises UsageError where there is no rotation, a log that does not cover the video, or a border other than "crop",
-    SolveError where the crop leaves no room even for correcting rolling shutter and lens.
+    The camera yields to the crop gradually over `fade_s`; with 0, each frame is limited separately. Raises UsageError
+    without a rotation, for a log that does not cover the video, or for a border other than "crop". Raises SolveError if
+    the rolling-shutter and lens corrections alone exceed the crop limit.
     """
     _ = config.output_border  # refuses any but "crop"
     if rotation is None:
@@ -130,11 +129,11 @@ def _towards(real: Rotation, target: Rotation, effort: Float) -> Rotation:
 
 
 def _notes(rotation: CameraRotation, time_s: Float) -> tuple[str, ...]:
-    """For the user: what a log does not cover, and more. Raises UsageError where that is too much."""
+    """Return the rotation's notes and a warning about gaps in the log. Raises UsageError if those are too long."""
     unknown = np.flatnonzero(~rotation.known)
     if not len(unknown):
         return rotation.notes
-    if len(unknown) > UNKNOWN_SHARE_MAX * len(time_s):
+    if len(unknown) > UNKNOWN_FRACTION_MAX * len(time_s):
         ends = f"{time_s[unknown[0]]:.2f} and {time_s[unknown[-1]]:.2f} s"
         raise UsageError(
             f"the gyroscope log does not cover {len(unknown)} of {len(time_s)} frames, between {ends}: "
@@ -145,10 +144,9 @@ def _notes(rotation: CameraRotation, time_s: Float) -> tuple[str, ...]:
 
 
 def _virtual(shot: _Shot, config: PathConfig, time_s: Float, interval_s: float, effort: Float) -> Rotation:
-    """The virtual orientations, at efforts (n,) from the real camera at 0 to what the settings ask for at 1.
+    """Return the virtual orientations for efforts (n,) from 0, the real camera, to 1, the full smoothing.
 
-    In between, the smoothing horizon is shorter, so that the output follows where the camera looks, but not its shake:
-    a share of the way would have a share of the shake.
+    In between, the smoothing time is shorter. A blend of both ends would keep a fraction of the shake instead.
     """
     real, still = shot.real, np.ones(len(time_s))
     if config.tripod:
@@ -161,18 +159,15 @@ def _virtual(shot: _Shot, config: PathConfig, time_s: Float, interval_s: float, 
 
 
 def _target(shot: _Shot, config: PathConfig, time_s: Float, interval_s: float, horizon: Float) -> Rotation:
-    """The virtual orientations without regard to the crop: smoothed with the strength of each axis, and levelled.
-
-    `horizon` (n,): shares of the smoothing horizon.
-    """
+    """Return the smoothed and levelled orientations, regardless of the crop. `horizon` (n,) scales the smoothing."""
     real = shot.real
     matrices = real.as_matrix()
     if config.tripod:
         smooth = Rotation.from_matrix(nearest_rotations(np.broadcast_to(matrices.mean(axis=0), matrices.shape)))
     else:
         smooth = _smooth(matrices, horizon * values_at(config.smoothness_s, time_s) / interval_s)
-    share = _strengths(config.strength, shot.geometry, time_s)
-    virtual = real * Rotation.from_rotvec(share * (real.inv() * smooth).as_rotvec())
+    fraction = _strengths(config.strength, shot.geometry, time_s)
+    virtual = real * Rotation.from_rotvec(fraction * (real.inv() * smooth).as_rotvec())
     if config.horizon_deg is None or not shot.camera.gravity:
         return virtual
     error = shot.camera.horizon_error
@@ -181,7 +176,7 @@ def _target(shot: _Shot, config: PathConfig, time_s: Float, interval_s: float, h
 
 
 def _smooth(matrices: Float, sigma: Float) -> Rotation:
-    """Chordal Gaussian means of rotation matrices (n, 3, 3), over `sigma` (n,) frames."""
+    """Return the chordal Gaussian means of rotation matrices (n, 3, 3) over `sigma` (n,) frames."""
     sigma = np.maximum(sigma, SIGMA_FRAMES_MIN)
     lowest, highest = float(sigma.min()), float(sigma.max())
     if lowest == highest:
@@ -189,21 +184,21 @@ def _smooth(matrices: Float, sigma: Float) -> Rotation:
     levels = np.geomspace(lowest, highest, 2 + int(np.log(highest / lowest) / np.log(SIGMA_RATIO)))
     mean = np.zeros_like(matrices)
     for lower, upper in pairwise(levels):
-        share = (np.log(sigma / lower) / np.log(upper / lower)).clip(0, 1)[:, None, None]
+        fraction = (np.log(sigma / lower) / np.log(upper / lower)).clip(0, 1)[:, None, None]
         start, end = (gaussian_mean(matrices, in_frames(level, 1.0)) for level in (lower, upper))
         between = ((sigma >= lower) & (sigma <= upper))[:, None, None]
-        mean = np.where(between, (1 - share) * start + share * end, mean)
+        mean = np.where(between, (1 - fraction) * start + fraction * end, mean)
     return Rotation.from_matrix(nearest_rotations(mean))
 
 
 def _strengths(strength: AxisStrength, geometry: FrameGeometry, time_s: Float) -> Float:
-    """Shares (n, 3) of the rotation about the camera's x, y and z axes: about x the picture moves along y."""
+    """Return the strengths (n, 3) about the camera's x, y and z axes. A rotation about x moves the image along y."""
     x, y = (strength.y, strength.x) if geometry.lies_on_its_side else (strength.x, strength.y)
-    return np.column_stack([values_at(share, time_s) for share in (y, x, strength.roll)])
+    return np.column_stack([values_at(fraction, time_s) for fraction in (y, x, strength.roll)])
 
 
 def _levelling(virtual: Rotation, limit: Float, error: Float) -> Rotation:
-    """The rolls that bring the horizon within a limit (radians) of level, relative to the nearest quarter turn.
+    """Return the rolls that bring the horizon within `limit` radians of the nearest quarter turn.
 
     `error` (n,) is the part of the tilt that is left, because it may be an error of the vertical.
     """
@@ -216,7 +211,7 @@ def _levelling(virtual: Rotation, limit: Float, error: Float) -> Rotation:
 
 
 def _turn_into_frame(shot: _Shot, virtual: Callable[[Float], Rotation]) -> Rotation:
-    """The orientations at the most effort, smooth in time, at which the output lies inside at the largest zoom."""
+    """Return the orientations at the highest smooth effort that keeps the output inside at the largest zoom."""
     none, whole = np.zeros_like(shot.zoom_limit), np.ones_like(shot.zoom_limit)
 
     def is_outside(effort: Float) -> NDArray[np.bool_]:
@@ -239,7 +234,7 @@ def _turn_into_frame(shot: _Shot, virtual: Callable[[Float], Rotation]) -> Rotat
 
 
 def _zoom(shot: _Shot, virtual: Rotation, config: PathConfig) -> Float:
-    """The smallest zoom (n,) with which the output lies inside: smooth in time, or one for all frames."""
+    """Return the smallest zoom (n,), smooth or constant, that keeps the output inside the frame."""
     ones = np.ones_like(shot.zoom_limit)
     need = _bisect(lambda zoom: shot.outside(virtual, zoom) <= 0, shot.zoom_limit, ones)
     if config.zoom == "static":
@@ -255,7 +250,7 @@ def _zoom(shot: _Shot, virtual: Rotation, config: PathConfig) -> Float:
 
 
 def _bisect(fits: Callable[[Float], NDArray[np.bool_]], good: Float, target: Float) -> Float:
-    """For each frame the value nearest to the target that fits, by bisection from a good one, which does."""
+    """Return each frame's value nearest to the target that fits, by bisection from a `good` one."""
     good, bad = np.where(fits(target), target, good), target
     for _ in range(BISECTIONS):
         middle = (good + bad) / 2
@@ -265,16 +260,13 @@ def _bisect(fits: Callable[[Float], NDArray[np.bool_]], good: Float, target: Flo
 
 
 def _smooth_below(values: Float, radius: int) -> Float:
-    """A smooth curve that is nowhere above values (n,)."""
+    """Return a smooth curve that is nowhere above the values (n,)."""
     return -_smooth_above(-values, radius)
 
 
 def _smooth_above(values: Float, radius: int) -> Float:
-    """A smooth curve that is nowhere below values (n,)."""
-    return _bell_mean(running_maximum(values, 2 * radius + 1), radius)
-
-
-def _bell_mean(values: Float, radius: int) -> Float:
-    """The mean under a bell of this radius: that of a running extreme over the same radius crosses no value."""
+    """Return a smooth curve that is nowhere below the values (n,)."""
     bell = np.hanning(2 * radius + 3)[1:-1]
-    return np.asarray(np.convolve(np.pad(values, radius, "edge"), bell / bell.sum(), "valid"))
+    return np.asarray(
+        np.convolve(np.pad(running_maximum(values, 2 * radius + 1), radius, "edge"), bell / bell.sum(), "valid")
+    )
