@@ -86,7 +86,10 @@ class FuseConfig(Settings):
     ] = 0.3
     wobble_limit: Annotated[
         Annotated[float, Meta(ge=0, le=0.2)],
-        about("Largest wobble correction of a point, as a fraction of half the long side of the frame."),
+        about(
+            "Largest wobble correction of a point, as a fraction of half the long side of the frame. "
+            "--tripod may correct perspective by up to four times as much."
+        ),
     ] = 0.03
     unused_doubt: Annotated[Share | None, Meta(extra_json_schema={"deprecated": True})] = field(
         default=None, compare=False
