@@ -77,7 +77,7 @@ def _extrapolate_subject(subject: Subject, step: Float, reframed: bool) -> Subje
 
     Where it is `reframed`, those steps count as not measured: the window expects it to keep its place in the frame.
     """
-    last = {name: getattr(subject, name)[-1:] for name in ("centre", "fraction", "weight")}
+    last = {name: getattr(subject, name)[-1:] for name in ("centre", "share", "weight")}
     more = {name: np.repeat(value, len(step), axis=0) for name, value in last.items()} | {"step": step}
     if reframed:
         more["weight"] = np.zeros(len(step))
