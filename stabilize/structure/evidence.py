@@ -15,13 +15,15 @@ from stabilize.structure.model import Window, pose_jacobian
 PARALLAX_SIGMAS = 2.1, 3.0  # of the upper quartile of the tracks, at which the confidence leaves 0 and reaches 1
 INLIERS = 10.0, 30.0  # the same for the summed weight of a pair's matches
 NOISE_UNITS_MIN = 1.5e-4  # 0.05 px of 640: the tracker's systematic errors, which dominate in a nearly still video
+ISOTROPIC_NOISE = 1.3  # by which real matches seem noisier if the direction of their uncertainty is unknown
 REWEIGHTINGS = 3
 
 
 def translation_confidence(window: Window, fit: Fit) -> Float:
     """Return the confidence (m,), from 0 to 1, that each pair's translation is real and measured."""
     support = np.interp(fit.weight.sum(axis=1), INLIERS, (0, 1))
-    return np.asarray(support * np.interp(parallax_sigmas(window, fit), PARALLAX_SIGMAS, (0, 1)))
+    sigmas = parallax_sigmas(window, fit) * (1 if window.edge.any() else ISOTROPIC_NOISE)
+    return np.asarray(support * np.interp(sigmas, PARALLAX_SIGMAS, (0, 1)))
 
 
 def parallax_sigmas(window: Window, fit: Fit) -> float:

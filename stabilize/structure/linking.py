@@ -18,7 +18,9 @@ from stabilize.structure.trajectory import Trajectory, solve_trajectory
 
 PX = 1 / 320  # a pixel at a long side of 640, in units
 LINK_UNITS = 2.5 * PX  # from the end of a match to the start of the next: the tracker puts it back on its corner
-PAUSE_PAIRS_MAX, MATCHES_MIN = 6, 8
+PAUSE_PAIRS_MAX = 6
+LENGTHS_MIN = 3, 8  # matches of a track that is kept: where few are longer, and always
+ENOUGH_MATCHES = 100  # of a pair
 STORED_MIN = 0.95  # fraction of the measured pairs that must have matches
 
 
@@ -71,9 +73,15 @@ def linked_tracks(motion: Motion) -> Tracks:
 
 
 def _drop_short(tracks: Tracks, count: int) -> None:
-    """Empty the slots of short tracks, in place. Each would cost an unknown, and says little about the translation."""
+    """Empty the slots of short tracks, in place, as far as each pair keeps enough matches.
+
+    Each would cost an unknown and say little about the translation, but a running camera has few others.
+    """
     lengths = np.zeros(count + 1, np.int32)  # the last one is of the empty slots
     for part in spool.chunks(len(tracks.track), tracks.track):
         np.add.at(lengths, tracks.track[part], 1)
+    lengths[-1] = 0
     for part in spool.chunks(len(tracks.track), tracks.track):
-        tracks.track[part][lengths[tracks.track[part]] < MATCHES_MIN] = -1
+        length = lengths[tracks.track[part]]
+        shortest = np.sort(length, axis=1)[:, -ENOUGH_MATCHES:][:, :1].clip(*LENGTHS_MIN)
+        tracks.track[part][length < shortest] = -1

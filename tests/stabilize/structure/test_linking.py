@@ -47,3 +47,10 @@ def test_a_motion_with_gaps_in_its_matches_or_of_an_earlier_version_is_tracked_a
     half = Matches(*(getattr(filmed.matches, name)[:900] for name in Matches.__slots__))
     assert has_tracks(filmed)
     assert not has_tracks(replace(filmed, matches=half)) and not has_tracks(replace(filmed, error=None))
+
+
+def test_short_tracks_are_kept_where_there_are_few_others():
+    """With a cut after every sixth pair, no track is long."""
+    filmed, point = stored(keep=1)
+    filmed.status[6::7] = PairStatus.CUT
+    assert (linked_tracks(filmed).track >= 0).sum() > 0.8 * len(point)
