@@ -19,7 +19,7 @@ def larger_max_crop(limit: float) -> float:
 def still_shakes(ranges_s: TimeRanges, option: str) -> Note:
     """The path itself still shakes, because of a limit that the option lifts."""
     text = f"the output still shakes {describe_ranges(ranges_s)}"
-    return Note("still_shakes", "warning", text, f"{option} reduces that shake", ranges_s)
+    return Note("still_shakes", "warning", text, f"try {option}", ranges_s)
 
 
 def other_layer_shakes(ranges_s: TimeRanges) -> Note:
@@ -31,7 +31,7 @@ def other_layer_shakes(ranges_s: TimeRanges) -> Note:
 
 def view_not_locked(ranges_s: TimeRanges, max_crop: float | None) -> Note:
     """The motion does not fit the limits of `--tripod`. `max_crop` is a limit that it would fit."""
-    text = f"--tripod cannot hold the view {describe_ranges(ranges_s)}, because the camera moves too far"
+    text = f"--tripod cannot hold the view {describe_ranges(ranges_s)}, because the camera moves or zooms too far"
     remedy = "select a stiller part with --start and --end, or remove --tripod"
     return Note(
         "view_not_locked", "warning", text, f"--max-crop {max_crop:g} locks it" if max_crop else remedy, ranges_s
@@ -46,13 +46,13 @@ def scene_drifts(ranges_s: TimeRanges) -> Note:
 
 def crop_limit_binds() -> Note:
     """Most frames are at the crop limit, and shake remains."""
-    remedy = "--full-frame is steadier, and fills the borders instead of cropping"
+    remedy = "try --full-frame, which fills the borders instead of cropping"
     return Note("crop_limit_binds", "note", "the crop limit leaves some sway in", remedy)
 
 
 def fine_jitter() -> Note:
     """Parts of the frame still move against each other."""
-    return Note("fine_jitter", "note", "fine jitter remains", "--quality high reduces it, but is slower")
+    return Note("fine_jitter", "note", "fine jitter remains", "try --quality high, which is slower")
 
 
 def sharpness_flickers(fraction: float) -> Note:
@@ -64,7 +64,7 @@ def sharpness_flickers(fraction: float) -> Note:
 def single_object() -> Note:
     """There is no background to track."""
     text = "only one small part of the frame can be tracked"
-    return Note("single_object", "note", text, "if it is an object, --subject X,Y@TIME follows it more closely")
+    return Note("single_object", "note", text, "if it is an object, try --subject X,Y@TIME")
 
 
 def source_left_out(sources: Sequence[str], ranges_s: TimeRanges) -> Note:

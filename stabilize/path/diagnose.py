@@ -9,15 +9,16 @@ import numpy as np
 
 from stabilize.core import Float, Motion
 from stabilize.fields.similarity import Complex, to_complex
-from stabilize.fields.smoothing import gaussian_mean, in_frames, running_maximum, running_sum, stretches
+from stabilize.fields.smoothing import gaussian_mean, in_frames, running_maximum, stretches
 from stabilize.notes import path as notes
 from stabilize.notes.note import Note
 from stabilize.notes.path import AT_LIMIT_FRAMES, MAX_CROP_MOST, larger_max_crop
 from stabilize.path.crop import half_span, output_span
+from stabilize.path.crop_solver.transitions import without_fades
 from stabilize.path.crop_solver.tripod import largest_still_view
 from stabilize.path.measure import SolvedPath, at_crop_limit, path_steps, shake
 from stabilize.path.parameters import DIAGNOSIS
-from stabilize.path.residual import Residual, excess_jerk, jerky_stretches
+from stabilize.path.residual import Residual, excess_jerk, jerky_stretches, scene_drift
 from stabilize.path.shake import ROLL_RADIUS_UNITS, frame_shake, output_steps
 from stabilize.path.similarity import SimilarityPath
 from stabilize.settings import AxisStrength, PathConfig
@@ -46,7 +47,7 @@ def diagnose(
     limited = [part for part in unsteady if at_limit[part].any()]
     is_bound = at_limit.mean() >= AT_LIMIT_FRAMES and config.solver == "l1" and not config.tripod
     follows = motion.subject is not None and (config.steady == "subject" or config.center or config.aspect)
-    warnings = [*_unlocked(path, residual, config)] if config.tripod and not follows else []
+    warnings = [*_unlocked(motion, path, config)] if config.tripod and not follows else []
     if disputed := [part for part in poor if _shakes_apart(residual, part, timeline.interval_s)]:
         warnings.append(notes.other_layer_shakes(timeline.ranges_s(disputed)))
 
@@ -84,32 +85,29 @@ def _more_room(config: PathConfig) -> str:
     return "--full-frame"
 
 
-def _unlocked(path: SolvedPath, residual: Residual, config: PathConfig) -> Iterator[Note]:
+def _unlocked(motion: Motion, path: SolvedPath, config: PathConfig) -> Iterator[Note]:
     """Yield a warning if the view of `--tripod` moves, and one if it is locked and the scene drifts in it."""
     steps, timeline = _output_steps(path), path.timeline
-    tracked = np.where(np.isfinite(residual.step_after), residual.step_after, steps)
+    change = np.column_stack([ROLL_RADIUS_UNITS * np.log(steps[:, 0]), steps[:, 1]])  # zoom and roll; shift
     moving, drifting, needed = [], [], 0.0
     for shot in path.shots:
-        pairs = slice(shot.start, shot.stop - 1)
-        if _travel(steps[pairs]) > DIAGNOSIS.locked:
-            speed = np.hypot(np.abs(steps[pairs, 1]), ROLL_RADIUS_UNITS * np.angle(steps[pairs, 0]))
+        pairs = without_fades(shot, motion.transition, timeline.interval_s)
+        drifts = scene_drift(motion, path, pairs, steps) > DIAGNOSIS.drifting
+        if np.linalg.norm(np.cumsum(change[pairs], axis=0), axis=1).max(initial=0) > DIAGNOSIS.locked:
+            speed = np.linalg.norm(change[pairs], axis=1)
             speed = gaussian_mean(speed, in_frames(DIAGNOSIS.window_s, timeline.interval_s))
             parts = stretches(speed >= min(DIAGNOSIS.locked * timeline.interval_s, speed.max() / 2))
-            moving += [slice(shot.start + part.start, shot.start + part.stop + 1) for part in parts]
-            needed = max(needed, _crop_to_lock(path, pairs))
-        elif _travel(tracked[pairs]) > DIAGNOSIS.drifting:
+            moving += [slice(pairs.start + part.start, pairs.start + part.stop + 1) for part in parts]
+            zooms = np.ptp(np.cumsum(change[pairs, 0].real)) > DIAGNOSIS.locked
+            can_lock = config.solver == "l1" and not drifts and not (zooms and config.zoom == "static")
+            needed = max(needed, _crop_to_lock(path, slice(shot.start, shot.stop - 1)) if can_lock else np.inf)
+        elif drifts:
             drifting.append(shot)
     if moving:
         helps = values_at(config.max_crop, timeline.time_s).max() < needed <= MAX_CROP_MOST
         yield notes.view_not_locked(timeline.ranges_s(moving), needed if helps else None)
     if drifting:
         yield notes.scene_drifts(timeline.ranges_s(drifting))
-
-
-def _travel(steps: Complex) -> float:
-    """Return how far a path of steps (m, 2) gets from its start, by shift and roll, in units."""
-    shift, roll = running_sum(steps[:, 1]), running_sum(np.angle(steps[:, 0]))
-    return float(np.hypot(np.abs(shift), ROLL_RADIUS_UNITS * roll).max())
 
 
 def _crop_to_lock(path: SolvedPath, pairs: slice) -> float:

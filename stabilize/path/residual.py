@@ -66,8 +66,23 @@ def jerky_stretches(excess: Float, interval_s: float) -> list[slice]:
     return stretches(running_maximum(excess, 2 * max(round(in_frames(STRETCH_S, interval_s)), 1) + 1) > 0)
 
 
+def scene_drift(motion: Motion, path: StablePath, pairs: slice, steps: Complex) -> float:
+    """Return how far the tracked scene departs, over some pairs, from the output's own `steps` (n-1, 2); in units.
+
+    It is the median over the frame, and comes from parallax and from the errors of all pairs.
+    """
+    total, largest = np.zeros(PROBES[0] * PROBES[1], complex), 0.0
+    for chunk in spool.chunks(pairs.stop - pairs.start, motion.mesh):
+        part = slice(pairs.start + chunk.start, pairs.start + chunk.stop)
+        output, source = _probes(path, slice(part.start, part.stop + 1))
+        left = _left(motion, part, output, source) - (steps[part, :1] - 1) * (output @ (1, 1j)) - steps[part, 1:]
+        sums = total + np.cumsum(np.nan_to_num(left) * (motion.status[part] == PairStatus.OK)[:, None], axis=0)
+        total, largest = sums[-1], max(largest, float(np.median(np.abs(sums), axis=1).max()))
+    return largest
+
+
 def _probes(path: StablePath, frames: slice) -> tuple[Float, Float]:
-    """Points (k, 2) spread over the output, and where they come from (m, k, 2) in some frames; units."""
+    """Return points (k, 2) spread over the output, and their sources (m, k, 2) in some frames, in units."""
     geometry = path.geometry
     spread = node_positions(*PROBES, (1 - 1 / PROBES[1], 1 - 1 / PROBES[0])).reshape(-1, 2)
     output = spread * geometry.half_extent * (1 + 2 * np.array(path.margin) / (geometry.width, geometry.height))
@@ -79,7 +94,7 @@ def _probes(path: StablePath, frames: slice) -> tuple[Float, Float]:
 
 
 def _jerks(motion: Motion, pairs: slice, source: Float) -> Float:
-    """(2, m-1) of the input and the output, at the frames between m pairs."""
+    """Return the jerks (2, m-1) of the input and the output, at the frames between m pairs."""
     arrived = _tracked(motion, pairs, source[:-1])
     departed = source[1:-1] - _tracked(motion, slice(pairs.start, pairs.stop - 1), source[1:-1])
     before = arrived[1:] - source[1:-1] + departed
@@ -92,7 +107,7 @@ def _jerks(motion: Motion, pairs: slice, source: Float) -> Float:
 
 
 def _tracked(motion: Motion, pairs: slice, points: Float) -> Float:
-    """Where points (m, k, 2) are in the next frames, by the matches around them; NaN where there are none.
+    """Return where the matches around some points (m, k, 2) move them; NaN where there are none.
 
     A motion without the residuals of its matches is taken at its word.
     """
@@ -109,11 +124,16 @@ def _tracked(motion: Motion, pairs: slice, points: Float) -> Float:
 
 
 def _steps(motion: Motion, pairs: slice, output: Float, source: Float) -> Complex:
-    """(2, m, 2) of the input and the output."""
+    """Return the steps (2, m, 2) of the input and the output."""
     frame = node_positions(*motion.mesh_shape, motion.geometry.half_extent).reshape(-1, 2)
     nodes = np.broadcast_to(frame, (len(source) - 1, *frame.shape))
     before = nearest_similarity(moved_points(motion, pairs, nodes), frame)[0]
-    zoom = nearest_similarity(source[1:], output)[0][:, :1]
-    left = (moved_points(motion, pairs, source[:-1]) - source[1:]) @ np.array([1, 1j]) / zoom
+    left = _left(motion, pairs, output, source)
     after = nearest_similarity(output + np.stack([left.real, left.imag], axis=-1), output)[0]
     return np.array([before, after])
+
+
+def _left(motion: Motion, pairs: slice, output: Float, source: Float) -> Complex:
+    """Return how far (m, k) the background moves at the probes of the output."""
+    zoom = nearest_similarity(source[1:], output)[0][:, :1]
+    return np.asarray((moved_points(motion, pairs, source[:-1]) - source[1:]) @ np.array([1, 1j]) / zoom)

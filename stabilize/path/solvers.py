@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import dataclass, field, replace
 
+import numpy as np
+
 from stabilize.core import CameraPath, Float, Float32
 from stabilize.errors import UsageError
 from stabilize.fields.rotation import CameraRotation
@@ -21,6 +23,7 @@ from stabilize.runtime import spool
 from stabilize.runtime.plugins import Registry
 from stabilize.runtime.progress import SolverProgress
 from stabilize.settings import FuseConfig, PathConfig, SolverName
+from stabilize.settings.keyframes import values_at
 from stabilize.video.probe import MediaInfo
 
 Solver = Callable[
@@ -98,7 +101,8 @@ def _least_squares(task: SolverTask) -> SolvedPath:
         path = solve_hyperlapse(task.camera, task.hyperlapse[0], task.config, task.progress, fps=task.hyperlapse[1])
     else:
         path = solve_path(task.camera, task.config, task.progress, error=task.error, jitter=task.jitter)
-        path = join_transitions(path, task.transition, task.error)
+        same_zoom = task.config.zoom == "static" and not np.ptp(values_at(task.config.max_crop, path.timeline.time_s))
+        path = join_transitions(path, task.transition, task.error, same_zoom=same_zoom)
     return finished(path, task.correction, task.config)
 
 

@@ -114,6 +114,8 @@ def _advice(figures: Report | Evidence) -> list[str]:
     limit, share = figures.crop_limit, figures.at_crop_limit
     if _stays_steady(figures) or share < AT_LIMIT_FRAMES or limit >= MAX_CROP_MOST:
         return []
+    if any(getattr(note, "kind", None) == "view_not_locked" for note in figures.notes):  # it has better advice
+        return []
     where = "all frames" if share > 0.995 else f"{100 * share:.0f} % of the frames"
     reached = f"the crop limit of {100 * limit:.0f} % of the width was reached in {where}"
     return [f"{reached}: try --max-crop {larger_max_crop(limit):.2g} for a steadier result"]

@@ -18,6 +18,7 @@ from stabilize.path.crop_solver.interior_point import Problem, Term, solve
 from stabilize.path.crop_solver.problem import SAFETY_UNITS, crop_problem, within_max_crop
 from stabilize.path.crop_solver.shrink import shrink_into_frame
 from stabilize.path.crop_solver.terms import SolverInput, solver_input, towards
+from stabilize.path.crop_solver.tripod import hold_term
 from stabilize.path.prepare.framing import within_reach
 from stabilize.runtime import spool
 from stabilize.settings import PathConfig
@@ -107,7 +108,8 @@ def _problem(data: SolverInput, room: Float, shown: Float, expected: Float, know
     frames, first = len(room), len(shown)
     whole, crop = slice(0, frames), expected[:, 0]
     balance = with_calm(Balance.even(frames), expected, data.interval_s)
-    problem = crop_problem(data, whole, room, balance, further=_held_and_centred(shown, known, frames))
+    hold = (hold_term(data, whole, None),) if data.config.tripod else ()
+    problem = crop_problem(data, whole, room, balance, further=(*_held_and_centred(shown, known, frames), *hold))
     limit = problem.limit.copy()
     limit[:first] = np.maximum(limit[:first], shown @ problem.g.T + SAFETY_UNITS)  # they were inside by other margins
     return replace(problem, limit=limit, start=_warm_start(crop, problem.start, problem.g, limit))

@@ -22,9 +22,7 @@ from stabilize.settings import PathConfig
 
 WINDOW_S = 1.0  # standard deviation of the window over which the shake of both is compared
 LEFT_MAX = 0.8  # of a layer's shake that stabilising the other may leave; below 1, because the crop magnifies it
-FULL_WEIGHT_AREA = (
-    0.2  # fraction of the frame from which a subject may decide alone; below, its bound falls with the square
-)
+FULL_WEIGHT_AREA = 0.2  # of the frame, from which a subject may decide alone; below, its bound falls quadratically
 FADE_S = 0.5  # over which a subject appears and disappears
 UNSEEN_UNITS = 1e-6
 

@@ -6,10 +6,11 @@ import cv2
 import numpy as np
 import pytest
 
+from stabilize.config import Config
 from stabilize.core import FrameGeometry, PairStatus
 from stabilize.motion.estimate import estimate_motion
-from stabilize.pipeline import solve
-from stabilize.settings import MotionConfig
+from stabilize.pipeline import solve, solve_with
+from stabilize.settings import MotionConfig, PathConfig
 from tests.stabilize.motion.test_motion_background import textured
 
 WIDTH, HEIGHT, MARGIN = 400, 224, 30
@@ -73,6 +74,11 @@ def test_a_still_shot_stays_still_beside_a_transition(is_wipe, order):
     assert np.abs(pose_px[: cut + 4]).max() < 0.3
     assert np.abs(pose_px[50:, 0]).min() > 3  # the other shot is stabilised
     assert np.abs(np.diff(pose_px[cut - 1 : cut + 3], axis=0)).max() < 3
+    static = solve(motion, Config(path=PathConfig(zoom="static")))
+    assert np.ptp(static.width_share) < 0.002
+    assert np.ptp(static.crop_pose[::order][: cut + 4], axis=0).max() * WIDTH / 2 < 0.3
+    locked = solve_with(motion, None, Config(path=PathConfig(tripod=True)))
+    assert "view_not_locked" not in [note.kind for note in locked.evidence.notes]
 
 
 @pytest.mark.parametrize("is_wipe", [False, True])

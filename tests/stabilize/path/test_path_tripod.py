@@ -9,6 +9,7 @@ from scipy.spatial.transform import Rotation
 from stabilize.config import Config, with_settings
 from stabilize.path.crop_solver import loop
 from stabilize.pipeline import solve_with
+from stabilize.reporting.summary import verdict
 from tests.stabilize.path.shaking_camera import stays_inside
 from tests.stabilize.test_fuse import motion
 
@@ -95,3 +96,33 @@ def test_the_crop_limit_that_a_warning_names_locks_the_view():
 def test_the_perspective_is_left_alone_without_wobble_correction():
     filmed, _ = turning_camera(np.linspace(0, 0.12, 60))
     assert not solved(filmed, "fuse.wobble_limit=0").path.camera.wobble.any()
+
+
+def test_a_zoom_that_cannot_be_locked_gets_a_warning():
+    filmed, _ = turning_camera(np.zeros(150))
+    filmed = replace(filmed, H_next_prev=np.diag([1.003, 1.003, 1]) @ filmed.H_next_prev)
+    [warning] = lock_warnings(solved(filmed))
+    assert not lock_warnings(solved(filmed, f"path.max_crop={warning.remedy.split()[1]}"))
+    [warning] = lock_warnings(solved(filmed, "path.zoom=static"))
+    assert "--max-crop" not in warning
+
+
+def test_parallax_gets_a_warning_although_the_mean_of_the_scene_is_locked():
+    filmed, _ = turning_camera(np.zeros(150))
+    mesh = np.zeros_like(filmed.mesh)
+    mesh[..., 0] = 0.001 * np.cos(np.linspace(0, 2 * np.pi, mesh.shape[1]))[:, None]
+    [warning] = lock_warnings(solved(replace(filmed, mesh=mesh)))
+    assert "--max-crop" not in warning
+
+
+def test_the_summary_names_no_other_crop_limit_than_the_warning():
+    solution = solved(turning_camera(np.zeros(150), sway=0.08)[0], "path.max_crop=0.1")
+    assert solution.evidence.at_crop_limit > 0.5 and lock_warnings(solution)
+    assert "--max-crop" not in verdict(solution.evidence)
+
+
+def test_the_online_solver_holds_the_view_more_but_is_promised_no_lock():
+    filmed, to_world = turning_camera(np.zeros(120), sway=0.01)
+    held, free = (solved(filmed, "path.solver=online", f"path.tripod={tripod}") for tripod in ("true", "false"))
+    assert drift_px(held.path, to_world, range(0, 120, 5)) < drift_px(free.path, to_world, range(0, 120, 5))
+    assert not any("--max-crop" in warning for warning in lock_warnings(held))
