@@ -52,6 +52,8 @@ def diagnose(
         warnings.append(notes.other_layer_shakes(timeline.ranges_s(disputed)))
 
     def advice() -> Iterator[Note]:
+        if len(timeline) * timeline.interval_s < DIAGNOSIS.evidence_s:
+            return
         if limited and config.solver == "l1":
             yield notes.still_shakes(timeline.ranges_s(limited), _more_room(config))
         elif is_bound and shake(path, residual)[1].shift_percent > 50 * DIAGNOSIS.locked:

@@ -129,6 +129,8 @@ class DiagnosisParameters:
     """The same for the tracked scene in a locked view, which has parallax and the errors of all pairs."""
     wobble_room: float = 0.03
     """Allowed for in the crop limit that would lock it."""
+    evidence_s: float = 1.0
+    """Length of a video below which its statistics are too uncertain to suggest an option."""
     fine_jitter: float = 0.3 / 320
     """Median acceleration of the tracks beyond the path's, from which `--quality high` gains visibly."""
     tracked_fraction: float = 0.2
