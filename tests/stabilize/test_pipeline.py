@@ -26,7 +26,6 @@ from stabilize.config import with_settings
 from stabilize.core import Motion, Timeline
 from stabilize.core.matches import no_matches
 from stabilize.errors import InputError, MotionError, OutputError, UsageError
-from stabilize.path.crop_solver.solve import solve_path
 from stabilize.path.similarity import SimilarityPath
 from stabilize.pipeline import solving
 from stabilize.runtime import spool
@@ -257,9 +256,9 @@ def test_temporary_files_may_be_in_the_folder_of_the_output(tmp_path: Path, monk
 
 @pytest.mark.slow
 def test_notes_of_the_path_are_in_the_report_once(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    original = solve_path
+    original = solving.run_solver
     notes = ("left as filmed", "left as filmed")
-    monkeypatch.setattr(solving, "solve_path", lambda *args, **kw: replace(original(*args, **kw), notes=notes))
+    monkeypatch.setattr(solving, "run_solver", lambda task: replace(original(task), notes=notes))
     assert stabilize_video(CLIP, tmp_path / "a.mp4", BRIEF).warnings.count("left as filmed") == 1
 
 

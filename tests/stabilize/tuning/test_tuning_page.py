@@ -363,7 +363,7 @@ def test_a_clip_of_a_batch_is_tuned_and_stabilised_again(browser: Chromium, clip
             browser.drag("button", MIDDLE)
             assert batch.wait(60) == 0
             said = batch.stdout.read()
-            assert "a.mp4: already done" in said and re.search(r"b\.mp4: .*cropping ratio 0\.9[89]", said)
+            assert "a.mp4: already done" in said and re.search(r"b\.mp4: .*ratio 0\.9[7-9].*crop limit of 1 %", said)
             assert complaints(browser) == []
         finally:
             batch.terminate()
