@@ -46,6 +46,9 @@ CASES: dict[str, Case] = {
     # With a fixed time, any loss of view is the sweep's.
     "lowered": Case(Scene("hippo", 60, 150, lowered(134, 0.07)), ("--smoothness", "1")),
     "courtyard_subject": Case(Scene("courtyard", 30), ("--subject", "319,180@2.002")),
+    "online_0": Case(Scene("plaza"), ("--solver", "online", "--look-ahead", "0")),
+    "online_10": Case(Scene("corridor"), ("--solver", "online", "--look-ahead", "10")),
+    "online_30": Case(Scene("selfie"), ("--solver", "online", "--look-ahead", "30")),
     "gyro_walk301": _with_log("walk301", 120),
     "gyro_walk801t": _with_log("walk801t", 70),
     "gyro_neon": _with_log("neon", frames=60),

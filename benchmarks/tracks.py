@@ -65,8 +65,12 @@ class Acceleration:
 def track_acceleration(video: Path, region: Region = WHOLE_FRAME, part: slice = slice(None)) -> Acceleration:
     """Measure a `part` of the frames of a video, using only the corners inside `region`."""
     images = (cropped(frame, region) for frame in islice(frames(video), part.start, part.stop))
-    inner = map(_medians, three_frame_tracks(images))
-    rows = np.array([UNKNOWN, *inner, UNKNOWN])
+    return acceleration_of(three_frame_tracks(images))
+
+
+def acceleration_of(tracks: Iterable[Float]) -> Acceleration:
+    """Measure the result of `three_frame_tracks`."""
+    rows = np.array([UNKNOWN, *map(_medians, tracks), UNKNOWN])
     return Acceleration(rows[:, 0], rows[:, 1:])
 
 

@@ -99,7 +99,7 @@ OLD_NAMES: Mapping[str, Mapping[str, Today]] = {
     ),
     "stabilize.path.measure": _moved("stabilize.reporting.evidence", "Evidence evidence crop_breathing crop_speed")
     | _moved("stabilize.fields.smoothing", "running_sum from_smooth"),
-    "stabilize.path.online": _moved("stabilize.path.online.window", "next_poses"),
+    "stabilize.path.online": _moved("stabilize.pipeline.legacy", "next_poses"),
     "stabilize.path.prepare.subject": _moved("stabilize.reporting.evidence", "subject_shake"),
     "stabilize.path.rotation": _moved("stabilize.path.rotation.path", "RotationPath"),
     "stabilize.pipeline.online": _moved("stabilize.pipeline.legacy", "solve_online"),

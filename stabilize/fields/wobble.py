@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from functools import lru_cache
 
 import numpy as np
 from numpy.typing import NDArray
 
-from stabilize.core import Float, Float16
+from stabilize.core import Float, Float16, Float32
 from stabilize.fields.smoothing import KERNEL_SIGMAS, gaussian_mean
 from stabilize.runtime import spool
 
@@ -45,6 +46,30 @@ def accumulate_wobble(wobble: Float16, sigma: float) -> None:
         profile = np.cumsum(local, axis=0, dtype=np.float64)
         profile -= gaussian_mean(profile, sigma)
         wobble[part] = profile[inner]
+
+
+def window_wobble(wobble: Float16, sigma: float) -> None:
+    """Like `accumulate_wobble`, for a short window of live video, whose newest frames have few neighbours.
+
+    The smooth path is a Gaussian-weighted straight line through the neighbours of each frame. Repeating the last
+    position instead would give it half of the weight, and leave half of its wobble in.
+    """
+    wobble[0] = 0
+    if sigma <= 0 or len(wobble) < 2:
+        wobble[:] = 0
+        return
+    profile = np.cumsum(wobble.reshape(len(wobble), -1).astype(np.float32), axis=0)
+    wobble[:] = (profile - _local_line(len(wobble), round(sigma, 1)) @ profile).reshape(wobble.shape)
+
+
+@lru_cache(8)
+def _local_line(frames: int, sigma: float) -> Float32:
+    """Return the matrix (n, n) of local linear regression with a Gaussian of `sigma` frames."""
+    distance = np.arange(frames) - np.arange(frames)[:, None]
+    weight = np.exp(-0.5 * (distance / max(sigma, 0.2)) ** 2)
+    first, second = ((weight * distance**power).sum(axis=1, keepdims=True) for power in (1, 2))
+    weight *= second - distance * first
+    return np.asarray(weight / weight.sum(axis=1, keepdims=True), np.float32)
 
 
 def limit_wobble(wobble: Float16, limit: float) -> Float:

@@ -85,7 +85,7 @@ class MotionStream:
             *([TransitionFilter()] if is_whole else []),
             SceneFilter(geometry, size, config, OVERLAY_LOOK_AHEAD_FRAMES * is_whole),
         ]
-        smoothed = min(SMOOTHER_FRAMES, (budget - shots.look_ahead) // (1 if is_whole else 2))
+        smoothed = min(SMOOTHER_FRAMES, budget - shots.look_ahead)
         self._camera = CameraEstimator(geometry, tick_s, config, PARAMETERS, smoothed)
         self._motion_stages: list[Stage[FrameMotion, FrameMotion]] = []
         if config.reference:

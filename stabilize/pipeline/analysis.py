@@ -15,7 +15,7 @@ from stabilize.motion.records import Heard, collect
 from stabilize.motion.sources import SOURCES, further_sources
 from stabilize.motion.stream import picture_size
 from stabilize.motion.tracking.view import Shown
-from stabilize.pipeline.online import frames_ahead
+from stabilize.path.online.budget import split_look_ahead
 from stabilize.runtime import spool
 from stabilize.runtime.parallel import prefetch
 from stabilize.runtime.progress import FrameProgress, StageProgress
@@ -115,7 +115,7 @@ def motion_look_ahead(config: Config) -> int | None:
 
     The online solver is limited here too, so that its result on a file is what it would be live.
     """
-    return frames_ahead(config) if config.path.solver == "online" else None
+    return split_look_ahead(config.path.look_ahead).motion if config.path.solver == "online" else None
 
 
 def duration_s(info: MediaInfo) -> float:

@@ -17,11 +17,14 @@ from localfiles.reading import PathLike
 from stabilize.config import Config
 from stabilize.core import CameraPath, Float, Float32, Motion, StablePath
 from stabilize.fields.similarity import to_complex
+from stabilize.fields.warp import window_margin
 from stabilize.gyroscope.fields import RotationFields
 from stabilize.gyroscope.fuse import camera_path
+from stabilize.path.crop_solver.shrink import shrink_into_frame
 from stabilize.path.learned.flow_networks import solve_by_flow
 from stabilize.path.measure import SolvedPath
 from stabilize.path.online.horizon import solve_causally
+from stabilize.path.online.planner import Planner, Window
 from stabilize.path.similarity import SimilarityPath
 from stabilize.pipeline import render, solve_video
 from stabilize.pipeline.online import window_camera
@@ -130,3 +133,14 @@ def solve_online(
 ) -> SimilarityPath:
     camera_of = partial(window_camera, motion, config.fuse, rotation)
     return solve_causally(camera_path(motion, config.fuse, rotation), camera_of, config.path, progress)
+
+
+def next_poses(camera: CameraPath, shown: Float, count: int, config: PathConfig, expected: Float) -> Float:
+    """Return the crop poses of all frames of one shot, twice (m, 2, 4). They continue from those `shown` (k, 4)."""
+    planner, poses, known = Planner(shown[-1] if len(shown) else None), list(shown), Window.of(camera, config)
+    while len(poses) < len(camera.timeline):
+        poses.append(planner.decide(known, np.array(poses).reshape(-1, 4))[0])
+    crop, soon = np.array(poses), slice(len(shown), len(shown) + count)
+    window = window_margin(camera.geometry, config.width_over_height)
+    crop[soon] = shrink_into_frame(camera, soon, crop[soon], window=window)  # the caller applies all of the wobble
+    return np.stack([crop, crop], axis=1)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Callable
+from dataclasses import replace
 from fractions import Fraction
 from itertools import islice
 
@@ -25,9 +26,10 @@ from stabilize.gyroscope.fields import RotationFields
 from stabilize.gyroscope.fuse import camera_path
 from stabilize.motion.fitting.mesh import mesh_shape
 from stabilize.motion.observation import NOTHING as NOTHING_FOLLOWED
-from stabilize.motion.observation import Followed, FrameMotion
+from stabilize.motion.observation import Followed, FrameMotion, unmeasured
 from stabilize.motion.records import subject_among
-from stabilize.path.online.horizon import RecedingHorizon, SteadyFrame, known_ahead
+from stabilize.path.online.budget import split_look_ahead
+from stabilize.path.online.horizon import RecedingHorizon, SteadyFrame
 from stabilize.settings import FuseConfig
 
 RotationOf = Callable[[int, int], RotationFields]
@@ -36,7 +38,7 @@ RotationOf = Callable[[int, int], RotationFields]
 
 def frames_ahead(config: Config) -> int:
     """Return how many later frames decide the warp of a frame."""
-    return known_ahead(config.path)
+    return sum(split_look_ahead(config.path.look_ahead))
 
 
 class OnlinePath:
@@ -54,29 +56,58 @@ class OnlinePath:
         self._horizon = RecedingHorizon(self._camera, time_base, config.path, first_pts)
         self._frames: deque[FrameMotion] = deque()
         self._first = 0  # index of the first of these
+        self._arrived: deque[int] = deque()  # pts of the announced frames whose motion is not known yet
+
+    def announce(self, pts: int) -> None:
+        """Note that a frame has arrived, and that `rotation` covers it. It is added later, with its motion."""
+        self._arrived.append(pts)
 
     def add(self, frame: FrameMotion) -> None:
         """Append a frame."""
         self._frames.append(frame)
+        if self._arrived:
+            self._arrived.popleft()
         self._horizon.add(frame.pts, after_cut=_is_cut(frame))
 
     def next(self) -> SteadyFrame:
         """Return the warp of the next frame."""
         return self._horizon.next()
 
-    def _camera(self, frames: slice) -> CameraPath:
+    def _camera(self, frames: slice, later: int) -> CameraPath:
         for _ in range(frames.start - self._first):
             self._frames.popleft()
         self._first, count = frames.start, frames.stop - frames.start
-        motion = _motion(list(islice(self._frames, count)), self._geometry, self._time_base)
-        return camera_path(motion, self._fuse, None if self._rotation is None else self._rotation(self._first, count))
+        known = list(islice(self._frames, count))
+        arrived = [*(frame.pts for frame in islice(self._frames, count, None)), *self._arrived][:later]
+        rotation = None if self._rotation is None else self._rotation(self._first, count + len(arrived))
+        return _camera_path(known, arrived, rotation, (self._geometry, self._time_base), self._fuse)
 
 
-def window_camera(motion: Motion, config: FuseConfig, rotation: RotationFields | None, frames: slice) -> CameraPath:
-    """Return the camera path of some frames of one shot, as live video would compute it."""
+def window_camera(
+    motion: Motion, config: FuseConfig, rotation: RotationFields | None, frames: slice, later: int = 0
+) -> CameraPath:
+    """Return the camera path of some frames of one shot, as live video would compute it; see `WindowCamera`."""
     known = [_frame(motion, index) for index in range(frames.start, frames.stop)]
-    part = None if rotation is None else rotation.part(frames.start, len(known))
-    return camera_path(_motion(known, motion.geometry, motion.timeline.time_base), config, part)
+    arrived = motion.timeline.pts[frames.stop : frames.stop + later].tolist()
+    part = None if rotation is None else rotation.part(frames.start, len(known) + len(arrived))
+    return _camera_path(known, arrived, part, (motion.geometry, motion.timeline.time_base), config)
+
+
+def _camera_path(
+    known: list[FrameMotion],
+    arrived: list[int],
+    rotation: RotationFields | None,
+    video: tuple[FrameGeometry, Fraction],
+    config: FuseConfig,
+) -> CameraPath:
+    """Return the path of the `known` frames, and of those with the timestamps `arrived` that the rotation covers."""
+    if rotation is not None:
+        covered = int(np.cumprod(rotation.trust[len(known) - 1 :] > 0).sum())
+        unknown = unmeasured(PairStatus.NO_CONSENSUS, mesh_shape(video[0].half_extent))
+        followed = replace(known[-1].followed, weight=0.0)
+        known = [*known, *(FrameMotion(pts, known[-1].sharpness, unknown, None, followed) for pts in arrived[:covered])]
+        rotation = rotation.part(0, len(known))
+    return camera_path(_motion(known, *video), config, rotation, goes_on=True)
 
 
 def _is_cut(frame: FrameMotion) -> bool:

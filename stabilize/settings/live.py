@@ -12,7 +12,6 @@ REAL_TIME = "it cannot be retimed"
 LIVE_SETTINGS: dict[str, tuple[tuple[Any, ...], str]] = {
     "fuse.quality": (("standard",), "it needs future frames"),
     "path.solver": (("online",), "every solver except online needs the whole video"),
-    "path.zoom": (("dynamic",), "a constant zoom needs the whole video"),
     "path.frame": (("same",), CROPPED),
     "path.border": ((None, "crop"), CROPPED),
     "path.max_fill": ((), CROPPED),

@@ -79,7 +79,7 @@ def live(
 
     Raises:
         UsageError: A frame has another shape or type, the focal length for `rotations` is missing, or the settings
-            ask for a constant zoom, an uncropped frame, high quality or pinned overlays.
+            ask for an uncropped frame, high quality or pinned overlays.
 
     Example:
         ```python

@@ -24,6 +24,7 @@ from stabilize.motion.sources import SOURCES
 from stabilize.motion.stream import MotionStream, picture_size
 from stabilize.motion.tracking.tracks import follow_views
 from stabilize.motion.tracking.view import View, prepare_view
+from stabilize.path.online.budget import split_look_ahead
 from stabilize.path.online.horizon import SteadyFrame
 from stabilize.path.similarity import SimilarityPath
 from stabilize.pipeline.online import OnlinePath, frames_ahead
@@ -178,12 +179,15 @@ def _decided(  # noqa: PLR0917
     """Frames and how they are shown; `start` is the time of the very first, from which key frames count."""
     time_base = start.time_base
     look_ahead, ahead = frames_ahead(config), 0
-    stream = MotionStream(geometry, time_base, config.motion, look_ahead_max=look_ahead)
+    stream = MotionStream(
+        geometry, time_base, config.motion, look_ahead_max=split_look_ahead(config.path.look_ahead).motion
+    )
     turns = None if turn_of is None or config.gyro.focal_px is None else Turns(geometry, config.gyro.focal_px)
     path = OnlinePath(geometry, time_base, config, None if turns is None else turns.part, int(start.pts[0]))
     for view in views:
         if turns and turn_of:
             turns.add(turn_of(view.pts))
+        path.announce(view.pts)
         for known in stream.push(view):
             path.add(known)
         ahead += 1

@@ -78,11 +78,11 @@ class SolverInput:
         return np.zeros(frames.stop - frames.start, bool) if self.framing is None else self.framing.presence[frames] > 0
 
 
-def solver_input(camera: CameraPath, config: PathConfig, *, whole_shots: bool = True) -> SolverInput:
-    """Prepare the input of the solver for all shots of a video or, if not `whole_shots`, for a window of live video."""
+def solver_input(camera: CameraPath, config: PathConfig) -> SolverInput:
+    """Prepare the input of the solver for all shots of a video."""
     timeline = camera.timeline
     intervals = capture_intervals(camera)
-    followed = partial(without_sweeps, intervals=intervals, whole_shots=whole_shots)
+    followed = partial(without_sweeps, intervals=intervals)
     held = with_subject(camera, config)
     steadied = followed(held)
     window = window_margin(camera.geometry, config.width_over_height)

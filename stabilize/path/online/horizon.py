@@ -1,4 +1,4 @@
-"""Decide the frames one by one, each with a limited number of later ones. Recorded and live video share this."""
+"""Give the planner a moving window of frames, shot by shot. Recorded and live video share this."""
 
 from __future__ import annotations
 
@@ -10,27 +10,25 @@ from fractions import Fraction
 import numpy as np
 
 from stabilize.core import CameraPath, Float, Float16, FrameGeometry, Timeline
-from stabilize.errors import SolveError, UsageError
+from stabilize.errors import UsageError
 from stabilize.fields.smoothing import in_frames
 from stabilize.fields.warp import window_margin
 from stabilize.path.crop import IDENTITY, with_yielding_edges
-from stabilize.path.online.window import next_poses
+from stabilize.path.online.budget import split_look_ahead
+from stabilize.path.online.planner import Planner, Window
 from stabilize.path.similarity import SimilarityPath
 from stabilize.runtime import spool
 from stabilize.runtime.progress import SolverProgress
 from stabilize.settings import PathConfig
 from stabilize.settings.keyframes import settings_at
 
-PAST_S, PAST_FRAMES_MAX = 0.75, 60  # of shown frames, on which the smooth path and the wobble still depend
-UNWARPED = np.tile(IDENTITY, (1, 2, 1))  # poses of a crop and its smooth path
-FRAMES_PER_SOLUTION = 6  # of look-ahead for each further pose that is kept of a solution
-WindowCamera = Callable[[slice], CameraPath]
-"""Returns the camera path of some frames of one shot, computed from their motion alone."""
+PAST_S, PAST_FRAMES = 0.75, (2, 60)  # of shown frames, on which the wobble and a subject's weight still depend
+FRAMES_PER_WINDOW = 8  # of look-ahead for each further frame that is decided from one window; preparing it is slow
+WindowCamera = Callable[[slice, int], CameraPath]
+"""camera_of(frames, later) returns the camera path of some frames of one shot, computed from their motion alone.
 
-
-def known_ahead(config: PathConfig) -> int:
-    """Return how many later frames decide a frame: one fewer than its look-ahead, whose time is left to compute."""
-    return max(config.look_ahead - 1, 0)
+A number of `later` frames have arrived without their motion. The path goes on into those that a gyroscope covers.
+"""
 
 
 @dataclass(frozen=True, slots=True)
@@ -63,18 +61,17 @@ class RecedingHorizon:
     def __init__(
         self, camera_of: WindowCamera, time_base: Fraction, config: PathConfig, first_pts: int | None = None
     ) -> None:
-        if config.output_border != "crop" or config.zoom == "static":
-            raise UsageError(
-                "the solver 'online' always crops with a dynamic zoom: use --solver least-squares for a full frame "
-                "or a static zoom"
-            )
+        if config.output_border != "crop":
+            raise UsageError("the solver 'online' always crops: use --solver least-squares for a full frame")
         self._camera_of, self._tick_s, self._config, self._first_pts = camera_of, float(time_base), config, first_pts
+        self._look_ahead = split_look_ahead(config.look_ahead)
         self.first = 0
         """Index of the oldest frame that is still needed."""
         self._frames: deque[tuple[int, bool]] = deque()  # from that one on: pts, and whether a shot starts there
         self._shown: deque[Float] = deque()  # poses of the first of these
-        self._expected = UNWARPED  # poses of all of these, as far as they were solved for
-        self._ready: deque[SteadyFrame] = deque()
+        self._planner = Planner()
+        self._window: Window | None = None
+        self._window_uses = 0  # frames that are still to be decided from it
 
     def add(self, pts: int, *, after_cut: bool) -> None:
         """Append a frame."""
@@ -82,42 +79,39 @@ class RecedingHorizon:
         self._frames.append((pts, after_cut))
 
     def next(self) -> SteadyFrame:
-        """Return the warp of the next frame, from all that is known of the frames after it."""
-        if not self._ready:
+        """Return the warp of the next frame. Frames beyond the look-ahead have no influence, even if they are known."""
+        if self._window is None or not self._window_uses:
             self._forget()
-            self._ready.extend(self._solve())
-        frame = self._ready.popleft()
-        self._shown.append(frame.pose)
-        return frame
+            self._window, self._window_uses = self._next_window()
+        self._window_uses -= 1
+        position = len(self._shown)
+        pose, wobble = self._planner.decide(self._window, np.array(self._shown).reshape(-1, 4))
+        self._shown.append(pose)
+        return SteadyFrame(pose, wobble, self._window.camera.step[position - 1] if position else IDENTITY)
+
+    def _next_window(self) -> tuple[Window, int]:
+        """Return the window of the next frame, and how many frames are decided from it."""
+        position = len(self._shown)
+        known = min(len(self._frames), position + self._look_ahead.path + 1)
+        stop = next((index for index in range(position + 1, known) if self._frames[index][1]), known)
+        later = self._look_ahead.motion if stop == known else 0
+        camera = with_yielding_edges(self._camera_of(slice(self.first, self.first + stop), later))
+        config = settings_at(self._config, (self._frames[position][0] - (self._first_pts or 0)) * self._tick_s)
+        uses = 1 + self._look_ahead.path // FRAMES_PER_WINDOW if config is self._config else 1  # keyframes change
+        return Window.of(camera, config), min(uses, stop - position)
 
     def _forget(self) -> None:
         """Drop the frames before a cut, or too far back."""
         past = len(self._shown)
         if past and self._frames[past][1]:
-            self._expected = UNWARPED
+            self._planner = Planner()
         else:
-            interval_s = (self._frames[-1][0] - self._frames[0][0]) * self._tick_s / max(len(self._frames) - 1, 1)
-            past = max(0, past - min(round(in_frames(PAST_S, interval_s or 1.0)), PAST_FRAMES_MAX))
-            self._expected = self._expected[past:] if len(self._expected) > past else self._expected[-1:]
+            interval_s = (self._frames[past][0] - self._frames[0][0]) * self._tick_s / max(past, 1)
+            past = max(0, past - int(np.clip(round(in_frames(PAST_S, interval_s or 1.0)), *PAST_FRAMES)))
         for _ in range(past):
             self._frames.popleft()
             self._shown.popleft()
         self.first += past
-
-    def _solve(self) -> list[SteadyFrame]:
-        """Return as many of the next frames as are kept of one solution."""
-        position, known = len(self._shown), len(self._frames)
-        frames = next((index for index in range(position + 1, known) if self._frames[index][1]), known)
-        count = min(1 + known_ahead(self._config) // FRAMES_PER_SOLUTION, frames - position)
-        camera = with_yielding_edges(self._camera_of(slice(self.first, self.first + frames)))
-        shown, wobble = np.array(self._shown).reshape(-1, 4), camera.wobble
-        config = settings_at(self._config, (self._frames[position][0] - (self._first_pts or 0)) * self._tick_s)
-        try:
-            poses = self._expected = next_poses(camera, shown, count, config, self._expected[:frames])
-        except SolveError:
-            poses, wobble, self._expected = np.tile(UNWARPED, (frames, 1, 1)), np.zeros_like(wobble), UNWARPED
-        step = np.vstack([IDENTITY, camera.step])
-        return [SteadyFrame(poses[i, 0], np.array(wobble[i]), step[i]) for i in range(position, position + count)]
 
 
 def solve_causally(
@@ -128,7 +122,7 @@ def solve_causally(
     horizon, added = RecedingHorizon(camera_of, timeline.time_base, config), 0
     pose, step, wobble = np.empty((frames, 4)), np.empty((frames, 4)), spool.zeros(camera.wobble.shape, np.float16)
     for index in range(frames):
-        while added < min(index + known_ahead(config) + 1, frames):
+        while added < min(index + split_look_ahead(config.look_ahead).path + 1, frames):
             horizon.add(int(timeline.pts[added]), after_cut=added in starts)
             added += 1
         steady = horizon.next()

@@ -135,7 +135,7 @@ def _without_jerks(position: Float, step: Float, interval_s: float) -> Float:
 
 
 def within_reach(framing: Framing, shown: Float, step: Float, interval_s: float) -> Framing:
-    """Widen the corridor so that it can be reached without a jerk from the poses already `shown` (k, 4).
+    """Move the corridor so that it can be reached without a jerk from the poses already `shown` (k, 4).
 
     In live video a subject is found at once, however far from the window. `step` (n-1, 4) is the background's.
     """
@@ -149,7 +149,8 @@ def within_reach(framing: Framing, shown: Float, step: Float, interval_s: float)
     rate = allowed / (np.abs(speed) + np.sqrt(speed**2 + allowed * np.abs(distance)) + allowed)
     later = np.arange(1, len(framing.slack) - count + 1)[:, None]
     approach = (distance + (speed + rate * distance) * later) * np.exp(-rate * later)
-    return replace(framing, slack=np.maximum(framing.slack, np.abs(np.concatenate([away, approach]))))
+    way = np.concatenate([away, approach])
+    return replace(framing, middle=framing.middle + way - way.clip(-framing.slack, framing.slack))
 
 
 def framing_terms(framing: Framing, frames: slice, geometry: FrameGeometry, view: Float) -> tuple[Term, ...]:

@@ -32,24 +32,21 @@ RETURN_S = 0.3  # a camera that is back within this time was only bumped
 ONSET_S = 0.05  # standard deviation of the Gaussian that rounds off the start of a run-out
 
 
-def without_sweeps(camera: CameraPath, intervals: Float, *, whole_shots: bool = True) -> CameraPath:
-    """Return the camera path without its sweeps. `intervals` (n-1,) are relative to the median.
-
-    Only `whole_shots` have run-outs: the ends of a window of live video are not the ends of a shot.
-    """
+def without_sweeps(camera: CameraPath, intervals: Float) -> CameraPath:
+    """Return the camera path without its sweeps. `intervals` (n-1,) are relative to the median."""
     step, interval_s = camera.step.copy(), camera.timeline.interval_s
     for shot in camera.shots:
         pairs = slice(shot.start, max(shot.stop - 1, shot.start))
-        step[pairs] = _without_sweeps(camera.step[pairs], intervals[pairs], interval_s, whole_shots)
+        step[pairs] = _without_sweeps(camera.step[pairs], intervals[pairs], interval_s)
     return replace(camera, step=step)
 
 
-def _without_sweeps(step: Float, intervals: Float, interval_s: float, is_whole: bool) -> Float:
+def _without_sweeps(step: Float, intervals: Float, interval_s: float) -> Float:
     """Return the steps (m, 4) of one shot without its sweeps."""
     time_s = intervals[:, None] * interval_s
     turn = to_complex(step)[:, 0]
     speed = np.column_stack([step[:, 2:], np.angle(turn)]) / time_s
-    run_outs = _run_out(speed, interval_s) + _run_out(speed[::-1], interval_s)[::-1] if is_whole else 0.0
+    run_outs = _run_out(speed, interval_s) + _run_out(speed[::-1], interval_s)[::-1]
     swept = (run_outs + _swept(speed - run_outs, interval_s)) * time_s
     if not swept.any():
         return step

@@ -11,7 +11,7 @@ import pytest
 from stabilize.core import CameraPath, FrameGeometry, Subject
 from stabilize.path.crop import output_span
 from stabilize.path.crop_solver.solve import solve_path
-from stabilize.path.online.window import next_poses
+from stabilize.path.online import next_poses
 from stabilize.path.prepare.framing import center_notes
 from stabilize.path.prepare.head import head_boxes
 from stabilize.settings import PathConfig

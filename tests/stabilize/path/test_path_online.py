@@ -80,10 +80,9 @@ def test_later_frames_change_nothing(motion: Motion, look_ahead: int) -> None:
     assert look_ahead == 0 or not np.array_equal(of_shorter, poses[:known]), "the test could not fail"
 
 
-@pytest.mark.parametrize("setting", ["path.border=fill", "path.zoom=static"])
-def test_what_needs_all_frames_is_refused(setting: str) -> None:
+def test_a_full_frame_is_refused() -> None:
     with pytest.raises(UsageError, match="--solver least-squares"):
-        solve(_shaken(9), with_settings(Config(), ["path.solver=online", setting]))
+        solve(_shaken(9), with_settings(Config(), ["path.solver=online", "path.border=fill"]))
 
 
 @pytest.mark.slow

@@ -118,10 +118,3 @@ def test_a_repeated_timestamp_hides_no_frames_from_the_summary():
     pts[70] = pts[69] + 1
     shot = slice(0, FRAMES)
     assert between_sweeps(np.full(FRAMES - 1, 0.01 + 0j), shot, Timeline(pts, Fraction(1, 1000 * FPS))) == [shot]
-
-
-def test_the_end_of_a_live_window_is_no_run_out():
-    step = steps_of(CALM_HAND + np.outer(moved(FRAMES - MOMENT, 0.6 * ALONG), [1, 0]))
-    whole, live = (without_sweeps(camera_of(step), np.ones(len(step)), whole_shots=w).step for w in (True, False))
-    assert np.abs(whole - step).max() > 0.02
-    np.testing.assert_array_equal(live, step)

@@ -1,0 +1,67 @@
+"""Forecast the camera's motion from its past, with the standard error of the forecast.
+
+Each axis of the velocity is an autoregressive process, fitted again for every frame by Burg's method (Burg 1975). One
+model covers the three usual cases: the sway of a hold comes back, a pan goes on, and a walk repeats its rhythm. Burg's
+method needs few samples and always gives a stable model, so a forecast cannot diverge.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+import numpy as np
+
+from stabilize.core import Float
+from stabilize.path.online.parameters import FORECAST
+
+FIRST_LAG_PRIOR = 0.1  # relative to that of the second lag: a velocity almost always resembles the previous one
+TINY = 1e-30
+
+
+@dataclass(frozen=True, slots=True)
+class Forecast:
+    """The motion along k axes in the next m frames."""
+
+    velocity: Float
+    """(k, m) per frame."""
+    error: Float
+    """(k, m) standard error of the position that these velocities add up to."""
+
+
+def in_samples(seconds: float, interval_s: float) -> int:
+    """Return a length of the forecast's parameters in frames; at least 2."""
+    return max(round(seconds * min(1 / interval_s, FORECAST.rate_max_hz)), 2)
+
+
+def forecast_motion(velocity: Float, interval_s: float) -> Forecast:
+    """Continue velocities (k, n), per frame, over the horizon. Without any, the camera is expected to rest."""
+    memory, frames = in_samples(FORECAST.memory_s, interval_s), in_samples(FORECAST.horizon_s, interval_s)
+    past = velocity[:, -memory:]
+    if not past.size:
+        return Forecast(*np.zeros((2, len(past), frames)))
+    order = min(in_samples(FORECAST.order_s, interval_s), past.shape[1] - 1)
+    coefficients, variance = _fit(past, np.exp(-np.arange(past.shape[1])[::-1] / memory), order)
+    # The same recursion continues the past, and gives the response to one innovation.
+    series = np.zeros((2, len(past), order + 1 + frames))
+    series[0, :, : order + 1], series[1, :, order] = past[:, -order - 1 :], 1
+    for index in range(1, frames + 1):
+        series[..., order + index] = np.einsum("skj,kj->sk", series[..., index : order + index], coefficients)
+    response = np.cumsum(series[1, :, order:-1], axis=1)
+    return Forecast(series[0, :, order + 1 :], np.sqrt(variance[:, None] * np.cumsum(response**2, axis=1)))
+
+
+def _fit(samples: Float, weight: Float, order: int) -> tuple[Float, Float]:
+    """Return the coefficients (k, order), oldest lag first, and the innovation variance (k,) of weighted samples."""
+    polynomial = np.zeros((len(samples), order + 1))
+    polynomial[:, 0] = 1
+    variance, counts = samples**2 @ weight / weight.sum(), np.cumsum(weight[::-1])[::-1]
+    forward = backward = samples
+    for lag in range(1, order + 1):
+        forward, backward = forward[:, 1:], backward[:, :-1]
+        belief = counts[lag] / (counts[lag] + FORECAST.prior_samples * (lag - 1 + FIRST_LAG_PRIOR))
+        power = (forward**2 + backward**2) @ weight[lag:] + TINY
+        reflection = (2 * belief * (forward * backward) @ weight[lag:] / power)[:, None]
+        forward, backward = forward - reflection * backward, backward - reflection * forward
+        polynomial[:, : lag + 1] -= reflection * polynomial[:, lag::-1]
+        variance = variance * (1 - reflection[:, 0] ** 2)
+    return -polynomial[:, :0:-1], variance

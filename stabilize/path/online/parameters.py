@@ -1,0 +1,79 @@
+"""The parameters of the online solver. `docs/decisions.md` gives their reasons under "The online solver"."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+
+@dataclass(frozen=True, slots=True)
+class ForecastParameters:
+    """The autoregressive model of the camera's velocity. Chosen for the least forecast error on real clips."""
+
+    memory_s: float = 6.0
+    """Length of the past that the model is fitted to. The oldest sample has 1/e of the newest one's weight."""
+    order_s: float = 0.6
+    """Length of the past from which it predicts a sample: one step of a walk."""
+    prior_samples: float = 5.0
+    """Samples per lag that count as evidence for no correlation, so that a short past gives a simple model."""
+    horizon_s: float = 1.5
+    """How far the forecast reaches beyond the last known frame."""
+    rate_max_hz: float = 120.0
+    """Above this frame rate, the three lengths are shorter, which bounds the time per frame."""
+
+
+@dataclass(frozen=True, slots=True)
+class ControlParameters:
+    """The cost of a path, against a weight of 1 for its squared acceleration. Chosen in closed loop on real clips.
+
+    Each weight is given as a time. Shift and roll have the same ones.
+    """
+
+    hold_s: float = 0.025
+    """A speed costs as much as the acceleration that reaches it in this time. This term damps the response."""
+    hold_growth: float = 0.06
+    """Fraction of the known time ahead that is added to it: an output that knows more can ease its moves."""
+    return_s: float = 3.2
+    """A distance of the crop from the centre costs as much as the speed that covers it in this many smoothing times."""
+    tripod_return_s: float = 100.0
+    """The same for a tripod, in seconds."""
+    follow_s: tuple[float, float] = (0.25, 0.8)
+    """`hold_s` and `return_s`, in seconds, of a crop that follows a subject: it must ease into its moves."""
+    limit_s: float = 0.032
+    """A distance beyond the room costs as much as that distance over the square of this time, as an acceleration."""
+    softness: float = 0.07
+    """Half the width of the band around the limit in which its weight sets in, as a fraction of the room."""
+    softness_errors: float = 0.9
+    """Standard errors of the forecast by which that band widens."""
+    forecast_gain: float = 0.8
+    """Fraction of the forecast motion that is believed."""
+    onset_s: float = 0.2
+    """At the start of a shot, in which the output takes up the speed of a pan at a lower cost."""
+    roll_room: float = 0.37
+    """Fraction of the room that the roll may take. The shift gets whatever the roll does not use."""
+    level_room: float = 0.9
+    """The same while the horizon is levelled."""
+    revision_s: float = 0.3
+    """Time constant with which a revised estimate of a subject's motion takes effect."""
+
+
+@dataclass(frozen=True, slots=True)
+class ZoomParameters:
+    """The dynamic zoom. A crop is a fraction of the width."""
+
+    travel_s: float = 0.5
+    """The crop leaves room for the distance that the camera covers in this time, at its RMS speed."""
+    speed_s: float = 3.0
+    """Length of the past over which that speed is measured."""
+    first_crop_s: float = 0.018
+    """The least crop at the start of a shot is this time over the time that is known of the shot."""
+    hold_s: float = 15.0
+    """Time for which a crop is kept after it was last needed."""
+    speed: float = 0.028
+    """Largest change of the crop per second."""
+    release_speed: float = 0.004
+    """The same for giving up a crop that is no longer needed."""
+    ease_s: float = 0.25
+    """Time constant with which that speed changes."""
+
+
+FORECAST, CONTROL, ZOOM = ForecastParameters(), ControlParameters(), ZoomParameters()

@@ -1,0 +1,229 @@
+"""Decide the crop of one shot frame by frame: forecast the motion, choose the zoom, and control roll and shift.
+
+The roll is planned first, within a part of the room. The shift gets the room that this roll leaves. Only the first
+frame of each plan is used. The three axes are x, y and roll, in this order.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+import numpy as np
+
+from stabilize.core import CameraPath, Float, Float16
+from stabilize.fields.similarity import Complex, to_complex
+from stabilize.fields.warp import window_margin
+from stabilize.path.crop import half_span, output_span
+from stabilize.path.crop_solver.terms import scaled, stored_strength
+from stabilize.path.online.controller import AxisProblem, plan_axis
+from stabilize.path.online.forecast import forecast_motion, in_samples
+from stabilize.path.online.parameters import CONTROL, FORECAST
+from stabilize.path.online.room import fitting_wobble, roll_room, shift_room, without_reserve, wobble_reach
+from stabilize.path.online.zoom import Zoom, first_crop, needed_crop
+from stabilize.path.prepare.capture_time import capture_intervals
+from stabilize.path.prepare.framing import Framing, framing_of, within_reach
+from stabilize.path.prepare.subject import with_subject
+from stabilize.settings import PathConfig
+
+ROLL = 2
+SOFTNESS_MIN = 1e-5  # units or radians; a crop limit of 0 leaves no room
+REST_WEIGHT_MIN = 1e-10  # keeps the first frame's system positive definite at any frame rate
+
+
+@dataclass(frozen=True, slots=True)
+class Window:
+    """The last shown frames of a shot and all known ones after them, m in total."""
+
+    camera: CameraPath
+    config: PathConfig
+    """Without keyframes."""
+    followed: Float
+    """(m-1, 4) the steps of the camera, blended with those of a subject."""
+    intervals: Float
+    """(m-1,) between the captures, relative to their median."""
+    framing: Framing | None
+    output: Float
+    """(2,) half span of the output."""
+    reach: Float
+    """(2,) how far the wobble usually moves the frame's edges outwards."""
+
+    @classmethod
+    def of(cls, camera: CameraPath, config: PathConfig) -> Window:
+        """Prepare some frames of one shot."""
+        margin = window_margin(camera.geometry, config.width_over_height)
+        followed, framing = with_subject(camera, config).step, framing_of(camera, config, margin)
+        output = output_span(camera.geometry, margin)
+        return cls(camera, config, followed, capture_intervals(camera), framing, output, wobble_reach(camera.wobble))
+
+
+@dataclass(frozen=True, slots=True)
+class _Outlook:
+    """What would happen to the crop in the next n frames if the output stood still."""
+
+    known: int
+    """Number of these frames that are not forecast."""
+    interval_s: float
+    intervals: Float
+    """(n,) from the previous frame, relative to `interval_s`."""
+    offset: Float
+    """(3, n) of the crop from the frame's centre."""
+    error: Float
+    """(3, n) its standard error."""
+
+    def extended(self, values: Float) -> Float:
+        """Continue values of the known frames (known, ...) with the last one."""
+        return values[np.minimum(np.arange(len(self.intervals)), self.known - 1)]
+
+
+@dataclass(frozen=True, slots=True)
+class _Wish:
+    """Where the crop should be along one axis, in the next n frames."""
+
+    rest: Float
+    """(n,) its resting place."""
+    slack: Float
+    """(n,) how far from there it may be, besides the room."""
+    return_s: float
+    """Time constant of its return there."""
+    hold_s: float = CONTROL.hold_s
+    """Time constant with which the output's speed changes."""
+
+
+class Planner:
+    """The controller of one shot. It continues from a crop `pose` (4,), or else chooses the first one."""
+
+    def __init__(self, pose: Float | None = None) -> None:
+        self._offset = np.zeros(3) if pose is None else np.array([pose[2], pose[3], np.arctan2(pose[1], pose[0])])
+        self._zoom = None if pose is None else Zoom(1 - float(np.hypot(pose[0], pose[1])))
+        self._velocity = np.zeros(3)  # of the output, per frame
+        self._past = np.zeros((3, 0))  # velocities of the camera
+        self._followed = 0j  # what following a subject added to the last shift
+        self._age = 0 if pose is None else 2  # frames decided; the first two have no acceleration
+
+    def decide(self, window: Window, shown: Float) -> tuple[Float, Float16]:
+        """Return the next frame's crop pose (4,), and its wobble (rows, cols, 2). Their warp is inside the frame.
+
+        The first frames of the window were `shown` with these poses (k, 4): at least two, or else the whole shot.
+        """
+        camera, config, framing, position = window.camera, window.config, window.framing, len(shown)
+        frame, output = half_span(camera.geometry), window.output
+        outlook, velocity = self._outlook(window, position)
+        if framing is not None:
+            framing = within_reach(framing, shown, camera.step, outlook.interval_s)
+        needed = needed_crop(velocity, window.reach, frame, output, outlook.interval_s)
+        scale = 1 - self._crop(outlook, needed, 1 if framing is None else 1 - framing.scale[position], config)
+
+        upright = shift_room(frame, output, scale, np.zeros(len(scale)))
+        level = np.zeros(0) if camera.level is None or config.horizon_deg is None else camera.level[position:]
+        room = roll_room(upright, output, scale) * (CONTROL.level_room if len(level) else CONTROL.roll_room)
+        roll = self._control(ROLL, outlook, _roll_wish(outlook, level, config), room, room[0])
+        room = shift_room(frame, output, scale, roll)
+        for axis, usual in enumerate(without_reserve(room, window.reach).T):
+            wish = _shift_wish(outlook, framing, axis, config)
+            self._control(axis, outlook, wish, usual, room[0, axis])
+        self._age += 1
+        pose = np.array([scale[0] * np.cos(roll[0]), scale[0] * np.sin(roll[0]), *self._offset[:ROLL]])
+        return pose, fitting_wobble(camera.wobble[position], pose, camera.geometry, output)
+
+    def _outlook(self, window: Window, position: int) -> tuple[_Outlook, Float]:
+        """Return the outlook from a frame on, and the camera's velocities (3, m) up to the last known frame."""
+        interval_s, is_first = window.camera.timeline.interval_s, position == 0
+        turn, shift = self._steps(window, position).T
+        shift = shift + (turn - 1) * complex(*self._offset[:ROLL])
+        intervals = window.intervals[max(position - 1, 0) :]
+        moves = np.array([shift.real, shift.imag, np.angle(turn)])
+        velocity = np.hstack([self._past, moves / intervals])
+        if not is_first:
+            self._past = velocity[:, : self._past.shape[1] + 1][:, -in_samples(FORECAST.memory_s, interval_s) :]
+        forecast, known = forecast_motion(velocity, interval_s), len(intervals) + is_first
+        moves = np.hstack([np.zeros((3, int(is_first))), moves, CONTROL.forecast_gain * forecast.velocity])
+        intervals = np.concatenate([np.ones(int(is_first)), intervals, np.ones(forecast.error.shape[1])])
+        offset = self._offset[:, None] + np.cumsum(moves, axis=1)
+        error = np.hstack([np.zeros((3, known)), forecast.error])
+        return _Outlook(known, interval_s, intervals, offset, error), velocity
+
+    def _steps(self, window: Window, position: int) -> Complex:
+        """Return the steps (m, 2) to stabilise, from the one into a frame on.
+
+        The weight of a subject is estimated again for every window. A change of it fades in, or it would be a jerk.
+        """
+        camera, step, first = window.camera, window.followed.copy(), max(position - 1, 0)
+        followed = to_complex(step - camera.step)[:, 1]
+        if position > 1:
+            later_s = np.arange(1, len(step) - first + 1) * camera.timeline.interval_s
+            revision = (self._followed - followed[first - 1]) * np.exp(-later_s / CONTROL.revision_s)
+            step[first:, 2:] += np.column_stack([revision.real, revision.imag])
+        if position:
+            self._followed = complex(*(step - camera.step)[first, 2:])
+        strength = stored_strength(window.config.strength, camera.geometry)
+        return to_complex(scaled(step[first:], strength, np.zeros(len(step) - first)))
+
+    def _crop(self, outlook: _Outlook, needed: float, framed: float, config: PathConfig) -> Float:
+        """Return the crop (n,) of the next frames. With more than `framed`, a subject would not fit."""
+        assert not isinstance(config.max_crop, tuple)
+        if config.zoom == "static":
+            return np.full(len(outlook.intervals), config.max_crop)
+        if config.tripod or config.center or config.horizon_deg is not None:
+            needed = config.max_crop
+        if self._zoom is None:
+            first = max(needed, first_crop((outlook.known - 1) * outlook.interval_s))
+            self._zoom = Zoom(min(first, framed, config.max_crop))
+        return self._zoom.advance(needed, framed, config.max_crop, outlook.intervals * outlook.interval_s)
+
+    def _control(self, axis: int, outlook: _Outlook, wish: _Wish, room: Float, limit: float) -> Float:
+        """Move the crop along one axis, and return its planned offsets (n,).
+
+        They should be within the `room` (n,). The first one is within the `limit`.
+        """
+        offset, interval_s, frames = outlook.offset[axis], outlook.interval_s, np.arange(len(room))
+        slack = wish.slack / (1 - CONTROL.softness)  # its soft limit sets in at its edge
+        low, high = ((wish.rest + side * slack).clip(-room, room) for side in (-1, 1))
+        age = self._age + frames
+        speed_weight = (wish.hold_s / interval_s + CONTROL.hold_growth * (outlook.known - 1)) ** -2
+        softness = CONTROL.softness * (high - low) / 2 + CONTROL.softness_errors * outlook.error[axis]
+        problem = AxisProblem(
+            velocity=self._velocity[axis],
+            intervals=outlook.intervals,
+            rest=outlook.extended(offset) - wish.rest.clip(-room, room),
+            low=offset - high,
+            high=offset - low,
+            softness=softness + SOFTNESS_MIN,
+            acceleration_weight=(age > 1) * np.minimum(age * interval_s / CONTROL.onset_s, 1) ** 2,
+            speed_weight=np.where(age > 0, speed_weight, 0.0),
+            rest_weight=max(speed_weight * (interval_s / wish.return_s) ** 2, REST_WEIGHT_MIN),
+            limit_weight=(interval_s / CONTROL.limit_s) ** 4,
+        )
+        planned = (offset - plan_axis(problem)).clip(-np.append(limit, room[1:]), np.append(limit, room[1:]))
+        self._offset[axis] = planned[0]
+        self._velocity[axis] = (offset[0] - planned[0]) / outlook.intervals[0] if self._age else 0
+        return np.asarray(planned)
+
+
+def _free_wish(outlook: _Outlook, config: PathConfig) -> _Wish:
+    """Return the wish of a crop that may be anywhere in its room, and slowly returns to the centre."""
+    assert not isinstance(config.smoothness_s, tuple)
+    return_s = CONTROL.tripod_return_s if config.tripod else CONTROL.return_s * config.smoothness_s
+    return _Wish(np.zeros(len(outlook.intervals)), np.full(len(outlook.intervals), np.inf), return_s)
+
+
+def _roll_wish(outlook: _Outlook, level: Float, config: PathConfig) -> _Wish:
+    """Return the wish of the roll, which keeps the horizon within its limit where the `level` is known."""
+    free = _free_wish(outlook, config)
+    if not len(level) or not np.isfinite(level).all():
+        return free
+    assert isinstance(config.horizon_deg, float | int)
+    # The horizon keeps its place in the scene, so it moves through the frame with the forecast.
+    rest = outlook.extended(level) + outlook.offset[ROLL] - outlook.extended(outlook.offset[ROLL])
+    return _Wish(rest, np.full(len(rest), np.radians(config.horizon_deg)), free.return_s)
+
+
+def _shift_wish(outlook: _Outlook, framing: Framing | None, axis: int, config: PathConfig) -> _Wish:
+    """Return the wish of x or y, which stays in the corridor of a reframed output, and follows its subject."""
+    free = _free_wish(outlook, config)
+    if framing is None:
+        return free
+    middle, slack = (outlook.extended(one[-outlook.known :, axis]) for one in (framing.middle, framing.slack))
+    rest = middle if framing.centred is None else outlook.extended(framing.centred[-outlook.known :, axis])
+    presence = float(framing.presence[-outlook.known])
+    rate = presence / CONTROL.follow_s[1] + (1 - presence) / free.return_s
+    return _Wish(rest, slack, 1 / rate, max(presence * CONTROL.follow_s[0], free.hold_s))

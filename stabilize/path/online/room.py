@@ -1,0 +1,47 @@
+"""The room of the online solver's crop inside the frame, and the wobble correction that fits beside it."""
+
+from __future__ import annotations
+
+import numpy as np
+
+from stabilize.core import Float, Float16, FrameGeometry
+from stabilize.fields.grid import sample
+from stabilize.fields.warp import nodes_for
+from stabilize.path.crop import border_points, half_size, half_span, place
+from stabilize.path.crop_solver.problem import SAFETY_UNITS
+
+RESERVE_MAX = 0.3  # fraction of the room that is kept free for the wobble, at most
+
+
+def shift_room(frame: Float, output: Float, scale: Float, roll: Float) -> Float:
+    """Return how far (n, 2) a crop of some scale and roll (n,) can shift. `frame` and `output` (2,) are half spans."""
+    turn = scale[:, None] * np.column_stack([np.cos(roll), np.sin(roll)])
+    return np.asarray(np.maximum(frame - half_size(turn, output) - SAFETY_UNITS, 0))
+
+
+def roll_room(upright: Float, output: Float, scale: Float) -> Float:
+    """Return an angle (n,) by which a centred crop can roll, from the room (n, 2) that it has without roll."""
+    return np.asarray((upright / output[::-1]).min(axis=1) / scale)
+
+
+def wobble_reach(wobble: Float16) -> Float:
+    """Return how far (2,) the wobble (n, rows, cols, 2) usually moves the sides and the top or bottom outwards."""
+    sides = wobble[..., 0][:, :, [0, -1]], wobble[..., 1][:, [0, -1]].swapaxes(1, 2)
+    return np.array([(edges * (-1.0, 1.0)).max(axis=1).clip(min=0).mean() for edges in sides])
+
+
+def without_reserve(room: Float, reach: Float) -> Float:
+    """Return the room (n, 2) that is left beside the usual `wobble_reach`."""
+    return np.asarray(room - np.minimum(reach, RESERVE_MAX * room))
+
+
+def fitting_wobble(wobble: Float16, pose: Float, geometry: FrameGeometry, output: Float) -> Float16:
+    """Return a frame's wobble (rows, cols, 2), scaled down if the warp of a crop pose (4,) would leave the frame.
+
+    A little wobble is less visible than the sudden zoom that would make room for it.
+    """
+    border = place(border_points(output, max(nodes_for(wobble[None]))), pose[None])
+    moved = sample(wobble[None], border, geometry.half_extent)
+    gap = np.maximum(half_span(geometry) - np.sign(moved) * border - SAFETY_UNITS, 0)
+    fraction = np.divide(gap, np.abs(moved), out=np.ones_like(gap), where=np.abs(moved) > gap).min()
+    return np.asarray(wobble * fraction, np.float16)

@@ -1,0 +1,191 @@
+"""The online solver as a control system: its gain, its limits, its forecast, and what it may know."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from fractions import Fraction
+
+import av
+import numpy as np
+import pytest
+from scipy.optimize import minimize
+from scipy.signal import lfilter
+
+import stabilize
+from stabilize.config import Config, with_settings
+from stabilize.core import CameraPath, FrameGeometry, Timeline
+from stabilize.fields.wobble import window_wobble
+from stabilize.path.crop import margins
+from stabilize.path.online.budget import split_look_ahead
+from stabilize.path.online.controller import AxisProblem, plan_axis
+from stabilize.path.online.forecast import forecast_motion
+from stabilize.path.online.horizon import solve_causally
+from stabilize.path.shake import output_steps
+from stabilize.settings import AxisStrength, PathConfig
+from tests.short_clips import small_pictures
+
+FPS, PX = 30, 320
+slow = pytest.mark.slow
+
+
+def solved(position, look_ahead, fps=FPS, wobble=None, level=None, **settings):
+    """Solve for a scene that moves to positions (n, 3): x, y and roll. Return the path and the output's positions."""
+    frames, move = len(position), np.diff(position, axis=0)
+    step = np.column_stack([np.cos(move[:, 2]), np.sin(move[:, 2]), move[:, :2]])
+    wobble = np.zeros((frames, 10, 17, 2), np.float16) if wobble is None else wobble
+
+    def camera_of(part, later=0):
+        timeline, shots = Timeline(np.arange(frames)[part], Fraction(1, fps)), (slice(0, part.stop - part.start),)
+        steps, tilt = step[part.start : part.stop - 1], None if level is None else level[part]
+        return CameraPath(timeline, FrameGeometry(640, 360), steps, wobble[part], shots, tilt)
+
+    config = PathConfig(solver="online", look_ahead=look_ahead, **settings)
+    path = solve_causally(camera_of(slice(0, frames)), camera_of, config)
+    assert margins(path.camera, path.crop_pose, slice(0, frames), path.margin)[1].max() <= 1e-12
+    turn, shift = output_steps(step, path.crop_pose).T
+    shift = shift * path.width_share[1:]  # without the magnification by the crop
+    moves = np.column_stack([shift.real, shift.imag, np.angle(turn)])
+    return path, np.vstack([np.zeros(3), np.cumsum(moves, axis=0)])
+
+
+def sway(frames, hz, amplitude, fps=FPS):
+    return np.outer(np.sin(2 * np.pi * hz * np.arange(frames) / fps), amplitude)
+
+
+def along_x(x):
+    return np.outer(x, (1, 0, 0))
+
+
+def tremor(frames, size=0.004):
+    return np.random.default_rng(0).normal(0, size, (frames, 3)) * (1, 1, 0.3)
+
+
+@pytest.mark.parametrize("look_ahead", [0, pytest.param(10, marks=slow), pytest.param(30, marks=slow)])
+@pytest.mark.parametrize("hz", [*(pytest.param(hz, marks=slow) for hz in (0.03, 0.06, 0.12, 0.25, 1, 4)), 0.5])
+def test_no_frequency_is_amplified_while_the_crop_is_free(hz, look_ahead):
+    fps, period = 10 if hz < 0.2 else FPS, 1 / hz
+    position = sway(round((6 + 2 * period) * fps), hz, (0.01, 0.01, 0.004), fps)
+    output = solved(position, round(look_ahead * fps / FPS), fps, zoom="static")[1]
+    settled = slice(-round((period + 1.5) * fps), -round(1.5 * fps))
+    gain = output[settled].std(axis=0) / position[settled].std(axis=0)
+    assert gain.max() <= (1 if hz < 0.5 else 0.3)
+
+
+@pytest.mark.parametrize("look_ahead", [0, 10])
+def test_a_pan_is_followed_without_a_jolt_and_without_swinging_back(look_ahead):
+    pan = 0.8 * (1 - np.cos(np.pi * ((np.arange(180) - 45) / 75).clip(0, 1))) / 2
+    position = along_x(pan) + tremor(180)
+    output = solved(position, look_ahead, zoom="static")[1][:, 0]
+    assert output[-1] == pytest.approx(0.8, abs=0.2), "the output is within the room of the camera"
+    assert output.max() < 0.81 and np.diff(output).min() > -0.3 / PX
+    assert np.abs(np.diff(output, 2)).max() < 0.25 * np.abs(np.diff(position[:, 0], 2)).max()
+
+
+@pytest.mark.parametrize("fps", [1, 30, 240])
+@pytest.mark.parametrize("max_crop", [0, 0.05, 0.4])
+def test_the_crop_limit_and_the_frame_bound_any_motion(max_crop, fps):
+    rng = np.random.default_rng(fps)
+    position = np.cumsum(rng.standard_cauchy((40, 3)).clip(-50, 50) * 0.01, axis=0)
+    wobble = rng.normal(0, 0.01, (40, 10, 17, 2)).astype(np.float16)
+    path = solved(position, 4, fps, wobble, max_crop=max_crop)[0]
+    assert path.crop.max() <= max_crop + 1e-12
+
+
+def test_the_zoom_follows_the_need_slowly():
+    position = np.vstack([np.zeros((60, 3)), sway(180, 1, (0.1, 0.05, 0)), np.zeros((60, 3))])
+    crop = solved(position, 30)[0].crop
+    assert crop[:30].max() < 0.04 and crop[-1] == pytest.approx(0.2, abs=0.01)
+    assert np.diff(crop).min() >= 0 and np.diff(np.log(1 - crop)).min() * FPS > -0.036
+
+
+def test_without_look_ahead_the_whole_budget_is_there_from_the_start():
+    np.testing.assert_allclose(solved(tremor(30), 0, max_crop=0.1)[0].crop, 0.1)
+
+
+def test_an_axis_without_strength_keeps_its_motion():
+    position = sway(60, 2, (0.02, 0.02, 0))
+    output = solved(position, 3, strength=AxisStrength(x=0))[1]
+    np.testing.assert_allclose(output[:, 0], position[:, 0], atol=1e-4)
+    assert output[:, 1].std() < 0.1 * position[:, 1].std()
+
+
+@pytest.mark.parametrize("look_ahead", [0, 10])
+def test_the_horizon_is_levelled(look_ahead):
+    position = sway(90, 0.7, (0, 0, 0.01))
+    level = position[:, 2] + 0.04
+    pose = solved(position, look_ahead, level=level, horizon_deg=0)[0].crop_pose
+    assert np.degrees(np.abs(np.arctan2(pose[:, 1], pose[:, 0]) - level)).max() < 0.2
+
+
+def test_the_controller_finds_the_minimum_of_its_cost():
+    rng = np.random.default_rng(1)
+    centre, ones, intervals = np.cumsum(rng.normal(0.1, 0.2, 12)), np.ones(12), rng.uniform(0.5, 2, 12)
+    problem = AxisProblem(0.3, intervals, centre, centre - 0.2, centre + 0.2, 0.1 * ones, ones, 0.5 * ones, 0.01, 5)
+
+    def cost(position):
+        velocity = np.diff(position, prepend=0) / intervals
+        beyond = (np.abs(position - centre) - 0.2) / 0.1
+        hinge = np.where(beyond > 1, beyond**2 + 1 / 3, np.maximum(beyond + 1, 0) ** 3 / 6)
+        squares = np.diff(velocity, prepend=0.3) ** 2 + 0.5 * velocity**2 + 0.01 * (position - centre) ** 2
+        return np.sum(squares + 5 * 0.1**2 * hinge)
+
+    np.testing.assert_allclose(plan_axis(problem), minimize(cost, centre, tol=1e-10).x, atol=1e-3)
+
+
+def test_the_forecast_tells_a_hold_a_pan_and_a_walk_apart():
+    frames, known = 225, 180
+    noise, time_s = np.random.default_rng(0).normal(0, 0.001, (3, frames + 1)), np.arange(frames + 1) / FPS
+    position = noise + np.array([0 * time_s, 0.3 * time_s, 0.05 * np.sin(2 * np.pi * 1.8 * time_s)])
+    forecast = forecast_motion(np.diff(position)[:, :known], 1 / FPS)
+    expected = position[:, known, None] + np.cumsum(forecast.velocity, axis=1)
+    hold, pan, walk = np.abs(expected - position[:, known + 1 :])[:, :15].max(axis=1)
+    assert hold < 0.004 and pan < 0.15 * 0.15 and walk < 0.3 * 0.05
+
+
+def test_the_error_of_the_forecast_is_calibrated():
+    velocity = lfilter([1], [1, -0.7], np.random.default_rng(0).normal(size=(400, 195)))
+    forecast = forecast_motion(velocity[:, :180], 1 / FPS)
+    error = np.cumsum(forecast.velocity[:, :15] - velocity[:, 180:], axis=1) / forecast.error[:, :15]
+    np.testing.assert_allclose(error.std(axis=0), 1, atol=0.25)
+
+
+def test_the_newest_frame_loses_most_of_its_wobble_and_none_of_its_parallax():
+    jitter, parallax = np.zeros((2, 24, 2, 2, 2), np.float16)
+    jitter[-1], parallax[:] = 0.01, 0.002
+    window_wobble(jitter, 9)
+    window_wobble(parallax, 9)
+    assert jitter[-1].min() > 0.007 and np.abs(parallax).max() < 1e-5
+
+
+def test_the_look_ahead_is_one_budget():
+    assert all(sum(split_look_ahead(frames)) == max(frames - 1, 0) for frames in range(301))
+
+
+@pytest.mark.parametrize("look_ahead", [pytest.param(0, marks=slow), 10, pytest.param(30, marks=slow)])
+def test_frames_beyond_the_look_ahead_cannot_change_an_output_frame(look_ahead, tmp_path):
+    """Both videos have the same first frames. One of them goes on with another scene."""
+    same, size = look_ahead + 15, (160, 96)
+    walk, other = list(small_pictures("walk", same + 8, size)), small_pictures("handheld", 8, size)
+    videos = walk, [*walk[:same], *other]
+
+    def as_a_file(frames):
+        config = with_settings(Config(), ["path.solver=online", f"path.look_ahead={look_ahead}"])
+        with av.open(str(tmp_path / "in.mkv"), "w") as container:
+            stream = container.add_stream("ffv1", FPS, width=size[0], height=size[1], pix_fmt="yuv420p")
+            for frame in [*map(av.VideoFrame.from_ndarray, frames), None]:
+                container.mux(stream.encode(frame))
+        return (image for _, image in stabilize.stabilize_frames(tmp_path / "in.mkv", config))
+
+    for run in (as_a_file, lambda frames: stabilize.live(frames, look_ahead=look_ahead)):
+        first, second = (np.array(list(run(frames))) for frames in videos)
+        np.testing.assert_array_equal(first[:15], second[:15])
+        assert look_ahead == 0 or not np.array_equal(first[:same], second[:same]), "the look-ahead is not used"
+
+
+def test_a_gyroscope_is_used_up_to_the_newest_frame():
+    """Only the last rotation differs, of a frame whose image motion is not final when the first frame is due."""
+    frames = list(small_pictures("walk", 10, (160, 96)))
+    config = replace(Config(), gyro=replace(Config().gyro, focal_px=150))
+    rests, turns = [np.zeros(3)] * 10, [*[np.zeros(3)] * 9, np.array([0, 0.3, 0])]
+    first, second = (next(stabilize.live(frames, config, look_ahead=10, rotations=one)) for one in (rests, turns))
+    assert not np.array_equal(first, second)
