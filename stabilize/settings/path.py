@@ -152,7 +152,7 @@ class PathConfig(Settings):
             choices={
                 "l1": "the smoothest translation, roll and zoom within the crop limit",
                 "rotation": "smooths the 3-D camera rotation, from the gyroscope log or else from the video",
-                "online": "least squares with a limited --look-ahead, as in `stabilize live`",
+                "online": "decides each frame with a limited --look-ahead, as in `stabilize live`",
                 "dvs": "a small network after Deep Online Fused Video Stabilization, or the published one if installed",
                 "dvs-gyro": "the same without optical flow, from the gyroscope and OIS logs alone",
                 "dvs-compat": "the same with the published weights and the quirks of the authors' code",

@@ -60,12 +60,12 @@ class ControlParameters:
 class ZoomParameters:
     """The dynamic zoom. A crop is a fraction of the width."""
 
-    travel_s: float = 0.5
+    travel_s: float = 0.33
     """The crop leaves room for the distance that the camera covers in this time, at its RMS speed."""
     speed_s: float = 3.0
     """Length of the past over which that speed is measured."""
-    first_crop_s: float = 0.018
-    """The least crop at the start of a shot is this time over the time that is known of the shot."""
+    first_s: float = 0.25
+    """If only this much of a shot is known at its start, the first crop is twice what those frames need."""
     hold_s: float = 15.0
     """Time for which a crop is kept after it was last needed."""
     speed: float = 0.028

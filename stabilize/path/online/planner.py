@@ -166,7 +166,7 @@ class Planner:
         if config.tripod or config.center or config.horizon_deg is not None:
             needed = config.max_crop
         if self._zoom is None:
-            first = max(needed, first_crop((outlook.known - 1) * outlook.interval_s))
+            first = first_crop(needed, (outlook.known - 1) * outlook.interval_s)
             self._zoom = Zoom(min(first, framed, config.max_crop))
         return self._zoom.advance(needed, framed, config.max_crop, outlook.intervals * outlook.interval_s)
 

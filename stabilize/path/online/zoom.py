@@ -24,9 +24,9 @@ def needed_crop(velocity: Float, reach: Float, frame: Float, output: Float, inte
     return max(float((1 - (frame - np.hypot(travel[:2], travel[2] * output[::-1]) - reach) / output).max()), 0.0)
 
 
-def first_crop(known_s: float) -> float:
-    """Return the least crop at the start of a shot. The less is known of the shot, the more room is reserved."""
-    return ZOOM.first_crop_s / max(known_s, ZOOM.first_crop_s)
+def first_crop(needed: float, known_s: float) -> float:
+    """Return the crop at the start of a shot. The less is known of the shot, the more room is reserved."""
+    return needed * (1 + ZOOM.first_s / known_s) if known_s else 1.0
 
 
 class Zoom:
