@@ -44,6 +44,7 @@ nav:
       - Cropping and full frame: cropping.md
       - Tuning in the browser: tune.md
       - Gyroscope logs: gyro-logs.md
+      - Live video: live.md
       - High quality: high-quality.md
       - Rolling shutter: rolling-shutter.md
       - People and other subjects: people.md
@@ -82,6 +83,7 @@ nav:
       - Quality: benchmarks/quality.md
       - Depth and distortion: benchmarks/depth.md
       - Speed and memory: benchmarks/speed.md
+      - Online stabilisation: benchmarks/online.md
       - Gyro logs: benchmarks/gyro.md
       - Camera trajectory: benchmarks/trajectory.md
       - Optional features: benchmarks/features.md
