@@ -42,13 +42,13 @@ def camera_path(
     rotation: RotationFields | None = None,
     *,
     tripod: bool = False,
-    goes_on: bool = False,
+    is_window: bool = False,
 ) -> CameraPath:
     """Return the camera path, from the image alone or from image and log.
 
     A `tripod` is taken to rest while its motion is unknown: its lock would keep an interpolated drift for good.
-    Its wobble includes the slow change of perspective (`fields.anchoring`). If the motion `goes_on`, it is a short
-    window of live video, whose last frames are not the end of the shot.
+    Its wobble includes the slow change of perspective (`fields.anchoring`). With `is_window`, the motion is a short
+    part of live video, whose last frames are not the end of the shot.
     """
     wobble: Float16 = spool.zeros((len(motion.timeline), *motion.mesh.shape[1:]), np.float16)
     # First each pair's local motion, then, in the same array, the wobble of each frame.
@@ -57,7 +57,7 @@ def camera_path(
     coverage = np.where(measured & (motion.status == PairStatus.OK), motion.coverage, 0).astype(np.float64)
     for shot in motion.shots:
         pairs = _pairs_of(shot)
-        (window_wobble if goes_on else accumulate_wobble)(wobble[shot], in_frames(config.wobble_s, interval_s))
+        (window_wobble if is_window else accumulate_wobble)(wobble[shot], in_frames(config.wobble_s, interval_s))
         if config.wobble_s:
             too_large[shot] = pumping(step[pairs], interval_s)
             too_large[shot] += scale_jitter(step[pairs], too_large[shot], coverage[pairs], interval_s)

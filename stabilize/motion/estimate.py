@@ -60,7 +60,7 @@ def estimate_motion(
         pictures, geometry, time_base, config, progress=progress, keep=keep, look_ahead_max=look_ahead_max, eyes=eyes
     )
     with closing(frames):
-        return collect((frame for _, frame in frames), geometry, time_base, heard)
+        return collect((frame for _, frame in frames), geometry, time_base, heard, causal=look_ahead_max is not None)
 
 
 def estimate_frames(

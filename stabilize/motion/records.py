@@ -14,7 +14,7 @@ from stabilize.core import MATCH_PARTS, PAIR_FRACTIONS, FrameGeometry, Motion, S
 from stabilize.core.matches import Matches
 from stabilize.errors import MotionError
 from stabilize.motion.fitting.mesh import mesh_shape
-from stabilize.motion.layers.subject import subject_of
+from stabilize.motion.layers.subject import subject_as_seen, subject_of
 from stabilize.motion.observation import FrameMotion
 from stabilize.runtime import spool
 
@@ -51,10 +51,13 @@ MATCH_ROWS = 1 << 16  # that are taken from the file at a time
 
 
 class Records:
-    """The motion of a video as its frames come, in their order."""
+    """The motion of a video as its frames come, in their order.
 
-    def __init__(self, geometry: FrameGeometry, time_base: Fraction) -> None:
-        self._geometry, self._time_base = geometry, time_base
+    If it is `causal`, the subject is recorded as it was known at each frame, without help from later ones.
+    """
+
+    def __init__(self, geometry: FrameGeometry, time_base: Fraction, *, causal: bool = False) -> None:
+        self._geometry, self._time_base, self._causal = geometry, time_base, causal
         self._pts: list[int] = []
         self._sharpness: list[float] = []
         self._pairs = np.zeros(spool.CHUNK_FRAMES, PAIR)
@@ -90,7 +93,11 @@ class Records:
         """
         timeline = _timeline(self._pts, self._time_base)
         pairs = self._pairs[: len(self._pts) - 1].copy()  # what is added later may move the others
-        matches = self._matches.array
+        matches, followed, covers = self._matches.array, pairs["followed"], self._cover.array
+        if self._causal:
+            subject = subject_as_seen(followed, covers)
+        else:
+            subject = subject_of(followed, covers, timeline, shots_of(pairs["status"]), self._geometry.half_extent)
         return Motion(
             timeline=timeline,
             geometry=self._geometry,
@@ -100,9 +107,7 @@ class Records:
             match_residual=self._match_residual.array,
             sharpness=np.array(self._sharpness, np.float32),
             matches=Matches(**{name: matches[name] for name in MATCH.names or ()}),
-            subject=subject_of(
-                pairs["followed"], self._cover.array, timeline, shots_of(pairs["status"]), self._geometry.half_extent
-            ),
+            subject=subject,
         )
 
 
@@ -111,10 +116,15 @@ Heard = Callable[[Records], None]
 
 
 def collect(
-    frames: Iterable[FrameMotion], geometry: FrameGeometry, time_base: Fraction, heard: Heard | None = None
+    frames: Iterable[FrameMotion],
+    geometry: FrameGeometry,
+    time_base: Fraction,
+    heard: Heard | None = None,
+    *,
+    causal: bool = False,
 ) -> Motion:
     """The motion of all frames. Raises MotionError where there is none, or their times cannot be used."""
-    records = Records(geometry, time_base)
+    records = Records(geometry, time_base, causal=causal)
     for frame in frames:
         records.add(frame)
         if heard:

@@ -29,6 +29,7 @@ from stabilize.motion.transitions import TransitionFilter
 from stabilize.nets.person_segmentation import people_net
 from stabilize.settings import MotionConfig
 
+LIVE_SMOOTHER_FRAMES = 4  # of a limited look-ahead; the rest is left to the path
 In_contra = TypeVar("In_contra", contravariant=True)
 Out = TypeVar("Out")
 Keep = Callable[[float], bool]  # whether to store the matches of a pair, given its end time in seconds
@@ -85,7 +86,7 @@ class MotionStream:
             *([TransitionFilter()] if is_whole else []),
             SceneFilter(geometry, size, config, OVERLAY_LOOK_AHEAD_FRAMES * is_whole),
         ]
-        smoothed = min(SMOOTHER_FRAMES, budget - shots.look_ahead)
+        smoothed = min(SMOOTHER_FRAMES if is_whole else LIVE_SMOOTHER_FRAMES, budget - shots.look_ahead)
         self._camera = CameraEstimator(geometry, tick_s, config, PARAMETERS, smoothed)
         self._motion_stages: list[Stage[FrameMotion, FrameMotion]] = []
         if config.reference:

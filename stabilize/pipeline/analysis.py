@@ -54,7 +54,7 @@ def measure(
         prefetch(reader, READ_AHEAD_FRAMES) as images,
         closing(analyser.estimate(images, on_frame)) as frames,
     ):
-        motion = collect((frame for _, frame in frames), analyser.geometry, info.video.time_base, heard)
+        motion = analyser.collect((frame for _, frame in frames), heard)
     return motion, (*reader.report.warnings, *analyser.warnings(motion))
 
 
@@ -97,6 +97,11 @@ class Analyser:
             eyes=self.info.video.stereo,
             first_pts=first_pts,
         )
+
+    def collect(self, frames: Iterable[FrameMotion], heard: Heard | None = None) -> Motion:
+        """Return the motion of the estimated frames."""
+        causal = motion_look_ahead(self.config) is not None
+        return collect(frames, self.geometry, self.info.video.time_base, heard, causal=causal)
 
     def warnings(self, motion: Motion) -> tuple[str, ...]:
         """Return the warnings that are not about the input."""

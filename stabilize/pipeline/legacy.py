@@ -36,6 +36,7 @@ from stabilize.rendering.mask import mask_writer
 from stabilize.rendering.renderer import FrameRenderer
 from stabilize.runtime.progress import FrameProgress, SolverProgress
 from stabilize.settings import Border, EncodeConfig, PathConfig, RenderConfig
+from stabilize.settings.keyframes import settings_at
 from stabilize.video.decode.open_input import OpenInput
 from stabilize.video.encode.plan import OutputPlan
 from stabilize.video.encode.segments import SegmentWriter
@@ -137,7 +138,10 @@ def solve_online(
 
 def next_poses(camera: CameraPath, shown: Float, count: int, config: PathConfig, expected: Float) -> Float:
     """Return the crop poses of all frames of one shot, twice (m, 2, 4). They continue from those `shown` (k, 4)."""
-    planner, poses, known = Planner(shown[-1] if len(shown) else None), list(shown), Window.of(camera, config)
+    config = settings_at(config, float(camera.timeline.time_s[min(len(shown), len(camera.timeline) - 1)]))
+    planner, poses, known = Planner(), list(shown), Window.of(camera, config)
+    if len(shown):
+        planner.resume(known, shown)
     while len(poses) < len(camera.timeline):
         poses.append(planner.decide(known, np.array(poses).reshape(-1, 4))[0])
     crop, soon = np.array(poses), slice(len(shown), len(shown) + count)

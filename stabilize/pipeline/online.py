@@ -73,22 +73,22 @@ class OnlinePath:
         """Return the warp of the next frame."""
         return self._horizon.next()
 
-    def _camera(self, frames: slice, later: int) -> CameraPath:
+    def _camera(self, frames: slice, pending: int) -> CameraPath:
         for _ in range(frames.start - self._first):
             self._frames.popleft()
         self._first, count = frames.start, frames.stop - frames.start
         known = list(islice(self._frames, count))
-        arrived = [*(frame.pts for frame in islice(self._frames, count, None)), *self._arrived][:later]
+        arrived = [*(frame.pts for frame in islice(self._frames, count, None)), *self._arrived][:pending]
         rotation = None if self._rotation is None else self._rotation(self._first, count + len(arrived))
         return _camera_path(known, arrived, rotation, (self._geometry, self._time_base), self._fuse)
 
 
 def window_camera(
-    motion: Motion, config: FuseConfig, rotation: RotationFields | None, frames: slice, later: int = 0
+    motion: Motion, config: FuseConfig, rotation: RotationFields | None, frames: slice, pending: int = 0
 ) -> CameraPath:
     """Return the camera path of some frames of one shot, as live video would compute it; see `WindowCamera`."""
     known = [_frame(motion, index) for index in range(frames.start, frames.stop)]
-    arrived = motion.timeline.pts[frames.stop : frames.stop + later].tolist()
+    arrived = motion.timeline.pts[frames.stop : frames.stop + pending].tolist()
     part = None if rotation is None else rotation.part(frames.start, len(known) + len(arrived))
     return _camera_path(known, arrived, part, (motion.geometry, motion.timeline.time_base), config)
 
@@ -107,7 +107,7 @@ def _camera_path(
         followed = replace(known[-1].followed, weight=0.0)
         known = [*known, *(FrameMotion(pts, known[-1].sharpness, unknown, None, followed) for pts in arrived[:covered])]
         rotation = rotation.part(0, len(known))
-    return camera_path(_motion(known, *video), config, rotation, goes_on=True)
+    return camera_path(_motion(known, *video), config, rotation, is_window=True)
 
 
 def _is_cut(frame: FrameMotion) -> bool:

@@ -11,7 +11,6 @@ from localfiles.old_names import keep_old_names
 from stabilize.config import Config
 from stabilize.core import Motion
 from stabilize.motion.parts import part_count, warm_up_pts
-from stabilize.motion.records import collect
 from stabilize.pipeline.analysis import READ_AHEAD_FRAMES, Analyser, analysis_key, duration_s
 from stabilize.pipeline.resume import Workers, by_checkpoint, complete_stage
 from stabilize.runtime.parallel import prefetch
@@ -62,7 +61,7 @@ def measure_in_parts(
         motion = load_motion(checkpoints.file(0))[0]
     else:
         parts = (load_motion_part(checkpoints.file(number), analyser.geometry) for number in range(checkpoints.count))
-        motion = collect((frame for part in parts for frame in part), analyser.geometry, info.video.time_base)
+        motion = analyser.collect(frame for part in parts for frame in part)
     return motion, (*warnings, *analyser.warnings(motion))
 
 
@@ -93,7 +92,7 @@ class _AnalysisTask:
                 for number, part in by_checkpoint(frames, numbers, self.checkpoints.count):
                     file = self.checkpoints.file(number)
                     if analyser.config.motion.is_undivided:  # a tracked subject revises earlier frames
-                        save_motion(collect(part, analyser.geometry, video.time_base), file)
+                        save_motion(analyser.collect(part), file)
                     else:
                         save_motion_part(part, analyser.geometry, file)
                     self.checkpoints.commit(number, Defects(reader.has_defects(), reader.report.repaired_pts > 0))

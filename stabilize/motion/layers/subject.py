@@ -220,6 +220,18 @@ def subject_of(
     return subject
 
 
+def subject_as_seen(followed: NDArray[np.void], covers: UInt8) -> Subject | None:
+    """Like `subject_of`, but no frame depends on a later one: a subject counts from its confirmation on."""
+    share = followed["share"] * followed["confirmed"]
+    if not share.any():
+        return None
+    cover = spool.zeros((len(covers) + 1, *covers.shape[1:]), np.uint8)
+    for part in spool.chunks(len(covers), cover, covers):
+        cover[1:][part] = covers[part]
+    centre, weight = np.vstack([np.zeros(2), followed["centre"]]), followed["weight"] * (share > 0)
+    return Subject(followed["step"].copy(), centre, np.append(0, share).clip(0, 1), weight, cover)
+
+
 def _way(subject: Subject, shot: slice) -> Float:
     """How far (n, 2) its middle has moved since the first frame of a shot, units."""
     pairs = slice(shot.start, shot.stop - 1)

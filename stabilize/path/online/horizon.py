@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from fractions import Fraction
 
 import numpy as np
@@ -16,6 +16,7 @@ from stabilize.fields.warp import window_margin
 from stabilize.path.crop import IDENTITY, with_yielding_edges
 from stabilize.path.online.budget import split_look_ahead
 from stabilize.path.online.planner import Planner, Window
+from stabilize.path.online.zoom import approached_limit
 from stabilize.path.similarity import SimilarityPath
 from stabilize.runtime import spool
 from stabilize.runtime.progress import SolverProgress
@@ -25,9 +26,9 @@ from stabilize.settings.keyframes import settings_at
 PAST_S, PAST_FRAMES = 0.75, (2, 60)  # of shown frames, on which the wobble and a subject's weight still depend
 FRAMES_PER_WINDOW = 8  # of look-ahead for each further frame that is decided from one window; preparing it is slow
 WindowCamera = Callable[[slice, int], CameraPath]
-"""camera_of(frames, later) returns the camera path of some frames of one shot, computed from their motion alone.
+"""camera_of(frames, pending) returns the camera path of some frames of one shot, computed from their motion alone.
 
-A number of `later` frames have arrived without their motion. The path goes on into those that a gyroscope covers.
+A number of `pending` frames have arrived without their motion. The path goes on into those that a gyroscope covers.
 """
 
 
@@ -94,10 +95,12 @@ class RecedingHorizon:
         position = len(self._shown)
         known = min(len(self._frames), position + self._look_ahead.path + 1)
         stop = next((index for index in range(position + 1, known) if self._frames[index][1]), known)
-        later = self._look_ahead.motion if stop == known else 0
-        camera = with_yielding_edges(self._camera_of(slice(self.first, self.first + stop), later))
-        config = settings_at(self._config, (self._frames[position][0] - (self._first_pts or 0)) * self._tick_s)
-        uses = 1 + self._look_ahead.path // FRAMES_PER_WINDOW if config is self._config else 1  # keyframes change
+        pending = self._look_ahead.motion if stop == known else 0
+        camera = with_yielding_edges(self._camera_of(slice(self.first, self.first + stop), pending))
+        time_s = (self._frames[position][0] - (self._first_pts or 0)) * self._tick_s
+        config, uses = settings_at(self._config, time_s), 1 + self._look_ahead.path // FRAMES_PER_WINDOW
+        if config is not self._config:  # it has keyframes
+            config, uses = replace(config, max_crop=approached_limit(self._config.max_crop, time_s)), 1
         return Window.of(camera, config), min(uses, stop - position)
 
     def _forget(self) -> None:

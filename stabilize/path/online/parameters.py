@@ -66,6 +66,8 @@ class ZoomParameters:
     """Length of the past over which that speed is measured."""
     first_s: float = 0.25
     """If only this much of a shot is known at its start, the first crop is twice what those frames need."""
+    least: float = 0.3
+    """Fraction of the crop limit that even a still camera keeps, because the zoom is too slow for a sudden shake."""
     hold_s: float = 15.0
     """Time for which a crop is kept after it was last needed."""
     speed: float = 0.028

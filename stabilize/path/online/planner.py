@@ -17,7 +17,7 @@ from stabilize.path.crop import half_span, output_span
 from stabilize.path.crop_solver.terms import scaled, stored_strength
 from stabilize.path.online.controller import AxisProblem, plan_axis
 from stabilize.path.online.forecast import forecast_motion, in_samples
-from stabilize.path.online.parameters import CONTROL, FORECAST
+from stabilize.path.online.parameters import CONTROL, FORECAST, ZOOM
 from stabilize.path.online.room import fitting_wobble, roll_room, shift_room, without_reserve, wobble_reach
 from stabilize.path.online.zoom import Zoom, first_crop, needed_crop
 from stabilize.path.prepare.capture_time import capture_intervals
@@ -57,7 +57,7 @@ class Window:
 
 
 @dataclass(frozen=True, slots=True)
-class _Outlook:
+class _Prediction:
     """What would happen to the crop in the next n frames if the output stood still."""
 
     known: int
@@ -76,7 +76,7 @@ class _Outlook:
 
 
 @dataclass(frozen=True, slots=True)
-class _Wish:
+class _AxisTarget:
     """Where the crop should be along one axis, in the next n frames."""
 
     rest: Float
@@ -90,15 +90,29 @@ class _Wish:
 
 
 class Planner:
-    """The controller of one shot. It continues from a crop `pose` (4,), or else chooses the first one."""
+    """The controller of one shot."""
 
-    def __init__(self, pose: Float | None = None) -> None:
-        self._offset = np.zeros(3) if pose is None else np.array([pose[2], pose[3], np.arctan2(pose[1], pose[0])])
-        self._zoom = None if pose is None else Zoom(1 - float(np.hypot(pose[0], pose[1])))
-        self._velocity = np.zeros(3)  # of the output, per frame
-        self._past = np.zeros((3, 0))  # velocities of the camera
+    def __init__(self) -> None:
+        self._offset = np.zeros(3)  # of the crop from the centre
+        self._zoom: Zoom | None = None
+        self._velocity = np.zeros(3)  # of the output, per second
+        self._past = np.zeros((3, 0))  # velocities of the camera, per second
         self._followed = 0j  # what following a subject added to the last shift
-        self._age = 0 if pose is None else 2  # frames decided; the first two have no acceleration
+        self._age = 0  # frames decided
+
+    def resume(self, window: Window, shown: Float) -> None:
+        """Continue from the first frames of a window, which were `shown` with these poses (k, 4); k is at least 1."""
+        self._age, self._zoom = len(shown), Zoom(1 - float(np.hypot(*shown[-1, :2])))
+        self._offset = np.array([*shown[-1, 2:], np.arctan2(shown[-1, 1], shown[-1, 0])])
+        if len(shown) > 1:
+            pairs = slice(0, len(shown) - 1)
+            steps = _with_strength(window.followed[pairs], window)
+            time_s = window.intervals[pairs] * window.camera.timeline.interval_s
+            self._past = _moves(steps, complex(*shown[-1, 2:])) / time_s
+            before, after = to_complex(shown[-2:])
+            shift, roll = after[1] - before[1], np.angle(after[0] / before[0])
+            self._velocity = self._past[:, -1] - np.array([shift.real, shift.imag, roll]) / time_s[-1]
+            self._followed = complex(*(window.followed - window.camera.step)[pairs][-1, 2:])
 
     def decide(self, window: Window, shown: Float) -> tuple[Float, Float16]:
         """Return the next frame's crop pose (4,), and its wobble (rows, cols, 2). Their warp is inside the frame.
@@ -107,40 +121,38 @@ class Planner:
         """
         camera, config, framing, position = window.camera, window.config, window.framing, len(shown)
         frame, output = half_span(camera.geometry), window.output
-        outlook, velocity = self._outlook(window, position)
+        prediction, velocity = self._predict(window, position)
         if framing is not None:
-            framing = within_reach(framing, shown, camera.step, outlook.interval_s)
-        needed = needed_crop(velocity, window.reach, frame, output, outlook.interval_s)
-        scale = 1 - self._crop(outlook, needed, 1 if framing is None else 1 - framing.scale[position], config)
+            framing = within_reach(framing, shown, camera.step, prediction.interval_s)
+        needed = needed_crop(velocity, window.reach, frame, output, prediction.interval_s)
+        scale = 1 - self._crop(prediction, needed, 1 if framing is None else 1 - framing.scale[position], config)
 
         upright = shift_room(frame, output, scale, np.zeros(len(scale)))
         level = np.zeros(0) if camera.level is None or config.horizon_deg is None else camera.level[position:]
         room = roll_room(upright, output, scale) * (CONTROL.level_room if len(level) else CONTROL.roll_room)
-        roll = self._control(ROLL, outlook, _roll_wish(outlook, level, config), room, room[0])
+        roll = self._control(ROLL, prediction, _roll_target(prediction, level, config), room, room[0])
         room = shift_room(frame, output, scale, roll)
         for axis, usual in enumerate(without_reserve(room, window.reach).T):
-            wish = _shift_wish(outlook, framing, axis, config)
-            self._control(axis, outlook, wish, usual, room[0, axis])
+            target = _shift_target(prediction, framing, axis, config)
+            self._control(axis, prediction, target, usual, room[0, axis])
         self._age += 1
         pose = np.array([scale[0] * np.cos(roll[0]), scale[0] * np.sin(roll[0]), *self._offset[:ROLL]])
         return pose, fitting_wobble(camera.wobble[position], pose, camera.geometry, output)
 
-    def _outlook(self, window: Window, position: int) -> tuple[_Outlook, Float]:
-        """Return the outlook from a frame on, and the camera's velocities (3, m) up to the last known frame."""
+    def _predict(self, window: Window, position: int) -> tuple[_Prediction, Float]:
+        """Return the prediction from a frame on, and all known velocities (3, m) of the camera, per second."""
         interval_s, is_first = window.camera.timeline.interval_s, position == 0
-        turn, shift = self._steps(window, position).T
-        shift = shift + (turn - 1) * complex(*self._offset[:ROLL])
+        moves = _moves(self._steps(window, position), complex(*self._offset[:ROLL]))
         intervals = window.intervals[max(position - 1, 0) :]
-        moves = np.array([shift.real, shift.imag, np.angle(turn)])
-        velocity = np.hstack([self._past, moves / intervals])
+        velocity = np.hstack([self._past, moves / (intervals * interval_s)])
         if not is_first:
             self._past = velocity[:, : self._past.shape[1] + 1][:, -in_samples(FORECAST.memory_s, interval_s) :]
-        forecast, known = forecast_motion(velocity, interval_s), len(intervals) + is_first
+        forecast, known = forecast_motion(velocity * interval_s, interval_s), len(intervals) + is_first
         moves = np.hstack([np.zeros((3, int(is_first))), moves, CONTROL.forecast_gain * forecast.velocity])
         intervals = np.concatenate([np.ones(int(is_first)), intervals, np.ones(forecast.error.shape[1])])
         offset = self._offset[:, None] + np.cumsum(moves, axis=1)
         error = np.hstack([np.zeros((3, known)), forecast.error])
-        return _Outlook(known, interval_s, intervals, offset, error), velocity
+        return _Prediction(known, interval_s, intervals, offset, error), velocity
 
     def _steps(self, window: Window, position: int) -> Complex:
         """Return the steps (m, 2) to stabilise, from the one into a frame on.
@@ -155,75 +167,89 @@ class Planner:
             step[first:, 2:] += np.column_stack([revision.real, revision.imag])
         if position:
             self._followed = complex(*(step - camera.step)[first, 2:])
-        strength = stored_strength(window.config.strength, camera.geometry)
-        return to_complex(scaled(step[first:], strength, np.zeros(len(step) - first)))
+        return _with_strength(step[first:], window)
 
-    def _crop(self, outlook: _Outlook, needed: float, framed: float, config: PathConfig) -> Float:
+    def _crop(self, prediction: _Prediction, needed: float, framed: float, config: PathConfig) -> Float:
         """Return the crop (n,) of the next frames. With more than `framed`, a subject would not fit."""
         assert not isinstance(config.max_crop, tuple)
         if config.zoom == "static":
-            return np.full(len(outlook.intervals), config.max_crop)
+            return np.full(len(prediction.intervals), config.max_crop)
         if config.tripod or config.center or config.horizon_deg is not None:
             needed = config.max_crop
+        least = ZOOM.least * config.max_crop
         if self._zoom is None:
-            first = first_crop(needed, (outlook.known - 1) * outlook.interval_s)
-            self._zoom = Zoom(min(first, framed, config.max_crop))
-        return self._zoom.advance(needed, framed, config.max_crop, outlook.intervals * outlook.interval_s)
+            first = first_crop(needed, (prediction.known - 1) * prediction.interval_s)
+            self._zoom = Zoom(min(max(first, least), framed, config.max_crop))
+        return self._zoom.advance(
+            max(needed, least), framed, config.max_crop, prediction.intervals * prediction.interval_s
+        )
 
-    def _control(self, axis: int, outlook: _Outlook, wish: _Wish, room: Float, limit: float) -> Float:
+    def _control(self, axis: int, prediction: _Prediction, target: _AxisTarget, room: Float, limit: float) -> Float:
         """Move the crop along one axis, and return its planned offsets (n,).
 
         They should be within the `room` (n,). The first one is within the `limit`.
         """
-        offset, interval_s, frames = outlook.offset[axis], outlook.interval_s, np.arange(len(room))
-        slack = wish.slack / (1 - CONTROL.softness)  # its soft limit sets in at its edge
-        low, high = ((wish.rest + side * slack).clip(-room, room) for side in (-1, 1))
+        offset, interval_s, frames = prediction.offset[axis], prediction.interval_s, np.arange(len(room))
+        slack = target.slack / (1 - CONTROL.softness)  # its soft limit sets in at its edge
+        low, high = ((target.rest + side * slack).clip(-room, room) for side in (-1, 1))
         age = self._age + frames
-        speed_weight = (wish.hold_s / interval_s + CONTROL.hold_growth * (outlook.known - 1)) ** -2
-        softness = CONTROL.softness * (high - low) / 2 + CONTROL.softness_errors * outlook.error[axis]
+        speed_weight = (target.hold_s / interval_s + CONTROL.hold_growth * (prediction.known - 1)) ** -2
+        softness = CONTROL.softness * (high - low) / 2 + CONTROL.softness_errors * prediction.error[axis]
         problem = AxisProblem(
-            velocity=self._velocity[axis],
-            intervals=outlook.intervals,
-            rest=outlook.extended(offset) - wish.rest.clip(-room, room),
+            velocity=self._velocity[axis] * interval_s,
+            intervals=prediction.intervals,
+            rest=prediction.extended(offset) - target.rest.clip(-room, room),
             low=offset - high,
             high=offset - low,
             softness=softness + SOFTNESS_MIN,
             acceleration_weight=(age > 1) * np.minimum(age * interval_s / CONTROL.onset_s, 1) ** 2,
             speed_weight=np.where(age > 0, speed_weight, 0.0),
-            rest_weight=max(speed_weight * (interval_s / wish.return_s) ** 2, REST_WEIGHT_MIN),
+            rest_weight=max(speed_weight * (interval_s / target.return_s) ** 2, REST_WEIGHT_MIN),
             limit_weight=(interval_s / CONTROL.limit_s) ** 4,
         )
         planned = (offset - plan_axis(problem)).clip(-np.append(limit, room[1:]), np.append(limit, room[1:]))
         self._offset[axis] = planned[0]
-        self._velocity[axis] = (offset[0] - planned[0]) / outlook.intervals[0] if self._age else 0
+        self._velocity[axis] = (offset[0] - planned[0]) / (prediction.intervals[0] * interval_s) if self._age else 0
         return np.asarray(planned)
 
 
-def _free_wish(outlook: _Outlook, config: PathConfig) -> _Wish:
-    """Return the wish of a crop that may be anywhere in its room, and slowly returns to the centre."""
+def _with_strength(step: Float, window: Window) -> Complex:
+    """Return the part of some steps (m, 4) that the strengths ask to stabilise."""
+    strength = stored_strength(window.config.strength, window.camera.geometry)
+    return to_complex(scaled(step, strength, np.zeros(len(step))))
+
+
+def _moves(steps: Complex, centre: complex) -> Float:
+    """Return how steps (m, 2) move the scene at the `centre` of the crop, along the three axes (3, m)."""
+    shift = steps[:, 1] + (steps[:, 0] - 1) * centre
+    return np.array([shift.real, shift.imag, np.angle(steps[:, 0])])
+
+
+def _free_target(prediction: _Prediction, config: PathConfig) -> _AxisTarget:
+    """Return the target of a crop that may be anywhere in its room, and slowly returns to the centre."""
     assert not isinstance(config.smoothness_s, tuple)
     return_s = CONTROL.tripod_return_s if config.tripod else CONTROL.return_s * config.smoothness_s
-    return _Wish(np.zeros(len(outlook.intervals)), np.full(len(outlook.intervals), np.inf), return_s)
+    return _AxisTarget(np.zeros(len(prediction.intervals)), np.full(len(prediction.intervals), np.inf), return_s)
 
 
-def _roll_wish(outlook: _Outlook, level: Float, config: PathConfig) -> _Wish:
-    """Return the wish of the roll, which keeps the horizon within its limit where the `level` is known."""
-    free = _free_wish(outlook, config)
+def _roll_target(prediction: _Prediction, level: Float, config: PathConfig) -> _AxisTarget:
+    """Return the target of the roll, which keeps the horizon within its limit where the `level` is known."""
+    free = _free_target(prediction, config)
     if not len(level) or not np.isfinite(level).all():
         return free
     assert isinstance(config.horizon_deg, float | int)
     # The horizon keeps its place in the scene, so it moves through the frame with the forecast.
-    rest = outlook.extended(level) + outlook.offset[ROLL] - outlook.extended(outlook.offset[ROLL])
-    return _Wish(rest, np.full(len(rest), np.radians(config.horizon_deg)), free.return_s)
+    rest = prediction.extended(level) + prediction.offset[ROLL] - prediction.extended(prediction.offset[ROLL])
+    return _AxisTarget(rest, np.full(len(rest), np.radians(config.horizon_deg)), free.return_s)
 
 
-def _shift_wish(outlook: _Outlook, framing: Framing | None, axis: int, config: PathConfig) -> _Wish:
-    """Return the wish of x or y, which stays in the corridor of a reframed output, and follows its subject."""
-    free = _free_wish(outlook, config)
+def _shift_target(prediction: _Prediction, framing: Framing | None, axis: int, config: PathConfig) -> _AxisTarget:
+    """Return the target of x or y, which stays in the corridor of a reframed output, and follows its subject."""
+    free = _free_target(prediction, config)
     if framing is None:
         return free
-    middle, slack = (outlook.extended(one[-outlook.known :, axis]) for one in (framing.middle, framing.slack))
-    rest = middle if framing.centred is None else outlook.extended(framing.centred[-outlook.known :, axis])
-    presence = float(framing.presence[-outlook.known])
+    middle, slack = (prediction.extended(one[-prediction.known :, axis]) for one in (framing.middle, framing.slack))
+    rest = middle if framing.centred is None else prediction.extended(framing.centred[-prediction.known :, axis])
+    presence = float(framing.presence[-prediction.known])
     rate = presence / CONTROL.follow_s[1] + (1 - presence) / free.return_s
-    return _Wish(rest, slack, 1 / rate, max(presence * CONTROL.follow_s[0], free.hold_s))
+    return _AxisTarget(rest, slack, 1 / rate, max(presence * CONTROL.follow_s[0], free.hold_s))

@@ -5,7 +5,7 @@ from __future__ import annotations
 import numpy as np
 
 from stabilize.core import Float, Float16, FrameGeometry
-from stabilize.fields.grid import sample
+from stabilize.fields.grid import node_positions, sample
 from stabilize.fields.warp import nodes_for
 from stabilize.path.crop import border_points, half_size, half_span, place
 from stabilize.path.crop_solver.problem import SAFETY_UNITS
@@ -36,12 +36,18 @@ def without_reserve(room: Float, reach: Float) -> Float:
 
 
 def fitting_wobble(wobble: Float16, pose: Float, geometry: FrameGeometry, output: Float) -> Float16:
-    """Return a frame's wobble (rows, cols, 2), scaled down if the warp of a crop pose (4,) would leave the frame.
+    """Return a frame's wobble (rows, cols, 2), changed so that the warp of a crop pose (4,) stays inside the frame.
 
-    A little wobble is less visible than the sudden zoom that would make room for it.
+    Where it would cross a side, that half of the field is compressed by the excess, which is less visible than a sudden
+    zoom. A field too large for that is dropped.
     """
+    extent, frame = geometry.half_extent, half_span(geometry)
     border = place(border_points(output, max(nodes_for(wobble[None]))), pose[None])
-    moved = sample(wobble[None], border, geometry.half_extent)
-    gap = np.maximum(half_span(geometry) - np.sign(moved) * border - SAFETY_UNITS, 0)
-    fraction = np.divide(gap, np.abs(moved), out=np.ones_like(gap), where=np.abs(moved) > gap).min()
-    return np.asarray(wobble * fraction, np.float16)
+    nodes, fitting = node_positions(*wobble.shape[:2], extent), wobble.astype(np.float64)
+    moved = sample(wobble[None], border, extent)
+    for side in (-1, 1):
+        excess = np.where(side * moved > 0, side * (border + moved) - (frame - SAFETY_UNITS), 0).clip(min=0)
+        slope = (excess / np.maximum(side * border, frame / 2)).max(axis=(0, 1))
+        fitting -= side * slope * (side * nodes).clip(min=0)
+    result = fitting.astype(np.float16)
+    return result if (np.abs(border + sample(result[None], border, extent)) <= frame).all() else np.zeros_like(wobble)

@@ -12,21 +12,30 @@ import numpy as np
 from stabilize.core import Float
 from stabilize.fields.smoothing import in_frames
 from stabilize.path.online.parameters import ZOOM
+from stabilize.settings.keyframes import values_at
+from stabilize.settings.values import KeyedCrop
 
 
 def needed_crop(velocity: Float, reach: Float, frame: Float, output: Float, interval_s: float) -> float:
-    """Return the crop that leaves room for a camera's recent velocities (3, n) in x, y and roll, per frame.
+    """Return the crop that leaves room for a camera's recent velocities (3, n) in x, y and roll, per second.
 
     `reach` (2,) is that of the wobble, and `frame` and `output` (2,) are half spans.
     """
     recent = velocity[:, -round(in_frames(ZOOM.speed_s, interval_s)) - 1 :]
-    travel = np.sqrt((recent**2).sum(axis=1) / max(recent.shape[1], 1)) / interval_s * ZOOM.travel_s
+    travel = np.sqrt((recent**2).sum(axis=1) / max(recent.shape[1], 1)) * ZOOM.travel_s
     return max(float((1 - (frame - np.hypot(travel[:2], travel[2] * output[::-1]) - reach) / output).max()), 0.0)
 
 
 def first_crop(needed: float, known_s: float) -> float:
     """Return the crop at the start of a shot. The less is known of the shot, the more room is reserved."""
     return needed * (1 + ZOOM.first_s / known_s) if known_s else 1.0
+
+
+def approached_limit(max_crop: KeyedCrop, time_s: float) -> float:
+    """Return the crop limit at a time, lowered so that a slow zoom meets the keyframes ahead."""
+    keyframes = max_crop if isinstance(max_crop, tuple) else ()
+    ahead = (limit + ZOOM.speed * (key_s - time_s) for key_s, limit in keyframes if key_s > time_s)
+    return min([float(values_at(max_crop, np.array([time_s]))[0]), *ahead])
 
 
 class Zoom:

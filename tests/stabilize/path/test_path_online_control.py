@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 from fractions import Fraction
+from pathlib import Path
 
 import av
 import numpy as np
@@ -15,27 +16,33 @@ import stabilize
 from stabilize.config import Config, with_settings
 from stabilize.core import CameraPath, FrameGeometry, Timeline
 from stabilize.fields.wobble import window_wobble
-from stabilize.path.crop import margins
+from stabilize.motion.estimate import estimate_motion
+from stabilize.motion.stream import MotionStream
+from stabilize.path.crop import half_span, margins
+from stabilize.path.online import next_poses
 from stabilize.path.online.budget import split_look_ahead
 from stabilize.path.online.controller import AxisProblem, plan_axis
 from stabilize.path.online.forecast import forecast_motion
 from stabilize.path.online.horizon import solve_causally
+from stabilize.path.online.room import fitting_wobble
 from stabilize.path.shake import output_steps
 from stabilize.settings import AxisStrength, PathConfig
 from tests.short_clips import small_pictures
 
 FPS, PX = 30, 320
+SELFIE = Path(__file__).parents[4] / "shared" / "data" / "clips" / "selfie.mp4"
 slow = pytest.mark.slow
 
 
-def solved(position, look_ahead, fps=FPS, wobble=None, level=None, **settings):
+def solved(position, look_ahead, fps=FPS, wobble=None, *, level=None, pts=None, **settings):
     """Solve for a scene that moves to positions (n, 3): x, y and roll. Return the path and the output's positions."""
     frames, move = len(position), np.diff(position, axis=0)
     step = np.column_stack([np.cos(move[:, 2]), np.sin(move[:, 2]), move[:, :2]])
     wobble = np.zeros((frames, 10, 17, 2), np.float16) if wobble is None else wobble
+    pts = np.arange(frames) if pts is None else pts
 
-    def camera_of(part, later=0):
-        timeline, shots = Timeline(np.arange(frames)[part], Fraction(1, fps)), (slice(0, part.stop - part.start),)
+    def camera_of(part, pending=0):
+        timeline, shots = Timeline(pts[part], Fraction(1, fps)), (slice(0, part.stop - part.start),)
         steps, tilt = step[part.start : part.stop - 1], None if level is None else level[part]
         return CameraPath(timeline, FrameGeometry(640, 360), steps, wobble[part], shots, tilt)
 
@@ -94,7 +101,7 @@ def test_the_crop_limit_and_the_frame_bound_any_motion(max_crop, fps):
 def test_the_zoom_follows_the_need_slowly():
     position = np.vstack([np.zeros((60, 3)), sway(180, 1, (0.1, 0.05, 0)), np.zeros((60, 3))])
     crop = solved(position, 30)[0].crop
-    assert crop[:30].max() < 0.04 and crop[-1] == pytest.approx(0.2, abs=0.01)
+    assert crop[:30].max() < 0.07 and 0.1 < crop[-1] < 0.2, "it has room for the sway, and no more than needed"
     assert np.diff(crop).min() >= 0 and np.diff(np.log(1 - crop)).min() * FPS > -0.036
 
 
@@ -157,8 +164,61 @@ def test_the_newest_frame_loses_most_of_its_wobble_and_none_of_its_parallax():
     assert jitter[-1].min() > 0.007 and np.abs(parallax).max() < 1e-5
 
 
-def test_the_look_ahead_is_one_budget():
-    assert all(sum(split_look_ahead(frames)) == max(frames - 1, 0) for frames in range(301))
+@pytest.mark.parametrize("look_ahead", [0, 1, 2, 5, 10, 30, 300])
+def test_motion_and_path_together_wait_for_less_than_the_look_ahead(look_ahead):
+    budget = split_look_ahead(look_ahead)
+    stream = MotionStream(FrameGeometry(640, 360), Fraction(1, FPS), Config().motion, look_ahead_max=budget.motion)
+    assert stream.look_ahead + budget.path < max(look_ahead, 1)
+
+
+@slow
+@pytest.mark.skipif(not SELFIE.exists(), reason=f"{SELFIE} is absent")
+def test_a_subject_is_not_known_before_it_has_been_seen():
+    frames = [np.ascontiguousarray(frame[..., 1]) for frame in small_pictures(SELFIE, 70, (427, 240))]
+    config, geometry = with_settings(Config(), ["path.solver=online", "path.look_ahead=0"]), FrameGeometry(427, 240)
+    motions = [
+        estimate_motion(enumerate(frames[:count]), geometry, Fraction(1, FPS), config.motion, look_ahead_max=0)
+        for count in (70, 20)
+    ]
+    assert motions[0].subject is not None
+    longer, shorter = (stabilize.solve(motion, config) for motion in motions)
+    np.testing.assert_array_equal(longer.crop_pose[:20], shorter.crop_pose)
+    np.testing.assert_array_equal(longer.camera.wobble[:20], shorter.camera.wobble)
+
+
+def test_a_pan_keeps_its_speed_when_the_frame_rate_changes():
+    """From the moment at which the new rate is the window's usual one; before, its timestamps are in doubt."""
+    pts = np.concatenate([2 * np.arange(90), 180 + np.arange(60)])
+    output = solved(along_x(pts / 120), 0, 60, pts=pts, zoom="static")[1][:, 0]
+    np.testing.assert_allclose((np.diff(output) / np.diff(pts / 120))[104:], 1, atol=0.1)
+
+
+def test_a_lower_crop_limit_is_approached_slowly():
+    crop = solved(tremor(240), 0, max_crop=((0, 0.2), (7, 0.2), (7.2, 0.02)))[0].crop
+    assert crop[0] == pytest.approx(0.2) and crop[-1] <= 0.02 + 1e-12 and np.abs(np.diff(crop)).max() * FPS < 0.03
+
+
+def test_wobble_beside_the_edge_changes_only_by_its_excess():
+    geometry, wobble = FrameGeometry(640, 360), np.full((10, 17, 2), 0.01, np.float16)
+    span = half_span(geometry)
+    for gap in (0.02, 0.009, 0.005):
+        fitting = fitting_wobble(wobble, np.array([0.8, 0, 0.2 * span[0] - gap, 0]), geometry, span)
+        assert np.abs(fitting - wobble).max() == pytest.approx(max(0.01 - gap, 0), abs=0.001)
+
+
+def test_the_released_function_continues_a_path_smoothly():
+    position = along_x(0.01 * np.arange(70)) + tremor(70)
+    camera, shown = solved(position, 0)[0].camera, np.zeros((0, 4))
+    for count in range(1, 71):
+        known = CameraPath(
+            Timeline(np.arange(count), Fraction(1, FPS)),
+            camera.geometry,
+            camera.step[: count - 1],
+            camera.wobble[:count],
+            (slice(0, count),),
+        )
+        shown = next_poses(known, shown, 1, PathConfig(max_crop=((0, 0.2), (9, 0.2))), np.zeros((1, 2, 4)))[:, 0]
+    assert np.diff(output_steps(camera.step, shown)[:, 1].real).std() < 0.2 * np.diff(position[:, 0], 2).std()
 
 
 @pytest.mark.parametrize("look_ahead", [pytest.param(0, marks=slow), 10, pytest.param(30, marks=slow)])
