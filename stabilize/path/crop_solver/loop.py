@@ -136,7 +136,7 @@ def _revise(
         return new, stale | (np.abs(np.cos(roll) - np.cos(old.balance.roll)) > SCALE_ROOM)
     # A lock or a level horizon is worth its crop, whatever the shake.
     if may_balance and not config.tripod and config.horizon_deg is None and data.max_crop(shot).any():
-        revised = after_solution(balance, data, shot, pose)
+        revised = _rebalanced(data, shot, balance, pose)
         grown = np.maximum(revised.view / balance.view, revised.zoom / balance.zoom) > CHANGE_MIN
         new, stale = replace(new, balance=revised), stale | grown
     too_fast = zooms_too_fast(data, shot, pose)
@@ -147,6 +147,17 @@ def _revise(
     if config.zoom == "static" and not (stale.any() and may_balance):
         return replace(new, scale=float(np.hypot(pose[:, 0], pose[:, 1]).min())), np.ones(len(pose), bool)
     return new, stale
+
+
+def _rebalanced(data: SolverInput, shot: slice, balance: Balance, pose: Float) -> Balance:
+    """Return `after_solution` of a shot, window by window, because it needs several hundred bytes per frame."""
+    factors = []
+    for window in shot_windows(shot):
+        part = _within(window, shot)
+        revised = after_solution(balance.part(part), data, window, pose[part])
+        factors.append(np.column_stack([revised.view, revised.zoom]))
+    view, zoom = cross_fade(factors).T
+    return replace(balance, view=view, zoom=zoom)
 
 
 def _with_calmer_zoom(data: SolverInput, shot: slice, pose: Float) -> Float:
