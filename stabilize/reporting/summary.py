@@ -114,6 +114,8 @@ def _advice(figures: Report | Evidence) -> list[str]:
     limit, share = figures.crop_limit, figures.at_crop_limit
     if _stays_steady(figures) or share < AT_LIMIT_FRAMES or limit >= MAX_CROP_MOST:
         return []
+    if not figures.shake_unknown and _is_steady(figures.shake_after):  # there is nothing left to gain
+        return []
     if any(getattr(note, "kind", None) == "view_not_locked" for note in figures.notes):  # it has better advice
         return []
     where = "all frames" if share > 0.995 else f"{100 * share:.0f} % of the frames"

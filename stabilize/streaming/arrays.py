@@ -94,6 +94,8 @@ def live(
         ```
     """
     config = with_settings(without_offline_settings(config or Config()), [f"path.look_ahead={look_ahead}"])
+    if not 0 < fps < np.inf:
+        raise UsageError(f"fps must be above 0, not {fps}: give the nominal rate if the camera reports none")
     if rotations is not None and config.gyro.focal_px is None:
         raise UsageError("gyroscope rotations need the focal length: set gyro.focal_px")
     known: dict[int, Float | None] = {}

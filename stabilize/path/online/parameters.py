@@ -34,8 +34,10 @@ class ControlParameters:
     """Fraction of the known time ahead that is added to it: an output that knows more can ease its moves."""
     return_s: float = 3.2
     """A distance of the crop from the centre costs as much as the speed that covers it in this many smoothing times."""
-    tripod_return_s: float = 100.0
+    tripod_return_s: float = 300.0
     """The same for a tripod, in seconds."""
+    tripod_carry: float = 2.0
+    """A tripod that has to move goes on until its offset is the room over this, so that it then has room to hold."""
     follow_s: tuple[float, float] = (0.25, 0.8)
     """`hold_s` and `return_s`, in seconds, of a crop that follows a subject: it must ease into its moves."""
     limit_s: float = 0.032
@@ -44,6 +46,10 @@ class ControlParameters:
     """Half the width of the band around the limit in which its weight sets in, as a fraction of the room."""
     softness_errors: float = 0.9
     """Standard errors of the forecast by which that band widens."""
+    softness_max: float = 0.4
+    """Largest half width. The rest of the room stays free, or an uncertain forecast would shake a hold after a pan."""
+    tripod_softness_max: float = 0.1
+    """The same for a tripod, which moves only when it must."""
     forecast_gain: float = 0.8
     """Fraction of the forecast motion that is believed."""
     onset_s: float = 0.2
@@ -61,7 +67,7 @@ class ZoomParameters:
     """The dynamic zoom. A crop is a fraction of the width."""
 
     travel_s: float = 0.33
-    """The crop leaves room for the distance that the camera covers in this time, at its RMS speed."""
+    """The crop leaves room for the distance that the camera covers in this time, at the RMS speed of its sway."""
     speed_s: float = 3.0
     """Length of the past over which that speed is measured."""
     first_s: float = 0.25

@@ -6,7 +6,7 @@ frame of each plan is used. The three axes are x, y and roll, in this order.
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 import numpy as np
 
@@ -19,7 +19,7 @@ from stabilize.path.online.controller import AxisProblem, plan_axis
 from stabilize.path.online.forecast import forecast_motion, in_samples
 from stabilize.path.online.parameters import CONTROL, FORECAST, ZOOM
 from stabilize.path.online.room import fitting_wobble, roll_room, shift_room, without_reserve, wobble_reach
-from stabilize.path.online.zoom import Zoom, first_crop, needed_crop
+from stabilize.path.online.zoom import Zoom, first_crop, needed_crop, recent_sway
 from stabilize.path.prepare.capture_time import capture_intervals
 from stabilize.path.prepare.framing import Framing, framing_of, within_reach
 from stabilize.path.prepare.subject import with_subject
@@ -87,6 +87,10 @@ class _AxisTarget:
     """Time constant of its return there."""
     hold_s: float = CONTROL.hold_s
     """Time constant with which the output's speed changes."""
+    softness_max: float = CONTROL.softness_max
+    """Fraction of the room."""
+    carry: float = 0.0
+    """As `ControlParameters.tripod_carry`."""
 
 
 class Planner:
@@ -98,6 +102,7 @@ class Planner:
         self._velocity = np.zeros(3)  # of the output, per second
         self._past = np.zeros((3, 0))  # velocities of the camera, per second
         self._followed = 0j  # what following a subject added to the last shift
+        self._corridor: Float | None = None  # (3, 2) its last middle and slack, and how far it was moved to the crop
         self._age = 0  # frames decided
 
     def resume(self, window: Window, shown: Float) -> None:
@@ -119,17 +124,17 @@ class Planner:
 
         The first frames of the window were `shown` with these poses (k, 4): at least two, or else the whole shot.
         """
-        camera, config, framing, position = window.camera, window.config, window.framing, len(shown)
+        camera, config, position = window.camera, window.config, len(shown)
         frame, output = half_span(camera.geometry), window.output
         prediction, velocity = self._predict(window, position)
-        if framing is not None:
-            framing = within_reach(framing, shown, camera.step, prediction.interval_s)
-        needed = needed_crop(velocity, window.reach, frame, output, prediction.interval_s)
-        scale = 1 - self._crop(prediction, needed, 1 if framing is None else 1 - framing.scale[position], config)
+        framing = (
+            None if window.framing is None else self._reachable(_continued(window.framing, prediction), window, shown)
+        )
+        level = _level(camera, position, config)
+        scale = 1 - self._crop(window, prediction, velocity, level)
 
         upright = shift_room(frame, output, scale, np.zeros(len(scale)))
-        level = np.zeros(0) if camera.level is None or config.horizon_deg is None else camera.level[position:]
-        room = roll_room(upright, output, scale) * (CONTROL.level_room if len(level) else CONTROL.roll_room)
+        room = roll_room(upright, output, scale) * (CONTROL.roll_room if level is None else CONTROL.level_room)
         roll = self._control(ROLL, prediction, _roll_target(prediction, level, config), room, room[0])
         room = shift_room(frame, output, scale, roll)
         for axis, usual in enumerate(without_reserve(room, window.reach).T):
@@ -169,20 +174,37 @@ class Planner:
             self._followed = complex(*(step - camera.step)[first, 2:])
         return _with_strength(step[first:], window)
 
-    def _crop(self, prediction: _Prediction, needed: float, framed: float, config: PathConfig) -> Float:
-        """Return the crop (n,) of the next frames. With more than `framed`, a subject would not fit."""
+    def _reachable(self, framing: Framing, window: Window, shown: Float) -> Framing:
+        """Return `within_reach` of a framing, but move its corridor only by as much as that has jumped.
+
+        Otherwise a crop that lags behind a pan would take the corridor with it.
+        """
+        position, camera = len(shown), window.camera
+        middle, slack = framing.middle[position], framing.slack[position]
+        moved = within_reach(framing, shown, camera.step, camera.timeline.interval_s).middle - framing.middle
+        if self._corridor is not None:
+            last_middle, last_slack, last_moved = self._corridor
+            most = np.abs(last_moved) + np.abs(middle - last_middle) + np.maximum(last_slack - slack, 0)
+            moved = moved.clip(-most, most)
+        self._corridor = np.array([middle, slack, moved[position]])
+        return replace(framing, middle=framing.middle + moved)
+
+    def _crop(self, window: Window, prediction: _Prediction, velocity: Float, level: Float | None) -> Float:
+        """Return the crop (n,) of the next frames, for the camera's velocities (3, m) per second."""
+        config, interval_s = window.config, prediction.interval_s
         assert not isinstance(config.max_crop, tuple)
         if config.zoom == "static":
             return np.full(len(prediction.intervals), config.max_crop)
-        if config.tripod or config.center or config.horizon_deg is not None:
-            needed = config.max_crop
-        least = ZOOM.least * config.max_crop
+        framed = 1.0 if window.framing is None else 1 - float(window.framing.scale[-prediction.known])
+        least = config.max_crop * (1 if config.tripod or config.center else ZOOM.least)
+        tilt = 0.0 if level is None else max(np.abs(level).max() - _tilt_limit(config), 0) / CONTROL.level_room
+        reserved = window.reach + tilt * window.output[::-1]
+        spans = half_span(window.camera.geometry), window.output
         if self._zoom is None:
-            first = first_crop(needed, (prediction.known - 1) * prediction.interval_s)
+            first = first_crop(needed_crop(velocity, reserved, *spans), (prediction.known - 1) * interval_s)
             self._zoom = Zoom(min(max(first, least), framed, config.max_crop))
-        return self._zoom.advance(
-            max(needed, least), framed, config.max_crop, prediction.intervals * prediction.interval_s
-        )
+        needed = max(needed_crop(recent_sway(velocity, interval_s), reserved, *spans), least)
+        return self._zoom.advance(needed, framed, config.max_crop, prediction.intervals * interval_s)
 
     def _control(self, axis: int, prediction: _Prediction, target: _AxisTarget, room: Float, limit: float) -> Float:
         """Move the crop along one axis, and return its planned offsets (n,).
@@ -194,6 +216,7 @@ class Planner:
         low, high = ((target.rest + side * slack).clip(-room, room) for side in (-1, 1))
         age = self._age + frames
         speed_weight = (target.hold_s / interval_s + CONTROL.hold_growth * (prediction.known - 1)) ** -2
+        return_rate = 1 / target.return_s + target.carry * abs(self._velocity[axis]) / (limit + SOFTNESS_MIN)
         softness = CONTROL.softness * (high - low) / 2 + CONTROL.softness_errors * prediction.error[axis]
         problem = AxisProblem(
             velocity=self._velocity[axis] * interval_s,
@@ -201,10 +224,12 @@ class Planner:
             rest=prediction.extended(offset) - target.rest.clip(-room, room),
             low=offset - high,
             high=offset - low,
-            softness=softness + SOFTNESS_MIN,
+            softness=np.minimum(softness, target.softness_max * room) + SOFTNESS_MIN,
             acceleration_weight=(age > 1) * np.minimum(age * interval_s / CONTROL.onset_s, 1) ** 2,
             speed_weight=np.where(age > 0, speed_weight, 0.0),
-            rest_weight=max(speed_weight * (interval_s / target.return_s) ** 2, REST_WEIGHT_MIN),
+            rest_weight=max(
+                speed_weight * min(interval_s * return_rate, interval_s / CONTROL.follow_s[0], 1) ** 2, REST_WEIGHT_MIN
+            ),
             limit_weight=(interval_s / CONTROL.limit_s) ** 4,
         )
         planned = (offset - plan_axis(problem)).clip(-np.append(limit, room[1:]), np.append(limit, room[1:]))
@@ -228,28 +253,49 @@ def _moves(steps: Complex, centre: complex) -> Float:
 def _free_target(prediction: _Prediction, config: PathConfig) -> _AxisTarget:
     """Return the target of a crop that may be anywhere in its room, and slowly returns to the centre."""
     assert not isinstance(config.smoothness_s, tuple)
-    return_s = CONTROL.tripod_return_s if config.tripod else CONTROL.return_s * config.smoothness_s
-    return _AxisTarget(np.zeros(len(prediction.intervals)), np.full(len(prediction.intervals), np.inf), return_s)
+    centre, anywhere = np.zeros(len(prediction.intervals)), np.full(len(prediction.intervals), np.inf)
+    if config.tripod:
+        held = _AxisTarget(centre, anywhere, CONTROL.tripod_return_s)
+        return replace(held, softness_max=CONTROL.tripod_softness_max, carry=CONTROL.tripod_carry)
+    return _AxisTarget(centre, anywhere, CONTROL.return_s * config.smoothness_s)
 
 
-def _roll_target(prediction: _Prediction, level: Float, config: PathConfig) -> _AxisTarget:
-    """Return the target of the roll, which keeps the horizon within its limit where the `level` is known."""
-    free = _free_target(prediction, config)
-    if not len(level) or not np.isfinite(level).all():
-        return free
+def _level(camera: CameraPath, position: int, config: PathConfig) -> Float | None:
+    """Return the roll that levels the horizon in the known frames, if that is asked for and known in all of them."""
+    if camera.level is None or config.horizon_deg is None or not np.isfinite(camera.level[position:]).all():
+        return None
+    return camera.level[position:]
+
+
+def _tilt_limit(config: PathConfig) -> float:
     assert isinstance(config.horizon_deg, float | int)
+    return float(np.radians(config.horizon_deg))
+
+
+def _roll_target(prediction: _Prediction, level: Float | None, config: PathConfig) -> _AxisTarget:
+    """Return the target of the roll, which keeps the horizon within its limit."""
+    free = _free_target(prediction, config)
+    if level is None:
+        return free
     # The horizon keeps its place in the scene, so it moves through the frame with the forecast.
     rest = prediction.extended(level) + prediction.offset[ROLL] - prediction.extended(prediction.offset[ROLL])
-    return _AxisTarget(rest, np.full(len(rest), np.radians(config.horizon_deg)), free.return_s)
+    return replace(free, rest=rest, slack=np.full(len(rest), _tilt_limit(config)))
+
+
+def _continued(framing: Framing, prediction: _Prediction) -> Framing:
+    """Continue a window's framing through the forecast, in which a subject keeps its place in the frame."""
+    last = len(framing.slack) - 1
+    index = np.arange(last + 1 + len(prediction.intervals) - prediction.known).clip(max=last)
+    centred = None if framing.centred is None else framing.centred[index]
+    return Framing(framing.middle[index], framing.slack[index], framing.scale[index], framing.presence[index], centred)
 
 
 def _shift_target(prediction: _Prediction, framing: Framing | None, axis: int, config: PathConfig) -> _AxisTarget:
     """Return the target of x or y, which stays in the corridor of a reframed output, and follows its subject."""
-    free = _free_target(prediction, config)
+    free, first = _free_target(prediction, config), -len(prediction.intervals)
     if framing is None:
         return free
-    middle, slack = (prediction.extended(one[-prediction.known :, axis]) for one in (framing.middle, framing.slack))
-    rest = middle if framing.centred is None else prediction.extended(framing.centred[-prediction.known :, axis])
-    presence = float(framing.presence[-prediction.known])
+    rest, presence = framing.middle if framing.centred is None else framing.centred, float(framing.presence[first])
     rate = presence / CONTROL.follow_s[1] + (1 - presence) / free.return_s
-    return _AxisTarget(rest, slack, 1 / rate, max(presence * CONTROL.follow_s[0], free.hold_s))
+    hold_s = max(presence * CONTROL.follow_s[0], free.hold_s)
+    return replace(free, rest=rest[first:, axis], slack=framing.slack[first:, axis], return_s=1 / rate, hold_s=hold_s)

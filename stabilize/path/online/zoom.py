@@ -10,20 +10,26 @@ from collections import deque
 import numpy as np
 
 from stabilize.core import Float
-from stabilize.fields.smoothing import in_frames
+from stabilize.fields.smoothing import in_frames, local_mean
 from stabilize.path.online.parameters import ZOOM
+from stabilize.path.shake import SHAKE_SIGMA_S
 from stabilize.settings.keyframes import values_at
 from stabilize.settings.values import KeyedCrop
 
 
-def needed_crop(velocity: Float, reach: Float, frame: Float, output: Float, interval_s: float) -> float:
-    """Return the crop that leaves room for a camera's recent velocities (3, n) in x, y and roll, per second.
-
-    `reach` (2,) is that of the wobble, and `frame` and `output` (2,) are half spans.
-    """
+def recent_sway(velocity: Float, interval_s: float) -> Float:
+    """Return the last of a camera's velocities (3, n) without its pans, for which no crop has room."""
     recent = velocity[:, -round(in_frames(ZOOM.speed_s, interval_s)) - 1 :]
-    travel = np.sqrt((recent**2).sum(axis=1) / max(recent.shape[1], 1)) * ZOOM.travel_s
-    return max(float((1 - (frame - np.hypot(travel[:2], travel[2] * output[::-1]) - reach) / output).max()), 0.0)
+    return recent - local_mean(recent.T, in_frames(SHAKE_SIGMA_S, interval_s)).T if recent.size else recent
+
+
+def needed_crop(velocity: Float, reserved: Float, frame: Float, output: Float) -> float:
+    """Return the crop that leaves room for velocities (3, n) in x, y and roll, per second, beside `reserved` (2,).
+
+    `frame` and `output` (2,) are half spans.
+    """
+    travel = np.sqrt((velocity**2).sum(axis=1) / max(velocity.shape[1], 1)) * ZOOM.travel_s
+    return max(float((1 - (frame - np.hypot(travel[:2], travel[2] * output[::-1]) - reserved) / output).max()), 0.0)
 
 
 def first_crop(needed: float, known_s: float) -> float:
@@ -57,7 +63,7 @@ class Zoom:
         self._peaks.append((self._time_s, needed))
         while self._peaks[0][0] < self._time_s - ZOOM.hold_s:
             self._peaks.popleft()
-        wanted = min(self._peaks[0][1], framed, limit)
+        wanted = min(max(needed, min(self._peaks[0][1], self._crop)), framed, limit)  # a past need only holds it
         outwards = ZOOM.speed if self._crop > framed else ZOOM.release_speed
         speed = min(max((wanted - self._crop) / (4 * ZOOM.ease_s), -outwards), ZOOM.speed)  # critically damped
         self._speed += (speed - self._speed) * min(interval_s / ZOOM.ease_s, 1)

@@ -41,9 +41,9 @@ def _shaken(frames: int) -> Motion:
     return Motion(timeline, GEOMETRY, H, mesh, pairs, np.full_like(pairs, MotionModel.SIMILARITY), sure, 0 * sure)
 
 
-def _online(motion: Motion, look_ahead: int) -> tuple[Float, Float]:
+def _online(motion: Motion, look_ahead: int, *settings: str) -> tuple[Float, Float]:
     """Crop poses, and RMS accelerations in the input and the output."""
-    path = solve(motion, with_settings(Config(), ["path.solver=online", f"path.look_ahead={look_ahead}"]))
+    path = solve(motion, with_settings(Config(), ["path.solver=online", f"path.look_ahead={look_ahead}", *settings]))
     assert margins(path.camera, path.crop_pose, slice(0, len(path.timeline)))[1].max() <= 0, "the crop is hard"
     return path.crop_pose, _accelerations(path)
 
@@ -59,8 +59,9 @@ def _accelerations(path: object) -> Float:
 
 @pytest.mark.slow
 def test_more_look_ahead_is_steadier_and_the_crop_is_never_left(motion: Motion) -> None:
-    before, ahead_30 = _online(motion, 30)[1]
-    at_once = _online(motion, 0)[1][1]
+    """With a crop limit that binds: with enough room, the output stands still at any look-ahead."""
+    before, ahead_30 = _online(motion, 30, "path.max_crop=0.03", "path.zoom=static")[1]
+    at_once = _online(motion, 0, "path.max_crop=0.03", "path.zoom=static")[1][1]
     assert 2 * ahead_30 < at_once < 0.5 * before
 
 

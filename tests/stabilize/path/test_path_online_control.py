@@ -19,13 +19,13 @@ from stabilize.fields.wobble import window_wobble
 from stabilize.motion.estimate import estimate_motion
 from stabilize.motion.stream import MotionStream
 from stabilize.path.crop import half_span, margins
-from stabilize.path.online import next_poses
 from stabilize.path.online.budget import split_look_ahead
 from stabilize.path.online.controller import AxisProblem, plan_axis
 from stabilize.path.online.forecast import forecast_motion
 from stabilize.path.online.horizon import solve_causally
 from stabilize.path.online.room import fitting_wobble
 from stabilize.path.shake import output_steps
+from stabilize.pipeline.legacy import next_poses
 from stabilize.settings import AxisStrength, PathConfig
 from tests.short_clips import small_pictures
 
@@ -103,6 +103,21 @@ def test_the_zoom_follows_the_need_slowly():
     crop = solved(position, 30)[0].crop
     assert crop[:30].max() < 0.07 and 0.1 < crop[-1] < 0.2, "it has room for the sway, and no more than needed"
     assert np.diff(crop).min() >= 0 and np.diff(np.log(1 - crop)).min() * FPS > -0.036
+
+
+@pytest.mark.parametrize("look_ahead", [0, pytest.param(30, marks=slow)])
+def test_after_a_pan_the_hold_is_steady_and_a_tripod_stands_still(look_ahead):
+    pan = 1.25 * (1 - np.cos(np.pi * ((np.arange(210) - 30) / 60).clip(0, 1))) / 2
+    position, hold = along_x(pan) + tremor(210, 0.001) + sway(210, 1.1, (0.01, 0.01, 0)), slice(105, 180)
+    (path, free), (_, locked) = (solved(position, look_ahead, tripod=tripod) for tripod in (False, True))
+    assert np.diff(free[hold, 0], 2).std() < 0.25 * np.diff(position[hold, 0], 2).std()
+    assert PX * np.ptp(locked[hold, 0]) < 5
+    assert np.ptp(path.crop[150:]) < 0.002, "the zoom does not go on once the pan is over"
+
+
+def test_a_narrow_window_without_a_subject_stays_near_the_centre_in_a_fast_pan():
+    position = along_x(np.cumsum(np.linspace(0, 0.2, 60))) + tremor(60)
+    assert np.abs(solved(position, 0, aspect="9:16")[0].crop_pose[:, 2]).max() < 0.35
 
 
 def test_without_look_ahead_the_whole_budget_is_there_from_the_start():

@@ -11,7 +11,7 @@ import pytest
 from stabilize.core import CameraPath, Subject
 from stabilize.errors import UsageError
 from stabilize.path.crop_solver.solve import solve_path
-from stabilize.path.online import next_poses
+from stabilize.pipeline.legacy import next_poses
 from stabilize.reporting.evidence import subject_shake
 from stabilize.settings import PathConfig
 from tests.stabilize.path.shaking_camera import camera_of

@@ -187,6 +187,11 @@ def test_memory_is_flat() -> None:
     assert traced_bytes[1] - traced_bytes[0] < 40 * 1000, "a frame has 15 kB"
 
 
+def test_a_camera_that_reports_no_frame_rate_is_refused() -> None:
+    with pytest.raises(UsageError, match="fps"):
+        next(stabilize.live([np.zeros((64, 64), np.uint8)], fps=0))
+
+
 def test_high_quality_is_refused_for_arrays() -> None:
     with pytest.raises(UsageError, match="--quality 'high' is not possible with live video"):
         next(stabilize.live([np.zeros((64, 64), np.uint8)], with_settings(Config(), ["fuse.quality=high"])))
