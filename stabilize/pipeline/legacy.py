@@ -24,7 +24,8 @@ from stabilize.path.crop_solver.shrink import shrink_into_frame
 from stabilize.path.learned.flow_networks import solve_by_flow
 from stabilize.path.measure import SolvedPath
 from stabilize.path.online.horizon import solve_causally
-from stabilize.path.online.planner import Planner, Window
+from stabilize.path.online.planner import Planner
+from stabilize.path.online.window import Window
 from stabilize.path.similarity import SimilarityPath
 from stabilize.pipeline import render, solve_video
 from stabilize.pipeline.online import window_camera

@@ -15,7 +15,8 @@ from stabilize.fields.smoothing import in_frames
 from stabilize.fields.warp import window_margin
 from stabilize.path.crop import IDENTITY, with_yielding_edges
 from stabilize.path.online.budget import split_look_ahead
-from stabilize.path.online.planner import Planner, Window
+from stabilize.path.online.planner import Planner
+from stabilize.path.online.window import Window
 from stabilize.path.online.zoom import approached_limit
 from stabilize.path.similarity import SimilarityPath
 from stabilize.runtime import spool

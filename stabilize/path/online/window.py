@@ -1,0 +1,63 @@
+"""What the online solver knows when it decides a frame, and what it expects to follow."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+import numpy as np
+
+from stabilize.core import CameraPath, Float
+from stabilize.fields.warp import window_margin
+from stabilize.path.crop import output_span
+from stabilize.path.online.room import wobble_reach
+from stabilize.path.prepare.capture_time import capture_intervals
+from stabilize.path.prepare.framing import Framing, framing_of
+from stabilize.path.prepare.subject import with_subject
+from stabilize.settings import PathConfig
+
+ROLL = 2  # the axes are x, y and roll, in this order
+
+
+@dataclass(frozen=True, slots=True)
+class Window:
+    """The last shown frames of a shot and all known ones after them, m in total."""
+
+    camera: CameraPath
+    config: PathConfig
+    """Without keyframes."""
+    followed: Float
+    """(m-1, 4) the steps of the camera, blended with those of a subject."""
+    intervals: Float
+    """(m-1,) between the captures, relative to their median."""
+    framing: Framing | None
+    output: Float
+    """(2,) half span of the output."""
+    reach: Float
+    """(2,) how far the wobble usually moves the frame's edges outwards."""
+
+    @classmethod
+    def of(cls, camera: CameraPath, config: PathConfig) -> Window:
+        """Prepare some frames of one shot."""
+        margin = window_margin(camera.geometry, config.width_over_height)
+        followed, framing = with_subject(camera, config).step, framing_of(camera, config, margin)
+        output = output_span(camera.geometry, margin)
+        return cls(camera, config, followed, capture_intervals(camera), framing, output, wobble_reach(camera.wobble))
+
+
+@dataclass(frozen=True, slots=True)
+class Prediction:
+    """What would happen to the crop in the next n frames if the output stood still."""
+
+    known: int
+    """Number of these frames that are not forecast."""
+    interval_s: float
+    intervals: Float
+    """(n,) from the previous frame, relative to `interval_s`."""
+    offset: Float
+    """(3, n) of the crop from the frame's centre."""
+    error: Float
+    """(3, n) its standard error."""
+
+    def extended(self, values: Float) -> Float:
+        """Continue values of the known frames (known, ...) with the last one."""
+        return values[np.minimum(np.arange(len(self.intervals)), self.known - 1)]
