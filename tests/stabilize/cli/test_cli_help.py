@@ -59,7 +59,7 @@ def test_the_full_help_shows_defaults_and_presets(cli):
     for name, preset in config.PRESETS.items():
         assert f"{name}: {preset.text} ({', '.join(config.preset_values(preset)) or 'the defaults'})" in text, name
     assert "(default: least-squares)" in text and "<bool>" not in text
-    assert "(default: bilinear)" in " ".join(cli("live", "--help-all").out.split())  # the command's own default
+    assert "long_side = 480" in cli("live", "--print-config", "camera").out  # the command's own default
 
 
 @pytest.mark.parametrize("name", LARGE)
