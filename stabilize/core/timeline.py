@@ -91,8 +91,4 @@ class Timeline:
 
     @property
     def _median_s(self) -> float:
-        if len(self.pts) < 2:
-            return DEFAULT_INTERVAL_S
-        middle = [(len(self.pts) - 2) // 2, (len(self.pts) - 1) // 2]  # np.median takes ten times as long on a window
-        low, high = np.partition(np.diff(self.pts), middle)[middle].tolist()
-        return float((low + high) / 2 * float(self.time_base))
+        return float(np.median(np.diff(self.pts)) * float(self.time_base)) if len(self.pts) > 1 else DEFAULT_INTERVAL_S

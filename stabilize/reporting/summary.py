@@ -112,9 +112,8 @@ def smoothing_text(range_s: tuple[float, float]) -> str:
 def _advice(figures: Report | Evidence) -> list[str]:
     """Suggest a larger crop limit if most frames are at the current one."""
     limit, share = figures.crop_limit, figures.at_crop_limit
-    if _stays_steady(figures) or share < AT_LIMIT_FRAMES or limit >= MAX_CROP_MOST:
-        return []
-    if not figures.shake_unknown and _is_steady(figures.shake_after):  # there is nothing left to gain
+    is_steady = not figures.shake_unknown and _is_steady(figures.shake_after)
+    if is_steady or share < AT_LIMIT_FRAMES or limit >= MAX_CROP_MOST:
         return []
     if any(getattr(note, "kind", None) == "view_not_locked" for note in figures.notes):  # it has better advice
         return []

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
-FLASH_FRAMES = 2  # that tell a flash from a cut; the motion gets them first, because a false cut restarts the path
 MOTION_FRACTION, MOTION_FRAMES_MAX = 0.25, 6
+MOTION_FRAMES_MIN = 2  # tell a flash from a cut; the motion gets them first, because a false cut restarts the path
 
 
 class LookAhead(NamedTuple):
@@ -20,5 +20,5 @@ class LookAhead(NamedTuple):
 def split_look_ahead(look_ahead: int) -> LookAhead:
     """Divide the setting `look_ahead`. Its last frame is not used, so that its interval is left for computing."""
     known = max(look_ahead - 1, 0)
-    motion = min(max(int(MOTION_FRACTION * known), FLASH_FRAMES), MOTION_FRAMES_MAX, known)
+    motion = min(max(int(MOTION_FRACTION * known), MOTION_FRAMES_MIN), MOTION_FRAMES_MAX, known)
     return LookAhead(motion, known - motion)

@@ -11,7 +11,8 @@ from dataclasses import replace
 import numpy as np
 
 from stabilize.core import Float, Float16
-from stabilize.fields.similarity import Complex, to_complex
+from stabilize.fields.similarity import to_complex
+from stabilize.fields.subject import moved_by
 from stabilize.path.crop import half_span
 from stabilize.path.crop_solver.terms import scaled, stored_strength
 from stabilize.path.online.controller import AxisProblem, plan_axis
@@ -52,9 +53,8 @@ class Planner:
         self._offset = np.array([*shown[-1, 2:], np.arctan2(shown[-1, 1], shown[-1, 0])])
         if len(shown) > 1:
             pairs = slice(0, len(shown) - 1)
-            steps = _with_strength(window.followed[pairs], window)
             time_s = window.intervals[pairs] * window.camera.timeline.interval_s
-            self._past = _moves(steps, complex(*shown[-1, 2:])) / time_s
+            self._past = _moves(window.followed[pairs], window, shown[-1, 2:]) / time_s
             before, after = to_complex(shown[-2:])
             shift, roll = after[1] - before[1], np.angle(after[0] / before[0])
             self._velocity = self._past[:, -1] - np.array([shift.real, shift.imag, roll]) / time_s[-1]
@@ -86,7 +86,7 @@ class Planner:
     def _predict(self, window: Window, position: int) -> tuple[Prediction, Float]:
         """Return the prediction from a frame on, and all known velocities (3, m) of the camera, per second."""
         interval_s, is_first = window.camera.timeline.interval_s, position == 0
-        moves = _moves(self._steps(window, position), complex(*self._offset[:ROLL]))
+        moves = _moves(self._steps(window, position), window, self._offset[:ROLL])
         intervals = window.intervals[max(position - 1, 0) :]
         velocity = np.hstack([self._past, moves / (intervals * interval_s)])
         if not is_first:
@@ -98,8 +98,8 @@ class Planner:
         error = np.hstack([np.zeros((3, known)), forecast.error])
         return Prediction(known, interval_s, intervals, offset, error), velocity
 
-    def _steps(self, window: Window, position: int) -> Complex:
-        """Return the steps (m, 2) to stabilise, from the one into a frame on.
+    def _steps(self, window: Window, position: int) -> Float:
+        """Return the steps (m, 4) of camera and subject, from the one into a frame on.
 
         The weight of a subject is estimated again for every window. A change of it fades in, or it would be a jerk.
         """
@@ -111,7 +111,7 @@ class Planner:
             step[first:, 2:] += np.column_stack([revision.real, revision.imag])
         if position:
             self._followed = complex(*(step - camera.step)[first, 2:])
-        return _with_strength(step[first:], window)
+        return step[first:]
 
     def _reachable(self, framing: Framing, window: Window, shown: Float) -> Framing:
         """Return `within_reach` of a framing, but move its corridor only by as much as that has jumped.
@@ -176,13 +176,8 @@ class Planner:
         return np.asarray(planned)
 
 
-def _with_strength(step: Float, window: Window) -> Complex:
-    """Return the part of some steps (m, 4) that the strengths ask to stabilise."""
-    strength = stored_strength(window.config.strength, window.camera.geometry)
-    return to_complex(scaled(step, strength, np.zeros(len(step))))
-
-
-def _moves(steps: Complex, centre: complex) -> Float:
-    """Return how steps (m, 2) move the scene at the `centre` of the crop, along the three axes (3, m)."""
-    shift = steps[:, 1] + (steps[:, 0] - 1) * centre
-    return np.array([shift.real, shift.imag, np.angle(steps[:, 0])])
+def _moves(step: Float, window: Window, centre: Float) -> Float:
+    """Return the motion (3, m) that the strengths ask to stabilise, of steps (m, 4) at the crop's `centre` (2,)."""
+    step = scaled(step, stored_strength(window.config.strength, window.camera.geometry), np.zeros(len(step)))
+    shift = moved_by(step, centre[None])
+    return np.array([shift.real, shift.imag, np.arctan2(step[:, 1], step[:, 0])])
