@@ -107,6 +107,15 @@ class GyroLog:
     """Whether the log was read from the video that it is compared with, and so certainly belongs to it."""
     video_frames: int | None = None
     """Number of frames of the video that holds the log. It identifies a re-encoded copy of that video."""
+    camera: str | None = None
+    """Make and model of the camera, such as "Sony ILME-FX3", if the file states them."""
+    from_orientations: bool = False
+    """Whether the file records orientations, from which the angular rates were derived."""
+    needs_confirmation: bool = False
+    """Whether the stated axes and timing may be used only if the video confirms them.
+
+    It is set for formats whose conventions have not been verified on real video.
+    """
 
     def __post_init__(self) -> None:
         n = len(self.time_s)

@@ -53,7 +53,8 @@ def can_assume(frames: Tracks, log: GyroLog) -> bool:
 def stated_sync(tracks: Tracks, log: GyroLog, settings: SyncSettings) -> SyncResult | None:
     """Return an accepted synchronisation of a log for which `can_assume` holds.
 
-    Unless the camera says that its stabilisation was off, the few matches must show that; otherwise None.
+    The few matches must confirm it, or else the result is None, unless the camera says that its stabilisation was off
+    and the conventions of its format are certain.
     """
     offset_s = stated_offset_s(tracks, log)
     assert offset_s is not None and log.R_cam_gyro is not None
@@ -72,7 +73,8 @@ def stated_sync(tracks: Tracks, log: GyroLog, settings: SyncSettings) -> SyncRes
     except SyncError:
         result = _assumed(tracks, seed, settings)
     is_shown = min(result.evidence.explained, result.evidence.explained_shake) >= EXPLAINED_MIN
-    return replace(result, refusal=None, notes=()) if log.camera_stabilization is False or is_shown else None
+    is_certain = log.camera_stabilization is False and not log.needs_confirmation
+    return replace(result, refusal=None, notes=()) if is_certain or is_shown else None
 
 
 def _refined(tracks: Tracks, log: GyroLog, seed: Seed, settings: SyncSettings) -> SyncResult:

@@ -47,4 +47,4 @@ def log_from_orientation(path: Path, name: str, table: Table, columns: Columns, 
     plain = replace(
         columns, accel=None, gyro_scale=1.0, note=f"angular rates derived from the orientation; {columns.note}"
     )
-    return build_log(path, name, between, plain, replace(options, gyro_unit=None))
+    return replace(build_log(path, name, between, plain, replace(options, gyro_unit=None)), from_orientations=True)
