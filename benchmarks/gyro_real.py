@@ -55,6 +55,8 @@ RECORDINGS = {
     "neon": Recording("real_gyro/glasses/neon.mp4", "real_gyro/glasses/imu.csv", 57),
     "hero7_dark": Recording("real_gyro/gopro/hero7_dark.LRV", second=116),
     "hero5": Recording("real_gyro/gopro/hero5.mp4", second=12),
+    "hero8": Recording("real_gyro/gopro/hero8.mp4", second=15),
+    "hero10": Recording("telemetry/gopro_hero10_boost.LRV", second=25),
     "karma": Recording("gyro/karma.mp4", second=166),
     "euroc": Recording("gyro/euroc.mp4", "gyro/euroc_imu.csv", 37),
     "pantilt": Recording("gyro/pantilt.mp4", "gyro/pantilt.csv", 93),

@@ -116,6 +116,11 @@ class GyroLog:
 
     It is set for formats whose conventions have not been verified on real video.
     """
+    image: GyroLog | None = None
+    """The motion of the image, if the camera stabilised it and recorded its orientation in each frame.
+
+    It is a log in camera axes, on the container's clock and without rolling shutter. Synchronisation prefers it.
+    """
 
     def __post_init__(self) -> None:
         n = len(self.time_s)

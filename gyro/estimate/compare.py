@@ -19,6 +19,7 @@ from .ois import synchronize_with_ois
 from .problem import SyncSettings
 from .result import SyncResult
 from .scale import in_other_unit, in_unit_of_video
+from .stabilized import image_sync
 from .stated import NOTE, can_assume, stated_offset_s, stated_sync
 from .tracks import Int, Tracks
 
@@ -48,6 +49,8 @@ class Match:
     """Messages for the user on defects of the log or the video's clock, and on assumptions."""
     timestamp_s: Float | None = None
     """(n,) container timestamp of each frame in seconds, if the log was accepted."""
+    of_image: bool = False
+    """Whether `log` is the `GyroLog.image` of the file's log, and so includes the camera's own stabilisation."""
 
     @property
     def capture_s(self) -> Float:
@@ -60,6 +63,8 @@ def compare(frames: Tracks, log: GyroLog, settings: SyncSettings) -> Match:
 
     Raises SyncError where there is nothing to compare.
     """
+    if log.image is not None and (of_image := _of_image(frames, replace(log.image, embedded=log.embedded), settings)):
+        return replace(of_image, of_image=True)
     tracks, image = without_duplicates(frames)
     refused: list[Match] = []
     errors: list[SyncError] = []
@@ -81,6 +86,19 @@ def compare(frames: Tracks, log: GyroLog, settings: SyncSettings) -> Match:
     if log.camera_stabilization:
         return replace(refused[0], sync=replace(refused[0].sync, refusal=f"contradictory: {reason}"))
     return refused[0]
+
+
+def _of_image(frames: Tracks, log: GyroLog, settings: SyncSettings) -> Match | None:
+    """Return the accepted synchronisation of a stabilised image's log, or None. Only another file's is searched."""
+    settings, offset_s = replace(settings, readout_s=0.0, readout_std_s=0.0), stated_offset_s(frames, log)
+    if offset_s is not None and can_assume(frames, log):
+        tracks, image = without_duplicates(frames)
+        sync = image_sync(tracks, log, offset_s, settings)
+        return None if sync is None else Match(log, tracks, settings, sync, image, timestamp_s=frames.time_s)
+    with suppress(SyncError):
+        match = compare(frames, log, settings)
+        return match if match.sync.accepted else None
+    return None
 
 
 def _attempts(tracks: Tracks, image: Int, log: GyroLog, settings: SyncSettings) -> Iterator[Callable[[], Match | None]]:

@@ -62,19 +62,25 @@ def stated_sync(tracks: Tracks, log: GyroLog, settings: SyncSettings) -> SyncRes
     mount = Rotation.from_matrix(-log.R_cam_gyro if improper else log.R_cam_gyro)
     seed = Seed(offset_s - LEAD_S, 0.0, 0.0, mount, improper, log.R_cam_gyro, 0.0)
     readout_std_s = min(settings.readout_std_s, READOUT_STD_S)
+    settings = with_wide_lens(settings, tracks)
     settings = replace(settings, R_cam_gyro=mount, readout_std_s=readout_std_s, bias_std_rad_s=BIAS_STD_RAD_S)
-    if settings.lens is None:
-        settings = replace(settings, k1=K1, k1_std=K1_STD)
-    if settings.lens is None and settings.focal_px is None:
-        focal_px = FOCAL_LONG_SIDES * max(tracks.width, tracks.height)
-        settings = replace(settings, focal_px=focal_px, focal_rel_std=FOCAL_REL_STD)
     try:
         result = _refined(tracks, log, seed, settings)
     except SyncError:
-        result = _assumed(tracks, seed, settings)
+        result = assumed_sync(tracks, seed, settings)
     is_shown = min(result.evidence.explained, result.evidence.explained_shake) >= EXPLAINED_MIN
     is_certain = log.camera_stabilization is False and not log.needs_confirmation
     return replace(result, refusal=None, notes=()) if is_certain or is_shown else None
+
+
+def with_wide_lens(settings: SyncSettings, tracks: Tracks) -> SyncSettings:
+    """Return the settings with the lens of an action camera as the prior of whatever is not known of the lens."""
+    if settings.lens is not None:
+        return settings
+    settings = replace(settings, k1=K1, k1_std=K1_STD)
+    if settings.focal_px is not None:
+        return settings
+    return replace(settings, focal_px=FOCAL_LONG_SIDES * max(tracks.width, tracks.height), focal_rel_std=FOCAL_REL_STD)
 
 
 def _refined(tracks: Tracks, log: GyroLog, seed: Seed, settings: SyncSettings) -> SyncResult:
@@ -86,7 +92,8 @@ def _refined(tracks: Tracks, log: GyroLog, seed: Seed, settings: SyncSettings) -
     return make_result(problem, fit, measure_evidence(problem.obs, problem.log, fit, tracks.interval_s, 0.0), 0.0)
 
 
-def _assumed(tracks: Tracks, seed: Seed, settings: SyncSettings) -> SyncResult:
+def assumed_sync(tracks: Tracks, seed: Seed, settings: SyncSettings) -> SyncResult:
+    """Return the priors as an accepted synchronisation, for a video without matches."""
     focal_px = settings.prior_focal_px(tracks)
     std = {
         "offset_s": OFFSET_STD_S,

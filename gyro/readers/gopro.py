@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -15,6 +15,7 @@ from gyro.log import Damage, Float, GyroLog
 from gyro.readers import gpmf
 from gyro.readers.clock import MAX_DAMAGE, check_clock, gap_limit_s
 from gyro.readers.gopro_header import Header, read_header
+from gyro.readers.gopro_image import CameraMotion, image_log
 from gyro.readers.gopro_payloads import VideoTrack, raw_payloads, video_payloads
 from gyro.readers.options import ReadOptions
 from gyro.readers.table import MAX_ROWS
@@ -61,6 +62,10 @@ class Series:
         self.video_s.append(video_s)
         self.total = first + len(values)
         self.count += len(values)
+
+    def numbers(self) -> Float:
+        """Return the camera's count (n,) at each sample."""
+        return np.concatenate([f + np.arange(len(b)) for f, b in zip(self.first, self.blocks, strict=True)])
 
 
 @dataclass(slots=True)
@@ -115,7 +120,7 @@ def read(path: Path, options: ReadOptions) -> GyroLog:
         R_cam_gyro = None if orin is None else R_CAM_GOPRO @ letters_to_matrix(orin).T
     except ValueError as error:
         raise LogError(f"{path.name}: GPMF ORIN {error}") from error
-    return GyroLog(
+    log = GyroLog(
         source=str(path),
         format="gpmf",
         time_s=time_s,
@@ -138,7 +143,13 @@ def read(path: Path, options: ReadOptions) -> GyroLog:
         camera_stabilization_name=None if stabilization is None else name,
         first_frame_s=recording.video.first_frame_s if recording.video else None,
         video_frames=recording.video.frames or None if recording.video else None,
+        camera=f"GoPro {model}" if model and model.lower() != "camera" else "GoPro",
     )
+    motion = _camera_motion(recording) if stabilization else None
+    if motion is None or (image := image_log(log, motion)) is None:
+        return log
+    note = f"{len(motion.time_s)} orientations of the stabilised image (CORI and IORI), which replace the rates"
+    return replace(log, image=image, notes=(*log.notes, note))
 
 
 def _stated_readout_s(recording: Recording, header: Header) -> float | None:
@@ -148,28 +159,17 @@ def _stated_readout_s(recording: Recording, header: Header) -> float | None:
     return None if readout_ms is None else readout_ms / 1000
 
 
-@dataclass(frozen=True, slots=True)
-class CameraMotion:
-    """The camera's own estimates, once per frame (HERO8 and later), as in the file."""
-
-    time_s: Float
-    """(m,) times."""
-    cori: Rotation | None
-    """m orientations of the camera since the start."""
-    iori: Rotation | None
-    """m orientations of the image in the body: the camera's stabilisation."""
-    gravity: Float | None
-    """(m, 3)."""
-
-
 def camera_motion(path: Path) -> CameraMotion | None:
     """Read CORI, IORI and GRAV; None if the file has none of them. Raises LogError as `read` does."""
-    recording = _read_recording(path)
+    return _camera_motion(_read_recording(path))
+
+
+def _camera_motion(recording: Recording) -> CameraMotion | None:
     keys = [key for key in ("CORI", "IORI", "GRAV") if key in recording.series]
     if not keys:
         return None
     counts = min(sum(map(len, recording.series[key].blocks)) for key in keys)
-    time_s = _times(recording.series[keys[0]], recording.anchor_s)[0][:counts]
+    time_s = _frame_times(recording, recording.series[keys[0]])[:counts]
     gravity = np.concatenate(recording.series["GRAV"].blocks)[:counts] if "GRAV" in keys else None
     return CameraMotion(time_s, _rotations(recording, "CORI", counts), _rotations(recording, "IORI", counts), gravity)
 
@@ -245,8 +245,7 @@ def _times(series: Series, anchor_s: float | None) -> tuple[Float, str]:
     Its slope comes from the camera's stamps where there are any, its intercept too where frames have the same clock.
     """
     first, video = np.array(series.first, float), np.array(series.video_s)
-    number = np.concatenate([f + np.arange(len(b)) for f, b in zip(series.first, series.blocks, strict=True)])
-    stamp = np.array(series.stamp_s)
+    number, stamp = series.numbers(), np.array(series.stamp_s)
     if len(first) < 2 or not np.all(np.diff(first) > 0):
         return video[0] + (number - number[0]) * (
             PAYLOAD_S / len(series.blocks[0])
@@ -262,6 +261,24 @@ def _times(series: Series, anchor_s: float | None) -> tuple[Float, str]:
         ) + slope * number, "sample rate from the camera's timestamps, start time from the container"
     slope, intercept = _line(first, video)
     return intercept + slope * number, "timing from the container, by a linear fit over all payloads"
+
+
+def _frame_times(recording: Recording, series: Series) -> Float:
+    """Return the video times of a stream with one sample per captured frame, exactly those of the frames.
+
+    A proxy (.LRV) can have fewer frames than were captured. The camera's stamps are of no use for the rate, because
+    they are in real time in a time lapse.
+    """
+    video = recording.video
+    if video is None or video.first_frame_s is None or not video.rate_hz > 0:
+        return _times(series, recording.anchor_s)[0]
+    samples, span_s = series.first[-1] - series.first[0], series.video_s[-1] - series.video_s[0]
+    per_frame = samples / (span_s * video.rate_hz) if samples > 0 and span_s > 0 else 1.0
+    rate_hz = video.rate_hz * (round(per_frame) if per_frame >= 1 else 1 / round(1 / per_frame))
+    start_s = series.stamp_s[0] - recording.anchor_s if recording.anchor_s is not None else np.nan
+    start_s = start_s if np.isfinite(start_s) else series.video_s[0]
+    first = np.rint((start_s - video.first_frame_s) * rate_hz)
+    return np.asarray(video.first_frame_s + (first + series.numbers() - series.first[0]) / rate_hz)
 
 
 def _line(x: Float, y: Float) -> tuple[float, float]:

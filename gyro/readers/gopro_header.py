@@ -1,8 +1,9 @@
 """What a GoPro states once per recording, in the file's header (moov/udta): stabilisation, readout time and lens.
 
-HERO8 and later, and MAX, state the lens as a polynomial (POLY) from the distance to the middle of the picture to the
-angle of the ray, in radians; the distance at the corners is ZMPL. ZFOV is the angle from corner to corner. HERO6 and
-HERO7 Black state only the mode (VFOV), of which the wide one is known.
+Some recent models, such as the HERO13, state the lens as a polynomial (POLY) from the distance to the middle of the
+image to the angle of the ray, in radians; the distance at the corners is ZMPL. Others, such as the HERO10, state only
+the mode (VFOV) and the angle from corner to corner (ZFOV). HERO6 and HERO7 Black state only the mode, of which the wide
+one is known.
 """
 
 from __future__ import annotations
@@ -27,6 +28,8 @@ CORNER_MAX = 100.0  # its argument at the corners, which is about 1
 FIELD_TOLERANCE = 0.02  # relative, of the angle by the polynomial to the stated one: beyond, the picture is warped
 FIT_ERROR_MAX = 1e-3  # of half the diagonal
 ANGLES = 200  # at which the lens is fitted
+FIELD_MAX_DEG = 170.0
+RECTILINEAR_MODES = ("L", "N")  # Linear and Narrow
 SETT_BYTES_MAX = 64
 SETT_STABILIZATION = 1 << 20  # in the second 32-bit word of the box SETT
 # The wide mode of HERO6 and HERO7 Black without stabilisation, as Gyroflow's calibrations have measured it
@@ -64,10 +67,29 @@ def read_header(path: Path, video: VideoTrack | None = None) -> Header:
     size = _numbers(stated, "VRES")
     lenses = [device for device in devices if "POLY" in device]
     if len(size) != 2 or not lenses:
-        return header if video is None else _with_known_mode(header, stated, video)
+        if video is None:
+            return header
+        if header.stabilization:
+            return replace(header, lens=_lens_of_field(stated, *video.size))
+        return _with_known_mode(header, stated, video)
     lens = _lens(lenses[0], *size.tolist()) if len(lenses) == 1 else None
     note = "the lens data in the file was not used: the camera warped the image or changed its field of view"
     return replace(header, lens=lens, notes=() if lens else (note,))
+
+
+def _lens_of_field(stated: dict[str, gpmf.Element], width: int, height: int) -> Lens | None:
+    """The lens of an unwarped mode by its field of view. A stabilised video often rotates too little to measure it."""
+    mode, field_deg = _text(stated, "VFOV"), _number(stated, "ZFOV")
+    if field_deg is None or not 1 < field_deg < FIELD_MAX_DEG or _number(stated, "DZST"):
+        return None
+    angle, corner_px, name = np.radians(field_deg) / 2, np.hypot(width, height) / 2, "from GoPro's field of view"
+    try:
+        if mode in RECTILINEAR_MODES:
+            return replace(simple_lens(width, height, corner_px / np.tan(angle)), name=name)
+        K = simple_lens(width, height, corner_px / (angle + WIDE_K1 * angle**3)).K
+        return Lens(width, height, K, "opencv_fisheye", (WIDE_K1, 0.0, 0.0, 0.0), name) if mode == "W" else None
+    except GyroError:
+        return None
 
 
 def _with_known_mode(header: Header, stated: dict[str, gpmf.Element], video: VideoTrack) -> Header:

@@ -151,7 +151,8 @@ def _log_around(match: Match) -> GyroLog:
 
 
 def _estimated_shift(match: Match) -> LensShift | None:
-    if match.log.ois is not None or not covers_video(match.tracks) or not match.sync.evidence.correlation:
+    is_logged = match.log.ois is not None or match.of_image
+    if is_logged or not covers_video(match.tracks) or not match.sync.evidence.correlation:
         return None
     shift = estimate_shift(match.tracks, _log_around(match), match.sync, match.settings)
     return shift if shift.helps else None

@@ -11,12 +11,14 @@ import pytest
 from scipy.spatial.transform import Rotation
 
 from gyro.estimate import match_logs
-from gyro.readers import Candidate, read_log
+from gyro.readers import Candidate, gopro, read_log
+from gyro.readers.gopro_image import image_log
 from stabilize import analyse
 from stabilize.config import Config, with_settings
 from stabilize.gyroscope.match import motion_tracks
 
 DATA = Path(__file__).parents[4] / "shared" / "data"
+HERO8, HERO10 = "real_gyro/gopro/hero8.mp4", "telemetry/gopro_hero10_boost.LRV"
 pytestmark = [pytest.mark.slow, pytest.mark.skipif(not DATA.is_dir(), reason="no real recordings (../shared/data)")]
 
 
@@ -48,9 +50,56 @@ def test_euroc_is_calibrated_from_scratch() -> None:
     assert found.evidence.turn_error_deg < 0.1
 
 
-@pytest.mark.parametrize("video", ["real_gyro/gopro/hero7_hypersmooth.LRV", "real_gyro/gopro/hero8.mp4"])
-def test_the_refusal_of_a_stabilised_video_names_the_cause(video) -> None:
-    assert "HyperSmooth was on" in matched(video, end_s=2)[0].sync.refusal
+def test_the_refusal_of_a_stabilised_video_names_the_cause() -> None:
+    assert "HyperSmooth was on" in matched("real_gyro/gopro/hero7_hypersmooth.LRV", end_s=2)[0].sync.refusal
+
+
+# The focal lengths, over the width, are those of Gyroflow's profiles for these modes.
+@pytest.mark.parametrize(("video", "focal"), [(HERO8, 1921 / 3840), (HERO10, 3928 / 5312)])
+def test_hypersmooth_is_synchronised_by_the_orientation_of_the_image(video, focal) -> None:
+    match, notes = matched(video)
+    assert match.sync.accepted and match.of_image and not notes
+    assert (match.sync.offset_s, match.sync.readout_s) == (0, 0)
+    assert match.sync.focal_px / match.tracks.width == pytest.approx(focal, rel=0.03)
+
+
+@pytest.mark.parametrize("video", [HERO8, HERO10])
+def test_an_orientation_without_the_cameras_correction_is_refused(video) -> None:
+    log, motion = read_log(DATA / video), gopro.camera_motion(DATA / video)
+    wrong = image_log(log, replace(motion, iori=Rotation.identity(len(motion.time_s))))
+    match, _ = match_logs([Candidate(replace(log, image=wrong))], lambda: tracks_of(video, 5))
+    assert "HyperSmooth was on" in match.sync.refusal
+
+
+@pytest.mark.parametrize("frames", [-3, 1])
+def test_orientations_that_slipped_by_whole_frames_are_aligned(frames) -> None:
+    log, slip_s = read_log(DATA / HERO8), frames * 1.001 / 30
+    log = replace(log, image=replace(log.image, time_s=log.image.time_s + slip_s))
+    assert match_logs([Candidate(log)], lambda: tracks_of(HERO8, 5))[0].sync.offset_s == pytest.approx(slip_s, abs=1e-4)
+
+
+def test_the_orientations_of_another_file_are_searched() -> None:
+    log = read_log(DATA / HERO8)
+    log = replace(log, image=replace(log.image, video_frames=None))
+    match, _ = match_logs([Candidate(log)], lambda: tracks_of(HERO8, 5))
+    assert match.of_image and abs(match.sync.offset_s) < 0.01 and match.sync.readout_s == 0
+    assert not match_logs([Candidate(log)], lambda: tracks_of(HERO10, 5))[0].sync.accepted
+
+
+@pytest.mark.parametrize(("video", "readout_ms"), [(HERO8, (-2, 2)), ("real_gyro/gopro/hero5.mp4", (5, 30))])
+def test_hypersmooth_has_removed_rolling_shutter(video, readout_ms) -> None:
+    """Rolling shutter stretches a frame vertically by the body's rate of pitch. The HERO5 did not stabilise."""
+    tracks, log = tracks_of(video, 5), read_log(DATA / video)
+    stretch = np.full(len(tracks.time_s) - 1, np.nan)
+    for pair in np.unique(tracks.pair):
+        at, to = tracks.prev_px[tracks.pair == pair], tracks.next_px[tracks.pair == pair]
+        affine = np.linalg.lstsq(np.column_stack([at, np.ones(len(at))]), to, rcond=None)[0]
+        stretch[pair] = affine[1, 1] - affine[0, 0]
+    pitch = (log.gyro_rad_s @ log.R_cam_gyro.T)[:, 0]
+    pitch = np.mean([np.interp(tracks.time_s + s, log.time_s, pitch) for s in np.linspace(-0.012, 0.012, 7)], axis=0)
+    per_ms, seen = np.diff(pitch, 2) * 0.5 * tracks.width / tracks.height / 1000, np.diff(stretch)
+    per_ms, seen = per_ms[np.isfinite(seen)], seen[np.isfinite(seen)]
+    assert readout_ms[0] < per_ms @ seen / (per_ms @ per_ms) < readout_ms[1]
 
 
 def test_a_stabilised_video_is_refused_without_the_cameras_flag() -> None:

@@ -1,4 +1,4 @@
-"""Readout time and lens in the header of a GoPro's video, as its HERO8 and later write them."""
+"""Readout time and lens in the header of a GoPro's video, as recent models write them."""
 
 from __future__ import annotations
 
