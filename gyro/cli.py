@@ -5,12 +5,13 @@ Commands parse, call and print; a failure is a GyroError, which the program that
 from __future__ import annotations
 
 from collections.abc import Iterable
+from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from gyro.errors import file_errors
+from gyro.errors import TooFewSamplesError, file_errors
 from localfiles import terminal
 
 # The library is imported inside the functions, so that --help is fast.
@@ -69,7 +70,12 @@ def info(  # noqa: PLR0917
     """Show the format, sample rate, units and damaged rows of a gyroscope log."""
     from gyro.readers import read_log
 
-    facts = log_facts(read_log(log, read_options(columns, gyro_units, accel_units, time_unit, log_format)))
+    try:
+        facts = log_facts(read_log(log, read_options(columns, gyro_units, accel_units, time_unit, log_format)))
+    except TooFewSamplesError as error:
+        if error.stated is None or not (error.stated.camera or error.stated.camera_lens or len(error.stated.time_s)):
+            raise
+        facts = log_facts(replace(error.stated, notes=(*error.stated.notes, str(error))))
     if as_json:
         say_json(facts)
         return
@@ -85,23 +91,18 @@ def info(  # noqa: PLR0917
 
 def log_facts(log: GyroLog) -> dict[str, object]:
     """Return what a log contains, for text or JSON."""
-    import numpy as np
+    from gyro.describe import lens_text
 
-    rms = np.degrees(np.sqrt(np.mean(log.gyro_rad_s**2, axis=0)))
     damage = [f"line {d.line}: {d.reason}" if d.line else f"{d.time_s:.3f} s: {d.reason}" for d in log.damage]
     return {
         "source": log.source,
         "format": log.format,
+        "camera": log.camera,
         "samples": len(log.time_s),
-        "rate_hz": round(log.rate_hz, 3),
-        "from_s": round(float(log.time_s[0]), 6),
-        "to_s": round(float(log.time_s[-1]), 6),
-        "origin_s": round(log.origin_s, 6) or None,
-        "gyro_rms": "{:.3g} {:.3g} {:.3g} deg/s".format(*rms),
-        "accel": "no" if log.accel_m_s2 is None else "yes",
+        **(_sample_facts(log) if len(log.time_s) > 1 else {}),
         "axes": log.axes,
         "readout": _readout_fact(log),
-        "lens": log.lens,
+        "lens": log.lens or (log.camera_lens and lens_text(log.camera_lens)),
         "eis": _stabilization_fact(log),
         "ois": None if log.ois is None else f"{len(log.ois.time_s)} lens positions",
         "frames": None if log.frame_time_s is None else len(log.frame_time_s),
@@ -112,11 +113,25 @@ def log_facts(log: GyroLog) -> dict[str, object]:
     }
 
 
+def _sample_facts(log: GyroLog) -> dict[str, object]:
+    import numpy as np
+
+    rms = np.degrees(np.sqrt(np.mean(log.gyro_rad_s**2, axis=0)))
+    return {
+        "rate_hz": round(log.rate_hz, 3),
+        "from_s": round(float(log.time_s[0]), 6),
+        "to_s": round(float(log.time_s[-1]), 6),
+        "origin_s": round(log.origin_s, 6) or None,
+        "gyro_rms": "{:.3g} {:.3g} {:.3g} deg/s".format(*rms),
+        "accel": "no" if log.accel_m_s2 is None else "yes",
+    }
+
+
 def _readout_fact(log: GyroLog) -> str | None:
     if log.column_readout_s is not None:
         direction = "left to right" if log.column_readout_s > 0 else "right to left"
-        return f"{abs(log.column_readout_s) * 1000:.4g} ms, {direction}"
-    return None if log.readout_s is None else f"{log.readout_s * 1000:.4g} ms"
+        return f"{abs(log.column_readout_s) * 1000:.5g} ms, {direction}"
+    return None if log.readout_s is None else f"{log.readout_s * 1000:.5g} ms"
 
 
 def _stabilization_fact(log: GyroLog) -> str | None:

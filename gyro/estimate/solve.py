@@ -170,9 +170,7 @@ def _normal_equations(obs: Observations, point: Point, sigma: float) -> _Equatio
     H = H - np.tensordot(B, slope, ((0, 2), (0, 2)))
     score = score - np.einsum("tpk,tk->pk", slope, h)
     information -= np.einsum("tpk,tpk->pk", B, slope)
-    return _Equations(
-        curvature * H, score, curvature * information, solve_pairs(C, h, PAIR_DAMPING) / curvature, slope
-    )
+    return _Equations(curvature * H, score, curvature * information, solve_pairs(C, h, PAIR_DAMPING) / curvature, slope)
 
 
 @dataclass(frozen=True, slots=True)

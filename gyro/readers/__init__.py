@@ -8,10 +8,11 @@ from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
 
-from gyro.errors import GyroError, InputError, LogError, NoLogError, UsageError
+from gyro.errors import GyroError, InputError, LogError, NoLogError, TooFewSamplesError, UsageError
 from gyro.log import GyroLog
 from gyro.readers import archive, ardupilot, delimited, dvs, euroc, foreign, gcsv, gopro, records, telemetry, videoimu
 from gyro.readers.assemble import file_beside
+from gyro.readers.cameras import camm, dji, insta360, sony
 from gyro.readers.folders import select_log
 from gyro.readers.layout import lone_header
 from gyro.readers.options import ReadOptions, parse_columns
@@ -44,9 +45,13 @@ class Reader:
     """Reads the file."""
 
 
-# Formats with a signature come before the plain table, which accepts any text with numbers.
+# Formats with a signature come before `gpmf`, which accepts any MP4, and the plain table, which accepts any numbers.
 READERS: dict[str, Reader] = {
     "gcsv": Reader(gcsv.sniff, gcsv.read),
+    "insta360": Reader(insta360.sniff, insta360.read),
+    "djmd": Reader(dji.sniff, dji.read),
+    "rtmd": Reader(sony.sniff, sony.read),
+    "camm": Reader(camm.sniff, camm.read),
     "gpmf": Reader(gopro.sniff, gopro.read),
     "videoimu": Reader(videoimu.sniff, videoimu.read),
     "euroc": Reader(euroc.sniff, euroc.read),
@@ -60,6 +65,8 @@ READERS: dict[str, Reader] = {
     "telemetry": Reader(telemetry.sniff, telemetry.read),
 }
 """The readers by format name. The first whose `sniff` accepts a file reads it."""
+
+IN_TRAILER, IN_TRACK = ("insta360",), ("djmd", "rtmd", "camm", "gpmf")  # where a video has these formats
 
 # Endings of logs beside a video of the same stem, most specific first.
 SIDE_FILES = (
@@ -102,7 +109,7 @@ def read_log(path: Path | str, options: ReadOptions | None = None) -> GyroLog:
     except OSError as error:
         raise InputError(f"{path}: {error.strerror or error}") from error
     except (LogError, InputError):
-        # Every MP4 is tried as a GoPro's first; telemetry-parser reads those of other cameras.
+        # An MP4 of no other format is tried as a GoPro's; telemetry-parser reads those of rarer cameras.
         if options.format or name != "gpmf" or not telemetry.sniff(b"\0", path):
             raise
         log = _read_with_telemetry_parser(path, options)
@@ -161,7 +168,7 @@ def find_logs(
     Args:
         video: Path of the video.
         options: Overrides for reading the logs beside the video.
-        has_data_track: False if the video is known to have no data track, which skips the search for a GPMF track.
+        has_data_track: False if the video is known to have no data track, which skips the search for one.
 
     Yields:
         A candidate for each log, most specific first. Files that contain no log are skipped.
@@ -172,8 +179,7 @@ def find_logs(
     video = Path(video)
     for beside in logs_beside(video):
         yield _candidate(beside, options)
-    if gopro.sniff(_head(video), video):
-        yield from _log_inside(video, has_data_track)
+    yield from _log_inside(video, has_data_track)
 
 
 def logs_beside(video: Path | str) -> Iterator[Path]:
@@ -201,7 +207,7 @@ def find_log(video: Path | str) -> Path | None:
 
 
 def embedded_log(video: Path | str) -> GyroLog | None:
-    """Read the gyroscope log embedded in a video, such as GoPro's GPMF track.
+    """Read the gyroscope log embedded in a video, such as GoPro's GPMF track or Insta360's trailer.
 
     Args:
         video: Path of the video.
@@ -212,9 +218,24 @@ def embedded_log(video: Path | str) -> GyroLog | None:
     Raises:
         InputError: The video cannot be opened.
     """
-    video = Path(video)
-    inside = _log_inside(video, has_data_track=True) if gopro.sniff(_head(video), video) else ()
-    return next((candidate.log for candidate in inside), None)
+    return next((candidate.log for candidate in _log_inside(Path(video), has_data_track=True)), None)
+
+
+def stated_by_camera(video: Path) -> GyroLog | None:
+    """Return what a video's own metadata states, as a log that may have no samples; None if nothing can be read."""
+    try:
+        return None if embedded_format(video) is None else read_log(video)
+    except TooFewSamplesError as error:
+        return error.stated
+    except GyroError:
+        return None
+
+
+def embedded_format(video: Path, has_data_track: bool = True) -> str | None:
+    """Return the format in which a video may have motion data, without reading that. Raises InputError."""
+    head = _head(video)
+    names = (*IN_TRAILER, *IN_TRACK) if has_data_track else IN_TRAILER
+    return next((name for name in names if READERS[name].sniff(head, video)), None)
 
 
 def video_log(video: Path | str, log: Path | str | None = None, options: ReadOptions | None = None) -> GyroLog | None:
@@ -269,14 +290,16 @@ def _candidate(path: Path, options: ReadOptions | None) -> Candidate:
 
 
 def _log_inside(video: Path, has_data_track: bool) -> Iterator[Candidate]:
-    """Cameras other than GoPro's, read by the optional package, may keep their log elsewhere than in a track."""
-    if not has_data_track:
-        log = _read_with_telemetry_parser(video, ReadOptions()) if telemetry.sniff(b"\0", video) else None
+    """Yield the embedded log, or why the motion data that the video has cannot be used."""
+    if embedded_format(video, has_data_track) is None:
+        # The rarer cameras of the optional package may keep their log elsewhere than in a track.
+        is_possible = telemetry.sniff(b"\0", video) and gopro.sniff(_head(video), video)
+        log = _read_with_telemetry_parser(video, ReadOptions()) if is_possible else None
         yield from (Candidate(log),) if log is not None else ()
         return
     try:
         yield Candidate(replace(read_log(video), embedded=True))
-    except NoLogError:
-        return
     except LogError as error:
-        yield Candidate(None, f"the gyroscope log inside the video was not used: {error}")
+        has_samples = isinstance(error, TooFewSamplesError) and error.stated and len(error.stated.time_s)
+        if has_samples or not isinstance(error, NoLogError):
+            yield Candidate(None, f"the gyroscope log inside the video was not used: {error}")

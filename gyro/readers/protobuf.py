@@ -67,5 +67,19 @@ class Message:
         data = b"".join(self.parts.get(number, ()))
         return struct.unpack_from(f"<{count}f", data) if len(data) >= 4 * count else (default,) * count
 
+    def double(self, number: int) -> float:
+        data = self.parts.get(number, [b""])[0]
+        return float(struct.unpack("<d", data)[0]) if len(data) == 8 else 0.0
+
+    def text(self, number: int) -> str:
+        return self.parts.get(number, [b""])[0].decode("utf-8", "replace")
+
+    def message(self, number: int) -> Message:
+        """Return the first message in a field; an empty one where the field holds anything else."""
+        try:
+            return Message.parse(self.parts.get(number, [b""])[0])
+        except LogError:
+            return Message({}, {})
+
     def messages(self, number: int) -> list[Message]:
         return [Message.parse(data) for data in self.parts.get(number, ())]

@@ -8,6 +8,7 @@ import json
 import time
 import tracemalloc
 import zipfile
+from dataclasses import replace
 from pathlib import Path
 
 import numpy as np
@@ -15,9 +16,13 @@ import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
+import samples
 from gyro.errors import GyroError
 from gyro.log import GyroLog
 from gyro.readers import READERS, ReadOptions, read_log
+from tests import generated
+from tests.gyro.readers import camera_writers
+from tests.gyro.readers.test_readers_cameras import SPEC
 from tests.gyro.readers.test_readers_gpmf import bursts, gyro_stream, payload, remux
 from tests.gyro.readers.test_readers_videoimu import capture
 
@@ -34,7 +39,11 @@ def zipped(text: str) -> bytes:
 
 
 COUNTS = np.arange(45).reshape(15, 3)
+SHORT = camera_writers.Capture(replace(SPEC, duration_s=0.1))
+IN_VIDEOS = ("rtmd", "camm", "telemetry")  # formats without files of their own
 SEEDS = {
+    "djmd": b"".join(data for _, data in camera_writers.dji_packets(SHORT, rate_hz=200)),
+    "insta360": camera_writers.insta360_trailer(SHORT, rate_hz=100),
     "gcsv": (HEAD + "".join(f"{i},1,2,{i % 3},4,5,6\n" for i in range(40))).encode(),
     "delimited": ("t,gx,gy,gz,ax,ay,az\n" + "".join(f"{i / 100},{i % 7},2,3,0,1,9\n" for i in range(40))).encode(),
     "euroc": b"#timestamp [ns],w_RS_S_x\n" + b"".join(b"%d,1,2,3,4,5,6\n" % (i * 5000000) for i in range(40)),
@@ -104,10 +113,12 @@ def survive(path: Path, data: bytes, options: ReadOptions) -> None:
         assert isinstance(log, GyroLog) and len(log.time_s) >= 2
         assert np.all(np.isfinite(log.gyro_rad_s)) and np.all(np.isfinite(log.time_s))
         assert log.accel_m_s2 is None or np.all(np.isfinite(log.accel_m_s2))
+        assert log.ois is None or np.all(np.isfinite(log.ois.shift))
+        assert log.frame_time_s is None or np.all(np.diff(log.frame_time_s) > 0)
     assert time.process_time() - started < 10
 
 
-@pytest.mark.parametrize("name", [name for name in READERS if name != "telemetry"])
+@pytest.mark.parametrize("name", [name for name in READERS if name not in IN_VIDEOS])
 def test_the_seed_files_are_valid(tmp_path, name):
     """Otherwise mutations would test only the first check."""
     (tmp_path / "x_gyro.txt").write_bytes(SEEDS[name])
@@ -116,7 +127,7 @@ def test_the_seed_files_are_valid(tmp_path, name):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", [name for name in READERS if name != "telemetry"])
+@pytest.mark.parametrize("name", [name for name in READERS if name not in IN_VIDEOS])
 @FUZZ
 @given(data=st.data())
 def test_mutated_files(tmp_path, name, data):
@@ -160,6 +171,37 @@ def test_mutated_videos(tmp_path, recording, data):
     survive(path, data.draw(mutated((tmp_path / "seed.mp4").read_bytes())), ReadOptions(format="gpmf"))
 
 
+@st.composite
+def overwritten(draw: st.DrawFn, seed: bytes) -> bytes:
+    """Draw the seed with other values in the same places, so that a binary format keeps most of its structure."""
+    data, rng = bytearray(seed), np.random.default_rng(draw(st.integers(0, 2**32)))
+    for at in rng.integers(0, len(seed), draw(st.sampled_from([1, 4, 16, 64]))):
+        piece = [bytes(4), b"\xff" * 4, b"\x7f\xff\xff\x7f", b"\x80", rng.bytes(1), rng.bytes(4)][rng.integers(6)]
+        data[at : at + len(piece)] = piece
+    return bytes(data[: len(seed)])
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", ["djmd", "insta360"])
+@FUZZ
+@given(data=st.data())
+def test_overwritten_camera_metadata(tmp_path, name, data):
+    survive(tmp_path / "metadata", data.draw(overwritten(SEEDS[name])), ReadOptions(format=name))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", ["write_dji", "write_sony", "write_sony_mxf", "write_camm"])
+@FUZZ
+@given(data=st.data())
+def test_mutated_videos_of_other_cameras(tmp_path, name, data):
+    seed = tmp_path / "seed"
+    if not seed.exists():
+        capture = camera_writers.Capture(replace(SHORT.spec, width=32, height=32, ois=samples.Ois()))
+        getattr(camera_writers, name)(generated.generated_clip(capture.spec), seed, capture)
+    content = seed.read_bytes()
+    survive(tmp_path / "video", data.draw(st.one_of(overwritten(content), mutated(content))), ReadOptions())
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize(
     "name, data",
@@ -173,6 +215,8 @@ def test_mutated_videos(tmp_path, recording, data):
         ),
         ("unclosed quotes", b"t,gx,gy,gz\n" + b'0.1,"1,2,3\n' * 100_000),
         ("falling times", b"t,gx,gy,gz\n" + b"".join(b"%d,1,2,3\n" % (99999 - i) for i in range(99999))),
+        ("empty DJI frames", SEEDS["djmd"] + b"\x1a\0" * 300_000),
+        ("an Insta360 trailer of empty records", bytes(600_000) + b"\xff" * 8 + SEEDS["insta360"][-32:]),
         ("one wide line", b"1,2,3,4\n" * 300 + b"," * 40_000 + b"\n"),
     ],
 )

@@ -1,0 +1,69 @@
+"""The lens that a Sony camera states for a frame: ray angles over the radius, and its own correction of them."""
+
+from __future__ import annotations
+
+import numpy as np
+
+from gyro.lens.model import Lens
+from gyro.log import Float
+from gyro.readers.cameras.lenses import fitted_lens
+from gyro.readers.cameras.sony_tags import Tags
+
+_PIXEL_PITCH_UNIT, _PIXEL_PITCH, _AREA_UNIT, _AREA_ORIGIN, _AREA_SIZE = range(0xE406, 0xE40B)
+_LENS_POSITION, _DISTORTION, _MESH = 0xE410, 0xE421, 0xE42F
+_NODES = 9  # along each side of the mesh
+_PINHOLE_RADII = 10
+
+
+def capture_area(tags: Tags) -> Float:
+    """Return the centre (x, y) and the size (width, height) of the recorded part of the sensor, (2, 2) in nm; NaN if
+    they are not stated."""
+    if not all(tag in tags for tag in (_PIXEL_PITCH, _AREA_ORIGIN, _AREA_SIZE)):
+        return np.full((2, 2), np.nan)
+    origin, size = (np.array(tags.numbers(tag, "II")) for tag in (_AREA_ORIGIN, _AREA_SIZE))
+    return np.array([origin + size / 2, size]) * _pitch_nm(tags) / tags.number(_AREA_UNIT, default=1)
+
+
+def _pitch_nm(tags: Tags) -> Float:
+    return np.array(tags.numbers(_PIXEL_PITCH, "HH")) * 1e9 / tags.number(_PIXEL_PITCH_UNIT, default=1e9)
+
+
+def focal_nm(tags: Tags) -> float:
+    """Return the focal length; 0 for a lens without electronics."""
+    stated = tags.number(_DISTORTION, "I")
+    return stated or (tags.numbers(_LENS_POSITION, "iii")[2] if _LENS_POSITION in tags else 0.0)
+
+
+def stated_lens(tags: Tags, size: tuple[int, int]) -> Lens | None:
+    """Return the lens for frames of this size, or None. Raises LogError where its tags are damaged."""
+    area_nm, focal = capture_area(tags)[1], focal_nm(tags)
+    if not (np.all(area_nm > 0) and focal > 0):
+        return None
+    angles = tags.table(_DISTORTION, "u2", start=13)[:, 0]
+    if len(angles):  # at equal steps up to the largest radius
+        _, largest_nm, per_degree = tags.numbers(_DISTORTION, "IIxf")
+        radius_nm, angle_rad = (
+            np.linspace(0, largest_nm, len(angles) + 1),
+            np.radians([0, *angles]) / max(1, per_degree),
+        )
+    else:
+        radius_nm = np.linspace(0, np.hypot(*area_nm) / 2, _PINHOLE_RADII)
+        angle_rad = np.arctan(radius_nm / focal)
+    if len(angles) and (mesh := _mesh_radii_nm(tags)) is not None:
+        inside = mesh[1] <= radius_nm[-1]
+        radius_nm, angle_rad = mesh[0][inside], np.interp(mesh[1][inside], radius_nm, angle_rad)
+    return fitted_lens(size, angle_rad, radius_nm * size[0] / area_nm[0], f"stated by Sony, {focal / 1e6:.3g} mm")
+
+
+def _mesh_radii_nm(tags: Tags) -> tuple[Float, Float] | None:
+    """Return the radii of the mesh's nodes in the recorded image and on the sensor; None without a correction."""
+    if _MESH not in tags or len(tags.values[_MESH]) < 18 + 4 * _NODES**2:
+        return None
+    width, height, *offsets, x_bits, y_bits = tags.numbers(_MESH, f"10x2H{2 * _NODES**2}h2B")
+    if not any(offsets):
+        return None
+    # The nodes are stored from the bottom right to the top left.
+    nodes = np.stack(np.meshgrid(*(np.linspace(side / 2, -side / 2, _NODES) for side in (width, height))), axis=-1)
+    moved = np.reshape(offsets, (2, -1)).T / 2.0 ** np.array([x_bits, y_bits])
+    image, sensor = (np.linalg.norm((nodes.reshape(-1, 2) + by) * _pitch_nm(tags), axis=1) for by in (0, moved))
+    return image, sensor
