@@ -121,6 +121,10 @@ class GyroLog:
 
     It is a log in camera axes, on the container's clock and without rolling shutter. Synchronisation prefers it.
     """
+    lens_mode: str | None = None
+    """The lens or lens mode as Gyroflow's profiles name it, such as "Wide", if the file states it."""
+    stabilization_mode: str | None = None
+    """The mode of the camera's stabilisation as Gyroflow's profiles name it, such as "HS Boost"."""
 
     def __post_init__(self) -> None:
         n = len(self.time_s)

@@ -48,6 +48,7 @@ CONSTANTS = {
     "synchronisation: candidate offsets × video windows": "gyro.estimate.seed.CORRELATION_CELLS_MAX",
     "lens profile: file size": "gyro.lens.profiles.MAX_BYTES",
     "lens profile as YAML: length": "gyro.keyed_files.MAX_YAML_CHARACTERS",
+    "folder of lens profiles: files": "gyro.lens.library.MAX_FILES",
     "lens profile: nesting depth": "gyro.keyed_files.MAX_DEPTH",
     "lens profile: width or height": "gyro.lens.model.MAX_SIDE",
     "EuRoC `sensor.yaml`: file size": "gyro.readers.euroc.MAX_SENSOR_BYTES",

@@ -3,13 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
+from dataclasses import replace
 from pathlib import Path
 
 from gyro.errors import SyncError
+from gyro.lens.library import choose_lens
+from gyro.lens.modes import video_mode
 from gyro.readers import Candidate
 
 from .compare import Match, compare
-from .priors import prior_settings
+from .priors import priors_with_lens
 from .tracks import Tracks
 
 
@@ -25,7 +28,7 @@ def match_logs(
         candidates: The logs to try, in order, as from `gyro.readers.find_logs`.
         track_features: Returns the video's feature matches. It is called at most once, and only if there is a log.
         focal_px: Focal length in pixels, if it is known.
-        lens: Path of a lens profile, if there is one.
+        lens: Path of a lens profile or of a folder of profiles. None: the folder in `STABILIZE_LENSES`, if it is set.
 
     Returns:
         match: The first log that matches, else the first that could be compared, else None. Check
@@ -46,12 +49,16 @@ def match_logs(
             notes.append(candidate.problem)
             continue
         tracks = track_features() if tracks is None else tracks
-        settings = prior_settings(candidate.log, (tracks.width, tracks.height), focal_px, lens)
+        size = tracks.width, tracks.height
+        choice = choose_lens(lens, video_mode(size, 1 / tracks.interval_s, candidate.log))
+        settings = priors_with_lens(candidate.log, size, focal_px, choice.lens)
         try:
             match = compare(tracks, candidate.log, settings)
         except SyncError as error:
             notes.append(f"the gyroscope log was not used: {error}")
             continue
+        if choice.note and match.sync.accepted:
+            match = replace(match, notes=(*match.notes, choice.note))
         notes += [f"{Path(match.log.source).name}: {note}" for note in match.notes]
         if match.sync.accepted:
             return match, (*notes, *([_refusal_note(refused)] if refused else []))

@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+import os
 from dataclasses import replace
 from pathlib import Path
 
 from gyro.errors import UsageError
-from gyro.lens import load_lens, refocus_lens, resize_lens
+from gyro.lens import Lens, load_lens, refocus_lens, resize_lens
+from gyro.lens.library import choose_lens
+from gyro.lens.modes import video_mode
 from gyro.log import GyroLog
 
 from .problem import SyncSettings
@@ -22,7 +25,7 @@ def check_priors(focal_px: float | None, lens: Path | str | None) -> None:
 
     Args:
         focal_px: Focal length in pixels, or None.
-        lens: Path of a lens profile, or None.
+        lens: Path of a lens profile or of a folder of profiles, or None.
 
     Raises:
         UsageError: The focal length is outside 1 to 1,000,000 pixels.
@@ -31,7 +34,7 @@ def check_priors(focal_px: float | None, lens: Path | str | None) -> None:
     """
     if focal_px is not None and not 1 <= focal_px <= FOCAL_MAX_PX:
         raise UsageError(f"a focal length of {focal_px} pixels is out of range; give 1 to 1000000")
-    if lens is not None:
+    if lens is not None and not os.path.isdir(lens):
         load_lens(lens)
 
 
@@ -44,7 +47,7 @@ def prior_settings(
         log: The log, which may state a lens and a readout time.
         size: Frame size (width, height) in pixels.
         focal_px: Focal length in pixels. It overrides that of the lens, whose distortion is still used.
-        lens: Path of a lens profile. It overrides the lens that the log states.
+        lens: Path of a lens profile, or of a folder to select one from. It overrides the lens that the log states.
 
     Returns:
         Settings for `synchronize`.
@@ -52,16 +55,24 @@ def prior_settings(
     Raises:
         GyroError: The focal length or the profile is invalid; see `check_priors`.
     """
+    return priors_with_lens(log, size, focal_px, choose_lens(lens, video_mode(size, None, log)).lens)
+
+
+def priors_with_lens(log: GyroLog, size: tuple[int, int], focal_px: float | None, lens: Lens | None) -> SyncSettings:
+    """Return `prior_settings` for a profile that has been read."""
     check_priors(focal_px, None)
     settings = SyncSettings()
     if focal_px is not None:
         settings = SyncSettings(focal_px=focal_px, focal_rel_std=PROFILE_FOCAL_REL_STD)
     readout_s = log.readout_s
-    known = log.camera_lens if lens is None else load_lens(lens)
+    known = log.camera_lens if lens is None else lens
     if known is not None:
         profile = resize_lens(known, *size)
         if focal_px is not None:
             profile = refocus_lens(profile, focal_px)
         settings = replace(settings, lens=profile, focal_rel_std=PROFILE_FOCAL_REL_STD)
         readout_s = profile.readout_s if readout_s is None else readout_s
-    return settings if readout_s is None else replace(settings, readout_s=readout_s, readout_std_s=STATED_READOUT_STD_S)
+    if readout_s is None:
+        return settings
+    is_global = lens is not None and lens.readout_s == readout_s == 0
+    return replace(settings, readout_s=readout_s, readout_std_s=0.0 if is_global else STATED_READOUT_STD_S)

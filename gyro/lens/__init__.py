@@ -12,6 +12,7 @@ from gyro.lens.model import (
     undistort,
     unproject,
 )
+from gyro.lens.modes import VideoMode
 from gyro.lens.profiles import load_lens, save_lens
 from localfiles.old_names import keep_old_names
 
@@ -20,6 +21,7 @@ keep_old_names(__name__)
 __all__ = [
     "Calibration",
     "Lens",
+    "VideoMode",
     "calibrate",
     "distort",
     "distort_jacobian",

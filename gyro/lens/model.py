@@ -10,10 +10,12 @@ from gyro.errors import LensError
 from gyro.log import Float
 
 MODELS = {"pinhole": (0,), "opencv_fisheye": (4,), "polynomial": (4, 5, 8)}
+# The power of the radius in the relative distortion by each coefficient
+_POWERS = {"pinhole": (), "opencv_fisheye": (2, 4, 6, 8), "polynomial": (2, 4, 1, 1, 6, 2, 4, 6)}
 MAX_SIDE = 1 << 16
 # Limits of plausible lenses.
 FOCAL_RATIO_MAX = 1e4  # of the focal length to the frame's long side, and its inverse
-COEFFICIENT_MAX = 1e6
+DISTORTION_MAX = 1e6  # of each term within the frame; a telephoto lens has huge coefficients, but small terms
 READOUT_MAX_S = 1.0
 _ITERATIONS = 30
 _RAMP_STEPS = 6  # steps in which Newton's target moves from the centre to its place
@@ -65,8 +67,11 @@ class Lens:
                 f"focal lengths of {self.K[0, 0]:.4g} and {self.K[1, 1]:.4g} pixels are out of range for frames of "
                 f"{side} pixels"
             )
-        if not np.all(np.abs(self.coefficients) < COEFFICIENT_MAX):
-            raise LensError(f"a distortion coefficient of {max(map(abs, self.coefficients)):.3g} is out of range")
+        radius = min(float(np.hypot(self.width / self.K[0, 0], self.height / self.K[1, 1])) / 2, 1.0)
+        powers = np.array(_POWERS[self.model][: len(self.coefficients)])
+        if not np.all(np.abs(self.coefficients) * radius**powers < DISTORTION_MAX):
+            largest = max(map(abs, self.coefficients))
+            raise LensError(f"a distortion coefficient of {largest:.3g} is out of range for this field of view")
         if self.readout_s is not None and not abs(self.readout_s) <= READOUT_MAX_S:
             raise LensError(f"a rolling-shutter readout time of {self.readout_s * 1e3:.4g} ms is out of range")
 

@@ -12,6 +12,7 @@ import numpy as np
 
 from gyro.errors import GyroError, LensError, file_errors
 from gyro.lens.model import MAX_SIDE, Lens
+from gyro.lens.modes import VideoMode, mode_for
 from gyro.log import Float
 from localfiles import read_text, write_text
 
@@ -21,6 +22,7 @@ if TYPE_CHECKING:
 MAX_BYTES = 1 << 22
 MESSAGE_TEXT_MAX = 60  # characters of a file that a message quotes
 OWN_VERSION = "stabilize"  # what `save_lens` states as its program
+MALFORMED = (KeyError, TypeError, ValueError, IndexError, AttributeError, ArithmeticError, RecursionError)
 _GYROFLOW_MODELS = {"": "opencv_fisheye", "opencv_fisheye": "opencv_fisheye", "opencv_standard": "polynomial"}
 _YAML_MODELS = {
     "radial-tangential": "polynomial",
@@ -32,11 +34,13 @@ _YAML_MODELS = {
 }
 
 
-def load_lens(path: Path | str) -> Lens:
+def load_lens(path: Path | str, video: VideoMode | None = None) -> Lens:
     """Read a lens profile.
 
     Args:
         path: Gyroflow JSON, EuRoC or Kalibr YAML, or OpenCV YAML, XML or JSON.
+        video: The video's mode, which selects one of a Gyroflow profile's `compatible_settings`; None for the mode
+            that was calibrated.
 
     Returns:
         The lens, at the frame size of the profile; see `resize_lens`.
@@ -52,8 +56,10 @@ def load_lens(path: Path | str) -> Lens:
         text = read_text(path, MAX_BYTES, "lens profile")
     try:
         keys = parse_keys(text)
-        return _from_gyroflow(keys, path.stem) if "fisheye_params" in keys else _from_calibration_tool(keys, path.stem)
-    except (KeyError, TypeError, ValueError, IndexError, OverflowError, RecursionError) as error:
+        if "fisheye_params" not in keys:
+            return _from_calibration_tool(keys, path.stem)
+        return _from_gyroflow(keys if video is None else mode_for(keys, video), path.stem)
+    except MALFORMED as error:
         raise LensError(
             f"{path.name}: not a lens profile of a known format ({repr(error)[:MESSAGE_TEXT_MAX]})"
         ) from error
@@ -101,6 +107,7 @@ def gyroflow_profile(lens: Lens, rms_px: float | None = None) -> dict[str, Any]:
         "input_horizontal_stretch": 1.0,
         "input_vertical_stretch": 1.0,
         "frame_readout_time": None if lens.readout_s is None else lens.readout_s * 1000,
+        "global_shutter": lens.readout_s == 0,
         "distortion_model": model,
         "fisheye_params": {
             "RMS_error": rms_px or 0.0,
@@ -115,10 +122,16 @@ def _from_gyroflow(profile: dict[str, Any], stem: str) -> Lens:
 
     Like Gyroflow, it uses the principal point of the profile only if that says `asymmetrical`, as our own ones mean to.
     """
+    if digital := profile.get("digital_lens"):
+        raise LensError(
+            f"the camera stretches this mode non-linearly ({str(digital)[:MESSAGE_TEXT_MAX]}), which is not supported; "
+            "without a profile, an approximate lens is estimated from the video"
+        )
     params = profile["fisheye_params"]
     K = _matrix(params["camera_matrix"])
     sx, sy = (_positive(profile.get(f"input_{way}_stretch") or 1.0) for way in ("horizontal", "vertical"))
     size = profile["calib_dimension"]
+    K[:2, :2] /= _positive(profile.get("crop") or 1.0, "crop")
     if not profile.get("asymmetrical", profile.get("calibrator_version") == OWN_VERSION):
         K[:2, 2] = (size["w"] - 1) / 2, (size["h"] - 1) / 2
     name = str(profile.get("distortion_model") or "")
@@ -128,7 +141,6 @@ def _from_gyroflow(profile: dict[str, Any], stem: str) -> Lens:
             f"{', '.join(filter(None, _GYROFLOW_MODELS))}"
         )
     model, coefficients = _shape(_GYROFLOW_MODELS[name], [float(c) for c in params.get("distortion_coeffs") or []])
-    readout_ms = profile.get("frame_readout_time")
     return Lens(
         width=_frame_side(size["w"] / sx),
         height=_frame_side(size["h"] / sy),
@@ -136,8 +148,16 @@ def _from_gyroflow(profile: dict[str, Any], stem: str) -> Lens:
         model=model,
         coefficients=coefficients,
         name=str(profile.get("name") or stem)[:MESSAGE_TEXT_MAX],
-        readout_s=float(readout_ms) / 1000 if readout_ms else None,
+        readout_s=_readout_s(profile),
     )
+
+
+def _readout_s(profile: dict[str, Any]) -> float | None:
+    """Gyroflow writes a readout time of 0 where it is unknown."""
+    if profile.get("global_shutter"):
+        return 0.0
+    readout_s = float(profile.get("frame_readout_time") or 0) / 1000
+    return (-abs(readout_s) if profile.get("frame_readout_direction") == "BottomToTop" else readout_s) or None
 
 
 def _unstretched(K: Float, sx: float, sy: float) -> Float:
@@ -214,9 +234,9 @@ def _matrix(rows: list[list[float]]) -> Float:
     return matrix
 
 
-def _positive(value: float) -> float:
+def _positive(value: float, what: str = "stretch") -> float:
     if not (math.isfinite(float(value)) and 0.01 < float(value) < 100):
-        raise LensError(f"a stretch of {value} is out of range")
+        raise LensError(f"a {what} of {value} is out of range")
     return float(value)
 
 

@@ -144,6 +144,8 @@ def read(path: Path, options: ReadOptions) -> GyroLog:
         first_frame_s=recording.video.first_frame_s if recording.video else None,
         video_frames=recording.video.frames or None if recording.video else None,
         camera=f"GoPro {model}" if model and model.lower() != "camera" else "GoPro",
+        lens_mode=header.lens_mode,
+        stabilization_mode=header.stabilization_mode,
     )
     motion = _camera_motion(recording) if stabilization else None
     if motion is None or (image := image_log(log, motion)) is None:

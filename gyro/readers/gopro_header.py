@@ -30,6 +30,9 @@ FIT_ERROR_MAX = 1e-3  # of half the diagonal
 ANGLES = 200  # at which the lens is fitted
 FIELD_MAX_DEG = 170.0
 RECTILINEAR_MODES = ("L", "N")  # Linear and Narrow
+# Gyroflow's names of the values of VFOV. Some models write Linear for Narrow.
+LENS_MODES = {"W": "Wide", "S": "Super", "H": "Hyper", "L": "Linear", "N": "Narrow", "M": "Medium", "X": "Max"}
+NARROW_FIELD_MAX_DEG = 80.0
 SETT_BYTES_MAX = 64
 SETT_STABILIZATION = 1 << 20  # in the second 32-bit word of the box SETT
 # The wide mode of HERO6 and HERO7 Black without stabilisation, as Gyroflow's calibrations have measured it
@@ -51,6 +54,10 @@ class Header:
     model: str = ""
     usual_readout_s: float | None = None
     """Of this model in this mode."""
+    lens_mode: str | None = None
+    """As `GyroLog.lens_mode`."""
+    stabilization_mode: str | None = None
+    """As `GyroLog.stabilization_mode`."""
 
 
 def read_header(path: Path, video: VideoTrack | None = None) -> Header:
@@ -64,6 +71,7 @@ def read_header(path: Path, video: VideoTrack | None = None) -> Header:
     for device in devices:
         stated = device | stated
     header = Header(_number(stated, "SROT"), stabilization=_stabilization(stated, path), model=_text(stated, "MINF"))
+    header = replace(header, lens_mode=_lens_mode(stated), stabilization_mode=_stabilization_mode(stated))
     size = _numbers(stated, "VRES")
     lenses = [device for device in devices if "POLY" in device]
     if len(size) != 2 or not lenses:
@@ -103,6 +111,20 @@ def _with_known_mode(header: Header, stated: dict[str, gpmf.Element], video: Vid
             lens = Lens(width, height, K, "opencv_fisheye", (WIDE_K1, 0.0, 0.0, 0.0), f"{header.model}, wide")
             return replace(header, lens=lens, usual_readout_s=readout_s)
     return header
+
+
+def _lens_mode(stated: dict[str, gpmf.Element]) -> str | None:
+    mode = LENS_MODES.get(_text(stated, "VFOV"))
+    if mode == "Linear" and 0 < (_number(stated, "ZFOV") or 0) < NARROW_FIELD_MAX_DEG:
+        mode = "Narrow"
+    if "PRJT" in stated and stated["PRJT"].data[:4] == b"GPMW":  # the projection of the Max Lens Mod
+        mode = "Max Wide"
+    return f"{mode} with digital zoom" if mode and _number(stated, "DZST") else mode
+
+
+def _stabilization_mode(stated: dict[str, gpmf.Element]) -> str | None:
+    mode = next((text for key in ("EISA", "EISE") if (text := _text(stated, key)) not in ("", "N/A")), None)
+    return {"Y": "EIS-Y", "N": "NO-EIS", "OFF": "NO-EIS"}.get((mode or "").upper(), mode)
 
 
 def _stabilization(stated: dict[str, gpmf.Element], path: Path) -> bool | None:

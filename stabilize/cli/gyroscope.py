@@ -39,7 +39,10 @@ def sync(  # noqa: PLR0917
     time_unit: TimeOpt = None,
     log_format: FormatOpt = None,
     focal_px: Annotated[float | None, typer.Option("--focal", help="Focal length in pixels, if known.")] = None,
-    lens: Annotated[Path | None, typer.Option("--lens", help="Lens profile (Gyroflow, OpenCV or Kalibr).")] = None,
+    lens: Annotated[
+        Path | None,
+        typer.Option("--lens", help="Lens profile (Gyroflow, OpenCV or Kalibr), or a folder of Gyroflow profiles."),
+    ] = None,
     plot: Annotated[
         Path | None, typer.Option("--plot", help="Plot the angular rates of log and video to this image (.png, .jpg).")
     ] = None,

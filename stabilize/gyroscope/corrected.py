@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from pathlib import Path
 
 import numpy as np
 
@@ -25,7 +26,7 @@ NO_LENS = (
 
 
 def correct_frames(
-    motion: Motion, fields: RotationFields | None, known: GyroConfig, share: float
+    motion: Motion, fields: RotationFields | None, known: GyroConfig, share: float, video: Path | None = None
 ) -> tuple[Motion, RotationFields | None, LensCorrection]:
     """Correct a share of the lens's distortion: the lens is that of the log, if there is one, or of the settings.
 
@@ -37,7 +38,9 @@ def correct_frames(
     if fields is not None:
         lens = fields.camera.lens
     elif known.lens is not None:
-        lens = lens_of_settings(known, geometry)
+        lens, notes = lens_of_settings(known, motion, video)
+        if lens is None:
+            raise UsageError(f"--lens-correction needs a lens model, and {notes[0]}")
     if lens is None:
         raise UsageError(NO_LENS)
     correction = correct_lens(lens, geometry, share)

@@ -37,7 +37,7 @@ def candidate_logs(
 
     if config.use == "off":
         return None if log is None else iter((Candidate(None, gyro_notes.log_switched_off(str(log))),))
-    if config.lens is not None:
+    if config.lens is not None and not os.path.isdir(config.lens):
         from gyro.lens import load_lens
 
         load_lens(config.lens)  # to fail before any work is done

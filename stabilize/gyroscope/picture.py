@@ -3,10 +3,14 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from pathlib import Path
 
 import numpy as np
 
-from gyro.lens import load_lens, refocus_lens, resize_lens, simple_lens
+from gyro.lens import refocus_lens, resize_lens, simple_lens
+from gyro.lens.library import LensChoice, choose_lens
+from gyro.lens.modes import video_mode
+from gyro.readers import embedded_log
 from stabilize.core import Float, FrameGeometry, Motion, MotionModel, PairStatus
 from stabilize.fields.picture_rotation import accumulated, picture_rotation
 from stabilize.fields.rotation import CameraRotation
@@ -23,15 +27,18 @@ UP = np.array([0.0, 0.0, 1.0])
 VERTICAL_SIGMA_S = 2.0  # over which a wrong rotation of the log is eased into the vertical
 
 
-def rotation_from_picture(motion: Motion, known: GyroConfig, config: FuseConfig) -> CameraRotation:
+def rotation_from_picture(
+    motion: Motion, known: GyroConfig, config: FuseConfig, video: Path | None = None
+) -> CameraRotation:
     """The camera's rotation, with notes that tell where the focal length comes from.
 
     Raises GyroError if the lens profile of the settings cannot be read.
     """
-    lens, notes = lens_of_settings(known, motion.geometry), (gyro_notes.rotation_from_video(),)
+    lens, chosen = lens_of_settings(known, motion, video)
+    notes = (gyro_notes.rotation_from_video(), *chosen)
     if lens is None:
         estimate = estimate_focal(motion.H_next_prev, _trust(motion))
-        lens, notes = pinhole(motion.geometry, estimate.focal), (_focal_note(estimate, motion.geometry),)
+        lens, notes = pinhole(motion.geometry, estimate.focal), (_focal_note(estimate, motion.geometry), *chosen)
     return picture_rotation(motion, lens, config, notes)
 
 
@@ -79,17 +86,24 @@ def _upright(orientation: Float, log: CameraRotation, interval_s: float) -> Floa
     return (Rotation.from_rotvec(axis / sine * np.arctan2(sine, up[:, 2:])) * first * R_world_cam).as_rotvec()
 
 
-def lens_of_settings(config: GyroConfig, geometry: FrameGeometry) -> UnitFrameLens | None:
-    """The lens of the settings, at the size of the frame in square pixels; None where they name none.
+def lens_of_settings(
+    config: GyroConfig, motion: Motion, video: Path | None
+) -> tuple[UnitFrameLens | None, tuple[Note, ...]]:
+    """The lens of the settings, at the frame's size in square pixels, or None; and a note if a folder was searched.
 
-    Raises GyroError if its profile cannot be read.
+    The metadata of `video` helps to select the profile. Raises GyroError if that cannot be read.
     """
-    width, height = _square_size(geometry)
+    geometry, choice = motion.geometry, LensChoice()
+    size = _square_size(geometry)
     if config.lens is not None:
-        lens = resize_lens(load_lens(config.lens), width, height)
-        lens = lens if config.focal_px is None else refocus_lens(lens, config.focal_px)
-        return UnitFrameLens(lens, geometry.half_long_px)
-    return None if config.focal_px is None else pinhole(geometry, config.focal_px / geometry.half_long_px)
+        log = None if video is None else embedded_log(video)
+        choice = choose_lens(config.lens, video_mode(size, 1 / motion.timeline.interval_s, log))
+    notes = () if choice.note is None else (gyro_notes.lens_selected(choice.note),)
+    if choice.lens is None:
+        return None if config.focal_px is None else pinhole(geometry, config.focal_px / geometry.half_long_px), notes
+    lens = resize_lens(choice.lens, *size)
+    lens = lens if config.focal_px is None else refocus_lens(lens, config.focal_px)
+    return UnitFrameLens(lens, geometry.half_long_px), notes
 
 
 def pinhole(geometry: FrameGeometry, focal_units: float) -> UnitFrameLens:

@@ -64,6 +64,11 @@ def sync_adjusted(message: str) -> Note:
     return Note("gyro_adjusted", "note", message)
 
 
+def lens_selected(message: str) -> Note:
+    """`message` says which profile the `gyro` package selected from a folder, or why none."""
+    return Note("gyro_adjusted", "note", message)
+
+
 def horizon_without_log() -> Note:
     text = "the horizon was not levelled, because no log is in use"
     return Note("horizon_no_log", "warning", text, remedy="add --gyro with a log that gives the direction of gravity")

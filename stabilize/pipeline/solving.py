@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import replace
 from functools import partial
+from pathlib import Path
 
 import numpy as np
 
@@ -113,7 +114,9 @@ def checked_path(
     path = solved_path(motion, gyro, config, progress if is_final else None, video)
     if config.path.solver not in REPAIRED_SOLVERS or config.render.hyperlapse is not None:
         return path, Sources(motion, gyro)
-    path, used = repaired_path(Sources(motion, gyro), path, lambda one: solved_path(one.motion, one.rotation, config))
+    path, used = repaired_path(
+        Sources(motion, gyro), path, lambda one: solved_path(one.motion, one.rotation, config, None, video)
+    )
     return with_notes(path, used), used
 
 
@@ -143,12 +146,13 @@ def solved_path(
     config = replace(config, path=shaped(config.held_path, config.render, motion.geometry))
     if motion.geometry.bars:
         motion = replace(motion, geometry=reframed(motion.geometry, config.path))
-    rotation, correction = _camera_rotation(motion, config, gyro), None
+    file = None if video is None else video.path
+    rotation, correction = _camera_rotation(motion, config, gyro, file), None
     fields = None if gyro is None else rotation_fields(gyro, motion.mesh_shape)
     if config.path.lens_correction > 0:
         from stabilize.gyroscope.corrected import correct_frames  # imported late: most runs do not need it
 
-        motion, fields, correction = correct_frames(motion, fields, config.gyro, config.path.lens_correction)
+        motion, fields, correction = correct_frames(motion, fields, config.gyro, config.path.lens_correction, file)
     times, timeline = config.render.hyperlapse, motion.timeline
     fuse = config.fuse if times is None else scale_wobble_window(config.fuse, times)
     is_default = config.path.solver == "l1" and times is None
@@ -187,12 +191,14 @@ def _step_errors(motion: Motion) -> Float | None:
     return None if motion.error is None else np.where(motion.measured, motion.error, np.inf).astype(np.float64)
 
 
-def _camera_rotation(motion: Motion, config: Config, gyro: CameraRotation | None) -> CameraRotation | None:
+def _camera_rotation(
+    motion: Motion, config: Config, gyro: CameraRotation | None, video: Path | None
+) -> CameraRotation | None:
     """Return the rotation for a solver that needs one: from the log, and from the visual motion where it has gaps."""
     if config.path.solver not in ROTATION_SOLVERS:
         return gyro
     from stabilize.gyroscope.picture import rotation_from_picture, with_picture  # imported late: like above
 
     if gyro is None:
-        return rotation_from_picture(motion, config.gyro, config.fuse)
+        return rotation_from_picture(motion, config.gyro, config.fuse, video)
     return with_picture(motion, gyro, config.fuse)

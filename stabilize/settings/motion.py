@@ -206,7 +206,12 @@ class GyroConfig(Settings):
     ] = None
     lens: Annotated[
         Text | None,
-        about("Lens profile, from `stabilize calibrate` or Gyroflow.", "--lens", metavar="FILE", none="estimated"),
+        about(
+            "Lens profile, from `stabilize calibrate` or Gyroflow, or a folder of Gyroflow profiles to select from.",
+            "--lens",
+            metavar="PATH",
+            none="estimated",
+        ),
     ] = None
     nudge_ms: Annotated[
         Annotated[float, Meta(ge=-100, le=100)],

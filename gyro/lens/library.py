@@ -1,0 +1,104 @@
+"""Selection of a video's profile from a folder of Gyroflow profiles, such as a copy of Gyroflow's database."""
+
+from __future__ import annotations
+
+import json
+import os
+from collections.abc import Iterator
+from contextlib import suppress
+from dataclasses import dataclass
+from itertools import islice
+from pathlib import Path
+
+from gyro.errors import GyroError, LensError, file_errors
+from gyro.lens.model import Lens
+from gyro.lens.modes import Profile, VideoMode, has_shape, lens_mode, nearest, plain, profile_modes, stabilization_mode
+from gyro.lens.profiles import MALFORMED, MAX_BYTES, load_lens
+from localfiles import read_text
+
+FOLDER_VARIABLE = "STABILIZE_LENSES"
+MAX_FILES = 50_000  # of any kind; Gyroflow's database has about 10,000
+LISTED_MAX = 5  # lens modes in a message
+
+
+@dataclass(frozen=True, slots=True)
+class LensChoice:
+    """The profile for a video."""
+
+    lens: Lens | None = None
+    note: str | None = None
+    """Which file of a folder was selected, or why none was."""
+
+
+def choose_lens(given: Path | str | None, video: VideoMode) -> LensChoice:
+    """Return the lens from the given profile or folder. Without one, the default folder is searched, but only for a
+    video that states its lens mode or its profile: nothing else would show that the choice is wrong.
+
+    Raises InputError or LensError if a given file cannot be used.
+    """
+    if given is not None and not os.path.isdir(given):
+        return LensChoice(load_lens(given, video))
+    folder = given or (os.environ.get(FOLDER_VARIABLE) if video.lens or video.profile else None)
+    if not folder:
+        return LensChoice()
+    try:
+        file = _select(Path(folder), video)
+        lens = load_lens(file, video)
+    except GyroError as error:
+        return LensChoice(None, f"no lens profile in {folder} was used: {error}")
+    return LensChoice(lens, f"the lens profile {file.name} was selected for {video}")
+
+
+def _select(folder: Path, video: VideoMode) -> Path:
+    """Return the file of the best profile. Raises LensError with the reason."""
+    files = _profile_files(folder)
+    named = plain(Path((video.profile or "").replace("\\", "/")).name.removesuffix(".json"))
+    if named and (file := next((file for file in files if plain(file.stem) == named), None)):
+        return file
+    if video.camera is None:
+        raise LensError("the video does not name its camera; give the profile's file with --lens")
+    found = [(file, mode) for file in files for mode in _fitting_modes(file, video)]
+    if not found:
+        raise LensError(f"none is for {video}")
+    kinds = sorted({(lens_mode(mode, video.camera) or "", stabilization_mode(mode)) for _, mode in found})
+    lenses = sorted({lens for lens, _ in kinds})
+    if len(lenses if video.stabilization else kinds) > 1:
+        listed = ", ".join(" ".join(kind).strip() or "unnamed" for kind in kinds[:LISTED_MAX])
+        raise LensError(f"{video} fits several modes, such as {listed}; give the profile's file with --lens")
+    stated = [mode for _, mode in found if stabilization_mode(mode)]
+    best = nearest(stated or [mode for _, mode in found], video)
+    return next(file for file, mode in found if mode is best)
+
+
+def _profile_files(folder: Path) -> list[Path]:
+    if not folder.is_dir():
+        raise LensError("it is not a folder")
+    files = list(islice(_files(folder), MAX_FILES + 1))
+    if len(files) > MAX_FILES:
+        raise LensError(f"it has more than {MAX_FILES} files")
+    return sorted(file for file in files if file.suffix.lower() == ".json")
+
+
+def _files(folder: Path) -> Iterator[Path]:
+    for parent, folders, names in os.walk(folder):
+        folders[:] = [name for name in folders if not name.startswith(".")]
+        yield from (Path(parent, name) for name in names)
+
+
+def _fitting_modes(file: Path, video: VideoMode) -> list[Profile]:
+    """Return the modes of a file that agree with all that is known of a video; none if it is not a profile."""
+    with suppress(GyroError, *MALFORMED), file_errors():
+        profile = json.loads(read_text(file, MAX_BYTES, "lens profile"))
+        if lens_mode(profile, video.camera) is not None:
+            modes = [mode for mode in profile_modes(profile) if _fits(mode, video)]
+            return [nearest([mode], video) for mode in modes]  # which raises here if a size or a rate is no number
+    return []
+
+
+def _fits(mode: Profile, video: VideoMode) -> bool:
+    """A profile that does not state a stabilisation is for the uncropped frame."""
+    has_lens = video.lens is None or lens_mode(mode, video.camera) == plain(video.lens)
+    has_crop = video.stabilization is None or (stabilization_mode(mode) or plain("NO-EIS")) == plain(
+        video.stabilization
+    )
+    return has_lens and has_crop and has_shape(mode, video)
