@@ -25,6 +25,9 @@ from stabilize.video.metadata.recording_time import shift_timecode
 
 # GOPR0123, GP010123, ... up to HERO5; GH010123, GH020123, ... later, where the second letter names the encoding.
 _GOPRO = re.compile(r"(?:GOPR|G([PHXLS])(\d\d))(\d{4})", re.ASCII | re.IGNORECASE)
+_DJI_PART = re.compile(r"(DJI_.*\d{4}(?:_[A-Z])?)_(\d{3})", re.ASCII | re.IGNORECASE)  # DJI_0123_001, DJI_0123_002
+# 20240131_120000_NF: the type of the recording (normal, event, manual, ...), the camera, and perhaps an upload flag
+_BLACKVUE = re.compile(r"\d{8}_\d{6}_[A-Z]([FRIO])[LS]?", re.ASCII)
 _NUMBER = re.compile(r"(\d{1,30})", re.ASCII)
 _DATE_IN_NAME = re.compile(r"(?<!\d)(20\d\d)" + r"[-_ .T]?(\d\d)" * 5, re.ASCII)
 GAP_S_MAX = 1.5  # between chapters by their recording times, which are rounded to seconds
@@ -207,11 +210,14 @@ def _continues(first: Path, second: Path, before: _Header | None, after: _Header
         frames = round(before.duration_s * before.rate)
         near = range(frames - TIMECODE_FRAMES_MAX, frames + TIMECODE_FRAMES_MAX + 1)
         return after.timecode in (shift_timecode(before.timecode, count, round(before.rate)) for count in near)
+    # Only now, because programs that copy files append such numbers too.
+    if (part := _DJI_PART.fullmatch(first.stem)) and (next_part := _DJI_PART.fullmatch(second.stem)):
+        return (next_part[1], int(next_part[2])) == (part[1], int(part[2]) + 1)
     return False if is_same_series(first, second) and name_order(second) < name_order(first) else None
 
 
 def is_same_series(first: Path, second: Path) -> bool:
-    """Return whether two files lie in one folder and their names differ only in numbers."""
+    """Return whether two files lie in one folder and their names differ only in numbers or BlackVue's type letter."""
     return _series(first) == _series(second)
 
 
@@ -235,6 +241,8 @@ def _neighbours(files: Iterable[Path]) -> list[tuple[Path, Path]]:
 
 def _series(file: Path) -> tuple[Path, str, str]:
     """Return what the names of all chapters of a recording have in common."""
+    if blackvue := _BLACKVUE.fullmatch(file.stem):
+        return file.parent, f"/BlackVue {blackvue[1]}", file.suffix.lower()
     name = _gopro_name(file)
     return file.parent, name[0] if name else _NUMBER.sub("/", file.stem), file.suffix.lower()
 

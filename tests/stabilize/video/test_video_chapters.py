@@ -233,6 +233,14 @@ def at(time):
             [{"timecode": "01:00:00:00", **at("00:00")}, {"timecode": "01:00:00:12", **at("09:00")}],
             False,
         ),
+        ("DJI_0123_001 DJI_0123_002", [{}, {}], True),
+        ("DJI_20240131120000_0123_D_001 DJI_20240131120000_0123_D_002", [{}, {}], True),
+        ("DJI_0123_001 DJI_0123_003", [{}, {}], False),
+        ("DJI_0123_001 DJI_0124_002", [{}, {}], False),
+        ("DJI_0123_001 DJI_0123_002", [{"creation_time": f"2024-01-{day}T12:00:00Z"} for day in (11, 12)], False),
+        ("20240131_120000_NF 20240131_120012_EF", [{}, {}], True),
+        ("20240131_120000_NF 20240131_120012_ER", [{}, {}], False),  # the rear camera
+        ("20240131_120000_NF 20240131_120100_EF", [{}, {}], False),
     ],
 )
 def test_chapters_are_told_from_ordinary_clips(tmp_path, names, tags, are_chapters):
