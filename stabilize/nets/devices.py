@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import re
+import sys
 from contextlib import AbstractContextManager, nullcontext
 from dataclasses import dataclass
 from importlib.util import find_spec
@@ -14,6 +15,10 @@ from localfiles.installing import install_command
 from stabilize.errors import UsageError
 from stabilize.settings import Device
 
+WINDOWS_CUDA_ADVICE = (
+    "PyPI's PyTorch for Windows has no CUDA: uninstall it, and install a CUDA build with the command from "
+    "https://pytorch.org/get-started/locally/"
+)
 # On Metal, `grid_sample` has border padding and bicubic interpolation from the first, and a gradient from the second.
 MPS_TORCH_MIN, MPS_TRAINING_TORCH_MIN = (2, 11), (2, 13)
 NETWORK_PACKAGES = ("torch", "safetensors", "kornia")  # the `nets` extra
@@ -52,7 +57,9 @@ def device_of(name: Device, *, training: bool = False) -> Any:
         return torch.device("cuda" if there["cuda"] else "cpu")
     if not there[name]:
         names = ", ".join(device for device, usable in there.items() if usable)
-        raise UsageError(f"the PyTorch device {name!r} is not available; available devices: {names}")
+        lacks_cuda = name == "cuda" and sys.platform == "win32" and torch.version.cuda is None
+        advice = f". {WINDOWS_CUDA_ADVICE}" if lacks_cuda else ""
+        raise UsageError(f"the PyTorch device {name!r} is not available; available devices: {names}{advice}")
     needed = MPS_TRAINING_TORCH_MIN if training else MPS_TORCH_MIN
     if name == "mps" and tuple(map(int, re.findall(r"\d+", torch.__version__)[:2])) < needed:
         raise UsageError(

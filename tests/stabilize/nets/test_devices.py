@@ -1,4 +1,4 @@
-"""Apple's Metal device, which is not available here: its version limits and its lock."""
+"""Devices that are not available here: Metal's version limits and lock, and CUDA on Windows."""
 
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -25,6 +25,17 @@ def test_metal_needs_a_recent_pytorch(monkeypatch, version, training, needed):
     else:
         with pytest.raises(UsageError, match=f"needs PyTorch {needed} .* {version} is installed"):
             device_of("mps", training=training)
+
+
+@pytest.mark.parametrize("platform, cuda, is_said", [("win32", None, True), ("win32", "12.8", False), ("linux", None, False)])
+def test_pypis_pytorch_has_no_cuda_on_windows(monkeypatch, platform, cuda, is_said):
+    absent = SimpleNamespace(is_available=lambda: False)
+    torch = SimpleNamespace(version=SimpleNamespace(cuda=cuda), cuda=absent, backends=SimpleNamespace(mps=absent))
+    monkeypatch.setattr(devices, "torch_for", lambda purpose: torch)
+    monkeypatch.setattr(devices, "sys", SimpleNamespace(platform=platform))
+    with pytest.raises(UsageError, match="'cuda' is not available") as error:
+        device_of("cuda")
+    assert ("PyPI's PyTorch for Windows has no CUDA" in str(error.value)) == is_said
 
 
 def test_one_thread_at_a_time_uses_metal():
