@@ -9,6 +9,7 @@ from threading import RLock
 
 import av
 
+REASON_MESSAGES_MAX = 3
 _LOG_LEVEL_LOCK = RLock()  # the log level is global, so threads take turns
 
 
@@ -32,12 +33,19 @@ def captured_log(level: int) -> Iterator[list[tuple[int, str, str]]]:
 
 @contextmanager
 def device_errors() -> Iterator[None]:
-    """Convert FFmpeg's errors to `DeviceError`. Its first logged error names the cause; its error codes do not."""
+    """Convert FFmpeg's errors to `DeviceError`. Its log names the cause; its error codes do not."""
     # VideoToolbox logs from its own thread while PyAV waits for that thread with the GIL, which capturing needs.
     with ExitStack() as stack:
-        messages = [] if sys.platform == "darwin" else stack.enter_context(captured_log(av.logging.ERROR))
+        messages = [] if sys.platform == "darwin" else stack.enter_context(captured_log(av.logging.WARNING))
         try:
             yield
         except av.FFmpegError as error:
-            reason = messages[0][2] if messages else str(error.strerror).lower()
-            raise DeviceError(" ".join(reason.split()).rstrip(".")) from error
+            raise DeviceError(_reason(messages) or str(error.strerror).lower()) from error
+
+
+def _reason(messages: list[tuple[int, str, str]]) -> str:
+    """Return what the source of the first error has logged. NVENC names a missing capability in a warning before "No
+    capable devices found", and the driver that it needs in a second error."""
+    source = next((source for level, source, _ in messages if level <= av.logging.ERROR), None)
+    texts = (" ".join(text.split()).rstrip(".") for _, one, text in messages if one == source)
+    return ": ".join(list(dict.fromkeys(texts))[:REASON_MESSAGES_MAX])

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, replace
 
@@ -18,6 +19,16 @@ _AV1_CRF_MAX, _QP_MAX = 63, 51
 _AV1_QINDEX_PER_CRF = 4
 # Percent of VideoToolbox's quality: CRF 18 becomes 68, between Apple's "normal" (50) and "high" (75). Not calibrated.
 _PERCENT_PER_CRF = 1.75
+# Levels 4.1, 5.1, 5.2 and 6.1 of HEVC: pixels per frame, pixels per second, and bit/s in the high tier. H.264's High
+# profile and AV1's high tier allow as much at these levels.
+_LEVELS = (
+    (2_228_224, 133_693_440, 50e6),
+    (8_912_896, 534_773_760, 160e6),
+    (8_912_896, 1_069_547_520, 240e6),
+    (math.inf, math.inf, 480e6),
+)
+_LEVEL_RATE_FRACTION = 0.96  # NVENC has been reported to refuse a level's exact limit
+_HIGH_TIER = {"hevc": "high", "av1": "1"}
 _SPEEDS = ENCODERS["h264"].presets  # x264's ten presets, fastest first
 Options = dict[str, str]
 
@@ -38,6 +49,8 @@ class Family:
     """Its value for each of x264's presets; "": not set."""
     has_presets: bool = True
     """Whether these values are names that users may give."""
+    caps_quality: bool = False
+    """Whether constant quality is limited to the bit rate of the lowest level that fits, unless a peak rate is set."""
 
 
 def _nvenc_quality(codec: str, crf: float) -> Options:
@@ -86,6 +99,7 @@ FAMILIES: dict[str, Family] = {
         lambda bit_rate: {"rc": "vbr"} | _variable_rate(bit_rate),
         "preset",
         ("p1", "p1", "p2", "p3", "p3", "p4", "p5", "p6", "p7", "p7"),
+        caps_quality=True,
     ),
     "qsv": Family(
         {"h264": _H264, "hevc": _HEVC, "av1": _AV1},
@@ -111,8 +125,8 @@ def built_in_encoders() -> tuple[str, ...]:
     return tuple(name for name in names if name in av.codecs_available)
 
 
-def to_hardware(software: Encoding, name: str, preset: str | None = None) -> Encoding:
-    """Return the equivalent of a software encoding for a family of encoders. No device is opened.
+def to_hardware(software: Encoding, name: str, preset: str | None = None, rate_hz: float = 30.0) -> Encoding:
+    """Return the equivalent of a software encoding at a frame rate, for a family of encoders. No device is opened.
 
     Raises UsageError if the family lacks the codec or the `preset`, or would lose bit depth, chroma or transparency.
     """
@@ -131,7 +145,7 @@ def to_hardware(software: Encoding, name: str, preset: str | None = None) -> Enc
         # Without B-frames, packets come in display order, so no timestamp depends on how a driver treats a variable
         # frame rate or the start of a segment.
         options |= {"g": str(_GOP_FRAMES), "bf": "0", family.preset_option: _speed(name, codec, preset)}
-        options |= _rate_options(name, software)
+        options |= _rate_options(name, software, rate_hz)
     elif preset is not None:
         raise UsageError(f"{library} has no encoder presets; remove --encoder-preset (encode.preset)")
     encoder = replace(software.encoder, library=library, is_hardware=True, even_sizes=True, sitings=frozenset())
@@ -149,14 +163,23 @@ def _format_advice(family: Family, software: Encoding) -> str:
     return f"{other}use --encoder software, or accept the loss with --pix-fmt ({formats})"
 
 
-def _rate_options(name: str, software: Encoding) -> Options:
+def _rate_options(name: str, software: Encoding, rate_hz: float) -> Options:
     family, codec = FAMILIES[name], software.encoder.codec
     if "crf" not in software.options:
         return family.bit_rate(int(software.options["b"]))
     crf = float(software.options["crf"])
     if crf < 1:  # lossless in x264, but "automatic" in NVENC and QSV
         raise UsageError(f"{codec}_{name} has no lossless mode; use --crf 1 or more, or --encoder software")
-    return family.quality(codec, crf)
+    return family.quality(codec, crf) | (_highest_peak(codec, software.size, rate_hz) if family.caps_quality else {})
+
+
+def _highest_peak(codec: str, size: tuple[int, int], rate_hz: float) -> Options:
+    """Return the highest peak rate of a level that is usual for the frames. More would raise the level, and with it
+    the demands on a player."""
+    area = size[0] * size[1]
+    limit = next(rate for per_frame, per_s, rate in _LEVELS if area <= per_frame and area * rate_hz <= per_s)
+    peak = str(round(_LEVEL_RATE_FRACTION * limit))
+    return {"maxrate": peak, "bufsize": peak, "tier": _HIGH_TIER.get(codec, "")}
 
 
 def _speed(name: str, codec: str, preset: str | None) -> str:

@@ -53,8 +53,9 @@ def select_encoder(software: OutputPlan, config: EncodeConfig) -> tuple[Encoding
     encoding, codec = software.encoding, software.encoding.encoder.codec
     if config.encoder == "software":
         return encoding, ()
+    rate_hz = float(software.info.video.average_rate)
     if config.encoder != "auto":
-        wanted = to_hardware(encoding, config.encoder.rpartition("_")[2], config.preset)
+        wanted = to_hardware(encoding, config.encoder.rpartition("_")[2], config.preset, rate_hz)
         if wanted.encoder.library not in av.codecs_available:
             where = "exists only on macOS" if _needs_macos(wanted) else "is not in this build of PyAV"
             raise OutputError(f"{wanted.encoder.library} {where}; use --encoder auto, or remove --encoder")
@@ -67,7 +68,7 @@ def select_encoder(software: OutputPlan, config: EncodeConfig) -> tuple[Encoding
     reasons = []
     for family in (name for name in FAMILIES if f"{codec}_{name}" in av.codecs_available):
         try:
-            wanted = to_hardware(encoding, family, config.preset)
+            wanted = to_hardware(encoding, family, config.preset, rate_hz)
             found = _tried(replace(software, encoding=wanted), remember_failure=True)
         except UsageError as error:
             reasons.append(output_notes.encoder_passed_over(str(error).partition("; ")[0]))

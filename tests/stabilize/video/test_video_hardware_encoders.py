@@ -19,6 +19,7 @@ from stabilize.video.encode.encoder import FrameEncoder
 from stabilize.video.encode.hardware import FAMILIES, built_in_encoders, to_hardware
 from stabilize.video.encode.plan import plan_output
 from stabilize.video.encode.segments import SegmentWriter, join_segments
+from stabilize.video.ffmpeg_log import DeviceError, device_errors
 from stabilize.video.pixel_formats import planar_format
 from stabilize.video.probe import probe
 from tests.stabilize.note_kinds import graded
@@ -88,6 +89,24 @@ def test_options_and_pixel_formats_are_in_the_tables_of_ffmpeg(clip, library):
 )
 def test_settings_are_translated(clip, library, config, expected):
     assert expected.items() <= translated(probe(clip), library, **config).options.items()
+
+
+# The limits of levels 4.1, 5.1 and 6.1 in the high tier (ITU-T H.265, table A.9)
+@pytest.mark.parametrize(
+    "size, rate_hz, limit", [((1920, 1080), 60, 50e6), ((1920, 1080), 120, 160e6), ((7680, 4320), 30, 480e6)]
+)
+def test_constant_quality_of_nvenc_may_use_the_bit_rate_of_its_level(clip, size, rate_hz, limit):
+    software = replace(plan_output(probe(clip), "out.mkv", EncodeConfig(codec="hevc")).encoding, size=size)
+    options = to_hardware(software, "nvenc", None, rate_hz).options
+    assert options["tier"] == "high" and 0.9 * limit < int(options["maxrate"]) < limit
+
+
+def test_the_warning_that_explains_a_failure_is_shown():
+    with pytest.raises(DeviceError, match=r"^10 bit encode not supported: No capable devices found$"), device_errors():
+        av.logging.log(av.logging.WARNING, "mp4", "of no concern\n")
+        av.logging.log(av.logging.WARNING, "h264_nvenc", "10 bit encode not supported\n")
+        av.logging.log(av.logging.FATAL, "h264_nvenc", "No capable devices found\n")
+        raise av.FFmpegError(22, "Invalid argument")
 
 
 def test_auto_on_this_machine_prints_no_log_and_falls_back_to_the_default_output(clip, tmp_path, capfd):
