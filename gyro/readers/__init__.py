@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
 from functools import partial
@@ -71,7 +72,12 @@ IN_TRAILER, IN_TRACK = ("insta360",), ("djmd", "rtmd", "camm", "gpmf")  # where 
 # Endings of logs beside a video of the same stem, most specific first.
 SIDE_FILES = (
     ".gcsv", ".csv", ".tsv", ".txt", ".raw", "_gyro.txt", "_gyro.csv", "gyro.csv", ".bin", ".bbl", ".pb3", ".jsonl",
+    ".bfl", ".bfl.csv", ".bbl.csv",
 )  # fmt: skip
+BLACKBOX_SUFFIXES = (".bfl", ".bbl")
+# Cameras that number their logs like their videos: RunCam 5 (RC_0030_210719221659.MP4) and iFlight GOCam
+_NUMBERED_VIDEO = re.compile(r"(?:RC|IF-RC\d*)_(\d{4})(?:_.*)?", re.ASCII)
+_NUMBERED_LOGS = ("RC_GyroData{}.csv", "gyroDate{}.csv", "gyroData{}.csv")
 
 
 def read_log(path: Path | str, options: ReadOptions | None = None) -> GyroLog:
@@ -177,8 +183,10 @@ def find_logs(
         InputError: The video cannot be opened.
     """
     video = Path(video)
-    for beside in logs_beside(video):
-        yield _candidate(beside, options)
+    for beside in side_files(video):
+        # A blackbox file is certainly a log, so the user is told why it cannot be read.
+        if beside.suffix.lower() in BLACKBOX_SUFFIXES or _has_reader(beside):
+            yield _candidate(beside, options)
     yield from _log_inside(video, has_data_track)
 
 
@@ -263,13 +271,16 @@ def side_files(video: Path | str) -> Iterator[Path]:
         video: Path of the video.
 
     Yields:
-        The files with the video's stem, then those with a fixed name such as `video_meta.pb3`.
+        The files with the video's stem, then those with its number, such as `RC_GyroData0030.csv`, or with a fixed
+            name, such as `video_meta.pb3`.
     """
     video = Path(video)
     for ending in SIDE_FILES:
-        beside = file_beside(video, video.stem + ending)
+        beside = file_beside(video, video.stem + ending) or file_beside(video, video.stem + ending.upper())
         if beside is not None and beside != video:
             yield beside
+    if numbered := _NUMBERED_VIDEO.fullmatch(video.stem):
+        yield from filter(None, (file_beside(video, name.format(numbered[1])) for name in _NUMBERED_LOGS))
     app_log = file_beside(video, videoimu.LOG_NAME) if video.stem == videoimu.VIDEO_STEM else None
     yield from filter(None, [app_log, dvs.clip_log(video.parent)])
 

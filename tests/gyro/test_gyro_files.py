@@ -125,6 +125,31 @@ def test_an_impossible_file_name_is_an_input_error(
         assert code == 3 and message.count("\n") == 1, words
 
 
+@pytest.mark.parametrize(
+    ("video", "log", "is_found"),
+    [
+        ("RC_0030_210719221659.MP4", "RC_GyroData0030.csv", True),
+        ("RC_0031_210719221659.MP4", "RC_GyroData0030.csv", False),
+        ("IF-RC01_0011.MP4", "gyroDate0011.csv", True),
+        ("flight.mp4", "flight.BFL.CSV", True),
+    ],
+)
+def test_logs_are_found_by_the_names_that_cameras_give_them(tmp_path: Path, video, log, is_found) -> None:
+    rows = "".join(f"{2 * n},{n % 7 * 90},{n % 5 * 70},{n % 11 * 50}\n" for n in range(500))
+    (tmp_path / log).write_text(f"time,x,y,z\n{rows}")
+    (tmp_path / video).write_bytes(b"video")
+    found = [Path(one.log.source).name for one in find_logs(tmp_path / video)]
+    assert found == [log] * is_found
+
+
+@pytest.mark.parametrize("name", ["flight.bfl", "flight.BFL"])
+def test_a_blackbox_log_that_cannot_be_read_is_named(tmp_path: Path, name) -> None:
+    (tmp_path / name).write_bytes(b"H Product:Blackbox flight data recorder by Nicholas Sherlock\n" + bytes(range(256)))
+    (tmp_path / "flight.mp4").write_bytes(b"video")
+    (found,) = find_logs(tmp_path / "flight.mp4")
+    assert found.log is None and name.lower() in found.problem.lower()
+
+
 def test_a_name_too_long_for_side_files(tmp_path: Path) -> None:
     """Names of 255 bytes: names of further files beside them would be too long."""
     video = tmp_path / f"{'v' * 251}.mp4"
