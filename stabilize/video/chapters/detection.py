@@ -210,7 +210,11 @@ def _continues(first: Path, second: Path, before: _Header | None, after: _Header
         frames = round(before.duration_s * before.rate)
         near = range(frames - TIMECODE_FRAMES_MAX, frames + TIMECODE_FRAMES_MAX + 1)
         return after.timecode in (shift_timecode(before.timecode, count, round(before.rate)) for count in near)
-    # Only now, because programs that copy files append such numbers too.
+    return _continues_by_name(first, second)
+
+
+def _continues_by_name(first: Path, second: Path) -> bool | None:
+    """DJI's part numbers count only where the metadata does not tell: programs that copy files append numbers too."""
     if (part := _DJI_PART.fullmatch(first.stem)) and (next_part := _DJI_PART.fullmatch(second.stem)):
         return (next_part[1], int(next_part[2])) == (part[1], int(part[2]) + 1)
     return False if is_same_series(first, second) and name_order(second) < name_order(first) else None

@@ -27,7 +27,9 @@ def test_metal_needs_a_recent_pytorch(monkeypatch, version, training, needed):
             device_of("mps", training=training)
 
 
-@pytest.mark.parametrize("platform, cuda, is_said", [("win32", None, True), ("win32", "12.8", False), ("linux", None, False)])
+@pytest.mark.parametrize(
+    "platform, cuda, is_said", [("win32", None, True), ("win32", "12.8", False), ("linux", None, False)]
+)
 def test_pypis_pytorch_has_no_cuda_on_windows(monkeypatch, platform, cuda, is_said):
     absent = SimpleNamespace(is_available=lambda: False)
     torch = SimpleNamespace(version=SimpleNamespace(cuda=cuda), cuda=absent, backends=SimpleNamespace(mps=absent))
