@@ -2,13 +2,12 @@
 
 from __future__ import annotations
 
-import os
 from dataclasses import replace
 from pathlib import Path
 
 from gyro.errors import UsageError
-from gyro.lens import Lens, load_lens, refocus_lens, resize_lens
-from gyro.lens.library import choose_lens
+from gyro.lens import Lens, refocus_lens, resize_lens
+from gyro.lens.library import check_lens, choose_lens
 from gyro.lens.modes import video_mode
 from gyro.log import GyroLog
 
@@ -34,8 +33,8 @@ def check_priors(focal_px: float | None, lens: Path | str | None) -> None:
     """
     if focal_px is not None and not 1 <= focal_px <= FOCAL_MAX_PX:
         raise UsageError(f"a focal length of {focal_px} pixels is out of range; give 1 to 1000000")
-    if lens is not None and not os.path.isdir(lens):
-        load_lens(lens)
+    if lens is not None:
+        check_lens(lens)
 
 
 def prior_settings(

@@ -4,13 +4,12 @@ from __future__ import annotations
 
 import json
 import os
-from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import dataclass
-from itertools import islice
+from itertools import chain, islice
 from pathlib import Path
 
-from gyro.errors import GyroError, LensError, file_errors
+from gyro.errors import GyroError, InputError, LensError, file_errors
 from gyro.lens.model import Lens
 from gyro.lens.modes import Profile, VideoMode, has_shape, lens_mode, nearest, plain, profile_modes, stabilization_mode
 from gyro.lens.profiles import MALFORMED, MAX_BYTES, load_lens
@@ -30,6 +29,17 @@ class LensChoice:
     """Which file of a folder was selected, or why none was."""
 
 
+def check_lens(given: Path | str) -> None:
+    """Raise InputError or LensError unless `given` is a usable profile, or a folder that has a Gyroflow profile."""
+    if not os.path.isdir(given):
+        load_lens(given)
+        return
+    with file_errors():
+        files = _profile_files(Path(given))
+    if not any(map(_read_profile, files)):
+        raise InputError(f"{given}: not a regular file, nor a folder of Gyroflow lens profiles")
+
+
 def choose_lens(given: Path | str | None, video: VideoMode) -> LensChoice:
     """Return the lens from the given profile or folder. Without one, the default folder is searched, but only for a
     video that states its lens mode or its profile: nothing else would show that the choice is wrong.
@@ -42,7 +52,8 @@ def choose_lens(given: Path | str | None, video: VideoMode) -> LensChoice:
     if not folder:
         return LensChoice()
     try:
-        file = _select(Path(folder), video)
+        with file_errors():
+            file = _select(Path(folder), video)
         lens = load_lens(file, video)
     except GyroError as error:
         return LensChoice(None, f"no lens profile in {folder} was used: {error}")
@@ -71,25 +82,27 @@ def _select(folder: Path, video: VideoMode) -> Path:
 
 
 def _profile_files(folder: Path) -> list[Path]:
+    """Return the JSON files of a folder and of its subfolders, where Gyroflow's database has one for each brand."""
     if not folder.is_dir():
         raise LensError("it is not a folder")
-    files = list(islice(_files(folder), MAX_FILES + 1))
-    if len(files) > MAX_FILES:
-        raise LensError(f"it has more than {MAX_FILES} files")
-    return sorted(file for file in files if file.suffix.lower() == ".json")
+    entries = list(islice(chain(folder.glob("*"), folder.glob("[!.]*/*")), MAX_FILES + 1))
+    if len(entries) > MAX_FILES:
+        raise LensError(f"{folder} has more than {MAX_FILES} files")
+    return sorted(file for file in entries if file.suffix.lower() == ".json")
 
 
-def _files(folder: Path) -> Iterator[Path]:
-    for parent, folders, names in os.walk(folder):
-        folders[:] = [name for name in folders if not name.startswith(".")]
-        yield from (Path(parent, name) for name in names)
+def _read_profile(file: Path) -> Profile | None:
+    with suppress(GyroError, *MALFORMED), file_errors():
+        profile = json.loads(read_text(file, MAX_BYTES, "lens profile"))
+        return dict(profile) if profile.get("fisheye_params") else None
+    return None
 
 
 def _fitting_modes(file: Path, video: VideoMode) -> list[Profile]:
     """Return the modes of a file that agree with all that is known of a video; none if it is not a profile."""
-    with suppress(GyroError, *MALFORMED), file_errors():
-        profile = json.loads(read_text(file, MAX_BYTES, "lens profile"))
-        if lens_mode(profile, video.camera) is not None:
+    profile = _read_profile(file)
+    with suppress(*MALFORMED):
+        if profile and lens_mode(profile, video.camera) is not None:
             modes = [mode for mode in profile_modes(profile) if _fits(mode, video)]
             return [nearest([mode], video) for mode in modes]  # which raises here if a size or a rate is no number
     return []

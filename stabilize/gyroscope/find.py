@@ -37,10 +37,10 @@ def candidate_logs(
 
     if config.use == "off":
         return None if log is None else iter((Candidate(None, gyro_notes.log_switched_off(str(log))),))
-    if config.lens is not None and not os.path.isdir(config.lens):
-        from gyro.lens import load_lens
+    if config.lens is not None:
+        from gyro.lens.library import check_lens
 
-        load_lens(config.lens)  # to fail before any work is done
+        check_lens(config.lens)  # to fail before any work is done
     options = ReadOptions(columns=parse_columns(config.columns), gyro_unit=config.gyro_unit, time_unit=config.time_unit)
     if log is not None:
         return _with_warnings([_given(select_log(log, video) if os.path.isdir(log) else log, video, options)])

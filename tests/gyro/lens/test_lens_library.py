@@ -10,10 +10,10 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from gyro.errors import LensError
+from gyro.errors import InputError, LensError
 from gyro.estimate import prior_settings
 from gyro.lens import Lens, VideoMode, load_lens, project, save_lens, unproject
-from gyro.lens.library import choose_lens
+from gyro.lens.library import check_lens, choose_lens
 from gyro.lens.modes import video_mode
 from gyro.readers import read_log
 from stabilize import stabilize_video
@@ -109,6 +109,9 @@ def test_other_files_in_the_folder_are_passed_over(tmp_path):
         edited(tmp_path, "hero10_wide_16by9.json", **changes).rename(tmp_path / f"{number}.json")
     for name, text in (("a.json", "[1]"), ("b.json", "{"), ("c.json", "{}")):
         (tmp_path / name).write_text(text)
+    (tmp_path / "empty").mkdir()
+    with pytest.raises(InputError, match="nor a folder of Gyroflow lens profiles"):
+        check_lens(tmp_path / "empty")
     shutil.copytree(PROFILES, tmp_path / "GoPro", copy_function=shutil.copyfile)
     assert "hero10_wide_16by9.json was selected" in choose_lens(tmp_path, WIDE).note
 
