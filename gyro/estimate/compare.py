@@ -89,12 +89,13 @@ def compare(frames: Tracks, log: GyroLog, settings: SyncSettings) -> Match:
 
 
 def _of_image(frames: Tracks, log: GyroLog, settings: SyncSettings) -> Match | None:
-    """Return the accepted synchronisation of a stabilised image's log, or None. Only another file's is searched."""
+    """Return the accepted synchronisation of a stabilised image's log, as stated or else by a search; or None."""
     settings, offset_s = replace(settings, readout_s=0.0, readout_std_s=0.0), stated_offset_s(frames, log)
     if offset_s is not None and can_assume(frames, log):
         tracks, image = without_duplicates(frames)
-        sync = image_sync(tracks, log, offset_s, settings)
-        return None if sync is None else Match(log, tracks, settings, sync, image, timestamp_s=frames.time_s)
+        if sync := image_sync(tracks, log, offset_s, settings):
+            return Match(log, tracks, settings, sync, image, timestamp_s=frames.time_s)
+        log = replace(log, camera_stabilization=True)  # so nothing more is assumed, and only other axes are tried
     with suppress(SyncError):
         match = compare(frames, log, settings)
         return match if match.sync.accepted else None

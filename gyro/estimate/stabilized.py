@@ -27,7 +27,7 @@ from .tracks import Tracks
 # An editor that copies the tracks of a recording can move them against each other by some frames.
 SLIP_MAX_S, SLIP_STEPS_MAX = 0.25, 60
 SLIP_ERROR_RATIO_MAX = 0.5  # of the error with a slip over that without
-SLIP_PAIRS_MIN = 20
+SLIP_PAIRS_MIN, SLIP_PAIRS_MAX = 20, 5000
 # Below it, removing the log's rotation more than doubles the energy of the shake. A log without the camera's
 # correction gives about -20, and a right one on a road, where parallax is all that shows, about 0.
 EXPLAINED_SHAKE_MIN = -1.0
@@ -70,7 +70,7 @@ def _slip(points: Points, log: GyroLog, offset_s: float) -> tuple[float, float]:
     """Return the time, a whole number of frames, that clearly improves the offset, or 0; and the correlation there."""
     if np.count_nonzero(points.matches) < SLIP_PAIRS_MIN:
         return 0.0, 0.0
-    seen, time_s = picture_rates(points)
+    seen, time_s = (values[:SLIP_PAIRS_MAX] for values in picture_rates(points))
     interval_s = points.tracks.interval_s
     steps = min(int(SLIP_MAX_S / interval_s), SLIP_STEPS_MAX)
     slips_s = interval_s * np.arange(-steps, steps + 1)

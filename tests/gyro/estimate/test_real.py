@@ -78,6 +78,13 @@ def test_orientations_that_slipped_by_whole_frames_are_aligned(frames) -> None:
     assert match_logs([Candidate(log)], lambda: tracks_of(HERO8, 5))[0].sync.offset_s == pytest.approx(slip_s, abs=1e-4)
 
 
+def test_the_axes_of_a_video_that_was_stored_upside_down_are_found() -> None:
+    log = read_log(DATA / HERO8)
+    log = replace(log, image=replace(log.image, gyro_rad_s=log.image.gyro_rad_s * (-1, -1, 1)))
+    match, _ = match_logs([Candidate(log)], lambda: tracks_of(HERO8, 5))
+    assert match.of_image and match.sync.axes == "xyZ"
+
+
 def test_the_orientations_of_another_file_are_searched() -> None:
     log = read_log(DATA / HERO8)
     log = replace(log, image=replace(log.image, video_frames=None))
