@@ -68,14 +68,7 @@ def info(  # noqa: PLR0917
     as_json: Annotated[bool, typer.Option("--json", help="Print the result as JSON.")] = False,
 ) -> None:
     """Show the format, sample rate, units and damaged rows of a gyroscope log."""
-    from gyro.readers import read_log
-
-    try:
-        facts = log_facts(read_log(log, read_options(columns, gyro_units, accel_units, time_unit, log_format)))
-    except TooFewSamplesError as error:
-        if error.stated is None or not (error.stated.camera or error.stated.camera_lens or len(error.stated.time_s)):
-            raise
-        facts = log_facts(replace(error.stated, notes=(*error.stated.notes, str(error))))
+    facts = _file_facts(log, read_options(columns, gyro_units, accel_units, time_unit, log_format))
     if as_json:
         say_json(facts)
         return
@@ -87,6 +80,26 @@ def info(  # noqa: PLR0917
                 say(f"{key:>9}  ... and {len(value) - DAMAGE_LINES_MAX} more")
         elif value is not None:
             say(f"{key:>9}  {value}")
+
+
+def _file_facts(path: Path, options: ReadOptions) -> dict[str, object]:
+    """Return the facts of a log, of a camera's metadata that has too few samples for one, or of a lens profile."""
+    from gyro.describe import lens_text
+    from gyro.lens import load_lens
+    from gyro.readers import read_log
+    from gyro.readers.foreign import is_lens_profile
+
+    if options.format is None and is_lens_profile(path):
+        lens = load_lens(path)
+        readout = None if lens.readout_s is None else f"{lens.readout_s * 1000:.5g} ms"
+        return {"source": str(path), "format": "lens profile", "readout": readout, "lens": lens_text(lens)}
+    try:
+        return log_facts(read_log(path, options))
+    except TooFewSamplesError as error:
+        stated = error.stated
+        if stated is None or not (stated.camera or stated.camera_lens or len(stated.time_s)):
+            raise
+        return log_facts(replace(stated, notes=(*stated.notes, str(error))))
 
 
 def log_facts(log: GyroLog) -> dict[str, object]:

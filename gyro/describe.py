@@ -18,6 +18,7 @@ def motion_data_text(log: GyroLog) -> str:
     facts = [
         f"{kind} at {log.rate_hz:.4g} Hz" if len(log.time_s) > 1 else "one sample" if len(log.time_s) else "none",
         "" if log.accel_m_s2 is None else "gravity" if log.from_orientations else "acceleration",
+        "" if log.image is None else "orientations of the stabilised image",
         "" if log.frame_time_s is None else "frame times",
         "" if log.ois is None else "optical stabilisation",
         f"readout time of {abs(readout_s) * 1000:.4g} ms" if readout_s else "",

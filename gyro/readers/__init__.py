@@ -16,6 +16,7 @@ from gyro.readers.assemble import file_beside
 from gyro.readers.cameras import camm, dji, insta360, sony
 from gyro.readers.folders import select_log
 from gyro.readers.layout import lone_header
+from gyro.readers.mp4_boxes import track_ids
 from gyro.readers.options import ReadOptions, parse_columns
 from gyro.readers.own_tables import is_own_table
 from gyro.readers.text import HEAD_BYTES, head_text, open_log
@@ -232,14 +233,23 @@ def embedded_log(video: Path | str) -> GyroLog | None:
 def stated_by_camera(video: Path) -> GyroLog | None:
     """Return what a video's own metadata states, as a log that may have no samples; None if nothing can be read."""
     try:
-        return None if embedded_format(video) is None else read_log(video)
+        return None if _embedded_format(video) is None else read_log(video)
     except TooFewSamplesError as error:
         return error.stated
     except GyroError:
         return None
 
 
-def embedded_format(video: Path, has_data_track: bool = True) -> str | None:
+def has_camera_metadata(video: Path) -> bool:
+    """Whether a video has a track or trailer of a kind that holds motion data. Its content is not read."""
+    try:
+        name = _embedded_format(video)
+        return bool(track_ids(video, b"gpmd")) if name == "gpmf" else name is not None
+    except InputError:
+        return False
+
+
+def _embedded_format(video: Path, has_data_track: bool = True) -> str | None:
     """Return the format in which a video may have motion data, without reading that. Raises InputError."""
     head = _head(video)
     names = (*IN_TRAILER, *IN_TRACK) if has_data_track else IN_TRAILER
@@ -302,7 +312,7 @@ def _candidate(path: Path, options: ReadOptions | None) -> Candidate:
 
 def _log_inside(video: Path, has_data_track: bool) -> Iterator[Candidate]:
     """Yield the embedded log, or why the motion data that the video has cannot be used."""
-    if embedded_format(video, has_data_track) is None:
+    if _embedded_format(video, has_data_track) is None:
         # The rarer cameras of the optional package may keep their log elsewhere than in a track.
         is_possible = telemetry.sniff(b"\0", video) and gopro.sniff(_head(video), video)
         log = _read_with_telemetry_parser(video, ReadOptions()) if is_possible else None

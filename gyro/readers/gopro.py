@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from gyro.axis_letters import letters_to_matrix
-from gyro.errors import LogError, NoLogError
+from gyro.errors import LogError, NoLogError, TooFewSamplesError
 from gyro.log import Damage, Float, GyroLog
 from gyro.readers import gpmf
 from gyro.readers.clock import MAX_DAMAGE, check_clock, gap_limit_s
@@ -98,7 +98,8 @@ def read(path: Path, options: ReadOptions) -> GyroLog:
             raise LogError(
                 f"{path.name}: no gyroscope (GYRO) stream in the GPMF metadata: {recording.broken[0].reason}"
             )
-        raise NoLogError(f"{path.name}: no gyroscope (GYRO) stream in the GPMF metadata")
+        message = f"{path.name}: no gyroscope (GYRO) stream in the GPMF metadata"
+        raise TooFewSamplesError(message, _header_log(path, read_header(path, recording.video)))
     time_s, note = _times(recording.series["GYRO"], recording.anchor_s)
     gyro = np.concatenate(recording.series["GYRO"].blocks)
     valid = (
@@ -152,6 +153,14 @@ def read(path: Path, options: ReadOptions) -> GyroLog:
         return log
     note = f"{len(motion.time_s)} orientations of the stabilised image (CORI and IORI), which replace the rates"
     return replace(log, image=image, notes=(*log.notes, note))
+
+
+def _header_log(path: Path, header: Header) -> GyroLog:
+    """Return a log without samples that has what the header states."""
+    log = GyroLog(str(path), "gpmf", np.zeros(0), np.zeros((0, 3)), camera_lens=header.lens)
+    log = replace(log, notes=(*header.lens_data, *header.notes))
+    readout_s = plausible_readout(header.readout_ms and header.readout_ms / 1000)[0]
+    return replace(log, readout_s=readout_s, camera=f"GoPro {header.model}" if header.model else None)
 
 
 def _stated_readout_s(recording: Recording, header: Header) -> float | None:

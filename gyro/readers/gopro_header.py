@@ -20,6 +20,7 @@ from gyro.log import Float
 from gyro.readers import gpmf
 from gyro.readers.gopro_payloads import VideoTrack
 from gyro.readers.mp4_boxes import read_box
+from gyro.readers.text import open_log
 
 MAX_HEADER_BYTES = 1 << 20  # they have some kilobytes
 LEVELS_MAX = 4  # of elements within elements
@@ -49,6 +50,8 @@ class Header:
     lens: Lens | None = None
     """Of the recorded frame."""
     notes: tuple[str, ...] = ()
+    lens_data: tuple[str, ...] = ()
+    """Notes on the form in which the lens is stated."""
     stabilization: bool | None = None
     """Whether electronic stabilisation was applied."""
     model: str = ""
@@ -64,7 +67,7 @@ def read_header(path: Path, video: VideoTrack | None = None) -> Header:
     """Read the header of a video. What is damaged counts as not stated. Raises InputError where the file cannot be
     read."""
     try:
-        devices = _devices(read_box(path, (b"moov", b"udta", b"GPMF"), MAX_HEADER_BYTES))
+        devices = _devices(_header_bytes(path))
     except LogError:
         return Header()
     stated: dict[str, gpmf.Element] = {}
@@ -82,7 +85,19 @@ def read_header(path: Path, video: VideoTrack | None = None) -> Header:
         return _with_known_mode(header, stated, video)
     lens = _lens(lenses[0], *size.tolist()) if len(lenses) == 1 else None
     note = "the lens data in the file was not used: the camera warped the image or changed its field of view"
-    return replace(header, lens=lens, notes=() if lens else (note,))
+    terms, field_deg = len(_numbers(lenses[0], "POLY")), _number(lenses[0], "ZFOV")
+    data = f"a lens polynomial of {terms} terms" + (
+        f", for a field of view of {field_deg:.1f} degrees" if field_deg else ""
+    )
+    return replace(header, lens=lens, lens_data=(f"the header has {data}",), notes=() if lens else (note,))
+
+
+def _header_bytes(path: Path) -> bytes:
+    """The header in a video, or the start of a bare file, which may be a header alone."""
+    with open_log(path) as file:
+        if file.read(4) == b"DEVC":
+            return b"DEVC" + file.read(MAX_HEADER_BYTES)
+    return read_box(path, (b"moov", b"udta", b"GPMF"), MAX_HEADER_BYTES)
 
 
 def _lens_of_field(stated: dict[str, gpmf.Element], width: int, height: int) -> Lens | None:

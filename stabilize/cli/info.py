@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import asdict, dataclass, replace
+from dataclasses import asdict, dataclass, field, replace
 from fractions import Fraction
 from pathlib import Path
 from typing import Any
@@ -11,7 +11,7 @@ from typing import Any
 from stabilize.cli.capabilities import capabilities, capability_rows
 from stabilize.config import Config
 from stabilize.core.geometry import turned_sides
-from stabilize.gyroscope.find import candidate_logs
+from stabilize.gyroscope.camera import CameraFacts, camera_facts
 from stabilize.notes import output as output_notes
 from stabilize.notes.note import Note, notes_json
 from stabilize.pipeline.plan import plan_run
@@ -37,8 +37,8 @@ class Plan:
     """What becomes of all tracks but the video."""
     preset: tuple[str, str] | None = None
     """The preset that suits the video, and why."""
-    log: str | None = None
-    """The gyroscope log that lies beside the video or inside it."""
+    camera: CameraFacts = field(default_factory=CameraFacts)
+    """The camera, its lens, and the gyroscope log that lies beside the video or inside it."""
     overlays: tuple[tuple[int, int, int, int], ...] = ()
     """Left, top, width and height of each detected overlay, in pixels of the displayed frame."""
 
@@ -52,10 +52,8 @@ def plan(source: Source, target: Path, config: Config, frame_numbers: Sequence[i
         output = replace(output, warnings=(*output.warnings, output_notes.larger_than_shown()))
     elif config.render.no_enlarge and run.border == "crop":
         output = replace(output, warnings=(*output.warnings, output_notes.smaller_than_shown()))
-    logs = candidate_logs(info.path, None, config.gyro, info.tracks) or ()
-    log = next((one.log.source for one in logs if one.log is not None), None)
     tracks, overlays = tuple(check_tracks(output.info, output.container)), tuple(detected_overlays(info))
-    return Plan(info, output, tracks, proposed_preset(info, overlays), log, overlays)
+    return Plan(info, output, tracks, proposed_preset(info, overlays), camera_facts(info, config.gyro), overlays)
 
 
 def as_dict(plan: Plan) -> dict[str, Any]:
@@ -87,7 +85,10 @@ def as_dict(plan: Plan) -> dict[str, Any]:
             "options": encoding.options,
         },
         **capabilities(),
-        "gyro": plan.log,
+        "camera": plan.camera.name,
+        "gyro": plan.camera.log,
+        "motion_data": plan.camera.motion_data,
+        "lens": plan.camera.lens,
         "overlays": [dict(zip(("x", "y", "width", "height"), box, strict=True)) for box in plan.overlays],
         "preset": None if plan.preset is None else dict(zip(("name", "reason"), plan.preset, strict=True)),
         "warnings": messages["warnings"],
@@ -114,12 +115,21 @@ def rows(plan: Plan) -> list[tuple[str, str]]:
         *((f"track {of.track.index}", f"{_track(of.track)}: {_track_handling(of, plan)}") for of in plan.tracks),
         ("output", f"{output.target}{' (already exists)' if output.target.exists() else ''}"),
         ("encoding", _encoding(output.encoding)),
-        *([] if plan.log is None else [("gyroscope", plan.log)]),
+        *((label, text) for label, text in _camera_rows(plan.camera) if text),
         *([("overlays", _overlays(plan))] if plan.overlays else []),
         *([] if plan.preset is None else [("preset", "{}: {}".format(*plan.preset))]),
         *capability_rows(),
         *(("warning", note.message) for note in output.warnings if note.severity == "warning"),
         *(("note", _detail(note)) for note in output.details),
+    ]
+
+
+def _camera_rows(camera: CameraFacts) -> list[tuple[str, str | None]]:
+    return [
+        ("camera", camera.name),
+        ("gyroscope", camera.log),
+        ("motion data", camera.motion_data),
+        ("lens", camera.lens),
     ]
 
 

@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from stabilize.notes import gyro as gyro_notes
+from stabilize.notes.note import Note
 from stabilize.settings import GyroConfig
 from stabilize.video.chapters.manifest import read_manifest
 from stabilize.video.probe import Track
@@ -49,6 +50,18 @@ def candidate_logs(
     candidates = chapter_logs(video, options) if is_joined else find_logs(video, options, may_contain_log)
     first = next(candidates, None)
     return None if first is None else _with_warnings(chain((first,), candidates))
+
+
+def unread_data_notes(video: Path, reason: str) -> tuple[Note, ...]:
+    """Return a note if the video has a track or trailer for motion data, which is not read for this reason."""
+    from gyro.readers import has_camera_metadata
+
+    return (gyro_notes.embedded_data_not_read(reason),) if has_camera_metadata(video) else ()
+
+
+def switched_off_notes(video: Path, config: GyroConfig) -> tuple[Note, ...]:
+    """Return `unread_data_notes` if the settings forbid logs."""
+    return unread_data_notes(video, "gyro.use is off") if config.use == "off" else ()
 
 
 def _with_warnings(candidates: Iterable[Candidate]) -> Iterator[Candidate]:

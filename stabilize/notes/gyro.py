@@ -15,6 +15,10 @@ def log_switched_off(log: str) -> Note:
     return Note("gyro_off", "warning", f"the gyroscope log {log} was not used: gyro.use is off")
 
 
+def embedded_data_not_read(reason: str) -> Note:
+    return Note("gyro_off", "note", f"the camera's metadata was not searched for motion data: {reason}")
+
+
 def log_not_used(reason: str) -> Note:
     return Note("gyro_unused", "warning", f"the gyroscope log {FALLBACK}: {reason}")
 

@@ -16,7 +16,7 @@ from localfiles.reading import PathLike
 from stabilize.config import Config
 from stabilize.core import Motion, StablePath
 from stabilize.fields.rotation import CameraRotation
-from stabilize.gyroscope.find import candidate_logs
+from stabilize.gyroscope.find import candidate_logs, switched_off_notes
 from stabilize.gyroscope.horizon import horizon_notes
 from stabilize.motion.display import displayed, takes_rotation
 from stabilize.notes.note import merge_notes
@@ -155,7 +155,7 @@ def _synchronise(
 ) -> tuple[CameraRotation | None, tuple[str, ...]]:
     logs = candidate_logs(Path(video), None if log is None else Path(log), config.gyro)
     if logs is None:
-        return None, ()
+        return None, switched_off_notes(Path(video), config.gyro)
     from stabilize.gyroscope.synchronised import synchronised_rotation  # imported late: most videos have no log
 
     return synchronised_rotation(motion, logs, config.gyro, progress)

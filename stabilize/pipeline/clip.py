@@ -14,7 +14,7 @@ from stabilize.config import Config
 from stabilize.core import Motion, StablePath, Timeline
 from stabilize.errors import UsageError
 from stabilize.fields.rotation import CameraRotation
-from stabilize.gyroscope.find import candidate_logs
+from stabilize.gyroscope.find import candidate_logs, switched_off_notes
 from stabilize.motion.records import Heard
 from stabilize.notes.path import summary_at_input_speed, summary_of_whole_path
 from stabilize.pipeline import networks, sinks
@@ -132,6 +132,7 @@ class Clip:
         motion, report = self.motion, self.progress or (lambda *_: None)
         with timed(self._seconds, "gyro"):
             if self.logs is None:
+                self.notes += switched_off_notes(self.info.path, self.config.gyro)
                 return None
             from stabilize.gyroscope.synchronised import rotation_by
 

@@ -15,6 +15,7 @@ import av
 
 from localfiles.videos import DEMUXERS, MAX_PIXELS, METADATA_OPTIONS, open_video
 from stabilize.errors import InputError, UsageError, file_errors
+from stabilize.gyroscope.find import unread_data_notes
 from stabilize.notes import live as live_notes
 from stabilize.settings import DecodeConfig
 from stabilize.settings.values import HwAccel
@@ -111,8 +112,8 @@ def _file(name: str, hwaccel: HwAccel) -> Opened:
     with file_errors():
         container = open_video(name)
     source = OpenInput(info, container, _tracks_of(info))
-    reading = read_frames(source)
-    return Opened(source, reading, warnings=lambda: reading.report.warnings)
+    reading, unread = read_frames(source), unread_data_notes(Path(name), "live video cannot use a gyroscope log")
+    return Opened(source, reading, warnings=lambda: (*unread, *reading.report.warnings))
 
 
 def _stdin(hwaccel: HwAccel) -> Opened:

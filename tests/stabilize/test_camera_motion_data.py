@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from dataclasses import replace
 from functools import partial
 
@@ -10,13 +11,16 @@ import pytest
 
 import samples
 from gyro.readers import find_logs
-from stabilize import stabilize_video
+from stabilize import analyse, stabilize_video
+from stabilize.cli import info
+from stabilize.config import Config
 from stabilize.gyroscope.match import compare_logs
 from stabilize.gyroscope.synchronised import rotation_by
-from stabilize.settings import GyroConfig
+from stabilize.settings import GyroConfig, MotionConfig
 from tests import generated
 from tests.gyro.readers import camera_writers as writers
 from tests.gyro.readers.camera_writers import Capture
+from tests.gyro.readers.test_readers_cameras import real
 from tests.stabilize.test_gyro_defects import acceleration_error_px, darkened, true_motion
 
 pytestmark = pytest.mark.slow
@@ -55,7 +59,49 @@ def clip(folder, name, **wrong):
 def test_a_run_without_options_uses_the_embedded_data(tmp_path, name):
     report = stabilize_video(clip(tmp_path, name), tmp_path / "out.mp4")
     assert report.gyro_fraction > 0.9
-    assert not [note for note in report.warnings if "gyro" in note]
+    assert not [note for note in report.notes if note.kind.startswith("gyro")]
+
+
+def test_real_camm_orientations_match_their_video_in_the_stated_axes_and_time():
+    path = real("camm_vr180_mesh.mp4")
+    config = Config(motion=MotionConfig(flat=True))
+    sync = compare_logs(analyse(path, config), find_logs(path), config.gyro).match.sync
+    assert sync.accepted and sync.axes == "XYZ" and abs(sync.offset_s) < 0.02
+
+
+def test_info_names_the_camera_its_motion_data_and_its_lens(tmp_path):
+    plan = info.plan(clip(tmp_path, "sony"), tmp_path / "out.mp4", Config())
+    rows, facts = dict(info.rows(plan)), info.as_dict(plan)
+    assert rows["camera"] == facts["camera"] == "Sony ILCE-7SM3"
+    assert rows["motion data"] == facts["motion_data"]
+    assert facts["motion_data"].startswith("angular rates at 2000 Hz, acceleration, frame times, optical stabilisation")
+    assert rows["lens"] == facts["lens"]
+    field_deg = float(re.search(r"focal length 260 px at 320x180, (\S+) degrees", rows["lens"])[1])
+    assert field_deg == pytest.approx(np.degrees(2 * np.arctan(np.hypot(160, 90) / 260)), abs=0.1)
+
+
+def one_dji_sample(video, path, capture):
+    return writers.mux(video, path, b"djmd", [*writers.dji_packets(capture, product="ac204")[:1], (1.0, b"\x20\1")])
+
+
+OTHER_MOTION = Capture(replace(SPEC, seed=4))
+
+
+@pytest.mark.parametrize(
+    "write, capture, use, reason",
+    [
+        (partial(writers.write_dji, eis=1), OTHER_MOTION, "auto", "RockSteady was on"),
+        (writers.write_insta360, OTHER_MOTION, "auto", "does not record the motion that this video shows"),
+        (one_dji_sample, Capture(SPEC), "auto", "only one sample"),
+        (writers.write_insta360, Capture(SPEC), "off", "gyro.use is off"),
+    ],
+    ids=["stabilised", "contradicted", "too short", "off"],
+)
+def test_one_note_says_why_the_data_is_not_used(tmp_path, write, capture, use, reason):
+    path = write(generated.generated_clip(SPEC), tmp_path / "clip.mp4", capture)
+    report = stabilize_video(path, tmp_path / "out.mp4", Config(gyro=GyroConfig(use=use)))
+    (note,) = [note for note in report.notes if note.kind.startswith("gyro")]
+    assert not report.gyro_used and reason in note
 
 
 STREET = samples.ClipSpec("c", duration_s=3, motion=samples.MOTIONS["handheld"], seed=5)

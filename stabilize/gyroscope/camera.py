@@ -1,0 +1,45 @@
+"""What a video and its logs say of the camera, for `info`."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from pathlib import Path
+
+from stabilize.gyroscope.find import candidate_logs
+from stabilize.settings import GyroConfig
+from stabilize.video.chapters.manifest import read_manifest
+from stabilize.video.probe import MediaInfo
+
+
+@dataclass(frozen=True, slots=True)
+class CameraFacts:
+    """Descriptions for the user; None where nothing is stated."""
+
+    name: str | None = None
+    """Make and model."""
+    log: str | None = None
+    """Path of the first log that a run would try."""
+    motion_data: str | None = None
+    """What that log has, or why the motion data that was found cannot be used."""
+    lens: str | None = None
+    """The lens that the camera or the log states."""
+
+
+def camera_facts(info: MediaInfo, config: GyroConfig) -> CameraFacts:
+    """Read the logs beside and inside a video, up to the first usable one. Raises like `candidate_logs`."""
+    from gyro.describe import lens_text, motion_data_text
+    from gyro.readers import stated_by_camera
+    from gyro.readers.cameras.tracks import tagged_camera
+
+    log, problem = None, None
+    for candidate in candidate_logs(info.path, None, config, info.tracks) or ():
+        if (log := candidate.log) is not None:
+            break
+        problem = candidate.problem
+    first_file = next((Path(chapter.file) for chapter in read_manifest(info.path).chapters), info.path)
+    stated = log if log and log.embedded else stated_by_camera(first_file) or log
+    if stated is None:
+        return CameraFacts(tagged_camera(info.metadata), motion_data=problem)
+    data = motion_data_text(log) if log else problem or motion_data_text(stated)
+    lens = lens_text(stated.camera_lens) if stated.camera_lens else stated.lens or stated.lens_mode
+    return CameraFacts(stated.camera or tagged_camera(info.metadata), log.source if log else None, data, lens)
