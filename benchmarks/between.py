@@ -26,12 +26,12 @@ from stabilize import Config
 from stabilize.core import CameraPath, FrameGeometry, Timeline
 from stabilize.path.similarity import SimilarityPath
 from stabilize.pipeline import solve_video
-from stabilize.rendering.backends import open_backend
-from stabilize.rendering.between import with_between
 from stabilize.rendering.compose import COMPOSERS
-from stabilize.rendering.matching import SourceFrame
+from stabilize.rendering.frames.matching import SourceFrame
 from stabilize.rendering.renderer import FrameRenderer, output_frames
-from stabilize.rendering.schedule import Slot
+from stabilize.rendering.retiming.interpolation import with_between
+from stabilize.rendering.retiming.schedule import Slot
+from stabilize.rendering.warp.backends import open_backend
 from stabilize.settings import Between, PartConfig, PathConfig, RenderConfig
 from stabilize.video.frame import Frame
 from stabilize.video.pixel_formats import LAYOUTS

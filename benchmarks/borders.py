@@ -8,10 +8,10 @@ from functools import partial
 import cv2
 import numpy as np
 
-from stabilize.rendering.backends import open_backend
 from stabilize.rendering.compose import COMPOSERS, Composer
-from stabilize.rendering.matching import Matching
+from stabilize.rendering.frames.matching import Matching
 from stabilize.rendering.renderer import output_frames
+from stabilize.rendering.warp.backends import open_backend
 from stabilize.settings import RenderConfig
 from stabilize.video.decode.reader import read_frames
 from stabilize.video.probe import probe

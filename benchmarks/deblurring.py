@@ -29,7 +29,7 @@ from rich.table import Table
 
 from stabilize import Config
 from stabilize.rendering.compose import COMPOSERS
-from stabilize.rendering.deblur import deblurred
+from stabilize.rendering.restore.deblur import deblurred
 
 from . import crossing
 from .arguments import make_parser

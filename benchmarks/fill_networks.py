@@ -22,7 +22,7 @@ import torch
 from stabilize.nets.fill.ovs import TwoBandOvs, blend_layers
 from stabilize.nets.frame_network import KINDS
 from stabilize.rendering.compose import COMPOSERS, Composer
-from stabilize.rendering.network_fill import completed, from_blend, with_network
+from stabilize.rendering.fill.networks import completed, from_blend, with_network
 
 from .arguments import make_parser
 from .full_frame import FOLDER, scenes

@@ -13,10 +13,10 @@ import cv2
 from stabilize.core import StablePath
 from stabilize.errors import UsageError
 from stabilize.nets.weights import require_weights
-from stabilize.rendering.backends import open_backend
 from stabilize.rendering.compose import Composer
-from stabilize.rendering.matching import Matching
+from stabilize.rendering.frames.matching import Matching
 from stabilize.rendering.renderer import output_frames
+from stabilize.rendering.warp.backends import open_backend
 from stabilize.settings import RenderConfig
 from stabilize.video.decode.reader import read_frames
 from stabilize.video.probe import probe

@@ -27,8 +27,8 @@ from stabilize.nets.interpolation import film, flavr, rife, rrin, superslomo
 from stabilize.nets.restoration import edvr, nafssr
 from stabilize.nets.weights.checkpoints import BUNDLED
 from stabilize.rendering.compose import COMPOSERS
-from stabilize.rendering.deblur import deblurred
-from stabilize.rendering.restore import restored
+from stabilize.rendering.restore.deblur import deblurred
+from stabilize.rendering.restore.networks import restored
 from stabilize.training.frame_tasks import STUDENTS, network_factory
 
 from . import between, restoration

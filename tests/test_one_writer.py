@@ -35,7 +35,7 @@ ALLOWED = {  # (file, what it calls): why that reaches no path of a user
     ("stabilize/cli/tune.py", "webbrowser.open"): "no file",
     ("stabilize/training/checkpoint_file.py", "torch.save"): "memory",
     ("stabilize/pipeline/motion_cache.py", "file.touch"): "the time at which a kept motion was used",
-    ("stabilize/rendering/mask.py", "VideoWriter"): "the same",
+    ("stabilize/rendering/fill/mask.py", "VideoWriter"): "the same",
     ("stabilize/runtime/spool.py", "np.memmap"): "a temporary file without a name",
     ("stabilize/video/metadata/matroska.py", "path.open"): "the pending file of a VideoWriter",
     ("stabilize/video/metadata/camera_date.py", "path.open"): "the same",

@@ -118,7 +118,7 @@ def _examples(network: Exportable, shots: Shots, count: int, size: tuple[int, in
 
     from stabilize.nets.fill.ovs import is_two_band
     from stabilize.nets.onnx_runtime import padded_side
-    from stabilize.rendering.neighbour_flow import with_flow
+    from stabilize.rendering.fill.residual_flow import with_flow
     from stabilize.training.shots import draw_frames
 
     rng, examples, chained = np.random.default_rng(0), [], is_two_band(network.module)

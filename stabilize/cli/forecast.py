@@ -18,7 +18,7 @@ def say_forecast(plan: RunPlan) -> None:
     render, frames = plan.config.render, plan.output.video.frames
     if render.fill_net is None and render.restore is None and render.between == "flow":
         return
-    from stabilize.rendering.forecast import network_costs
+    from stabilize.rendering.network_costs import network_costs
 
     for name, cost in network_costs(render, plan.size, frames / max(plan.info.video.frames, 1)).items():
         if not frames or frames * cost.seconds >= LONG_S:

@@ -14,7 +14,7 @@ from stabilize.pipeline.clip import Clip, lazy
 from stabilize.pipeline.plan import plan_run
 from stabilize.pipeline.request import Request
 from stabilize.pipeline.source import Source
-from stabilize.rendering.matching import check_video
+from stabilize.rendering.frames.matching import check_video
 from stabilize.runtime.progress import StageProgress
 from stabilize.structure.trajectory import Trajectory
 from stabilize.structure.video import video_trajectory

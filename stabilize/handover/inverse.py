@@ -18,11 +18,11 @@ from stabilize.handover import maps
 from stabilize.notes import handover as handover_notes
 from stabilize.pipeline.plan import plan_run
 from stabilize.pipeline.request import Request
-from stabilize.rendering.backends import open_backend
-from stabilize.rendering.bars import scaled_bars
-from stabilize.rendering.borders import black, with_border
+from stabilize.rendering.fill.borders import black, with_border
+from stabilize.rendering.overlays.bars import scaled_bars
 from stabilize.rendering.renderer import MAX_WORKERS, chosen_frames
-from stabilize.rendering.size import DISTORTION_MAX
+from stabilize.rendering.warp.backends import open_backend
+from stabilize.rendering.warp.size import DISTORTION_MAX
 from stabilize.runtime.parallel import cores, map_in_order
 from stabilize.runtime.progress import StageProgress
 from stabilize.video.buffers import new_frame, plane_views

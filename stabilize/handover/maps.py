@@ -10,7 +10,7 @@ import numpy as np
 
 from stabilize.core import Float, Float32, StablePath, WarpField
 from stabilize.fields.grid import node_positions, sample
-from stabilize.rendering.siting import between_nodes
+from stabilize.rendering.warp.siting import between_nodes
 
 Size = tuple[int, int]  # (width, height) in px
 HALF = (0.5, 0.5)

@@ -33,7 +33,7 @@ from stabilize.pipeline.plan import check_outputs, plan_run
 from stabilize.pipeline.request import Request
 from stabilize.pipeline.rules import check_rules
 from stabilize.pipeline.sinks import check_sinks, require_networks
-from stabilize.rendering.mask import mask_writer
+from stabilize.rendering.fill.mask import mask_writer
 from stabilize.rendering.renderer import FrameRenderer
 from stabilize.runtime.progress import FrameProgress, SolverProgress
 from stabilize.settings import Border, EncodeConfig, PathConfig, RenderConfig

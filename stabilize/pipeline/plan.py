@@ -17,7 +17,7 @@ from stabilize.pipeline.preview import is_preview
 from stabilize.pipeline.request import Request
 from stabilize.pipeline.rules import check_rules
 from stabilize.pipeline.source import Source, inspect_video
-from stabilize.rendering.size import planned_part, planned_size, planned_window
+from stabilize.rendering.warp.size import planned_part, planned_size, planned_window
 from stabilize.settings import Border
 from stabilize.storage.checkpoints import OUTPUT_STAGE, saved_stages
 from stabilize.video.decode.active_area import check_area

@@ -16,11 +16,11 @@ from stabilize.nets.weights import require_network
 from stabilize.path.solvers import check_solver
 from stabilize.pipeline.plan import RunPlan, check_outputs
 from stabilize.pipeline.request import PIPE
-from stabilize.rendering.backends import open_backend
-from stabilize.rendering.mask import mask_writer
+from stabilize.rendering.fill.mask import mask_writer
 from stabilize.rendering.renderer import FrameRenderer
 from stabilize.rendering.side_by_side import check_side_by_side, write_side_by_side
-from stabilize.rendering.size import planned_window, plans_bars, scaled_size, shown_part
+from stabilize.rendering.warp.backends import open_backend
+from stabilize.rendering.warp.size import planned_window, plans_bars, scaled_size, shown_part
 from stabilize.runtime.progress import StageProgress
 from stabilize.settings import EncodeConfig, RenderConfig
 from stabilize.storage.input_files import run_inputs

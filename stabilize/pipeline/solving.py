@@ -37,7 +37,7 @@ from stabilize.pipeline.analysis import motion_look_ahead
 from stabilize.pipeline.online import window_camera
 from stabilize.pipeline.rules import check_quality, pinning_conflict, quality_conflict
 from stabilize.pipeline.tracking_notes import overlay_notes, untracked_warnings
-from stabilize.rendering.size import reframed, shaped
+from stabilize.rendering.warp.size import reframed, shaped
 from stabilize.reporting.evidence import evidence, subject_shake
 from stabilize.reporting.solution import Solution, timed
 from stabilize.reporting.tracking import tracking_of

@@ -1,5 +1,6 @@
-"""From a path's fields to pixels: which frames make an output frame, how they are put together, and on what device.
+"""Render output frames from a stabilised path and the decoded video.
 
-`run`: decode -> `matching` (on the path's timeline) -> `window` -> `schedule` -> `compose`, on one of `backends` ->
-encode.
+`renderer` places each decoded frame on the path's timeline (`frames`), chooses the output timestamps (`retiming`) and
+calls a composer (`compose`), which resamples frames with a backend (`warp`). `fill`, `overlays`, `restore` and `stereo`
+provide the composers other than the plain crop.
 """

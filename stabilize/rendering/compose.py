@@ -7,11 +7,11 @@ from dataclasses import dataclass
 from typing import cast
 
 from stabilize.core import Float32, StablePath, WarpField
-from stabilize.rendering.backends import Warp
-from stabilize.rendering.borders import Surround, black, blur, mirror, with_border
-from stabilize.rendering.fill import REACH_FRAMES, fill
-from stabilize.rendering.schedule import Slot
-from stabilize.rendering.window import Window
+from stabilize.rendering.fill.borders import Surround, black, blur, mirror, with_border
+from stabilize.rendering.fill.neighbours import REACH_FRAMES, fill
+from stabilize.rendering.frames.window import Window
+from stabilize.rendering.retiming.schedule import Slot
+from stabilize.rendering.warp.backends import Warp
 from stabilize.settings import Border
 from stabilize.video.frame import Frame
 

@@ -12,21 +12,28 @@ from stabilize.core import StablePath, Timeline
 from stabilize.errors import MotionError
 from stabilize.notes import rendering as rendering_notes
 from stabilize.notes.note import Note
-from stabilize.rendering.backends import Warp, open_backend
-from stabilize.rendering.bars import ActiveAreas, BarLayout, bar_layout, inside_bars, padded_mask
-from stabilize.rendering.between import with_between
 from stabilize.rendering.compose import COMPOSERS, Composer
-from stabilize.rendering.deblur import deblurred
-from stabilize.rendering.doubles import frames_needed, without_doubles
-from stabilize.rendering.mask import OWN, with_masks
-from stabilize.rendering.matching import Matching, SourceFrame, check_video
-from stabilize.rendering.network_fill import with_network
-from stabilize.rendering.pin import with_pinned_overlays
-from stabilize.rendering.restore import restored
-from stabilize.rendering.schedule import Schedule, Slot, as_filmed, at_even_times, at_own_times, one_after_another
-from stabilize.rendering.size import keeps_bars, kept_size, scaled_geometry, scaled_size, shown_part, window_size
+from stabilize.rendering.fill.mask import OWN, with_masks
+from stabilize.rendering.fill.networks import with_network
+from stabilize.rendering.frames.matching import Matching, SourceFrame, check_video
+from stabilize.rendering.frames.window import Window, frames_ahead, windows
+from stabilize.rendering.overlays.bars import ActiveAreas, BarLayout, bar_layout, inside_bars, padded_mask
+from stabilize.rendering.overlays.pinning import with_pinned_overlays
+from stabilize.rendering.restore.deblur import deblurred
+from stabilize.rendering.restore.networks import restored
+from stabilize.rendering.retiming.duplicates import frames_needed, without_doubles
+from stabilize.rendering.retiming.interpolation import with_between
+from stabilize.rendering.retiming.schedule import (
+    Schedule,
+    Slot,
+    as_filmed,
+    at_even_times,
+    at_own_times,
+    one_after_another,
+)
 from stabilize.rendering.stereo import both_eyes, restored_together
-from stabilize.rendering.window import Window, frames_ahead, windows
+from stabilize.rendering.warp.backends import Warp, open_backend
+from stabilize.rendering.warp.size import keeps_bars, kept_size, scaled_geometry, scaled_size, shown_part, window_size
 from stabilize.runtime.parallel import cores, map_in_order, prefetch
 from stabilize.settings import RenderConfig
 from stabilize.settings.deprecated import deprecation_warnings
@@ -48,7 +55,7 @@ FRAMES_AHEAD = 1  # decoded before they are needed: the threads that compose are
 class FrameRenderer:
     """The output frames of a path, for any sink.
 
-    With `masks`, each frame also has a mask (`rendering.mask`), which the caller takes with `pop_mask`.
+    With `masks`, each frame also has a mask (`rendering.fill.mask`), which the caller takes with `pop_mask`.
     Raises MotionError if the path belongs to another video.
     """
 

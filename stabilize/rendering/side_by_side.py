@@ -8,7 +8,7 @@ import numpy as np
 
 from localfiles.reading import PathLike
 from stabilize.core.geometry import NO_BARS
-from stabilize.rendering.size import resized
+from stabilize.rendering.warp.size import resized
 from stabilize.runtime.parallel import prefetch
 from stabilize.runtime.progress import FrameProgress
 from stabilize.settings import EncodeConfig

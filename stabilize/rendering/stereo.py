@@ -17,17 +17,17 @@ import numpy as np
 from localfiles.old_names import keep_old_names
 from stabilize.core import Float32, StablePath, WarpField
 from stabilize.fields.flow import dense_flow, forward_backward_error
-from stabilize.rendering.backends import Warp
 from stabilize.rendering.compose import Composer, with_fields
-from stabilize.rendering.layers import node_grid, on_grid
-from stabilize.rendering.matching import SourceFrame
-from stabilize.rendering.open_field import read
-from stabilize.rendering.rgb import as_frame, as_rgb, change, levels_of
-from stabilize.rendering.scene_motion import FLOW_MIN_PX
-from stabilize.rendering.schedule import Slot
-from stabilize.rendering.shown import levels
-from stabilize.rendering.spread import spread
-from stabilize.rendering.window import Window
+from stabilize.rendering.fill.layers import node_grid, on_grid
+from stabilize.rendering.fill.push_pull import spread
+from stabilize.rendering.frames.luma import levels
+from stabilize.rendering.frames.matching import SourceFrame
+from stabilize.rendering.frames.rgb import as_frame, as_rgb, change, levels_of
+from stabilize.rendering.frames.window import Window
+from stabilize.rendering.retiming.scene_motion import FLOW_MIN_PX
+from stabilize.rendering.retiming.schedule import Slot
+from stabilize.rendering.warp.backends import Warp
+from stabilize.rendering.warp.open_field import read
 from stabilize.runtime.parallel import THREADS_MAX, Shared
 from stabilize.settings import Device
 from stabilize.video.frame import Frame

@@ -29,9 +29,9 @@ from stabilize.path.online.horizon import SteadyFrame
 from stabilize.path.similarity import SimilarityPath
 from stabilize.pipeline.online import OnlinePath, frames_ahead
 from stabilize.pipeline.plan import RunPlan
-from stabilize.rendering.backends import Warp, open_backend
-from stabilize.rendering.bars import BarLayout, bar_layout
-from stabilize.rendering.size import (
+from stabilize.rendering.overlays.bars import BarLayout, bar_layout
+from stabilize.rendering.warp.backends import Warp, open_backend
+from stabilize.rendering.warp.size import (
     keeps_bars,
     planned_part,
     planned_window,

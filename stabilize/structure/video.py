@@ -11,7 +11,7 @@ from stabilize.fields.rotation import CameraRotation
 from stabilize.motion.layers.regions import excluded_blocks
 from stabilize.motion.stream import picture_size
 from stabilize.path.learned.frame_networks import one_for_each
-from stabilize.rendering.matching import BEYOND_S, check_video
+from stabilize.rendering.frames.matching import BEYOND_S, check_video
 from stabilize.runtime.parallel import prefetch
 from stabilize.runtime.progress import StageProgress
 from stabilize.settings import MotionConfig

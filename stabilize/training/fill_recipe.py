@@ -12,7 +12,7 @@ from torch import Tensor, nn
 from stabilize.nets.fill.ovs import is_earlier, is_two_band, log_distance
 from stabilize.nets.frame_network import KINDS, FrameNetwork
 from stabilize.nets.weights.state_dict import State
-from stabilize.rendering.neighbour_flow import with_flow
+from stabilize.rendering.fill.residual_flow import with_flow
 from stabilize.training.fill_examples import fill_example
 from stabilize.training.patches import Draw
 

@@ -14,7 +14,7 @@ from stabilize.errors import UsageError
 from stabilize.fields.warp import window_margin
 from stabilize.path.crop_solver.solve import solve_path
 from stabilize.path.measure import kept, shake
-from stabilize.rendering.size import planned_size
+from stabilize.rendering.warp.size import planned_size
 from stabilize.settings import PathConfig
 from stabilize.video.probe import probe
 from tests.stabilize.path.shaking_camera import camera_of, field_of_frame, shaky_steps

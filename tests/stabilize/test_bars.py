@@ -21,7 +21,7 @@ from stabilize.handover.maps import steady_map
 from stabilize.motion.layers.regions import excluded_blocks
 from stabilize.notes.note import as_notes
 from stabilize.rendering.renderer import FrameRenderer
-from stabilize.rendering.size import planned_size
+from stabilize.rendering.warp.size import planned_size
 from stabilize.storage.motion_file import load_motion, save_motion
 from stabilize.storage.path_file import load_path, save_path
 from stabilize.video.decode.reader import read_frames

@@ -20,7 +20,7 @@ from stabilize.motion.sources.klt import klt
 from stabilize.motion.tracking.corners import corners
 from stabilize.motion.tracking.levels import combine_levels
 from stabilize.motion.tracking.lucas_kanade import contrast_pyramid, track_points
-from stabilize.rendering.planes import CpuWarp
+from stabilize.rendering.warp.cpu_backend import CpuWarp
 from stabilize.settings import RenderConfig
 from stabilize.video.decode.downscale import downscale_plane
 from stabilize.video.frame import Frame

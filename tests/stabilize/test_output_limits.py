@@ -12,8 +12,8 @@ from stabilize.cli.boundary import run
 from stabilize.config import Config, with_settings
 from stabilize.core import Timeline
 from stabilize.errors import UsageError
-from stabilize.rendering.schedule import at_even_times
-from stabilize.rendering.size import planned_size
+from stabilize.rendering.retiming.schedule import at_even_times
+from stabilize.rendering.warp.size import planned_size
 from stabilize.settings import PathConfig, RenderConfig
 from stabilize.video.encode.limits import FRAMES_MAX, check_output_length
 from stabilize.video.encode.plan import plan_output

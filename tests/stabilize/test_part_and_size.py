@@ -20,7 +20,7 @@ from stabilize.errors import UsageError
 from stabilize.pipeline.motion_cache import FOLDER_VARIABLE, load_cached_motion, measure_cached
 from stabilize.pipeline.preview import preview_config, proposed_preset
 from stabilize.rendering.side_by_side import write_side_by_side
-from stabilize.rendering.size import scaled_size
+from stabilize.rendering.warp.size import scaled_size
 from stabilize.settings import PartConfig
 from stabilize.video.buffers import frame_layout, plane_views
 from stabilize.video.decode.reader import read_frames

@@ -2,7 +2,7 @@
 
 Layer 0 is the frame itself, extrapolated smoothly beyond its edge. The channels of each layer are colour (3), a
 validity mask, flow from the frame to the layer in px (2; spread from where it is known), the confidence of that flow,
-and the logarithm of the distance in frames. `rendering.neighbour_flow` builds them.
+and the logarithm of the distance in frames. `rendering.fill.residual_flow` builds them.
 
 For `TwoBandOvs` the flow is chained: it is measured against the frame and the layers before. The last channel is then
 the signed step in frames.

@@ -51,7 +51,7 @@ class Blend(NamedTuple):
 class TwoBandOvs(nn.Module):
     """Maps a frame and its neighbours (b, n, 8, h, w; see `neighbours`) to the filled frame (b, 3, h, w).
 
-    It expects chained flow (`rendering.neighbour_flow.with_flow`). Low frequencies are a mean of many neighbours with
+    It expects chained flow (`rendering.fill.residual_flow`). Low frequencies are a mean of many neighbours with
     matched exposure, and high frequencies come from few (two-band blending, Brown and Lowe 2003). The network only
     moves and weights real pixels, so it cannot invent detail.
     """
@@ -126,7 +126,7 @@ def log_distance(step: Tensor) -> Tensor:
 
 
 def _extrapolate(values: Tensor, weight: Tensor) -> Tensor:
-    """Spread values (b, n, c, h, w) from where their weight (b, n, 1, h, w) is high, like `rendering.spread`."""
+    """Spread values (b, n, c, h, w) by push-pull from where their weight (b, n, 1, h, w) is high."""
     levels = [torch.cat([values * weight, weight], dim=2).flatten(0, 1)]
     for _ in range(PYRAMID_LEVELS):
         levels.append(2 * functional.avg_pool2d(levels[-1], 3, stride=2, padding=1))

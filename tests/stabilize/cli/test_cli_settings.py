@@ -11,7 +11,7 @@ import pytest
 from stabilize import config
 from stabilize.cli.options import Choices
 from stabilize.motion.sources import SOURCES
-from stabilize.rendering.sampling import SAMPLERS
+from stabilize.rendering.warp.sampling import SAMPLERS
 from stabilize.settings.schema import kinds
 from stabilize.video.encode.codecs import ENCODERS
 from tests.stabilize.cli.result import CommandResult

@@ -80,7 +80,7 @@ def test_a_network_of_the_published_shape_is_foretold(name: str, cli: Any) -> No
     from benchmarks.picture_networks import PUBLISHED
     from stabilize.nets.flow.raft import LARGE, Raft
     from stabilize.nets.weights.checkpoints import CHECKPOINTS, parts_of
-    from stabilize.rendering.forecast import network_costs
+    from stabilize.rendering.network_costs import network_costs
     from stabilize.settings import RenderConfig
 
     for part in parts_of(name):

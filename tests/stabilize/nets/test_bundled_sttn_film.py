@@ -14,7 +14,7 @@ from benchmarks import between, restoration  # noqa: E402
 from benchmarks.peers import CLIPS  # noqa: E402
 from stabilize.nets.frame_network import load_frame_network  # noqa: E402
 from stabilize.rendering.compose import COMPOSERS  # noqa: E402
-from stabilize.rendering.restore import restored  # noqa: E402
+from stabilize.rendering.restore.networks import restored  # noqa: E402
 
 pytestmark = [pytest.mark.slow, pytest.mark.skipif(not CLIPS.is_dir(), reason=f"{CLIPS} is absent")]
 

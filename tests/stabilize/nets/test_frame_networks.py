@@ -18,7 +18,7 @@ from stabilize.nets.interpolation.film import Film, film  # noqa: E402
 from stabilize.nets.restoration.sttn import sample_trilinear  # noqa: E402
 from stabilize.nets.weights.checkpoints import checkpoint  # noqa: E402
 from stabilize.nets.weights.importing import import_file  # noqa: E402
-from stabilize.rendering.forecast import network_costs  # noqa: E402
+from stabilize.rendering.network_costs import network_costs  # noqa: E402
 from stabilize.settings import RenderConfig  # noqa: E402
 from stabilize.training.frame_tasks import network_factory  # noqa: E402
 from stabilize.training.perceptual import Classifier, gram, laplacian, perceptual  # noqa: E402

@@ -18,11 +18,11 @@ from benchmarks.peers import CLIPS  # noqa: E402
 from stabilize import Config  # noqa: E402
 from stabilize.nets.fill.ovs import Ovs, _shared_error, blend_layers, ovs  # noqa: E402
 from stabilize.nets.frame_network import KINDS, FrameNetwork  # noqa: E402
-from stabilize.rendering import network_fill  # noqa: E402
-from stabilize.rendering.backends import open_backend  # noqa: E402
-from stabilize.rendering.matching import SourceFrame  # noqa: E402
-from stabilize.rendering.neighbour_flow import with_flow  # noqa: E402
+from stabilize.rendering.fill import networks as network_fill  # noqa: E402
+from stabilize.rendering.fill.residual_flow import with_flow  # noqa: E402
+from stabilize.rendering.frames.matching import SourceFrame  # noqa: E402
 from stabilize.rendering.renderer import output_frames  # noqa: E402
+from stabilize.rendering.warp.backends import open_backend  # noqa: E402
 from stabilize.settings import RenderConfig  # noqa: E402
 from stabilize.training.datasets import ImageDataset, Scene  # noqa: E402
 from stabilize.training.fill_losses import gradient_energy_loss, log_mse_loss  # noqa: E402

@@ -14,7 +14,7 @@ from typing import Self
 import numpy as np
 
 from stabilize.core import FrameGeometry, Timeline, WarpField, field_nodes
-from stabilize.rendering.matching import SourceFrame
+from stabilize.rendering.frames.matching import SourceFrame
 from stabilize.settings import Border
 from stabilize.video.frame import Frame, PixelLayout
 from stabilize.video.pixel_formats import LAYOUTS

@@ -6,12 +6,12 @@ import numpy as np
 import pytest
 
 from stabilize.core import StablePath
-from stabilize.rendering.backends import Warp, open_backend
 from stabilize.rendering.compose import COMPOSERS, Composer, crop
-from stabilize.rendering.matching import SourceFrame
+from stabilize.rendering.frames.matching import SourceFrame
+from stabilize.rendering.frames.window import Window
 from stabilize.rendering.renderer import output_frames
-from stabilize.rendering.schedule import Schedule, Slot, as_filmed
-from stabilize.rendering.window import Window
+from stabilize.rendering.retiming.schedule import Schedule, Slot, as_filmed
+from stabilize.rendering.warp.backends import Warp, open_backend
 from stabilize.settings import RenderConfig
 from stabilize.video.buffers import new_frame
 from stabilize.video.frame import Frame

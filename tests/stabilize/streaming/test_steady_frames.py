@@ -18,7 +18,7 @@ from stabilize.errors import UsageError
 from stabilize.motion.sources import SOURCES
 from stabilize.path.measure import SolvedPath
 from stabilize.path.solvers import SOLVERS
-from stabilize.rendering.backends import BACKENDS, Warp
+from stabilize.rendering.warp.backends import BACKENDS, Warp
 from stabilize.runtime.plugins import Registry
 from stabilize.video.buffers import frame_to_ndarray
 from stabilize.video.decode.reader import read_frames

@@ -9,7 +9,7 @@ import numpy as np
 import pytest
 
 from stabilize.errors import InputError
-from stabilize.rendering.neighbour_flow import with_flow
+from stabilize.rendering.fill.residual_flow import with_flow
 from stabilize.training.datasets import Scene, find_dataset
 from stabilize.training.fill_examples import fill_example
 from stabilize.training.frame_examples import between_example, restore_example

@@ -14,8 +14,8 @@ import pytest
 
 from stabilize import Config, stabilize_video
 from stabilize.core import Timeline
-from stabilize.rendering.matching import SourceFrame
-from stabilize.rendering.schedule import at_even_times
+from stabilize.rendering.frames.matching import SourceFrame
+from stabilize.rendering.retiming.schedule import at_even_times
 from stabilize.settings import PartConfig, Pitch, RenderConfig
 from stabilize.video.audio.tempo import AudioRetimer
 from stabilize.video.decode.reader import read_frames

@@ -1,0 +1,84 @@
+"""Restore the detail that a border loses when a network fills it at a reduced size.
+
+The network says where each neighbour matches and how much it counts. The neighbours are sampled again with that, in
+their native planes, and they supply the high frequencies of the border.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+import cv2
+import numpy as np
+
+from stabilize.core import Float32, WarpField
+from stabilize.rendering.fill.layers import on_grid
+from stabilize.rendering.frames.matching import SourceFrame
+from stabilize.rendering.frames.rgb import change
+from stabilize.rendering.warp.backends import Warp
+from stabilize.rendering.warp.tiles import corners_px, lay, resample
+from stabilize.video.frame import Frame
+
+CROSSOVER = 2  # the network's image is kept up to 1/2 of its resolution; resampling has weakened the octave above
+NODE_STEP_PX = 4  # at the reduced size; the network's flow is no finer
+
+
+@dataclass(frozen=True, slots=True)
+class DetailSource:
+    """A neighbour as the network placed it, at the reduced size (h, w)."""
+
+    source: SourceFrame
+    field: WarpField
+    """Where the path finds the output in it."""
+    flow: Float32
+    """(h, w, 2) the network's correction of that, in pixels of the reduced output."""
+    weight: Float32
+    """(h, w, 1) its share of the detail."""
+
+
+def add_detail(
+    sources: Sequence[DetailSource], reduced: tuple[int, int], border: Float32, out: Frame, warp: Warp
+) -> None:
+    """Replace the high frequencies in the `border` (rows, cols) of `out`, which was filled at a `reduced` size."""
+    sharp = _copy(out)
+    weights = [_at_nodes(one.weight)[..., 0] for one in sources]
+    total = (1 - np.sum(weights, axis=0)).clip(0)
+    for one, weight in zip(sources, weights, strict=True):
+        total = total + weight
+        lay(one.source.frame, _source_px(one), weight / np.maximum(total, np.float32(1e-3)), sharp, warp)
+    size = max(2, reduced[0] // CROSSOVER), max(2, reduced[1] // CROSSOVER)
+    soft, smooth = (_low_pass(one, size, border, warp) for one in (sharp, out))
+    change(smooth, soft, sharp)
+    for plane, new in zip(out.planes, smooth.planes, strict=True):
+        plane[:] = new
+
+
+def _low_pass(frame: Frame, size: tuple[int, int], border: Float32, warp: Warp) -> Frame:
+    """Return a copy whose `border` has only the resolution of `size` (width, height)."""
+    shapes = (frame.layout.plane_shape(index, *size) for index in range(len(frame.planes)))
+    planes = zip(frame.planes, shapes, strict=True)
+    small = tuple(cv2.resize(plane, shape[1::-1], interpolation=cv2.INTER_AREA) for plane, shape in planes)
+    soft = _copy(frame)
+    lay(Frame(frame.pts, frame.layout, small), corners_px(size), border, soft, warp)
+    return soft
+
+
+def _source_px(one: DetailSource) -> Float32:
+    """Return where each node (rows, cols, 2) is found in the source, applying the flow to first order."""
+    flow, (height, width) = _at_nodes(one.flow), one.flow.shape[:2]
+    rows, cols = flow.shape[:2]
+    places = on_grid(one.field.source_px, (rows, cols))
+    down, across = np.gradient(places, height / (rows - 1), width / (cols - 1), axis=(0, 1))
+    return np.asarray(places + across * flow[..., :1] + down * flow[..., 1:], np.float32)
+
+
+def _at_nodes(values: Float32) -> Float32:
+    """Sample per-pixel values (h, w, c) at nodes that are spread from edge to edge."""
+    height, width = values.shape[:2]
+    across, down = (-(-side // NODE_STEP_PX) for side in (width, height))
+    return resample(values, (-0.5, -0.5), (width / across, height / down), (across + 1, down + 1))
+
+
+def _copy(frame: Frame) -> Frame:
+    return Frame(frame.pts, frame.layout, tuple(plane.copy() for plane in frame.planes))

@@ -1,0 +1,176 @@
+"""Neighbouring frames laid over an output frame, on a grid of nodes: where each can be seen, and how surely it fits.
+
+A neighbour comes by the path's own field, then by dense flow against what the frame itself shows. Both the flow and the
+doubt whether it is the same scene go on smoothly beyond the frame's edge (motion inpainting, Matsushita et al. 2006).
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+import cv2
+import numpy as np
+
+from stabilize.core import Float32, UInt8, WarpField
+from stabilize.rendering.fill.push_pull import spread
+from stabilize.rendering.frames.matching import OVERVIEW_PX, SourceFrame
+from stabilize.rendering.warp.tiles import resample
+
+NODES_LONG_SIDE = OVERVIEW_PX
+EDGE_PX = 1.0  # of a frame: the outermost pixel is often dark or mixed with the border
+FLOW_MAX_NODES = 12.0  # a neighbour that is off by more is not refined there
+MISFIT_LEVELS = 8.0  # difference after alignment at which a place counts half for the flow around it
+DESCENT_STEPS, REFINEMENT_STEPS = 8, 3  # of DIS, about half of its preset; no refinement costs up to 0.4 dB
+BLOCK_NODES = 4  # side of a block: flow and fit are smooth, so they are estimated once for each block
+BLOCKS_MIN = 16  # along each side of the images that DIS gets; smaller ones are padded
+LIKENESS_WINDOW = np.array([0.1, 0.8 / 3, 0.8 / 3, 0.8 / 3, 0.1], np.float32)  # weights of blocks: 15 nodes wide
+ALIKE = 0.4, 0.7  # below the first a neighbour shows something else, above the second it fits
+FITTING = 0.4, 0.6  # share of what both show that fits: below the first a neighbour is in the wrong place altogether
+
+
+@dataclass(frozen=True, slots=True)
+class Place:
+    """Where one frame shows the output's nodes (rows, cols)."""
+
+    source: SourceFrame
+    """The frame itself."""
+    source_px: Float32
+    """(rows, cols, 2) where each node is found in it."""
+    seen: Float32
+    """(rows, cols) 1 where the frame shows it, else 0."""
+    mask: Float32 | None = None
+    """1 where the frame's overview shows what counts as seen, else 0; None: all of it does."""
+
+
+def node_grid(size: tuple[int, int]) -> tuple[int, int]:
+    """Rows and columns of nodes over a picture of (width, height), edge to edge."""
+    scale = (NODES_LONG_SIDE - 1) / max(size)
+    return max(3, round(size[1] * scale) + 1), max(3, round(size[0] * scale) + 1)
+
+
+def place(source: SourceFrame, field: WarpField, grid: tuple[int, int], mask: Float32 | None = None) -> Place:
+    """A frame, or the part of it in a `mask`, over the output's nodes, by its field."""
+    return _placed(source, on_grid(field.source_px, grid), mask)
+
+
+def on_grid(values: Float32, grid: tuple[int, int]) -> Float32:
+    """Values (rows, cols, channels) at nodes spread edge to edge, for a grid of other (rows, cols)."""
+    rows, cols = values.shape[:2]
+    step = (cols - 1) / (grid[1] - 1), (rows - 1) / (grid[0] - 1)
+    return resample(values, (0, 0), step, (grid[1], grid[0]))
+
+
+def luma(at: Place) -> Float32:
+    """(rows, cols) what a frame shows at the nodes, about as coarse as they are, in 8-bit levels."""
+    return at_nodes(at.source.overview, at)
+
+
+def at_nodes(small: Float32, at: Place) -> Float32:
+    """(rows, cols) values of the size of a frame's overview at the nodes; beyond the frame, those of its edge."""
+    scale = np.float32(1 / at.source.px_per_sample)
+    x, y = (at.source_px[..., axis] * scale + (scale - 1) / 2 for axis in (0, 1))
+    return _read(small, x, y)
+
+
+def aligned(neighbour: Place, own: Place, own_luma: Float32) -> tuple[Place, Float32]:
+    """A neighbour moved onto what the frame itself shows, and (rows, cols) how surely it fits there, 0 to 1."""
+    shown = luma(neighbour)
+    # Outside the overlap both images are the same, which holds uncertain flow at the edge close to the path's field.
+    first = shown + own.seen * (own_luma - shown)
+    second = first + neighbour.seen * (shown - first)
+    flow = _flow(first, second, own.seen * neighbour.seen)
+    moved = _placed(neighbour.source, _moved(neighbour.source_px, flow), neighbour.mask)
+    both = own.seen * moved.seen
+    overlap = _blocks(both)
+    alike = spread(_likeness(own_luma, luma(moved), both)[..., None], overlap)[..., 0]
+    trust = _ramp((_ramp(alike, *ALIKE) * overlap).sum() / max(overlap.sum(), BLOCK_NODES**-2), *FITTING)
+    return moved, trust * _ramp(_at_nodes_of_blocks(alike, both.shape), *ALIKE)
+
+
+def _blocks(values: Float32) -> Float32:
+    """Average values (rows, cols) over blocks of nodes."""
+    scale = 1 / BLOCK_NODES
+    return np.asarray(cv2.resize(values, None, fx=scale, fy=scale, interpolation=cv2.INTER_AREA), np.float32)
+
+
+def _at_nodes_of_blocks(values: Float32, grid: tuple[int, ...]) -> Float32:
+    """Interpolate values (rows, cols) of blocks at the nodes of a grid of (rows, cols)."""
+    padded = cv2.copyMakeBorder(values, 0, 1, 0, 1, cv2.BORDER_REPLICATE)  # the last nodes may not make up a block
+    return np.asarray(cv2.resize(padded, None, fx=BLOCK_NODES, fy=BLOCK_NODES), np.float32)[: grid[0], : grid[1]]
+
+
+def _moved(source_px: Float32, flow: Float32) -> Float32:
+    """Displace the source positions (rows, cols, 2) of the nodes by the flow of their blocks, to first order."""
+    moved = np.empty((2, *source_px.shape[:2]), np.float32)
+    for axis, target in enumerate(moved):
+        px = source_px[..., axis]
+        here, right, below = (one[::BLOCK_NODES, ::BLOCK_NODES] for one in (px[:-1, :-1], px[:-1, 1:], px[1:, :-1]))
+        blocks = np.s_[: flow.shape[0], : flow.shape[1]]
+        shift = (right - here)[blocks] * flow[..., 0] + (below - here)[blocks] * flow[..., 1]
+        np.add(px, _at_nodes_of_blocks(shift, px.shape), out=target)
+    return moved.transpose(1, 2, 0)
+
+
+def _ramp(values: Float32, none: float, full: float) -> Float32:
+    return np.asarray(((values - none) / (full - none)).clip(0, 1), np.float32)
+
+
+def _placed(source: SourceFrame, source_px: Float32, mask: Float32 | None) -> Place:
+    width, height = source.frame.size
+    x, y = source_px[..., 0], source_px[..., 1]
+    seen = (x >= EDGE_PX) & (x <= width - 1 - EDGE_PX) & (y >= EDGE_PX) & (y <= height - 1 - EDGE_PX)
+    whole = Place(source, source_px, seen.astype(np.float32))
+    return whole if mask is None else Place(source, source_px, whole.seen * (at_nodes(mask, whole) > 0.5), mask)
+
+
+def _flow(first: Float32, second: Float32, both: Float32) -> Float32:
+    """Return the flow (x, y) in nodes from one image to the other, for each block.
+
+    It is measured where `both` show something, and spread from there.
+    """
+    before, after, overlap = _blocks(first), _blocks(second), _blocks(both)
+    flow = _dense_flow(before, after)
+    y, x = np.indices(overlap.shape, np.float32)
+    misfit = _read(after, x + flow[..., 0], y + flow[..., 1]) - before
+    flow = flow * np.float32(BLOCK_NODES)
+    near = np.hypot(flow[..., 0], flow[..., 1]) < FLOW_MAX_NODES
+    return spread(flow, overlap * near / (1 + (misfit / MISFIT_LEVELS) ** 2))
+
+
+def _dense_flow(first: Float32, second: Float32) -> Float32:
+    """Return the DIS flow (rows, cols, 2) between two small images in 8-bit levels, at their full resolution."""
+    rows, cols = first.shape
+    padding = 0, max(0, BLOCKS_MIN - rows), 0, max(0, BLOCKS_MIN - cols)
+    before, after = (cv2.copyMakeBorder(_gray(one), *padding, cv2.BORDER_REPLICATE) for one in (first, second))
+    search = cv2.DISOpticalFlow.create(cv2.DISOPTICAL_FLOW_PRESET_FAST)
+    search.setFinestScale(0)
+    search.setGradientDescentIterations(DESCENT_STEPS)
+    search.setVariationalRefinementIterations(REFINEMENT_STEPS)
+    return np.asarray(search.calc(before, after, None), np.float32)[:rows, :cols]  # type: ignore[call-overload]
+
+
+def _likeness(first: Float32, second: Float32, both: Float32) -> Float32:
+    """How alike two pictures (rows, cols) are around each block, 0 to 1, by what `both` show: how much smaller than
+    their own contrast their difference is. Textures a fraction of a pixel apart are alike, however much that changes.
+    """
+
+    def window_sum(values: Float32) -> Float32:
+        return np.asarray(cv2.sepFilter2D(_blocks(values), -1, LIKENESS_WINDOW, LIKENESS_WINDOW), np.float32)
+
+    share = np.maximum(window_sum(both), 1e-3)
+    first, second = first * both, second * both
+    mean_first, mean_second, squares, difference = (
+        window_sum(values) / share for values in (first, second, first**2 + second**2, (first - second) ** 2)
+    )
+    contrast = squares - mean_first**2 - mean_second**2
+    return np.asarray((1 - difference / (contrast + MISFIT_LEVELS**2)).clip(0, 1), np.float32)
+
+
+def _read(values: Float32, x: Float32, y: Float32) -> Float32:
+    """Bilinear values of a grid (rows, cols) at x and y; clamped at its edges."""
+    found = cv2.remap(np.ascontiguousarray(values), x, y, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)
+    return np.asarray(found, np.float32)
+
+
+def _gray(levels: Float32) -> UInt8:
+    return np.asarray(cv2.convertScaleAbs(levels), np.uint8)

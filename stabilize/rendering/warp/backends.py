@@ -1,0 +1,27 @@
+"""What computes pixels: a backend takes frames and fields, whatever it does with them inside."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+from stabilize.core import WarpField
+from stabilize.errors import UsageError
+from stabilize.rendering.warp.cpu_backend import CpuWarp
+from stabilize.rendering.warp.torch_backend import TorchWarp, cuda_warp
+from stabilize.runtime.plugins import Registry
+from stabilize.settings import RenderConfig
+from stabilize.video.frame import Frame
+
+# Fill the planes of the second frame from the first, as the field says. Several threads may call it at once.
+Warp = Callable[[Frame, WarpField, Frame], None]
+# A backend is made for settings and a chroma siting (FFmpeg's name of the location, by default left).
+Backend = Callable[[RenderConfig, str], Warp]
+BACKENDS: Registry[Backend] = Registry("stabilize.renderers", {"cpu": CpuWarp, "torch": TorchWarp, "cuda": cuda_warp})
+
+
+def open_backend(config: RenderConfig, siting: str) -> Warp:
+    """The backend of the settings. Raises UsageError where it, its device or its kernel is not there."""
+    networks = config.fill_net or config.restore or config.between != "flow"
+    if config.backend == "cpu" and not networks and config.device not in ("auto", "cpu"):
+        raise UsageError(f"render.device={config.device} needs render.backend=torch; set that, or remove the device")
+    return BACKENDS[config.backend](config, siting)

@@ -1,0 +1,181 @@
+"""A frame mixed into parts of an output picture, in its native planes."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Iterator
+from dataclasses import dataclass
+
+import cv2
+import numpy as np
+from numpy.typing import NDArray
+
+from stabilize.core import Float32, WarpField
+from stabilize.rendering.warp.backends import Warp
+from stabilize.rendering.warp.siting import Index
+from stabilize.video.frame import Frame, PixelLayout, Plane
+
+CELL_PX = 32, 16  # (width, height) of which tiles are made: whole chroma samples, and a row fills the kernel's vector
+FIELD_STEP_PX, FIELD_STEP_NODES = 16, 2  # the most between two nodes of a tile's field, where the map is bilinear
+OVERHEAD_CELLS = 32  # warping and mixing this many takes about as long as the calls for one more tile
+TILE_CELLS_MAX = 512  # keeps the temporary arrays in the cache
+SHARE_MIN = 0.01  # of a frame in the picture: less is not seen
+
+Pair = tuple[float, float]
+
+
+@dataclass(frozen=True, slots=True)
+class Tile:
+    """A rectangle of a picture."""
+
+    x: slice
+    """Luma pixels."""
+    y: slice
+    """Luma pixels."""
+    size: tuple[int, int]
+    """(width, height) of the whole picture."""
+
+    def at_nodes(self, values: Float32) -> Float32:
+        """Resample values (rows, cols, channels) from the nodes of the whole frame to those of the tile's field."""
+        step_px = min(FIELD_STEP_PX, FIELD_STEP_NODES * max(self.size) / (max(values.shape[:2]) - 1))
+        across, down = (math.ceil((pixels.stop - pixels.start) / step_px) for pixels in (self.x, self.y))
+        return self._at(values, (across + 1, down + 1), (across, down), 0)
+
+    def at_samples(self, values: Float32, plane: Plane) -> Float32:
+        """The same for each sample of the tile's part of a plane."""
+        count = plane.shape[1], plane.shape[0]
+        return self._at(values, count, count, 0.5)
+
+    def _at(self, values: Float32, count: tuple[int, int], parts: tuple[int, int], first: float) -> Float32:
+        """At (columns, rows) of places, which lie one of so many parts of the tile apart, the first at `first`."""
+        rows, cols = values.shape[:2]
+        nodes_per_px = (cols - 1) / self.size[0], (rows - 1) / self.size[1]
+        x, y = (
+            ((pixels.stop - pixels.start) / n * scale, pixels.start * scale)
+            for pixels, n, scale in zip((self.x, self.y), parts, nodes_per_px, strict=True)
+        )
+        return resample(values, (x[1] + first * x[0], y[1] + first * y[0]), (x[0], y[0]), count)
+
+    def planes(self, frame: Frame) -> tuple[Plane, ...]:
+        """Views of this part of a frame's planes."""
+        return tuple(
+            plane[_subsampled(self.y, part.height_shift), _subsampled(self.x, part.width_shift)]
+            for plane, part in zip(frame.planes, frame.layout.planes, strict=True)
+        )
+
+
+def resample(values: Float32, first: Pair, step: Pair, size: tuple[int, int]) -> Float32:
+    """Bilinear values of a grid (rows, cols, channels) at (width, height) places, clamped at its edges.
+
+    They begin at column and row `first` and lie `step` apart.
+    """
+    places = np.array([[step[0], 0, first[0]], [0, step[1], first[1]]])
+    how = cv2.INTER_LINEAR | cv2.WARP_INVERSE_MAP
+    out = np.empty((values.shape[2], size[1], size[0]), np.float32)  # planar: callers work on one channel at a time
+    for c, channel in enumerate(out):  # apart: OpenCV rounds the places of two channels
+        grid = np.ascontiguousarray(values[..., c], np.float32)  # with another type, OpenCV would ignore `channel`
+        cv2.warpAffine(grid, places, size, channel, how, cv2.BORDER_REPLICATE)
+    return out.transpose(1, 2, 0)
+
+
+def at_pixels(values: Float32, size: tuple[int, int]) -> Float32:
+    """Values (rows, cols, channels) at nodes spread edge to edge, for each pixel of a picture of (width, height)."""
+    (rows, cols), (width, height) = values.shape[:2], size
+    step = (cols - 1) / width, (rows - 1) / height
+    return resample(values, (step[0] / 2, step[1] / 2), step, size)
+
+
+def corners_px(size: tuple[int, int]) -> Float32:
+    """(2, 2, 2) where the corners of a picture of (width, height) lie in it: the field that shows it whole."""
+    return np.dstack(np.meshgrid(*((-0.5, side - 0.5) for side in size))).astype(np.float32)
+
+
+def _subsampled(pixels: slice, shift: int) -> slice:
+    return slice(pixels.start >> shift, -(-pixels.stop >> shift))
+
+
+def tiles(share: Float32, size: tuple[int, int]) -> Iterator[Tile]:
+    """Yield a few disjoint tiles that cover a frame of (width, height) wherever `share` (rows, cols) is visible."""
+    cells = _visible_cells(share, size)
+    for band in _bands(cells):
+        edges = np.flatnonzero(np.diff(cells[band].any(axis=0), prepend=False, append=False)).tolist()
+        runs: list[list[int]] = []
+        for left, right in zip(edges[::2], edges[1::2], strict=True):
+            if runs and (left - runs[-1][1]) * (band.stop - band.start) < OVERHEAD_CELLS:
+                runs[-1][1] = right
+            else:
+                runs.append([left, right])
+        for left, right in runs:
+            top, bottom = (band.start + np.flatnonzero(cells[band, left:right].any(axis=1))[[0, -1]]).tolist()
+            x = slice(left * CELL_PX[0], min(right * CELL_PX[0], size[0]))
+            yield Tile(x, slice(top * CELL_PX[1], min((bottom + 1) * CELL_PX[1], size[1])), size)
+
+
+def _visible_cells(share: Float32, size: tuple[int, int]) -> NDArray[np.bool_]:
+    """Return for each cell (rows, cols) whether any node in or around it has more than SHARE_MIN."""
+    sums = cv2.integral((share > SHARE_MIN).view(np.uint8))
+    (left, right), (top, bottom) = map(_nodes_around, size, CELL_PX, share.shape[::-1])
+    rows = sums[bottom] - sums[top]
+    return np.asarray(rows[:, right] > rows[:, left])
+
+
+def _nodes_around(length: int, cell_px: int, nodes: int) -> tuple[Index, Index]:
+    """Return the start and the stop of the nodes in and around each cell along one side."""
+    edges = np.minimum(np.arange(0, length + cell_px, cell_px), length) * (nodes - 1)
+    return edges[:-1] // length, -(-edges[1:] // length) + 1
+
+
+def _bands(cells: NDArray[np.bool_]) -> Iterator[slice]:
+    """Group rows of cells. A band ends when the unneeded cells in its columns cost more than new tiles would."""
+    top = columns = needed = 0  # `columns` is a set of bits
+    for row, packed in enumerate(np.packbits(cells, axis=1, bitorder="little")):
+        own = int.from_bytes(packed.tobytes(), "little")
+        area = (columns | own).bit_count() * (row + 1 - top)
+        if not columns or area - needed - own.bit_count() > OVERHEAD_CELLS or area > TILE_CELLS_MAX:
+            if columns:
+                yield slice(top, row)
+            top, columns, needed = row, 0, 0
+        columns, needed = columns | own, needed + own.bit_count()
+    if columns:
+        yield slice(top, len(cells))
+
+
+def lay(source: Frame, source_px: Float32, share: Float32, out: Frame, warp: Warp) -> None:
+    """Mix a frame into what the output shows, in place.
+
+    At nodes over the whole output, edge to edge, `source_px` (rows, cols, 2) is where each is found in the frame, and
+    `share` (rows, cols) how much of that is to be seen, 0 to 1.
+    """
+    for tile in tiles(share, out.size):
+        targets = tile.planes(out)
+        found = tuple(np.empty(plane.shape, plane.dtype) for plane in targets)
+        warp(source, WarpField(tile.at_nodes(source_px)), Frame(out.pts, out.layout, found))
+        _mix_tile(tile, targets, found, share, out.layout)
+
+
+def mix(other: Frame, share: Float32, out: Frame) -> None:
+    """Mix another picture into the output, in place; `share` (rows, cols) is how much of it is to be seen, at nodes."""
+    for tile in tiles(share, out.size):
+        _mix_tile(tile, tile.planes(out), tile.planes(other), share, out.layout)
+
+
+def _mix_tile(
+    tile: Tile, targets: tuple[Plane, ...], others: tuple[Plane, ...], share: Float32, layout: PixelLayout
+) -> None:
+    parts: dict[tuple[int, ...], Float32] = {}  # planes of one size have the same weights
+    for target, other in zip(targets, others, strict=True):
+        if (shape := other.shape[:2]) not in parts:
+            parts[shape] = tile.at_samples(share[..., None], other)
+        _mix(target, other, parts[shape] if other.ndim == 3 else parts[shape][..., 0], layout)
+
+
+def _mix(target: Plane, other: Plane, share: Float32, layout: PixelLayout) -> None:
+    """Blend `other` into `target`, rounded to the layout's code values."""
+    mixed = np.subtract(other, target, dtype=np.float32)
+    mixed *= share
+    mixed += target
+    if layout.lsb_shift:
+        unit = 1 << layout.lsb_shift
+        target[:] = np.rint(mixed / unit) * unit
+    else:
+        target[:] = np.rint(mixed, out=mixed)
