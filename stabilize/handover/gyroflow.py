@@ -71,7 +71,7 @@ def _of_log(footage: Footage, match: Match, sync: SyncResult) -> GyroLog:
 
 def _of_picture(footage: Footage) -> tuple[GyroLog, Lens]:
     motion, time_s = footage.motion, _times(footage, SAMPLES_PER_FRAME)
-    rotation = rotation_from_picture(motion, footage.config.gyro, footage.config.fuse)
+    rotation = rotation_from_picture(motion, footage.config.gyro, footage.config.fuse, footage.info.path)
     footage.notes += rotation.notes
     rates = np.zeros((len(time_s), 3))
     for shot in (shot for shot in motion.shots if shot.stop - shot.start > 1):
