@@ -40,6 +40,20 @@ def check_lens(given: Path | str) -> None:
         raise InputError(f"{given}: not a regular file, nor a folder of Gyroflow lens profiles")
 
 
+def folder_profiles(given: Path | str | None) -> list[Path]:
+    """Return the files that `choose_lens` may select from the given or the default folder; none for a single file."""
+    folder = given or os.environ.get(FOLDER_VARIABLE)
+    with suppress(GyroError), file_errors():  # no profile of such a folder is read
+        return _profile_files(Path(folder)) if folder else []
+    return []
+
+
+def folder_state(given: Path | str | None) -> list[tuple[str, int, int]]:
+    """Return name, size and modification time of `folder_profiles`: a database has too many files to hash."""
+    stats = ((file.name, file.stat()) for file in folder_profiles(given) if os.path.isfile(file))
+    return [(name, status.st_size, status.st_mtime_ns) for name, status in stats]
+
+
 def choose_lens(given: Path | str | None, video: VideoMode) -> LensChoice:
     """Return the lens from the given profile or folder. Without one, the default folder is searched, but only for a
     video that states its lens mode or its profile: nothing else would show that the choice is wrong.

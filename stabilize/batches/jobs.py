@@ -13,6 +13,7 @@ from itertools import groupby
 from pathlib import Path
 from typing import Any, Self
 
+from gyro.lens.library import folder_state
 from gyro.readers import logs_beside
 from localfiles.datasets import recognise_dataset
 from localfiles.lists import Row, read_list
@@ -82,7 +83,7 @@ class Job:
         files = [fingerprint(file).sha256 for file in (*self.videos, *self.logs(), *named, *weight_files(self.config))]
         encode = replace(self.config.encode, overwrite=False)
         settings = tomllib.loads(to_toml(replace(self.config, encode=encode)))  # without the comments' wording
-        facts = [__version__, settings, *files]
+        facts = [__version__, settings, *files, *folder_state(self.config.gyro.lens)]
         return hashlib.sha256(json.dumps(facts).encode()).hexdigest()
 
     def logs(self) -> list[Path]:

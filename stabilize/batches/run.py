@@ -21,11 +21,10 @@ from stabilize.batches.tuned import TUNED
 from stabilize.batches.worker import Ended, Progress
 from stabilize.batches.workers import Workers, cluster, processes
 from stabilize.errors import ClusterError, OutputError, StabilizeError, file_errors
-from stabilize.nets.weights import stored_files
 from stabilize.notes.note import Note, as_notes, merge_notes
 from stabilize.reporting.report import Report
 from stabilize.reporting.summary import verdict
-from stabilize.storage.input_files import clip_files
+from stabilize.storage.input_files import clip_files, shared_files
 
 PAGE = "stabilize-batch.html"
 ClipProgress = Callable[[Job, str, int, int], None]
@@ -70,7 +69,7 @@ def check_jobs(jobs: Sequence[Job], folder: Path, inputs: Iterable[File] = (), l
     The gyroscope logs in the folder `logs` are inputs, too.
     An output that exists or cannot be written is not refused here: it fails only its own clip.
     """
-    read = [*inputs, *stored_files()]
+    read = [*inputs, *shared_files(job.config for job in jobs)]
     read += (file for job in jobs for video in job.videos for file in clip_files(video, job.config, job.gyro))
     written = [*(job.target for job in jobs), *(folder / name for name in (LEDGER, PAGE, TUNED))]
     if logs is not None:

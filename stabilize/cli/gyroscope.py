@@ -54,11 +54,12 @@ def sync(  # noqa: PLR0917
     Prints the time offset, clock drift, axes, rolling-shutter readout time and focal length, with standard errors.
     The exit code is 1 if the log does not match the video.
     """
+    from gyro.lens.library import folder_profiles
     from gyro.readers import Candidate, find_logs, read_log, side_files
     from gyro.readers.companions import log_files
 
     options = logs.read_options(columns, gyro_units, accel_units, time_unit, log_format)
-    inputs = [video, *([lens] if lens else [])]
+    inputs = [video, *([lens] if lens else []), *folder_profiles(lens)]
     inputs += [file for one in (log, *side_files(video)) if one is not None for file in log_files(one)]
     if plot is not None:
         from gyro.plot import check_ending, plot_sync
@@ -101,12 +102,13 @@ def export(  # noqa: PLR0917
     """
     from gyro.errors import UsageError
     from gyro.export import write_gcsv, write_path
+    from gyro.lens.library import folder_profiles
     from gyro.readers import read_log
     from gyro.readers.companions import log_files
 
     if output.suffix.lower() not in (".gcsv", ".csv", ".json"):
         raise UsageError(f"{output}: unsupported output format; use .gcsv, .csv or .json")
-    inputs = [*log_files(log), *([video] if video else [])]
+    inputs = [*log_files(log), *([video, *folder_profiles(None)] if video else [])]
     logs.check_output(output, inputs, overwrite)
     gyro_log = read_log(log, logs.read_options(columns, gyro_units, accel_units, time_unit, log_format))
     if output.suffix.lower() == ".gcsv":

@@ -49,10 +49,12 @@ class Workers:
 
 def run_key(plan: RunPlan, config: Config, *facts: object) -> str:
     """Return the key of a result that depends on every file that a run reads, on `config`, and on `facts`."""
+    from gyro.lens.library import folder_state
+
     config = with_absolute_files(config)
     files = [os.stat(file) for file in clip_files(plan.info.path, config, plan.request.gyro) if os.path.exists(file)]
     states = [(status.st_size, status.st_mtime_ns) for status in files]
-    return result_key(plan.info, config, states, weights_state(), *facts)
+    return result_key(plan.info, config, [*states, *folder_state(config.gyro.lens)], weights_state(), *facts)
 
 
 def complete_stage(

@@ -209,7 +209,7 @@ class GyroConfig(Settings):
         about(
             "Lens profile, from `stabilize calibrate` or Gyroflow, or a folder of Gyroflow profiles to select from.",
             "--lens",
-            metavar="PATH",
+            metavar="FILE|FOLDER",
             none="estimated",
         ),
     ] = None

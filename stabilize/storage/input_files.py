@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from operator import attrgetter
 from pathlib import Path
@@ -66,7 +66,14 @@ def clip_files(video: PathLike | None, config: Config, gyro: PathLike | None = N
 
 
 def run_inputs(video: PathLike | None, config: Config, gyro: PathLike | None = None) -> list[PathLike]:
-    """Return all that analysing, solving and rendering a video may read: `clip_files`, and the stored weights."""
+    """Return all that analysing, solving and rendering a video may read: `clip_files` and `shared_files`."""
+    return [*clip_files(video, config, gyro), *shared_files([config])]
+
+
+def shared_files(configs: Iterable[Config]) -> list[PathLike]:
+    """Return the files that runs with these settings select from: stored weights, and folders of lens profiles."""
+    from gyro.lens.library import folder_profiles
     from stabilize.nets.weights import stored_files
 
-    return [*clip_files(video, config, gyro), *stored_files()]
+    lenses = {config.gyro.lens for config in configs}
+    return [*stored_files(), *(file for lens in lenses for file in folder_profiles(lens))]

@@ -20,6 +20,7 @@ QUICK = ["-q", "--set", "motion.mesh=false", "--encoder-preset", "ultrafast"]
 SETTINGS = "--config my.toml --lens lens.json"
 CLIP = "a.mp4 a.csv my.toml lens.json"  # a.csv is found beside the video
 GYRO = "logs/x_gyro.txt logs/x_ois.txt"
+PROFILES, DEFAULT_PROFILE = "lenses/a.json lenses/brand/b.json", "default/c.json"
 TRAIN = "a.mp4 card/c.mp4 start.pth"
 FRAMES = "seq/f0001.png seq/f0003.png"
 
@@ -28,6 +29,8 @@ WRITERS = {
     "run": [
         (f"a.mp4 -o o.mkv --gyro logs/x_gyro.txt --flow net.onnx {SETTINGS}", "o.mkv", f"{CLIP} {GYRO} net.onnx"),
         ("a.mp4", "a_stabilized.mp4", "a.mp4 a.csv weights/raft-small.pth"),
+        ("a.mp4 -o o.mkv --lens lenses", "o.mkv", PROFILES),
+        ("a.mp4 -o o.mkv", "o.mkv", DEFAULT_PROFILE),
         ("a.mp4 --preview 1", "a_preview.mp4", "a.csv"),
         ("a.mp4 --full-frame --mask o.mkv", "o.mkv", "a.mp4 a.csv"),
         ("a.mp4 --compare o.mkv", "o.mkv", "a.mp4 a.csv"),
@@ -46,7 +49,8 @@ WRITERS = {
     "batch": [
         (f"list.csv card -o out --logs logs {SETTINGS}", "out/c.mp4", f"list.csv b.mp4 logs/y.csv {CLIP}"),
         ("a.mp4 -o out", "out/stabilize-batch.jsonl", "a.mp4"),
-        ("a.mp4 -o out", "out/stabilize-batch.html", "a.csv"),
+        ("a.mp4 -o out", "out/stabilize-batch.html", f"a.csv {DEFAULT_PROFILE}"),
+        ("a.mp4 -o out --lens lenses", "out/a.mp4", PROFILES),
     ],
     "tune": [(f"a.mp4 -o o.mkv --no-browser {SETTINGS}", "o.mkv", CLIP)],
     "handover": [
@@ -58,8 +62,11 @@ WRITERS = {
     "metrics": [("b.mp4 --ref a.mp4 --csv o.csv --report o.html", name, "a.mp4 b.mp4") for name in ("o.csv", "o.html")],
     "score": [("pairs.csv -o out", "out/robust.md", "pairs.csv a.mp4 b.mp4")],
     "plot": [("p.npz -o o.html", "o.html", "p.npz")],
-    "gyro sync": [("a.mp4 logs/x_gyro.txt --lens lens.json --plot o.png", "o.png", f"a.mp4 lens.json {GYRO}")],
-    "gyro export": [("logs/x_gyro.txt --video a.mp4 -o o.json", "o.json", f"a.mp4 {GYRO}")],
+    "gyro sync": [
+        ("a.mp4 logs/x_gyro.txt --lens lens.json --plot o.png", "o.png", f"a.mp4 lens.json {GYRO}"),
+        ("a.mp4 --lens lenses --plot o.png", "o.png", PROFILES),
+    ],
+    "gyro export": [("logs/x_gyro.txt --video a.mp4 -o o.json", "o.json", f"a.mp4 {GYRO} {DEFAULT_PROFILE}")],
     "gyro match": [("list.csv card --logs logs -o o.csv", "o.csv", "list.csv card/c.mp4 b.mp4 logs/y.csv")],
     "calibrate": [("seq -o o.json", "o.json", FRAMES)],
     "export": [("raft-small --clip card -o o.onnx", "o.onnx", "card/c.mp4 weights/raft-small.pth")],
@@ -82,7 +89,7 @@ NEEDS = {"train": ["torch"], "export": ["torch", "onnx", "onnxruntime"], "tune":
 @pytest.fixture(scope="module")
 def originals(tmp_path_factory):
     home = tmp_path_factory.mktemp("originals")
-    for name in ("card", "logs", "seq", "weights", "out", "out/finished"):
+    for name in ("card", "logs", "seq", "weights", "out", "out/finished", "lenses", "lenses/brand", "default"):
         (home / name).mkdir()
     clip = clipmaker.write(home / "a.mp4")
     assert run(["analyse", str(clip), "-o", str(home / "m.npz"), "-q"]) == 0
@@ -93,6 +100,7 @@ def originals(tmp_path_factory):
         cv2.imwrite(str(home / f"seq/f{number:04d}.png"), clipmaker.picture(number).to_ndarray(format="bgr24"))
     texts = dict.fromkeys(("a.csv", "logs/y.csv", *GYRO.split()), LOG)
     texts |= {"my.toml": "[path]\n", "lens.json": "{}", "net.onnx": "net", "list.csv": "source\na.mp4\nb.mp4\n"}
+    texts |= dict.fromkeys((*PROFILES.split(), DEFAULT_PROFILE), "{}")
     texts |= {"pairs.csv": "method,category,clip,input,output\nm,c,a,a.mp4,b.mp4\n"}
     for name, text in texts.items():
         (home / name).write_text(text)
@@ -107,6 +115,7 @@ def home(originals, tmp_path, monkeypatch):
     home = shutil.copytree(originals, tmp_path / "home")
     monkeypatch.chdir(home)
     monkeypatch.setenv("STABILIZE_WEIGHTS", str(home / "weights"))
+    monkeypatch.setenv("STABILIZE_LENSES", str(home / "default"))
     return home
 
 
@@ -124,6 +133,14 @@ def test_every_setting_that_names_a_file_is_known_as_an_input():
     files = "FILE", "REGION"
     named = {one.name for one in entries() if one.extra["suffix"] or one.extra["metavar"].startswith(files)}
     assert named == FILE_SETTINGS.keys()
+
+
+def test_a_changed_profile_of_a_folder_invalidates_a_finished_clip(home):
+    job = stabilize.Job(Path("a.mp4"), Path("out/a.mp4"), with_settings(Config(), ["gyro.lens=lenses"]))
+    before = job.key()
+    assert job.key() == before
+    Path("lenses/brand/b.json").write_text("{ }")
+    assert job.key() != before
 
 
 @pytest.mark.timeout(60)  # `tune` would serve its page for ever
