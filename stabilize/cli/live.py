@@ -120,9 +120,10 @@ def live(
     try:
         with asking(stopped.set):
             relay(feed, output, config, report)
-    except Interrupted:  # it took too long to end; what was written until then is complete
+    except Interrupted as interrupt:  # it took too long to end; what was written until then is complete
         if not report.passed.frames:
             raise
+        interrupt.is_handled = True
     finally:
         if report.passed.frames:
             _show(report.passed, output, quiet, as_json)

@@ -28,6 +28,16 @@ class Interrupted(BaseException):
     def __init__(self, number: int) -> None:
         super().__init__(signal.Signals(number).name)
         self.exit_code = 128 + number
+        self.is_handled = False
+        """Set by the code that acts on it. Otherwise a signal's exception is raised again once it is discarded."""
+
+
+class _Signalled(Interrupted):
+    """Raised by a signal handler, so at any place. Destructors, imports and compiled libraries may discard it."""
+
+    def __del__(self) -> None:
+        if not self.is_handled:
+            _raise_later(_RAISE_AGAIN_S)
 
 
 def catch() -> None:
@@ -41,6 +51,8 @@ def ignore() -> None:
     """Ignore stop signals during the interpreter's shutdown, which they could only disturb."""
     for number in _stop_signals():
         signal.signal(number, signal.SIG_IGN)
+    if _received and hasattr(signal, "setitimer"):
+        signal.signal(signal.SIGALRM, signal.SIG_IGN)
 
 
 @contextmanager
@@ -63,6 +75,7 @@ def received() -> int | None:
 
 def report(interrupt: Interrupted) -> int:
     """Write one line to stderr, without Python's streams, and return the exit code."""
+    interrupt.is_handled = True
     notes = getattr(interrupt, "__notes__", None) or getattr(interrupt.__cause__, "__notes__", None)  # how to resume
     left = "; ".join(notes or ["no incomplete files are left"])
     with suppress(OSError):
@@ -79,25 +92,23 @@ def _stop(number: int, frame: FrameType | None) -> None:
     now = time.monotonic()
     if not _received or now - _received[-1][1] > _REPEAT_MIN_S:
         _received.append((number, now))
+        if hasattr(signal, "setitimer"):
+            signal.signal(signal.SIGALRM, _raise_again)
         if not _asked:
-            raise Interrupted(number)
+            raise _Signalled(number)
         _asked.pop()()
         _raise_later(_ENOUGH_S)
 
 
 def _unraisable(unraisable: sys.UnraisableHookArgs) -> None:
-    """Raise `Interrupted` again if Python discarded it, in a destructor or while cleaning up after an import."""
     if not isinstance(unraisable.exc_value, Interrupted):
         sys.__unraisablehook__(unraisable)
-    else:
-        _raise_later(_RAISE_AGAIN_S)
 
 
 def _raise_later(delay_s: float) -> None:
     if hasattr(signal, "setitimer"):
-        signal.signal(signal.SIGALRM, _raise_again)
         signal.setitimer(signal.ITIMER_REAL, delay_s)
 
 
 def _raise_again(number: int, frame: FrameType | None) -> None:
-    raise Interrupted(_received[-1][0])
+    raise _Signalled(_received[-1][0])

@@ -77,18 +77,24 @@ def test_a_signal_near_the_end_does_no_harm(delay_s, tmp_path):
     assert (code, err) in ((0, ""), (130, "stabilize: stopped by SIGINT; no incomplete files are left\n"))
 
 
-def test_a_signal_in_a_destructor_is_raised_again(tmp_path):
-    code = """
+@pytest.mark.parametrize("discard", ["Interrupting()", "optional_import()"])
+def test_a_signal_that_is_discarded_is_raised_again(discard):
+    code = f"""
 import os, signal, time
 from stabilize.cli import signals
 class Interrupting:
     def __del__(self):
         os.kill(os.getpid(), signal.SIGINT)
         time.sleep(0.1)
+def optional_import():
+    try:
+        os.kill(os.getpid(), signal.SIGINT)
+        time.sleep(0.1)
+    except BaseException:
+        pass
 try:
     signals.catch()
-    instance = Interrupting()
-    del instance
+    {discard}
     time.sleep(30)
 except signals.Interrupted as interrupt:
     raise SystemExit(signals.report(interrupt))
