@@ -37,10 +37,6 @@ def solve(factor: Float, right: Float) -> Float:
 
 def multiply(band: Float, vector: Float) -> Float:
     """The product with a vector (n,)."""
-    if kernels.USED:
-        product = np.zeros(len(vector))
-        kernels.compiled.band_multiply(np.asfortranarray(band).T, np.ascontiguousarray(vector)[None], product[None])
-        return product
     from scipy.linalg.blas import dsbmv
 
     return np.asarray(dsbmv(len(band) - 1, 1.0, band, vector, lower=1))

@@ -97,5 +97,26 @@ def band_factorise(band: Float, /) -> bool:
 def band_solve(factor: Float, x: Float, /) -> None:
     """Make solutions of right sides (m, n), in place."""
 
-def band_multiply(band: Float, x: Float, sums: Float, /) -> None:
-    """Add the product with `x` (1, n) to `sums` (1, n)."""
+def interior_point(
+    band: Float,
+    slope: Float,
+    taps: NDArray[np.int32],
+    factors: Float,
+    rows: Float,
+    g: Float,
+    limit: Float,
+    state: Float,
+    iterations: int,
+    has_squares: bool,
+    constant: float,
+    tolerance: float,
+    dual_residual_max: float,
+    step_fraction: float,
+    /,
+) -> float:
+    """Iterate on a `state` (1, size) of `path.crop_solver.interior_point`, in place.
+
+    `band` (N, h) and `slope` (1, N) are the squares. Each of the M absolute rows has the indices of its poses in `taps`
+    (M, t), increasing and padded with -1, and their complex `factors` (M, 2 t). `rows` (2, 4 M) holds weights and
+    offsets. Returns 0 at convergence, NaN on failure, and else the last gap relative to the objective.
+    """

@@ -79,6 +79,12 @@ typedef struct {
     double growth, sigmas, scale2_min, scale2_max, model_error2, extent2, ridge;
 } FitLimits;
 
+typedef struct {
+    Array band, slope, taps, factors, rows, g, limit;
+    int iterations, has_squares;
+    double constant, tolerance, dual_residual_max, step_fraction;
+} Programme;
+
 /* What they do is said in _compiled.pyi. */
 void warp_bicubic(Array source, Array x, Array y, const float *node_row, const float *node_col, Array out, int deep,
                   float *scratch); /* 10 rows, each 2 LANES longer than one of `out` */
@@ -100,3 +106,4 @@ int fit_mesh(Array points, Array residuals, const double *trust, Array scales, A
 int band_factorise(Array band);
 void band_solve(Array factor, double *x);
 void band_multiply(Array band, const double *x, double *sums);
+double interior_point(Programme programme, double *state, double *scratch); /* the band, and 3 states */

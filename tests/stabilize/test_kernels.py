@@ -20,11 +20,14 @@ from stabilize.motion.sources.klt import klt
 from stabilize.motion.tracking.corners import corners
 from stabilize.motion.tracking.levels import combine_levels
 from stabilize.motion.tracking.lucas_kanade import contrast_pyramid, track_points
+from stabilize.path.crop_solver import interior_point
 from stabilize.rendering.warp.cpu_backend import CpuWarp
 from stabilize.settings import RenderConfig
 from stabilize.video.decode.downscale import downscale_plane
 from stabilize.video.frame import Frame
 from stabilize.video.pixel_formats import LAYOUTS
+from tests.stabilize.path.shaking_camera import shaky_steps
+from tests.stabilize.path.test_path_interior_point import ABSOLUTE, SQUARED, two_path_problem
 
 REASON = kernel_status().reason or ""
 # A failed build is silent, so CI must tell it from a processor that cannot run the kernels.
@@ -247,3 +250,13 @@ def test_banded_matrices_behave_like_full_ones(height, size):
             banded.factorise(-band)
 
     with_and_without(check)
+
+
+@built
+@pytest.mark.parametrize("frames", [4, 41])
+@pytest.mark.parametrize("squared", [ABSOLUTE, SQUARED, (False, True, False, True, True)])
+def test_the_path_solver_finds_the_same_poses(frames, squared):
+    problem = two_path_problem(shaky_steps(frames, 1), squared)
+    compiled, plain = with_and_without(lambda: interior_point.solve(problem))
+    assert np.abs(plain[:, 0] - problem.start).max() > 0.01
+    np.testing.assert_allclose(compiled, plain, atol=1e-6)

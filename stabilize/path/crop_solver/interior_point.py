@@ -18,6 +18,7 @@ from itertools import combinations_with_replacement
 
 import numpy as np
 
+from stabilize import kernels
 from stabilize.core import Float
 from stabilize.errors import SolveError
 from stabilize.fields import banded
@@ -26,7 +27,7 @@ from stabilize.path.crop_solver.differences import Difference
 
 ITERATIONS_MAX = 60
 ACCEPTED_GAP_MAX = 1e-2  # mean complementarity against the objective, after the last iteration
-DUAL_RESIDUAL_MAX = 0.05  # relative to the cost, at convergence
+DUAL_RESIDUAL_MAX = 0.05  # relative to the largest cost if there is one, at convergence
 STEP_FRACTION = 0.9  # of the way to the nearest boundary
 WEIGHT_MIN = 1e-6  # a weight of 0 would leave no interior
 NOT_CONVERGED = "the path solver did not converge: try another --smoothness, and report the clip"
@@ -108,6 +109,8 @@ class _System:
                 self.constant -= term.floor
         self.weight = _stack([term.weight for term in self.absolutes])
         self.offset = _stack([to_real(term.difference.offset) for term in self.absolutes])
+        self.has_squares = len(self.absolutes) < len(problem.terms)
+        self.dual_residual_max = DUAL_RESIDUAL_MAX * (float(np.abs(problem.cost).max()) or 1.0)
 
     def linear(self, poses: Float) -> Float:
         """Apply the absolute terms, without their offsets, to poses (n, k, 4); return (M, 4)."""
@@ -220,17 +223,17 @@ def _newton(system: _System, s: _State, gradient: Float, residual: Float) -> Cal
 
 
 def _dual_residual(system: _System, s: _State, gradient: Float) -> float:
-    """Return the largest component of the dual residual, relative to the largest cost if there is one."""
+    """Return the largest component of the dual residual."""
     rest = gradient + system.adjoint(s.y)
     rest[:, 0] += s.multiplier @ system.problem.g
-    return float(np.abs(rest).max()) / (float(np.abs(system.problem.cost).max()) or 1.0)
+    return float(np.abs(rest).max())
 
 
 def _advance(system: _System, s: _State, step: _State) -> _State:
     """Take as much of a step as stays inside. Squares tie the primal and the dual step length together."""
     primal = _step_length((s.slack, step.slack), (s.u, step.u), (s.v, step.v))
     dual = _step_length((s.multiplier, step.multiplier), (system.weight - s.y, -step.y), (system.weight + s.y, step.y))
-    if len(system.absolutes) < len(system.problem.terms):
+    if system.has_squares:
         primal = dual = min(primal, dual)
     u, v, y = s.u + primal * step.u, s.v + primal * step.v, s.y + dual * step.y
     slack, multiplier = s.slack + primal * step.slack, s.multiplier + dual * step.multiplier
@@ -242,6 +245,56 @@ def _step_length(*pairs: tuple[Float, Float]) -> float:
     return STEP_FRACTION / max(float(np.max(-step / value, initial=STEP_FRACTION)) for value, step in pairs)
 
 
+def _iterate(system: _System, state: _State, tolerance: float) -> tuple[Float, float]:
+    """Return the last poses, and their gap relative to the objective: 0 at convergence, NaN on failure."""
+    for _ in range(ITERATIONS_MAX):
+        poses, mu = state.poses, _mean_complementarity(system, state)
+        gradient = banded.multiply(system.band, poses.ravel()).reshape(poses.shape) + system.slope
+        residual = system.linear(poses) + system.offset
+        objective = np.sum(poses * (gradient + system.slope)) / 2 + np.sum(system.weight * np.abs(residual))
+        scale = max(abs(float(objective) + system.constant) / system.problem.start.size, 1e-9)
+        if not np.isfinite(mu + objective):
+            return poses, np.nan
+        if mu < tolerance * scale and _dual_residual(system, state, gradient) < system.dual_residual_max:
+            return poses, 0.0
+        step = _newton(system, state, gradient, residual)
+        affine = step(0.0, None)
+        target = mu * (_mean_complementarity(system, _advance(system, state, affine)) / mu) ** 3
+        state = _advance(system, state, step(max(target, 1e-3 * tolerance * scale), affine))
+    return state.poses, mu / scale
+
+
+def _iterate_in_kernel(system: _System, s: _State, tolerance: float) -> tuple[Float, float]:
+    """`_iterate` without the interpreter lock, so that several problems can be solved at once."""
+    problem, differences = system.problem, [term.difference for term in system.absolutes]
+    shape = len(system.weight), max((len(difference.taps) for difference in differences), default=1)
+    taps, factors, row = np.full(shape, -1, np.int32), np.zeros(shape, complex), 0
+    for difference in differences:
+        count, frames = difference.factor.shape
+        places = [tap.frames_ahead * problem.paths + tap.path for tap in difference.taps]
+        taps[row : row + frames, :count] = problem.paths * np.arange(frames)[:, None] + places
+        factors[row : row + frames, :count] = difference.factor.T
+        row += frames
+    state = np.concatenate([part.ravel() for part in (s.poses, s.u, s.v, s.y, s.slack, s.multiplier)])
+    gap = kernels.compiled.interior_point(
+        system.band.T,
+        system.slope.reshape(1, -1),
+        taps,
+        factors.view(float),
+        np.stack([system.weight.ravel(), system.offset.ravel()]),
+        np.ascontiguousarray(problem.g, float),
+        np.ascontiguousarray(problem.limit, float),
+        state[None],
+        ITERATIONS_MAX,
+        system.has_squares,
+        system.constant,
+        tolerance,
+        system.dual_residual_max,
+        STEP_FRACTION,
+    )
+    return state[: s.poses.size].reshape(s.poses.shape).copy(), gap
+
+
 @np.errstate(all="ignore")  # what overflows does not converge, and raises SolveError
 def solve(problem: Problem, tolerance: float = 1e-5) -> Float:
     """Return the optimal poses (n, k, 4). The first path is strictly inside the constraints.
@@ -250,22 +303,8 @@ def solve(problem: Problem, tolerance: float = 1e-5) -> Float:
     inside, or if the iteration does not converge.
     """
     system = _System(problem)
-    state = _initial_state(system)
-    for _ in range(ITERATIONS_MAX):
-        poses, mu = state.poses, _mean_complementarity(system, state)
-        gradient = banded.multiply(system.band, poses.ravel()).reshape(poses.shape) + system.slope
-        residual = system.linear(poses) + system.offset
-        objective = np.sum(poses * (gradient + system.slope)) / 2 + np.sum(system.weight * np.abs(residual))
-        scale = max(abs(float(objective) + system.constant) / problem.start.size, 1e-9)
-        if not (np.isfinite(mu + scale) and np.isfinite(poses).all()):
-            raise SolveError(NOT_CONVERGED)
-        if mu < tolerance * scale and _dual_residual(system, state, gradient) < DUAL_RESIDUAL_MAX:
-            return poses
-        step = _newton(system, state, gradient, residual)
-        affine = step(0.0, None)
-        target = mu * (_mean_complementarity(system, _advance(system, state, affine)) / mu) ** 3
-        state = _advance(system, state, step(max(target, 1e-3 * tolerance * scale), affine))
+    poses, gap = (_iterate_in_kernel if kernels.USED else _iterate)(system, _initial_state(system), tolerance)
     # Every iterate lies inside the crop, so one that is near the optimum is accepted.
-    if mu > ACCEPTED_GAP_MAX * scale or not np.isfinite(state.poses).all():
+    if not (gap <= ACCEPTED_GAP_MAX and np.isfinite(poses).all()):
         raise SolveError(NOT_CONVERGED)
-    return state.poses
+    return poses

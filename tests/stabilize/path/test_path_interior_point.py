@@ -13,7 +13,7 @@ from stabilize.path.crop_solver.differences import between_paths, differences
 from tests.stabilize.path.shaking_camera import shaky_steps
 
 
-def _problem(step: np.ndarray, squared: tuple[bool, ...]) -> ip.Problem:
+def two_path_problem(step: np.ndarray, squared: tuple[bool, ...]) -> ip.Problem:
     """Differences of three orders of the crop's path, and its distance from another path, with its own."""
     n = len(step) + 1
     by_order = differences(to_complex(step), np.ones(n - 1))
@@ -50,7 +50,7 @@ ABSOLUTE, SQUARED = (False,) * 5, (True,) * 5
 def test_the_optimum_is_that_of_an_independent_solver(seed: int, squared: tuple[bool, ...]) -> None:
     """As a quadratic programme: absolute values r = u - v with u and v not negative, squares r = s."""
     n = 40
-    problem = _problem(shaky_steps(n, seed), squared)
+    problem = two_path_problem(shaky_steps(n, seed), squared)
     A = sp.csc_matrix(np.vstack([_dense(t, n) for t in problem.terms]))
     c = np.concatenate([to_real(t.difference.offset).ravel() for t in problem.terms])
     w = np.concatenate([t.weight.ravel() for t in problem.terms])
@@ -77,7 +77,7 @@ def test_the_optimum_is_that_of_an_independent_solver(seed: int, squared: tuple[
 
 
 def test_least_squares_without_active_limits_has_the_closed_form() -> None:
-    problem = _problem(shaky_steps(40, 3, shake=0.001), SQUARED)
+    problem = two_path_problem(shaky_steps(40, 3, shake=0.001), SQUARED)
     wide = ip.Problem(problem.terms, np.zeros((40, 4)), problem.g, problem.limit + 100, problem.start)
     solved = ip.solve(wide, tolerance=1e-10)
     for term in wide.terms:  # a path that undoes the camera has no difference of any order
