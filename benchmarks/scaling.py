@@ -138,7 +138,8 @@ def report(name: str, phases: Sequence[Phase], peak_mb: float, cores: int, trans
     for phase in phases:
         print(
             f"    {phase.name:10} CPU {phase.total_s:6.2f} s, main thread {phase.main_s:5.2f},",
-            f"busiest thread {phase.busiest_s:5.2f}, lock {phase.lock_s:5.2f}; projected {phase.projected_s(cores):5.2f}",
+            f"busiest thread {phase.busiest_s:5.2f}, lock {phase.lock_s:5.2f};",
+            f"projected {phase.projected_s(cores):5.2f}",
             flush=True,
         )
 

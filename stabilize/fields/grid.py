@@ -6,6 +6,7 @@ from functools import lru_cache
 
 import numpy as np
 
+from stabilize import kernels
 from stabilize.core import Float, Float16, Float32
 
 
@@ -21,6 +22,11 @@ def node_positions(rows: int, cols: int, half_extent: tuple[float, float]) -> Fl
 def sample(values: Float | Float32 | Float16, points: Float, half_extent: tuple[float, float]) -> Float:
     """Bilinear values of grids (n, rows, cols, 2) at points (n, p, 2) in units; clamped at the edges."""
     n, rows, cols, _ = values.shape
+    if kernels.USED and points.size and len(points) == n:
+        grids, at = (np.require(one, np.float64, "CA").reshape(n, -1) for one in (values, points))
+        out = np.empty(points.shape)
+        kernels.compiled.sample_grids(grids, at, out.reshape(n, -1), cols, *half_extent)
+        return out
     u = np.clip((points[..., 0] / half_extent[0] + 1) / 2 * (cols - 1), 0, cols - 1)
     v = np.clip((points[..., 1] / half_extent[1] + 1) / 2 * (rows - 1), 0, rows - 1)
     left, top = np.minimum(u.astype(np.intp), cols - 2), np.minimum(v.astype(np.intp), rows - 2)

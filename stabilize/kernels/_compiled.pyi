@@ -57,6 +57,9 @@ def transfer_points(H: Float, points: Float, out: Float, /) -> None:
 def transfer_errors(H: Float, prev: Float, next_: Float, out: Float, /) -> None:
     """Write the distances (1, k) between `prev` (k, 2), mapped by `H` (1, 9), and `next_`."""
 
+def sample_grids(grids: Float, points: Float, out: Float, cols: int, half_width: float, half_height: float, /) -> None:
+    """Write the bilinear values (n, 2 p) of grids (n, 2 rows cols) at points (n, 2 p), as `fields.grid.sample`."""
+
 def fit_group(prev: Float, next_: Float, weight: Float, scales: Float, H: Float, /) -> None:
     """Move `H` (1, 9) from the identity to the median shift of matches (k, 2) with a `weight` (1, k).
 
@@ -71,6 +74,7 @@ def fit_homography(
     next_: Float,
     trust: Float,
     priors: Float,
+    scales2: Float,
     residual: Float,
     weight: Float,
     equations: Float,
@@ -79,9 +83,10 @@ def fit_homography(
 ) -> bool:
     """Reweight matches (k, 2) from their `residual` (k, 2), as `_reweighted` of `motion.fitting.homography`.
 
-    `trust` (2, k) holds their precision and variance, and `limits` the members of `FitLimits` in kernels.h. Updates the
-    residual, and writes the `weight` (1, k) and the `equations` (9, 8): the normal matrix above the solution. Returns
-    False if the matrix is not positive definite.
+    `trust` (2 + m, k) holds their precision, their variance and m basis functions; `scales2` (1, iterations) the
+    squared scale of each iteration, or 0 to estimate it; `limits` the members of `FitLimits` in kernels.h. Updates the
+    residual, and writes the `weight` (1, k) and the `equations` (9 + 2 m, 8 + 2 m): the normal matrix above the
+    solution. Returns False if the matrix is not positive definite.
     """
 
 def fit_mesh(points: Float, residuals: Float, trust: Float, scales: Float, bending: Float, values: Float, /) -> bool:

@@ -64,6 +64,7 @@ static inline int clamp(int value, int low, int high) { return value < low ? low
 #define BLOCK 5 /* over which a corner's gradients are summed */
 #define MEAN_SIDE_MAX 16 /* of a block whose sum has 16 bits */
 #define LEVELS_MAX 8 /* of a pyramid */
+#define TERMS_MAX 17 /* basis functions that are fitted with a homography: the longer side of a mesh */
 
 typedef struct {
     int iterations, edge;
@@ -75,8 +76,7 @@ typedef struct {
 } ErrorModel;
 
 typedef struct {
-    int iterations;
-    double growth, sigmas, scale2_min, scale2_max, model_error2, extent2, ridge;
+    double growth, sigmas, scale2_min, scale2_max, model_error2, extent2, ridge, term_ridge;
 } FitLimits;
 
 typedef struct {
@@ -96,11 +96,12 @@ void block_means(Array plane, Array out, uint16_t *scratch); /* a row */
 void area_means(Array plane, Array out, int deep, int64_t *scratch); /* 3 rows of zeros, each one longer */
 void transfer_points(const double *H, Array points, Array out);
 void transfer_errors(const double *H, Array prev, Array next, double *out);
+void sample_grids(Array grids, int cols, Array points, double half_width, double half_height, Array out);
 void fit_group(Array prev, Array next, const double *trust, Array scales, double *H, double *scratch); /* 2 per match */
 void score_similarities(Array prev, Array flow, const double *tolerance2, Array similarities, Array nearness,
                         float *scratch); /* 5 per match */
-int fit_homography(Array prev, Array next, Array trust, Array priors, FitLimits limits, Array residual, double *weight,
-                   Array equations);
+int fit_homography(Array prev, Array next, Array trust, Array priors, Array scales2, FitLimits limits, Array residual,
+                   double *weight, Array equations);
 int fit_mesh(Array points, Array residuals, const double *trust, Array scales, Array bending, Array values,
              double *scratch); /* `bending` and `values` again */
 int band_factorise(Array band);

@@ -170,7 +170,7 @@ static PyObject *call_area_means(PyObject *module, PyObject *arguments) {
     return release(&given, fit);
 }
 
-/* The next five keep the interpreter lock: they take less time than getting it back would. */
+/* The next six keep the interpreter lock: they take less time than getting it back would. */
 static PyObject *call_transfer_points(PyObject *module, PyObject *arguments) {
     Arguments given = {0};
     PyObject **o = given.objects;
@@ -188,6 +188,20 @@ static PyObject *call_transfer_errors(PyObject *module, PyObject *arguments) {
     Array *a = given.arrays, H = a[0], prev = a[1], next = a[2], out = a[3];
     fit = fit && has_shape(H, 1, 9) && are_matches(prev, next, out);
     if (fit) transfer_errors(ROW(double, H, 0), prev, next, ROW(double, out, 0));
+    return release(&given, fit);
+}
+
+static PyObject *call_sample_grids(PyObject *module, PyObject *arguments) {
+    Arguments given = {0};
+    PyObject **o = given.objects;
+    int cols;
+    double half_width, half_height;
+    int fit = PyArg_ParseTuple(arguments, "OOOidd", o, o + 1, o + 2, &cols, &half_width, &half_height) &&
+              hold(&given, "ddd", 1);
+    Array *a = given.arrays, grids = a[0], points = a[1], out = a[2];
+    fit = fit && cols >= 2 && cols <= grids.cols / 4 && points.rows == grids.rows && points.cols % 2 == 0 &&
+          has_shape(out, points.rows, points.cols);
+    if (fit) sample_grids(grids, cols, points, half_width, half_height, out);
     return release(&given, fit);
 }
 
@@ -217,14 +231,17 @@ static PyObject *call_fit_homography(PyObject *module, PyObject *arguments) {
     Arguments given = {0};
     PyObject **o = given.objects;
     FitLimits l;
-    int fit = PyArg_ParseTuple(arguments, "OOOOOOOiddddddd", o, o + 1, o + 2, o + 3, o + 4, o + 5, o + 6, &l.iterations,
-                               &l.growth, &l.sigmas, &l.scale2_min, &l.scale2_max, &l.model_error2, &l.extent2, &l.ridge) &&
-              hold(&given, "ddddddd", 3);
-    Array *a = given.arrays, prev = a[0], next = a[1], trust = a[2], priors = a[3], residual = a[4], weight = a[5];
-    Array equations = a[6];
-    fit = fit && are_matches(prev, next, weight) && has_shape(trust, 2, prev.rows) && has_shape(priors, 16, 8) &&
-          has_shape(residual, prev.rows, 2) && has_shape(equations, 9, 8);
-    int definite = fit && fit_homography(prev, next, trust, priors, l, residual, ROW(double, weight, 0), equations);
+    int fit = PyArg_ParseTuple(arguments, "OOOOOOOOdddddddd", o, o + 1, o + 2, o + 3, o + 4, o + 5, o + 6, o + 7, &l.growth,
+                               &l.sigmas, &l.scale2_min, &l.scale2_max, &l.model_error2, &l.extent2, &l.ridge,
+                               &l.term_ridge) &&
+              hold(&given, "dddddddd", 3);
+    Array *a = given.arrays, prev = a[0], next = a[1], trust = a[2], priors = a[3], scales2 = a[4], residual = a[5];
+    Array weight = a[6], equations = a[7];
+    int terms = trust.rows - 2;
+    fit = fit && are_matches(prev, next, weight) && terms >= 0 && terms <= TERMS_MAX && trust.cols == prev.rows &&
+          has_shape(priors, 16, 8) && scales2.rows == 1 && has_shape(residual, prev.rows, 2) &&
+          has_shape(equations, 9 + 2 * terms, 8 + 2 * terms);
+    int definite = fit && fit_homography(prev, next, trust, priors, scales2, l, residual, ROW(double, weight, 0), equations);
     Py_XDECREF(release(&given, fit));
     return fit ? PyBool_FromLong(definite) : NULL;
 }
@@ -314,6 +331,7 @@ static PyMethodDef functions[] = {
     {"area_means", call_area_means, METH_VARARGS, NULL},
     {"transfer_points", call_transfer_points, METH_VARARGS, NULL},
     {"transfer_errors", call_transfer_errors, METH_VARARGS, NULL},
+    {"sample_grids", call_sample_grids, METH_VARARGS, NULL},
     {"fit_group", call_fit_group, METH_VARARGS, NULL},
     {"score_similarities", call_score_similarities, METH_VARARGS, NULL},
     {"fit_homography", call_fit_homography, METH_VARARGS, NULL},

@@ -9,6 +9,7 @@ import pytest
 from stabilize import kernels
 from stabilize.core import WarpField
 from stabilize.fields import banded
+from stabilize.fields.grid import sample
 from stabilize.kernels.status import kernel_status
 from stabilize.motion.fitting.homography import Hypotheses, WeightedMatches, fit_homography
 from stabilize.motion.fitting.mesh import fit_mesh
@@ -143,7 +144,8 @@ def test_levels_are_combined_as_by_numpy(still):
 
 @built
 @pytest.mark.parametrize(("count", "extent"), [(1, 1.0), (12, 1.0), (500, 1.0), (500, 0.1)])
-def test_the_homography_is_fitted_as_by_numpy(count, extent):
+@pytest.mark.parametrize("terms", [0, 17])
+def test_the_homography_is_fitted_as_by_numpy(count, extent, terms):
     rng, pixel = np.random.default_rng(6), 1 / 320
     prev = rng.uniform(-extent, extent, (count, 2)) @ (1, 1j)
     next_ = prev * (1.004 + 0.01j) / (1 + 0.003 * prev.real) + 0.02 + rng.normal(0, 0.1 * pixel, (count, 2)) @ (1, 1j)
@@ -151,12 +153,15 @@ def test_the_homography_is_fitted_as_by_numpy(count, extent):
     matches = WeightedMatches(prev, next_, (rng.uniform(0.05, 0.3, count) * pixel) ** 2, rng.random(count), pixel)
 
     def fit():
-        return fit_homography(matches, Hypotheses(matches, matches.weight, PARAMETERS).best(matches.weight), PARAMETERS)
+        start = Hypotheses(matches, matches.weight, PARAMETERS).best(matches.weight)
+        hats = np.maximum(1 - np.abs((prev.imag + 1) / 2 * (terms - 1) - np.arange(terms)[:, None]), 0)
+        return fit_homography(matches, start, PARAMETERS, *((hats, (1.0, 0.5, 0.2)) if terms else ()))
 
     compiled, plain = with_and_without(fit)
     assert np.abs(compiled.residual[::3]).max() < 0.5 * pixel
     np.testing.assert_allclose(compiled.H_next_prev, plain.H_next_prev, atol=1e-7)
     np.testing.assert_allclose(compiled.residual, plain.residual, atol=1e-7)
+    np.testing.assert_allclose(compiled.term, plain.term, atol=1e-7)
     assert compiled.variance == pytest.approx(plain.variance, rel=1e-4)
 
 
@@ -260,3 +265,13 @@ def test_the_path_solver_finds_the_same_poses(frames, squared):
     compiled, plain = with_and_without(lambda: interior_point.solve(problem))
     assert np.abs(plain[:, 0] - problem.start).max() > 0.01
     np.testing.assert_allclose(compiled, plain, atol=1e-6)
+
+
+@built
+@pytest.mark.parametrize("shape", [(1, 2, 2), (3, 10, 17), (2, 17, 10)])
+@pytest.mark.parametrize("dtype", [np.float16, np.float64])
+def test_grids_are_sampled_alike(shape, dtype):
+    rng = np.random.default_rng(0)
+    grids, points = rng.normal(size=(*shape, 2)).astype(dtype), rng.uniform(-1.2, 1.2, (shape[0], 50, 2))
+    points[:, :2] = (-1, -0.6), (1, 0.6)
+    np.testing.assert_allclose(*with_and_without(lambda: sample(grids, points, (1.0, 0.6))), atol=1e-12)

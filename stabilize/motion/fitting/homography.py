@@ -26,6 +26,7 @@ ANCHOR, EXTENT2_MIN = 0.012, 0.06  # weight against bending, where the inliers' 
 _SHEARS = np.array([[1, 0, 0, 0, -1, 0, 0, 0], [0, 1, 0, 1, 0, 0, 0, 0], *np.eye(8)[6:]])
 _DIAGONAL = np.array([1, 0, 0, 0, 1, 0, 0, 0])
 _BENDING, _ZOOM = _SHEARS.T @ _SHEARS, np.outer(_DIAGONAL, _DIAGONAL) / 3
+_IDENTITY = np.eye(3)
 _RIDGE, _TERM_RIDGE = 1e-6, 0.05  # a term without matches is zero
 
 
@@ -118,7 +119,7 @@ def fit_homography(
     independent = min(max(min(total**2 / (weight @ weight) - 6, overlapping), 0.5), 4 * INDEPENDENT_MAX)
     noise2 = spread2 / 4 + weight @ matches.variance / total / SIGMAS**2
     variance = noise2 * total / independent * np.vdot(np.linalg.inv(normal), _FRAME_MOMENTS)
-    H_next_prev, term = np.eye(3), solution[8:].reshape(2, -1)
+    H_next_prev, term = _IDENTITY.copy(), solution[8:].reshape(2, -1)
     H_next_prev.flat[:8] += solution[:8]
     return RobustFit(H_next_prev, term[0] + 1j * term[1], residual, spread2**0.5, float(variance))
 
@@ -136,19 +137,21 @@ def _reweighted(
     scale2_min, scale2_max = inlier2 / 64, (parameters.local_px * pixel) ** 2
     expected2 = inlier2 / 2 + parameters.distortion**2 * median(squared(matches.next - matches.prev))
     priors = np.array([(_BENDING + _ZOOM) / (expected2 * INDEPENDENT_MAX), ANCHOR * _BENDING])
-    if kernels.USED and basis is None and not scales_px:
-        left, weight, equations = residual.copy(), np.empty(len(residual)), np.empty((9, 8))
-        given = as_points(matches.prev), as_points(matches.next), np.array([precision, matches.variance])
-        written = as_points(left), weight[None], equations
-        limits = ITERATIONS_MAX, GROWTH, SIGMAS, scale2_min, scale2_max, model_error2, EXTENT2_MIN, _RIDGE
-        if kernels.compiled.fit_homography(*given, priors.reshape(-1, 8), *written, *limits):
-            return equations[8], equations[:8], weight, left
+    scales2 = (np.array(scales_px or (0.0,) * ITERATIONS_MAX) * pixel) ** 2
+    if kernels.USED:
+        trust = np.array([precision, matches.variance, *(() if basis is None else basis)])
+        unknowns, left, weight = 4 + 2 * len(trust), residual.copy(), np.empty(len(residual))
+        equations = np.empty((unknowns + 1, unknowns))
+        given = as_points(matches.prev), as_points(matches.next), trust, priors.reshape(-1, 8), scales2[None]
+        limits = GROWTH, SIGMAS, scale2_min, scale2_max, model_error2, EXTENT2_MIN, _RIDGE, _TERM_RIDGE
+        if kernels.compiled.fit_homography(*given, as_points(left), weight[None], equations, *limits):
+            return equations[-1], equations[:8, :8], weight, left
     design = _design(matches.prev, matches.next, basis)
     flat, tolerance2 = design.reshape(len(design), -1), SIGMAS**2 * matches.variance
     ridge = np.diag(np.where(np.arange(len(design) - 1) < 8, _RIDGE, _TERM_RIDGE))
     distance2, scale2, total = squared(residual), scale2_min, 0.0
-    for iteration, given_px in enumerate(scales_px or (0,) * ITERATIONS_MAX):
-        weight = precision / (1 + distance2 / (((given_px * pixel) ** 2 or scale2) + tolerance2)) ** 2 + 1e-12
+    for iteration, given2 in enumerate(scales2):
+        weight = precision / (1 + distance2 / ((given2 or scale2) + tolerance2)) ** 2 + 1e-12
         product = (design[:-1] * weight).reshape(len(ridge), -1) @ flat.T
         normal, before, total = product[:, :-1] + ridge, total, weight.sum()
         # Whatever bends a small part of the frame is no evidence for the rest.
@@ -159,7 +162,7 @@ def _reweighted(
         x, y = (flat[-1] - solution @ flat[:-1]).reshape(2, -1)
         distance2 = x * x + y * y
         scale2 = min(max(2 * SIGMAS * (weight @ distance2) / total, scale2_min), scale2_max)
-        if not given_px and iteration >= 2 and total < GROWTH * before:
+        if not given2 and iteration >= 2 and total < GROWTH * before:
             break
     return solution, normal[:8, :8], weight, x + 1j * y
 
