@@ -133,7 +133,7 @@ def batch(
         with file_errors():
             check_target(folder / PAGE, (), _may_replace_page(jobs, folder))
         if scheduler is None:
-            workers = stack.enter_context(processes(at_once, lambda job, step: events.put((job, step))))
+            workers = stack.enter_context(processes(at_once, lambda job, step: events.put((job, step)), len(jobs)))
             memory_max_bytes = memory_max_bytes or usable_memory_bytes()
         else:
             workers = stack.enter_context(cluster(scheduler, at_once))

@@ -55,12 +55,17 @@ class Ended(NamedTuple):
     """Wall time."""
 
 
-def steadied(job: Job, is_stopped: Callable[[], bool], progress: Callable[[Progress], None] | None = None) -> Ended:
-    """Steady a clip in a process of its own, and wait for it; `is_stopped` says when it is no longer wanted."""
+def steadied(
+    job: Job, is_stopped: Callable[[], bool], progress: Callable[[Progress], None] | None = None, processes: int = 1
+) -> Ended:
+    """Stabilise a clip in its own process, one of so many `processes` that share the cores, and wait for it.
+
+    `is_stopped` says when it is no longer wanted.
+    """
     start_s, over = time.monotonic(), threading.Event()
     program = (
         f"from localfiles.processes import owned_message; job = owned_message({CLEAN_UP_S}); "
-        "from stabilize.batches.worker import main; main(job)"
+        f"from stabilize.batches.worker import main; main(job, {processes})"
     )
     with start_python(program, stdout=subprocess.PIPE) as process:
         threading.Thread(target=_stop_when, args=(is_stopped, over, process), daemon=True).start()
@@ -103,10 +108,11 @@ def _stop_when(is_stopped: Callable[[], bool], over: threading.Event, process: s
             return
 
 
-def main(message: bytes) -> None:
+def main(message: bytes, processes: int = 1) -> None:
     """Steady the clip of a message, and say by standard output how far it is and how it ended."""
     try:
         signal.signal(signal.SIGTERM, _stop)  # from here on, any line may raise KeyboardInterrupt
+        prepare_process(processes)
         _answer(message)
     except KeyboardInterrupt:
         os._exit(1)
@@ -154,7 +160,6 @@ def _stabilize(job: Job, progress: StageProgress) -> Report:
 def _run(job: Job, out: BinaryIO) -> Ended:
     from gyro.errors import GyroError
 
-    prepare_process()
     last_s = 0.0
 
     def progress(stage: str, done: int, total: int) -> None:

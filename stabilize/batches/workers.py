@@ -13,6 +13,7 @@ from collections.abc import Callable, Iterator
 from concurrent.futures import CancelledError, Executor, Future, ThreadPoolExecutor
 from contextlib import AbstractContextManager, ExitStack, contextmanager
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -42,12 +43,18 @@ class Workers:
 
 
 @contextmanager
-def processes(clips_max: int | None, progress: Callable[[Job, Progress], None]) -> Iterator[Workers]:
-    """Processes of this machine. `progress` is called in other threads. What runs at the end is stopped."""
+def processes(
+    clips_max: int | None, progress: Callable[[Job, Progress], None], clips: int | None = None
+) -> Iterator[Workers]:
+    """Processes of this machine, for so many `clips` in all if that is known.
+
+    `progress` is called in other threads. What runs at the end is stopped.
+    """
     stop, most = threading.Event(), clips_max or clips_that_fit()
+    run = partial(steadied, is_stopped=stop.is_set, processes=min(most, clips or most))
     with ThreadPoolExecutor(most, "stabilize-clip") as pool:  # each thread only waits for a process
         try:
-            yield Workers(lambda job: pool.submit(steadied, job, stop.is_set, lambda step: progress(job, step)), most)
+            yield Workers(lambda job: pool.submit(run, job, progress=partial(progress, job)), most)
         finally:
             stop.set()
 
@@ -69,7 +76,7 @@ def process_executor(count: int) -> AbstractContextManager[Executor]:
     """Processes of this machine, for parts of one clip. They are started afresh: a program that uses them needs `if
     __name__ == "__main__":`.
     """
-    return process_pool(count, prepare_process)
+    return process_pool(count, partial(prepare_process, count))
 
 
 @contextmanager
@@ -135,4 +142,4 @@ def _on_worker(job: Job) -> Ended:
         task = worker.state.tasks.get(key)
         return task is None or task.state == "cancelled"
 
-    return steadied(job, is_cancelled)
+    return steadied(job, is_cancelled, processes=clips_that_fit())

@@ -19,13 +19,14 @@ from stabilize.motion.sources import SOURCES
 from stabilize.motion.stream import Keep, MotionStream
 from stabilize.motion.tracking.tracks import follow_views
 from stabilize.motion.tracking.view import Shown, View, prepare_view
-from stabilize.runtime.parallel import prefetch
+from stabilize.runtime.parallel import cores, map_in_order, prefetch
 from stabilize.runtime.progress import FrameProgress
 from stabilize.settings import MotionConfig
 from stabilize.video.stereo_packing import Packing
 
 T = TypeVar("T")
 AHEAD_FRAMES = 16  # tracked before they are needed
+PREPARING_THREADS = 2  # find the corners of the next frames while the tracker works, if there are cores for them
 
 
 def estimate_motion(
@@ -135,7 +136,8 @@ def _views(
 ) -> Iterator[View]:
     """Detect and track features, which does not depend on the camera's motion."""
     restarts = None if config.is_undivided else part_starts(time_base, first_pts)
-    return follow_views(map(prepare_view, pictures), SOURCES[config.flow], config.device, restarts)
+    views = map(prepare_view, pictures) if cores() <= 2 else map_in_order(prepare_view, pictures, PREPARING_THREADS)
+    return follow_views(views, SOURCES[config.flow], config.device, restarts)
 
 
 def _counted(views: Iterable[View], progress: FrameProgress | None) -> Iterator[View]:

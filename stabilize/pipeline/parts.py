@@ -11,7 +11,9 @@ from localfiles.old_names import keep_old_names
 from stabilize.config import Config
 from stabilize.core import Motion
 from stabilize.motion.parts import part_count, warm_up_pts
+from stabilize.motion.sources import PARALLEL_SOURCES
 from stabilize.pipeline.analysis import READ_AHEAD_FRAMES, Analyser, analysis_key, duration_s
+from stabilize.pipeline.helper_processes import helper_count
 from stabilize.pipeline.resume import Workers, by_checkpoint, complete_stage
 from stabilize.runtime.parallel import prefetch
 from stabilize.runtime.progress import FrameProgress, StageProgress
@@ -56,7 +58,9 @@ def measure_in_parts(
     key = analysis_key(info, analyser.config, matches, weights_state())
     checkpoints = folder.stage("analyse", key, 1 if is_whole else _checkpoint_count(info))
     task = _AnalysisTask(analyser, checkpoints)
-    warnings = complete_stage(checkpoints, task, info.video.frames, None if is_whole else workers, progress)
+    helpers = helper_count() if config.motion.flow in PARALLEL_SOURCES else 0
+    workers = None if is_whole else workers
+    warnings = complete_stage(checkpoints, task, info.video.frames, workers, progress, helpers=helpers)
     if is_whole:
         motion = load_motion(checkpoints.file(0))[0]
     else:

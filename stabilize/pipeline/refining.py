@@ -9,7 +9,7 @@ from stabilize.config import Config
 from stabilize.core import CameraPath, Motion
 from stabilize.fields.rotation import CameraRotation
 from stabilize.motion.layers.regions import excluded_blocks
-from stabilize.motion.sources import SOURCES
+from stabilize.motion.sources import PARALLEL_SOURCES, SOURCES
 from stabilize.motion.stream import picture_size
 from stabilize.path.lens_correction import LensCorrection
 from stabilize.pipeline.analysis import READERS
@@ -21,8 +21,6 @@ from stabilize.structure.linking import has_tracks, linked_trajectory
 from stabilize.structure.trajectory import Trajectory
 from stabilize.structure.video import analysis_images, video_trajectory
 from stabilize.video.probe import MediaInfo
-
-THREAD_SAFE_FLOWS = ("klt", "dis", "auto")  # a network uses all cores by itself, and a plug-in promises nothing
 
 
 def refine_camera(
@@ -46,7 +44,7 @@ def refine_camera(
     elif config.fuse.depth:
         trajectory = video_trajectory(video, motion, rotation, config.motion, progress)
     excluded = excluded_blocks(motion.geometry, picture_size(motion.geometry, config.motion), config.motion)
-    threads = cores() if config.motion.flow in THREAD_SAFE_FLOWS else 1
+    threads = cores() if config.motion.flow in PARALLEL_SOURCES else 1
     meter = FlowMeter(camera, source.open(config.motion.device), correction, excluded, threads)
     on_frame = (lambda done: progress("refine", done, frames)) if progress else None
     with analysis_images(video, motion, config.motion, READERS[source.needs.pixels]) as images:

@@ -11,10 +11,12 @@ import os
 from collections.abc import Iterable, Iterator
 from concurrent.futures import FIRST_EXCEPTION, Executor, wait
 from dataclasses import dataclass
+from functools import partial
 from itertools import groupby
 from typing import Protocol, TypeVar
 
 from stabilize.config import Config
+from stabilize.pipeline.helper_processes import run_in_helpers
 from stabilize.pipeline.plan import RunPlan
 from stabilize.runtime.progress import RESUME, FrameProgress, StageProgress
 from stabilize.storage.checkpoints import Checkpoints, Defects
@@ -63,6 +65,8 @@ def complete_stage(
     frames: int,
     workers: Workers | None = None,
     progress: StageProgress | None = None,
+    *,
+    helpers: int = 0,
 ) -> tuple[str, ...]:
     """Compute the checkpoints that are missing.
 
@@ -72,6 +76,7 @@ def complete_stage(
         frames: Number of frames of the stage, for `progress`.
         workers: None: this process does all the work.
         progress: Counts the frames of earlier runs, too.
+        helpers: How many `helper_processes` may share the work, if there are no workers.
 
     Returns:
         The warnings of a single pass over the input.
@@ -80,12 +85,16 @@ def complete_stage(
     if done and progress:
         progress(RESUME + checkpoints.stage, frames * len(done) // checkpoints.count, frames)
     on_frame = (lambda count: progress(checkpoints.stage, min(count, frames or count), frames)) if progress else None
-    if workers is not None and not any(defects.has_repaired_pts for defects in done.values()):
-        missing = [number for number in range(checkpoints.count) if number not in done]
+    missing = [number for number in range(checkpoints.count) if number not in done]
+    can_seek = not any(defects.has_repaired_pts for defects in done.values())
+    if can_seek and workers is not None:
         ranges = _ranges(missing, math.ceil(len(missing) / workers.count))
         warnings += _run_on_workers(checkpoints, task, ranges, frames, workers.executor, on_frame)
-        done = _usable(checkpoints)
-    computed: set[int] = set()
+    elif can_seek and min(helpers, len(missing)) > 1:
+        earlier = frames * len(done) // checkpoints.count
+        work = [partial(task, numbers, True) for numbers in _ranges(missing, math.ceil(len(missing) / helpers))]
+        run_in_helpers(work[:helpers], (lambda count: on_frame(earlier + count)) if on_frame else None)
+    done, computed = _usable(checkpoints), set[int]()
     while missing := sorted(set(range(checkpoints.count)) - done.keys() - computed):
         numbers = _ranges(missing, len(missing))[0]
         seek = numbers.start > 0 and not _has_warnings(done)

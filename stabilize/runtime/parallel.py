@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import os
 import queue
 import threading
@@ -18,20 +19,31 @@ K = TypeVar("K", bound=Hashable)
 S = TypeVar("S")
 T = TypeVar("T")
 
-THREADS_MAX = 8  # each needs about 25 MB of memory
+THREADS_MAX = 16  # each needs about 25 MB of memory
 _START_TIMEOUT_S = 2.0  # a thread that has not started by then never will
+_processes = 0  # of ours that share the cores, once `prepare_process` has been called; global like the cores
 
 
 def cores() -> int:
-    """Return the number of threads for computation: the CPU cores this process may use, at most THREADS_MAX."""
-    return min(usable_cores(), THREADS_MAX)
+    """Return the number of threads for computation: this process's part of the CPU cores, at most THREADS_MAX."""
+    usable = usable_cores()
+    # With two, a process can use the gaps that the others leave.
+    return min(usable, max(math.ceil(usable / max(_processes, 1)), 2), THREADS_MAX)
 
 
-def prepare_process() -> None:
-    """Configure a process that we own. OpenCV gets one thread, which is faster because the stages run in parallel.
+def is_own_process() -> bool:
+    """Return whether this process is one of our commands, and not a program that uses the library."""
+    return _processes > 0
 
-    If PyTorch is loaded later, its threads wait without spinning, so that they do not starve other work.
+
+def prepare_process(processes: int = 1) -> None:
+    """Configure a process that we own, one of so many that share the cores.
+
+    OpenCV gets one thread, which is faster because the stages run in parallel. If PyTorch is loaded later, its threads
+    wait without spinning, so that they do not starve other work.
     """
+    global _processes  # noqa: PLW0603
+    _processes = processes
     import cv2
 
     from stabilize.runtime import heap

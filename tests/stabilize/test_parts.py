@@ -45,6 +45,7 @@ def short_parts(monkeypatch: pytest.MonkeyPatch) -> None:
     """Parts of 0.8 s after a warm-up of 0.2 s."""
     monkeypatch.setattr(motion.parts, "PART_S", 0.8)
     monkeypatch.setattr(motion.parts, "WARM_UP_S", 0.2)
+    monkeypatch.setattr(parts, "helper_count", lambda: 0)  # other processes have the usual lengths
 
 
 def pictures(file: Path) -> list[tuple[int, int, tuple[bytes, ...]]]:

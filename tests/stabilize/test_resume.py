@@ -30,6 +30,7 @@ def short_checkpoints(monkeypatch):
     """Analysis parts of 18 frames and segments of 12, at 30 frames/s."""
     monkeypatch.setattr("stabilize.motion.parts.PART_S", 0.6)
     monkeypatch.setattr("stabilize.motion.parts.WARM_UP_S", 0.1)
+    monkeypatch.setattr("stabilize.pipeline.parts.helper_count", lambda: 0)  # other processes have the usual lengths
     monkeypatch.setattr(segments, "ONE_PASS_S", 0.4)
     monkeypatch.setattr(segments, "SEGMENT_S", 0.41)
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import re
 import threading
 from collections.abc import Callable, Generator, Iterator
@@ -18,10 +19,10 @@ import cv2
 import numpy as np
 
 from localfiles.reading import PathLike
-from localfiles.resources import usable_cores
 from stabilize.core import UInt8
 from stabilize.core.geometry import NO_BARS, Bars
 from stabilize.errors import InputError
+from stabilize.runtime.parallel import cores
 from stabilize.video.buffers import convert_decoded, frame_layout, plane_views, to_packed
 from stabilize.video.decode.completeness import DecodeRecord, Missing
 from stabilize.video.decode.container import check_size, decoder_of, has_placeholder_length, open_container, pick_video
@@ -39,7 +40,8 @@ from stabilize.video.tracks import PassedTracks
 
 T = TypeVar("T")
 _THREADS_MAX = 8  # each has a frame in memory
-_SINGLE_THREAD_PIXELS_MAX = 1920 * 1088  # up to this size, one thread decodes fast enough for the rest
+_PIXELS_PER_THREAD = 640 * 540  # that one thread decodes as fast as the analysis takes frames
+_SINGLE_THREAD_PIXELS_MAX = 1920 * 1088  # up to this size, the other stages keep a second core busy
 _LIVE_RECORD_FRAMES = 100_000  # after which it is counted what is missing, and forgotten: live video has no end
 _END_GAP_S_MAX = 0.5  # tolerated difference between the last frame and the duration in the header
 Source = PathLike | MediaInfo | OpenInput  # a probed file must not have changed since
@@ -312,8 +314,10 @@ def _check_increasing(frames: Iterator[Any]) -> Iterator[tuple[int, Any]]:
 
 
 def _threads(width: int, height: int) -> int:
-    """Return the number of decoder threads. With several, FFmpeg does not flag every damaged frame."""
-    return 1 if width * height <= _SINGLE_THREAD_PIXELS_MAX else min(usable_cores(), _THREADS_MAX)
+    """Return the number of decoder threads. Only how FFmpeg conceals and flags damaged frames depends on it."""
+    if cores() <= 2 and width * height <= _SINGLE_THREAD_PIXELS_MAX:
+        return 1
+    return max(1, min(cores(), _THREADS_MAX, math.ceil(width * height / _PIXELS_PER_THREAD)))
 
 
 def _header_frames(container: Any, stream: Any) -> int | None:

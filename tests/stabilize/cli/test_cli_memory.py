@@ -66,7 +66,6 @@ def test_other_errors_of_those_libraries_stay_internal():
 
 
 def test_a_batch_worker_gives_the_same_message(monkeypatch):
-    monkeypatch.setattr(worker, "prepare_process", lambda: None)
     monkeypatch.setattr(worker, "_stabilize", numpy_fails)
     ended = worker._run(None, io.BytesIO())
     assert ended.status == "failed" and describe(MemoryError(), debug=False) == (ended[2], EXIT_CODE)

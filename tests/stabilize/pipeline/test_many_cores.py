@@ -1,0 +1,114 @@
+"""More cores bring more threads and processes, and change no result."""
+
+from __future__ import annotations
+
+from dataclasses import asdict
+from fractions import Fraction
+from itertools import islice
+
+import av
+import numpy as np
+import psutil
+import pytest
+
+from stabilize import Config
+from stabilize.config import with_settings
+from stabilize.pipeline import analyse, helper_processes, parts, stabilize_video
+from stabilize.pipeline.source import select_video
+from stabilize.runtime import parallel
+from stabilize.storage.checkpoints import CheckpointFolder
+from stabilize.video.decode import reader
+from tests.short_clips import small_pictures
+
+FRAMES = 64
+
+
+def write_walk(file, rate):
+    images = list(small_pictures("walk", FRAMES, (160, 96)))
+    with av.open(str(file), "w") as out:
+        stream = out.add_stream("libx264", rate=rate, options={"g": "8"}, width=160, height=96)
+        stream.time_base = stream.codec_context.time_base = 1 / rate
+        for image in images:
+            out.mux(stream.encode(av.VideoFrame.from_ndarray(image, format="rgb24")))
+        out.mux(stream.encode())
+    return file
+
+
+@pytest.fixture(scope="module")
+def long_clip(tmp_path_factory):
+    """Over two minutes, so three parts, at one frame in two seconds."""
+    return write_walk(tmp_path_factory.mktemp("long") / "walk.mp4", Fraction(1, 2))
+
+
+@pytest.fixture
+def pretend_cores(monkeypatch):
+    def pretend(count, processes=1):
+        monkeypatch.setattr(parallel, "usable_cores", lambda: count)
+        monkeypatch.setattr(parallel, "_processes", processes)
+
+    monkeypatch.setattr(reader, "_PIXELS_PER_THREAD", 1000)
+    monkeypatch.setattr(helper_processes, "total_memory_bytes", lambda: 32 << 30)
+    return pretend
+
+
+def measure_in_parts(clip, folder, progress=None):
+    with CheckpointFolder(folder / "out.mp4") as checkpoints:
+        return parts.measure_in_parts(select_video(clip, Config()), Config(), progress, True, folder=checkpoints)[0]
+
+
+def test_the_output_does_not_depend_on_the_cores(tmp_path, pretend_cores):
+    clip, config = write_walk(tmp_path / "walk.mp4", Fraction(30)), with_settings(Config(), ["encode.codec=ffv1"])
+    outputs = []
+    for count in (1, 16):
+        pretend_cores(count)
+        stabilize_video(clip, tmp_path / f"{count}.mkv", config)
+        frames = reader.read_frames(tmp_path / f"{count}.mkv")
+        outputs.append([plane.tobytes() for frame in frames for plane in frame.planes])
+    assert len(outputs[0]) == 3 * FRAMES and outputs[0] == outputs[1]
+
+
+@pytest.mark.timeout(60)
+def test_a_decoder_with_many_threads_can_stop_at_any_frame(long_clip, pretend_cores):
+    pretend_cores(16)
+    for wanted in range(FRAMES):
+        with reader.read_frames(long_clip) as frames:
+            assert len(list(islice(frames, wanted))) == wanted
+
+
+def test_helpers_measure_the_motion_of_one_process(long_clip, tmp_path, pretend_cores, monkeypatch):
+    pretend_cores(1)
+    alone = analyse(long_clip, Config())
+    pretend_cores(9)
+    monkeypatch.setattr(parts.Analyser, "estimate", None)  # only the helpers can do the work
+    counts = []
+    found = measure_in_parts(long_clip, tmp_path, lambda stage, done, total: counts.append(done))
+    np.testing.assert_equal(asdict(found), asdict(alone))
+    assert counts == sorted(counts) and counts[-1] == FRAMES
+
+
+def test_the_work_of_a_helper_that_fails_is_done_without_it(long_clip, tmp_path, pretend_cores, monkeypatch):
+    pretend_cores(9)
+    monkeypatch.setattr(helper_processes, "_PROGRAM", "raise MemoryError")
+    assert len(measure_in_parts(long_clip, tmp_path).timeline) == FRAMES
+
+
+def test_helpers_end_with_an_interrupted_run(long_clip, tmp_path, pretend_cores):
+    before, helpers = set(psutil.Process().children()), set()
+
+    def interrupt(stage, done, total):
+        helpers.update(set(psutil.Process().children()) - before)
+        raise KeyboardInterrupt
+
+    pretend_cores(9)
+    with pytest.raises(KeyboardInterrupt):
+        measure_in_parts(long_clip, tmp_path, interrupt)
+    assert len(helpers) == 3 and not any(helper.is_running() for helper in helpers)
+
+
+@pytest.mark.parametrize(
+    ("usable", "processes", "threads", "helpers"),
+    [(1, 1, 1, 0), (2, 2, 2, 0), (16, 0, 16, 0), (16, 1, 16, 5), (16, 8, 2, 0), (128, 1, 16, 5)],
+)
+def test_processes_share_the_cores(pretend_cores, usable, processes, threads, helpers):
+    pretend_cores(usable, processes)
+    assert (parallel.cores(), helper_processes.helper_count()) == (threads, helpers)
