@@ -122,7 +122,7 @@ def test_results_that_cannot_be_assigned_are_refused(results, message):
         pairs("NUS", *results)
 
 
-def stabilise_here(job, *_):
+def stabilise_here(job, **_):
     return Ended("done", stabilize.stabilize_video(job.source, job.target, job.config), "")
 
 

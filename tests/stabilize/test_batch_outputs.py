@@ -26,7 +26,7 @@ SMOOTHER = with_settings(Config(), ["path.smoothness_s=2"])
 def copying_workers(tmp_path, monkeypatch):
     """The result of a clip is a copy of it."""
 
-    def copy(job, *_):
+    def copy(job, **_):
         write_bytes(job.target, b"".join(map(Path.read_bytes, job.videos)), overwrite=job.config.encode.overwrite)
         return Ended("done", None, "")
 

@@ -28,7 +28,7 @@ from stabilize.video.decode.downscale import downscale_plane
 from stabilize.video.frame import Frame
 from stabilize.video.pixel_formats import LAYOUTS
 from tests.stabilize.path.shaking_camera import shaky_steps
-from tests.stabilize.path.test_path_interior_point import ABSOLUTE, SQUARED, two_path_problem
+from tests.stabilize.path.two_paths import ABSOLUTE, SQUARED, two_path_problem
 
 REASON = kernel_status().reason or ""
 # A failed build is silent, so CI must tell it from a processor that cannot run the kernels.

@@ -11,22 +11,7 @@ from stabilize.fields.similarity import compose, inverse, to_complex, to_real
 from stabilize.path.crop_solver import interior_point as ip
 from stabilize.path.crop_solver.differences import between_paths, differences
 from tests.stabilize.path.shaking_camera import shaky_steps
-
-
-def two_path_problem(step: np.ndarray, squared: tuple[bool, ...]) -> ip.Problem:
-    """Differences of three orders of the crop's path, and its distance from another path, with its own."""
-    n = len(step) + 1
-    by_order = differences(to_complex(step), np.ones(n - 1))
-    parts = (*by_order, between_paths(n), by_order[1].on_path(1))
-    weights = (1.0, 10.0, 100.0, 3.0, 30.0)
-    terms = tuple(
-        ip.Term(d, np.full((d.factor.shape[1], 4), w), is_squared)
-        for d, w, is_squared in zip(parts, weights, squared, strict=True)
-    )
-    g = np.array([[-1.0, 0, 0, 0], [1, 0.5, 1, 0], [1, -0.5, -1, 0], [0.5, 1, 0, 1], [0.5, -1, 0, -1]])
-    limit = np.tile([-0.8, 1.0, 1.0, 0.55, 0.55], (n, 1))
-    start = np.tile([0.85, 0, 0, 0], (n, 1))
-    return ip.Problem(terms, np.tile([-0.1, 0, 0, 0], (n, 1)), g, limit, start)
+from tests.stabilize.path.two_paths import ABSOLUTE, SQUARED, two_path_problem
 
 
 def _objective(problem: ip.Problem, poses: np.ndarray) -> float:
@@ -40,9 +25,6 @@ def _objective(problem: ip.Problem, poses: np.ndarray) -> float:
 def _dense(term: ip.Term, n: int) -> np.ndarray:
     columns = [to_real(term.difference(to_complex(e.reshape(n, 2, 4)))) for e in np.eye(8 * n)]
     return np.array(columns).reshape(8 * n, -1).T
-
-
-ABSOLUTE, SQUARED = (False,) * 5, (True,) * 5
 
 
 @pytest.mark.parametrize("seed", range(3))
