@@ -3,7 +3,7 @@
 The run and a plain transcode start the threads that they would start on so many cores. No phase can be shorter than
 its CPU time divided by the cores, than its busiest thread, or than the time for which it holds the interpreter lock.
 The projection is the largest of the three, summed over the phases. It ignores waiting and memory bandwidth, in both
-programs.
+programs. Only the main process is observed, so the clip must be too short for helper processes: one part.
 
 Needs Linux and `py-spy`, which samples the lock. Arguments after `--` go to `stabilize run`.
 """
@@ -78,6 +78,14 @@ def thread_times(pid: int) -> dict[int, float]:
     return times
 
 
+def peak_memory_mb(pid: int) -> float:
+    """Return the peak resident memory of a living process. `wait4` would count that of its parent, too."""
+    with suppress(OSError):
+        if peak := re.search(r"VmHWM:\s*(\d+)", Path(f"/proc/{pid}/status").read_text()):
+            return int(peak[1]) / 1024
+    return 0.0
+
+
 class LockSampler:
     """Samples in which fraction of its active time each thread holds the lock.
 
@@ -91,6 +99,7 @@ class LockSampler:
         for file, only in zip(self._files, (["--gil"], []), strict=True):
             file.write_text("")
             spy = subprocess.Popen([*command, *only, "-o", file], stdout=subprocess.PIPE, stderr=subprocess.DEVNULL)
+            assert spy.stdout
             spy.stdout.readline()  # it has attached
             self._spies.append(spy)
 
@@ -109,14 +118,17 @@ class LockSampler:
 def observe(command: Sequence[str], checkout: Path, first: str) -> tuple[list[Phase], float]:
     """Run a program, and return its phases, of which the `first` is not announced, and its peak memory in MB."""
     variables = os.environ | {"STABILIZE_MOTIONS": "", "PYTHONPATH": str(checkout)}
-    pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "bufsize": 0}
-    phases, name, sampler, times = [], first, None, dict[int, float]()
-    with subprocess.Popen(command, cwd=checkout, env=variables, **pipes) as child:
+    phases, name, times, peak_mb = [], first, dict[int, float](), 0.0
+    sampler: LockSampler | None = None
+    pipe = subprocess.PIPE
+    with subprocess.Popen(command, bufsize=0, stdin=pipe, stdout=pipe, cwd=checkout, env=variables) as child:
+        assert child.stdin and child.stdout
         while name:
             before, has_ended = dict(times), False
             while not has_ended:
                 has_ended = bool(select([child.stdout], [], [], POLL_S)[0])
                 times |= thread_times(child.pid)
+                peak_mb = max(peak_mb, peak_memory_mb(child.pid))
             used = {thread: time_s - before.get(thread, 0) for thread, time_s in times.items()}
             held = sampler.stop() if sampler else {}
             lock_s = sum(time_s * held.get(thread, 0) for thread, time_s in used.items())
@@ -124,11 +136,9 @@ def observe(command: Sequence[str], checkout: Path, first: str) -> tuple[list[Ph
             if name := child.stdout.readline().decode().strip():
                 sampler = LockSampler(child.pid)
                 child.stdin.write(b"\n")
-        _, status, usage = os.wait4(child.pid, 0)
-        child.returncode = os.waitstatus_to_exitcode(status)
     if child.returncode:
         raise peers.PeerError(f"{command[0]} failed ({child.returncode})")
-    return phases, usage.ru_maxrss / 1024
+    return phases, peak_mb
 
 
 def report(name: str, phases: Sequence[Phase], peak_mb: float, cores: int, transcode_s: float) -> None:
