@@ -7,6 +7,7 @@ of all their packets (MP4) have no such gaps.
 
 from __future__ import annotations
 
+import math
 from array import array
 from dataclasses import dataclass
 from typing import Any
@@ -30,6 +31,7 @@ _DAMAGE_DISTANCE_STEPS = 4  # damage this near to a gap belongs to it: decoding 
 _GAP_STEPS_MIN = 1.5  # no frame is missing in a shorter gap
 # Share of packets, or those of one second if that is fewer. A cut between key frames hides fewer.
 _HIDDEN_SHARE_MIN = 0.1
+_REORDERED_FRAMES_MAX = 16  # of H.264 and HEVC
 _TIMED_SHARE_MIN = 7 / 8  # times are used only if this share of packets has them
 
 
@@ -106,6 +108,11 @@ class DecodeRecord:
         self._frame_pts.append(frame.pts)
         if frame.is_corrupt:
             self._damage_pts.append(frame.pts)
+
+    def lacks_last_frames(self) -> bool:
+        """Return whether packets were sent that are later than every frame. A second field has no frame of its own."""
+        last = max(self._frame_pts[-_REORDERED_FRAMES_MAX:], default=-math.inf)
+        return sum(pts > last for pts in self._packet_pts[-_REORDERED_FRAMES_MAX:]) > self._interlaced
 
     def missing(self, span: Span = WHOLE) -> Missing:
         """Count the missing frames of a span. Call it when the decoder has returned all its frames."""

@@ -48,6 +48,10 @@ Source = PathLike | MediaInfo | OpenInput  # a probed file must not have changed
 FrameFormat = tuple[int, int, PixelLayout]  # width, height, layout
 
 
+class _DrainError(Exception):
+    """A bad packet near the end has cost the frames in the decoder's other threads: PyAV stops draining at an error."""
+
+
 class FrameReader(Generic[T]):
     """An iterator over the frames of a span. `report` counts them and is updated at every step.
 
@@ -66,6 +70,7 @@ class FrameReader(Generic[T]):
         self._interlacing = (self._info and self._info.video.interlacing) or Interlacing()
         self._coded = _coded_span(span, self._interlacing.ticks)
         self._options = options
+        self._may_use_threads = True
         self._end_pts = 0
         self._next_pts = span.start  # earlier frames are outside of the span, or were yielded already
         self._items = self._read(convert)
@@ -110,20 +115,23 @@ class FrameReader(Generic[T]):
         self.report = replace(self.report, **{name: getattr(self.report, name) + n for name, n in more.items()})
 
     def _read(self, convert: Callable[[int, Any], T]) -> Generator[T]:
-        if self._shared is not None:
-            yield from self._read_container(self._shared.container, convert, from_beginning=True)
-            return
-        for from_beginning in (False, True):
+        from_beginning = self._shared is not None
+        while True:
             try:
                 with self._open() as container:
                     yield from self._read_container(container, convert, from_beginning)
                 return
-            except InexactSeekError:  # the frames so far are correct; read the others from the beginning of the file
-                self.report = ReadReport(frames=self.report.frames)
+            except InexactSeekError:
+                from_beginning = True
+            except _DrainError:  # the packets of other tracks have all been passed on
+                self._may_use_threads, self._shared = False, None
+            self.report = ReadReport(frames=self.report.frames)  # the frames so far are correct; read the others anew
 
     @contextmanager
     def _open(self) -> Iterator[Any]:
-        if self._info is None:
+        if self._shared is not None:
+            yield self._shared.container
+        elif self._info is None:
             with open_container(self._path) as container:
                 yield container
         else:
@@ -134,10 +142,11 @@ class FrameReader(Generic[T]):
         container.flags &= ~av.container.Flags.gen_pts.value  # generated pts would hide missing ones
         stream = pick_video(container, self._path)
         decoder = decoder_of(stream)
+        threads = 1
         if not decoder.is_open:  # that of live video is: its first frame was looked at
-            decoder.thread_type = "AUTO"
-            decoder.thread_count = _threads(stream.width, stream.height)
-            decoder.options = self._options
+            threads = self._decoder_threads(container, stream)
+            decoder.thread_type, decoder.thread_count, decoder.options = "AUTO", threads, self._options
+        self._is_threaded = threads > 1
         self._record = DecodeRecord(container.format.name, stream.time_base, positions=decoder is stream.codec_context)
         decoder = hardware_decoder(stream, self._info) or decoder
         seeks = not from_beginning and can_seek(container, stream, self._coded)
@@ -164,6 +173,11 @@ class FrameReader(Generic[T]):
         if not self._record.frames_received and not self.report.frames:
             why = self.report.failure or "its video track is empty"
             raise InputError(f"{self._path}: no frame could be decoded ({why})")
+
+    def _decoder_threads(self, container: Any, stream: Any) -> int:
+        """A truncated file gets one thread, because it would most likely end in a `_DrainError`."""
+        threads = _threads(stream.width, stream.height) if self._may_use_threads else 1
+        return 1 if threads > 1 and is_truncated(self._path, container.format.name) else threads
 
     def _frames_with_times(self, container: Any, stream: Any, decoder: Any, seeks: bool) -> Iterator[tuple[int, Any]]:
         """Yield frames with strictly increasing times. After a seek, the first ones may lie before the span."""
@@ -213,6 +227,8 @@ class FrameReader(Generic[T]):
                 self._record.add_received(frame)
                 self._count(damaged=int(frame.is_corrupt and self._coded.contains(frame.pts)))
                 yield frame
+        if self._is_threaded and self._record.lacks_last_frames():
+            raise _DrainError
 
     def _demux(self, container: Any, stream: Any) -> Iterator[Any]:
         """Yield the packets of the stream, then None to flush the decoder. Queue those of other tracks."""

@@ -18,6 +18,8 @@ from stabilize.pipeline.source import select_video
 from stabilize.runtime import parallel
 from stabilize.storage.checkpoints import CheckpointFolder
 from stabilize.video.decode import reader
+from stabilize.video.decode.open_input import reopen
+from stabilize.video.probe import probe
 from tests.short_clips import small_pictures
 
 FRAMES = 64
@@ -73,6 +75,22 @@ def test_a_decoder_with_many_threads_can_stop_at_any_frame(long_clip, pretend_co
     for wanted in range(FRAMES):
         with reader.read_frames(long_clip) as frames:
             assert len(list(islice(frames, wanted))) == wanted
+
+
+@pytest.mark.parametrize("from_end", [1, 2, 3, 5, 8, 20])
+@pytest.mark.parametrize("is_shared", [False, True])
+def test_a_bad_packet_costs_the_same_frames_with_many_threads(long_clip, tmp_path, pretend_cores, from_end, is_shared):
+    with av.open(str(long_clip)) as container:
+        start, size = [(packet.pos, packet.size) for packet in container.demux(video=0) if packet.size][-from_end]
+    data, damaged = bytearray(long_clip.read_bytes()), tmp_path / "damaged.mp4"
+    data[start : start + size] = bytes(size)
+    damaged.write_bytes(data)
+    results = []
+    for count in (1, 16):
+        pretend_cores(count)
+        with reopen(probe(damaged)) as source, reader.read_frames(source if is_shared else damaged) as frames:
+            results.append(([frame.pts for frame in frames], frames.report.lost))
+    assert results[0] == results[1] and 0 < results[0][1] == FRAMES - len(results[0][0])
 
 
 def test_helpers_measure_the_motion_of_one_process(long_clip, tmp_path, pretend_cores, monkeypatch):
