@@ -23,7 +23,7 @@ def sample(values: Float | Float32 | Float16, points: Float, half_extent: tuple[
     """Bilinear values of grids (n, rows, cols, 2) at points (n, p, 2) in units; clamped at the edges."""
     n, rows, cols, _ = values.shape
     if kernels.USED and points.size and len(points) == n:
-        grids, at = (np.require(one, np.float64, "CA").reshape(n, -1) for one in (values, points))
+        grids, at = (np.require(one, np.float64, ["C", "A"]).reshape(n, -1) for one in (values, points))
         out = np.empty(points.shape)
         kernels.compiled.sample_grids(grids, at, out.reshape(n, -1), cols, *half_extent)
         return out
