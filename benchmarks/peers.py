@@ -59,6 +59,8 @@ class Cost:
     processor_s: float
     peak_mb: float
     printed: str
+    main_thread_s: float = 0.0
+    """Its part of `processor_s`; 0 except on Linux."""
 
 
 def cost(command: Sequence[str], checkout: Path = ROOT) -> Cost:
@@ -66,11 +68,20 @@ def cost(command: Sequence[str], checkout: Path = ROOT) -> Cost:
     start, variables = perf_counter(), os.environ | {"STABILIZE_MOTIONS": "", "PYTHONPATH": str(checkout)}
     with subprocess.Popen(command, cwd=checkout, env=variables, stdout=subprocess.PIPE, text=True) as child:
         printed = child.stdout.read() if child.stdout else ""
+        main_thread_s = _main_thread_s(child.pid)
         _, status, usage = os.wait4(child.pid, 0)
         child.returncode = os.waitstatus_to_exitcode(status)
     if child.returncode:
         raise PeerError(f"{' '.join(command[:6])} ... failed ({child.returncode})")
-    return Cost(perf_counter() - start, usage.ru_utime + usage.ru_stime, usage.ru_maxrss / 1024, printed)
+    return Cost(perf_counter() - start, usage.ru_utime + usage.ru_stime, usage.ru_maxrss / 1024, printed, main_thread_s)
+
+
+def _main_thread_s(pid: int) -> float:
+    """Wait for a child to end, without reaping it, and return the CPU time of its main thread."""
+    if sys.platform != "linux":
+        return 0.0
+    os.waitid(os.P_PID, pid, os.WEXITED | os.WNOWAIT)
+    return int(Path(f"/proc/{pid}/schedstat").read_text().split()[0]) / 1e9
 
 
 def transcode(source: Path, target: Path, encoder: Encoder) -> Cost:

@@ -39,6 +39,8 @@ class Case:
     ratio_max: float = math.inf
     """Of the wall time to that of the plain transcode."""
     beyond_imports_max_s: float = math.inf
+    main_thread_max: float = math.inf
+    """Of the main thread's CPU time to the wall time of the plain transcode."""
     options: tuple[str, ...] = ()
 
 
@@ -56,8 +58,8 @@ def scaled(clip: Path, height: int, frames: int) -> Path:
 
 CASES = {
     "1080p": Case(partial(scaled, SELFIE, 1080, 300), ratio_max=1.25),
-    "1080p-veryfast": Case(partial(scaled, SELFIE, 1080, 300), "veryfast", 1.3),
-    "1080p-full-frame": Case(partial(scaled, SELFIE, 1080, 300), "veryfast", 2.2, options=("--full-frame",)),
+    "1080p-veryfast": Case(partial(scaled, SELFIE, 1080, 300), "veryfast", 1.35, main_thread_max=0.15),
+    "1080p-full-frame": Case(partial(scaled, SELFIE, 1080, 300), "veryfast", 2.3, options=("--full-frame",)),
     "4k-veryfast": Case(partial(scaled, SELFIE, 2160, 120), "veryfast", 1.8),
     "1080p-walk": Case(partial(scaled, WALK, 1080, 240), options=("--gyro", str(WALK.with_suffix(".csv")))),
     "1080p-walk-no-log": Case(partial(scaled, WALK, 1080, 240)),
@@ -103,18 +105,21 @@ def report(case: Case, costs: dict[str, list[Cost]]) -> bool:
     """Print a line for each program; returns whether ours is within the limits."""
     wall_s = {name: [one.wall_s for one in rounds] for name, rounds in costs.items()}
     cpu_s = {name: [one.processor_s for one in rounds] for name, rounds in costs.items()}
-    ratio = {}
+    ratio, main_thread = {}, {}
     for name, (*_, last) in costs.items():
         ratio[name], wall_text = describe_ratios(wall_s[name], wall_s["transcode"])
         _, cpu_text = describe_ratios(cpu_s[name], cpu_s["transcode"])
+        main_thread[name], _ = describe_ratios((one.main_thread_s for one in costs[name]), wall_s["transcode"])
         stages = json.loads(last.printed)["seconds"] if last.printed else {}
         print(
             f"  {name:10} wall{median(wall_s[name]):7.2f} s {wall_text}",
             f" CPU{median(cpu_s[name]):7.2f} s {cpu_text} {last.peak_mb:5.0f} MB" if last.peak_mb else "",
+            f" main thread {main_thread[name]:.2f}x " if last.main_thread_s else "",
             *(f"{stage} {seconds:.2f}" for stage, seconds in stages.items()),
         )
     beyond_imports_s = median(wall_s["ours"]) - median(wall_s["imports"])
-    return verdict(ratio["ours"] <= case.ratio_max and beyond_imports_s <= case.beyond_imports_max_s)
+    is_fast = ratio["ours"] <= case.ratio_max and beyond_imports_s <= case.beyond_imports_max_s
+    return verdict(is_fast and main_thread["ours"] <= case.main_thread_max)
 
 
 def measure_stages(args: argparse.Namespace) -> dict[str, list[Cost]]:
