@@ -9,6 +9,7 @@ one is known.
 from __future__ import annotations
 
 from collections.abc import Iterator
+from contextlib import suppress
 from dataclasses import dataclass, replace
 from pathlib import Path
 
@@ -18,6 +19,7 @@ from gyro.errors import GyroError, LogError
 from gyro.lens.model import Lens, simple_lens
 from gyro.log import Float
 from gyro.readers import gpmf
+from gyro.readers.cameras.lenses import fisheye_lens, fitted_lens
 from gyro.readers.gopro_payloads import VideoTrack
 from gyro.readers.mp4_boxes import read_box
 from gyro.readers.text import open_log
@@ -40,6 +42,7 @@ SETT_STABILIZATION = 1 << 20  # in the second 32-bit word of the box SETT
 WIDE_MODELS = ("HERO6 Black", "HERO7 Black")
 WIDE_FORMATS = {(4000, 3000): 0.0111, (3840, 2160): 0.0083}  # pixels of the sensor that are used: readout time in s
 WIDE_FOCAL_PX, WIDE_K1, WIDE_RATE_MAX_HZ = 1755.0, 0.055, 121.0
+WIDE_COEFFICIENTS = (WIDE_K1, 0.0, 0.0, 0.0)
 
 
 @dataclass(frozen=True, slots=True)
@@ -106,13 +109,12 @@ def _lens_of_field(stated: dict[str, gpmf.Element], width: int, height: int) -> 
     if field_deg is None or not 1 < field_deg < FIELD_MAX_DEG or _number(stated, "DZST"):
         return None
     angle, corner_px, name = np.radians(field_deg) / 2, np.hypot(width, height) / 2, "from GoPro's field of view"
-    try:
+    if mode == "W":
+        return fisheye_lens((width, height), corner_px / (angle + WIDE_K1 * angle**3), WIDE_COEFFICIENTS, name)
+    with suppress(GyroError):
         if mode in RECTILINEAR_MODES:
             return replace(simple_lens(width, height, corner_px / np.tan(angle)), name=name)
-        K = simple_lens(width, height, corner_px / (angle + WIDE_K1 * angle**3)).K
-        return Lens(width, height, K, "opencv_fisheye", (WIDE_K1, 0.0, 0.0, 0.0), name) if mode == "W" else None
-    except GyroError:
-        return None
+    return None
 
 
 def _with_known_mode(header: Header, stated: dict[str, gpmf.Element], video: VideoTrack) -> Header:
@@ -122,8 +124,7 @@ def _with_known_mode(header: Header, stated: dict[str, gpmf.Element], video: Vid
         return header
     for (width, height), readout_s in WIDE_FORMATS.items():
         if abs(video.size[0] * height - video.size[1] * width) < 0.01 * video.size[0] * height:
-            K = simple_lens(width, height, WIDE_FOCAL_PX).K
-            lens = Lens(width, height, K, "opencv_fisheye", (WIDE_K1, 0.0, 0.0, 0.0), f"{header.model}, wide")
+            lens = fisheye_lens((width, height), WIDE_FOCAL_PX, WIDE_COEFFICIENTS, f"{header.model}, wide")
             return replace(header, lens=lens, usual_readout_s=readout_s)
     return header
 
@@ -194,17 +195,5 @@ def _lens(device: dict[str, gpmf.Element], width: float, height: float) -> Lens 
         return None
     if field_deg is not None and abs(np.degrees(2 * angle[-1]) - field_deg) > FIELD_TOLERANCE * abs(field_deg):
         return None
-    return _fisheye(angle, distance / corner * np.hypot(width, height) / 2, round(width), round(height))
-
-
-def _fisheye(angle: Float, radius_px: Float, width: int, height: int) -> Lens | None:
-    """The lens that shows rays at an angle (k,) to its axis at a radius (k,)."""
-    powers = angle[:, None] ** np.array([1, 3, 5, 7, 9])
-    factors = np.linalg.lstsq(powers, radius_px, rcond=None)[0]
-    if np.abs(powers @ factors - radius_px).max() > FIT_ERROR_MAX * radius_px[-1]:
-        return None
-    try:
-        K = simple_lens(width, height, float(factors[0])).K
-        return Lens(width, height, K, "opencv_fisheye", tuple((factors[1:] / factors[0]).tolist()), "stated by GoPro")
-    except GyroError:
-        return None
+    radius_px = distance / corner * np.hypot(width, height) / 2
+    return fitted_lens((round(width), round(height)), angle, radius_px, "stated by GoPro", FIT_ERROR_MAX)

@@ -22,7 +22,9 @@ def fisheye_lens(size: tuple[int, int], focal_px: float, coefficients: tuple[flo
         return None
 
 
-def fitted_lens(size: tuple[int, int], angle_rad: Float, radius_px: Float, name: str) -> Lens | None:
+def fitted_lens(
+    size: tuple[int, int], angle_rad: Float, radius_px: Float, name: str, error_max: float = FIT_ERROR_MAX
+) -> Lens | None:
     """Return the lens that images rays at angles (k,) to its axis at radii (k,); None where the model does not fit."""
     if len(angle_rad) < 5 or not 1e-4 < angle_rad.max() < np.pi or not np.all((radius_px >= 0) & (radius_px < 1e6)):
         return None
@@ -30,7 +32,7 @@ def fitted_lens(size: tuple[int, int], angle_rad: Float, radius_px: Float, name:
     exponents = 1 + 2 * np.arange(min(int(widest / ANGLE_PER_TERM_RAD) + 2, 5))
     powers = (angle_rad[:, None] / widest) ** exponents
     factors = np.linalg.lstsq(powers, radius_px, rcond=None)[0]
-    if factors[0] <= 0 or np.abs(powers @ factors - radius_px).max() > FIT_ERROR_MAX * radius_px.max():
+    if factors[0] <= 0 or np.abs(powers @ factors - radius_px).max() > error_max * radius_px.max():
         return None
     factors = np.pad(factors / widest**exponents, (0, 5 - len(factors)))
     return fisheye_lens(size, float(factors[0]), tuple((factors[1:] / factors[0]).tolist()), name)
