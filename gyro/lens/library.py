@@ -97,7 +97,7 @@ def _select(folder: Path, video: VideoMode) -> Path:
 
 def _profile_files(folder: Path) -> list[Path]:
     """Return the JSON files of a folder and of its subfolders, where Gyroflow's database has one for each brand."""
-    if not folder.is_dir():
+    if not os.path.isdir(folder):  # Path.is_dir raises for a name that is too long
         raise LensError("it is not a folder")
     entries = list(islice(chain(folder.glob("*"), folder.glob("[!.]*/*")), MAX_FILES + 1))
     if len(entries) > MAX_FILES:
