@@ -107,7 +107,7 @@ def gyroflow_profile(lens: Lens, rms_px: float | None = None) -> dict[str, Any]:
         "input_horizontal_stretch": 1.0,
         "input_vertical_stretch": 1.0,
         "frame_readout_time": None if lens.readout_s is None else lens.readout_s * 1000,
-        "global_shutter": lens.readout_s == 0,
+        "global_shutter": bool(lens.readout_s == 0),
         "distortion_model": model,
         "fisheye_params": {
             "RMS_error": rms_px or 0.0,

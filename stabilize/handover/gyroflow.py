@@ -56,7 +56,7 @@ def _of_log(footage: Footage, match: Match, sync: SyncResult) -> GyroLog:
     log, timeline = match.log, footage.motion.timeline
     logged_s = sync.video_time(log.time_s)
     time_s = _times(footage, round(match.tracks.interval_s / np.median(np.diff(logged_s))))
-    speed = match.capture_s[-1] / timeline.time_s[-1]
+    speed = float(match.capture_s[-1] / timeline.time_s[-1])
     captured_s = speed * time_s + np.interp(time_s, timeline.time_s, match.capture_s - speed * timeline.time_s)
 
     def in_camera(values: Float, beyond: float | None) -> Float:
