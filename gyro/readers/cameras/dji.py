@@ -109,8 +109,8 @@ def _parse(path: Path, packets: Iterable[tuple[float, bytes]]) -> _Recording:
     for time_s, data in packets:
         try:
             for count, (number, value) in enumerate(fields(data)):
-                if count > MAX_FRAMES:
-                    raise LogError("too many fields")
+                if max(count, recording.packets) > MAX_FRAMES:
+                    raise LogError(f"more than {MAX_FRAMES} frames or fields")
                 if isinstance(value, bytes):
                     _collect(recording, number, value, time_s)
                 if recording.packets > PROBED_FRAMES and not recording.has_motion:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass
@@ -10,7 +11,7 @@ from typing import Any
 
 import numpy as np
 
-from gyro.errors import LogError
+from gyro.errors import LogError, file_errors
 from gyro.log import Float
 from gyro.readers.mp4_boxes import track_ids
 from gyro.readers.table import MAX_ROWS
@@ -82,7 +83,11 @@ def open_track(path: Path, code: bytes | None, *, every: bool = False) -> Iterat
 
 
 def _packets(path: Path, packets: Any, count_max: int) -> Iterator[tuple[float, bytes]]:
+    with file_errors():
+        left = os.path.getsize(path)
     for count, packet in enumerate(packets):
+        if (left := left - packet.size) < 0:  # a damaged index can list the same bytes again and again
+            raise LogError(f"{path.name}: its data track is larger than the file")
         if count > count_max or packet.size > MAX_PACKET_BYTES:
             raise LogError(
                 f"{path.name}: its data track has more than {count_max} packets, or one of more than "

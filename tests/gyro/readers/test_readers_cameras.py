@@ -231,6 +231,18 @@ def test_a_damaged_packet_is_a_gap_and_many_are_an_error(tmp_path, video, code):
     assert candidate.problem.startswith("the gyroscope log inside the video was not used: clip.mp4: ")
 
 
+def test_an_index_that_repeats_the_same_bytes_is_refused(tmp_path, video):
+    path = writers.mux(video, tmp_path / "clip.mp4", b"rtmd", [(t, bytes(100)) for t in CAPTURE.frame_s])
+    data = bytearray(path.read_bytes())
+    struct.pack_into(">I", data, data.rindex(b"stsz") + 8, len(data) // 8)  # the size of every sample
+    chunks = data.rindex(b"stco") + 8
+    count = int.from_bytes(data[chunks : chunks + 4])
+    data[chunks + 4 : chunks + 4 + 4 * count] = struct.pack(">I", 48) * count
+    path.write_bytes(data)
+    with pytest.raises(LogError, match="larger than the file"):
+        read_log(path)
+
+
 @pytest.mark.parametrize(
     "name", ["camm", "sony", "sony with other axes", "sony mxf", "insta360", "insta360 in doubles"]
 )
