@@ -3,11 +3,9 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from pathlib import Path
 
-from stabilize.gyroscope.find import candidate_logs
+from stabilize.gyroscope.find import candidate_logs, stated_in
 from stabilize.settings import GyroConfig
-from stabilize.video.chapters.manifest import read_manifest
 from stabilize.video.probe import MediaInfo
 
 
@@ -28,7 +26,6 @@ class CameraFacts:
 def camera_facts(info: MediaInfo, config: GyroConfig) -> CameraFacts:
     """Read the logs beside and inside a video, up to the first usable one. Raises like `candidate_logs`."""
     from gyro.describe import lens_text, motion_data_text
-    from gyro.readers import stated_by_camera
     from gyro.readers.cameras.tracks import tagged_camera
 
     log, problem = None, None
@@ -36,8 +33,7 @@ def camera_facts(info: MediaInfo, config: GyroConfig) -> CameraFacts:
         if (log := candidate.log) is not None:
             break
         problem = candidate.problem
-    first_file = next((Path(chapter.file) for chapter in read_manifest(info.path).chapters), info.path)
-    stated = log if log and log.embedded else stated_by_camera(first_file) or log
+    stated = log if log and log.embedded else stated_in(info.path) or log
     if stated is None:
         return CameraFacts(tagged_camera(info.metadata), motion_data=problem)
     data = motion_data_text(log) if log else problem or motion_data_text(stated)

@@ -16,6 +16,7 @@ from stabilize.video.chapters.manifest import read_manifest
 from stabilize.video.probe import Track
 
 if TYPE_CHECKING:
+    from gyro.log import GyroLog
     from gyro.readers import Candidate, ReadOptions
 
 NO_TELEMETRY_TAGS = ("tmcd", "text")  # of data tracks that hold time codes and chapters
@@ -52,11 +53,23 @@ def candidate_logs(
     return None if first is None else _with_warnings(chain((first,), candidates))
 
 
+def stated_in(video: Path) -> GyroLog | None:
+    """Return what the camera states in a video, as a log that may have no samples; None if it states nothing."""
+    from gyro.readers import stated_by_camera
+
+    return stated_by_camera(_recorded_file(video))
+
+
+def _recorded_file(video: Path) -> Path:
+    """Return the video, or its first chapter: joining drops a camera's header and trailer."""
+    return next((Path(chapter.file) for chapter in read_manifest(video).chapters), video)
+
+
 def unread_data_notes(video: Path, reason: str) -> tuple[Note, ...]:
     """Return a note if the video has a track or trailer for motion data, which is not read for this reason."""
     from gyro.readers import has_camera_metadata
 
-    return (gyro_notes.embedded_data_not_read(reason),) if has_camera_metadata(video) else ()
+    return (gyro_notes.embedded_data_not_read(reason),) if has_camera_metadata(_recorded_file(video)) else ()
 
 
 def switched_off_notes(video: Path, config: GyroConfig) -> tuple[Note, ...]:

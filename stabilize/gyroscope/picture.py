@@ -10,13 +10,13 @@ import numpy as np
 from gyro.lens import refocus_lens, resize_lens, simple_lens
 from gyro.lens.library import LensChoice, choose_lens
 from gyro.lens.modes import video_mode
-from gyro.readers import embedded_log
 from stabilize.core import Float, FrameGeometry, Motion, MotionModel, PairStatus
 from stabilize.fields.picture_rotation import accumulated, picture_rotation
 from stabilize.fields.rotation import CameraRotation
 from stabilize.fields.self_calibration import FocalEstimate, estimate_focal
 from stabilize.fields.smoothing import gaussian_mean, in_frames
 from stabilize.gyroscope.fields import rotation_fields
+from stabilize.gyroscope.find import stated_in
 from stabilize.gyroscope.lens import UnitFrameLens
 from stabilize.notes import gyro as gyro_notes
 from stabilize.notes.note import Note
@@ -96,7 +96,7 @@ def lens_of_settings(
     geometry, choice = motion.geometry, LensChoice()
     size = _square_size(geometry)
     if config.lens is not None:
-        log = None if video is None else embedded_log(video)
+        log = None if video is None else stated_in(video)
         choice = choose_lens(config.lens, video_mode(size, 1 / motion.timeline.interval_s, log))
     notes = () if choice.note is None else (gyro_notes.lens_selected(choice.note),)
     if choice.lens is None:

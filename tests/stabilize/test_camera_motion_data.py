@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import json
 import re
+import shutil
 from dataclasses import replace
 from functools import partial
 
@@ -13,6 +15,7 @@ import samples
 from gyro.readers import find_logs
 from stabilize import analyse, stabilize_video
 from stabilize.cli import info
+from stabilize.cli.boundary import run
 from stabilize.config import Config
 from stabilize.gyroscope.match import compare_logs
 from stabilize.gyroscope.synchronised import rotation_by
@@ -102,6 +105,22 @@ def test_one_note_says_why_the_data_is_not_used(tmp_path, write, capture, use, r
     report = stabilize_video(path, tmp_path / "out.mp4", Config(gyro=GyroConfig(use=use)))
     (note,) = [note for note in report.notes if note.kind.startswith("gyro")]
     assert not report.gyro_used and reason in note
+
+
+@pytest.mark.parametrize("name", ["dji", "insta360", None])
+def test_live_says_that_it_does_not_use_the_data(tmp_path, capsys, name):
+    source = generated.generated_clip(SPEC) if name is None else clip(tmp_path, name)
+    assert run(["live", str(source), "-o", str(tmp_path / "out.mkv"), "--json"]) == 0
+    notes = [note for note in json.loads(capsys.readouterr().out)["notes"] if note["kind"].startswith("gyro")]
+    assert ["live video cannot use a gyroscope log" in note["text"] for note in notes] == [True] * (name is not None)
+
+
+def test_joined_chapters_have_the_note_although_joining_drops_the_trailer(tmp_path, capsys):
+    first = clip(tmp_path, "insta360")
+    second = shutil.copy(first, tmp_path / "next.mp4")
+    words = ["run", first, second, "--join", "-o", tmp_path / "out.mp4", "--json", "--set", "gyro.use=off"]
+    assert run(list(map(str, words))) == 0
+    assert "gyro_off" in [note["kind"] for note in json.loads(capsys.readouterr().out)["notes"]]
 
 
 STREET = samples.ClipSpec("c", duration_s=3, motion=samples.MOTIONS["handheld"], seed=5)
