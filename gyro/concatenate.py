@@ -45,7 +45,7 @@ def concatenate_logs(logs: Sequence[GyroLog], starts_s: Sequence[float]) -> Gyro
     accel = [log.accel_m_s2 for log in logs if log.accel_m_s2 is not None]
     frames_s = [log.frame_time_s for log in logs if log.frame_time_s is not None]
     has_frames = len(frames_s) == len(logs) and starts_s[0] == 0
-    images = [log.image for log in logs if log.image is not None]
+    images = [(log.image, start_s) for log, start_s in zip(logs, starts_s, strict=True) if log.image is not None]
     return replace(
         first,
         time_s=time_s,
@@ -61,7 +61,7 @@ def concatenate_logs(logs: Sequence[GyroLog], starts_s: Sequence[float]) -> Gyro
         frame_time_s=_merge(frames_s, shifts_s)[0] if has_frames else None,
         warnings=tuple(dict.fromkeys(warning for log in logs for warning in log.warnings)),
         video_frames=None,
-        image=concatenate_logs(images, starts_s) if len(images) == len(logs) else None,
+        image=concatenate_logs([log for log, _ in images], [start_s for _, start_s in images]) if images else None,
     )
 
 

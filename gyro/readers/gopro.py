@@ -13,6 +13,7 @@ from gyro.axis_letters import letters_to_matrix
 from gyro.errors import LogError, NoLogError, TooFewSamplesError
 from gyro.log import Damage, Float, GyroLog
 from gyro.readers import gpmf
+from gyro.readers.cameras.tracks import camera_name
 from gyro.readers.clock import MAX_DAMAGE, check_clock, gap_limit_s
 from gyro.readers.gopro_header import Header, read_header
 from gyro.readers.gopro_image import CameraMotion, image_log
@@ -28,6 +29,8 @@ if TYPE_CHECKING:
 MAX_PAYLOADS = 200_000
 EXACT_COUNT_MAX = 2.0**53  # up to which a double holds every integer
 PAYLOAD_S = 1.001  # one second of video at 29.97 fps, for files without times
+PAYLOAD_JITTER_S = 0.1  # by which the first sample of a payload may miss the payload's time
+COMPLETE_FRACTION_MIN = 0.9  # of the frames, for which GRAV must have a sample
 # GoPro's labels are X left, Y backward, Z up; this maps them to camera axes (x right, y down, z forward).
 R_CAM_GOPRO = np.array([[-1.0, 0, 0], [0, 0, -1], [0, -1, 0]])
 # Order of the channels of cameras that do not write ORIN; the name of a HERO5 is "Camera". HERO6 is not listed: GoPro's
@@ -144,11 +147,11 @@ def read(path: Path, options: ReadOptions) -> GyroLog:
         camera_stabilization_name=None if stabilization is None else name,
         first_frame_s=recording.video.first_frame_s if recording.video else None,
         video_frames=recording.video.frames or None if recording.video else None,
-        camera=f"GoPro {model}" if model and model.lower() != "camera" else "GoPro",
+        camera=camera_name("GoPro", "" if model.lower() == "camera" else model),
         lens_mode=header.lens_mode,
         stabilization_mode=header.stabilization_mode,
     )
-    motion = _camera_motion(recording) if stabilization else None
+    motion = None if stabilization is False else _camera_motion(recording)
     if motion is None or (image := image_log(log, motion)) is None:
         return log
     note = f"{len(motion.time_s)} orientations of the stabilised image (CORI and IORI), which replace the rates"
@@ -160,7 +163,7 @@ def _header_log(path: Path, header: Header) -> GyroLog:
     log = GyroLog(str(path), "gpmf", np.zeros(0), np.zeros((0, 3)), camera_lens=header.lens)
     log = replace(log, notes=(*header.lens_data, *header.notes))
     readout_s = plausible_readout(header.readout_ms and header.readout_ms / 1000)[0]
-    return replace(log, readout_s=readout_s, camera=f"GoPro {header.model}" if header.model else None)
+    return replace(log, readout_s=readout_s, camera=camera_name("GoPro", header.model) if header.model else None)
 
 
 def _stated_readout_s(recording: Recording, header: Header) -> float | None:
@@ -176,13 +179,25 @@ def camera_motion(path: Path) -> CameraMotion | None:
 
 
 def _camera_motion(recording: Recording) -> CameraMotion | None:
-    keys = [key for key in ("CORI", "IORI", "GRAV") if key in recording.series]
-    if not keys:
+    """Match the streams by their sample numbers, counted from the first payload that has them all: a damaged payload
+    may have lost only some of them."""
+    series = {key: recording.series[key] for key in ("CORI", "IORI", "GRAV") if key in recording.series}
+    if not series:
         return None
-    counts = min(sum(map(len, recording.series[key].blocks)) for key in keys)
-    time_s = _frame_times(recording, recording.series[keys[0]])[:counts]
-    gravity = np.concatenate(recording.series["GRAV"].blocks)[:counts] if "GRAV" in keys else None
-    return CameraMotion(time_s, _rotations(recording, "CORI", counts), _rotations(recording, "IORI", counts), gravity)
+    common_s = set.intersection(*(set(one.video_s) for one in series.values()))
+    numbers = {
+        key: one.numbers() - one.first[one.video_s.index(min(common_s)) if common_s else 0]
+        for key, one in series.items()
+    }
+    lead = next(iter(series))
+    kept = np.isin(numbers[lead], numbers.get("IORI", numbers[lead]))
+    values = {
+        key: np.concatenate(one.blocks)[np.searchsorted(numbers[key], numbers[lead][kept]).clip(max=one.count - 1)]
+        for key, one in series.items()
+        if np.isin(numbers[lead][kept], numbers[key]).mean() >= COMPLETE_FRACTION_MIN
+    }
+    time_s = _frame_times(recording, series[lead])[kept]
+    return CameraMotion(time_s, _rotations(values.get("CORI")), _rotations(values.get("IORI")), values.get("GRAV"))
 
 
 def _read_recording(path: Path) -> Recording:
@@ -277,8 +292,8 @@ def _times(series: Series, anchor_s: float | None) -> tuple[Float, str]:
 def _frame_times(recording: Recording, series: Series) -> Float:
     """Return the video times of a stream with one sample per captured frame, exactly those of the frames.
 
-    A proxy (.LRV) can have fewer frames than were captured. The camera's stamps are of no use for the rate, because
-    they are in real time in a time lapse.
+    A proxy (.LRV) can have fewer frames than were captured. The camera's stamps are in real time in a time lapse, so
+    they give the rate only for a video that was converted to an unrelated one.
     """
     video = recording.video
     if video is None or video.first_frame_s is None or not video.rate_hz > 0:
@@ -286,6 +301,8 @@ def _frame_times(recording: Recording, series: Series) -> Float:
     samples, span_s = series.first[-1] - series.first[0], series.video_s[-1] - series.video_s[0]
     per_frame = samples / (span_s * video.rate_hz) if samples > 0 and span_s > 0 else 1.0
     rate_hz = video.rate_hz * (round(per_frame) if per_frame >= 1 else 1 / round(1 / per_frame))
+    if abs(samples / rate_hz - span_s) > PAYLOAD_JITTER_S:
+        return _times(series, recording.anchor_s)[0]
     start_s = series.stamp_s[0] - recording.anchor_s if recording.anchor_s is not None else np.nan
     start_s = start_s if np.isfinite(start_s) else series.video_s[0]
     first = np.rint((start_s - video.first_frame_s) * rate_hz)
@@ -329,14 +346,11 @@ def _orin(recording: Recording) -> str | None:
     )
 
 
-def _rotations(recording: Recording, key: str, count: int) -> Rotation | None:
-    """Return the quaternions w, x, y, z of a stream as rotations."""
+def _rotations(values: Float | None) -> Rotation | None:
+    """Return the quaternions w, x, y, z (n, 4) of a stream as rotations."""
     from scipy.spatial.transform import Rotation
 
-    if key not in recording.series:
-        return None
-    values = np.concatenate(recording.series[key].blocks)[:count]
-    if values.shape[1] != 4 or not np.all(np.linalg.norm(values, axis=1) > 0.5):
+    if values is None or values.shape[1] != 4 or not np.all(np.linalg.norm(values, axis=1) > 0.5):
         return None
     return Rotation.from_quat(values, scalar_first=True)
 
@@ -345,7 +359,7 @@ def _image_rotation_rad(recording: Recording) -> float | None:
     """Return the largest rotation that the camera applied to the image (IORI); None where it does not record that."""
     if "IORI" not in recording.series:
         return None
-    image = _rotations(recording, "IORI", recording.series["IORI"].count)
+    image = _rotations(np.concatenate(recording.series["IORI"].blocks))
     return None if image is None or len(image) < 2 else float(np.max((image[0].inv() * image).magnitude()))
 
 

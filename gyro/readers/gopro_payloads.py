@@ -53,24 +53,22 @@ def video_payloads(path: Path) -> Iterator[Payload]:
             if stream not in tracks:
                 stream.discard = Discard.all  # or an hour of video would be read
         videos = (s for s in container.streams.video if not is_cover(s) and s.codec_context is not None)
-        video = next(map(_video_track, videos), None)
-        yield from _packets(container.demux(tracks), video) if tracks else ()
+        video, lead_s = next(((_video_track(one), _lead_s(one)) for one in videos), (None, 0.0))
+        yield from _packets(container.demux(tracks), video, lead_s) if tracks else ()
 
 
 def _video_track(stream: Any) -> VideoTrack:
-    size = stream.width, stream.height
-    return VideoTrack(_first_frame_s(stream), size, float(stream.average_rate or 0), stream.frames)
+    first_s = None if stream.start_time is None else max(float(stream.start_time * stream.time_base), 0.0)
+    return VideoTrack(first_s, (stream.width, stream.height), float(stream.average_rate or 0), stream.frames)
 
 
-def _first_frame_s(stream: Any) -> float | None:
-    """Return the time of the first frame that is shown. An edit list hides the frames before time 0."""
-    if stream.start_time is None:
-        return None
-    start, rate = stream.start_time * stream.time_base, stream.average_rate
-    return float(start if start >= 0 else start + math.ceil(-start * rate) / rate if rate else 0)
+def _lead_s(stream: Any) -> float:
+    """Return the time from an edit to the first frame that it shows. A decoder gives that frame the time 0."""
+    start, rate = (stream.start_time or 0) * stream.time_base, stream.average_rate
+    return float(start + math.ceil(-start * rate) / rate) if start < 0 and rate else 0.0
 
 
-def _packets(packets: Iterator[object], video: VideoTrack | None) -> Iterator[Payload]:
+def _packets(packets: Iterator[object], video: VideoTrack | None, lead_s: float) -> Iterator[Payload]:
     total = 0
     for packet in packets:
         data = bytes(packet)  # type: ignore[call-overload]
@@ -79,7 +77,7 @@ def _packets(packets: Iterator[object], video: VideoTrack | None) -> Iterator[Pa
             raise LogError(f"more than {MAX_TRACK_BYTES >> 20} MiB of GPMF")
         if data.startswith(b"DEVC"):
             pts, base = packet.pts, packet.time_base  # type: ignore[attr-defined]
-            yield Payload(data, None if pts is None else float(pts * base), video)
+            yield Payload(data, None if pts is None else float(pts * base) - lead_s, video)
 
 
 def raw_payloads(path: Path) -> Iterator[Payload]:

@@ -13,7 +13,7 @@ import pytest
 
 from gyro.estimate.priors import prior_settings
 from gyro.lens import project
-from gyro.readers import read_log
+from gyro.readers import read_log, stated_by_camera
 from gyro.readers.gopro_header import read_header
 from gyro.readers.gopro_payloads import VideoTrack
 from tests.gyro.readers.test_readers_gpmf import bursts, element, nest, remux
@@ -123,6 +123,12 @@ def test_a_lens_that_does_not_describe_the_picture_is_left_out(video: Path, lens
 def test_a_header_that_cannot_be_one_states_nothing(video: Path, gpmf: bytes) -> None:
     header = read_header(with_header(video, gpmf))
     assert header.readout_ms is None and header.lens is None
+
+
+@pytest.mark.parametrize("model, camera", [(b"HERO9 Black", "GoPro HERO9 Black"), (b"GoPro Max", "GoPro Max")])
+def test_the_make_is_named_once(tmp_path, model, camera):
+    (tmp_path / "header.gpmf").write_bytes(nest("DEVC", element("MINF", "c", 1, model)))
+    assert stated_by_camera(tmp_path / "header.gpmf").camera == camera
 
 
 @pytest.mark.parametrize(

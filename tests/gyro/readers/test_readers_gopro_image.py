@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import struct
+from dataclasses import replace
 
 import numpy as np
 import pytest
@@ -34,19 +35,19 @@ def frame_stream(key: str, values: np.ndarray, second: int) -> bytes:
     )
 
 
-def recorded(path, seconds=range(4), R_image_body=R_IMAGE_BODY, gravity=1.0):
+def recorded(path, seconds=range(4), R_image_body=R_IMAGE_BODY, gravity=1.0, lost=None):
     R_body_world = (R_WORLD_IMAGE * R_image_body).inv()
     streams = {
         "CORI": (R_body_world * R_body_world[0].inv()).as_quat(scalar_first=True),
         "IORI": R_image_body.as_quat(scalar_first=True),
         "GRAV": gravity * R_body_world.apply([0, 1, 0]),
     }
-    path.write_bytes(
-        b"".join(
-            payload(gyro_stream(np.ones((200, 3)), 200 * s + 200), *(frame_stream(*one, s) for one in streams.items()))
-            for s in seconds
-        )
-    )
+
+    def second(s: int) -> bytes:
+        kept = (frame_stream(key, values, s) for key, values in streams.items() if (key, s) != lost)
+        return payload(gyro_stream(np.ones((200, 3)), 200 * s + 200), *kept)
+
+    path.write_bytes(b"".join(map(second, seconds)))
     return read_log(path)
 
 
@@ -77,6 +78,29 @@ def test_an_unstabilised_recording_has_only_its_rates(tmp_path):
 
 def test_a_lost_payload_is_a_gap(tmp_path):
     assert recorded(tmp_path / "a.raw", (0, 1, 3)).image.gaps_s.tolist() == [pytest.approx([59 / 30, 3], abs=0.01)]
+
+
+@pytest.mark.parametrize("key", ["CORI", "IORI", "GRAV"])
+def test_a_stream_that_is_lost_in_one_payload_does_not_shift_the_others(tmp_path, key):
+    image = recorded(tmp_path / "a.raw", lost=(key, 1)).image
+    assert len(image.gaps_s) == (key != "GRAV") and step_errors_deg(image)[62:].max() < 0.01
+
+
+@pytest.mark.parametrize("key", ["CORI", "IORI"])
+def test_a_stream_that_is_lost_in_the_first_payload_does_not_shift_the_others(tmp_path, key):
+    whole, damaged = recorded(tmp_path / "a.raw").image, recorded(tmp_path / "b.raw", lost=(key, 0)).image
+    np.testing.assert_allclose(damaged.time_s[-300:], whole.time_s[-300:], atol=2e-3)  # a bare payload lasts 1.001 s
+    np.testing.assert_allclose(damaged.gyro_rad_s[-300:], whole.gyro_rad_s[-300:], atol=1e-3)
+
+
+def test_a_slight_correction_is_followed_where_the_header_is_missing(tmp_path):
+    slight = Rotation.from_rotvec(np.outer(np.sin(17 * FRAME_S), [0.1, 0, 0]), degrees=True)
+    assert step_errors_deg(recorded(tmp_path / "a.raw", R_image_body=slight).image).max() < 0.01
+
+
+def test_a_chapter_without_orientations_leaves_those_of_the_others(tmp_path):
+    chapters = [recorded(tmp_path / "a.raw", (0, 1)), replace(recorded(tmp_path / "b.raw", (2, 3)), image=None)]
+    assert concatenate_logs(chapters, [0.0, 2.0]).image.time_s[-1] == pytest.approx(2, abs=0.04)
 
 
 def test_chapters_join_without_a_gap(tmp_path):
