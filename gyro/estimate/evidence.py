@@ -73,7 +73,7 @@ def measure_evidence(obs: Observations, log: Turning, fit: Fit, interval_s: floa
     """Measure the evidence at the optimum of a fit; `rival` is left at 0."""
     visual_turn, log_turn = _pair_rotations(obs, fit)
     residual = winsorised(visual_turn - log_turn, interval_s)  # the mean below would spread a spike over its window
-    frames = _shake_frames(interval_s, len(residual))
+    frames = shake_frames(interval_s, len(residual))
     steadied = fit.kind == "shifts" or (
         _quick_gain(visual_turn[:, :2], log_turn[:, :2], frames) < QUICK_GAIN_MIN
         and own_turns_noise_ratio(obs, log, fit) > OWN_TURNS_NOISE_RATIO_MAX
@@ -146,12 +146,13 @@ def _pair_rotations(obs: Observations, fit: Fit) -> tuple[Float, Float]:
 def is_surely_steadied(obs: Observations, fit: Fit, interval_s: float) -> bool:
     """Whether a picture that appears steadied is so beyond doubt. A camera on a gimbal turns too little to tell."""
     visual_turn, log_turn = _pair_rotations(obs, fit)
-    frames = _shake_frames(interval_s, len(log_turn))
+    frames = shake_frames(interval_s, len(log_turn))
     gain_max = _quick_gain(visual_turn[:, :2], log_turn[:, :2], frames, GAIN_SIGMAS)
     return fit.kind == "shifts" or gain_max < QUICK_GAIN_MIN
 
 
-def _shake_frames(interval_s: float, pairs: int) -> int:
+def shake_frames(interval_s: float, pairs: int) -> int:
+    """Return the number of frames in SHAKE_WINDOW_S, from 1 to `pairs`."""
     return int(np.clip(round(SHAKE_WINDOW_S / interval_s), 1, pairs))  # a damaged file can state any frame rate
 
 

@@ -6,10 +6,12 @@ from dataclasses import replace
 from functools import cache
 from pathlib import Path
 
+import av
 import numpy as np
 import pytest
 from scipy.spatial.transform import Rotation
 
+from gyro.axis_letters import letters_to_matrix
 from gyro.estimate import match_logs
 from gyro.readers import Candidate, gopro, read_log
 from gyro.readers.gopro_image import image_log
@@ -59,7 +61,7 @@ def test_the_refusal_of_a_stabilised_video_names_the_cause() -> None:
 def test_hypersmooth_is_synchronised_by_the_orientation_of_the_image(video, focal) -> None:
     match, notes = matched(video)
     assert match.sync.accepted and match.of_image and not notes
-    assert (match.sync.offset_s, match.sync.readout_s) == (0, 0)
+    assert (match.sync.offset_s, match.sync.readout_s, match.sync.axes) == (0, 0, "XYZ")
     assert match.sync.focal_px / match.tracks.width == pytest.approx(focal, rel=0.03)
 
 
@@ -78,11 +80,40 @@ def test_orientations_that_slipped_by_whole_frames_are_aligned(frames) -> None:
     assert match_logs([Candidate(log)], lambda: tracks_of(HERO8, 5))[0].sync.offset_s == pytest.approx(slip_s, abs=1e-4)
 
 
-def test_the_axes_of_a_video_that_was_stored_upside_down_are_found() -> None:
-    log = read_log(DATA / HERO8)
-    log = replace(log, image=replace(log.image, gyro_rad_s=log.image.gyro_rad_s * (-1, -1, 1)))
-    match, _ = match_logs([Candidate(log)], lambda: tracks_of(HERO8, 5))
-    assert match.of_image and match.sync.axes == "xyZ"
+@pytest.mark.parametrize(("video", "axes"), [(HERO8, "xyZ"), (HERO8, "yXZ"), (HERO8, "xYz"), (HERO10, "xyZ")])
+def test_the_axes_of_a_video_that_was_stored_rotated_are_found(video, axes) -> None:
+    """Parallax hides the HERO10's rotation from a search by correlation."""
+    log = read_log(DATA / video)
+    log = replace(log, image=replace(log.image, gyro_rad_s=log.image.gyro_rad_s @ letters_to_matrix(axes)))
+    match, _ = match_logs([Candidate(log)], lambda: tracks_of(video, 5))
+    assert match.of_image and match.sync.axes == axes
+
+
+def copied(target, shift_s=0.0, time_scale=1.0):
+    """Copy the HERO8's tracks with other timestamps; `time_scale` applies to the frames alone."""
+    with av.open(str(DATA / HERO8)) as source, av.open(str(target), "w") as output:
+        tracks = [s for s in source.streams if s.type == "video" or "MET" in s.metadata["handler_name"]]
+        copies = {s.index: output.add_stream_from_template(s) for s in tracks}
+        for packet in (packet for packet in source.demux(tracks) if packet.size):
+            scale, shift = time_scale if packet.stream.type == "video" else 1, round(shift_s / packet.time_base)
+            packet.pts, packet.dts = (round(scale * time) + shift for time in (packet.pts, packet.dts))
+            packet.duration, packet.stream = round(scale * packet.duration), copies[packet.stream.index]
+            output.mux(packet)
+    return target
+
+
+def test_a_part_of_a_video_that_was_trimmed_between_two_frames_keeps_its_orientations(tmp_path) -> None:
+    """The edit list hides 14 frames, and the part 9 more."""
+    video = copied(tmp_path / "trimmed.mp4", shift_s=-0.45)
+    tracks = motion_tracks(analyse(video, with_settings(Config(), ["motion.mesh=false", "part.start_s=0.29"])))
+    match, _ = match_logs([Candidate(replace(read_log(video), embedded=True))], lambda: tracks)
+    assert len(tracks.time_s) == 60 - 23
+    assert match.sync.offset_s == pytest.approx(gopro.camera_motion(video).time_s[23], abs=1e-3)
+
+
+def test_the_orientations_keep_their_rate_in_a_video_of_an_unrelated_rate(tmp_path) -> None:
+    motion = gopro.camera_motion(copied(tmp_path / "24.mp4", time_scale=1.25))
+    np.testing.assert_allclose(motion.time_s, np.arange(59) * 1.001 / 30, atol=1e-3)
 
 
 def test_the_orientations_of_another_file_are_searched() -> None:
