@@ -133,7 +133,8 @@ def batch(
         with file_errors():
             check_target(folder / PAGE, (), _may_replace_page(jobs, folder))
         if scheduler is None:
-            workers = stack.enter_context(processes(at_once, lambda job, step: events.put((job, step)), len(jobs)))
+            due = (job for job in jobs if _is_due(job, ledger))
+            workers = stack.enter_context(processes(at_once, lambda job, step: events.put((job, step)), due))
             memory_max_bytes = memory_max_bytes or usable_memory_bytes()
         else:
             workers = stack.enter_context(cluster(scheduler, at_once))
@@ -159,6 +160,13 @@ def batch(
 
 def _may_replace_page(jobs: Sequence[Job], folder: Path) -> bool:
     return is_own_page(folder / PAGE) or {job.config.encode.overwrite for job in jobs} == {True}
+
+
+def _is_due(job: Job, ledger: Ledger) -> bool:
+    try:
+        return not ledger.is_done(job, job.key())
+    except (StabilizeError, OSError):  # reported when its turn comes
+        return False
 
 
 def _file_bytes(job: Job) -> int:

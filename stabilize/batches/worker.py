@@ -58,9 +58,9 @@ class Ended(NamedTuple):
 def steadied(
     job: Job, is_stopped: Callable[[], bool], progress: Callable[[Progress], None] | None = None, processes: int = 1
 ) -> Ended:
-    """Stabilise a clip in its own process, one of so many `processes` that share the cores, and wait for it.
+    """Stabilise a clip in its own process, and wait for it.
 
-    `is_stopped` says when it is no longer wanted.
+    `is_stopped` says when it is no longer wanted. `processes` is the number of processes that share the cores.
     """
     start_s, over = time.monotonic(), threading.Event()
     program = (

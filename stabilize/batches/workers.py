@@ -9,11 +9,12 @@ from __future__ import annotations
 import logging
 import os
 import threading
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import CancelledError, Executor, Future, ThreadPoolExecutor
 from contextlib import AbstractContextManager, ExitStack, contextmanager
 from dataclasses import dataclass
 from functools import partial
+from itertools import islice
 from pathlib import Path
 from typing import Any
 
@@ -44,14 +45,14 @@ class Workers:
 
 @contextmanager
 def processes(
-    clips_max: int | None, progress: Callable[[Job, Progress], None], clips: int | None = None
+    clips_max: int | None, progress: Callable[[Job, Progress], None], due: Iterable[Job] = ()
 ) -> Iterator[Workers]:
-    """Processes of this machine, for so many `clips` in all if that is known.
+    """Processes of this machine. If only a few jobs are `due`, each gets a larger share of the cores.
 
     `progress` is called in other threads. What runs at the end is stopped.
     """
     stop, most = threading.Event(), clips_max or clips_that_fit()
-    run = partial(steadied, is_stopped=stop.is_set, processes=min(most, clips or most))
+    run = partial(steadied, is_stopped=stop.is_set, processes=len(list(islice(due, most))) or most)
     with ThreadPoolExecutor(most, "stabilize-clip") as pool:  # each thread only waits for a process
         try:
             yield Workers(lambda job: pool.submit(run, job, progress=partial(progress, job)), most)

@@ -15,7 +15,7 @@ from stabilize.core import Float32, UInt8
 from stabilize.errors import InputError, file_errors
 from stabilize.nets.devices import require_package
 from stabilize.nets.weights import MAX_BYTES
-from stabilize.runtime.parallel import usable_cores
+from stabilize.runtime.parallel import cores
 
 SIDE_MIN_PX = 128  # smaller frames are edge-padded, so that the coarsest level is not empty
 MULTIPLE_MAX = 256
@@ -35,7 +35,7 @@ class OnnxModel:
         import onnxruntime
 
         options = onnxruntime.SessionOptions()
-        options.log_severity_level, options.intra_op_num_threads = FATAL_ONLY, usable_cores()
+        options.log_severity_level, options.intra_op_num_threads = FATAL_ONLY, cores()
         options.add_session_config_entry("session.intra_op.allow_spinning", "0")  # our other threads have work
         try:
             self._session = onnxruntime.InferenceSession(model, options, providers=["CPUExecutionProvider"])

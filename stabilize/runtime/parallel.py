@@ -37,7 +37,7 @@ def is_own_process() -> bool:
 
 
 def prepare_process(processes: int = 1) -> None:
-    """Configure a process that we own, one of so many that share the cores.
+    """Configure a process that we own. `processes` is the number of processes that share the cores.
 
     OpenCV gets one thread, which is faster because the stages run in parallel. If PyTorch is loaded later, its threads
     wait without spinning, so that they do not starve other work.

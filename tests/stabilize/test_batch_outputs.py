@@ -168,3 +168,18 @@ def test_the_page_of_an_earlier_release_needs_no_overwrite(head):
     (OUT / PAGE).write_text(f'<!doctype html>\n<html lang="en"><meta charset="utf-8">{head}<title>2 clips steadied')
     assert result_of().status == "done"
     assert CLIP.name in (OUT / PAGE).read_text()
+
+
+def test_finished_clips_take_no_share_of_the_cores(monkeypatch):
+    result_of()
+    for name in ("C0002.MP4", "C0003.MP4"):
+        shutil.copy(CLIP, CLIP.with_name(name))
+    shares = []
+
+    def fail(job, processes, **_):
+        shares.append(processes)
+        return Ended("failed", None, "")
+
+    monkeypatch.setattr("stabilize.batches.workers.steadied", fail)
+    list(batch(find_jobs([CLIP.parent], OUT, Config()), OUT, at_once=8))
+    assert shares == [2, 2]
