@@ -29,7 +29,7 @@ class Interrupted(BaseException):
         super().__init__(signal.Signals(number).name)
         self.exit_code = 128 + number
         self.is_handled = False
-        """Set by the code that acts on it. Otherwise a signal's exception is raised again once it is discarded."""
+        """Set by the code that acts on it. Otherwise, on POSIX, a discarded signal's exception is raised again."""
 
 
 class _Signalled(Interrupted):
@@ -111,4 +111,8 @@ def _raise_later(delay_s: float) -> None:
 
 
 def _raise_again(number: int, frame: FrameType | None) -> None:
-    raise _Signalled(_received[-1][0])
+    last, received_s = _received[-1]
+    # Compiled code may have replaced the exception by another one, whose clean-up must finish.
+    if sys.exception() is None or time.monotonic() - received_s > _REPEAT_MIN_S:
+        raise _Signalled(last)
+    _raise_later(_RAISE_AGAIN_S)

@@ -178,3 +178,24 @@ def test_the_temporary_file_of_a_running_process_is_kept(tmp_path, clip, process
     running.terminate()
     assert running.wait(60) == 143
     assert os.listdir(folder) == ["other.npz"]
+
+
+def test_a_signal_that_became_another_error_does_not_interrupt_its_clean_up():
+    code = """
+import os, signal, time
+from stabilize.cli import signals
+def compiled_import():
+    try:
+        os.kill(os.getpid(), signal.SIGINT)
+        time.sleep(0.1)
+    except BaseException:
+        pass
+    raise ImportError
+signals.catch()
+try:
+    compiled_import()
+finally:
+    time.sleep(0.2)
+    os._exit(42)
+"""
+    assert subprocess.run([sys.executable, "-c", code], check=False).returncode == 42
