@@ -27,8 +27,9 @@ def sample(values: Float | Float32 | Float16, points: Float, half_extent: tuple[
         out = np.empty(points.shape)
         kernels.compiled.sample_grids(grids, at, out.reshape(n, -1), cols, *half_extent)
         return out
-    u = np.clip((points[..., 0] / half_extent[0] + 1) / 2 * (cols - 1), 0, cols - 1)
-    v = np.clip((points[..., 1] / half_extent[1] + 1) / 2 * (rows - 1), 0, rows - 1)
+    # Unlike `clip`, `fmax` also clamps NaN, as the kernel does.
+    u = np.minimum(np.fmax((points[..., 0] / half_extent[0] + 1) / 2 * (cols - 1), 0), cols - 1)
+    v = np.minimum(np.fmax((points[..., 1] / half_extent[1] + 1) / 2 * (rows - 1), 0), rows - 1)
     left, top = np.minimum(u.astype(np.intp), cols - 2), np.minimum(v.astype(np.intp), rows - 2)
     fu, fv = u - left, v - top
     flat = values.astype(np.float64, order="C").view(np.complex128).ravel()  # x + iy: one look-up for both

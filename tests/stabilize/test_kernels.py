@@ -273,5 +273,5 @@ def test_the_path_solver_finds_the_same_poses(frames, squared):
 def test_grids_are_sampled_alike(shape, dtype):
     rng = np.random.default_rng(0)
     grids, points = rng.normal(size=(*shape, 2)).astype(dtype), rng.uniform(-1.2, 1.2, (shape[0], 50, 2))
-    points[:, :2] = (-1, -0.6), (1, 0.6)
+    points[:, :3] = (-1, -0.6), (1, 0.6), (np.nan, np.nan)
     np.testing.assert_allclose(*with_and_without(lambda: sample(grids, points, (1.0, 0.6))), atol=1e-12)
