@@ -1,7 +1,7 @@
 """Complete a stage from its checkpoints, in this process or on workers: one mechanism for resuming and `--workers`.
 
 A stage is divided into numbered checkpoints (`storage.checkpoints`). A task computes a range of them in one pass over
-the input. An uninterrupted run without workers is a single task, so it decodes each frame once.
+the input. An uninterrupted run in one process is a single task, so it decodes each frame once.
 """
 
 from __future__ import annotations
@@ -84,7 +84,7 @@ def complete_stage(
     done, warnings = _usable(checkpoints), list[str]()
     if done and progress:
         progress(RESUME + checkpoints.stage, frames * len(done) // checkpoints.count, frames)
-    on_frame = (lambda count: progress(checkpoints.stage, min(count, frames or count), frames)) if progress else None
+    on_frame = _stage_progress(progress, checkpoints.stage, frames) if progress else None
     missing = [number for number in range(checkpoints.count) if number not in done]
     can_seek = not any(defects.has_repaired_pts for defects in done.values())
     if can_seek and workers is not None:
@@ -92,8 +92,8 @@ def complete_stage(
         warnings += _run_on_workers(checkpoints, task, ranges, frames, workers.executor, on_frame)
     elif can_seek and min(helpers, len(missing)) > 1:
         earlier = frames * len(done) // checkpoints.count
-        work = [partial(task, numbers, True) for numbers in _ranges(missing, math.ceil(len(missing) / helpers))]
-        run_in_helpers(work[:helpers], (lambda count: on_frame(earlier + count)) if on_frame else None)
+        work = [partial(task, numbers, True) for numbers in _shortest_ranges(missing, helpers)]
+        run_in_helpers(work, (lambda count: on_frame(earlier + count)) if on_frame else None)
     done, computed = _usable(checkpoints), set[int]()
     while missing := sorted(set(range(checkpoints.count)) - done.keys() - computed):
         numbers = _ranges(missing, len(missing))[0]
@@ -126,6 +126,18 @@ def by_checkpoint(items: Iterable[tuple[int, T]], numbers: range, count: int) ->
     return ((number, take(number)) for number in numbers)
 
 
+def _stage_progress(progress: StageProgress, stage: str, frames: int) -> FrameProgress:
+    """Return a counter that never goes back, although a gap that is filled last lies early in the video."""
+    highest = 0
+
+    def report(count: int) -> None:
+        nonlocal highest
+        highest = max(highest, min(count, frames or count))
+        progress(stage, highest, frames)
+
+    return report
+
+
 def _usable(checkpoints: Checkpoints) -> dict[int, Defects]:
     """Return the finished checkpoints, except those for which a worker has seeked past repaired timestamps."""
     done = checkpoints.finished()
@@ -141,6 +153,14 @@ def _ranges(numbers: Iterable[int], length_max: int) -> list[range]:
     """Group increasing numbers into ranges of consecutive ones."""
     runs = ([number for _, number in run] for _, run in groupby(enumerate(numbers), lambda one: one[1] - one[0]))
     return [range(start, min(start + length_max, run[-1] + 1)) for run in runs for start in run[::length_max]]
+
+
+def _shortest_ranges(numbers: list[int], count_max: int) -> list[range]:
+    """Group increasing numbers into at most `count_max` ranges. If they have too many gaps, leave out the last ones."""
+    for length in range(math.ceil(len(numbers) / count_max), len(numbers) + 1):
+        if len(ranges := _ranges(numbers, length)) <= count_max:
+            break
+    return ranges[:count_max]
 
 
 def _run_on_workers(  # noqa: PLR0917
