@@ -330,7 +330,7 @@ def _check_increasing(frames: Iterator[Any]) -> Iterator[tuple[int, Any]]:
 
 
 def _threads(width: int, height: int) -> int:
-    """Return the number of decoder threads. Only how FFmpeg conceals and flags damaged frames depends on it."""
+    """Return the number of decoder threads. With several, how FFmpeg conceals and flags damage varies."""
     if cores() <= 2 and width * height <= _SINGLE_THREAD_PIXELS_MAX:
         return 1
     return max(1, min(cores(), _THREADS_MAX, math.ceil(width * height / _PIXELS_PER_THREAD)))
