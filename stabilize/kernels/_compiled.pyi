@@ -25,6 +25,39 @@ def warp_bicubic(
     Samples have 8 bits, or 10 if `deep`.
     """
 
+def warp_bilinear(
+    source: _Samples, x: Float32, y: Float32, node_row: Float32, node_col: Float32, out: _Samples, deep: bool, /
+) -> None:
+    """Like `warp_bicubic`, with bilinear interpolation."""
+
+def blend_plane(
+    source: _Samples,
+    x: Float32,
+    y: Float32,
+    opacity: Float32,
+    out: _Samples,
+    across: tuple[float, float, float],
+    down: tuple[float, float, float],
+    deep: bool,
+    linear: bool,
+    least: float,
+    /,
+) -> None:
+    """Warp bicubically, or bilinearly if `linear`, and blend into `out` around nodes whose `opacity` exceeds `least`.
+
+    The grids of `x` and `y`, which are in luma pixels, and of `opacity` span the output from edge to edge. `across` and
+    `down` are the position of the plane's first sample, the step between samples and the output's length, in luma px.
+    """
+
+def push_pull(values: Float32, weight: Float32, out: Float32, known: float, /) -> None:
+    """Fill `out` as `rendering.fill.push_pull` does. It and `values` are planar: (channels * rows, cols)."""
+
+def sample_bilinear(image: Float32, x: Float32, y: Float32, out: Float32, scale: float, offset: float, /) -> None:
+    """Fill `out` with the image, clamped at its edges, at `x` and `y` times `scale` plus `offset`."""
+
+def block_moments(first: Float32, second: Float32, both: Float32, out: Float32, /) -> None:
+    """Fill `out` (5 * rows, cols) with block means, as `_block_moments` of `rendering.fill.layers`."""
+
 def local_contrast(level: _Level, out: _Level, reach: int, /) -> None:
     """Fill `out` with a level less its mean within `reach`, and a mirrored `BORDER`. Samples must not be negative."""
 

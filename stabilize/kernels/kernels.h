@@ -65,6 +65,9 @@ static inline int clamp(int value, int low, int high) { return value < low ? low
 #define MEAN_SIDE_MAX 16 /* of a block whose sum has 16 bits */
 #define LEVELS_MAX 8 /* of a pyramid */
 #define TERMS_MAX 17 /* basis functions that are fitted with a homography: the longer side of a mesh */
+#define BLOCK_NODES 4 /* side of the blocks of `block_moments` */
+#define MOMENTS 5 /* that it computes */
+#define PUSH_PULL_SCRATCH(rows, cols, channels) ((size_t)((rows) + 16) * ((cols) + 16) * ((channels) + 1))
 
 typedef struct {
     int iterations, edge;
@@ -85,9 +88,23 @@ typedef struct {
     double constant, tolerance, dual_residual_max, step_fraction;
 } Programme;
 
+typedef struct {
+    int deep, linear; /* 10 bits instead of 8; bilinear instead of bicubic */
+} Sampling;
+
+/* Along one axis, in luma pixels: the position of a plane's first sample, the step to the next, and the output's length. */
+typedef struct {
+    float first, step, length;
+} Siting;
+
 /* What they do is said in _compiled.pyi. */
-void warp_bicubic(Array source, Array x, Array y, const float *node_row, const float *node_col, Array out, int deep,
-                  float *scratch); /* 10 rows, each 2 LANES longer than one of `out` */
+void warp_plane(Array source, Array x, Array y, const float *node_row, const float *node_col, Array out, Sampling how,
+                float *scratch); /* 10 rows, each 2 LANES longer than one of `out` */
+void blend_plane(Array source, Array x, Array y, Array opacity, Array out, Siting across, Siting down, Sampling how,
+                 float least, float *scratch); /* 11 such rows */
+void push_pull(Array values, Array weight, Array out, float known, float *scratch); /* PUSH_PULL_SCRATCH */
+void sample_bilinear(Array image, Array x, Array y, Array out, float scale, float offset);
+void block_moments(Array first, Array second, Array both, Array out, float *scratch); /* MOMENTS rows */
 void local_contrast(Array level, Array out, int reach, int32_t *scratch); /* 2 rows of zeros, each `reach` longer */
 void refine_matches(Array prev, Array next, Array points, const float *gain, Array guesses, Array out, Search search);
 void combine_levels(Array points, Array measured, Array by_level, ErrorModel model, Array out);

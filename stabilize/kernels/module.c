@@ -5,7 +5,7 @@
 #include "kernels.h"
 #include "processor.h"
 
-#define INTERFACE 6 /* as in __init__.py */
+#define INTERFACE 7 /* as in __init__.py */
 #define ARRAYS_MAX 8
 #define SIDE_MAX 32000 /* coordinates have 16 bits */
 
@@ -62,18 +62,86 @@ static int is_plane(Array array) {
     return array.rows > 0 && array.cols >= LANES && array.rows <= SIDE_MAX && array.cols <= SIDE_MAX;
 }
 
-static PyObject *call_warp_bicubic(PyObject *module, PyObject *arguments) {
+static PyObject *call_warp_plane(PyObject *arguments, int linear) {
     Arguments given = {0};
     PyObject **o = given.objects;
-    int deep;
-    int fit = PyArg_ParseTuple(arguments, "OOOOOOp", o, o + 1, o + 2, o + 3, o + 4, o + 5, &deep) &&
-              hold(&given, deep ? "HffffH" : "BffffB", 1);
+    Sampling how = {0, linear};
+    int fit = PyArg_ParseTuple(arguments, "OOOOOOp", o, o + 1, o + 2, o + 3, o + 4, o + 5, &how.deep) &&
+              hold(&given, how.deep ? "HffffH" : "BffffB", 1);
     Array *a = given.arrays, source = a[0], x = a[1], y = a[2], node_row = a[3], node_col = a[4], out = a[5];
     fit = fit && is_plane(source) && is_plane(out) && x.rows >= 2 && x.cols >= 2 && has_shape(y, x.rows, x.cols) &&
           has_shape(node_row, 1, out.rows) && has_shape(node_col, 1, out.cols) &&
           reserve(&given, 10 * (out.cols + 2 * LANES), sizeof(float));
     Py_BEGIN_ALLOW_THREADS
-    if (fit) warp_bicubic(source, x, y, ROW(float, node_row, 0), ROW(float, node_col, 0), out, deep, given.scratch);
+    if (fit) warp_plane(source, x, y, ROW(float, node_row, 0), ROW(float, node_col, 0), out, how, given.scratch);
+    Py_END_ALLOW_THREADS
+    return release(&given, fit);
+}
+
+static PyObject *call_warp_bicubic(PyObject *module, PyObject *arguments) { return call_warp_plane(arguments, 0); }
+static PyObject *call_warp_bilinear(PyObject *module, PyObject *arguments) { return call_warp_plane(arguments, 1); }
+
+static PyObject *call_blend_plane(PyObject *module, PyObject *arguments) {
+    Arguments given = {0};
+    PyObject **o = given.objects;
+    Siting across, down;
+    Sampling how;
+    float least;
+    int fit = PyArg_ParseTuple(arguments, "OOOOO(fff)(fff)ppf", o, o + 1, o + 2, o + 3, o + 4, &across.first, &across.step,
+                               &across.length, &down.first, &down.step, &down.length, &how.deep, &how.linear, &least) &&
+              hold(&given, how.deep ? "HfffH" : "BfffB", 1);
+    Array *a = given.arrays, source = a[0], x = a[1], y = a[2], opacity = a[3], out = a[4];
+    fit = fit && is_plane(source) && is_plane(out) && x.rows >= 2 && x.cols >= 2 && has_shape(y, x.rows, x.cols) &&
+          opacity.rows >= 2 && opacity.cols >= 2 && reserve(&given, 11 * (out.cols + 2 * LANES), sizeof(float));
+    Py_BEGIN_ALLOW_THREADS
+    if (fit) blend_plane(source, x, y, opacity, out, across, down, how, least, given.scratch);
+    Py_END_ALLOW_THREADS
+    return release(&given, fit);
+}
+
+static int is_image(Array array) {
+    return array.rows > 0 && array.cols > 0 && array.rows <= SIDE_MAX && array.cols <= SIDE_MAX;
+}
+
+static PyObject *call_push_pull(PyObject *module, PyObject *arguments) {
+    Arguments given = {0};
+    PyObject **o = given.objects;
+    float known;
+    int fit = PyArg_ParseTuple(arguments, "OOOf", o, o + 1, o + 2, &known) && hold(&given, "fff", 1);
+    Array *a = given.arrays, values = a[0], weight = a[1], out = a[2];
+    fit = fit && is_image(weight) && values.cols == weight.cols && values.rows % weight.rows == 0 &&
+          has_shape(out, values.rows, values.cols) &&
+          reserve(&given, PUSH_PULL_SCRATCH(weight.rows, weight.cols, values.rows / weight.rows), sizeof(float));
+    Py_BEGIN_ALLOW_THREADS
+    if (fit) push_pull(values, weight, out, known, given.scratch);
+    Py_END_ALLOW_THREADS
+    return release(&given, fit);
+}
+
+static PyObject *call_sample_bilinear(PyObject *module, PyObject *arguments) {
+    Arguments given = {0};
+    PyObject **o = given.objects;
+    float scale, offset;
+    int fit = PyArg_ParseTuple(arguments, "OOOOff", o, o + 1, o + 2, o + 3, &scale, &offset) && hold(&given, "ffff", 1);
+    Array *a = given.arrays, image = a[0], x = a[1], y = a[2], out = a[3];
+    fit = fit && is_image(image) && image.rows >= 2 && image.cols >= 2 && has_shape(x, out.rows, out.cols) &&
+          has_shape(y, out.rows, out.cols);
+    Py_BEGIN_ALLOW_THREADS
+    if (fit) sample_bilinear(image, x, y, out, scale, offset);
+    Py_END_ALLOW_THREADS
+    return release(&given, fit);
+}
+
+static PyObject *call_block_moments(PyObject *module, PyObject *arguments) {
+    Arguments given = {0};
+    PyObject **o = given.objects;
+    int fit = PyArg_ParseTuple(arguments, "OOOO", o, o + 1, o + 2, o + 3) && hold(&given, "ffff", 1);
+    Array *a = given.arrays, first = a[0], second = a[1], both = a[2], out = a[3];
+    fit = fit && is_image(both) && has_shape(first, both.rows, both.cols) && has_shape(second, both.rows, both.cols) &&
+          out.rows % MOMENTS == 0 && out.rows / MOMENTS <= (both.rows + BLOCK_NODES - 1) / BLOCK_NODES &&
+          out.cols <= (both.cols + BLOCK_NODES - 1) / BLOCK_NODES && reserve(&given, MOMENTS * both.cols, sizeof(float));
+    Py_BEGIN_ALLOW_THREADS
+    if (fit) block_moments(first, second, both, out, given.scratch);
     Py_END_ALLOW_THREADS
     return release(&given, fit);
 }
@@ -323,6 +391,11 @@ static PyObject *call_interior_point(PyObject *module, PyObject *arguments) {
 
 static PyMethodDef functions[] = {
     {"warp_bicubic", call_warp_bicubic, METH_VARARGS, NULL},
+    {"warp_bilinear", call_warp_bilinear, METH_VARARGS, NULL},
+    {"blend_plane", call_blend_plane, METH_VARARGS, NULL},
+    {"push_pull", call_push_pull, METH_VARARGS, NULL},
+    {"sample_bilinear", call_sample_bilinear, METH_VARARGS, NULL},
+    {"block_moments", call_block_moments, METH_VARARGS, NULL},
     {"local_contrast", call_local_contrast, METH_VARARGS, NULL},
     {"refine_matches", call_refine_matches, METH_VARARGS, NULL},
     {"combine_levels", call_combine_levels, METH_VARARGS, NULL},

@@ -23,6 +23,9 @@ typedef struct { __m256d v; } F64; /* 4 lanes */
 
 #define BINARY(Type, name, intrinsic) INLINE Type name(Type a, Type b) { return (Type){intrinsic(a.v, b.v)}; }
 
+/* Ask for the cache line `offset` bytes after an address; it need not exist. */
+INLINE void prefetch(const void *at, ptrdiff_t offset) { _mm_prefetch((const char *)((uintptr_t)at + offset), _MM_HINT_T0); }
+
 /* Loads and stores need no alignment. */
 INLINE I16 all(int value) { return (I16){_mm256_set1_epi16((int16_t)value)}; }
 INLINE I16 load(const void *at) { return (I16){_mm256_loadu_si256((const __m256i *)at)}; }

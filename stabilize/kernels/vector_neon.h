@@ -24,6 +24,13 @@ INLINE int32x4_t plus_product_half(int32x4_t sum, int16x8_t a, int16x8_t b) {
     return vaddq_s32(sum, vpaddq_s32(vmull_s16(vget_low_s16(a), vget_low_s16(b)), vmull_high_s16(a, b)));
 }
 
+#if defined(__GNUC__) || defined(__clang__)
+INLINE void prefetch(const void *at, ptrdiff_t offset) { __builtin_prefetch((const void *)((uintptr_t)at + offset)); }
+#else
+#include <intrin.h>
+INLINE void prefetch(const void *at, ptrdiff_t offset) { __prefetch((const void *)((uintptr_t)at + offset)); }
+#endif
+
 INLINE I16 all(int value) { return (I16){vdupq_n_s16((int16_t)value), vdupq_n_s16((int16_t)value)}; }
 INLINE I16 load_halves(const void *low, const void *high) { return (I16){load_half(low), load_half(high)}; }
 INLINE I16 load(const void *at) { return load_halves(at, (const char *)at + 16); }

@@ -1,4 +1,4 @@
-/* Bicubic sampling of 8 or 10 bits along a smooth field.
+/* Bicubic or bilinear sampling of 8 or 10 bits along a smooth field.
  *
  * Eight neighbours in the output read from a few rows of at most 16 neighbours in the source. So each row is one load,
  * and the taps are picked from it by a shuffle, where a general remap has to gather them one by one.
@@ -9,6 +9,7 @@
 #define SAMPLE ((float)(1 << FRACTION_BITS))
 #define ONE (1 << 14) /* of a weight */
 #define ROWS_APART_MAX 16
+#define ROWS_AHEAD 8 /* of the source, prefetched: a decoded frame is not in the cache, and a row crosses many of its rows */
 
 typedef struct {
     I16 whole, weight[4];
@@ -26,11 +27,12 @@ INLINE I32 coordinates(const Ramp *ramp, int first, F32 share, int size, int cla
     return round_to_i32(at);
 }
 
-/* Along one axis: the sample before each coordinate, and Keys' weights (a = -0.75), whose sum is exactly ONE. */
-INLINE Taps taps(const Ramp *ramp, F32 share, int size, int clamped) {
+/* Along one axis: the sample before each coordinate, and linear or Keys' weights (a = -0.75), whose sum is exactly ONE. */
+INLINE Taps taps(const Ramp *ramp, F32 share, int size, int clamped, int linear) {
     I32 low = coordinates(ramp, 0, share, size, clamped), high = coordinates(ramp, 8, share, size, clamped);
     I32 mask = all_i32((1 << FRACTION_BITS) - 1);
-    I16 t = narrow_halves(bit_and_i32(low, mask), bit_and_i32(high, mask)), bow = sub(t, mul(t, t)); /* t (1 - t) */
+    I16 t = narrow_halves(bit_and_i32(low, mask), bit_and_i32(high, mask));
+    I16 bow = linear ? all(0) : sub(t, mul(t, t)); /* t (1 - t) */
     I16 outer = mul(bow, all(-ONE * 3 / 4));
     Taps out;
     out.whole = narrow_halves(shift_right_i32(low, FRACTION_BITS), shift_right_i32(high, FRACTION_BITS));
@@ -99,26 +101,36 @@ INLINE void move_down(I16 *rows, I16 moves, I16 next) {
     rows[3] = where(moves, next, rows[3]);
 }
 
-/* `sample_together` for the usual case, which needs no clamping: away from the edges, and within five rows. Else 0. */
-INLINE int sample_inside(Array source, int bits, const Taps *x, const Taps *y, void *out) {
+/* Where 16 samples are read in the usual case, which needs no clamping: away from the edges, and within five rows. */
+typedef struct {
+    I16 pick, lower;
+    ptrdiff_t offset[2]; /* of each half's first row in the source, in bytes */
+    int rows; /* 4 or 5; 0 if this is not the usual case */
+} Footprint;
+
+INLINE void find_footprint(Array source, int bits, const Taps *x, const Taps *y, Footprint *out) {
     I16 lefts = lesser_end(x->whole), tops = lesser_end(y->whole), right = sub(x->whole, lefts), lower = sub(y->whole, tops);
-    if (any_beyond(bit_or(right, add(right, all(3))), LANES)) return 0;
-    const char *at[2];
+    I16 across = bit_or(right, add(right, all(3))), down = bit_or(lower, add(lower, all(LANES - 2)));
+    int fits = !any_beyond(bit_or(across, down), LANES) & (source.rows >= 5);
     for (int half = 0; half < 2; half++) {
         int left = first_of_half(lefts, half) - 1, top = first_of_half(tops, half) - 1;
-        if (left < 0 || left > source.cols - LANES || top < 0 || top > source.rows - 5) return 0;
-        at[half] = ROW(char, source, top) + (bits == 8 ? 1 : 2) * left;
+        fits &= ((unsigned)left <= (unsigned)(source.cols - LANES)) & ((unsigned)top <= (unsigned)(source.rows - 5));
+        out->offset[half] = top * source.stride + (bits == 8 ? 1 : 2) * left;
     }
+    prefetch(source.data, out->offset[0] + ROWS_AHEAD * source.stride);
+    out->pick = picking(right, bits), out->lower = lower, out->rows = fits ? 4 + any_beyond(lower, 1) : 0;
+}
+
+INLINE void sample_inside(Array source, int bits, const Taps *x, const Taps *y, const Footprint *footprint, void *out) {
+    const char *low = source.data + footprint->offset[0], *high = source.data + footprint->offset[1];
     I16 pick[4], rows[4];
-    for (int k = 0; k < 4; k++) pick[k] = add(picking(right, bits), all(k * (bits == 8 ? 0x0100 : 0x0202)));
-    for (int k = 0; k < 4; k++) rows[k] = along_row(at[0] + k * source.stride, at[1] + k * source.stride, bits, pick, x);
-    if (any_beyond(lower, 1)) {
-        if (any_beyond(lower, 2)) return 0;
-        I16 fifth = along_row(at[0] + 4 * source.stride, at[1] + 4 * source.stride, bits, pick, x);
-        move_down(rows, greater(lower, all(0)), fifth);
+    for (int k = 0; k < 4; k++) pick[k] = add(footprint->pick, all(k * (bits == 8 ? 0x0100 : 0x0202)));
+    for (int k = 0; k < 4; k++) rows[k] = along_row(low + k * source.stride, high + k * source.stride, bits, pick, x);
+    if (footprint->rows == 5) {
+        I16 fifth = along_row(low + 4 * source.stride, high + 4 * source.stride, bits, pick, x);
+        move_down(rows, greater(footprint->lower, all(0)), fifth);
     }
     store_levels(bits, rows, y, out);
-    return 1;
 }
 
 INLINE I16 along_clamped_row(Array source, int bits, I16 lefts, I16 tops, int row, const I16 *pick, const Taps *x) {
@@ -179,38 +191,58 @@ NOT_INLINE void sample_anywhere(const Array *source, int bits, const Taps *x, co
         sample_singly(*source, bits, x, y, out);
 }
 
-#define BATCH 16 /* vectors whose taps are found before any is sampled: two short loops wait less than a long one */
+#define BATCH 16 /* vectors whose taps are found before any is sampled: short loops wait less than a long one */
 
 /* The first column of a vector of the output; the last vector overlaps the one before. */
 INLINE int column_of(int vector, int cols) { return vector * LANES < cols - LANES ? vector * LANES : cols - LANES; }
 
-/* `ramps` are those of x and of y for each vector. */
-INLINE void warp_row(Array source, int bits, const Ramp *ramps, float below, int clamped, char *out, int cols) {
+/* `ramps` are those of x and of y for each vector. The next row is written `ahead` bytes after `out`. */
+INLINE void warp_row_of_depth(Array source, int bits, const Ramp *ramps, float below, int clamped, int linear, char *out,
+                              ptrdiff_t ahead, int cols) {
     const Array copy = source; /* `source` stays in registers if its address is not taken */
     F32 share = all_f32(below);
     for (int start = 0, vectors = (cols + LANES - 1) / LANES; start < vectors; start += BATCH) {
         Taps x[BATCH], y[BATCH];
+        Footprint footprints[BATCH];
         int count = clamp(vectors - start, 0, BATCH);
-        for (int i = 0; i < count && clamped; i++, ramps += 2)
-            x[i] = taps(ramps, share, source.cols, 1), y[i] = taps(ramps + 1, share, source.rows, 1);
-        for (int i = 0; i < count && !clamped; i++, ramps += 2)
-            x[i] = taps(ramps, share, source.cols, 0), y[i] = taps(ramps + 1, share, source.rows, 0);
+        for (int i = 0; i < count && linear; i++, ramps += 2)
+            x[i] = taps(ramps, share, source.cols, 1, 1), y[i] = taps(ramps + 1, share, source.rows, 1, 1);
+        for (int i = 0; i < count && !linear && clamped; i++, ramps += 2)
+            x[i] = taps(ramps, share, source.cols, 1, 0), y[i] = taps(ramps + 1, share, source.rows, 1, 0);
+        for (int i = 0; i < count && !linear && !clamped; i++, ramps += 2)
+            x[i] = taps(ramps, share, source.cols, 0, 0), y[i] = taps(ramps + 1, share, source.rows, 0, 0);
+        for (int i = 0; i < count; i++) find_footprint(source, bits, x + i, y + i, footprints + i);
         for (int i = 0; i < count; i++) {
             char *to = out + (bits == 8 ? 1 : 2) * column_of(start + i, cols);
-            if (!sample_inside(source, bits, x + i, y + i, to)) sample_anywhere(&copy, bits, x + i, y + i, to);
+            prefetch(to, ahead);
+            if (footprints[i].rows) sample_inside(source, bits, x + i, y + i, footprints + i, to);
+            else sample_anywhere(&copy, bits, x + i, y + i, to);
         }
     }
 }
 
+NOT_INLINE void warp_row(const Array *source, Sampling how, const Ramp *ramps, float below, int clamped, char *out,
+                         ptrdiff_t ahead, int cols) {
+    if (how.deep) warp_row_of_depth(*source, 10, ramps, below, clamped, how.linear, out, ahead, cols);
+    else warp_row_of_depth(*source, 8, ramps, below, clamped, how.linear, out, ahead, cols);
+}
+
 INLINE int node_before(float position, int nodes) { return position >= nodes - 2 ? nodes - 2 : position > 0 ? (int)position : 0; }
 
-/* A row of nodes at each column of the output, and up to 7 numbers more. A cell that begins at i ends at `stops[i]`. */
-INLINE void spread(Array nodes, int row, const float *node_col, const int32_t *stops, int cols, float *out) {
+/* For each column, the first one beyond its cell. */
+INLINE void find_stops(const float *node_col, int nodes, int cols, int32_t *stops) {
+    stops[cols - 1] = cols;
+    for (int i = cols - 1; i > 0; i--)
+        stops[i - 1] = node_before(node_col[i - 1], nodes) == node_before(node_col[i], nodes) ? stops[i] : i;
+}
+
+/* A row of nodes at the columns from `start` to `end` of the output, and up to 7 numbers more. */
+INLINE void spread(Array nodes, int row, const float *node_col, const int32_t *stops, int start, int end, float *out) {
     const float *values = ROW(float, nodes, row);
-    for (int start = 0; start < cols; start = stops[start]) {
+    for (; start < end; start = stops[start]) {
         int left = node_before(node_col[start], nodes.cols);
         F32 first = all_f32(values[left]), change = all_f32(values[left + 1] - values[left]);
-        for (int i = start, stop = stops[start]; i < stop; i += 8)
+        for (int i = start, stop = stops[start] < end ? stops[start] : end; i < stop; i += 8)
             store_f32(out + i, plus_product_f32(first, sub_f32(load_f32(node_col + i), all_f32((float)left)), change));
     }
 }
@@ -233,15 +265,14 @@ INLINE int all_within(const float *values, int count, int low, int high) {
     return within;
 }
 
-KERNEL void warp_bicubic(Array source, Array x, Array y, const float *node_row, const float *node_col, Array out, int deep,
-                         float *scratch) {
+KERNEL void warp_plane(Array source, Array x, Array y, const float *node_row, const float *node_col, Array out, Sampling how,
+                       float *scratch) {
     ptrdiff_t length = out.cols + 2 * LANES; /* of a row of the scratch */
     float *xs[2] = {scratch, scratch + length}, *ys[2] = {scratch + 2 * length, scratch + 3 * length};
     float *padded_col = memcpy(scratch + 4 * length, node_col, out.cols * sizeof *node_col);
     int32_t *stops = (int32_t *)(scratch + 5 * length);
     Ramp *ramps = (Ramp *)(((uintptr_t)(scratch + 6 * length) + 63) / 64 * 64); /* no load crosses a cache line */
-    for (int start = 0, i = 1; start < out.cols; i++)
-        if (i == out.cols || node_before(node_col[i], x.cols) != node_before(node_col[start], x.cols)) stops[start] = i, start = i;
+    find_stops(node_col, x.cols, out.cols, stops);
     int held[2] = {-1, -1}, ramped = -1; /* the even and the odd row of nodes that are spread; the upper of the ramps */
     int inside[2] = {0, 0}, interpolated = all_within(node_col, out.cols, 0, x.cols - 1); /* so no clamping is needed */
     for (int row = 0; row < out.rows; row++) {
@@ -249,8 +280,8 @@ KERNEL void warp_bicubic(Array source, Array x, Array y, const float *node_row, 
         if (above != ramped) {
             for (int k = above; k < above + 2; held[k % 2] = k, k++) {
                 if (held[k % 2] == k) continue;
-                spread(x, k, padded_col, stops, out.cols, xs[k % 2]);
-                spread(y, k, padded_col, stops, out.cols, ys[k % 2]);
+                spread(x, k, padded_col, stops, 0, out.cols, xs[k % 2]);
+                spread(y, k, padded_col, stops, 0, out.cols, ys[k % 2]);
                 inside[k % 2] = all_within(ROW(float, x, k), x.cols, -1, source.cols) &&
                                 all_within(ROW(float, y, k), y.cols, -1, source.rows);
             }
@@ -260,7 +291,88 @@ KERNEL void warp_bicubic(Array source, Array x, Array y, const float *node_row, 
         }
         float below = node_row[row] - above;
         int clamped = !(inside[0] && inside[1] && interpolated && all_within(&below, 1, 0, 1));
-        if (deep) warp_row(source, 10, ramps, below, clamped, ROW(char, out, row), out.cols);
-        else warp_row(source, 8, ramps, below, clamped, ROW(char, out, row), out.cols);
+        warp_row(&source, how, ramps, below, clamped, ROW(char, out, row), out.stride, out.cols);
+    }
+}
+
+/* The position among `nodes`, which span the frame from edge to edge, of a plane's sample along one axis. */
+INLINE float among_nodes(Siting axis, int sample, int nodes) {
+    return (axis.first + sample * axis.step + 0.5f) * ((nodes - 1) / axis.length);
+}
+
+/* A grid of nodes at each column of a plane. */
+typedef struct {
+    float *node_col;
+    int32_t *stops;
+} Columns;
+
+INLINE Columns find_columns(Siting axis, int nodes, int cols, float *node_col, float *stops) {
+    for (int i = 0; i < cols; i++) node_col[i] = among_nodes(axis, i, nodes);
+    find_stops(node_col, nodes, cols, (int32_t *)stops);
+    return (Columns){node_col, (int32_t *)stops};
+}
+
+/* Set the ramps of one coordinate, in samples of the source's plane, between a row of nodes and the next. */
+INLINE void set_run_ramps(Array px, int row, Siting axis, Columns at, int start, int end, float *const *rows, Ramp *ramps) {
+    float scale = 1 / axis.step;
+    for (int k = 0; k < 2; k++) {
+        spread(px, row + k, at.node_col, at.stops, start, end, rows[k]);
+        for (int i = start; i < end; i++) rows[k][i] = (rows[k][i] - axis.first) * scale;
+    }
+    set_ramps(rows[0] + start, rows[1] + start, end - start, ramps);
+}
+
+/* Whether a node around the 16 columns from `start` has a visible opacity, in a row of nodes or the next. */
+INLINE int is_visible(Array opacity, int row, const float *node_col, int start, int cols, float least) {
+    int last = node_before(node_col[clamp(start + LANES, 0, cols) - 1], opacity.cols) + 1, visible = 0;
+    for (int i = node_before(node_col[start], opacity.cols); i <= last; i++)
+        visible |= (ROW(float, opacity, row)[i] > least) | (ROW(float, opacity, row + 1)[i] > least);
+    return visible;
+}
+
+/* Opacities count from 0 to 1, so the result lies between the two samples. */
+#define DEFINE_BLEND(name, type) \
+    INLINE void name(const type *other, const float *above, const float *below, float share, int count, type *out) { \
+        INDEPENDENT for (int i = 0; i < count; i++) { \
+            float opacity = above[i] + share * (below[i] - above[i]); \
+            opacity = opacity > 0 ? opacity : 0, opacity = opacity < 1 ? opacity : 1; \
+            out[i] = (type)(int)(out[i] + opacity * (other[i] - out[i]) + 0.5f); \
+        } \
+    }
+DEFINE_BLEND(blend_8_bits, uint8_t)
+DEFINE_BLEND(blend_10_bits, uint16_t)
+
+/* A band is the rows between the same rows of nodes; in it, each run of vectors with a visible opacity is warped. */
+KERNEL void blend_plane(Array source, Array x, Array y, Array opacity, Array out, Siting across, Siting down, Sampling how,
+                        float least, float *scratch) {
+    ptrdiff_t length = out.cols + 2 * LANES; /* of a row of the scratch */
+    Columns of_field = find_columns(across, x.cols, out.cols, scratch, scratch + length);
+    Columns of_opacity = find_columns(across, opacity.cols, out.cols, scratch + 2 * length, scratch + 3 * length);
+    float *rows[2] = {scratch + 4 * length, scratch + 5 * length}, *warped = scratch + 6 * length;
+    Ramp *ramps = (Ramp *)(((uintptr_t)(scratch + 7 * length) + 63) / 64 * 64);
+    for (int top = 0, bottom; top < out.rows; top = bottom) {
+        int above = node_before(among_nodes(down, top, x.rows), x.rows);
+        int upper = node_before(among_nodes(down, top, opacity.rows), opacity.rows);
+        for (bottom = top + 1; bottom < out.rows; bottom++)
+            if (node_before(among_nodes(down, bottom, x.rows), x.rows) != above ||
+                node_before(among_nodes(down, bottom, opacity.rows), opacity.rows) != upper)
+                break;
+        for (int next = 0; next < out.cols; next += LANES) {
+            int start = next;
+            while (next < out.cols && is_visible(opacity, upper, of_opacity.node_col, next, out.cols, least)) next += LANES;
+            if (next == start) continue;
+            int end = clamp(next, 0, out.cols);
+            start = clamp(start, 0, end - LANES); /* a short last vector reaches back into one that is not visible */
+            set_run_ramps(x, above, across, of_field, start, end, rows, ramps);
+            set_run_ramps(y, above, down, of_field, start, end, rows, ramps + 1);
+            for (int k = 0; k < 2; k++) spread(opacity, upper + k, of_opacity.node_col, of_opacity.stops, start, end, rows[k]);
+            for (int row = top, count = end - start; row < bottom; row++) {
+                float share = among_nodes(down, row, opacity.rows) - upper, *first = rows[0] + start, *last = rows[1] + start;
+                prefetch(ROW(char, out, row), out.stride + (how.deep ? 2 : 1) * start);
+                warp_row(&source, how, ramps, among_nodes(down, row, x.rows) - above, 1, (char *)warped, 0, count);
+                if (how.deep) blend_10_bits((uint16_t *)warped, first, last, share, count, ROW(uint16_t, out, row) + start);
+                else blend_8_bits((uint8_t *)warped, first, last, share, count, ROW(uint8_t, out, row) + start);
+            }
+        }
     }
 }

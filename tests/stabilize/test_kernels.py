@@ -22,7 +22,10 @@ from stabilize.motion.tracking.corners import corners
 from stabilize.motion.tracking.levels import combine_levels
 from stabilize.motion.tracking.lucas_kanade import contrast_pyramid, track_points
 from stabilize.path.crop_solver import interior_point
+from stabilize.rendering.fill import layers
+from stabilize.rendering.fill.push_pull import spread
 from stabilize.rendering.warp.cpu_backend import CpuWarp
+from stabilize.rendering.warp.tiles import lay
 from stabilize.settings import RenderConfig
 from stabilize.video.decode.downscale import downscale_plane
 from stabilize.video.frame import Frame
@@ -87,6 +90,80 @@ def test_a_crop_is_warped_as_by_opencv_with_any_number_of_nodes(nodes, name):
 
     compiled, plain = with_and_without(warped)
     assert np.abs(compiled - plain).max() <= 1 and np.mean(compiled != plain) < 0.05
+
+
+@built
+@pytest.mark.parametrize(("scale", "roll"), [(0.8, 0.02), (1.2, -0.5), (4, 0)])
+@pytest.mark.parametrize("name", ["gray", "gray10le"])
+def test_the_bilinear_warp_is_within_a_code_value_of_opencv(scale, roll, name):
+    gray = LAYOUTS[name]
+    source = Frame(0, gray, (np.random.default_rng(1).integers(gray.max_value + 1, size=(47, 301), dtype=gray.dtype),))
+    nodes = (np.linspace(-150, 150, 9) + 1j * np.linspace(-23, 23, 5)[:, None]) * scale * np.exp(1j * roll) + 150 + 23j
+    field = WarpField(np.dstack([nodes.real, nodes.imag]).astype(np.float32))
+
+    def warped():
+        out = Frame(0, gray, (np.zeros_like(source.planes[0]),))
+        CpuWarp(RenderConfig(interpolation="bilinear"), "left")(source, field, out)
+        return out.planes[0].astype(int)
+
+    compiled, plain = with_and_without(warped)
+    assert np.abs(compiled - plain).max() <= 1 and np.mean(compiled != plain) < 0.05
+
+
+@built
+@pytest.mark.parametrize("size", [(32, 6), (298, 62), (322, 90)])
+@pytest.mark.parametrize(("nodes", "opacity_nodes"), [((2, 2), (9, 31)), ((9, 31), (9, 31)), ((5, 7), (70, 400))])
+@pytest.mark.parametrize("name", ["yuv420p", "yuv420p10le"])
+def test_a_frame_is_blended_in_one_pass_as_by_tiles(size, nodes, opacity_nodes, name):
+    rng, layout = np.random.default_rng(1), LAYOUTS[name]
+    shapes = [layout.plane_shape(index, *size) for index in range(3)]
+    source, below = (
+        tuple(rng.integers(layout.max_value, size=one, dtype=layout.dtype) for one in shapes) for _ in range(2)
+    )
+    y, x = np.meshgrid(
+        *(np.linspace(-3, side + 2, n) for side, n in zip(size[::-1], nodes, strict=True)), indexing="ij"
+    )
+    source_px = np.dstack([x + y / 50, y - x / 40]).astype(np.float32)
+    opacity = np.zeros(opacity_nodes, np.float32)
+    opacity[: opacity_nodes[0] // 3, : opacity_nodes[1] // 3], opacity[-4:, -1] = 0.7, 1
+
+    def blended():
+        around = [np.pad(plane, 16) for plane in below]
+        out = Frame(0, layout, tuple(plane[16:-16, 16:-16] for plane in around))
+        lay(Frame(0, layout, source), source_px, opacity, out, CpuWarp(RenderConfig(), "center"))
+        return np.concatenate(around, axis=None).astype(int)
+
+    compiled, plain = with_and_without(blended)
+    assert np.abs(compiled - plain).max() <= 1 and np.mean(compiled != plain) < 0.01
+    assert (compiled != np.concatenate([np.pad(plane, 16) for plane in below], axis=None)).any()
+
+
+@built
+@pytest.mark.parametrize(
+    "shape", [(1, 1, 1), (2, 9, 2), (3, 3, 1), (34, 60, 2), (137, 241, 3), (5, 999, 1), (999, 3, 1)]
+)
+@pytest.mark.parametrize("known", [0, 0.02, 0.7])
+def test_values_are_spread_as_by_opencv(shape, known):
+    rng = np.random.default_rng(2)
+    values = rng.uniform(-10, 10, shape).astype(np.float32)
+    weight = (rng.random(shape[:2]) * (rng.random(shape[:2]) < known)).astype(np.float32)
+    np.testing.assert_allclose(*with_and_without(lambda: spread(values, weight)), atol=0.02)
+
+
+@built
+@pytest.mark.parametrize("shape", [(2, 2), (135, 240)])
+def test_a_grid_is_sampled_as_by_opencv(shape):
+    rng = np.random.default_rng(3)
+    values, (x, y) = rng.random(shape, np.float32), rng.uniform(-1, 5, (2, 7, 131)) * np.reshape(shape[::-1], (2, 1, 1))
+    np.testing.assert_allclose(*with_and_without(lambda: layers._read(values, x, y, 0.25, -0.375)), atol=1e-4)
+
+
+@built
+@pytest.mark.parametrize("shape", [(3, 241), (136, 241), (241, 135), (10, 14), (14, 10)])
+def test_block_moments_are_those_of_opencv(shape):
+    first, second, chance = np.random.default_rng(4).random((3, *shape), np.float32)
+    both = (chance > 0.3).astype(np.float32)
+    np.testing.assert_allclose(*with_and_without(lambda: layers._block_moments(first, second, both)), atol=1e-5)
 
 
 @built

@@ -11,6 +11,7 @@ from dataclasses import dataclass
 import cv2
 import numpy as np
 
+from stabilize import kernels
 from stabilize.core import Float32, UInt8, WarpField
 from stabilize.rendering.fill.push_pull import spread
 from stabilize.rendering.frames.matching import OVERVIEW_PX, SourceFrame
@@ -21,7 +22,7 @@ EDGE_PX = 1.0  # of a frame: the outermost pixel is often dark or mixed with the
 FLOW_MAX_NODES = 12.0  # a neighbour that is off by more is not refined there
 MISFIT_LEVELS = 8.0  # difference after alignment at which a place counts half for the flow around it
 DESCENT_STEPS, REFINEMENT_STEPS = 8, 3  # of DIS, about half of its preset; no refinement costs up to 0.4 dB
-BLOCK_NODES = 4  # side of a block: flow and fit are smooth, so they are estimated once for each block
+BLOCK_NODES = 4  # side of a block, as in kernels.h: flow and fit are smooth, so they are estimated once for each block
 BLOCKS_MIN = 16  # along each side of the images that DIS gets; smaller ones are padded
 LIKENESS_WINDOW = np.array([0.1, 0.8 / 3, 0.8 / 3, 0.8 / 3, 0.1], np.float32)  # weights of blocks: 15 nodes wide
 ALIKE = 0.4, 0.7  # below the first a neighbour shows something else, above the second it fits
@@ -67,9 +68,8 @@ def luma(at: Place) -> Float32:
 
 def at_nodes(small: Float32, at: Place) -> Float32:
     """(rows, cols) values of the size of a frame's overview at the nodes; beyond the frame, those of its edge."""
-    scale = np.float32(1 / at.source.px_per_sample)
-    x, y = (at.source_px[..., axis] * scale + (scale - 1) / 2 for axis in (0, 1))
-    return _read(small, x, y)
+    scale = 1 / at.source.px_per_sample
+    return _read(small, at.source_px[..., 0], at.source_px[..., 1], scale, (scale - 1) / 2)
 
 
 def aligned(neighbour: Place, own: Place, own_luma: Float32) -> tuple[Place, Float32]:
@@ -80,11 +80,11 @@ def aligned(neighbour: Place, own: Place, own_luma: Float32) -> tuple[Place, Flo
     second = first + neighbour.seen * (shown - first)
     flow = _flow(first, second, own.seen * neighbour.seen)
     moved = _placed(neighbour.source, _moved(neighbour.source_px, flow), neighbour.mask)
-    both = own.seen * moved.seen
-    overlap = _blocks(both)
-    alike = spread(_likeness(own_luma, luma(moved), both)[..., None], overlap)[..., 0]
+    moments = _block_moments(own_luma, luma(moved), own.seen * moved.seen)
+    overlap = moments[0]
+    alike = spread(_likeness(moments)[..., None], overlap)[..., 0]
     trust = _ramp((_ramp(alike, *ALIKE) * overlap).sum() / max(overlap.sum(), BLOCK_NODES**-2), *FITTING)
-    return moved, trust * _ramp(_at_nodes_of_blocks(alike, both.shape), *ALIKE)
+    return moved, trust * _ramp(_at_nodes_of_blocks(alike, own.seen.shape), *ALIKE)
 
 
 def _blocks(values: Float32) -> Float32:
@@ -149,27 +149,40 @@ def _dense_flow(first: Float32, second: Float32) -> Float32:
     return np.asarray(search.calc(before, after, None), np.float32)[:rows, :cols]  # type: ignore[call-overload]
 
 
-def _likeness(first: Float32, second: Float32, both: Float32) -> Float32:
-    """How alike two pictures (rows, cols) are around each block, 0 to 1, by what `both` show: how much smaller than
-    their own contrast their difference is. Textures a fraction of a pixel apart are alike, however much that changes.
+def _block_moments(first: Float32, second: Float32, both: Float32) -> Float32:
+    """Return block means (5, rows, cols) over what `both` images show.
+
+    They are of `both` itself, of each image, of the sum of their squares and of their squared difference.
     """
-
-    def window_sum(values: Float32) -> Float32:
-        return np.asarray(cv2.sepFilter2D(_blocks(values), -1, LIKENESS_WINDOW, LIKENESS_WINDOW), np.float32)
-
-    share = np.maximum(window_sum(both), 1e-3)
+    if kernels.USED:
+        rows, cols = (round(nodes / BLOCK_NODES) for nodes in both.shape)
+        moments = np.empty((5 * rows, cols), np.float32)
+        kernels.compiled.block_moments(first, second, both, moments)
+        return moments.reshape(5, rows, cols)
     first, second = first * both, second * both
-    mean_first, mean_second, squares, difference = (
-        window_sum(values) / share for values in (first, second, first**2 + second**2, (first - second) ** 2)
-    )
+    return np.array([_blocks(one) for one in (both, first, second, first**2 + second**2, (first - second) ** 2)])
+
+
+def _likeness(moments: Float32) -> Float32:
+    """Return the similarity of two images around each block, 0 to 1, from their `_block_moments`.
+
+    It compares their difference with their contrast, so textures that are a fraction of a pixel apart are similar.
+    """
+    sums = np.array([cv2.sepFilter2D(means, -1, LIKENESS_WINDOW, LIKENESS_WINDOW) for means in moments])
+    mean_first, mean_second, squares, difference = sums[1:] / np.maximum(sums[0], 1e-3)
     contrast = squares - mean_first**2 - mean_second**2
     return np.asarray((1 - difference / (contrast + MISFIT_LEVELS**2)).clip(0, 1), np.float32)
 
 
-def _read(values: Float32, x: Float32, y: Float32) -> Float32:
-    """Bilinear values of a grid (rows, cols) at x and y; clamped at its edges."""
-    found = cv2.remap(np.ascontiguousarray(values), x, y, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)
-    return np.asarray(found, np.float32)
+def _read(values: Float32, x: Float32, y: Float32, scale: float = 1.0, offset: float = 0.0) -> Float32:
+    """Sample a grid (rows, cols) bilinearly at x and y, times `scale` plus `offset`; it is clamped at its edges."""
+    values, x, y = (np.ascontiguousarray(one, np.float32) for one in (values, x, y))
+    if kernels.USED and min(values.shape) >= 2:
+        out = np.empty_like(x)
+        kernels.compiled.sample_bilinear(values, x, y, out, scale, offset)
+        return out
+    x, y = (one * np.float32(scale) + np.float32(offset) for one in (x, y))
+    return np.asarray(cv2.remap(values, x, y, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE), np.float32)
 
 
 def _gray(levels: Float32) -> UInt8:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import cv2
 import numpy as np
 
+from stabilize import kernels
 from stabilize.core import Float, Float32
 
 KNOWN = 1e-6  # weight from which a value counts
@@ -16,6 +17,11 @@ def spread(values: Float | Float32, weight: Float | Float32) -> Float32:
     What is known stays, in proportion to its weight; the rest takes after the nearest known values, the smoother the
     further away they are. Without any the result is 0.
     """
+    if kernels.USED:
+        planes = np.ascontiguousarray(values.transpose(2, 0, 1), np.float32).reshape(-1, weight.shape[1])
+        out = np.empty_like(planes)
+        kernels.compiled.push_pull(planes, np.ascontiguousarray(weight, np.float32), out, KNOWN)
+        return out.reshape(-1, *weight.shape).transpose(1, 2, 0)
     weighted = values * weight[..., None]
     if min(weight.shape) <= 2:
         total = float(weight.sum())

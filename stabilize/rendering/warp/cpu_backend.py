@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from functools import lru_cache
 
 import numpy as np
 
 from stabilize import kernels
 from stabilize.core import Float32, WarpField
-from stabilize.rendering.warp.sampling import SAMPLERS, Band, bicubic
-from stabilize.rendering.warp.siting import Index, between_nodes, plane_nodes, siting_of
+from stabilize.rendering.warp.sampling import SAMPLERS, Band, bicubic, bilinear
+from stabilize.rendering.warp.siting import Index, between_nodes, first_sample, plane_nodes, siting_of
 from stabilize.settings import RenderConfig
 from stabilize.video.frame import Frame, PixelLayout, Plane
 
@@ -17,31 +18,61 @@ BAND_SAMPLES = 1 << 15  # the map of so many stays in a core's cache until it ha
 
 
 class CpuWarp:
-    """The compiled kernel, or OpenCV's remap band by band. See `backends.Warp`."""
+    """Warp with the compiled kernel, or with OpenCV's remap band by band. See `backends.Warp`."""
 
     def __init__(self, config: RenderConfig, siting: str) -> None:
         self._sample = SAMPLERS[config.interpolation]
         self._siting = siting
 
     def __call__(self, source: Frame, field: WarpField, out: Frame) -> None:
-        deep = source.layout.max_value == 1023
+        nodes: dict[tuple[int, int], tuple[Float32, Float32, Float32, Float32]] = {}  # chroma planes share them
         for layout, plane, target in zip(source.layout.planes, source.planes, out.planes, strict=True):
-            form = out.size, (layout.width_shift, layout.height_shift), self._siting
-            if self._sample is bicubic and kernels.takes(plane, target, deep=deep):
-                kernels.compiled.warp_bicubic(plane, *_among_nodes(field, *form), target, deep)
+            shifts = layout.width_shift, layout.height_shift
+            if self._has_kernel(source.layout, plane, target):
+                if shifts not in nodes:
+                    nodes[shifts] = _among_nodes(field, out.size, shifts, self._siting)
+                deep, linear = self._sampling(source.layout)
+                kernel = kernels.compiled.warp_bilinear if linear else kernels.compiled.warp_bicubic
+                kernel(plane, *nodes[shifts], target, deep)
             else:
-                self._sample(plane, plane_map(field, *form), target)
+                self._sample(plane, plane_map(field, out.size, shifts, self._siting), target)
                 _within_depth(target, source.layout)
+
+    def can_blend(self, source: Frame, out: Frame) -> bool:
+        """Return whether `blend` supports these frames."""
+        return self._has_kernel(source.layout, *source.planes, *out.planes)
+
+    def blend(self, source: Frame, source_px: Float32, opacity: Float32, out: Frame, least: float) -> None:
+        """Warp a frame and blend it into `out` in one pass, as `tiles.lay` describes, where `opacity` > `least`."""
+        grids = source_px[..., 0], source_px[..., 1], opacity
+        x, y, opacity = (np.ascontiguousarray(grid, np.float32) for grid in grids)
+        place, (width, height), sampling = siting_of(self._siting), out.size, self._sampling(source.layout)
+        for layout, plane, target in zip(source.layout.planes, source.planes, out.planes, strict=True):
+            across = first_sample(layout.width_shift, place[0]), 1 << layout.width_shift, width
+            down = first_sample(layout.height_shift, place[1]), 1 << layout.height_shift, height
+            kernels.compiled.blend_plane(plane, x, y, opacity, target, across, down, *sampling, least)
+
+    def _has_kernel(self, layout: PixelLayout, *planes: Plane) -> bool:
+        return self._sample in (bilinear, bicubic) and kernels.takes(*planes, deep=layout.max_value == 1023)
+
+    def _sampling(self, layout: PixelLayout) -> tuple[bool, bool]:
+        """Return the kernel's arguments `deep` and `linear`."""
+        return layout.max_value == 1023, self._sample is bilinear
 
 
 def _among_nodes(
     field: WarpField, out_size: tuple[int, int], shifts: tuple[int, int], siting: str
 ) -> tuple[Float32, Float32, Float32, Float32]:
-    """x and y of the nodes, and where among them the rows (1, h) and the columns (1, w) of a plane lie."""
+    """Return x and y of the nodes, and where among them the rows (1, h) and the columns (1, w) of a plane lie."""
     place = siting_of(siting)
     x, y = (np.ascontiguousarray(plane_nodes(field.source_px, shifts, place, axis)) for axis in (0, 1))
-    cols, rows = (np.add(*at, dtype=np.float32) for at in map(between_nodes, x.shape[::-1], out_size, shifts, place))
-    return x, y, rows[None], cols[None]
+    cols, rows = map(_node_positions, x.shape[::-1], out_size, shifts, place)
+    return x, y, rows, cols
+
+
+@lru_cache(maxsize=16)
+def _node_positions(nodes: int, length: int, shift: int, place: int) -> Float32:
+    return np.asarray(np.add(*between_nodes(nodes, length, shift, place), dtype=np.float32)[None])
 
 
 def plane_map(field: WarpField, out_size: tuple[int, int], shifts: tuple[int, int], siting: str) -> Iterator[Band]:

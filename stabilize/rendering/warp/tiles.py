@@ -12,6 +12,7 @@ from numpy.typing import NDArray
 
 from stabilize.core import Float32, WarpField
 from stabilize.rendering.warp.backends import Warp
+from stabilize.rendering.warp.cpu_backend import CpuWarp
 from stabilize.rendering.warp.siting import Index
 from stabilize.video.frame import Frame, PixelLayout, Plane
 
@@ -146,6 +147,9 @@ def lay(source: Frame, source_px: Float32, share: Float32, out: Frame, warp: War
     At nodes over the whole output, edge to edge, `source_px` (rows, cols, 2) is where each is found in the frame, and
     `share` (rows, cols) how much of that is to be seen, 0 to 1.
     """
+    if isinstance(warp, CpuWarp) and warp.can_blend(source, out):
+        warp.blend(source, source_px, share, out, SHARE_MIN)
+        return
     for tile in tiles(share, out.size):
         targets = tile.planes(out)
         found = tuple(np.empty(plane.shape, plane.dtype) for plane in targets)

@@ -1,0 +1,173 @@
+/* Operations on the node grids of border filling. The loops are plain C, which the compiler vectorises. */
+#include "kernels.h"
+
+INLINE Array plane_of(Array planes, int rows, int index) {
+    return (Array){ROW(char, planes, index * rows), planes.stride, rows, planes.cols};
+}
+
+INLINE Array take(float **scratch, int rows, int cols) {
+    Array array = {(char *)*scratch, cols * (ptrdiff_t)sizeof(float), rows, cols};
+    *scratch += (ptrdiff_t)rows * cols;
+    return array;
+}
+
+/* A side of `size` samples is reduced to (size + 1) / 2. Sample i then averages samples 2 i - 1, 2 i and 2 i + 1, with
+ * weights `before`, `middle` and `after`.
+ */
+typedef struct {
+    float before, before_change, middle, after, after_change; /* the changes are per sample */
+} Halving;
+
+INLINE Halving halving(int size) {
+    float unit = 1.0f / size;
+    int half = (size + 1) / 2;
+    return size % 2 ? (Halving){0, unit, half * unit, (half - 1) * unit, -unit} : (Halving){0, 0, 0.5f, 0.5f, 0};
+}
+
+/* Area averages of `values` times `weight`, or of the weight alone. `line` has room for a row and two numbers more. */
+INLINE void reduce(const Array *values, Array weight, Array out, float *line) {
+    Halving down = halving(weight.rows), across = halving(weight.cols);
+    for (int row = 0; row < out.rows; row++) {
+        float parts[3] = {down.before + row * down.before_change, down.middle, down.after + row * down.after_change};
+        memset(line, 0, (weight.cols + 2) * sizeof *line);
+        for (int k = 0; k < 3; k++) {
+            int from = clamp(2 * row + k - 1, 0, weight.rows - 1);
+            const float *w = ROW(float, weight, from), *v = values ? ROW(float, *values, from) : NULL;
+            if (v) for (int i = 0; i < weight.cols; i++) line[i + 1] += parts[k] * w[i] * v[i];
+            else for (int i = 0; i < weight.cols; i++) line[i + 1] += parts[k] * w[i];
+        }
+        float *to = ROW(float, out, row);
+        INDEPENDENT for (int i = 0; i < out.cols; i++)
+            to[i] = (across.before + i * across.before_change) * line[2 * i] + across.middle * line[2 * i + 1] +
+                    (across.after + i * across.after_change) * line[2 * i + 2];
+    }
+}
+
+/* The offset of samples 2 i and 2 i + 1 of a side from sample i of the reduced side. The first is -0.25 if the side's
+ * length is even; otherwise it grows from -0.25 to 0.25 along the side.
+ */
+INLINE float even_offset(int i, float ratio) { return (2 * i + 0.5f) * ratio - 0.5f - i; }
+INLINE float odd_offset(int i, float ratio) { return (2 * i + 1.5f) * ratio - 0.5f - i; }
+
+/* Blend `values` by their weight over the bilinear enlargement of `coarse`. `line` has room for two rows and 4 more. */
+INLINE void enlarge(Array coarse, Array values, Array weight, Array out, float *line) {
+    float down = (float)coarse.rows / out.rows, across = (float)coarse.cols / out.cols, *wide = line + coarse.cols + 2;
+    for (int row = 0; row < out.rows; row++) {
+        float offset = row % 2 ? odd_offset(row / 2, down) : even_offset(row / 2, down), share = offset + (offset < 0);
+        int above = row / 2 - (offset < 0);
+        const float *first = ROW(float, coarse, clamp(above, 0, coarse.rows - 1));
+        const float *last = ROW(float, coarse, clamp(above + 1, 0, coarse.rows - 1));
+        INDEPENDENT for (int i = 0; i < coarse.cols; i++) line[i + 1] = first[i] + share * (last[i] - first[i]);
+        line[0] = line[1], line[coarse.cols + 1] = line[coarse.cols];
+        INDEPENDENT for (int i = 0; i < coarse.cols; i++) {
+            float before = line[i + 1] - line[i], after = line[i + 2] - line[i + 1], even = even_offset(i, across);
+            float ahead = 0.5f * (even + fabsf(even)); /* max(even, 0) without a branch, which gcc would not vectorise */
+            wide[2 * i] = line[i + 1] + (even - ahead) * before + ahead * after;
+            wide[2 * i + 1] = line[i + 1] + odd_offset(i, across) * after;
+        }
+        const float *v = ROW(float, values, row), *w = ROW(float, weight, row);
+        float *to = ROW(float, out, row);
+        INDEPENDENT for (int i = 0; i < out.cols; i++) to[i] = v[i] * w[i] + (1 - w[i]) * wide[i];
+    }
+}
+
+/* The coarsest level: blend `values` by their weight over their weighted mean. */
+INLINE void blend_with_mean(Array values, Array weight, Array out, float known) {
+    double sum = 0, total = 0;
+    for (int row = 0; row < out.rows; row++)
+        for (int i = 0; i < out.cols; i++)
+            sum += ROW(float, values, row)[i] * ROW(float, weight, row)[i], total += ROW(float, weight, row)[i];
+    float mean = total > known ? (float)(sum / total) : 0;
+    for (int row = 0; row < out.rows; row++)
+        for (int i = 0; i < out.cols; i++) {
+            float w = ROW(float, weight, row)[i];
+            ROW(float, out, row)[i] = ROW(float, values, row)[i] * w + (1 - w) * mean;
+        }
+}
+
+/* `out` may be `values`. */
+KERNEL void push_pull(Array values, Array weight, Array out, float known, float *scratch) {
+    int channels = values.rows / weight.rows, rows = (weight.rows + 1) / 2, cols = (weight.cols + 1) / 2;
+    if (weight.rows <= 2 || weight.cols <= 2) {
+        for (int c = 0; c < channels; c++)
+            blend_with_mean(plane_of(values, weight.rows, c), weight, plane_of(out, weight.rows, c), known);
+        return;
+    }
+    Array small = take(&scratch, rows, cols), means = take(&scratch, channels * rows, cols);
+    reduce(NULL, weight, small, scratch);
+    for (int c = 0; c < channels; c++) {
+        Array plane = plane_of(values, weight.rows, c), mean = plane_of(means, rows, c);
+        reduce(&plane, weight, mean, scratch);
+        float *sums = ROW(float, mean, 0), *total = ROW(float, small, 0);
+        INDEPENDENT for (int i = 0; i < rows * cols; i++) sums[i] /= total[i] > known ? total[i] : known;
+    }
+    float *doubled = ROW(float, small, 0);
+    for (int i = 0; i < rows * cols; i++) doubled[i] = 2 * (doubled[i] < 0.5f ? doubled[i] : 0.5f);
+    push_pull(means, small, means, known, scratch);
+    for (int c = 0; c < channels; c++)
+        enlarge(plane_of(means, rows, c), plane_of(values, weight.rows, c), weight, plane_of(out, weight.rows, c), scratch);
+}
+
+/* Eight positions along an axis of `size` samples: the sample before each, and the fraction of the way to the next. */
+INLINE void split(const float *at, float scale, float offset, int size, int *whole, float *fraction) {
+    F32 position = plus_product_f32(all_f32(offset), load_f32(at), all_f32(scale));
+    store_f32(fraction, minimum_f32(maximum_f32(position, all_f32(0)), all_f32((float)(size - 1)))); /* NaN becomes 0 */
+    for (int i = 0; i < 8; i++) {
+        whole[i] = (int)fraction[i] < size - 2 ? (int)fraction[i] : size - 2;
+        fraction[i] -= whole[i];
+    }
+}
+
+#define CHUNK 64 /* positions that are split before any is read */
+
+KERNEL void sample_bilinear(Array image, Array x, Array y, Array out, float scale, float offset) {
+    float xs[CHUNK] = {0}, ys[CHUNK] = {0}, right[CHUNK], down[CHUNK], upper[2 * CHUNK], lower[2 * CHUNK];
+    int left[CHUNK], top[CHUNK];
+    for (int row = 0; row < out.rows; row++)
+        for (int start = 0; start < out.cols; start += CHUNK) {
+            int count = clamp(out.cols - start, 0, CHUNK);
+            memcpy(xs, ROW(float, x, row) + start, count * sizeof *xs), memcpy(ys, ROW(float, y, row) + start, count * sizeof *ys);
+            for (int i = 0; i < CHUNK; i += 8) {
+                split(xs + i, scale, offset, image.cols, left + i, right + i);
+                split(ys + i, scale, offset, image.rows, top + i, down + i);
+            }
+            for (int i = 0; i < count; i++) {
+                memcpy(upper + 2 * i, ROW(float, image, top[i]) + left[i], 2 * sizeof(float));
+                memcpy(lower + 2 * i, ROW(float, image, top[i] + 1) + left[i], 2 * sizeof(float));
+            }
+            float *to = ROW(float, out, row) + start;
+            for (int i = 0; i < count; i++) {
+                float above = upper[2 * i] + right[i] * (upper[2 * i + 1] - upper[2 * i]);
+                float below = lower[2 * i] + right[i] * (lower[2 * i + 1] - lower[2 * i]);
+                to[i] = above + down[i] * (below - above);
+            }
+        }
+}
+
+/* A block at the edge may have fewer nodes, and is the mean of those. */
+KERNEL void block_moments(Array first, Array second, Array both, Array out, float *scratch) {
+    int blocks = out.rows / MOMENTS, cols = both.cols, whole = clamp(cols / BLOCK_NODES, 0, out.cols);
+    for (int block = 0; block < blocks; block++) {
+        int top = block * BLOCK_NODES, rows = clamp(both.rows - top, 0, BLOCK_NODES);
+        memset(scratch, 0, MOMENTS * cols * sizeof *scratch);
+        for (int row = top; row < top + rows; row++) {
+            const float *w = ROW(float, both, row), *one = ROW(float, first, row), *other = ROW(float, second, row);
+            INDEPENDENT for (int i = 0; i < cols; i++) {
+                float a = one[i] * w[i], b = other[i] * w[i];
+                scratch[i] += w[i], scratch[cols + i] += a, scratch[2 * cols + i] += b;
+                scratch[3 * cols + i] += a * a + b * b, scratch[4 * cols + i] += (a - b) * (a - b);
+            }
+        }
+        for (int k = 0; k < MOMENTS; k++) {
+            float *sums = scratch + k * cols, *to = ROW(float, out, k * blocks + block), last = 0;
+            INDEPENDENT for (int i = 0; i < whole; i++) {
+                float sum = 0;
+                for (int j = 0; j < BLOCK_NODES; j++) sum += sums[BLOCK_NODES * i + j];
+                to[i] = sum / (rows * BLOCK_NODES);
+            }
+            if (whole == out.cols) continue;
+            for (int i = whole * BLOCK_NODES; i < cols; i++) last += sums[i];
+            to[whole] = last / (rows * (cols - whole * BLOCK_NODES));
+        }
+    }
+}
