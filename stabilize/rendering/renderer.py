@@ -48,7 +48,8 @@ from stabilize.video.retiming import retimed
 from stabilize.video.span import WHOLE, Span
 from stabilize.video.stereo_packing import packed_size
 
-MAX_WORKERS = 4  # threads that compose: each holds an output frame and its window
+MAX_WORKERS = 4  # threads that compose, if frames are large or each thread needs much memory of its own
+WORKER_PIXELS_MAX = 16 * 1920 * 1080  # in the frames of all threads, if there are more than MAX_WORKERS
 FRAMES_AHEAD = 1  # decoded before they are needed: the threads that compose are ahead of the encoder as it is
 
 
@@ -112,7 +113,9 @@ class FrameRenderer:
         with prefetch(reading, FRAMES_AHEAD) as decoded:
             matching, sources = _sources(decoded, info, path, config, framing, around)
             self._input = reading, matching
-            with closing(output_frames(sources, path, warp, composer, recorded, own, self.size)) as frames:
+            workers = worker_count(config, self.size, (info.video.width, info.video.height))
+            composed = output_frames(sources, path, warp, composer, recorded, own, self.size, workers=workers)
+            with closing(composed) as frames:
                 yield from ((sources_pts.popleft(), frame) for frame in frames)
         self.warnings = (*reading.report.warnings, *self.warnings, *matching.warnings, *composer.warnings())
 
@@ -276,6 +279,17 @@ def _with_margin(size: tuple[int, int], path: StablePath) -> tuple[int, int]:
     return size[0] + 2 * path.margin[0], size[1] + 2 * path.margin[1]
 
 
+def worker_count(config: RenderConfig, *sizes: tuple[int, int]) -> int:
+    """Return the number of threads that compose frames, given the (width, height) of the input and of the output.
+
+    Each thread adds one input and one output frame to the memory. Networks, deblurring, frame interpolation, pinned
+    overlays and other backends need much more per thread, or have caches of a fixed size, so they get MAX_WORKERS.
+    """
+    is_heavy = config.fill_net or config.restore or config.deblur or config.has_new_pictures or config.pin_overlays
+    affordable = 0 if is_heavy or config.backend != "cpu" else WORKER_PIXELS_MAX // max(w * h for w, h in sizes)
+    return min(cores(), max(MAX_WORKERS, affordable))
+
+
 def output_frames(  # noqa: PLR0917
     sources: Iterable[SourceFrame],
     path: StablePath,
@@ -284,10 +298,13 @@ def output_frames(  # noqa: PLR0917
     schedule: Schedule = as_filmed,
     part: Span = WHOLE,
     size: tuple[int, int] | None = None,
+    *,
+    workers: int | None = None,
 ) -> Generator[Frame]:
     """Yield the output frames for a part of the source frames, in order; several are composed in parallel.
 
     `size` is their (width, height), by default that of the sources and the path's margin. A field spans any.
+    `workers` is the number of threads, by default one per core up to MAX_WORKERS.
     """
 
     def planned(window: Window, slot: Slot) -> tuple[Window, Slot, Frame]:
@@ -303,4 +320,4 @@ def output_frames(  # noqa: PLR0917
     around = windows(sources, path.shots, composer.before, composer.after)
     own = (window for window in around if part.contains(window.centre.frame.pts))
     plans = (planned(window, slot) for window in own for slot in schedule(window.centre, window.following))
-    return map_in_order(made, plans, min(MAX_WORKERS, cores()))
+    return map_in_order(made, plans, workers or min(MAX_WORKERS, cores()))
