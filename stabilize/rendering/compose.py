@@ -1,4 +1,4 @@
-"""How an output frame is put together from source frames."""
+"""Composers, which build an output frame from source frames."""
 
 from __future__ import annotations
 
@@ -18,13 +18,13 @@ from stabilize.video.frame import Frame
 
 @dataclass(frozen=True, slots=True)
 class Composer:
-    """A way to fill an output frame, and the source frames that it wants to see for it."""
+    """A function that fills an output frame, and the range of source frames that it needs."""
 
     fill: Callable[[Window, Slot, StablePath, Frame, Warp], Float32 | None]
     """Fills the planes of the frame. Several threads may call it at once.
 
-    Returns the weights (rows, cols, 2) of the source frame and of all frames together, at nodes spread over the
-    picture; None: the source frame alone is shown, as far as it reaches."""
+    Returns the weights (rows, cols, 2) of the source frame and of all frames together, on a node grid over the
+    output, or None if only the source frame is shown."""
     before: int = 0
     """How many frames before the source frame it needs; at the start of a shot it gets fewer."""
     after: int = 0
@@ -43,17 +43,17 @@ class _WithFields:
 
 
 def with_fields(path: StablePath, field: Callable[[int, float], WarpField]) -> StablePath:
-    """The same path with other fields: for a composer that has another one place the frames."""
+    """Return the path with other warp fields, for a composer that delegates the warp to another."""
     return cast(StablePath, _WithFields(path, field))
 
 
 def crop(window: Window, slot: Slot, path: StablePath, out: Frame, warp: Warp) -> None:
-    """The source frame alone, cut as the path says."""
+    """Warp and crop the source frame along the path."""
     warp(window.centre.frame, path.field(window.centre.index, slot.time_s), out)
 
 
 def _with_border(surround: Surround) -> Composer:
-    """The source frame alone, and beyond its edge what `surround` makes of it."""
+    """Return a composer that warps the source frame and extends it beyond its edge with `surround`."""
 
     def bordered(window: Window, slot: Slot, path: StablePath, out: Frame, warp: Warp) -> None:
         frame, field = with_border(window.centre.frame, path.field(window.centre.index, slot.time_s), surround)

@@ -1,7 +1,7 @@
-"""Neighbouring frames laid over an output frame, on a grid of nodes: where each can be seen, and how surely it fits.
+"""Align neighbouring frames to an output frame on a grid of nodes, and estimate their visibility and confidence.
 
-A neighbour comes by the path's own field, then by dense flow against what the frame itself shows. Both the flow and the
-doubt whether it is the same scene go on smoothly beyond the frame's edge (motion inpainting, Matsushita et al. 2006).
+A neighbour is placed by the path's warp field, then refined by dense optical flow against the frame itself. The flow
+and the confidence are extrapolated smoothly beyond the frame's edge (motion inpainting, Matsushita et al. 2006).
 """
 
 from __future__ import annotations
@@ -26,12 +26,12 @@ BLOCK_NODES = 4  # side of a block, as in kernels.h: flow and fit are smooth, so
 BLOCKS_MIN = 16  # along each side of the images that DIS gets; smaller ones are padded
 LIKENESS_WINDOW = np.array([0.1, 0.8 / 3, 0.8 / 3, 0.8 / 3, 0.1], np.float32)  # weights of blocks: 15 nodes wide
 ALIKE = 0.4, 0.7  # below the first a neighbour shows something else, above the second it fits
-FITTING = 0.4, 0.6  # share of what both show that fits: below the first a neighbour is in the wrong place altogether
+FITTING = 0.4, 0.6  # fraction of the overlap that matches: below the first value, a neighbour is rejected
 
 
 @dataclass(frozen=True, slots=True)
 class Place:
-    """Where one frame shows the output's nodes (rows, cols)."""
+    """The position and visibility of the output's nodes (rows, cols) in one source frame."""
 
     source: SourceFrame
     """The frame itself."""
@@ -44,36 +44,36 @@ class Place:
 
 
 def node_grid(size: tuple[int, int]) -> tuple[int, int]:
-    """Rows and columns of nodes over a picture of (width, height), edge to edge."""
+    """Return the rows and columns of the node grid that spans a frame of (width, height) from edge to edge."""
     scale = (NODES_LONG_SIDE - 1) / max(size)
     return max(3, round(size[1] * scale) + 1), max(3, round(size[0] * scale) + 1)
 
 
 def place(source: SourceFrame, field: WarpField, grid: tuple[int, int], mask: Float32 | None = None) -> Place:
-    """A frame, or the part of it in a `mask`, over the output's nodes, by its field."""
+    """Locate the output's nodes in a source frame by its warp field. Only nodes inside `mask` count as visible."""
     return _placed(source, on_grid(field.source_px, grid), mask)
 
 
 def on_grid(values: Float32, grid: tuple[int, int]) -> Float32:
-    """Values (rows, cols, channels) at nodes spread edge to edge, for a grid of other (rows, cols)."""
+    """Resample values (rows, cols, channels) on an edge-to-edge node grid to another grid of (rows, cols)."""
     rows, cols = values.shape[:2]
     step = (cols - 1) / (grid[1] - 1), (rows - 1) / (grid[0] - 1)
     return resample(values, (0, 0), step, (grid[1], grid[0]))
 
 
 def luma(at: Place) -> Float32:
-    """(rows, cols) what a frame shows at the nodes, about as coarse as they are, in 8-bit levels."""
+    """Return a frame's downscaled luma at the nodes (rows, cols), in 8-bit levels."""
     return at_nodes(at.source.overview, at)
 
 
 def at_nodes(small: Float32, at: Place) -> Float32:
-    """(rows, cols) values of the size of a frame's overview at the nodes; beyond the frame, those of its edge."""
+    """Sample an image of the size of a frame's overview at the nodes (rows, cols), clamped at its edges."""
     scale = 1 / at.source.px_per_sample
     return _read(small, at.source_px[..., 0], at.source_px[..., 1], scale, (scale - 1) / 2)
 
 
 def aligned(neighbour: Place, own: Place, own_luma: Float32) -> tuple[Place, Float32]:
-    """A neighbour moved onto what the frame itself shows, and (rows, cols) how surely it fits there, 0 to 1."""
+    """Align a neighbour to the frame by optical flow. Return it and its confidence (rows, cols), from 0 to 1."""
     shown = luma(neighbour)
     # Outside the overlap both images are the same, which holds uncertain flow at the edge close to the path's field.
     first = shown + own.seen * (own_luma - shown)

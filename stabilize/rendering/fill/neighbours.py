@@ -1,8 +1,8 @@
-"""The composer `fill`: what a frame does not show of its output picture is taken from its neighbours in time.
+"""The composer `fill`: fill the missing borders of an output frame from neighbouring frames.
 
-The one that shows most of what is missing comes first; each fills what it can, as far as it fits, softly joined, and
-what is still missing then decides on the next. What none of them shows takes after its surroundings. With a mask
-of people (`rendering.fill.people`), that is done for them and for the background apart.
+Neighbours are chosen greedily by how much of the missing area they cover, and are blended in with feathered edges,
+weighted by the confidence of their alignment. What no neighbour covers is inpainted. With person segmentation
+(`rendering.fill.people`), people and background are filled as separate layers.
 """
 
 from __future__ import annotations
@@ -29,13 +29,13 @@ FAR_EVERY = 5  # frames of the video from one to the next further away: the same
 REACH_FRAMES = 30
 LAYERS_MAX = 9  # neighbours in an output frame; why these values: docs/decisions.md
 NEAR_FRAMES = 4.0  # further away, a neighbour must show e times as much to be preferred
-NEW_SHARE_MIN = 0.01  # of what is missing, that a further neighbour must show
+NEW_SHARE_MIN = 0.01  # fraction of the missing area that another neighbour must cover
 CANDIDATE_STEP = 3  # nodes from one to the next at which neighbours are compared before they are chosen
 GAIN_MIN = 0.3  # fraction of NEW_SHARE_MIN that an aligned neighbour must fill to be warped
 MISFIT_DISCOUNT = 0.5  # where one neighbour does not fit, the next is less likely to: something moves there
 EDGE_SHARE = 2 / 3  # weight of a frame at its outermost nodes, so that one frame passes into another
-PEOPLE_FRAMES = 8  # up to which a neighbour shows a person as he is now
-APART_SHARE = 0.33  # of those in which people must be elsewhere than the background, to be a layer
+PEOPLE_FRAMES = 8  # the greatest distance at which a neighbour still shows a person's current pose
+APART_SHARE = 0.33  # fraction of those neighbours in which people must move differently, to become a layer
 GUESS_NODES = 3.0  # standard deviation of the blur of a person's outline where no frame shows it
 ROUNDING_PX = 1e-3
 BESIDE = np.ones((3, 3), np.uint8)  # a node and those around it
@@ -44,7 +44,7 @@ ADJACENT = cv2.getStructuringElement(cv2.MORPH_CROSS, (3, 3))
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Candidate:
-    """A neighbour that may fill something."""
+    """A neighbouring frame that may cover part of the missing area."""
 
     source: SourceFrame
     field: WarpField
@@ -58,7 +58,7 @@ class Candidate:
 
 @dataclass(frozen=True, slots=True)
 class Layer:
-    """What moves as one: the whole picture, or its people, or its background."""
+    """A region with one motion: the whole frame, its people or its background."""
 
     own: Place
     """Where the frame itself shows it."""
@@ -68,7 +68,7 @@ class Layer:
 
 
 def fill(window: Window, slot: Slot, path: StablePath, out: Frame, warp: Warp) -> Float32 | None:
-    """The source frame, and around it what its neighbours show. See `compose.Composer`."""
+    """Warp the source frame and fill the borders from its neighbours. See `compose.Composer`."""
     field = path.field(window.centre.index, slot.time_s)
     warp(window.centre.frame, field, out)
     if _lies_inside(field, window.centre.frame.size):
@@ -86,7 +86,7 @@ def fill(window: Window, slot: Slot, path: StablePath, out: Frame, warp: Warp) -
 
 
 def _lay_neighbours(layer: Layer, known: Float32, out: Frame, warp: Warp) -> Float32:
-    """Lay them where the output is not `known` (rows, cols), 0 to 1; returns what is known then."""
+    """Blend neighbours in where the coverage `known` (rows, cols) is below 1, and return the new coverage."""
     own, own_luma, neighbours = layer.own, luma(layer.own), list(layer.neighbours)
     least = NEW_SHARE_MIN * float(layer.missing.mean())
     promising = layer.missing
@@ -108,7 +108,7 @@ def _lay_neighbours(layer: Layer, known: Float32, out: Frame, warp: Warp) -> Flo
 
 
 def _candidates_of_people(people: People, field: WarpField, neighbours: Sequence[Candidate]) -> list[Candidate]:
-    """The people of the near neighbours, where they are in this frame; none where they move with the background."""
+    """Return near neighbours aligned on their people, or none if the people move with the background."""
     near = [one for one in neighbours if abs(one.source.index - people.source.index) <= PEOPLE_FRAMES]
     found = [(one, theirs) for one in near if (theirs := people.field(field, one.source)) is not None]
     if sum(people.move_apart(field, theirs, one.field) for one, theirs in found) <= APART_SHARE * len(near):
@@ -124,7 +124,7 @@ def _masked(one: Candidate, mask: Float32) -> Candidate:
 def _layers(
     people: People, field: WarpField, own: Place, in_front: list[Candidate], neighbours: list[Candidate]
 ) -> tuple[Layer, Layer]:
-    """That of the people, and that of the background."""
+    """Return the layer of the people and the layer of the background."""
     source, missing = people.source, 1 - own.seen
     front, back = (place(source, field, missing.shape, mask) for mask in (people.mask(source), people.behind(source)))
     behind = [_masked(one, people.behind(one.source)) for one in neighbours]
@@ -132,9 +132,9 @@ def _layers(
 
 
 def _fill_apart(front: Layer, back: Layer, own_share: Float32, out: Frame, warp: Warp) -> Float32:
-    """People first, then the background around them; returns what frames show (rows, cols), 0 to 1.
+    """Fill people first, then the background. Return the coverage by real frames (rows, cols), from 0 to 1.
 
-    Where the frame cuts a person off, he goes on, though no frame may show how: no background is laid there.
+    A person who is cut off by the frame's edge is inpainted where no frame shows them, instead of the background.
     """
     assert front.own.mask is not None
     known = _lay_neighbours(front, own_share, out, warp)
@@ -148,7 +148,7 @@ def _fill_apart(front: Layer, back: Layer, own_share: Float32, out: Frame, warp:
 
 
 def _may_go_on(front: Layer) -> Float32:
-    """(rows, cols) 0 where the neighbours that reach there show no person, by a vote in which near ones count more."""
+    """Return a mask (rows, cols) that is 0 where the neighbours show no person, by a vote weighted by nearness."""
     votes = [
         one.nearness * (2 * one.seen - place(one.source, one.field, one.seen.shape).seen) for one in front.neighbours
     ]
@@ -156,13 +156,13 @@ def _may_go_on(front: Layer) -> Float32:
 
 
 def _lies_inside(field: WarpField, size: tuple[int, int]) -> bool:
-    """Whether the frame of (width, height) shows the whole output picture, to the outer edges of its pixels."""
+    """Return whether a source frame of (width, height) covers the whole output, to the edges of its pixels."""
     beyond = np.abs(field.source_px - (np.array(size) - 1) / 2) - np.array(size) / 2
     return bool(beyond.max() <= ROUNDING_PX)
 
 
 def candidates(window: Window, slot: Slot, path: StablePath, own: Place) -> list[Candidate]:
-    """All neighbours in the window that are looked at."""
+    """Return the neighbours in the window that are considered for filling."""
     rows, cols = (max(2, n // CANDIDATE_STEP + 1) for n in own.seen.shape)
     out = []
     for step in _steps(window.centre.index):
@@ -175,16 +175,17 @@ def candidates(window: Window, slot: Slot, path: StablePath, own: Place) -> list
 
 
 def _steps(index: int) -> list[int]:
-    """From a frame to the neighbours that are looked at."""
+    """Return the offsets from a frame to the neighbours that are considered."""
     near = [sign * away for away in NEAR_STEPS for sign in (-1, 1)]
     reach = range(-REACH_FRAMES, REACH_FRAMES + 1)
     return near + [step for step in reach if abs(step) > NEAR_STEPS[-1] and (index + step) % FAR_EVERY == 0]
 
 
 def most_useful(neighbours: Sequence[Candidate], missing: Float32, least: float) -> Candidate | None:
-    """The one that shows most of what is `missing` (rows, cols), nearer ones preferred; None where none shows `least`.
+    """Return the neighbour that covers most of `missing` (rows, cols), weighted by its nearness in time.
 
-    Those that show less are no choice at all: a far one may show much that the near ones do not.
+    Neighbours that cover less than the fraction `least` are excluded first, so that a distant one can still be chosen.
+    The result is None if none remains.
     """
     missing = on_grid(missing[..., None], neighbours[0].seen.shape)[..., 0]
     shown = np.einsum("nij,ij->n", [one.seen for one in neighbours], missing) / missing.size
@@ -193,7 +194,7 @@ def most_useful(neighbours: Sequence[Candidate], missing: Float32, least: float)
 
 
 def fill_rest(out: Frame, known: Float32, share: Float32, warp: Warp) -> None:
-    """Spread what is `known` (rows, cols), 0 to 1, over a `share` of each node of the picture, in place."""
+    """Inpaint `out` in place from where it is `known`, with opacity `share`. Both are (rows, cols), from 0 to 1."""
     if share.max() <= SHARE_MIN:
         return
     rows, cols = known.shape
@@ -210,5 +211,5 @@ def fill_rest(out: Frame, known: Float32, share: Float32, warp: Warp) -> None:
 
 
 def _inner(seen: Float32) -> Float32:
-    """1 well inside of what a frame shows, falling to 0 towards its edge; the edge of the output is none."""
+    """Feather a visibility mask at the source frame's edge, but not at the output's edge."""
     return np.asarray(cv2.addWeighted(seen, EDGE_SHARE, cv2.erode(seen, ADJACENT), 1 - EDGE_SHARE, 0), np.float32)

@@ -1,4 +1,4 @@
-"""Values spread smoothly from where they are known to where they are not (push-pull, Gortler et al. 1996)."""
+"""Interpolate missing values smoothly from known ones (push-pull, Gortler et al. 1996)."""
 
 from __future__ import annotations
 
@@ -12,10 +12,10 @@ KNOWN = 1e-6  # weight from which a value counts
 
 
 def spread(values: Float | Float32, weight: Float | Float32) -> Float32:
-    """Fill `values` (rows, cols, channels) where their `weight` (rows, cols), 0 to 1, is low.
+    """Inpaint `values` (rows, cols, channels) where their `weight` (rows, cols), from 0 to 1, is low.
 
-    What is known stays, in proportion to its weight; the rest takes after the nearest known values, the smoother the
-    further away they are. Without any the result is 0.
+    Known values are kept in proportion to their weight. The rest is interpolated from the nearest known values, more
+    smoothly at a greater distance. If all weights are 0, the result is 0.
     """
     if kernels.USED:
         planes = np.ascontiguousarray(values.transpose(2, 0, 1), np.float32).reshape(-1, weight.shape[1])

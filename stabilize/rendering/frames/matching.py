@@ -1,7 +1,7 @@
-"""Decoded frames on the timeline of a path: is it the video that was analysed, and which of its frames is this one?
+"""Match decoded frames to the timeline of a path, and check that they belong to the analysed video.
 
-Frames are matched by pts. Two decodes of a damaged file may differ by a frame, or in the time that a frame without one
-is given: such a frame is placed as its nearest neighbour is, for an hour of work is not to be lost over it.
+Frames are matched by timestamp (PTS). Two decodes of a damaged file may differ by a frame or by a repaired timestamp.
+Such a frame is warped like its nearest neighbour, so that a long run does not fail because of it.
 """
 
 from __future__ import annotations
@@ -40,7 +40,7 @@ class SourceFrame:
 
     @cached_property
     def overview(self) -> Float32:
-        """Its luma (rows, cols) in 8-bit levels, made smaller by a whole factor; many output frames look at it."""
+        """The luma (rows, cols) in 8-bit levels, downscaled by an integer factor and cached."""
         plane, width = self.frame.planes[0], max(1, max(self.frame.size) // OVERVIEW_PX)
         rows, cols = plane.shape[0] // width, plane.shape[1] // width  # whole blocks are averaged much faster
         small = downscale_plane(plane[: rows * width, : cols * width], (cols, rows))
@@ -48,17 +48,17 @@ class SourceFrame:
 
     @property
     def px_per_sample(self) -> int:
-        """Of the overview."""
+        """The downscaling factor of the overview."""
         return int(self.frame.size[0] // self.overview.shape[1])
 
     @cached_property
     def masks(self) -> dict[object, Float32]:
-        """Of the overview, by the network that made each: they are kept for as long as the frame is."""
+        """Segmentation masks of the overview, cached for each network during the frame's lifetime."""
         return {}
 
 
 def check_video(info: MediaInfo, path: StablePath | Motion) -> None:
-    """Raises MotionError where a path or a motion was plainly made for another video."""
+    """Raise MotionError if a path or a motion clearly belongs to another video."""
     made, video = path.geometry.whole, info.video
     if (made.width, made.height) != (video.width, video.height):
         raise MotionError(

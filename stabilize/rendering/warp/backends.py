@@ -1,4 +1,4 @@
-"""What computes pixels: a backend takes frames and fields, whatever it does with them inside."""
+"""The registry of warp backends, which resample frames along warp fields."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ BACKENDS: Registry[Backend] = Registry("stabilize.renderers", {"cpu": CpuWarp, "
 
 
 def open_backend(config: RenderConfig, siting: str) -> Warp:
-    """The backend of the settings. Raises UsageError where it, its device or its kernel is not there."""
+    """Open the configured backend. Raises UsageError if it, its device or its interpolation is unavailable."""
     networks = config.fill_net or config.restore or config.between != "flow"
     if config.backend == "cpu" and not networks and config.device not in ("auto", "cpu"):
         raise UsageError(f"render.device={config.device} needs render.backend=torch; set that, or remove the device")

@@ -1,4 +1,4 @@
-"""A frame mixed into parts of an output picture, in its native planes."""
+"""Blend a frame into parts of an output frame, in its native planes."""
 
 from __future__ import annotations
 
@@ -20,21 +20,21 @@ CELL_PX = 32, 16  # (width, height) of which tiles are made: whole chroma sample
 FIELD_STEP_PX, FIELD_STEP_NODES = 16, 2  # the most between two nodes of a tile's field, where the map is bilinear
 OVERHEAD_CELLS = 32  # warping and mixing this many takes about as long as the calls for one more tile
 TILE_CELLS_MAX = 512  # keeps the temporary arrays in the cache
-SHARE_MIN = 0.01  # of a frame in the picture: less is not seen
+SHARE_MIN = 0.01  # the least opacity that is visible
 
 Pair = tuple[float, float]
 
 
 @dataclass(frozen=True, slots=True)
 class Tile:
-    """A rectangle of a picture."""
+    """A rectangular region of a frame."""
 
     x: slice
     """Luma pixels."""
     y: slice
     """Luma pixels."""
     size: tuple[int, int]
-    """(width, height) of the whole picture."""
+    """(width, height) of the whole frame."""
 
     def at_nodes(self, values: Float32) -> Float32:
         """Resample values (rows, cols, channels) from the nodes of the whole frame to those of the tile's field."""
@@ -43,12 +43,12 @@ class Tile:
         return self._at(values, (across + 1, down + 1), (across, down), 0)
 
     def at_samples(self, values: Float32, plane: Plane) -> Float32:
-        """The same for each sample of the tile's part of a plane."""
+        """Resample values (rows, cols, channels) from the nodes of the whole frame to the tile's samples."""
         count = plane.shape[1], plane.shape[0]
         return self._at(values, count, count, 0.5)
 
     def _at(self, values: Float32, count: tuple[int, int], parts: tuple[int, int], first: float) -> Float32:
-        """At (columns, rows) of places, which lie one of so many parts of the tile apart, the first at `first`."""
+        """Sample at `count` (columns, rows) positions, spaced by the tile's size over `parts`, from `first`."""
         rows, cols = values.shape[:2]
         nodes_per_px = (cols - 1) / self.size[0], (rows - 1) / self.size[1]
         x, y = (
@@ -58,7 +58,7 @@ class Tile:
         return resample(values, (x[1] + first * x[0], y[1] + first * y[0]), (x[0], y[0]), count)
 
     def planes(self, frame: Frame) -> tuple[Plane, ...]:
-        """Views of this part of a frame's planes."""
+        """Return views of this tile in a frame's planes."""
         return tuple(
             plane[_subsampled(self.y, part.height_shift), _subsampled(self.x, part.width_shift)]
             for plane, part in zip(frame.planes, frame.layout.planes, strict=True)
@@ -66,9 +66,9 @@ class Tile:
 
 
 def resample(values: Float32, first: Pair, step: Pair, size: tuple[int, int]) -> Float32:
-    """Bilinear values of a grid (rows, cols, channels) at (width, height) places, clamped at its edges.
+    """Sample a grid (rows, cols, channels) bilinearly at (width, height) regular positions, clamped at its edges.
 
-    They begin at column and row `first` and lie `step` apart.
+    The positions begin at column and row `first` and lie `step` apart.
     """
     places = np.array([[step[0], 0, first[0]], [0, step[1], first[1]]])
     how = cv2.INTER_LINEAR | cv2.WARP_INVERSE_MAP
@@ -80,14 +80,14 @@ def resample(values: Float32, first: Pair, step: Pair, size: tuple[int, int]) ->
 
 
 def at_pixels(values: Float32, size: tuple[int, int]) -> Float32:
-    """Values (rows, cols, channels) at nodes spread edge to edge, for each pixel of a picture of (width, height)."""
+    """Interpolate values (rows, cols, channels) of an edge-to-edge node grid at each pixel of (width, height)."""
     (rows, cols), (width, height) = values.shape[:2], size
     step = (cols - 1) / width, (rows - 1) / height
     return resample(values, (step[0] / 2, step[1] / 2), step, size)
 
 
 def corners_px(size: tuple[int, int]) -> Float32:
-    """(2, 2, 2) where the corners of a picture of (width, height) lie in it: the field that shows it whole."""
+    """Return the corners (2, 2, 2) of a frame of (width, height): the warp field that shows all of it."""
     return np.dstack(np.meshgrid(*((-0.5, side - 0.5) for side in size))).astype(np.float32)
 
 
@@ -142,10 +142,10 @@ def _bands(cells: NDArray[np.bool_]) -> Iterator[slice]:
 
 
 def lay(source: Frame, source_px: Float32, share: Float32, out: Frame, warp: Warp) -> None:
-    """Mix a frame into what the output shows, in place.
+    """Warp a frame and alpha-blend it into the output, in place.
 
-    At nodes over the whole output, edge to edge, `source_px` (rows, cols, 2) is where each is found in the frame, and
-    `share` (rows, cols) how much of that is to be seen, 0 to 1.
+    `source_px` (rows, cols, 2) holds positions in the source frame, and `share` (rows, cols) the opacity from 0 to 1.
+    Both are node grids that span the output from edge to edge.
     """
     if isinstance(warp, CpuWarp) and warp.can_blend(source, out):
         warp.blend(source, source_px, share, out, SHARE_MIN)
@@ -158,7 +158,7 @@ def lay(source: Frame, source_px: Float32, share: Float32, out: Frame, warp: War
 
 
 def mix(other: Frame, share: Float32, out: Frame) -> None:
-    """Mix another picture into the output, in place; `share` (rows, cols) is how much of it is to be seen, at nodes."""
+    """Alpha-blend another frame into the output, in place; `share` (rows, cols) is its opacity at the nodes."""
     for tile in tiles(share, out.size):
         _mix_tile(tile, tile.planes(out), tile.planes(other), share, out.layout)
 
