@@ -228,7 +228,7 @@ def _collect_stream(recording: Recording, stream: gpmf.Stream, start_s: float) -
     for key in ("GYRO", "ACCL", "CORI", "IORI", "GRAV", "SHUT", "ISOE"):
         if key in tags and tags[key].repeat:
             values = gpmf.scaled(stream, key)
-            series = recording.series.setdefault(key, Series())
+            series = recording.series.get(key, Series())
             if series.count + len(values) > MAX_ROWS:
                 raise LogError(f"GPMF {key}: more than {MAX_ROWS} samples")
             if series.blocks and series.blocks[0].shape[1] != values.shape[1]:
@@ -241,6 +241,7 @@ def _collect_stream(recording: Recording, stream: gpmf.Stream, start_s: float) -
             if key in _FRAME_KEYS and "STMP" in tags and recording.anchor_s is None:
                 recording.anchor_s = _stamp(tags) - start_s
             series.add(values, first if first >= series.total else series.total, _stamp(tags), start_s)
+            recording.series[key] = series  # only now, so that a damaged stream leaves no empty series
     if "GYRO" in tags:
         recording.texts.setdefault("device", stream.device)
         for key in ("ORIN", "TMPC", "SIUN"):

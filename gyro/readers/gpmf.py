@@ -96,7 +96,8 @@ def numbers(element: Element) -> Float:
     width = np.dtype(kind).itemsize
     if element.size == 0 or element.size % width:
         raise LogError(f"GPMF {element.key}: {element.size} bytes per sample do not fit type {element.type!r}")
-    values = np.frombuffer(element.data, kind).astype(np.float64) / divisor
+    with np.errstate(invalid="ignore"):  # damaged bytes can be a signalling NaN
+        values = np.frombuffer(element.data, kind).astype(np.float64) / divisor
     return values.reshape(element.repeat, element.size // width)
 
 

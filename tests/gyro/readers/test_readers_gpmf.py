@@ -281,3 +281,19 @@ def test_a_file_that_is_not_a_video_is_refused(tmp_path):
     path.write_bytes(b"\0\0\0\x18ftypmp42" + b"\0" * 500)
     with pytest.raises(InputError, match=r"fake\.mp4: not a readable video"):
         read_log(path)
+
+
+@pytest.mark.parametrize("key", ["GYRO", "ACCL", "IORI"])
+def test_a_stream_whose_only_payload_has_a_damaged_stamp_is_absent(tmp_path: Path, key: str) -> None:
+    damaged = payload(gyro_stream(np.ones((200, 3)), 200, element("STMP", "?", 8, bytes(8)), key=key))
+    (tmp_path / "a.raw").write_bytes(damaged + b"".join([] if key == "GYRO" else bursts(3, stamped=False)))
+    if key == "GYRO":
+        with pytest.raises(LogError, match="is not numeric"):
+            read_log(tmp_path / "a.raw")
+    else:
+        assert "is not numeric" in read_log(tmp_path / "a.raw").damage[0].reason
+
+
+def test_a_signalling_nan_is_read_without_a_warning() -> None:
+    (stream,) = gpmf.streams(payload(nest("STRM", element("SROT", "f", 4, bytes.fromhex("7f800001")))))
+    assert np.isnan(gpmf.scaled(stream, "SROT")).all()
