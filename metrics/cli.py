@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import math
 from collections.abc import Mapping
+from contextlib import closing
 from dataclasses import asdict
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any
@@ -16,7 +17,6 @@ import typer
 from localfiles import check_files, write_text
 from localfiles.aliases import OLD_NAMES
 from localfiles.old_names import keep_old_names
-from localfiles.resources import usable_cores
 from localfiles.terminal import say, say_json
 from metrics.errors import UsageError, file_errors
 
@@ -25,7 +25,6 @@ if TYPE_CHECKING:
 
 keep_old_names(__name__)
 
-BUSY_CORES = 3  # our own threads fill this many cores, so OpenCV's threads would only compete with them
 MODE_HELP = (
     "Metric definitions: robust, or those of a paper's evaluation script: dvs, difrint (also used by FuSta), "
     "difrint-v0 or nndvs."
@@ -60,14 +59,13 @@ def metrics_command(
     The video may come from any stabiliser. Several outputs are compared side by side. For a trimmed output, the
     matching part of the input is found automatically.
     """
-    from metrics.judging import check_mode, judge
-    from metrics.opencv import cv2
+    from metrics.judging import Session, check_mode
+    from metrics.parallel import prepare_process
     from metrics.progress import progress
-    from metrics.video import unchanged
+    from metrics.video import expected_frames, probe, unchanged
 
     check_mode(mode, ref is not None)
-    if mode == "robust" and ref is not None and usable_cores() <= BUSY_CORES:
-        cv2.setNumThreads(1)
+    prepare_process()
     if report is not None and mode != "robust":
         raise UsageError(f"--report is only available with --mode robust: remove --mode {mode}")
     if csv is not None and len(outs) > 1:
@@ -78,10 +76,10 @@ def metrics_command(
     show_progress = not (quiet or as_json)
     texts: dict[Path, str] = {}
     judgements = []
-    with unchanged(*inputs):
+    with unchanged(*inputs), closing(Session(ref, mode, len(outs))) as session:
         for out in outs:
-            with progress(f"measuring {out.name}", _frame_count(out), show_progress) as tick:
-                judgements.append(judge(out, ref, mode, tick))
+            with progress(f"measuring {out.name}", expected_frames(probe(out)), show_progress) as tick:
+                judgements.append(session.judge(out, tick))
         if csv is not None:
             texts[csv] = _frames_csv(judgements[0])
         if report is not None:
@@ -124,13 +122,6 @@ def _by_old_names(scores: Mapping[str, Any]) -> dict[str, Any]:
     from metrics.model import SCORES
 
     return {old: scores[today.name] for old, today in OLD_NAMES[SCORES].items() if today.name in scores}
-
-
-def _frame_count(path: Path) -> int | None:
-    from metrics.video import probe
-
-    info = probe(path)
-    return info.frames or max(0, round(info.duration_s * info.fps)) or None
 
 
 def _frames_csv(judgement: Judgement) -> str:

@@ -1,62 +1,41 @@
-"""`judge`: measure one stabilised video, with or without its input."""
+"""`judge`: measure a stabilised video, with or without its input. `Session` measures several of one input."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import astuple, dataclass, field, replace
+from contextlib import closing
+from dataclasses import astuple, replace
 from pathlib import Path
 
 import numpy as np
 
+from localfiles.resources import total_memory_bytes, usable_cores
+from metrics.compat.sift import BYTES_PER_PIXEL
 from metrics.errors import UsageError
-from metrics.matching import WORK_LONG_SIDE_PX, Footage, find_timing, retimed
+from metrics.footage import Footage, retimed
+from metrics.matching import find_timing
 from metrics.model import Judgement, Timing
+from metrics.parallel import Work, working
 from metrics.progress import Tick
 from metrics.robust.regions import output_region, own_region
 from metrics.scene import Bars
+from metrics.spool import Spool
 from metrics.video import (
+    FramePair,
     FramePairs,
     GrayFrame,
-    ReadLog,
     VideoInfo,
-    ahead,
     mismatches,
     pair_by_time,
     pairing_tolerance_s,
     probe,
-    read_gray,
     unchanged,
     with_frame_count,
-    working_size,
 )
 
 MODES = ("robust", "dvs", "difrint", "difrint-v0", "nndvs")
 """The metric definitions: `robust` (the default), and reproductions of the evaluation scripts of published papers."""
-
-
-@dataclass(frozen=True)
-class _Source:
-    info: VideoInfo
-    name: str
-    log: ReadLog = field(default_factory=ReadLog)
-
-    def frames(self, bars: Bars | None) -> Iterator[GrayFrame]:
-        """Yield the frames at analysis size without `bars`; for None, whole frames at their own size."""
-        if bars is None:  # with an explicit size, because some files change their frame size midway
-            return ahead(read_gray(self.info.path, self.info.size, self.log))
-        frames = read_gray(self.info.path, working_size(self.info.size, WORK_LONG_SIDE_PX), self.log)
-        return ahead(replace(frame, gray=bars.remove(frame.gray)) for frame in frames)
-
-    def inside(self, bars: Bars) -> VideoInfo:
-        return replace(self.info, size=bars.inner_size(self.info.size))
-
-    def damage(self) -> tuple[str, ...]:
-        notes = []
-        if self.log.damaged:
-            notes.append(f"{self.name}: {self.log.damaged} damaged packets were skipped")
-        if self.log.untimed:
-            notes.append(f"{self.name}: {self.log.untimed} frames with missing or invalid timestamps were skipped")
-        return tuple(notes)
+MEMORY_FRACTION_MAX = 0.5  # of the machine's, for the SIFT pyramids of all threads
 
 
 def judge(out: str | Path, ref: str | Path | None = None, mode: str = "robust", tick: Tick | None = None) -> Judgement:
@@ -88,10 +67,45 @@ def judge(out: str | Path, ref: str | Path | None = None, mode: str = "robust", 
         print(result["stability"].value, result["stability"].input)
         ```
     """
-    check_mode(mode, ref is not None)
-    paths = Path(out), Path(ref) if ref is not None else None
-    with unchanged(*paths):
-        return _judged(*paths, mode, tick)
+    with closing(Session(None if ref is None else Path(ref), mode)) as session:
+        return session.judge(Path(out), tick)
+
+
+class Session:
+    """Measures outputs of one input in turn, with the results of `judge`. Close it after use.
+
+    If there are several `outputs`, the input's frames and features are kept for the next one. The results do not depend
+    on `threads`, which defaults to one per core.
+    """
+
+    def __init__(self, ref: Path | None, mode: str, outputs: int = 1, threads: int | None = None) -> None:
+        check_mode(mode, ref is not None)
+        self.ref, self.mode, self.threads = ref, mode, threads or usable_cores()
+        self.is_shared = outputs > 1
+        self.of_input = Spool(enabled=self.is_shared)
+        self._source: Footage | None = None
+
+    def judge(self, out: Path, tick: Tick | None = None) -> Judgement:
+        """Measure one output. After an error, the others can still be measured."""
+        with unchanged(out, self.ref):
+            return _judged(out, self, tick)
+
+    def open(self, path: Path) -> Footage:
+        """Open a video at the size that the mode measures."""
+        return Footage(probe(path), full_size=self.mode != "robust")
+
+    @property
+    def source(self) -> Footage | None:
+        """The input, opened on first use."""
+        if self._source is None and self.ref is not None:
+            self._source = self.open(self.ref)
+        return self._source
+
+    def close(self) -> None:
+        """Delete what was kept of the input."""
+        self.of_input.close()
+        if self._source is not None:
+            self._source.close()
 
 
 def check_mode(mode: str, with_ref: bool) -> None:
@@ -102,67 +116,91 @@ def check_mode(mode: str, with_ref: bool) -> None:
         raise UsageError(f"mode {mode} needs the input video: pass it with --ref")
 
 
-def _judged(out: Path, ref: Path | None, mode: str, tick: Tick | None) -> Judgement:
-    output = _Source(probe(out), "output")
-    if ref is None:
-        judgement = _robust_alone(output, tick)
-        return replace(judgement, out=with_frame_count(output.info), notes=judgement.notes + output.damage())
-    source = _Source(probe(ref), "input")
-    footage = Footage(output.info), Footage(source.info)
-    timing = find_timing(*footage)
-    if mode == "robust":
-        judgement = _robust(output, source, footage, timing, tick)
+def _judged(out: Path, session: Session, tick: Tick | None) -> Judgement:
+    with closing(session.open(out)) as output:
+        source = session.source
+        with working(_threads(session, output), session.of_input) as work:
+            found = (
+                _robust_alone(output, work, tick) if source is None else _compared(output, source, session, work, tick)
+            )
+        return replace(found, out=with_frame_count(output.info), notes=found.notes + _damage(output, "output"))
+
+
+def _threads(session: Session, output: Footage) -> int:
+    """Limit the threads of the modes that detect SIFT features at full size: each needs 0.5 GB at 1080p."""
+    if session.mode in ("robust", "dvs") or session.source is None:
+        return session.threads
+    pixels = max(video.info.size[0] * video.info.size[1] for video in (output, session.source))
+    return max(1, min(session.threads, int(MEMORY_FRACTION_MAX * total_memory_bytes() / (BYTES_PER_PIXEL * pixels))))
+
+
+def _robust_alone(output: Footage, work: Work, tick: Tick | None) -> Judgement:
+    from metrics.robust.judge import judge_robust
+
+    region = own_region(output)
+    alone = ((_active_area(frame, region.bars), None) for frame in output.frames(keep=False))
+    found = judge_robust(_counted(alone, tick), _inside(output, region.bars), None, (region.overlays, None), work)
+    return replace(found, notes=found.notes + region.notes("output"))
+
+
+def _compared(output: Footage, source: Footage, session: Session, work: Work, tick: Tick | None) -> Judgement:
+    timing = find_timing(output.small, source.small, work)
+    pairs = _counted(_pairs(output, source, timing, keep_input=session.is_shared), tick)
+    if session.mode == "robust":
+        found = _robust(pairs, output, source, timing, work)
     else:
-        judgement = _published(mode, _counted(_pairs(output, source, timing), tick), output.info, source.info)
-    notes = _timing_notes(timing, output.info, source.info) + judgement.notes
-    notes += mismatches(output.info, source.info, compare_lengths=timing == Timing())
-    notes += source.damage() + output.damage()
-    out_info, ref_info = with_frame_count(output.info), with_frame_count(source.info)
-    return replace(judgement, out=out_info, ref=ref_info, notes=notes, timing=timing)
+        found = _published(session.mode, pairs, output.info, source.info, work)
+    notes = _timing_notes(timing, output.info, source.info) + found.notes
+    notes += mismatches(output.info, source.info, compare_lengths=timing == Timing()) + _damage(source, "input")
+    return replace(found, ref=with_frame_count(source.info), notes=notes, timing=timing)
 
 
-def _robust_alone(output: _Source, tick: Tick | None) -> Judgement:
+def _robust(pairs: FramePairs, output: Footage, source: Footage, timing: Timing, work: Work) -> Judgement:
     from metrics.robust.judge import judge_robust
 
-    region = own_region(Footage(output.info))
-    alone: FramePairs = ((frame, None) for frame in output.frames(region.bars))
-    judgement = judge_robust(_counted(alone, tick), output.inside(region.bars), None, (region.overlays, None))
-    return replace(judgement, notes=judgement.notes + region.notes("output"))
-
-
-def _robust(
-    output: _Source, source: _Source, footage: tuple[Footage, Footage], timing: Timing, tick: Tick | None
-) -> Judgement:
-    from metrics.robust.judge import judge_robust
-
-    after, before = output_region(*footage, timing), own_region(footage[1])
-    pairs = _counted(_pairs(output, source, timing, (after.bars, before.bars)), tick)
+    after, before = output_region(output, source, timing), own_region(source)
+    pairs = ((_active_area(out, after.bars), ref and _active_area(ref, before.bars)) for out, ref in pairs)
     overlays = after.overlays, before.overlays
-    found = judge_robust(pairs, output.inside(after.bars), source.inside(before.bars), overlays)
+    found = judge_robust(pairs, _inside(output, after.bars), _inside(source, before.bars), overlays, work)
     bars = {"bars_out": np.array(astuple(after.bars)), "bars_in": np.array(astuple(before.bars))}
     return replace(found, notes=found.notes + before.notes("input") + after.notes("output"), extra=found.extra | bars)
 
 
-def _published(mode: str, pairs: FramePairs, out: VideoInfo, ref: VideoInfo) -> Judgement:
+def _published(mode: str, pairs: FramePairs, out: VideoInfo, ref: VideoInfo, work: Work) -> Judgement:
     if mode == "nndvs":
         from metrics.compat.nndvs import judge_nndvs
 
-        return judge_nndvs(pairs, out, ref)
+        return judge_nndvs(pairs, out, ref, work)
     from metrics.compat.programs import judge_program
 
-    return judge_program(mode, pairs, out, ref)
+    return judge_program(mode, pairs, out, ref, work)
 
 
-def _pairs(
-    output: _Source, source: _Source, timing: Timing, bars: tuple[Bars | None, Bars | None] = (None, None)
-) -> FramePairs:
+def _pairs(output: Footage, source: Footage, timing: Timing, *, keep_input: bool) -> FramePairs:
     """Pair the frames of both videos, on the output's clock."""
     tolerance_s = pairing_tolerance_s(source.info) / timing.speed
-    frames = output.frames(bars[0])
+    frames = output.frames(keep=False)
     if timing.offset_s < 0:  # the input is the trimmed one
         first_s, last_s = (timing.output_time(t_s) - tolerance_s for t_s in (0.0, source.info.duration_s))
         frames = (frame for frame in frames if first_s <= frame.t_s <= last_s)
-    return pair_by_time(frames, retimed(source.frames(bars[1]), timing), tolerance_s)
+    return pair_by_time(frames, retimed(source.frames(keep=keep_input), timing), tolerance_s)
+
+
+def _active_area(frame: GrayFrame, bars: Bars) -> GrayFrame:
+    return replace(frame, gray=bars.remove(frame.gray))
+
+
+def _inside(video: Footage, bars: Bars) -> VideoInfo:
+    return replace(video.info, size=bars.inner_size(video.info.size))
+
+
+def _damage(video: Footage, name: str) -> tuple[str, ...]:
+    notes = []
+    if video.log.damaged:
+        notes.append(f"{name}: {video.log.damaged} damaged packets were skipped")
+    if video.log.untimed:
+        notes.append(f"{name}: {video.log.untimed} frames with missing or invalid timestamps were skipped")
+    return tuple(notes)
 
 
 def _timing_notes(timing: Timing, out: VideoInfo, ref: VideoInfo) -> tuple[str, ...]:
@@ -176,7 +214,7 @@ def _timing_notes(timing: Timing, out: VideoInfo, ref: VideoInfo) -> tuple[str, 
     return (f"{part.path.name} shows {times} of {whole.path.name}; only that part was compared",)
 
 
-def _counted(pairs: FramePairs, tick: Tick | None) -> Iterator[tuple[GrayFrame, GrayFrame | None]]:
+def _counted(pairs: FramePairs, tick: Tick | None) -> Iterator[FramePair]:
     for number, pair in enumerate(pairs, 1):
         yield pair
         if tick is not None:

@@ -10,19 +10,19 @@ import math
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
-from functools import cached_property
 
 import numpy as np
 
 from metrics.compat.sift import Features
 from metrics.errors import MismatchError
+from metrics.footage import Footage
 from metrics.model import Series, Timing
-from metrics.scene import Bars, Mask, find_bars, find_overlays, sample_frames
-from metrics.similarity import describe, match
+from metrics.parallel import Work
+from metrics.scene import Bars
+from metrics.similarity import match
 from metrics.takes import Moment, are_unrelated, changes, is_degraded
-from metrics.video import GrayFrame, VideoInfo, pair_by_time, pairing_tolerance_s, read_gray, working_size
+from metrics.video import GrayFrame, VideoInfo, pairing_tolerance_s
 
-WORK_LONG_SIDE_PX = 640  # analysis size of `robust`
 QUICK, THOROUGH = (4, 224), (8, 448)  # number of probe frames, and the long side in px at which they are compared
 FEATURES_MIN = 30  # with fewer, a frame that finds no match proves nothing
 COARSE_STEP_S = 0.25  # between the frames of a long search range that are tried first
@@ -34,61 +34,24 @@ OTHER_TAKE = "the videos show the same scene, but not the same moments (another 
 NEARBY_S = (-1.2, -0.8, -0.4, -0.2, 0.2, 0.4, 0.8, 1.2)  # where better matches reveal a varying speed
 
 
-@dataclass(frozen=True)
-class Footage:
-    """A video at analysis size, with its sample frames and the part of the frame that shows the scene."""
-
-    info: VideoInfo
-
-    def frames(self) -> Iterator[GrayFrame]:
-        """Decode the video from its start."""
-        return read_gray(self.info.path, working_size(self.info.size, WORK_LONG_SIDE_PX))
-
-    @cached_property
-    def samples(self) -> list[GrayFrame]:
-        """Evenly spaced frames, with their bars."""
-        return sample_frames(self.frames())
-
-    @cached_property
-    def bars(self) -> Bars:
-        """The black bars."""
-        return find_bars([frame.gray for frame in self.samples]) if self.samples else Bars()
-
-    @cached_property
-    def overlays(self) -> Mask:
-        """The static overlays, within the bars."""
-        return find_overlays([self.bars.remove(frame.gray) for frame in self.samples])
-
-    def features(self, frame: GrayFrame, long_side: int) -> Features:
-        """Return the features of the scene in one of the frames."""
-        return describe(self.bars.remove(frame.gray), self.overlays, long_side)
-
-    def frames_at(self, times: Sequence[GrayFrame], timing: Timing) -> list[tuple[GrayFrame, GrayFrame]]:
-        """Pair frames of another video with this video's frames of the same moments."""
-        tolerance_s = pairing_tolerance_s(self.info) / timing.speed
-        pairs = pair_by_time(times, retimed(self.frames(), timing), tolerance_s)
-        return [(frame, own) for frame, own in pairs if own is not None]
-
-
-def retimed(frames: Iterator[GrayFrame], timing: Timing) -> Iterator[GrayFrame]:
-    """Yield the input's frames with their times in the output."""
-    return (replace(frame, t_s=timing.output_time(frame.t_s)) for frame in frames)
-
-
-def find_timing(out: Footage, ref: Footage) -> Timing:
+def find_timing(out: Footage, ref: Footage, work: Work | None = None) -> Timing:
     """Return how the output's time maps to the input's. Raises `MismatchError` if they show different footage."""
-    if out.info.path == ref.info.path or not (out.samples and ref.samples):
+    work = work or Work()
+    # Both videos are decoded at the same time.
+    if out.info.path == ref.info.path or not all(list(work.map(lambda video: video.scene.samples, (out, ref)))):
         return Timing()
     is_longer = out.info.duration_s > ref.info.duration_s > 0
     short, long = (ref, out) if is_longer else (out, ref)
     for count, long_side in (QUICK, THOROUGH):
-        best = _search(short, long, count, long_side).best_timing(short.info)
+        best = _search(short, long, count, long_side, work).best_timing(short.info)
         if best.similarity > best.elsewhere:
             break
     is_retimed = long.info.duration_s - short.info.duration_s > OTHER_MOMENT_S
     if best.is_textured and _is_worse(best.similarity, best.elsewhere) and not is_degraded(changes(best.moments)):
         reason = OTHER_TAKE if best.elsewhere else OTHER_SCENE
-    elif _is_other_take(short, long, best) or (is_retimed and _closer_look(short, long).drifts(best.timing)):
+    elif _is_other_take(short, long, best, work) or (
+        is_retimed and _closer_look(short, long, work).drifts(best.timing)
+    ):
         reason = OTHER_TAKE
     else:
         return best.timing.inverse() if is_longer else best.timing
@@ -98,23 +61,23 @@ def find_timing(out: Footage, ref: Footage) -> Timing:
     )
 
 
-def _search(short: Footage, long: Footage, count: int, long_side: int) -> _Search:
-    chosen = np.unique(np.linspace(0, len(short.samples) - 1, count).round().astype(int))
-    probes = [short.samples[index] for index in chosen]
-    features = {frame.index: short.features(frame, long_side) for frame in probes}
-    return _Search(long, probes, features, long_side, short.bars)
+def _search(short: Footage, long: Footage, count: int, long_side: int, work: Work) -> _Search:
+    scene = short.scene
+    probes = [scene.samples[i] for i in np.unique(np.linspace(0, len(scene.samples) - 1, count).round().astype(int))]
+    features = dict(work.map(lambda frame: (frame.index, scene.features(frame, long_side)), probes))
+    return _Search(long, probes, features, long_side, scene.bars, work)
 
 
-def _closer_look(short: Footage, long: Footage) -> _Search:
-    return _search(short, long, THOROUGH[0], QUICK[1])
+def _closer_look(short: Footage, long: Footage, work: Work) -> _Search:
+    return _search(short, long, THOROUGH[0], QUICK[1], work)
 
 
-def _is_other_take(short: Footage, long: Footage, best: _Trial) -> bool:
+def _is_other_take(short: Footage, long: Footage, best: _Trial, work: Work) -> bool:
     """One rough comparison clears most outputs, so the others are made only if it does not."""
     first = next(changes(best.moments, is_rough=True), None)
     if first is None or not first.is_suspect:
         return False
-    return are_unrelated(changes(_closer_look(short, long).moments(best.timing)[1]))
+    return are_unrelated(changes(_closer_look(short, long, work).moments(best.timing)[1]))
 
 
 def _is_worse(similarity: float, other: float) -> bool:
@@ -145,6 +108,7 @@ class _Search:
     """Of the probes, by frame index."""
     long_side: int
     probe_bars: Bars
+    work: Work
 
     def best_timing(self, short: VideoInfo) -> _Trial:
         """Try equal timestamps and, if the lengths differ, a trim and a constant change of speed."""
@@ -168,19 +132,23 @@ class _Search:
     def moments(self, timing: Timing) -> tuple[Series, list[Moment]]:
         """Return the times of the probes that this timing pairs with a frame, and those pairs."""
         pairs = self.video.frames_at(self.probes, timing)
-        return np.array([probe.t_s for probe, _ in pairs]), [self._moment(*pair) for pair in pairs]
+        return np.array([probe.t_s for probe, _ in pairs]), list(self.work.map(self._moment, pairs))
 
-    def _moment(self, probe: GrayFrame, frame: GrayFrame) -> Moment:
-        grays = self.probe_bars.remove(probe.gray), self.video.bars.remove(frame.gray)
-        return Moment(grays, (self.features[probe.index], self.video.features(frame, self.long_side)))
+    def _features(self, frame: GrayFrame) -> Features:
+        return self.video.scene.features(frame, self.long_side)
+
+    def _moment(self, pair: tuple[GrayFrame, GrayFrame]) -> Moment:
+        probe, frame = pair
+        grays = self.probe_bars.remove(probe.gray), self.video.scene.bars.remove(frame.gray)
+        return Moment(grays, (self.features[probe.index], self._features(frame)))
 
     def _best_similarities(self, timing: Timing, steps_s: Sequence[float]) -> dict[int, float]:
         """Return each probe's highest similarity to the frames that lie `steps_s` from its paired frame."""
         moved = (replace(probe, t_s=probe.t_s + step_s / timing.speed) for probe in self.probes for step_s in steps_s)
         best: dict[int, float] = {}
-        for probe, frame in self.video.frames_at(sorted(moved, key=lambda probe: probe.t_s), timing):
-            similarity = _similarity(self.features[probe.index], self.video.features(frame, self.long_side))
-            best[probe.index] = max(best.get(probe.index, 0.0), similarity)
+        pairs = self.video.frames_at(sorted(moved, key=lambda probe: probe.t_s), timing)
+        for ((index, _, similarity),) in self.work.map(self._compare, ((frame, [probe]) for probe, frame in pairs)):
+            best[index] = max(best.get(index, 0.0), similarity)
         return best
 
     def _trial(self, timing: Timing) -> _Trial:
@@ -205,20 +173,31 @@ class _Search:
     def _best_offset(self, low_s: float, high_s: float, step_s: float) -> float:
         """Return the offset in the range with the highest total similarity, from frames at least `step_s` apart."""
         curves: defaultdict[int, list[tuple[float, float]]] = defaultdict(list)  # (offset, similarity) of each probe
-        last_s, reach_s = -math.inf, step_s + pairing_tolerance_s(self.video.info)
-        for frame in self.video.frames():
-            if frame.t_s > self.probes[-1].t_s + high_s + reach_s:
-                break
-            near = [probe for probe in self.probes if low_s - reach_s <= frame.t_s - probe.t_s <= high_s + reach_s]
-            if near and frame.t_s - last_s >= step_s:
-                last_s, found = frame.t_s, self.video.features(frame, self.long_side)
-                for probe in near:
-                    curves[probe.index].append((frame.t_s - probe.t_s, _similarity(self.features[probe.index], found)))
+        for points in self.work.map(self._compare, self._candidates(low_s, high_s, step_s)):
+            for index, offset_s, similarity in points:
+                curves[index].append((offset_s, similarity))
         if not curves:
             return 0.0
         offsets_s = np.array([offset_s for offset_s, _ in curves[min(curves)]])
         total = np.sum([np.interp(offsets_s, *np.transpose(curve)) for curve in curves.values()], axis=0)
         return float(offsets_s[np.argmax(total)])
+
+    def _candidates(self, low_s: float, high_s: float, step_s: float) -> Iterator[tuple[GrayFrame, list[GrayFrame]]]:
+        """Yield frames at least `step_s` apart, each with the probes that an offset in the range pairs it with."""
+        last_s, reach_s = -math.inf, step_s + pairing_tolerance_s(self.video.info)
+        for frame in self.video.frames():
+            if frame.t_s > self.probes[-1].t_s + high_s + reach_s:
+                return
+            near = [probe for probe in self.probes if low_s - reach_s <= frame.t_s - probe.t_s <= high_s + reach_s]
+            if near and frame.t_s - last_s >= step_s:
+                last_s = frame.t_s
+                yield frame, near
+
+    def _compare(self, candidate: tuple[GrayFrame, list[GrayFrame]]) -> list[tuple[int, float, float]]:
+        """Return the index, offset and similarity of each probe."""
+        frame, probes = candidate
+        found = self._features(frame)
+        return [(one.index, frame.t_s - one.t_s, _similarity(self.features[one.index], found)) for one in probes]
 
 
 def _similarity(first: Features, second: Features) -> float:

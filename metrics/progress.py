@@ -8,6 +8,7 @@ import threading
 import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
+from typing import Protocol
 
 from localfiles.terminal import complain
 from localfiles.text import clean
@@ -17,8 +18,15 @@ LINE_INTERVAL_S = 5.0
 Tick = Callable[[int], None]  # called with the number of steps done so far
 
 
+class Progress(Protocol):
+    """A `Tick` that also takes the total, where that is not known at the start."""
+
+    def __call__(self, done: int, total: int | None = None, /) -> None:
+        """Report the number of steps done."""
+
+
 @contextmanager
-def progress(label: str, total: int | None, shown: bool) -> Iterator[Tick | None]:
+def progress(label: str, total: int | None, shown: bool) -> Iterator[Progress | None]:
     """Yield a function to call with the number of steps done, or None if progress is not `shown`."""
     if not shown or sys.stderr is None:
         yield None
@@ -29,7 +37,7 @@ def progress(label: str, total: int | None, shown: bool) -> Iterator[Tick | None
 
 
 @contextmanager
-def _bar(label: str, total: int | None) -> Iterator[Tick]:
+def _bar(label: str, total: int | None) -> Iterator[Progress]:
     from rich.console import Console
     from rich.progress import BarColumn, MofNCompleteColumn, Progress, TextColumn, TimeRemainingColumn
 
@@ -40,7 +48,7 @@ def _bar(label: str, total: int | None) -> Iterator[Tick]:
     delayed_start.daemon = True
     delayed_start.start()
     try:
-        yield lambda done: bar.update(task, completed=done)
+        yield lambda done, total=None: bar.update(task, completed=done, total=total or None)
     finally:
         delayed_start.cancel()
         delayed_start.join()  # it may be about to start the bar
@@ -48,15 +56,16 @@ def _bar(label: str, total: int | None) -> Iterator[Tick]:
 
 
 @contextmanager
-def _lines(label: str, total: int | None) -> Iterator[Tick]:
-    done, finished, start_s = [0], threading.Event(), time.monotonic()
+def _lines(label: str, total: int | None) -> Iterator[Progress]:
+    done, finished, start_s = 0, threading.Event(), time.monotonic()
 
-    def tick(steps: int) -> None:
-        done[0] = steps
+    def tick(steps: int, new_total: int | None = None) -> None:
+        nonlocal done, total
+        done, total = steps, new_total or total
 
     def report() -> None:
         while not finished.wait(LINE_INTERVAL_S):
-            complain(_line(label, done[0], total, time.monotonic() - start_s))
+            complain(_line(label, done, total, time.monotonic() - start_s))
 
     reporter = threading.Thread(target=report, daemon=True)
     reporter.start()

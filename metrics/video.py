@@ -4,18 +4,19 @@ from __future__ import annotations
 
 import heapq
 from collections import deque
-from collections.abc import Iterable, Iterator
+from collections.abc import Generator, Iterable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, replace
 from pathlib import Path
-from typing import Any
+from typing import Any, TypeVar
 
 import numpy as np
 from numpy.typing import NDArray
 
 from metrics.errors import MetricsError, VideoReadError, file_errors
 
+T = TypeVar("T")
 Gray = NDArray[np.uint8]
 Size = tuple[int, int]  # width, height in pixels, upright
 
@@ -25,6 +26,7 @@ LUMA_FIRST = FULL_RANGE | {"yuv420p", "yuv422p", "yuv444p", "nv12"}
 LIMITED_TO_FULL = np.clip(np.round((np.arange(256) - 16) * 255 / 219), 0, 255).astype(np.uint8)
 REORDER_WINDOW_FRAMES = 6  # how far timestamps may be out of order
 TIE_S = 1e-4  # from a frame to the next where both have the same timestamp
+FRAMES_AHEAD = 4  # that a decoder prepares: key frames take longer than the others
 MAX_DAMAGED_PACKETS = 1000  # stop reading a file that is nothing but damage
 
 
@@ -55,8 +57,9 @@ class GrayFrame:
     """8 bits, full range, (H, W)."""
 
 
-FramePairs = Iterable[tuple[GrayFrame, GrayFrame | None]]
-"""Output frames, each with its input frame or None."""
+FramePair = tuple[GrayFrame, GrayFrame | None]
+"""An output frame with its input frame or None."""
+FramePairs = Iterable[FramePair]
 
 
 @contextmanager
@@ -97,6 +100,11 @@ def probe(path: Path) -> VideoInfo:
         rate = stream.average_rate or stream.guessed_rate
         duration = stream.duration * stream.time_base if stream.duration else (container.duration or 0) / 1e6
         return VideoInfo(path, size, float(rate or 0), int(stream.frames), float(duration), rotation)
+
+
+def expected_frames(info: VideoInfo) -> int:
+    """Return the number of frames that the container states or implies; 0 if it does neither."""
+    return info.frames or max(0, round(info.duration_s * info.fps))
 
 
 def with_frame_count(info: VideoInfo) -> VideoInfo:
@@ -219,7 +227,7 @@ def _upright(frame: Any, size: Size | None, form: str) -> Gray:
     return np.ascontiguousarray(np.rot90(pixels, turns) if turns else pixels)
 
 
-def read_gray(path: Path, size: Size | None = None, log: ReadLog | None = None) -> Iterator[GrayFrame]:
+def read_gray(path: Path, size: Size | None = None, log: ReadLog | None = None) -> Generator[GrayFrame]:
     """Yield the upright gray frames of `path` in order of time, scaled to `size` (width, height; None: unscaled).
 
     Frames that cannot be decoded are skipped and counted in `log`. Raises `VideoReadError`.
@@ -228,12 +236,12 @@ def read_gray(path: Path, size: Size | None = None, log: ReadLog | None = None) 
         yield GrayFrame(index, t_s, gray)
 
 
-def ahead(frames: Iterator[GrayFrame]) -> Iterator[GrayFrame]:
-    """Yield the same frames, decoding the next one in another thread while the current one is in use."""
+def ahead(frames: Iterator[T]) -> Generator[T]:
+    """Yield the same frames, decoding the next ones in another thread while the current one is in use."""
     with ThreadPoolExecutor(1) as other:
-        following = other.submit(next, frames, None)
-        while (frame := following.result()) is not None:
-            following = other.submit(next, frames, None)
+        following = deque(other.submit(next, frames, None) for _ in range(FRAMES_AHEAD))
+        while (frame := following.popleft().result()) is not None:
+            following.append(other.submit(next, frames, None))
             yield frame
 
 

@@ -2,17 +2,29 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from collections.abc import Iterator
+from dataclasses import dataclass, field, replace
+from functools import partial
 
 import numpy as np
 from numpy.typing import NDArray
 
 from metrics.compat.sift import Features, Matrix, detect, homography
 from metrics.opencv import cv2
-from metrics.video import FramePairs, Gray
+from metrics.parallel import Work, with_previous
+from metrics.video import FramePair, FramePairs, Gray, GrayFrame, Size
 
 TILES = 6
 TILES_SKIPPED_FRAMES = 10
+
+
+def tile_correlations(warped_input: Gray, output: Gray) -> list[NDArray[np.float64]]:
+    """Return the 2x2 corrcoef matrices of the tiles of a tenth of each side over [0.2, 0.8]."""
+    rows, columns = (
+        [slice(int(side * (0.2 + 0.1 * i)), int(side * (0.3 + 0.1 * i))) for i in range(TILES)] for side in output.shape
+    )
+    with np.errstate(invalid="ignore", divide="ignore"):
+        return [np.corrcoef(output[y, x].ravel(), warped_input[y, x].ravel()) for y in rows for x in columns]
 
 
 @dataclass
@@ -28,18 +40,11 @@ class TileCorrelation:
     lowest: float = np.inf
     """Smallest entry."""
 
-    def add(self, warped_input: Gray, output: Gray) -> None:
-        """Add the tiles of a tenth of each side over [.2, .8]. NaN (a flat tile) is left out, as by nanmean."""
+    def add(self, matrices: list[NDArray[np.float64]]) -> None:
+        """Add the `tile_correlations` of a frame. NaN (a flat tile) is left out, as by nanmean."""
         self.frames += 1
-        if self.frames <= TILES_SKIPPED_FRAMES:
-            return
-        h, w = output.shape
-        for i in range(TILES):
-            rows = slice(int(h * (0.2 + 0.1 * i)), int(h * (0.3 + 0.1 * i)))
-            for j in range(TILES):
-                columns = slice(int(w * (0.2 + 0.1 * j)), int(w * (0.3 + 0.1 * j)))
-                with np.errstate(invalid="ignore", divide="ignore"):
-                    matrix = np.corrcoef(output[rows, columns].ravel(), warped_input[rows, columns].ravel())
+        if self.frames > TILES_SKIPPED_FRAMES:
+            for matrix in matrices:
                 self._add_matrix(matrix[~np.isnan(matrix)])
 
     def _add_matrix(self, values: NDArray[np.float64]) -> None:
@@ -75,36 +80,81 @@ class Alignments:
     """Failed matches of input frames."""
 
 
-def align(pairs: FramePairs, *, size: tuple[int, int] | None, reuse: bool, tiles: bool) -> Alignments:
+@dataclass(frozen=True)
+class View:
+    """A frame at the size of a program, with its features."""
+
+    frame: GrayFrame
+    features: Features
+
+
+Views = tuple[View, View | None]  # of the output and of the input
+
+
+def detect_views(pairs: FramePairs, size: Size | None, work: Work) -> Iterator[Views]:
+    """Detect the features of all frames in parallel, after resizing them to `size`. No frame is processed twice."""
+
+    def detect_both(item: tuple[FramePair | None, FramePair]) -> tuple[Views, bool]:
+        before, (out, ref) = item
+        out = _resized(out, size)
+        is_repeated = bool(before and before[1] and ref and before[1].index == ref.index)
+        if ref is None or is_repeated:
+            return (View(out, detect(out.gray)), None), is_repeated
+        ref = _resized(ref, size)
+        features = work.of_input.cached(("features", ref.index), detect, ref.gray)
+        return (View(out, detect(out.gray)), View(ref, features)), False
+
+    last = None
+    for (out_view, ref_view), is_repeated in work.map(detect_both, with_previous(pairs)):
+        last = last if is_repeated else ref_view
+        yield out_view, last
+
+
+def _resized(frame: GrayFrame, size: Size | None) -> GrayFrame:
+    return frame if size is None else replace(frame, gray=cv2.resize(frame.gray, size, interpolation=cv2.INTER_LINEAR))
+
+
+@dataclass(frozen=True)
+class _Matches:
+    """The homographies of one output frame, as in `Alignments`; None where a match failed."""
+
+    t_s: float
+    B: Matrix | None
+    T: Matrix | None
+    T_in: Matrix | None
+    tiles: list[NDArray[np.float64]] | None
+
+
+def _match(tiles: bool, work: Work, item: tuple[Views | None, Views]) -> _Matches:
+    (prev_out, prev_ref), (out, ref) = item[0] or (None, None), item[1]
+    T = homography(prev_out.features, out.features) if prev_out else None
+    B = homography(ref.features, out.features) if ref else None
+    T_in = matrices = None
+    if prev_ref and ref:
+        key = "homography", prev_ref.frame.index, ref.frame.index
+        T_in = work.of_input.cached(key, homography, prev_ref.features, ref.features)
+    if tiles and ref and B is not None:
+        gray = out.frame.gray
+        matrices = tile_correlations(cv2.warpPerspective(ref.frame.gray, B, gray.shape[::-1]), gray)
+    return _Matches(out.frame.t_s, B, T, T_in, matrices)
+
+
+def align(pairs: FramePairs, *, size: Size | None, reuse: bool, tiles: bool, work: Work | None = None) -> Alignments:
     """Match every output frame with its input frame and with the next output frame.
 
     `size`: both are resized to it (DVS: 640x480). `reuse`: after a failed match the last matrix is used, whether B or T
     (DIFRINT, DVS); otherwise the frame or pair is left out (programs derived from FuSta). `tiles`: correlate tiles too.
     """
-    sift = cv2.SIFT_create()
-    result, last = Alignments(), None
-    previous: tuple[Features, Features | None] | None = None
-    pending: Features | None = None
-    for out, ref in pairs:
-        out_gray = _resized(out.gray, size)
-        out_features = detect(out_gray, sift)
-        ref_gray = _resized(ref.gray, size) if ref is not None else None
-        ref_features = detect(ref_gray, sift) if ref_gray is not None else None
-        if pending is not None:
-            last = _add_output_pair(result, pending, out_features, last, reuse)
-        if previous is not None:
-            _add_input_pair(result, previous[1], ref_features, reuse)
-        B = homography(ref_features, out_features) if ref_features is not None else None
-        if B is not None and tiles and ref_gray is not None:
-            result.tiles.add(cv2.warpPerspective(ref_gray, B, (out_gray.shape[1], out_gray.shape[0])), out_gray)
-        last = _add_alignment(result, B, last, reuse, out.t_s)
-        previous, pending = (out_features, ref_features), out_features
+    work, result, last = work or Work(), Alignments(), None
+    for found in work.map(partial(_match, tiles, work), with_previous(detect_views(pairs, size, work))):
+        if result.frames:
+            last = _add_output_pair(result, found.T, last, reuse)
+            _add_input_pair(result, found.T_in, reuse)
+        if found.tiles is not None:
+            result.tiles.add(found.tiles)
+        last = _add_alignment(result, found.B, last, reuse, found.t_s)
         result.frames += 1
     return result
-
-
-def _resized(gray: Gray, size: tuple[int, int] | None) -> Gray:
-    return gray if size is None else cv2.resize(gray, size, interpolation=cv2.INTER_LINEAR)
 
 
 def _add_alignment(result: Alignments, B: Matrix | None, last: Matrix | None, reuse: bool, t_s: float) -> Matrix | None:
@@ -119,10 +169,7 @@ def _add_alignment(result: Alignments, B: Matrix | None, last: Matrix | None, re
     return B if B is not None else last
 
 
-def _add_output_pair(
-    result: Alignments, prev: Features, next_: Features, last: Matrix | None, reuse: bool
-) -> Matrix | None:
-    T = homography(prev, next_)
+def _add_output_pair(result: Alignments, T: Matrix | None, last: Matrix | None, reuse: bool) -> Matrix | None:
     if T is None:
         result.failed_T += 1
     used = T if T is not None or not reuse else last
@@ -131,9 +178,8 @@ def _add_output_pair(
     return T if T is not None else last
 
 
-def _add_input_pair(result: Alignments, prev: Features | None, next_: Features | None, reuse: bool) -> None:
+def _add_input_pair(result: Alignments, T: Matrix | None, reuse: bool) -> None:
     """The input is judged against itself: B is the identity, which is reused after a failed match."""
-    T = homography(prev, next_) if prev is not None and next_ is not None else None
     if T is None:
         result.failed_T_in += 1
         T = np.eye(3) if reuse else None

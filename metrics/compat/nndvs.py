@@ -2,18 +2,22 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from dataclasses import dataclass, field
+from functools import partial
+from itertools import islice
 
 import numpy as np
 
 from metrics.compat import figures
-from metrics.compat.alignment import Alignments
+from metrics.compat.alignment import Alignments, Views, detect_views
 from metrics.compat.programs import mean_and_min, share_score, stability_scores
-from metrics.compat.sift import Matrix, detect, homography
+from metrics.compat.sift import Matrix, homography
 from metrics.compat.signal import Stability, stability
 from metrics.model import Judgement, Score
 from metrics.opencv import cv2
-from metrics.video import FramePairs, Gray, VideoInfo
+from metrics.parallel import Work, with_previous
+from metrics.video import FramePair, FramePairs, Gray, GrayFrame, VideoInfo
 
 SKIPPED_FRAMES = 31  # at the start of every list; `start` in the program
 NOTES = (
@@ -24,11 +28,20 @@ NOTES = (
 )
 
 
+@dataclass(frozen=True)
+class _Step:
+    """The motion from the frame before, which is measured in parallel."""
+
+    start: int
+    """Index of that frame."""
+    H_next_prev: Matrix | None
+
+
 @dataclass
 class KltPath:
     """The program's path of a video: H = motion @ H in float32, starting with the identity."""
 
-    previous: Gray | None = None
+    previous: GrayFrame | None = None
     """Last frame that was matched."""
     H: Matrix = field(default_factory=lambda: np.eye(3))
     """Last entry of the path."""
@@ -37,18 +50,19 @@ class KltPath:
     failed: int = 0
     """Failed matches."""
 
-    def add(self, gray: Gray) -> None:
-        """Add a frame. After a failed match the previous frame is kept, as in the program."""
+    def add(self, frame: GrayFrame, step: _Step | None) -> None:
+        """Add a frame. After a failed match the previous frame is kept, as in the program, and `step` is void."""
         if self.previous is None:
-            self.previous = gray
+            self.previous = frame
             return
-        motion = klt_homography(self.previous, gray)
+        applies = step is not None and step.start == self.previous.index
+        motion = step.H_next_prev if step and applies else klt_homography(self.previous.gray, frame.gray)
         if motion is None:
             self.failed += 1
             return
         self.H = (motion @ self.H).astype(np.float32).astype(np.float64)
         self.path.append(self.H)
-        self.previous = gray
+        self.previous = frame
 
     @property
     def stability(self) -> Stability:
@@ -73,18 +87,41 @@ def klt_homography(prev: Gray, next_: Gray) -> Matrix | None:
     return None if H is None else np.asarray(H, np.float64)
 
 
-def _add_to_paths(pairs: FramePairs, out_path: KltPath, ref_path: KltPath) -> FramePairs:
-    for out, ref in pairs:
-        out_path.add(out.gray)
+def _track(work: Work, item: tuple[FramePair | None, FramePair]) -> tuple[FramePair, _Step | None, _Step | None]:
+    (prev_out, prev_ref), (out, ref) = item[0] or (None, None), item[1]
+    out_step = _Step(prev_out.index, klt_homography(prev_out.gray, out.gray)) if prev_out else None
+    if prev_ref is None or ref is None:
+        return (out, ref), out_step, None
+    H = work.of_input.cached(("klt", prev_ref.index, ref.index), klt_homography, prev_ref.gray, ref.gray)
+    return (out, ref), out_step, _Step(prev_ref.index, H)
+
+
+def _add_to_paths(
+    pairs: FramePairs, paths: tuple[KltPath, KltPath], result: Alignments, work: Work
+) -> Iterator[FramePair]:
+    for (out, ref), out_step, ref_step in work.map(partial(_track, work), with_previous(pairs)):
+        result.frames += 1
+        paths[0].add(out, out_step)
         if ref is not None:
-            ref_path.add(ref.gray)
+            paths[1].add(ref, ref_step)
         yield out, ref
 
 
-def judge_nndvs(pairs: FramePairs, out: VideoInfo, ref: VideoInfo) -> Judgement:
+def _match(views: Views) -> tuple[float, Matrix | None]:
+    out, ref = views
+    return out.frame.t_s, homography(ref.features, out.features) if ref else None
+
+
+def judge_nndvs(pairs: FramePairs, out: VideoInfo, ref: VideoInfo, work: Work | None = None) -> Judgement:
     """Scores of the mode `nndvs` over pairs of gray frames at their own size."""
-    out_path, ref_path = KltPath(), KltPath()
-    alignments = _align(_add_to_paths(pairs, out_path, ref_path))
+    work, out_path, ref_path, alignments = work or Work(), KltPath(), KltPath(), Alignments()
+    judged = islice(_add_to_paths(pairs, (out_path, ref_path), alignments, work), SKIPPED_FRAMES, None)
+    for t_s, B in work.map(_match, detect_views(judged, None, work)):
+        if B is None:
+            alignments.failed_B += 1
+        else:
+            alignments.B_out_in.append(B)
+            alignments.t_s.append(t_s)
     crop = np.array([figures.inscribed_area(B, out.size) for B in alignments.B_out_in])
     mean, low = mean_and_min(crop)
     _, distortion = mean_and_min(np.array([figures.singular_ratio(B) for B in alignments.B_out_in]))
@@ -99,22 +136,6 @@ def judge_nndvs(pairs: FramePairs, out: VideoInfo, ref: VideoInfo) -> Judgement:
     if alignments.frames <= SKIPPED_FRAMES:
         scores = [_without_value(score) for score in scores]
     return Judgement("nndvs", out, ref, tuple(scores), NOTES, {"t_s": np.array(alignments.t_s), "cropping": crop})
-
-
-def _align(pairs: FramePairs) -> Alignments:
-    """B of all frames after the first 31; failed matches are left out."""
-    sift, alignments = cv2.SIFT_create(), Alignments()
-    for out, ref in pairs:
-        alignments.frames += 1
-        if alignments.frames <= SKIPPED_FRAMES:
-            continue
-        B = homography(detect(ref.gray, sift), detect(out.gray, sift)) if ref is not None else None
-        if B is None:
-            alignments.failed_B += 1
-            continue
-        alignments.B_out_in.append(B)
-        alignments.t_s.append(out.t_s)
-    return alignments
 
 
 def _without_value(score: Score) -> Score:

@@ -11,6 +11,7 @@ from metrics.compat import figures
 from metrics.compat.alignment import Alignments, align
 from metrics.compat.signal import Stability, accumulate, stability
 from metrics.model import Judgement, Score, Series, finite
+from metrics.parallel import Work
 from metrics.video import FramePairs, Size, VideoInfo
 
 DVS_SIZE = (640, 480)
@@ -32,10 +33,10 @@ class Program:
     """Description and quirks, for the report."""
 
 
-def judge_program(mode: str, pairs: FramePairs, out: VideoInfo, ref: VideoInfo) -> Judgement:
+def judge_program(mode: str, pairs: FramePairs, out: VideoInfo, ref: VideoInfo, work: Work | None = None) -> Judgement:
     """Scores of one of `PROGRAMS` over pairs of gray frames at their own size. B maps input to output."""
     program = PROGRAMS[mode]
-    alignments = align(pairs, size=program.size, reuse=True, tiles=program.tiles)
+    alignments = align(pairs, size=program.size, reuse=True, tiles=program.tiles, work=work)
     scores, columns = program.figures(alignments)
     scores += stability_scores(
         stability(accumulate(alignments.T_next_prev), program.angle),

@@ -16,7 +16,8 @@ Matrix = NDArray[np.float64]
 RATIO_MAX = 0.7
 MATCHES_MIN = 10  # a homography needs more than this
 RANSAC_PX = 5.0
-DISTANCES_MAX = 1 << 21  # held at a time
+DISTANCES_MAX = 1 << 19  # held at a time
+BYTES_PER_PIXEL = 240  # of the pyramids: 11 float images in each octave, from twice the size
 
 
 @dataclass(frozen=True)
@@ -28,13 +29,21 @@ class Features:
     descriptors: NDArray[np.float32]
     """Descriptors (N, 128)."""
 
+    def __reduce__(self) -> tuple[Any, ...]:
+        # Descriptors are integers up to 255, so a quarter of the bytes hold them exactly.
+        return _from_bytes, (self.points, self.descriptors.astype(np.uint8))
+
+
+def _from_bytes(points: NDArray[np.float32], descriptors: NDArray[np.uint8]) -> Features:
+    return Features(points, descriptors.astype(np.float32))
+
 
 def detect(gray: Gray, sift: Any | None = None) -> Features:
     """SIFT features of a gray image, with OpenCV's default settings unless a detector is given."""
     key_points, descriptors = (sift or cv2.SIFT_create()).detectAndCompute(gray, None)
     if not key_points:  # the descriptors are None then, or of shape (0, 0): OpenCV's versions differ
         return Features(np.empty((0, 2), np.float32), np.empty((0, 128), np.float32))
-    return Features(np.array([k.pt for k in key_points], np.float32).reshape(-1, 2), descriptors)
+    return Features(np.asarray(cv2.KeyPoint_convert(key_points), np.float32).reshape(-1, 2), descriptors)
 
 
 def ratio_matches(
@@ -50,7 +59,8 @@ def ratio_matches(
     step = max(1, DISTANCES_MAX // len(target))
     for start in range(0, len(source), step):
         part = slice(start, start + step)
-        squares = source[part] @ doubled + target_norms
+        squares = source[part] @ doubled
+        squares += target_norms
         nearest[part] = squares.argmin(axis=1)
         best = np.arange(len(squares)), nearest[part]
         distance[0, part], squares[best] = squares[best], np.inf

@@ -32,8 +32,8 @@ class Alignment:
 
     B_out_in: Matrix
     """Homography from input to output, (3, 3)."""
-    warped_in: Gray
-    """The input warped onto the output, to within a pixel."""
+    warped_in: Gray | None
+    """The input warped onto the output, to within a pixel; None if the prediction was further off."""
     tracks: tuple[Positions, Positions]
     """Matching points in the input and in the output that B was fitted to, (N, 2) each."""
 
@@ -57,7 +57,7 @@ def refine(out: Gray, ref: Gray, B: Matrix, out_points: Points) -> Alignment | N
         -1, 2
     )
     tracks = (np.asarray(in_px, np.float64), residual.prev[residual.inlier].astype(np.float64))
-    return Alignment(refined, warp(ref, refined, out.shape) if far else warped, tracks)
+    return Alignment(refined, None if far else warped, tracks)
 
 
 def search(out: Gray, ref: Gray) -> Matrix | None:

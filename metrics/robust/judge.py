@@ -8,6 +8,7 @@ from dataclasses import dataclass, replace
 import numpy as np
 
 from metrics.model import Better, Judgement, Score, Series
+from metrics.parallel import Work
 from metrics.robust import path
 from metrics.robust.departure import Departure, departure
 from metrics.robust.front import Subject, Subjects, separated
@@ -77,10 +78,14 @@ def motion(track: Track, size: tuple[int, int], filmed: Track | None = None, sha
 
 
 def judge_robust(
-    pairs: FramePairs, out: VideoInfo, ref: VideoInfo | None, overlays: Overlays = (None, None)
+    pairs: FramePairs,
+    out: VideoInfo,
+    ref: VideoInfo | None,
+    overlays: Overlays = (None, None),
+    work: Work | None = None,
 ) -> Judgement:
     """Score the output alone, or against its input if `ref` is given. `pairs` are at analysis size."""
-    measured, subjects = separated(measure(pairs, out, ref, overlays), out.size, ref.size if ref else None)
+    measured, subjects = separated(measure(pairs, out, ref, overlays, work), out.size, ref.size if ref else None)
     out_motion = motion(measured.out, out.size, measured.ref if ref else None)
     ref_motion = motion(measured.ref, ref.size) if ref else None
     wobble_out, wobble_in = _wobble(measured.out), _wobble(measured.ref)

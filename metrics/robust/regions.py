@@ -6,7 +6,7 @@ from dataclasses import astuple, dataclass
 
 import numpy as np
 
-from metrics.matching import Footage
+from metrics.footage import Footage
 from metrics.model import Timing
 from metrics.robust.align import warp
 from metrics.scene import Bars, Mask, find_overlays
@@ -32,7 +32,8 @@ class Region:
 
 def own_region(video: Footage) -> Region:
     """Return the region of an input, or of an output that is measured alone."""
-    return Region(video.bars, video.overlays if video.samples and video.overlays.any() else None)
+    scene = video.scene
+    return Region(scene.bars, scene.overlays if scene.samples and scene.overlays.any() else None)
 
 
 def output_region(out: Footage, ref: Footage, timing: Timing) -> Region:
@@ -43,16 +44,16 @@ def output_region(out: Footage, ref: Footage, timing: Timing) -> Region:
     """
     (out_w, out_h), (ref_w, ref_h) = out.info.size, ref.info.size
     is_padded = abs(out_w * ref_h / (out_h * ref_w) - 1) > SAME_ASPECT
-    bars = out.bars if is_padded else Bars(*map(min, astuple(out.bars), astuple(ref.bars)))
-    if not out.samples or all(own_region(video).overlays is None for video in (out, ref)):
+    bars = out.scene.bars if is_padded else Bars(*map(min, astuple(out.scene.bars), astuple(ref.scene.bars)))
+    if not out.scene.samples or all(own_region(video).overlays is None for video in (out, ref)):
         return Region(bars, None)
-    samples = [bars.remove(frame.gray) for frame in out.samples]
+    samples = [bars.remove(frame.gray) for frame in out.scene.samples]
     shape, scene = samples[0].shape, []
     overlays = np.zeros(shape, bool)
-    for frame, source in ref.frames_at(out.samples, timing):
+    for frame, source in ref.frames_at(out.scene.samples, timing):
         features = describe(bars.remove(frame.gray), np.zeros(shape, bool), MATCH_LONG_SIDE_PX)
-        if found := match(ref.features(source, MATCH_LONG_SIDE_PX), features):
-            scene.append(warp(ref.bars.remove(source.gray), found.H_second_first, shape))
-            overlays |= warp(ref.overlays.astype(np.uint8), found.H_second_first, shape) > 0
+        if found := match(ref.scene.features(source, MATCH_LONG_SIDE_PX), features):
+            scene.append(warp(ref.scene.bars.remove(source.gray), found.H_second_first, shape))
+            overlays |= warp(ref.scene.overlays.astype(np.uint8), found.H_second_first, shape) > 0
     overlays |= find_overlays(samples, scene)
     return Region(bars, overlays if overlays.any() else None)

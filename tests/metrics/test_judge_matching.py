@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from contextlib import closing
 from dataclasses import replace
 from pathlib import Path
 
@@ -10,8 +11,9 @@ import numpy as np
 import pytest
 
 from metrics.errors import MismatchError
+from metrics.footage import Footage
 from metrics.judging import judge
-from metrics.matching import Footage, find_timing
+from metrics.matching import find_timing
 from metrics.model import Timing
 from metrics.robust.jerk import added_jerks, jerks
 from metrics.scene import Bars, find_bars, find_overlays
@@ -44,7 +46,8 @@ def before(clips: Path) -> Path:
 
 
 def timing(out: Path, ref: Path) -> Timing:
-    return find_timing(Footage(probe(out)), Footage(probe(ref)))
+    with closing(Footage(probe(out))) as output, closing(Footage(probe(ref))) as source:
+        return find_timing(output, source)
 
 
 @pytest.mark.slow
