@@ -39,7 +39,7 @@ ScoresFolder = Annotated[
     Path, typer.Option("--out", "-o", metavar="FOLDER", help="Folder for the tables and the cached scores.")
 ]
 Processes = Annotated[
-    int, typer.Option("--jobs", "-j", metavar="N", min=0, help="Number of parallel processes; 0 is one per core.")
+    int, typer.Option("--jobs", "-j", metavar="N", min=0, help="Number of cores to use; 0 is all of them.")
 ]
 TablesAsJson = Annotated[bool, typer.Option("--json", help="Print JSON instead of tables.")]
 OverwriteScores = Annotated[
@@ -89,8 +89,8 @@ def score(
     pairs = find_jobs(dataset, results)
     inputs = [dataset, *(path for job in pairs for path in (job.ref, job.out))]
     prepare(to, mode, inputs, overwrite)
-    with progress(f"scoring {dataset.name}", len(pairs), not (quiet or as_json)) as tick:
-        outcomes = score_dataset(pairs, mode, to / "finished", workers, tick)
+    with progress(f"scoring the frames of {dataset.name}", None, not (quiet or as_json)) as on_frames:
+        outcomes = score_dataset(pairs, mode, to / "finished", workers, on_frames=on_frames)
     texts = result_texts(outcomes, mode)
     write_results(to, texts, inputs, overwrite)
     if as_json:

@@ -1,11 +1,15 @@
-"""Judge every pair of a dataset in parallel. A clip that fails becomes a row with the reason."""
+"""Judge every pair of a dataset in parallel. A clip that fails becomes a row with the reason.
+
+A task is one input with the outputs of all methods, so that the input is decoded and its features are computed once.
+"""
 
 from __future__ import annotations
 
+import math
 import os
 from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import FIRST_COMPLETED, BrokenExecutor, Executor, Future, wait
-from contextlib import AbstractContextManager
+from contextlib import AbstractContextManager, closing
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -13,13 +17,17 @@ from typing import Any
 from localfiles.memory import memory_shortage
 from localfiles.processes import process_pool
 from metrics.dataset import state
+from metrics.dataset.frame_counts import FrameCounts, count_frames, reporter
 from metrics.dataset.layout import Job
 from metrics.errors import MetricsError, VideoReadError
+from metrics.progress import Progress
 from metrics.video import stamp
 
 POLL_S = 0.2
 Workers = Callable[[int], AbstractContextManager[Executor]]
-"""workers(clips): what judges so many clips."""
+"""workers(tasks): what runs so many tasks."""
+Result = tuple[dict[str, Any] | None, str]
+"""A judgement as plain values, or the reason why there is none."""
 
 
 @dataclass(frozen=True)
@@ -40,25 +48,55 @@ class Outcome:
         return None if score is None else score["value"]
 
 
+@dataclass(frozen=True)
+class LocalWorkers:
+    """Processes of this machine. If there are fewer tasks than cores, each task gets several threads."""
+
+    cores: int
+
+    def __call__(self, tasks: int) -> AbstractContextManager[Executor]:
+        """Start the processes."""
+        return process_pool(min(self.cores, tasks))
+
+    def threads(self, tasks: int) -> list[int]:
+        """Return the number of threads of each task. The last ones also take the cores that the others will leave."""
+        spare = tasks % self.cores
+        return [1] * (tasks - spare) + [math.ceil(self.cores / max(spare, 1))] * spare
+
+
 def processes(count: int) -> Workers:
-    """At most so many processes of this machine."""
-    return lambda clips: process_pool(min(count, clips))
+    """Return workers on so many cores of this machine."""
+    return LocalWorkers(count)
 
 
 def score_dataset(
-    jobs: Iterable[Job], mode: str, folder: Path, workers: Workers, tick: Callable[[int], None] | None = None
+    jobs: Iterable[Job],
+    mode: str,
+    folder: Path,
+    workers: Workers,
+    tick: Callable[[int], None] | None = None,
+    *,
+    on_frames: Progress | None = None,
 ) -> tuple[Outcome, ...]:
-    """Return outcomes in the order of `jobs`. Finished clips are stored in `folder` and not judged again."""
+    """Return outcomes in the order of `jobs`. Finished clips are stored in `folder` and not judged again.
+
+    `tick` is called with the number of finished jobs, and `on_frames` with the measured and the total output frames.
+    """
     jobs = tuple(jobs)
     done: dict[Job, Outcome] = {}
-    for outcome in _outcomes(jobs, mode, folder, workers):
-        done[outcome.job] = outcome
-        if tick is not None:
-            tick(len(done))
+    with closing(FrameCounts(on_frames)) as counts:
+        for outcome in _outcomes(jobs, mode, folder, workers, counts):
+            done[outcome.job] = outcome
+            counts.finish(outcome.job)
+            if tick is not None:
+                tick(len(done))
     return tuple(done[job] for job in jobs)
 
 
-def _outcomes(jobs: tuple[Job, ...], mode: str, folder: Path, workers: Workers) -> Iterator[Outcome]:
+def _outcomes(
+    jobs: tuple[Job, ...], mode: str, folder: Path, workers: Workers, counts: FrameCounts | None = None
+) -> Iterator[Outcome]:
+    counts = counts or FrameCounts(None)
     todo: dict[Job, _Content] = {}
     for job in jobs:
         try:
@@ -72,11 +110,11 @@ def _outcomes(jobs: tuple[Job, ...], mode: str, folder: Path, workers: Workers) 
         else:
             yield Outcome(job, earlier, reused=True)
     crashed: list[Job] = []
-    for outcome in _pool(list(todo), mode, workers, crashed):
+    for outcome in _pool(list(todo), mode, workers, crashed, counts):
         yield _stored(outcome, folder, todo[outcome.job])
     for job in list(crashed):  # one of these killed its process, and with it the pool: retry each alone
         crashed_alone: list[Job] = []
-        for outcome in _pool([job], mode, workers, crashed_alone):
+        for outcome in _pool([job], mode, workers, crashed_alone, counts):
             yield _stored(outcome, folder, todo[outcome.job])
         if crashed_alone:
             yield Outcome(job, None, "the scoring process was killed (decoder crash or out of memory)")
@@ -110,36 +148,74 @@ def _stored(outcome: Outcome, folder: Path, content: _Content) -> Outcome:
     return outcome
 
 
-def _pool(jobs: list[Job], mode: str, workers: Workers, crashed: list[Job]) -> Iterator[Outcome]:
+def _pool(jobs: list[Job], mode: str, workers: Workers, crashed: list[Job], counts: FrameCounts) -> Iterator[Outcome]:
     if not jobs:
         return
-    with workers(len(jobs)) as pool:
-        futures = {pool.submit(_judge, os.path.abspath(job.out), os.path.abspath(job.ref), mode): job for job in jobs}
-        for future in _as_completed(futures):
-            job, error = futures[future], future.exception()
+    tasks = _by_input(jobs)
+    threads = workers.threads(len(tasks)) if isinstance(workers, LocalWorkers) else [1] * len(tasks)
+    with workers(len(tasks)) as pool:
+        # A worker may run in another folder, and only a worker may open a video: a decoder can crash.
+        outs = [[os.path.abspath(job.out) for job in task] for task in tasks]
+        if counts.is_shown:
+            for task, paths in zip(tasks, outs, strict=True):
+                counts.expect(task, _submit(pool, count_frames, paths))
+        futures = {}
+        for task, paths, count in zip(tasks, outs, threads, strict=True):
+            files = [counts.file(job) if isinstance(workers, LocalWorkers) else None for job in task]
+            futures[_submit(pool, _judge, paths, os.path.abspath(task[0].ref), mode, count, files)] = task
+        for future in _as_completed(futures, counts.show):
+            task, error = futures[future], future.exception()
             if isinstance(error, BrokenExecutor):
-                crashed.append(job)
-            elif error is not None:
-                yield Outcome(job, None, memory_shortage(error) or f"{type(error).__name__}: {error}".splitlines()[0])
+                crashed.extend(task)
             else:
-                yield Outcome(job, *future.result())
+                results = future.result() if error is None else [(None, _reason(error))] * len(task)
+                yield from (Outcome(job, *result) for job, result in zip(task, results, strict=True))
 
 
-def _as_completed(futures: Iterable[Future[Any]]) -> Iterator[Future[Any]]:
+def _by_input(jobs: list[Job]) -> list[list[Job]]:
+    """Group the jobs, with the largest files first, so that no long task is left for the end."""
+    tasks: dict[Path, list[Job]] = {}
+    for job in jobs:
+        tasks.setdefault(job.ref, []).append(job)
+    return sorted(tasks.values(), key=lambda task: sum(sum(stamp(job.out)[2:3]) for job in task), reverse=True)
+
+
+def _submit(pool: Executor, function: Callable[..., Any], *arguments: object) -> Future[Any]:
+    """Submit a task. If an earlier one has already killed the pool, this one fails like those that were waiting."""
+    try:
+        return pool.submit(function, *arguments)
+    except BrokenExecutor as error:
+        failed: Future[Any] = Future()
+        failed.set_exception(error)
+        return failed
+
+
+def _as_completed(futures: Iterable[Future[Any]], on_poll: Callable[[], None]) -> Iterator[Future[Any]]:
     """Yield futures as they finish. On Windows, Ctrl-C does not interrupt a wait, so each one is short."""
     running = set(futures)
     while running:
         finished, running = wait(running, POLL_S, FIRST_COMPLETED)
         yield from finished
+        on_poll()
 
 
-def _judge(out: str, ref: str, mode: str) -> tuple[dict[str, Any] | None, str]:
-    """The judgement, or the reason why there is none. A worker may run in another folder: the paths are whole."""
-    from metrics.judging import judge
-    from metrics.opencv import cv2
+def _judge(outs: list[str], ref: str, mode: str, threads: int, progress_files: list[Path | None]) -> list[Result]:
+    """Judge the outputs of one input, in a worker."""
+    from metrics.judging import Session
+    from metrics.parallel import prepare_process
 
-    cv2.setNumThreads(1)
-    try:
-        return judge(Path(out), Path(ref), mode).as_dict(), ""
-    except MetricsError as error:
-        return None, str(error)
+    prepare_process()
+    results: list[Result] = []
+    with closing(Session(Path(ref), mode, len(outs), threads)) as session:
+        for out, file in zip(outs, progress_files, strict=True):
+            try:
+                results.append((session.judge(Path(out), reporter(file)).as_dict(), ""))
+            except Exception as error:  # noqa: BLE001  # reported, and the other outputs are still scored
+                results.append((None, _reason(error)))
+    return results
+
+
+def _reason(error: BaseException) -> str:
+    if isinstance(error, MetricsError):
+        return str(error)
+    return memory_shortage(error) or f"{type(error).__name__}: {error}".splitlines()[0]

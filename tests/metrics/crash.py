@@ -4,7 +4,7 @@ import os
 from pathlib import Path
 
 
-def judge_or_crash(out, ref, mode):
-    if Path(out).stem == "deadly":
+def judge_or_crash(outs, *_):
+    if any(Path(out).stem == "deadly" for out in outs):
         os._exit(9)
-    return {"scores": {}}, ""
+    return [({"scores": {}}, "")] * len(outs)

@@ -1,0 +1,97 @@
+"""The progress of `score` in frames. A local worker reports by the size of a file, which needs no lock."""
+
+from __future__ import annotations
+
+import os
+import shutil
+import tempfile
+from concurrent.futures import Future
+from contextlib import suppress
+from pathlib import Path
+
+from metrics.dataset.layout import Job
+from metrics.errors import MetricsError
+from metrics.progress import Progress, Tick
+from metrics.video import expected_frames, probe
+
+
+def count_frames(paths: list[str]) -> list[int]:
+    """Return the expected number of frames of each video; 0 for one that cannot be read."""
+    counts = [0] * len(paths)
+    for number, path in enumerate(paths):
+        with suppress(MetricsError):  # reported when the video is measured
+            counts[number] = expected_frames(probe(Path(path)))
+    return counts
+
+
+def reporter(file: Path | None) -> Tick | None:
+    """Return the function by which a worker reports the frames of one job."""
+    if file is None:
+        return None
+
+    def report(frames: int) -> None:
+        with suppress(OSError), file.open("ab") as opened:
+            opened.truncate(frames)
+
+    return report
+
+
+class FrameCounts:
+    """Adds up the frames of all jobs. A job without a file, as on a cluster, counts when it is finished."""
+
+    def __init__(self, on_frames: Progress | None) -> None:
+        self._on_frames = on_frames
+        self._counting: dict[Future[list[int]], list[Job]] = {}
+        self._expected: dict[Job, int] = {}
+        self._finished: set[Job] = set()
+        self._names: dict[Job, str] = {}
+        self._folder: Path | None = None
+        if on_frames is not None:
+            with suppress(OSError):
+                self._folder = Path(tempfile.mkdtemp(prefix="stabilize-"))
+
+    @property
+    def is_shown(self) -> bool:
+        """Whether anybody is told of the progress."""
+        return self._on_frames is not None
+
+    def expect(self, jobs: list[Job], counts: Future[list[int]]) -> None:
+        """Add jobs to the total, as soon as a worker has counted their frames."""
+        self._counting[counts] = jobs
+
+    def file(self, job: Job) -> Path | None:
+        """Return the file for a job's `reporter`."""
+        return self._folder and self._folder / self._names.setdefault(job, str(len(self._names)))
+
+    def finish(self, job: Job) -> None:
+        """Count all frames of a job as done, even if it failed."""
+        self._finished.add(job)
+        if self._folder and job in self._names:
+            with suppress(OSError):
+                (self._folder / self._names[job]).unlink()
+
+    def show(self) -> None:
+        """Report the frames done and their total."""
+        if self._on_frames is None:
+            return
+        for future in [future for future in self._counting if future.done()]:
+            jobs = self._counting.pop(future)
+            if future.exception() is None:
+                self._expected.update(zip(jobs, future.result(), strict=True))
+        running = self._reported()
+        done = sum(
+            total if job in self._finished else min(total, running.get(self._names.get(job, ""), 0))
+            for job, total in self._expected.items()
+        )
+        self._on_frames(done, sum(self._expected.values()))
+
+    def close(self) -> None:
+        """Delete the files."""
+        if self._folder is not None:
+            shutil.rmtree(self._folder, ignore_errors=True)
+
+    def _reported(self) -> dict[str, int]:
+        if self._folder is not None:
+            with suppress(OSError), os.scandir(self._folder) as entries:
+                return {entry.name: entry.stat().st_size for entry in entries}
+        return {}
