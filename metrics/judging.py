@@ -90,15 +90,15 @@ class Session:
         with unchanged(out, self.ref):
             return _judged(out, self, tick)
 
-    def open(self, path: Path) -> Footage:
-        """Open a video at the size that the mode measures."""
+    def footage(self, path: Path) -> Footage:
+        """Return a video at the size that the mode measures."""
         return Footage(probe(path), full_size=self.mode != "robust")
 
     @property
     def source(self) -> Footage | None:
         """The input, opened on first use."""
         if self._source is None and self.ref is not None:
-            self._source = self.open(self.ref)
+            self._source = self.footage(self.ref)
         return self._source
 
     def close(self) -> None:
@@ -117,7 +117,7 @@ def check_mode(mode: str, with_ref: bool) -> None:
 
 
 def _judged(out: Path, session: Session, tick: Tick | None) -> Judgement:
-    with closing(session.open(out)) as output:
+    with closing(session.footage(out)) as output:
         source = session.source
         with working(_threads(session, output), session.of_input) as work:
             found = (

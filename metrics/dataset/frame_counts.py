@@ -1,18 +1,22 @@
-"""The progress of `score` in frames. A local worker reports by the size of a file, which needs no lock."""
+"""The progress of `score` in frames. A local worker reports its count in a temporary file."""
 
 from __future__ import annotations
 
-import os
+import math
 import shutil
 import tempfile
+import time
 from concurrent.futures import Future
 from contextlib import suppress
 from pathlib import Path
 
+from localfiles import WriteError, write_text
 from metrics.dataset.layout import Job
 from metrics.errors import MetricsError
 from metrics.progress import Progress, Tick
 from metrics.video import expected_frames, probe
+
+REPORT_INTERVAL_S = 1.0
 
 
 def count_frames(paths: list[str]) -> list[int]:
@@ -28,10 +32,14 @@ def reporter(file: Path | None) -> Tick | None:
     """Return the function by which a worker reports the frames of one job."""
     if file is None:
         return None
+    next_s = -math.inf
 
     def report(frames: int) -> None:
-        with suppress(OSError), file.open("ab") as opened:
-            opened.truncate(frames)
+        nonlocal next_s
+        if time.monotonic() >= next_s:
+            with suppress(OSError, WriteError):
+                write_text(file, str(frames), overwrite=True)
+            next_s = time.monotonic() + REPORT_INTERVAL_S
 
     return report
 
@@ -45,6 +53,7 @@ class FrameCounts:
         self._expected: dict[Job, int] = {}
         self._finished: set[Job] = set()
         self._names: dict[Job, str] = {}
+        self._counts: dict[str, int] = {}  # by file name
         self._folder: Path | None = None
         if on_frames is not None:
             with suppress(OSError):
@@ -91,7 +100,12 @@ class FrameCounts:
             shutil.rmtree(self._folder, ignore_errors=True)
 
     def _reported(self) -> dict[str, int]:
-        if self._folder is not None:
-            with suppress(OSError), os.scandir(self._folder) as entries:
-                return {entry.name: entry.stat().st_size for entry in entries}
-        return {}
+        for file in self._running():
+            with suppress(OSError, ValueError):  # being replaced: the last count stays
+                self._counts[file.name] = int(file.read_text())
+        return self._counts
+
+    def _running(self) -> list[Path]:
+        with suppress(OSError):
+            return [file for file in self._folder.iterdir() if file.name.isdigit()] if self._folder else []
+        return []
