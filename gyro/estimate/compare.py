@@ -80,12 +80,24 @@ def compare(frames: Tracks, log: GyroLog, settings: SyncSettings) -> Match:
     may_assume = can_assume(frames, log) and not (refused and _contradicts(refused[0]))
     if may_assume and (sync := stated_sync(tracks, log, settings)):
         return Match(log, tracks, settings, sync, image, (NOTE,), frames.time_s)
-    reason = f"{log.camera_stabilization_name} was on, so the video does not show the rotation that the log records"
+    reason = _stabilized_reason(log, settings)
     if not refused:
         raise SyncError(f"{log.source}: {reason}") if log.camera_stabilization else errors[0]
     if log.camera_stabilization:
         return replace(refused[0], sync=replace(refused[0].sync, refusal=f"contradictory: {reason}"))
     return refused[0]
+
+
+def _stabilized_reason(log: GyroLog, settings: SyncSettings) -> str:
+    """Say why the log of a video that the camera has stabilised is refused."""
+    name = log.camera_stabilization_name
+    if log.image is None:
+        return f"{name} was on, so the video does not show the rotation that the log records"
+    lens = "" if settings.lens is None else "check the lens profile, and "
+    return (
+        f"the video does not show the orientations that {name} recorded; {lens}use the camera's original file, "
+        "not an edited or stabilised one"
+    )
 
 
 def _of_image(frames: Tracks, log: GyroLog, settings: SyncSettings) -> Match | None:

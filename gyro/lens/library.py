@@ -37,7 +37,7 @@ def check_lens(given: Path | str) -> None:
     with file_errors():
         files = _profile_files(Path(given))
     if not any(map(_read_profile, files)):
-        raise InputError(f"{given}: not a regular file, nor a folder of Gyroflow lens profiles")
+        raise InputError(f"{given}: not a regular file, nor a folder of Gyroflow lens profiles{_unreadable(files)}")
 
 
 def folder_profiles(given: Path | str | None) -> list[Path]:
@@ -71,7 +71,8 @@ def choose_lens(given: Path | str | None, video: VideoMode) -> LensChoice:
         lens = load_lens(file, video)
     except GyroError as error:
         return LensChoice(None, f"no lens profile in {folder} was used: {error}")
-    return LensChoice(lens, f"the lens profile {file.name} was selected for {video}")
+    unchecked = "" if video.lens or video.profile else "; check its lens mode, which the video does not state"
+    return LensChoice(lens, f"the lens profile {file.name} was selected for {video}{unchecked}")
 
 
 def _select(folder: Path, video: VideoMode) -> Path:
@@ -84,7 +85,7 @@ def _select(folder: Path, video: VideoMode) -> Path:
         raise LensError("the video does not name its camera; give the profile's file with --lens")
     found = [(file, mode) for file in files for mode in _fitting_modes(file, video)]
     if not found:
-        raise LensError(f"none is for {video}")
+        raise LensError(f"none is for {video}{_unreadable(files)}")
     kinds = sorted({(lens_mode(mode, video.camera) or "", stabilization_mode(mode)) for _, mode in found})
     lenses = sorted({lens for lens, _ in kinds})
     if len(lenses if video.stabilization else kinds) > 1:
@@ -110,6 +111,17 @@ def _read_profile(file: Path) -> Profile | None:
         profile = json.loads(read_text(file, MAX_BYTES, "lens profile"))
         return dict(profile) if profile.get("fisheye_params") else None
     return None
+
+
+def _unreadable(files: list[Path]) -> str:
+    """Return the end of a message that names the first file that is not valid JSON, if there is one."""
+    for file in files:
+        try:
+            with file_errors():
+                json.loads(read_text(file, MAX_BYTES, "lens profile"))
+        except (GyroError, *MALFORMED):
+            return f" ({file.name} is damaged or unreadable)"
+    return ""
 
 
 def _fitting_modes(file: Path, video: VideoMode) -> list[Profile]:

@@ -26,6 +26,7 @@ from gyro.readers.units import RATE_MAX_RAD_S, plausible_readout
 if TYPE_CHECKING:
     from scipy.spatial.transform import Rotation
 
+NO_DATA = "contains no motion data; if the camera recorded any, use its original file, not an edited or cut one"
 MAX_PAYLOADS = 200_000
 EXACT_COUNT_MAX = 2.0**53  # up to which a double holds every integer
 PAYLOAD_S = 1.001  # one second of video at 29.97 fps, for files without times
@@ -218,7 +219,7 @@ def _read_recording(path: Path) -> Recording:
         except LogError as error:
             recording.broken.append(Damage(0, start, str(error)))
     if not payloads:
-        raise NoLogError(f"{path.name}: contains no GPMF metadata")
+        raise NoLogError(f"{path.name}: {NO_DATA}")
     return recording
 
 

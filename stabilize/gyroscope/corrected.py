@@ -40,7 +40,7 @@ def correct_frames(
     elif known.lens is not None:
         lens, notes = lens_of_settings(known, motion, video)
         if lens is None:
-            raise UsageError(f"--lens-correction needs a lens model, and {notes[0]}")
+            raise UsageError(f"--lens-correction needs a lens model, and {notes[0].text}")
     if lens is None:
         raise UsageError(NO_LENS)
     correction = correct_lens(lens, geometry, share)

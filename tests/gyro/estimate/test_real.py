@@ -70,7 +70,7 @@ def test_an_orientation_without_the_cameras_correction_is_refused(video) -> None
     log, motion = read_log(DATA / video), gopro.camera_motion(DATA / video)
     wrong = image_log(log, replace(motion, iori=Rotation.identity(len(motion.time_s))))
     match, _ = match_logs([Candidate(replace(log, image=wrong))], lambda: tracks_of(video, 5))
-    assert "HyperSmooth was on" in match.sync.refusal
+    assert not match.sync.accepted and "orientations that HyperSmooth recorded" in match.sync.refusal
 
 
 @pytest.mark.parametrize("frames", [-3, 1])

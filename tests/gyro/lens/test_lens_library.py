@@ -129,3 +129,10 @@ def test_a_run_selects_from_a_folder(tmp_path, settings):
     config = with_settings(Config(), [f"gyro.lens={PROFILES}", "part.end_s=0.4", *settings])
     report = stabilize_video(HERO10, tmp_path / "out.mp4", config)
     assert "hero10_narrow_hs_boost_16by9.json was selected" in " ".join(report.warnings)
+
+
+def test_a_damaged_profile_is_named_if_no_other_fits(tmp_path):
+    (tmp_path / "cut.json").write_bytes((PROFILES / "hero10_wide_16by9.json").read_bytes()[:1500])
+    with pytest.raises(InputError, match=r"cut\.json"):
+        check_lens(tmp_path)
+    assert "cut.json" in choose_lens(tmp_path, WIDE).note
