@@ -46,7 +46,7 @@ def with_onnx(monkeypatch: pytest.MonkeyPatch) -> None:
 
     for package in ("onnx", "onnxruntime"):
         pytest.importorskip(package)
-    monkeypatch.setattr("stabilize.nets.onnx_runtime.usable_cores", lambda: 1)  # idle threads would spin
+    monkeypatch.setattr("stabilize.nets.onnx_runtime.cores", lambda: 1)  # idle threads would spin
     monkeypatch.setattr("stabilize.nets.export.TRIED_PX", (200, 136))
     # Tracing slows down with the size of the graph, and further iterations or neighbours only repeat its nodes.
     monkeypatch.setattr(Raft.flow, "__defaults__", (3,))
