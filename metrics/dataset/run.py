@@ -59,9 +59,13 @@ class LocalWorkers:
         return process_pool(min(self.cores, tasks))
 
     def threads(self, tasks: int) -> list[int]:
-        """Return the number of threads of each task. The last ones also take the cores that the others will leave."""
-        spare = tasks % self.cores
-        return [1] * (tasks - spare) + [math.ceil(self.cores / max(spare, 1))] * spare
+        """Return the number of threads of each task.
+
+        The last tasks get at least two, to use the cores that are left by those that end first.
+        """
+        last = min(tasks, tasks % self.cores or self.cores)
+        threads = max(math.ceil(self.cores / max(last, 1)), min(self.cores, 2))
+        return [1] * (tasks - last) + [threads] * last
 
 
 def processes(count: int) -> Workers:

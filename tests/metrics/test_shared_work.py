@@ -164,7 +164,9 @@ def test_nndvs_tracks_from_the_last_matched_frame():
     assert path.failed == 1 and path.H[0, 2] == pytest.approx(-8, abs=0.5)
 
 
-@pytest.mark.parametrize("cores, tasks, threads", [(8, 1, [8]), (8, 3, [3] * 3), (2, 3, [1, 1, 2]), (2, 4, [1] * 4)])
+@pytest.mark.parametrize(
+    "cores, tasks, threads", [(8, 1, [8]), (8, 3, [3] * 3), (2, 3, [1, 1, 2]), (2, 4, [1, 1, 2, 2]), (1, 2, [1, 1])]
+)
 def test_few_clips_use_all_cores(cores, tasks, threads):
     assert run.LocalWorkers(cores).threads(tasks) == threads
 
