@@ -13,6 +13,8 @@ from functools import cache
 from pathlib import Path, PurePosixPath
 
 PROCESS = Path("/proc/self")
+# On other systems temporary folders are on disk. Wine can read this file too, but has no device numbers to match.
+MOUNT_TABLE = "/proc/self/mountinfo" if sys.platform == "linux" else None
 
 
 def usable_cores() -> int:
@@ -75,3 +77,16 @@ def _control_groups(controller: str) -> Iterator[Path]:
             root, folder = mount[3:5]  # a container may see only its own part of the hierarchy
             inside = group.relative_to(root) if group.is_relative_to(root) else PurePosixPath()
             yield from (Path(folder, part) for part in (inside, *inside.parents))
+
+
+def memory_file_systems(mount_table: str | None) -> set[int]:
+    """Return the device numbers of file systems in memory, such as a tmpfs, from the `MOUNT_TABLE`."""
+    if mount_table is None:
+        return set()
+    try:
+        lines = Path(mount_table).read_text(errors="replace").splitlines()
+    except OSError:
+        return set()
+    mounts = [line.partition(" - ") for line in lines]
+    kinds = [(mount.split()[2], kind.split()[0]) for mount, _, kind in mounts if kind]
+    return {os.makedev(*map(int, device.split(":"))) for device, kind in kinds if kind in ("tmpfs", "ramfs")}

@@ -5,19 +5,19 @@ from __future__ import annotations
 import os
 import pickle
 import shutil
-import sys
 import tempfile
 import threading
 from collections.abc import Callable, Hashable
 from contextlib import suppress
-from pathlib import Path
 from typing import IO, Any, TypeVar
+
+from localfiles.resources import MOUNT_TABLE, memory_file_systems
 
 T = TypeVar("T")
 
 BYTES_MAX = 2 << 30  # five minutes of 30 fps at analysis size
 FREE_FRACTION_MAX = 1 / 8  # of the free space: other videos are spooled at the same time
-MOUNT_TABLE, FALLBACK_FOLDER = "/proc/self/mountinfo", "/var/tmp"
+FALLBACK_FOLDER = "/var/tmp"
 
 
 class Spool:
@@ -81,16 +81,6 @@ class Spool:
 def _folder_on_disk() -> str:
     """Return a temporary folder that is not in a tmpfs, where files take memory. Raises `OSError` if there is none."""
     for folder in (tempfile.gettempdir(), FALLBACK_FOLDER):
-        if not _is_in_memory(folder):
+        if os.stat(folder).st_dev not in memory_file_systems(MOUNT_TABLE):
             return folder
     raise OSError("no temporary folder is on disk")
-
-
-def _is_in_memory(folder: str) -> bool:
-    if sys.platform == "linux" and os.path.exists(MOUNT_TABLE):
-        device = Path(folder).stat().st_dev
-        for line in Path(MOUNT_TABLE).read_text(errors="replace").splitlines():
-            mount, _, kind = line.partition(" - ")
-            if kind.startswith(("tmpfs ", "ramfs ")) and mount.split()[2] == f"{os.major(device)}:{os.minor(device)}":
-                return True
-    return False

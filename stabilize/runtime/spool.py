@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import mmap
 import os
-import sys
 import tempfile
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -20,13 +19,12 @@ import numpy as np
 from numpy.typing import DTypeLike, NDArray
 
 from localfiles.reading import PathLike
+from localfiles.resources import MOUNT_TABLE, memory_file_systems
 from stabilize.notes.motion import no_temporary_folder
 
 SPOOLED_BYTES_MIN = 1 << 18  # smaller arrays are not worth a file
 CHUNK_FRAMES = 1024  # frames processed before their memory is released
 WRITE_BYTES = 1 << 20  # written at a time on systems without posix_fallocate
-# On other systems temporary folders are on disk. Wine can read this file too, but has no device numbers to match.
-MOUNT_TABLE = "/proc/self/mountinfo" if sys.platform == "linux" else None
 FALLBACK_FOLDER = "/var/tmp"
 _output_folder: ContextVar[Path | None] = ContextVar("output_folder", default=None)
 
@@ -51,21 +49,8 @@ def folders() -> list[Path]:
     except OSError:  # none is writable
         system = []
     candidates = [*system, *filter(None, [_output_folder.get()]), Path(FALLBACK_FOLDER)]
-    memory = _memory_file_systems()
+    memory = memory_file_systems(MOUNT_TABLE)
     return [folder for folder in dict.fromkeys(candidates) if folder.is_dir() and folder.stat().st_dev not in memory]
-
-
-def _memory_file_systems() -> set[int]:
-    """Return the device numbers of file systems in memory."""
-    if MOUNT_TABLE is None:
-        return set()
-    try:
-        lines = Path(MOUNT_TABLE).read_text(errors="replace").splitlines()
-    except OSError:
-        return set()
-    mounts = [line.partition(" - ") for line in lines]
-    kinds = [(mount.split()[2], kind.split()[0]) for mount, _, kind in mounts if kind]
-    return {os.makedev(*map(int, device.split(":"))) for device, kind in kinds if kind in ("tmpfs", "ramfs")}
 
 
 def zeros(shape: tuple[int, ...], dtype: DTypeLike) -> NDArray[Any]:

@@ -11,6 +11,7 @@ from typing import Any
 import numpy as np
 import pytest
 
+from localfiles import resources
 from stabilize.runtime import spool
 
 VALUES = np.random.default_rng(0).normal(size=(5000, 40)).astype(np.float32)
@@ -140,4 +141,4 @@ def test_the_mount_table_is_read_on_linux_only(monkeypatch: pytest.MonkeyPatch) 
     with monkeypatch.context() as windows:
         windows.setattr(sys, "platform", "win32")
         windows.delattr(os, "makedev", raising=False)
-        assert runpy.run_path(spool.__file__)["_memory_file_systems"]() == set()
+        assert resources.memory_file_systems(runpy.run_path(resources.__file__)["MOUNT_TABLE"]) == set()
