@@ -14,7 +14,7 @@ from metrics.compat.sift import BYTES_PER_PIXEL
 from metrics.errors import UsageError
 from metrics.footage import Footage, retimed
 from metrics.matching import find_timing
-from metrics.model import Judgement, Timing
+from metrics.model import SKIPPED, Judgement, Timing
 from metrics.parallel import Work, working
 from metrics.progress import Tick
 from metrics.robust.regions import output_region, own_region
@@ -197,9 +197,9 @@ def _inside(video: Footage, bars: Bars) -> VideoInfo:
 def _damage(video: Footage, name: str) -> tuple[str, ...]:
     notes = []
     if video.log.damaged:
-        notes.append(f"{name}: {video.log.damaged} damaged packets were skipped")
+        notes.append(f"{name}: {video.log.damaged} damaged packets {SKIPPED}")
     if video.log.untimed:
-        notes.append(f"{name}: {video.log.untimed} frames with missing or invalid timestamps were skipped")
+        notes.append(f"{name}: {video.log.untimed} frames with missing or invalid timestamps {SKIPPED}")
     return tuple(notes)
 
 

@@ -27,7 +27,7 @@ class Progress(Protocol):
 
 @contextmanager
 def progress(label: str, total: int | None, shown: bool) -> Iterator[Progress | None]:
-    """Yield a function to call with the number of steps done, or None if progress is not `shown`."""
+    """Yield a function to call with the number of frames done, or None if progress is not `shown`."""
     if not shown or sys.stderr is None:
         yield None
         return
@@ -80,5 +80,5 @@ def _line(label: str, done: int, total: int | None, elapsed_s: float) -> str:
     if not done:
         return f"{label}: {elapsed_s:.0f} s so far"
     if total is None or done >= total:
-        return f"{label}: {done} done"
-    return f"{label}: {done} of {total}, about {elapsed_s / done * (total - done):.0f} s left"
+        return f"{label}: {done} frames done"
+    return f"{label}: {done} of {total} frames, about {elapsed_s / done * (total - done):.0f} s left"

@@ -89,7 +89,7 @@ def score(
     pairs = find_jobs(dataset, results)
     inputs = [dataset, *(path for job in pairs for path in (job.ref, job.out))]
     prepare(to, mode, inputs, overwrite)
-    with progress(f"scoring the frames of {dataset.name}", None, not (quiet or as_json)) as on_frames:
+    with progress(f"scoring {dataset.name}", None, not (quiet or as_json)) as on_frames:
         outcomes = score_dataset(pairs, mode, to / "finished", workers, on_frames=on_frames)
     texts = result_texts(outcomes, mode)
     write_results(to, texts, inputs, overwrite)
@@ -104,9 +104,13 @@ def score(
 
 
 def _report_failures(outcomes: tuple[Outcome, ...]) -> None:
-    failed = [o for o in outcomes if o.judgement is None]
-    for o in failed:
+    from metrics.model import SKIPPED
+
+    for o in outcomes:
         name = "/".join(filter(None, (o.job.method, o.job.category, o.job.clip)))
-        complain(f"not scored: {name}: {o.error}")
-    if failed:
+        if o.judgement is None:
+            complain(f"not scored: {name}: {o.error}")
+        elif skipped := [note for note in o.judgement.get("says", ()) if note.endswith(SKIPPED)]:
+            complain(f"scored only in part: {name}: {'; '.join(skipped)}")
+    if any(o.judgement is None for o in outcomes):
         raise typer.Exit(SOME_CLIPS_FAILED)

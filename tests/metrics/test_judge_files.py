@@ -10,11 +10,13 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
+import av
 import pytest
 from typer.testing import CliRunner
 
 from metrics.__main__ import app
 from metrics.errors import MetricsError
+from tests.short_clips import write_small
 from tests.stabilize.video.disk import full_beyond
 
 USAGE, INPUT, OUTPUT = 2, 3, 4
@@ -226,3 +228,16 @@ def test_every_error_has_a_documented_code() -> None:
     assert codes == {"MetricsError": 1, "UsageError": 2, **unreadable, "OutputError": 4}
     table = (ROOT / "docs" / "cli.md").read_text()
     assert all(f"\n| {code} | " in table for code in codes.values())
+
+
+@pytest.mark.slow
+def test_a_damaged_result_is_named(tmp_path: Path) -> None:
+    (tmp_path / "ours").mkdir()
+    clip = write_small("handheld", tmp_path / "x.mp4", 30, (192, 108))
+    with av.open(str(clip)) as container:
+        start, size = [(packet.pos, packet.size) for packet in container.demux(video=0) if packet.size][-1]
+    data = bytearray(clip.read_bytes())
+    data[start : start + size] = bytes(size)
+    (tmp_path / "ours" / "x.mp4").write_bytes(data)
+    done = process("score", tmp_path, "-o", tmp_path / "scores", "-j", 1, "--quiet")
+    assert done.returncode == 0 and "ours/x" in done.stderr and "damaged" in done.stderr

@@ -157,8 +157,8 @@ def test_long_work_shows_progress_before_its_first_step(
 
 def test_progress_lines_show_steps_and_remaining_time() -> None:
     assert progress_module._line("scoring x", 0, 40, 12.2) == "scoring x: 12 s so far"
-    assert progress_module._line("scoring x", 10, 40, 5.0) == "scoring x: 10 of 40, about 15 s left"
-    assert progress_module._line("judging x", 50, 40, 5.0) == "judging x: 50 done"
+    assert progress_module._line("scoring x", 10, 40, 5.0) == "scoring x: 10 of 40 frames, about 15 s left"
+    assert progress_module._line("judging x", 50, 40, 5.0) == "judging x: 50 frames done"
 
 
 @pytest.mark.parametrize("stream", [io.StringIO, Terminal])
