@@ -8,6 +8,7 @@ from contextlib import suppress
 from dataclasses import dataclass
 from itertools import chain, islice
 from pathlib import Path
+from typing import Any
 
 from gyro.errors import GyroError, InputError, LensError, file_errors
 from gyro.lens.model import Lens
@@ -106,9 +107,14 @@ def _profile_files(folder: Path) -> list[Path]:
     return sorted(file for file in entries if file.suffix.lower() == ".json")
 
 
+def _read_json(file: Path) -> Any:
+    with file_errors():
+        return json.loads(read_text(file, MAX_BYTES, "lens profile"))
+
+
 def _read_profile(file: Path) -> Profile | None:
-    with suppress(GyroError, *MALFORMED), file_errors():
-        profile = json.loads(read_text(file, MAX_BYTES, "lens profile"))
+    with suppress(GyroError, *MALFORMED):
+        profile = _read_json(file)
         return dict(profile) if profile.get("fisheye_params") else None
     return None
 
@@ -117,8 +123,7 @@ def _unreadable(files: list[Path]) -> str:
     """Return the end of a message that names the first file that is not valid JSON, if there is one."""
     for file in files:
         try:
-            with file_errors():
-                json.loads(read_text(file, MAX_BYTES, "lens profile"))
+            _read_json(file)
         except (GyroError, *MALFORMED):
             return f" ({file.name} is damaged or unreadable)"
     return ""
