@@ -15,10 +15,10 @@ from pathlib import Path
 
 from metrics import judge
 from metrics.tables import number
-from tests.metrics import judge_scenes as scenes
-from tests.metrics.test_judge_conformance import NAMES
-from tests.metrics.test_judge_known_warps import ROWS, warped
-from tests.metrics.test_judge_ranking import AMPLITUDES_PX, PAN_PX_PER_S
+from tests.metrics import scenes
+from tests.metrics.compat.test_compat_conformance import NAMES
+from tests.metrics.test_metrics_known_warps import ROWS, warped
+from tests.metrics.test_metrics_ranking import AMPLITUDES_PX, PAN_PX_PER_S
 
 from .arguments import make_parser, parse_names
 

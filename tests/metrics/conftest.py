@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.metrics import judge_scenes as scenes
+from tests.metrics import scenes
 
 DATA = Path(__file__).parents[3] / "shared" / "data"
 

@@ -1,4 +1,4 @@
-"""Deprecated networks are offered nowhere. `test_cli_train_pictures.py` shows that they still work."""
+"""Deprecated networks are offered nowhere. `test_cli_train_frame_networks.py` shows that they still work."""
 
 from __future__ import annotations
 

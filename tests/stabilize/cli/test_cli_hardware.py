@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.stabilize.test_resume import write_clip
+from tests.stabilize.pipeline.test_resume import write_clip
 from tests.stabilize.video.devices import Devices
 from tests.stabilize.video.test_video_hwaccel import ABSENT, install
 

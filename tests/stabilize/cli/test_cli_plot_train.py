@@ -10,7 +10,7 @@ import pytest
 from stabilize.cli.boundary import run_process
 from stabilize.path.measure import SolvedPath
 from stabilize.storage.path_file import load_path, save_path
-from tests.stabilize.test_path_file import EVIDENCE, rotation_path, similarity_path
+from tests.stabilize.storage.test_storage_path_file import EVIDENCE, rotation_path, similarity_path
 
 
 def test_plot_writes_a_page_of_all_paths(tmp_path: Path, capfd: pytest.CaptureFixture[str]) -> None:

@@ -31,7 +31,7 @@ from stabilize.nets.weights.importing import import_file  # noqa: E402
 from stabilize.nets.weights.reader import UnreadableError  # noqa: E402
 from tests.stabilize.nets import upstream  # noqa: E402
 from tests.stabilize.nets.test_pickled import Calling  # noqa: E402
-from tests.stabilize.weights_server import serving  # noqa: E402
+from tests.stabilize.nets.weights.weights_server import serving  # noqa: E402
 
 NAME = "raft-small"
 FIRST = "fnet.conv1.weight"

@@ -11,7 +11,7 @@ from stabilize.gyroscope.fuse import camera_path
 from stabilize.path.crop_solver.solve import solve_path
 from stabilize.settings import FuseConfig
 from stabilize.tuning.form import changed
-from tests.stabilize.test_fuse import motion
+from tests.stabilize.gyroscope.test_gyroscope_fuse import motion
 
 FIXED = PathConfig(smoothness_s=1)
 

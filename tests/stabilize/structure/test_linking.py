@@ -8,7 +8,7 @@ from stabilize.core import PairStatus
 from stabilize.core.matches import Matches
 from stabilize.fields.grid import node_positions
 from stabilize.structure.linking import has_tracks, linked_tracks
-from tests.stabilize.test_fuse import motion
+from tests.stabilize.gyroscope.test_gyroscope_fuse import motion
 
 PAIRS, PX = 40, 1 / 320
 
