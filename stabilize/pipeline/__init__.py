@@ -252,7 +252,7 @@ def stabilize_video(
     Example:
         ```python
         report = stabilize.stabilize_video("walk.mp4", "walk_stabilized.mp4")
-        print(report.shake_after.shift_percent, report.crop_kept, report.warnings)
+        print(report.shake_after.shift_percent, report.cropping_ratio, report.warnings)
         ```
     """
     plan = plan_run(source, config, Request(target, gyro=gyro, mask=mask))

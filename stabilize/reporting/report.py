@@ -29,7 +29,7 @@ class Report:
     Example:
         ```python
         report = stabilize.stabilize_video("walk.mp4", "walk_stabilized.mp4")
-        print(report.crop_kept, report.shake_after.shift_percent, report.warnings)
+        print(report.cropping_ratio, report.shake_after.shift_percent, report.warnings)
         ```
     """
 
@@ -50,7 +50,7 @@ class Report:
     gyro_used: bool
     """Whether the camera rotation came from a gyro log."""
     crop_kept: float
-    """Cropping ratio: the mean fraction of the input's frame area that the output retains, from 0 to 1."""
+    """The same as `cropping_ratio`."""
     least_crop_kept: float
     """Cropping ratio of the most tightly cropped frame."""
     shake_before: Shake
@@ -99,6 +99,11 @@ class Report:
     smoothness_range_s: tuple[float, float] | None = None
     """Shortest and longest smoothing time that was chosen automatically; None if the time was fixed."""
 
+    @property
+    def cropping_ratio(self) -> float:
+        """Mean fraction of the input's frame area that the output retains, from 0 to 1."""
+        return self.crop_kept
+
     def record(self) -> dict[str, Any]:
         """Return the fields as `--json` prints them."""
-        return asdict(self) | notes_json(self.notes or self.warnings)
+        return asdict(self) | {"cropping_ratio": self.cropping_ratio} | notes_json(self.notes or self.warnings)
