@@ -9,14 +9,12 @@ from __future__ import annotations
 
 import os
 import pickle
-import signal
 import subprocess
 import sys
 import threading
 import time
 from collections.abc import Callable
 from contextlib import suppress
-from types import FrameType
 from typing import BinaryIO, Literal, NamedTuple, NoReturn
 
 from localfiles import check_target
@@ -27,13 +25,13 @@ from localfiles.streams import pipe_errors
 from stabilize.batches.jobs import Job
 from stabilize.errors import StabilizeError, file_errors
 from stabilize.reporting.report import Report
+from stabilize.runtime import signals
 from stabilize.runtime.parallel import prepare_process
 from stabilize.runtime.progress import RESUME, StageProgress
 
 PROGRESS_INTERVAL_S = 0.2
 STOP_INTERVAL_S = 0.2  # at which a clip's owner is asked whether it is still wanted
 CLEAN_UP_S = 1.0  # that a stopped process has to remove its temporary files; then its owner, or the next run, does
-_stopped = threading.Event()  # global like the signal handlers of a process
 
 
 class Progress(NamedTuple):
@@ -111,10 +109,10 @@ def _stop_when(is_stopped: Callable[[], bool], over: threading.Event, process: s
 def main(message: bytes, processes: int = 1) -> None:
     """Steady the clip of a message, and say by standard output how far it is and how it ended."""
     try:
-        signal.signal(signal.SIGTERM, _stop)  # from here on, any line may raise KeyboardInterrupt
+        signals.catch()  # from here on, any line may raise Interrupted
         prepare_process(processes)
         _answer(message)
-    except KeyboardInterrupt:
+    except signals.Interrupted:
         os._exit(1)
 
 
@@ -124,7 +122,7 @@ def _answer(message: bytes) -> NoReturn:
     os.dup2(sys.stderr.fileno(), sys.stdout.fileno())  # what a library prints is no message
     try:
         ended = _run(pickle.loads(message), out)  # noqa: S301 - of the batch that started this process
-        _stopped.set()  # once the batch has the answer, it closes the input, which is no reason to stop any more
+        signals.ignore()  # once the batch has the answer, it closes the input, which is no reason to stop any more
         _send(out, ended)
     except (BrokenPipeError, EOFError):
         os._exit(1)
@@ -135,13 +133,6 @@ def _send(out: BinaryIO, message: Progress | Ended) -> None:
     with pipe_errors():
         pickle.dump(message, out)
         out.flush()
-
-
-def _stop(number: int, frame: FrameType | None) -> None:
-    """The first one ends the work; a second must not end the clean-up."""
-    if not _stopped.is_set():
-        _stopped.set()
-        raise KeyboardInterrupt
 
 
 def _stabilize(job: Job, progress: StageProgress) -> Report:

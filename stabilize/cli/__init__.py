@@ -6,7 +6,7 @@ import threading
 
 os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")  # its idle threads would spin and slow down the others
 
-from stabilize.cli import signals
+from stabilize.runtime import signals
 
 __all__ = ["main"]
 

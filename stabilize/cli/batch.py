@@ -18,11 +18,11 @@ from stabilize.cli.capabilities import suggest_kernels
 from stabilize.cli.commands import Json, Overwrite, Quiet, Scheduler
 from stabilize.cli.options import Choices, with_settings_options
 from stabilize.cli.progress import on_terminal, progress, resume_message
-from stabilize.cli.signals import Interrupted
 from stabilize.cli.tune import Browser, Port, check_libraries, tune_batch
 from stabilize.errors import StabilizeError, UsageError
 from stabilize.notes import files as notes
 from stabilize.runtime.progress import RESUME
+from stabilize.runtime.signals import Interrupted
 
 # The library is imported inside the functions, so that --help is fast.
 if TYPE_CHECKING:

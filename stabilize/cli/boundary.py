@@ -14,8 +14,8 @@ import typer
 from localfiles import memory, old_names, streams
 from localfiles.shell import command_arguments
 from localfiles.terminal import complain
-from stabilize.cli import signals
 from stabilize.errors import InputError, OutputError, StabilizeError, UsageError
+from stabilize.runtime import signals
 
 INTERNAL_ERROR = 70  # EX_SOFTWARE
 PACKAGE_ERROR = 1  # of gyro and metrics, unless the error has its own exit code

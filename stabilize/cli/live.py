@@ -15,10 +15,10 @@ from localfiles.terminal import complain, say_json
 from stabilize.cli.capabilities import suggest_kernels
 from stabilize.cli.commands import Json, Overwrite, Quiet
 from stabilize.cli.options import Choices, with_settings_options
-from stabilize.cli.signals import Interrupted, asking
 from stabilize.cli.summary import show_warnings
 from stabilize.errors import UsageError
 from stabilize.notes.note import notes_json
+from stabilize.runtime.signals import Interrupted, asking
 from stabilize.settings.live import LIVE_SETTINGS
 
 if TYPE_CHECKING:

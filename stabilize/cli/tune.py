@@ -17,9 +17,9 @@ from localfiles.installing import install_command
 from localfiles.terminal import complain, say
 from stabilize.cli.commands import Gyro, Input, Output, require_video
 from stabilize.cli.options import Choices, with_settings_options
-from stabilize.cli.signals import asking
 from stabilize.errors import UsageError, file_errors
 from stabilize.runtime.parallel import prepare_process
+from stabilize.runtime.signals import asking
 
 if TYPE_CHECKING:
     from stabilize.batches.jobs import Job

@@ -1,1 +1,1 @@
-"""Process resources: threads, progress callbacks, disk-backed arrays, cache folders and the plug-in registry."""
+"""Process resources: threads, stop signals, progress, disk-backed arrays, cache folders and the plug-in registry."""

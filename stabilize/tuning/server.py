@@ -19,7 +19,7 @@ END_S = 1  # for answers that are under way when the server ends
 
 
 class _Server(uvicorn.Server):
-    """Stop signals are the program's own affair (`cli.signals`)."""
+    """Stop signals are the program's own affair (`runtime.signals`)."""
 
     @contextmanager
     def capture_signals(self) -> Iterator[None]:

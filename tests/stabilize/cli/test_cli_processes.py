@@ -92,10 +92,16 @@ def test_no_process_goes_on_without_its_command(
     assert not [file.name for file in (place / "out").iterdir() if file.name.startswith(".")]
 
 
-def test_a_worker_that_is_stopped_while_it_starts_ends_quietly() -> None:
+@pytest.mark.parametrize(
+    "stop",
+    ["stop()", "(weakref.ref(set(), stop), time.sleep(30))"],
+    ids=["in a call", "in a callback whose exception is discarded"],
+)
+def test_a_worker_that_is_stopped_while_it_starts_ends_quietly(stop) -> None:
     program = (
-        "import os, signal; from stabilize.batches.worker import main; "
-        "os.dup = lambda _: signal.raise_signal(signal.SIGTERM); main(b'')"
+        "import os, signal, time, weakref; from stabilize.batches.worker import main; "
+        "stop = lambda *_: signal.raise_signal(signal.SIGTERM); "
+        f"os.dup = lambda _: {stop}; main(b'')"
     )
     ended = subprocess.run([sys.executable, "-c", program], cwd=ROOT, capture_output=True, check=False)
     assert (ended.returncode, ended.stderr) == (1, b"")

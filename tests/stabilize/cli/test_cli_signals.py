@@ -81,7 +81,7 @@ def test_a_signal_near_the_end_does_no_harm(delay_s, tmp_path):
 def test_a_signal_that_is_discarded_is_raised_again(discard):
     code = f"""
 import os, signal, time
-from stabilize.cli import signals
+from stabilize.runtime import signals
 class Interrupting:
     def __del__(self):
         os.kill(os.getpid(), signal.SIGINT)
@@ -112,7 +112,8 @@ except signals.Interrupted as interrupt:
 
 def test_an_error_caused_by_a_signal_is_not_an_internal_error(monkeypatch):
     """A library interrupted during its import reports a failed import."""
-    from stabilize.cli import boundary, signals
+    from stabilize.cli import boundary
+    from stabilize.runtime import signals
 
     def interrupted_import() -> None:
         signals._received.append((signal.SIGINT, time.monotonic()))
@@ -183,7 +184,7 @@ def test_the_temporary_file_of_a_running_process_is_kept(tmp_path, clip, process
 def test_a_signal_that_became_another_error_does_not_interrupt_its_clean_up():
     code = """
 import os, signal, time
-from stabilize.cli import signals
+from stabilize.runtime import signals
 def compiled_import():
     try:
         os.kill(os.getpid(), signal.SIGINT)

@@ -8,10 +8,11 @@ import pytest
 
 from localfiles.leftovers import remove_abandoned
 from stabilize.batches.jobs import find_jobs
-from stabilize.cli import boundary, signals
+from stabilize.cli import boundary
 from stabilize.config import Config
 from stabilize.errors import OutputError
 from stabilize.pipeline.resume import Workers, complete_stage
+from stabilize.runtime import signals
 from stabilize.storage.checkpoints import DISCARDED_NOTE, CheckpointFolder, Checkpoints, Defects, resume_folder
 
 KEY, OTHER_KEY = "a" * 32, "b" * 32
