@@ -11,7 +11,8 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from gyro.errors import TooFewSamplesError, file_errors
+from gyro.errors import file_errors
+from gyro.log import TooFewSamplesError
 from localfiles import terminal
 
 # The library is imported inside the functions, so that --help is fast.

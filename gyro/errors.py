@@ -3,12 +3,8 @@
 from __future__ import annotations
 
 from functools import partial
-from typing import TYPE_CHECKING
 
 from localfiles import raise_as
-
-if TYPE_CHECKING:
-    from gyro.log import GyroLog
 
 
 class GyroError(Exception):
@@ -23,14 +19,6 @@ class LogError(GyroError):
 
 class NoLogError(LogError):
     """The file is intact but has no gyroscope log."""
-
-
-class TooFewSamplesError(NoLogError):
-    """The file has a camera's metadata, but fewer than two samples. `stated` is a log with all that it does state."""
-
-    def __init__(self, message: str, stated: GyroLog | None = None) -> None:
-        super().__init__(message)
-        self.stated = stated
 
 
 class NoMotionError(LogError):

@@ -6,12 +6,13 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
 import numpy as np
-from numpy.typing import NDArray
+
+from gyro.arrays import Float as Float  # noqa: PLC0414
+from gyro.errors import NoLogError
 
 if TYPE_CHECKING:
     from gyro.lens import Lens
 
-Float = NDArray[np.float64]
 OIS_COUNTS_PER_FRAME = (4032.0, 2272.0)  # across the width and the height of the frame, as in the DVS dataset
 
 
@@ -146,3 +147,11 @@ class GyroLog:
     def rate_hz(self) -> float:
         """Median sample rate, in Hz."""
         return float(1 / np.median(np.diff(self.time_s), overwrite_input=True)) if len(self.time_s) > 1 else 0.0
+
+
+class TooFewSamplesError(NoLogError):
+    """The file has a camera's metadata, but fewer than two samples. `stated` is a log with all that it does state."""
+
+    def __init__(self, message: str, stated: GyroLog | None = None) -> None:
+        super().__init__(message)
+        self.stated = stated

@@ -5,6 +5,7 @@ from __future__ import annotations
 import ast
 from collections.abc import Iterator
 from functools import cache
+from graphlib import TopologicalSorter
 from pathlib import Path
 
 import pytest
@@ -120,6 +121,22 @@ def _fault(own: str, name: str) -> str | None:
 def test_stabilize_depends_downwards_only(file: Path) -> None:
     own = file.relative_to(ROOT / "stabilize").with_suffix("").parts[0]
     assert [fault for name, _ in _imports_of(file) if (fault := _fault(own, name))] == []
+
+
+@pytest.mark.parametrize("package", ["stabilize", "gyro", "metrics", "localfiles", "samples", "pretraining"])
+def test_no_modules_import_each_other_in_a_cycle(package: str) -> None:
+    """Imports inside functions and for type checkers count too. The error lists the modules of the cycle."""
+    names = (".".join(file.relative_to(ROOT).with_suffix("").parts) for file in _files(package))
+    files = dict(zip((name.removesuffix(".__init__") for name in names), _files(package), strict=True))
+
+    def module_of(name: str) -> str:
+        return name if name in files or not name else module_of(name.rpartition(".")[0])
+
+    graph = {
+        module: {module_of(name) for name, _ in _imports_of(file) if name != "stabilize.__version__"} - {module}
+        for module, file in files.items()
+    }
+    TopologicalSorter(graph).prepare()
 
 
 @pytest.mark.parametrize("name", stabilize.__all__)

@@ -7,8 +7,7 @@ from dataclasses import replace
 from pathlib import Path
 
 from gyro.errors import SyncError
-from gyro.lens.library import choose_lens
-from gyro.lens.modes import video_mode
+from gyro.lens.library import choose_lens, video_mode
 from gyro.readers import Candidate
 
 from .compare import Match, compare

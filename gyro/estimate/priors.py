@@ -7,8 +7,7 @@ from pathlib import Path
 
 from gyro.errors import UsageError
 from gyro.lens import Lens, refocus_lens, resize_lens
-from gyro.lens.library import check_lens, choose_lens
-from gyro.lens.modes import video_mode
+from gyro.lens.library import check_lens, choose_lens, video_mode
 from gyro.log import GyroLog
 
 from .problem import SyncSettings

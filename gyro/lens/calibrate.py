@@ -11,9 +11,9 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
+from gyro.arrays import Float
 from gyro.errors import InputError, LensError, UsageError, file_errors
 from gyro.lens.model import Lens
-from gyro.log import Float
 from localfiles import read_bytes
 from localfiles.old_names import takes_old_names
 

@@ -14,6 +14,7 @@ from gyro.errors import GyroError, InputError, LensError, file_errors
 from gyro.lens.model import Lens
 from gyro.lens.modes import Profile, VideoMode, has_shape, lens_mode, nearest, plain, profile_modes, stabilization_mode
 from gyro.lens.profiles import MALFORMED, MAX_BYTES, load_lens
+from gyro.log import GyroLog
 from localfiles import read_text
 
 FOLDER_VARIABLE = "STABILIZE_LENSES"
@@ -53,6 +54,14 @@ def folder_state(given: Path | str | None) -> list[tuple[str, int, int]]:
     """Return name, size and modification time of `folder_profiles`: a database has too many files to hash."""
     stats = ((file.name, file.stat()) for file in folder_profiles(given) if os.path.isfile(file))
     return [(name, status.st_size, status.st_mtime_ns) for name, status in stats]
+
+
+def video_mode(size: tuple[int, int], rate_hz: float | None, log: GyroLog | None) -> VideoMode:
+    """Return the mode of a video, with what its log states."""
+    if log is None:
+        return VideoMode(*size, rate_hz)
+    stabilization = log.stabilization_mode or ("NO-EIS" if log.camera_stabilization is False else None)
+    return VideoMode(*size, rate_hz, log.camera, log.lens_mode, stabilization, log.lens)
 
 
 def choose_lens(given: Path | str | None, video: VideoMode) -> LensChoice:

@@ -6,8 +6,8 @@ from dataclasses import dataclass, replace
 
 import numpy as np
 
+from gyro.arrays import Float
 from gyro.errors import LensError
-from gyro.log import Float
 
 MODELS = {"pinhole": (0,), "opencv_fisheye": (4,), "polynomial": (4, 5, 8)}
 # The power of the radius in the relative distortion by each coefficient

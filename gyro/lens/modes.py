@@ -9,12 +9,9 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import numpy as np
-
-if TYPE_CHECKING:
-    from gyro.log import GyroLog
 
 Profile = dict[str, Any]
 ASPECT_TOLERANCE = 0.015  # relative; proxies round their size, as 848x480 does for 16:9
@@ -47,14 +44,6 @@ class VideoMode:
         return ", ".join(
             filter(None, (self.camera, self.lens, self.stabilization, f"{self.width}x{self.height}", rate))
         )
-
-
-def video_mode(size: tuple[int, int], rate_hz: float | None, log: GyroLog | None) -> VideoMode:
-    """Return the mode of a video, with what its log states."""
-    if log is None:
-        return VideoMode(*size, rate_hz)
-    stabilization = log.stabilization_mode or ("NO-EIS" if log.camera_stabilization is False else None)
-    return VideoMode(*size, rate_hz, log.camera, log.lens_mode, stabilization, log.lens)
 
 
 def plain(name: object) -> str:

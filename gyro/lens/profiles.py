@@ -10,10 +10,10 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
+from gyro.arrays import Float
 from gyro.errors import GyroError, LensError, file_errors
 from gyro.lens.model import MAX_SIDE, Lens
 from gyro.lens.modes import VideoMode, mode_for
-from gyro.log import Float
 from localfiles import read_text, write_text
 
 if TYPE_CHECKING:

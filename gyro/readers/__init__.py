@@ -9,8 +9,8 @@ from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
 
-from gyro.errors import GyroError, InputError, LogError, NoLogError, TooFewSamplesError, UsageError
-from gyro.log import GyroLog
+from gyro.errors import GyroError, InputError, LogError, NoLogError, UsageError
+from gyro.log import GyroLog, TooFewSamplesError
 from gyro.readers import archive, ardupilot, delimited, dvs, euroc, foreign, gcsv, gopro, records, telemetry, videoimu
 from gyro.readers.assemble import file_beside
 from gyro.readers.cameras import camm, dji, insta360, sony

@@ -10,8 +10,8 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from gyro.axis_letters import letters_to_matrix
-from gyro.errors import LogError, NoLogError, TooFewSamplesError
-from gyro.log import Damage, Float, GyroLog
+from gyro.errors import LogError, NoLogError
+from gyro.log import Damage, Float, GyroLog, TooFewSamplesError
 from gyro.readers import gpmf
 from gyro.readers.cameras.tracks import camera_name
 from gyro.readers.clock import MAX_DAMAGE, check_clock, gap_limit_s

@@ -14,8 +14,8 @@ import typer
 
 from localfiles.terminal import complain, say, say_json
 from localfiles.text import clean
+from stabilize.cli.arguments import Json, Overwrite, Quiet, Scheduler
 from stabilize.cli.capabilities import suggest_kernels
-from stabilize.cli.commands import Json, Overwrite, Quiet, Scheduler
 from stabilize.cli.options import Choices, with_settings_options
 from stabilize.cli.progress import on_terminal, progress, resume_message
 from stabilize.cli.tune import Browser, Port, check_libraries, tune_batch

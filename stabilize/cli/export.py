@@ -10,7 +10,7 @@ import typer
 
 from localfiles.terminal import complain, say, say_json
 from localfiles.writing import check_files, write_bytes
-from stabilize.cli.commands import Json, Overwrite, Quiet
+from stabilize.cli.arguments import Json, Overwrite, Quiet
 from stabilize.cli.progress import progress
 from stabilize.cli.text import say_table
 from stabilize.errors import UsageError, file_errors

@@ -12,8 +12,8 @@ import typer
 
 from localfiles.collisions import STDIN
 from localfiles.terminal import complain, say_json
+from stabilize.cli.arguments import Json, Overwrite, Quiet
 from stabilize.cli.capabilities import suggest_kernels
-from stabilize.cli.commands import Json, Overwrite, Quiet
 from stabilize.cli.options import Choices, with_settings_options
 from stabilize.cli.summary import show_warnings
 from stabilize.errors import UsageError

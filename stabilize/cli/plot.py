@@ -8,7 +8,7 @@ from typing import Annotated
 import typer
 
 from localfiles.terminal import say
-from stabilize.cli.commands import Overwrite
+from stabilize.cli.arguments import Overwrite
 from stabilize.errors import file_errors
 
 Paths = Annotated[

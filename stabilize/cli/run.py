@@ -17,9 +17,9 @@ from localfiles.collisions import File
 from localfiles.leftovers import temporary_folder
 from localfiles.shell import quote
 from localfiles.terminal import complain
+from stabilize.cli.arguments import Gyro, Json, Mask, Output, Overwrite, Quiet, Scheduler, require_video
 from stabilize.cli.capabilities import suggest_kernels
 from stabilize.cli.chapters import Join, find_chapters, joined_video, search_warnings, suggest_join
-from stabilize.cli.commands import Gyro, Json, Mask, Output, Overwrite, Quiet, Scheduler, require_video
 from stabilize.cli.forecast import say_forecast
 from stabilize.cli.inputs import PIPE, Input, base_name, describe, find_sequence, source_files, video_file
 from stabilize.cli.options import Choices, parse_clock, with_settings_options

@@ -7,7 +7,7 @@ from pathlib import Path
 from metrics.cli import Mode, Quiet
 from metrics.dataset import cli as scoring
 from metrics.dataset.cli import Dataset, OverwriteScores, Processes, Results, ScoresFolder, TablesAsJson
-from stabilize.cli.commands import Scheduler
+from stabilize.cli.arguments import Scheduler
 
 
 def score(

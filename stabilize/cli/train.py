@@ -14,7 +14,7 @@ import typer
 
 from localfiles.shell import quote
 from localfiles.terminal import complain, say, say_json
-from stabilize.cli.commands import Json, Overwrite, Quiet
+from stabilize.cli.arguments import Json, Overwrite, Quiet
 from stabilize.cli.help import HELP_NAMES, Command, Group, examples
 from stabilize.cli.progress import duration, progress
 from stabilize.errors import UsageError

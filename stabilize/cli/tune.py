@@ -15,7 +15,7 @@ import typer
 from localfiles import check_distinct
 from localfiles.installing import install_command
 from localfiles.terminal import complain, say
-from stabilize.cli.commands import Gyro, Input, Output, require_video
+from stabilize.cli.arguments import Gyro, Input, Output, require_video
 from stabilize.cli.options import Choices, with_settings_options
 from stabilize.errors import UsageError, file_errors
 from stabilize.runtime.parallel import prepare_process

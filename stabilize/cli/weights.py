@@ -11,7 +11,7 @@ from typing import Annotated
 import typer
 
 from localfiles.terminal import complain, say, say_json
-from stabilize.cli.commands import Quiet
+from stabilize.cli.arguments import Quiet
 from stabilize.cli.help import HELP_NAMES, Command, Group, examples
 from stabilize.cli.progress import progress
 from stabilize.cli.text import say_table

@@ -8,8 +8,7 @@ from pathlib import Path
 import numpy as np
 
 from gyro.lens import refocus_lens, resize_lens, simple_lens
-from gyro.lens.library import LensChoice, choose_lens
-from gyro.lens.modes import video_mode
+from gyro.lens.library import LensChoice, choose_lens, video_mode
 from stabilize.core import Float, FrameGeometry, Motion, MotionModel, PairStatus
 from stabilize.fields.picture_rotation import accumulated, picture_rotation
 from stabilize.fields.rotation import CameraRotation

@@ -12,7 +12,8 @@ from stabilize.nets.flow.estimator import NETWORKS
 from stabilize.nets.frame_network import KINDS
 from stabilize.nets.path import dut, dvs, stabnet, xu2018, yu2020
 from stabilize.nets.weights.entries import Checkpoint, Trained
-from stabilize.nets.weights.reader import PICKLE_ERRORS, UnreadableError, state_dict_of
+from stabilize.nets.weights.file_format import UnreadableError
+from stabilize.nets.weights.reader import PICKLE_ERRORS, state_dict_of
 from stabilize.nets.weights.state_dict import State
 
 BUILDERS: dict[str, Callable[[State], object]] = {

@@ -39,7 +39,7 @@ from stabilize.runtime.progress import FrameProgress, SolverProgress
 from stabilize.settings import Border, EncodeConfig, PathConfig, RenderConfig
 from stabilize.settings.keyframes import settings_at
 from stabilize.video.decode.open_input import OpenInput
-from stabilize.video.encode.plan import OutputPlan
+from stabilize.video.encode.output_plan import OutputPlan
 from stabilize.video.encode.segments import SegmentWriter
 from stabilize.video.frame import Frame
 from stabilize.video.probe import MediaInfo, VideoInfo

@@ -28,7 +28,8 @@ from stabilize.settings import RenderConfig
 from stabilize.storage.checkpoints import CheckpointFolder, Checkpoints, Defects
 from stabilize.storage.keys import result_key, weights_state
 from stabilize.video.encode.mux import output_errors
-from stabilize.video.encode.plan import OutputPlan, plan_output
+from stabilize.video.encode.output_plan import OutputPlan
+from stabilize.video.encode.plan import plan_output
 from stabilize.video.encode.segments import SegmentFile, SegmentWriter, join_segments
 from stabilize.video.probe import MediaInfo
 

@@ -8,8 +8,8 @@ from pathlib import Path
 import numpy as np
 from numpy.typing import NDArray
 
-from gyro.errors import LogError, TooFewSamplesError
-from gyro.log import Damage, Float, GyroLog
+from gyro.errors import LogError
+from gyro.log import Damage, Float, GyroLog, TooFewSamplesError
 from gyro.readers import clock
 from gyro.readers.assemble import build_log
 from gyro.readers.columns import Columns

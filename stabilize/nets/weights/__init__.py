@@ -18,8 +18,9 @@ from stabilize.errors import InputError, OutputError, UsageError, file_errors
 from stabilize.nets.devices import device_of, require_torch
 from stabilize.nets.weights.checkpoints import BUNDLED, CHECKPOINTS, checkpoint, parts_of
 from stabilize.nets.weights.entries import Bundled, Checkpoint, Page, Trained
-from stabilize.nets.weights.reader import MAX_BYTES as MAX_BYTES
-from stabilize.nets.weights.reader import ZIP_ERRORS, ZIP_START, UnreadableError, read_content, state_dict_of
+from stabilize.nets.weights.file_format import MAX_BYTES as MAX_BYTES
+from stabilize.nets.weights.file_format import ZIP_START, UnreadableError
+from stabilize.nets.weights.reader import ZIP_ERRORS, read_content, state_dict_of
 from stabilize.nets.weights.reader import tensors_of as tensors_of
 from stabilize.nets.weights.safetensors_file import is_safetensors
 from stabilize.runtime.caches import cache_folder

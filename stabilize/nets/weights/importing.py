@@ -9,7 +9,8 @@ from stabilize.errors import InputError, UsageError
 from stabilize.nets.devices import require_torch
 from stabilize.nets.weights import install, read_source
 from stabilize.nets.weights.entries import Checkpoint, Trained
-from stabilize.nets.weights.reader import UnreadableError, read_content
+from stabilize.nets.weights.file_format import UnreadableError
+from stabilize.nets.weights.reader import read_content
 
 PUBLISHED_ONLY = {"people"}  # OpenCV runs this model and does not validate it
 

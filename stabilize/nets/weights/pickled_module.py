@@ -23,7 +23,7 @@ from torch import Tensor
 from torch._utils import _rebuild_parameter, _rebuild_tensor, _rebuild_tensor_v2
 from torch.serialization import SourceChangeWarning
 
-from stabilize.nets.weights.reader import MAX_BYTES, ZIP_START, UnreadableError
+from stabilize.nets.weights.file_format import MAX_BYTES, ZIP_START, UnreadableError
 
 CALLED: dict[str, Callable[..., Any]] = {  # the only callables that a file may use
     "collections.OrderedDict": OrderedDict,

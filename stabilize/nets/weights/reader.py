@@ -13,23 +13,18 @@ from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any
 
 from stabilize.nets.devices import torch_for
+from stabilize.nets.weights.file_format import UnreadableError
 from stabilize.nets.weights.safetensors_file import is_safetensors, safetensors_of
 
 if TYPE_CHECKING:
     from torch import Tensor
 
-MAX_BYTES = 1 << 30  # of a checkpoint, and of an archive that holds one; the largest in the table is 650 MB
-ZIP_START = b"PK\x03\x04"
 ZIP_ERRORS = (zipfile.BadZipFile, zlib.error, lzma.LZMAError, EOFError, RuntimeError, ValueError, OSError)
 # What torch raises on files that are no checkpoints, and on pickles that would call a function.
 PICKLE_ERRORS = (
     *(pickle.UnpicklingError, struct.error, RuntimeError, ValueError, EOFError, LookupError, TypeError),
     *(AttributeError, AssertionError, ArithmeticError, MemoryError, OSError, ImportError, *ZIP_ERRORS),
 )
-
-
-class UnreadableError(Exception):
-    """A file holds no weights that can be read safely. The message says why, and follows the file's name."""
 
 
 def read_content(data: bytes, *, modules: bool = False) -> Any:

@@ -5,20 +5,18 @@ from __future__ import annotations
 import os
 from collections.abc import Iterator
 from contextlib import contextmanager, nullcontext, suppress
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import av
 
 from stabilize.errors import OutputError
 from stabilize.video.buffers import convert_for_encoder, crop_frame
+from stabilize.video.encode.output_plan import OutputPlan
 from stabilize.video.encode.streams import add_video, output_time_base, tag_colour
 from stabilize.video.ffmpeg_log import DeviceError, device_errors
 from stabilize.video.frame import Frame
 from stabilize.video.metadata.colour import FULL_RANGE
 from stabilize.video.metadata.hdr10 import add_hdr10
-
-if TYPE_CHECKING:
-    from stabilize.video.encode.plan import OutputPlan
 
 # x265 leaves the decoding times of such short clips undefined. Their decoding order is the display order.
 _UNORDERED_FRAMES_MAX = 2

@@ -22,7 +22,7 @@ from stabilize.notes import output as output_notes
 from stabilize.notes.note import Note
 from stabilize.video.decode.open_input import OpenInput, reopen
 from stabilize.video.encode.encoder import FrameEncoder, ordinary_scheduling, with_payload
-from stabilize.video.encode.plan import OutputPlan
+from stabilize.video.encode.output_plan import OutputPlan
 from stabilize.video.encode.remux import TrackCopy, trim_range_s
 from stabilize.video.encode.streams import copy_tags, embedded_date, gps_position, open_output
 from stabilize.video.metadata.camera_date import add_avi_date, add_mdpm_date

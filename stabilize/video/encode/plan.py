@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from pathlib import Path
 
 from localfiles.reading import PathLike
@@ -10,41 +10,16 @@ from stabilize.notes import output as output_notes
 from stabilize.notes.note import Note, as_notes
 from stabilize.settings import EncodeConfig
 from stabilize.video.encode.bit_rate import target_bit_rate
-from stabilize.video.encode.codecs import Encoding, choose_encoding
-from stabilize.video.encode.containers import Container, check_tracks, container_of
+from stabilize.video.encode.codecs import choose_encoding
+from stabilize.video.encode.containers import check_tracks, container_of
 from stabilize.video.encode.limits import check_output_size
 from stabilize.video.encode.losses import check_retention
+from stabilize.video.encode.output_plan import OutputPlan
 from stabilize.video.encode.selection import select_encoder, software_settings
 from stabilize.video.metadata.stereo import add_frame_packing
 from stabilize.video.probe import MediaInfo
 
 LATE_S = 1.0  # after the first frame, from which a recording does not wait for audio
-
-
-@dataclass(frozen=True, slots=True)
-class OutputPlan:
-    """The container, encoding and losses of one output file."""
-
-    info: MediaInfo
-    """The input; its origin is that of the output."""
-    target: Path
-    """Path of the output, as given."""
-    size: tuple[int, int]
-    """(width, height) in px of the frames that the encoder gets."""
-    container: Container
-    """Container of the output."""
-    encoding: Encoding
-    """Encoding of the video track."""
-    overwrite: bool
-    """Whether to replace an existing file."""
-    warnings: tuple[Note, ...]
-    """What is lost or converted. Of the other tracks, only the expected changes are listed."""
-    is_recording: bool = False
-    """Whether the source cannot be read again, so that the file must be playable at all times and is never removed."""
-    has_late_audio: bool = False
-    """Whether a recording is written without waiting for the first packet of every track."""
-    details: tuple[Note, ...] = ()
-    """The notes in full and their reasons, except those about other tracks."""
 
 
 def _on_ticks(info: MediaInfo) -> MediaInfo:

@@ -28,7 +28,8 @@ from stabilize.errors import InputError, UsageError, file_errors
 from stabilize.settings import EncodeConfig
 from stabilize.video.encode.encoder import FrameEncoder
 from stabilize.video.encode.mux import OutputFile, output_errors
-from stabilize.video.encode.plan import OutputPlan, plan_output
+from stabilize.video.encode.output_plan import OutputPlan
+from stabilize.video.encode.plan import plan_output
 from stabilize.video.encode.streams import open_output
 from stabilize.video.frame import Frame
 from stabilize.video.probe import MediaInfo

@@ -6,7 +6,7 @@ import io
 import sys
 from dataclasses import replace
 from fractions import Fraction
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import av
 
@@ -18,14 +18,12 @@ from stabilize.video.buffers import frame_layout, new_frame
 from stabilize.video.encode.codecs import Encoding
 from stabilize.video.encode.encoder import FrameEncoder
 from stabilize.video.encode.hardware import FAMILIES, to_hardware
+from stabilize.video.encode.output_plan import OutputPlan
 from stabilize.video.encode.streams import open_output
 from stabilize.video.ffmpeg_log import DeviceError, device_errors
 from stabilize.video.metadata.colour import FULL_RANGE
 from stabilize.video.metadata.side_data import frame_side_data, parse_hdr
 from stabilize.video.pixel_formats import LAYOUTS, can_hold, planar_format
-
-if TYPE_CHECKING:
-    from stabilize.video.encode.plan import OutputPlan
 
 _TRIAL_FRAMES = 4
 # A run plans its output several times, and `auto` must come to the same result each time. A text: why a trial failed.

@@ -13,8 +13,7 @@ import pytest
 from gyro.errors import InputError, LensError
 from gyro.estimate import prior_settings
 from gyro.lens import Lens, VideoMode, load_lens, project, save_lens, unproject
-from gyro.lens.library import check_lens, choose_lens
-from gyro.lens.modes import video_mode
+from gyro.lens.library import check_lens, choose_lens, video_mode
 from gyro.readers import read_log
 from stabilize import stabilize_video
 from stabilize.config import Config, with_settings

@@ -27,8 +27,8 @@ from stabilize.nets.interpolation.film import Film  # noqa: E402
 from stabilize.nets.validation import check_content  # noqa: E402
 from stabilize.nets.weights import download  # noqa: E402
 from stabilize.nets.weights.checkpoints import BUNDLED, CHECKPOINTS, Address, Trained, checkpoint  # noqa: E402
+from stabilize.nets.weights.file_format import UnreadableError  # noqa: E402
 from stabilize.nets.weights.importing import import_file  # noqa: E402
-from stabilize.nets.weights.reader import UnreadableError  # noqa: E402
 from tests.stabilize.nets import upstream  # noqa: E402
 from tests.stabilize.nets.test_pickled import Calling  # noqa: E402
 from tests.stabilize.nets.weights.weights_server import serving  # noqa: E402

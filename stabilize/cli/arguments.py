@@ -1,0 +1,72 @@
+"""The arguments and options of commands that are not settings: files, and how much is printed."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Annotated
+
+import typer
+
+from stabilize.errors import UsageError
+
+Input = Annotated[Path | None, typer.Argument(metavar="IN", help="The input video.")]
+Output = Annotated[
+    Path | None, typer.Option("--output", "-o", metavar="OUT", help="Output video (default: NAME_stabilized.EXT).")
+]
+MotionOutput = Annotated[
+    Path | None, typer.Option("--output", "-o", metavar="OUT", help="Motion file (default: NAME_motion.npz).")
+]
+PathOutput = Annotated[
+    Path | None, typer.Option("--output", "-o", metavar="OUT", help="Path file (default: NAME_path.npz).")
+]
+SavedMotion = Annotated[
+    Path | None, typer.Argument(metavar="MOTION", help="Motion file from `analyze`, or a vid.stab .trf file.")
+]
+MotionInput = Annotated[
+    Path | None,
+    typer.Option("--motion", metavar="FILE.npz", help="Motion file from `analyze`, or a vid.stab .trf file."),
+]
+PathInput = Annotated[Path | None, typer.Option("--path", metavar="FILE.npz", help="Path file from `solve`.")]
+Video = Annotated[
+    Path | None,
+    typer.Option("--video", metavar="IN", help="The analysed video, to use a gyroscope log beside or inside it."),
+]
+Gyro = Annotated[
+    Path | None,
+    typer.Option("--gyro", metavar="LOG", help="Gyroscope log (default: one found beside or inside the video)."),
+]
+Mask = Annotated[
+    Path | None,
+    typer.Option(
+        "--mask",
+        metavar="FILE",
+        help="Also write a mask video, for outpainting: white is the current frame, grey (128) is filled from other "
+        "frames, and black is synthesised.",
+    ),
+]
+Inverse = Annotated[
+    bool,
+    typer.Option("--inverse", help="Restore the original camera motion. IN is the video rendered with --path, edited."),
+]
+Filmed = Annotated[
+    Path | None,
+    typer.Option("--video", metavar="FILE", help="With --inverse: the original video, to fill in what was cropped."),
+]
+Scheduler = Annotated[
+    str | None,
+    typer.Option(
+        "--scheduler",
+        metavar="ADDRESS",
+        help="Run on a Dask cluster: the address of its scheduler, such as tcp://host:8786, or `local`.",
+    ),
+]
+Overwrite = Annotated[bool, typer.Option("--overwrite", "-y", help="Replace an existing output.")]
+Quiet = Annotated[bool, typer.Option("--quiet", "-q", help="Print only warnings, notes and errors.")]
+Json = Annotated[bool, typer.Option("--json", help="Print the report as JSON, without progress.")]
+
+
+def require_video(source: Path | None) -> Path:
+    """Return the input. It is optional for the parser only because --print-config works without it."""
+    if source is None:
+        raise UsageError("the input video is missing (IN)")
+    return source
