@@ -81,7 +81,7 @@ nav:
       - metrics API: api/metrics.md
   - Benchmarks:
       - Quality: benchmarks/quality.md
-      - Depth and distortion: benchmarks/depth.md
+      - High quality: benchmarks/depth.md
       - Speed and memory: benchmarks/speed.md
       - Online stabilisation: benchmarks/online.md
       - Gyro logs: benchmarks/gyro.md

@@ -26,7 +26,7 @@ from stabilize.runtime.parallel import prepare_process
 from . import judge
 from .gate_cases import CASES, DISTURBED
 from .peers import CLIPS, Encoder, PeerError, ours, run_arguments
-from .robustness import run_cases
+from .quality.robustness import run_cases
 from .tracks import track_acceleration
 
 Results = dict[str, float]

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from dataclasses import dataclass, replace
 
-from . import robustness
-from .gyro_real import RECORDINGS
+from .gyro.recordings import RECORDINGS
+from .quality import robustness
 from .scenes import OVERLAYS, Scene, bars, lowered, timelapse
 from .tracks import WHOLE_FRAME, Region
 

@@ -9,7 +9,11 @@ from pathlib import Path
 import pytest
 
 FOLDER = Path(__file__).parents[1] / "benchmarks"
-SCRIPTS = sorted(file.stem for file in FOLDER.glob("*.py") if '"__main__"' in file.read_text())
+SCRIPTS = sorted(
+    ".".join(file.relative_to(FOLDER).with_suffix("").parts).removesuffix(".__main__")
+    for file in FOLDER.rglob("*.py")
+    if '"__main__"' in file.read_text()
+)
 
 
 def test_the_readme_lists_every_script():

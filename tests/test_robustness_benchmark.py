@@ -6,9 +6,9 @@ import cv2
 import numpy as np
 import pytest
 
-from benchmarks.disturbances import DISTURBANCES, Footage
-from benchmarks.jerk import jerks
-from benchmarks.robustness import CLIPS, draw_cases, warped_tracks
+from benchmarks.quality.disturbances import DISTURBANCES, Footage
+from benchmarks.quality.jerk import jerks
+from benchmarks.quality.robustness import CLIPS, draw_cases, warped_tracks
 from benchmarks.tracks import three_frame_tracks
 
 FRAMES = 45

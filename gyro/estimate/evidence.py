@@ -18,7 +18,7 @@ from .vectors import cross
 from .visual import pair_rotations
 from .zoom import focal_change
 
-# Thresholds of acceptance, set on the generated clips of benchmarks/gyro_sync.py and the recordings of test_real.py.
+# Thresholds of acceptance, set on generated clips and the recordings of test_real.py.
 SHAKE_WINDOW_S = 0.5  # faster motion counts as shake; slower may be a pan that in-camera stabilisation preserves
 CORRELATION_MIN = 0.6
 EXPLAINED_SHARE_MIN = 0.5

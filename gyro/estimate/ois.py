@@ -23,7 +23,7 @@ from .turning import BLUR_S
 REPEAT_STEP_MAX = 0.4  # of the usual step: a sample that follows sooner is the same one
 PASSES_MAX, SETTLED_S = 4, 2e-4  # of removal and synchronisation; the change of the offset at which they end
 DELAY_SPREAD_MAX_S = 1e-3  # above it, the stated frame times are not those of the video
-# Thresholds of an estimated shift, set by benchmarks/lens_shift.py.
+# Thresholds of an estimated shift, set on generated clips with a known lens shift.
 SHIFT_MAX_SHARE = 0.03  # of the frame's long side; phones reach about as much
 HIGH_PASS_WINDOW_S = 3.0  # the lens returns to its centre; slower residuals are parallax
 GAIN_MIN = 0.3  # share of the residual removed from held-out matches

@@ -23,7 +23,7 @@ from .tracks import Tracks
 SEEDS = 12  # offsets in a log that are looked at
 DATED_MIN_S = 1e9  # a clock beyond it counts from 1970, one below it from when the recorder was turned on
 DAY_S = 86400.0
-# Chosen on simulated folders (benchmarks/gyro_places.py)
+# Chosen on simulated folders
 CLOCK_TOLERANCE_S = 3.0  # times of recording are whole seconds, and some recorders need one or two to begin
 CORRELATION_MIN = 0.6  # below it a log does not belong to a video, whatever the clocks say
 CLEAR_CORRELATION_MIN = 0.8  # of a place that is certain by motion alone

@@ -21,7 +21,7 @@ from .solve import Fit
 from .turning import BLUR_S
 
 UNOBSERVABLE_STD_RATIO = 0.5  # posterior over prior standard deviation above which a clip does not determine a value
-# Factors of the sandwich errors, calibrated by benchmarks/gyro_sync.py. With parallax the direction of translation
+# Factors of the sandwich errors, calibrated on simulated recordings. With parallax the direction of translation
 # within a frame is modelled to first order only.
 STD_INFLATION: dict[Kind, float] = {"turns": 2.8, "moves": 3.0, "shifts": 4.2}
 HIDDEN_TRANSLATION_SIGMAS = 0.5  # translation, in noise standard deviations, that stays undetected

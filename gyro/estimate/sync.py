@@ -32,7 +32,7 @@ COARSE_LOG_FOCAL_STD = 0.15
 # By which seeds are compared, and a camera that translates is told from one that turns
 SOME_PAIRS = 150
 COARSE_MATCHES, SOME_MATCHES = 10, 40  # of each pair
-# Ratios of correlation or of residual noise between hypotheses, set by benchmarks/gyro_sync.py.
+# Ratios of correlation or of residual noise between hypotheses, set on simulated recordings.
 CLEAN_CORRELATION_MIN = 0.8  # below it, outliers may have hidden the right offset
 SEED_SCORE_RATIO_MIN = 0.8  # of the best correlation, above which a seed is fitted
 PARALLAX_NOISE_RATIO_MIN = 1.06  # noise of pure rotation over that with translation, beyond chance, for parallax

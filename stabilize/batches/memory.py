@@ -1,6 +1,6 @@
 """How much memory a clip needs, so that several at a time fit the machine.
 
-Measured with `benchmarks.memory` and H.264 at medium: 145 MB at 360 rows, 687 MB at 1080, 857 MB with `--border fill`.
+Measured with H.264 at medium: 145 MB at 360 rows, 687 MB at 1080, 857 MB with `--border fill`.
 It does not grow with the length.
 """
 

@@ -1,4 +1,7 @@
-"""The thresholds of camera motion estimation. Sweep them with `python -m benchmarks.robustness --set NAME=VALUE`."""
+"""The thresholds of camera motion estimation.
+
+Sweep them with `python -m benchmarks.quality.robustness --set NAME=VALUE`.
+"""
 
 from __future__ import annotations
 

@@ -17,7 +17,7 @@ from stabilize.errors import UsageError
 
 MEMORY_VARIABLE = "STABILIZE_NETWORK_GB"
 MEMORY_BYTES = 3e9  # CPU budget: fixed, so that tiles and output are the same on all machines
-BEYOND_TENSORS = 2.0  # process memory over tensor memory, due to copies in layers (benchmarks.picture_networks)
+BEYOND_TENSORS = 2.0  # process memory over tensor memory, due to copies in layers (benchmarks.networks.frames)
 
 
 @dataclass(frozen=True, slots=True)

@@ -9,11 +9,11 @@ import cv2
 import numpy as np
 import pytest
 
-from benchmarks.depth_scores import score_warps
-from benchmarks.depth_truth import fast_truth, scene_tracks
-from benchmarks.depth_warps import Warps
-from benchmarks.distortion import camera_residuals_px, line_bends_px
-from benchmarks.distortion_edges import edge_flex_px, warped_line_bends_px
+from benchmarks.quality.depth_scores import score_warps
+from benchmarks.quality.depth_truth import fast_truth, scene_tracks
+from benchmarks.quality.depth_warps import Warps
+from benchmarks.quality.distortion import camera_residuals_px, line_bends_px
+from benchmarks.quality.distortion_edges import edge_flex_px, warped_line_bends_px
 from samples import CLIPS, CameraMotion, ClipSpec, Lens, MovingCard, generate, truth
 from stabilize.core import FrameGeometry, WarpField
 

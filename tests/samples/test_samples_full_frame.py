@@ -8,7 +8,7 @@ import cv2
 import numpy as np
 import pytest
 
-from benchmarks.held_out import Truth, judge, truth_of
+from benchmarks.features.held_out import Truth, judge, truth_of
 from stabilize.core import CameraPath, FrameGeometry, Timeline
 from stabilize.path.similarity import SimilarityPath
 

@@ -10,9 +10,9 @@ import pytest
 
 from benchmarks import judge
 from benchmarks.arguments import split_options
-from benchmarks.bars import Compared, verdicts
-from benchmarks.measured import Score
-from benchmarks.pareto import Point, nearest
+from benchmarks.quality.bars import Compared, verdicts
+from benchmarks.quality.measured import Score
+from benchmarks.quality.pareto import Point, nearest
 from samples import ClipSpec, truth
 from tests.generated import generated_frames
 

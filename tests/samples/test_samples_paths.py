@@ -1,4 +1,4 @@
-"""The figures of `benchmarks.paths` are those of paths that are known."""
+"""The figures of `benchmarks.quality.paths` are those of paths that are known."""
 
 from __future__ import annotations
 
@@ -7,8 +7,8 @@ from fractions import Fraction
 import numpy as np
 import pytest
 
-from benchmarks.paths import Row, bars, median
-from benchmarks.paths import measure as measured
+from benchmarks.quality.paths import Row, bars, median
+from benchmarks.quality.paths import measure as measured
 from stabilize.core import CameraPath, FrameGeometry, Timeline
 from stabilize.path.similarity import SimilarityPath
 

@@ -3,18 +3,13 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from fractions import Fraction
 
 import numpy as np
 import pytest
 from scipy.ndimage import map_coordinates
 
-from benchmarks.people import Row, Shake, Version, seen
-from metrics.robust.groups import Groups
 from samples import CLIPS, MOTIONS, CameraMotion, ClipSpec, MovingCard, truth
 from samples.movers import movers
-from stabilize.core import CameraPath, FrameGeometry, Timeline
-from stabilize.path.similarity import SimilarityPath
 from tests.generated import generated_frames
 
 WALKING = CameraMotion(bob_m=0.1, sway_m=0.1, roll_deg=8, drift_deg=20)
@@ -61,37 +56,3 @@ def test_people_cover_the_share_of_the_picture_that_is_in_their_name(share: floa
     pairs = zip(generated_frames(spec), alone, strict=True)
     covered = [np.abs(a.astype(float) - b).max(axis=2) > 3 for (_, a), (_, b) in pairs]
     assert np.mean(covered) == pytest.approx(share, abs=0.03)
-
-
-def test_a_crop_that_follows_the_person_moves_the_background_instead() -> None:
-    frames, zoom = 60, 0.8
-    t_s = np.arange(frames) / 30
-    person = 0.02 * np.stack([np.sin(5 * t_s), np.cos(7 * t_s)], axis=1)  # long sides from the middle of the frame
-    step = np.c_[np.diff(person, axis=0), np.zeros((frames - 1, 2))]
-    filmed = Groups(t_s, np.ones(frames - 1), 0 * step, step, 0 * step[:, :2], person[:-1])
-    timeline = Timeline(np.arange(frames, dtype=np.int64), Fraction(1, 30))
-    still, wobble = np.tile([1.0, 0, 0, 0], (frames - 1, 1)), np.zeros((frames, 10, 17, 2), np.float16)
-    camera = CameraPath(timeline, FrameGeometry(640, 360), still, wobble, (slice(0, frames),))
-    output = seen(filmed, SimilarityPath(camera, np.c_[np.full(frames, zoom), np.zeros(frames), 2 * person]))
-    np.testing.assert_allclose(output.subject, 0, atol=1e-12)
-    np.testing.assert_allclose(output.background[:, :2], -step[:, :2] / zoom, atol=1e-12)
-
-
-def row(person: float, background: float) -> Row:
-    """Ours, beside a person who was filmed with a jitter of 10 px before a background of 5, and vid.stab's 5 and 5."""
-
-    def version(of_person: float, of_background: float) -> Version:
-        return Version(Shake(of_person, 1.0), Shake(of_background, 1.0), 0.8)
-
-    return Row("clip", 0.4, version(10, 5), version(5, 5), version(person, background))
-
-
-def test_the_benchmark_weighs_person_and_background_by_their_area() -> None:
-    found = row(5, 2.5)
-    assert found.ratio("jitter", found.filmed) == pytest.approx((0.4 * 5 + 0.6 * 2.5) / (0.4 * 10 + 0.6 * 5))
-    assert found.ratio("jitter", found.peer) == pytest.approx(0.7)
-
-
-def test_the_benchmark_names_what_is_worse_than_filmed() -> None:
-    assert "person jitter" in row(11, 1).missed and "background" not in row(11, 1).missed
-    assert row(5, 1).missed == "accel to vid.stab"  # neither is steadier

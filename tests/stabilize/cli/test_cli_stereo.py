@@ -9,7 +9,7 @@ import av
 import numpy as np
 import pytest
 
-from benchmarks.stereo import Pair, errors_px, eyes_of, steps_px, write_pair
+from benchmarks.features.stereo import Pair, errors_px, eyes_of, steps_px, write_pair
 from stabilize.core import FrameGeometry
 from stabilize.motion.estimate import estimate_motion
 from stabilize.settings import MotionConfig

@@ -10,7 +10,8 @@ import pytest
 
 torch = pytest.importorskip("torch")
 
-from benchmarks import between, restoration  # noqa: E402
+from benchmarks.features import interpolation as between  # noqa: E402
+from benchmarks.networks import restoration  # noqa: E402
 from benchmarks.peers import CLIPS  # noqa: E402
 from stabilize.nets.frame_network import load_frame_network  # noqa: E402
 from stabilize.rendering.compose import COMPOSERS  # noqa: E402
@@ -23,7 +24,7 @@ pytestmark = [pytest.mark.slow, pytest.mark.skipif(not CLIPS.is_dir(), reason=f"
 def _only_bundled_weights(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     torch.set_num_threads(1)
     monkeypatch.setenv("STABILIZE_WEIGHTS", str(tmp_path / "weights"))
-    monkeypatch.setattr("benchmarks.paths.WORK", tmp_path)
+    monkeypatch.setattr("benchmarks.quality.paths.WORK", tmp_path)
     monkeypatch.setattr(between, "FOLDER", tmp_path)
 
 

@@ -121,7 +121,7 @@ def test_weights_of_the_published_layout_that_take_the_shift_get_it(tmp_path: Pa
 @pytest.mark.slow
 @pytest.mark.skipif(not PHONE.exists(), reason="../shared/data/real_gyro is not here")
 def test_on_a_real_walk_it_is_nearly_as_steady_as_the_online_solver() -> None:
-    from benchmarks.dvs import measure, solve_all
+    from benchmarks.networks.dvs import measure, solve_all
 
     motion = pipeline.analyse(PHONE / "walk301.mp4", with_settings(Config(), ["part.end_s=4"]))
     rotation, _ = pipeline.rotation_of(PHONE / "walk301.mp4", motion, PHONE / "imu.csv")

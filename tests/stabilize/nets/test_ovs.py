@@ -11,9 +11,9 @@ import pytest
 
 torch = pytest.importorskip("torch")
 
-from benchmarks import held_out  # noqa: E402
-from benchmarks.fill_networks import fill_methods  # noqa: E402
-from benchmarks.network_tables import render_luma  # noqa: E402
+from benchmarks.features import held_out  # noqa: E402
+from benchmarks.networks.fill import fill_methods  # noqa: E402
+from benchmarks.networks.network_tables import render_luma  # noqa: E402
 from benchmarks.peers import CLIPS  # noqa: E402
 from stabilize import Config  # noqa: E402
 from stabilize.nets.fill.ovs import Ovs, _shared_error, blend_layers, ovs  # noqa: E402

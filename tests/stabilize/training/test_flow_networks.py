@@ -13,7 +13,7 @@ from scipy.ndimage import map_coordinates
 
 torch = pytest.importorskip("torch")
 
-from benchmarks import flow as benchmark  # noqa: E402
+from benchmarks.networks import flow as benchmark  # noqa: E402
 from stabilize.nets.flow import pwc_fine  # noqa: E402
 from stabilize.nets.flow.estimator import NETWORKS, FlowEstimator  # noqa: E402
 from stabilize.nets.flow.multigrid import MultiGrid  # noqa: E402

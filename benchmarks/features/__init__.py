@@ -1,0 +1,1 @@
+"""Border filling, deblurring, frame interpolation, stereo video and the trajectory, against ground truth."""

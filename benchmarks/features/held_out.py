@@ -1,0 +1,199 @@
+"""Ground truth for border filling: a clip is cropped, and the removed margin is held out.
+
+The cropped (*cut*) clip is stabilised at its own full size. The *ring* is the part of an output frame that lies outside
+the cropped frame but inside the original one. The original frame is warped there by the same path, with OpenCV alone;
+no code is shared with `stabilize.rendering`.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass
+from itertools import pairwise, zip_longest
+from pathlib import Path
+
+import av
+import cv2
+import numpy as np
+from numpy.typing import NDArray
+
+from stabilize import Config
+from stabilize.config import with_settings
+from stabilize.core import StablePath, field_nodes
+
+from ..peers import FFMPEG, WORK, call, fingerprint, unfinished
+from ..quality.paths import solved
+
+UInt8 = NDArray[np.uint8]
+Float32 = NDArray[np.float32]
+Bool = NDArray[np.bool_]
+Float = NDArray[np.float64]
+MARGIN_SHARE = 0.15  # of the width, and of the height, that is withheld at each side
+SEAM_PX = 1.5  # beyond the outermost pixel centres of the cut frame: nearer places are interpolated with it
+SSIM_SIGMA_PX, SSIM_C1, SSIM_C2 = 1.5, (0.01 * 255) ** 2, (0.03 * 255) ** 2  # Wang et al. 2004
+
+
+@dataclass(frozen=True, slots=True)
+class Scene:
+    """A clip without its margin, and how it is to be shown; n frames."""
+
+    clip: str
+    file: Path
+    """The cut clip, lossless."""
+    path: StablePath
+    """Of the cut clip, at a scale of 1."""
+    cut: list[UInt8]
+    """Its luma."""
+    truth: list[Truth]
+    """Of each output frame."""
+
+
+@dataclass(frozen=True, slots=True)
+class Truth:
+    """What an output frame should show."""
+
+    luma: UInt8
+    """(rows, cols), 0 where the whole frame has nothing either."""
+    ring: Bool
+    """Pixels that the cut frame lacks and the whole one has."""
+    objects: Bool
+    """Those of them that show moving objects, as far as that is known."""
+
+
+@dataclass(frozen=True, slots=True)
+class Figures:
+    """Of one method over the rings of a clip, luma."""
+
+    psnr_db: float
+    """From the mean squared error over all frames."""
+    ssim: float
+    """Mean over the ring's pixels; windows see the ring alone."""
+    flicker: float
+    """RMS change from frame to frame less the truth's, gray levels."""
+    gradient: float
+    """Gradient energy over the truth's."""
+
+
+def open_scene(source: Path, frames: int, config: Config, objects: Iterable[Bool] = ()) -> Scene:
+    """Cut, measure and solve a clip, its first `frames` frames; `objects` says where each whole frame shows any."""
+    whole, cut = split(source, frames)
+    path = solved(cut, with_settings(config, ["path.border=fill"]))
+    pictures, originals = read_luma(cut), read_luma(whole)
+    known = zip_longest(originals, objects, fillvalue=np.zeros_like(originals[0], bool))
+    truth = [truth_of(path, k, *whole, pictures[k].shape) for k, whole in enumerate(known)]
+    return Scene(source.stem, cut, path, pictures, truth)
+
+
+def split(source: Path, frames: int) -> tuple[Path, Path]:
+    """The first frames of a clip, whole and without their margin, as lossless files in `work/full_frame`."""
+    key = fingerprint(source, frames, MARGIN_SHARE)
+    whole, cut = (WORK / "full_frame" / f"{source.stem}-{kind}-{key}.mkv" for kind in ("whole", "cut"))
+    whole.parent.mkdir(parents=True, exist_ok=True)
+    kept = ":".join(f"i{side}-4*floor(i{side}*{MARGIN_SHARE}/2)" for side in "wh")  # even margins: whole chroma samples
+    for target, pixels in ((whole, "format=yuv420p"), (cut, f"format=yuv420p,crop={kept}")):
+        if not target.exists():
+            with unfinished(target) as part:
+                lossless = ("-frames:v", str(frames), "-fps_mode", "passthrough", "-vf", pixels, "-c:v", "ffv1")
+                call([*FFMPEG, "-i", str(source), "-map", "0:v:0", *lossless, str(part)])
+    return whole, cut
+
+
+def read_luma(file: Path) -> list[UInt8]:
+    """Of all frames of a file in yuv420p."""
+    with av.open(str(file)) as container:
+        return [np.array(frame.to_ndarray()[: frame.height], np.uint8) for frame in container.decode(video=0)]
+
+
+def source_map(
+    path: StablePath, index: int, shape: tuple[int, ...], source: int | None = None
+) -> tuple[Float32, Float32]:
+    """Where each pixel of an output frame (rows, cols) lies in a source frame, by default that of its time."""
+    nodes = path.field(index if source is None else source, path.timeline.time_at(index)).source_px
+    down, across = (_between_nodes(*sizes) for sizes in zip(nodes.shape, shape, strict=False))
+    x, y = (np.asarray(down @ nodes[..., axis] @ across.T, np.float32) for axis in (0, 1))
+    return x, y
+
+
+def _between_nodes(nodes: int, length: int) -> Float32:
+    """Linear weights (length, nodes) of the nodes in each pixel."""
+    places = field_nodes(nodes, length)
+    return np.stack([np.interp(np.arange(length), places, one) for one in np.eye(nodes)], axis=1).astype(np.float32)
+
+
+def beyond(place: tuple[Float32, Float32], shape: tuple[int, ...], margin_px: float = 0.0) -> Bool:
+    """Which places lie more than a margin outside the centres of a frame's outermost pixels."""
+    (x, y), (rows, cols) = place, shape
+    inside = (x >= -margin_px) & (x <= cols - 1 + margin_px) & (y >= -margin_px) & (y <= rows - 1 + margin_px)
+    return np.asarray(~inside)
+
+
+def truth_of(path: StablePath, index: int, whole: UInt8, objects: Bool, shape: tuple[int, ...]) -> Truth:
+    """The whole frame of the same time, placed as the path says."""
+    x, y = source_map(path, index, shape)
+    place = x + np.float32((whole.shape[1] - shape[1]) / 2), y + np.float32((whole.shape[0] - shape[0]) / 2)
+    luma = cv2.remap(whole, *place, cv2.INTER_CUBIC, borderMode=cv2.BORDER_CONSTANT)
+    ring = beyond((x, y), shape, SEAM_PX) & ~beyond(place, whole.shape, -SEAM_PX)
+    return Truth(np.asarray(luma), ring, ring & (cv2.remap(objects.astype(np.uint8), *place, cv2.INTER_NEAREST) > 0))
+
+
+def ring_share(truth: Sequence[Truth]) -> float:
+    """Mean share of the output's pixels that is judged."""
+    return float(np.mean([frame.ring.mean() for frame in truth]))
+
+
+def errors(outputs: Sequence[UInt8], truth: Sequence[Truth]) -> Float:
+    """(n,) sum of squared errors over each ring."""
+    return np.array([_squares(out, frame.luma, frame.ring) for out, frame in zip(outputs, truth, strict=True)])
+
+
+def judge(outputs: Sequence[UInt8], truth: Sequence[Truth]) -> Figures:
+    """Compare output frames (rows, cols) with the truth; NaN where there is no ring."""
+    with np.errstate(invalid="ignore", divide="ignore"):
+        pixels = np.sum([frame.ring.sum() for frame in truth])
+        psnr = 10 * np.log10(255**2 * pixels / errors(outputs, truth).sum())
+        ssim = np.sum([_ssim(out, frame) for out, frame in zip(outputs, truth, strict=True)]) / pixels
+        lumas, rings = [frame.luma for frame in truth], [frame.ring for frame in truth]
+        flicker = _change(outputs, rings) - _change(lumas, rings)
+        gradient = _gradient_energy(outputs, rings) / _gradient_energy(lumas, rings)
+    return Figures(float(psnr), float(ssim), float(flicker), float(gradient))
+
+
+def _squares(a: UInt8, b: UInt8, where: Bool) -> float:
+    return float(np.square(a[where].astype(np.float64) - b[where]).sum())
+
+
+def _change(lumas: Sequence[UInt8], rings: Sequence[Bool]) -> np.float64:
+    """RMS from frame to frame where both have a ring."""
+    both = [a & b for a, b in pairwise(rings)]
+    total = sum(_squares(a, b, where) for a, b, where in zip(lumas[:-1], lumas[1:], both, strict=True))
+    return np.float64(np.sqrt(np.float64(total) / np.sum([where.sum() for where in both])))
+
+
+def _gradient_energy(lumas: Sequence[UInt8], rings: Sequence[Bool]) -> np.float64:
+    """Sum of squared differences of neighbours that both lie in the ring."""
+    total = 0.0
+    for luma, ring in zip(lumas, rings, strict=True):
+        total += _squares(luma[1:], luma[:-1], ring[1:] & ring[:-1])
+        total += _squares(luma[:, 1:], luma[:, :-1], ring[:, 1:] & ring[:, :-1])
+    return np.float64(total)
+
+
+def _ssim(out: UInt8, truth: Truth) -> float:
+    """Sum over the ring. The window's mean and variance leave out what is not in the ring: the rest is alike anyway."""
+    weight = truth.ring.astype(np.float32)
+    whole = _blurred(weight).clip(1e-6)
+
+    def mean(values: Float32) -> Float32:
+        return np.asarray(_blurred(values * weight) / whole)
+
+    a, b = out.astype(np.float32), truth.luma.astype(np.float32)
+    mean_a, mean_b = mean(a), mean(b)
+    variance = mean(a * a) - mean_a**2 + mean(b * b) - mean_b**2
+    covariance = mean(a * b) - mean_a * mean_b
+    index = (2 * mean_a * mean_b + SSIM_C1) * (2 * covariance + SSIM_C2)
+    index /= (mean_a**2 + mean_b**2 + SSIM_C1) * (variance + SSIM_C2)
+    return float(index[truth.ring].sum())
+
+
+def _blurred(values: Float32) -> Float32:
+    return np.asarray(cv2.GaussianBlur(values, (11, 11), SSIM_SIGMA_PX))

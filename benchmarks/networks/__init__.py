@@ -1,0 +1,1 @@
+"""Accuracy and cost of the neural networks. Measuring needs PyTorch."""

@@ -1,0 +1,1 @@
+"""Steadiness, field of view and distortion of the stabilised video."""

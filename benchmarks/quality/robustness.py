@@ -1,0 +1,241 @@
+"""Measure how often a disturbance of a real clip defeats the default run.
+
+Each case applies one or two disturbances with seeded random parameters to 2.5 s of a clip, or to its first frame as
+seen from a tripod. The path is solved for the disturbed video. The tracks of the clean frames are mapped through that
+path, so the disturbance cannot mislead the metric. A case passes if
+
+- its track acceleration is at most 1.5 times that of the clean clip's result plus 0.1 px, leaving out the frames in
+  which the scene is hidden; with row vibration, at most 0.4 of the disturbed input's; and
+- its worst jerk, in source pixels, is at most the input's plus 1 px.
+
+Choose parameters with `--clips tuning`, and report `--clips held-out` with a seed that was not used for that.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import sys
+from collections.abc import Iterator, Sequence
+from concurrent.futures import ProcessPoolExecutor
+from dataclasses import asdict, dataclass, replace
+from functools import partial
+from itertools import groupby, islice
+from multiprocessing import get_context
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from typing import Any
+from unittest.mock import patch
+
+import av
+import cv2
+import numpy as np
+
+from stabilize import Config
+from stabilize.motion.parameters import PARAMETERS, MotionParameters
+from stabilize.notes.note import as_notes
+from stabilize.pipeline import analyse, solve_motion
+from stabilize.reporting.solution import Solution
+from stabilize.runtime.parallel import prepare_process
+
+from ..arguments import make_parser
+from ..judge import Float, Gray, frames, smooth
+from ..peers import WORK
+from ..scenes import clip_file
+from ..tracks import three_frame_tracks
+from .disturbances import DISTURBANCES, RATE, Footage
+from .jerk import ALLOWED_PX, jerks, output_jerks
+
+CLIPS = {
+    "tuning": ["plaza", "corridor", "courtyard", "noticeboards", "sculpture", "walkin", "hippo", "cat"]
+    + ["brickpath", "citywalk", "dog", "dusk", "slowrot", "plain_wall"]
+    + [f"hard/{name}.mp4" for name in ("deer", "hillpan", "palawan", "roadside")],
+    "held-out": [f"real_gyro/{name}.mp4" for name in ("phone/walk301", "phone/walk801t", "glasses/neon")]
+    + [f"gyro/{name}.mp4" for name in ("karma", "euroc", "pantilt", "hero7_eis")],
+}
+FRAMES = 75
+TRIPODS, BUMPED_TRIPODS = 0.12, 0.6  # fraction of all cases, and of those with a bump
+CLEAN_RATIO, CLEAN_MARGIN_PX, VIBRATION_RATIO = 1.5, 0.1, 0.4
+PASS_RATE_MIN = 0.9
+
+
+@dataclass(frozen=True, slots=True, order=True)
+class Case:
+    """A clip and its disturbances."""
+
+    clip: str
+    tripod: bool
+    disturbances: tuple[str, ...]
+    other: str
+    """The clip that supplies an occluder or a second shot."""
+    seed: int
+
+    def __str__(self) -> str:
+        return f"{Path(self.clip).stem}{' (tripod)' * self.tripod}: {' + '.join(self.disturbances)} #{self.seed}"
+
+
+@dataclass(frozen=True, slots=True)
+class Result:
+    """Track acceleration and worst jerk of a case, each for the input and the output; px at a long side of 640."""
+
+    case: Case
+    input_acceleration: float
+    acceleration: float
+    acceleration_max: float
+    input_jerk: float
+    jerk: float
+    warnings: tuple[str, ...]
+    """Their kinds."""
+
+    @property
+    def passed(self) -> bool:
+        """Whether both conditions hold."""
+        return self.acceleration <= self.acceleration_max and self.jerk <= self.input_jerk + ALLOWED_PX
+
+    @property
+    def silently_worse(self) -> bool:
+        """Whether the output is worse than the input, and the run gave no warning."""
+        shakier = self.acceleration > max(self.input_acceleration + CLEAN_MARGIN_PX, self.acceleration_max)
+        return (shakier or self.jerk > self.input_jerk + ALLOWED_PX) and not self.warnings
+
+    def __str__(self) -> str:
+        return (
+            f"{'ok  ' if self.passed else 'FAIL'} {self.case!s:60} acceleration {self.input_acceleration:5.2f} to "
+            f"{self.acceleration:5.2f} (limit {self.acceleration_max:4.2f}), jerk {self.input_jerk:4.1f} to "
+            f"{self.jerk:4.1f} {' '.join(self.warnings)}"
+        ).rstrip()
+
+
+def draw_cases(clips: Sequence[str], count: int, seed: int) -> list[Case]:
+    """Return cases in which each disturbance leads equally often; every second round adds another at random."""
+    rng, names, cases = np.random.default_rng(seed), list(DISTURBANCES), []
+    for index in range(count):
+        chosen = {names[index % len(names)]}
+        while index // len(names) % 2 and len(chosen) < 2:
+            chosen.add(names[rng.integers(len(names))])
+        clip, other = (clips[i] for i in rng.choice(len(clips), 2, replace=False))
+        tripod = bool(rng.random() < (BUMPED_TRIPODS if "bump" in chosen else TRIPODS))
+        cases.append(Case(clip, tripod, tuple(sorted(chosen, key=names.index)), other, int(rng.integers(10**6))))
+    return cases
+
+
+def measure(cases: Sequence[Case], parameters: MotionParameters = PARAMETERS) -> list[Result]:
+    """Run some cases of the same clip and camera."""
+    with patch("stabilize.motion.stream.PARAMETERS", parameters):
+        return _measure(cases)
+
+
+def _measure(cases: Sequence[Case]) -> list[Result]:
+    images = _images(cases[0].clip)
+    images = [images[0]] * FRAMES if cases[0].tripod else images
+    tracks = list(three_frame_tracks(images))
+    clean = Footage.of(images, [], _camera_px(tracks))
+    clean_jerks, clean_zoom = output_jerks(tracks, _solve(clean).path)
+    results = []
+    for case in cases:
+        other = [np.asarray(cv2.resize(image, images[0].shape[::-1]), np.uint8) for image in _images(case.other)]
+        clip = Footage.of(images, other, clean.camera_px)
+        for name in case.disturbances:
+            clip = DISTURBANCES[name](clip, np.random.default_rng([case.seed, list(DISTURBANCES).index(name)]))
+        results.append(_judge(case, clip, tracks, clean_jerks * clean_zoom))
+    return results
+
+
+def _judge(case: Case, clip: Footage, clean_tracks: Sequence[Float], clean_acceleration: Float) -> Result:
+    solution, tracks = _solve(clip), list(warped_tracks(clean_tracks, clip))
+    before, (after, zoom) = jerks(tracks), output_jerks(tracks, solution.path, clip.frame)
+    visible, present = (np.convolve(flags, np.ones(3), "same") == 0 for flags in (clip.hidden, clip.absent))
+    input_px, output_px, clean_px = np.nanmean(np.array([before, after * zoom, clean_acceleration])[:, visible], axis=1)
+    has_vibration = "row_vibration" in case.disturbances
+    limit_px = VIBRATION_RATIO * input_px if has_vibration else CLEAN_RATIO * clean_px + CLEAN_MARGIN_PX
+    input_jerk, jerk = (float(np.nanmax(one[present])) for one in (before, after))
+    # That bars were found says nothing of the result.
+    notes = [note for note in as_notes(solution.evidence.notes) if note.kind != "black_bars"]
+    warnings = tuple(note.kind for note in notes if note.severity == "warning")
+    return Result(case, float(input_px), float(output_px), float(limit_px), input_jerk, jerk, warnings)
+
+
+def warped_tracks(tracks: Sequence[Float], clip: Footage) -> Iterator[Float]:
+    """Yield where the tracks (3, k, 2) of the clean frames lie in the disturbed ones."""
+    for first, three in enumerate(tracks):
+        moved = three.copy()
+        for warp in clip.warps:
+            for offset, points in enumerate(moved):
+                points += warp(points, first + offset)  # noqa: PLW2901 - in place
+        yield moved
+
+
+def _images(clip: str) -> list[Gray]:
+    images = list(islice(frames(clip_file(clip)), FRAMES))
+    height, width = images[0].shape
+    return [image[: height // 2 * 2, : width // 2 * 2] for image in images]
+
+
+def _camera_px(tracks: Sequence[Float]) -> Float:
+    """Return the shake (n, 2) of the scene, without its pans."""
+    steps = [np.median(three[2] - three[1], axis=0) if three.size else np.zeros(2) for three in tracks]
+    path = np.cumsum([np.zeros(2), steps[0], *steps], axis=0)
+    return np.asarray(path - smooth(path, 0.5 * RATE))
+
+
+def _solve(clip: Footage) -> Solution:
+    with TemporaryDirectory() as folder:
+        video = Path(folder, "input.mp4")
+        with av.open(str(video), "w") as output:
+            # Without cpu-independent, x264's AVX-512 code gives other results from run to run.
+            options = {"preset": "veryfast", "crf": str(clip.crf), "threads": "1", "x264-params": "cpu-independent=1"}
+            stream: Any = output.add_stream("libx264", RATE, options)
+            stream.height, stream.width = clip.images[0].shape
+            chroma = np.full((stream.height // 2, stream.width), 128, np.uint8)
+            for image in clip.images:
+                output.mux(stream.encode(av.VideoFrame.from_ndarray(np.vstack([image, chroma]), "yuv420p")))
+            output.mux(stream.encode())
+        return solve_motion(analyse(video), Config())
+
+
+def run_cases(cases: Sequence[Case], jobs: int | None, parameters: MotionParameters = PARAMETERS) -> Iterator[Result]:
+    """Yield the results, grouped by clip."""
+    groups = [list(group) for _, group in groupby(sorted(cases), lambda case: (case.clip, case.tripod))]
+    with ProcessPoolExecutor(jobs, get_context("spawn"), prepare_process) as pool:
+        for results in pool.map(partial(measure, parameters=parameters), groups):
+            yield from results
+
+
+def _table(results: Sequence[Result]) -> Iterator[str]:
+    yield "| disturbance | passed alone | passed in pairs |\n| --- | ---: | ---: |"
+    for name in DISTURBANCES:
+        own = [one for one in results if name in one.case.disturbances]
+        groups = ([one.passed for one in own if len(one.case.disturbances) == size] for size in (1, 2))
+        yield f"| {name.replace('_', ' ')} | " + " | ".join(f"{sum(group)} of {len(group)}" for group in groups) + " |"
+
+
+def main(arguments: Sequence[str]) -> int:
+    """Print each case and a table; return 0 if 90 % pass and none is worse than its input without a warning."""
+    parser = make_parser("quality.robustness", __doc__)
+    parser.add_argument("--clips", choices=CLIPS, default="tuning")
+    parser.add_argument("--cases", type=int, default=96, help="number of cases (default: %(default)s)")
+    parser.add_argument("--seed", type=int, default=0)
+    parser.add_argument("--only", nargs="+", choices=DISTURBANCES, metavar="NAME", help="run only the cases with these")
+    parser.add_argument("--jobs", type=int, default=os.cpu_count(), help="processes (default: %(default)s)")
+    parser.add_argument("--set", nargs="+", default=[], metavar="NAME=VALUE", help="change motion/parameters.py")
+    args = parser.parse_args(arguments)
+    try:
+        parameters = replace(PARAMETERS, **{name: float(value) for name, value in (one.split("=") for one in args.set)})
+    except (TypeError, ValueError):
+        parser.error(f"--set takes NAME=NUMBER, with one of these names: {', '.join(asdict(PARAMETERS))}")
+    cases = draw_cases(CLIPS[args.clips], args.cases, args.seed)
+    results = []
+    chosen = [one for one in cases if {*one.disturbances} & {*(args.only or DISTURBANCES)}]
+    for result in run_cases(chosen, args.jobs, parameters):
+        print(result, flush=True)
+        results.append(result)
+    passed, silent = sum(one.passed for one in results), sum(one.silently_worse for one in results)
+    print(*_table(results), sep="\n")
+    print(f"{passed} of {len(results)} passed; {silent} are worse than their input without a warning")
+    WORK.mkdir(exist_ok=True)
+    (WORK / "robustness.json").write_text(json.dumps([asdict(one) for one in results], indent=1))
+    return int(not results or passed < PASS_RATE_MIN * len(results) or silent > 0)
+
+
+if __name__ == "__main__":
+    sys.exit(main(sys.argv[1:]))

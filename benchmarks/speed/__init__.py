@@ -1,0 +1,1 @@
+"""Wall time, CPU time, memory and latency."""

@@ -1,0 +1,183 @@
+"""Measure wall time, CPU time and memory against a plain transcode.
+
+The programs run in alternating order for several rounds. A ratio is the median, over the rounds, of a program's time
+divided by that of the transcode in the same round. Arguments after `--` go to `stabilize run`.
+
+The case `1080p-no-encoder` adds up the CPU time of the other stages (`stages.py`). Its target is a ratio to
+release 0b6750e: give `--before` a checkout of that commit, with its kernels built in place.
+"""
+
+from __future__ import annotations
+
+import argparse
+import json
+import math
+import sys
+from collections.abc import Callable, Iterable, Sequence
+from dataclasses import asdict, dataclass
+from datetime import date
+from functools import partial
+from pathlib import Path
+from statistics import median
+
+from .. import peers
+from ..arguments import make_parser, split_options
+from ..peers import CLIPS, FFMPEG, ROOT, WORK, Cost, Encoder
+from .memory import repeated
+
+WALK, SELFIE = ROOT / "samples/clips/walk.mp4", CLIPS / "selfie.mp4"
+IMPORTS = (sys.executable, "-c", "import numpy, cv2, av")
+NO_ENCODER, NO_ENCODER_RATIO_MAX = "1080p-no-encoder", 2 / 3
+
+
+@dataclass(frozen=True, slots=True)
+class Case:
+    """A clip, the options of its run, and its targets."""
+
+    source: Callable[[], Path]
+    preset: str = "medium"
+    ratio_max: float = math.inf
+    """Of the wall time to that of the plain transcode."""
+    beyond_imports_max_s: float = math.inf
+    main_thread_max: float = math.inf
+    """Of the main thread's CPU time to the wall time of the plain transcode."""
+    options: tuple[str, ...] = ()
+
+
+def scaled(clip: Path, height: int, frames: int) -> Path:
+    """The clip repeated and scaled to 16:9, created once."""
+    WORK.mkdir(exist_ok=True)
+    target = WORK / f"{height}p-{clip.stem}-{peers.fingerprint(clip, frames)}.mp4"
+    if not target.exists():
+        scale = ("-vf", f"scale={height * 16 // 9}:{height}:flags=bicubic,setsar=1", "-r", "30")
+        encode = ("-frames:v", str(frames), "-c:v", "libx264", "-preset", "veryfast", "-crf", "16", "-an")
+        with peers.unfinished(target) as part:
+            peers.call([*FFMPEG, "-stream_loop", "-1", "-i", str(clip), *scale, *encode, str(part)])
+    return target
+
+
+CASES = {
+    "1080p": Case(partial(scaled, SELFIE, 1080, 300), ratio_max=1.25),
+    "1080p-veryfast": Case(partial(scaled, SELFIE, 1080, 300), "veryfast", 1.35, main_thread_max=0.15),
+    "1080p-full-frame": Case(partial(scaled, SELFIE, 1080, 300), "veryfast", 2.3, options=("--full-frame",)),
+    "4k-veryfast": Case(partial(scaled, SELFIE, 2160, 120), "veryfast", 1.8),
+    "1080p-walk": Case(partial(scaled, WALK, 1080, 240), options=("--gyro", str(WALK.with_suffix(".csv")))),
+    "1080p-walk-no-log": Case(partial(scaled, WALK, 1080, 240)),
+    "5min-veryfast": Case(lambda: repeated(scaled(SELFIE, 1080, 300), 5), "veryfast", 1.6),
+    "walk": Case(lambda: WALK, ratio_max=2.0),
+    "walk-no-log": Case(lambda: WALK, options=("--set", "gyro.use=off")),
+    "second": Case(partial(scaled, WALK, 360, 30), beyond_imports_max_s=1),
+}
+
+
+def measure(case: Case, args: argparse.Namespace, options: Sequence[str]) -> dict[str, list[Cost]]:
+    """What each program takes, round by round."""
+    job = case.source(), WORK / "speed.mp4", Encoder(case.preset)
+    command = peers.our_command(*job, ["--json", *case.options, *options])
+    programs: dict[str, Callable[[], Cost]] = {
+        "imports": partial(peers.cost, IMPORTS),
+        "ours": partial(peers.cost, command),
+        "transcode": partial(peers.transcode, *job),
+    }
+    if args.before:
+        programs["before"] = partial(peers.cost, command, args.before.resolve())
+    if args.vidstab:
+        programs["vid.stab"] = lambda: Cost(peers.timed(partial(peers.vidstab, *job)), 0, 0, "")
+    return alternate(programs, args.rounds)
+
+
+def alternate(programs: dict[str, Callable[[], Cost]], rounds: int) -> dict[str, list[Cost]]:
+    """Run the programs in each round, in reverse order in every second one."""
+    costs: dict[str, list[Cost]] = {name: [] for name in programs}
+    for index in range(rounds):
+        for name in reversed(programs) if index % 2 else programs:
+            costs[name].append(programs[name]())
+    return costs
+
+
+def describe_ratios(values: Iterable[float], references: Iterable[float]) -> tuple[float, str]:
+    """Return the median of the ratios in each round, and a text with it and their range."""
+    each = [value / reference for value, reference in zip(values, references, strict=True)]
+    return median(each), f"{median(each):5.2f}x ({min(each):.2f} to {max(each):.2f})"
+
+
+def report(case: Case, costs: dict[str, list[Cost]]) -> bool:
+    """Print a line for each program; returns whether ours is within the limits."""
+    wall_s = {name: [one.wall_s for one in rounds] for name, rounds in costs.items()}
+    cpu_s = {name: [one.processor_s for one in rounds] for name, rounds in costs.items()}
+    ratio, main_thread = {}, {}
+    for name, (*_, last) in costs.items():
+        ratio[name], wall_text = describe_ratios(wall_s[name], wall_s["transcode"])
+        _, cpu_text = describe_ratios(cpu_s[name], cpu_s["transcode"])
+        main_thread[name], _ = describe_ratios((one.main_thread_s for one in costs[name]), wall_s["transcode"])
+        stages = json.loads(last.printed)["seconds"] if last.printed else {}
+        print(
+            f"  {name:10} wall{median(wall_s[name]):7.2f} s {wall_text}",
+            f" CPU{median(cpu_s[name]):7.2f} s {cpu_text} {last.peak_mb:5.0f} MB" if last.peak_mb else "",
+            f" main thread {main_thread[name]:.2f}x " if last.main_thread_s else "",
+            *(f"{stage} {seconds:.2f}" for stage, seconds in stages.items()),
+        )
+    beyond_imports_s = median(wall_s["ours"]) - median(wall_s["imports"])
+    is_fast = ratio["ours"] <= case.ratio_max and beyond_imports_s <= case.beyond_imports_max_s
+    return verdict(is_fast and main_thread["ours"] <= case.main_thread_max)
+
+
+def measure_stages(args: argparse.Namespace) -> dict[str, list[Cost]]:
+    """Run each checkout's own `benchmarks.speed.stages` without an encoder, round by round."""
+
+    def cost(checkout: Path) -> Cost:
+        module = "benchmarks.speed.stages" if (checkout / "benchmarks/speed").is_dir() else "benchmarks.stages"
+        return peers.cost([sys.executable, "-m", module, str(CASES["1080p"].source()), "--encoders"], checkout)
+
+    checkouts = {"ours": ROOT} | ({"before": args.before.resolve()} if args.before else {})
+    return alternate({name: partial(cost, folder) for name, folder in checkouts.items()}, args.rounds)
+
+
+def report_stages(costs: dict[str, list[Cost]]) -> bool:
+    """Print the CPU time per frame of each checkout; returns whether ours is within the limit, if it has a pair."""
+    total_ms = {}
+    for name, rounds in costs.items():
+        each = [dict(line.rsplit(maxsplit=1) for line in one.printed.splitlines()) for one in rounds]
+        total_ms[name] = [sum(map(float, stages.values())) for stages in each]
+        parts = (f"{stage} {median(float(stages[stage]) for stages in each):.1f}" for stage in each[0])
+        print(f"  {name:10} CPU{median(total_ms[name]):7.1f} ms per frame:", "; ".join(parts))
+    if "before" not in costs:
+        print("  not judged: the target needs --before", flush=True)
+        return True
+    ratio, text = describe_ratios(total_ms["ours"], total_ms["before"])
+    print(f"  ours to before {text}")
+    return verdict(ratio <= NO_ENCODER_RATIO_MAX)
+
+
+def verdict(passed: bool) -> bool:
+    """Print whether a case has met its target, and return that."""
+    print("  pass" if passed else "  FAIL", flush=True)
+    return passed
+
+
+def main(arguments: Sequence[str]) -> int:
+    """Exit code 0: all cases are within their limits; 1: they are not."""
+    own_arguments, options = split_options(arguments)
+    parser = make_parser("speed", __doc__)
+    names = [*CASES, NO_ENCODER]
+    parser.add_argument("--cases", nargs="+", choices=names, default=[name for name in names if "min" not in name])
+    parser.add_argument("--rounds", type=int, default=3, help="repetitions (default: %(default)s)")
+    parser.add_argument("--vidstab", action="store_true", help="also measure vid.stab")
+    parser.add_argument("--before", type=Path, help="also measure this checkout of the project")
+    parser.add_argument(
+        "--json", type=Path, default=WORK / "speed.json", help="file for the results (default: %(default)s)"
+    )
+    args = parser.parse_args(own_arguments)
+    WORK.mkdir(exist_ok=True)
+    costs, passed = {}, True
+    for name in args.cases:
+        print(name)
+        if name == NO_ENCODER:
+            costs[name] = measure_stages(args)
+            passed &= report_stages(costs[name])
+        else:
+            costs[name] = measure(CASES[name], args, options)
+            passed &= report(CASES[name], costs[name])
+    record = {"date": date.today().isoformat(), "machine": peers.machine(), "ffmpeg": peers.ffmpeg_version()}
+    args.json.write_text(json.dumps(record | {"options": options, "cases": costs}, indent=1, default=asdict) + "\n")
+    return 0 if passed else 1

@@ -1,0 +1,186 @@
+"""Project the wall time of a run to more cores than this machine has. The result is a projection, not a measurement.
+
+The run and a plain transcode start the threads that they would start on so many cores. No phase can be shorter than
+its CPU time divided by the cores, than its busiest thread, or than the time for which it holds the interpreter lock.
+The projection is the largest of the three, summed over the phases. It ignores waiting and memory bandwidth, in both
+programs. Only the main process is observed, so the clip must be too short for helper processes: one part.
+
+Needs Linux and `py-spy`, which samples the lock. Arguments after `--` go to `stabilize run`.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+import shutil
+import signal
+import subprocess
+import sys
+from collections import Counter
+from collections.abc import Sequence
+from contextlib import suppress
+from dataclasses import dataclass
+from pathlib import Path
+from select import select
+
+from .. import peers
+from ..arguments import make_parser, split_options
+from ..peers import ROOT, WORK, Encoder
+from .runs import SELFIE, scaled
+
+POLL_S = 0.05  # a thread that ends loses at most so much of its CPU time
+SAMPLES_PER_S = 50
+# The command line, on a machine with more cores. It announces each phase and waits for an answer.
+PROGRAM = """
+import contextlib, os, sys
+import localfiles.resources as resources
+cores = int(sys.argv.pop(1))
+resources.scheduled_cores, resources.cpu_quota = lambda: cores + 1, lambda: cores  # a quota reaches the encoder, too
+from stabilize.cli import main
+import stabilize.reporting.solution as solution
+timed = solution.timed
+@contextlib.contextmanager
+def announced(seconds, stage):
+    os.write(1, stage.encode() + b"\\n")
+    os.read(0, 1)
+    with timed(seconds, stage):
+        yield
+solution.timed = announced
+main()
+"""
+
+
+@dataclass(frozen=True, slots=True)
+class Phase:
+    """What a phase of a program has used, in seconds of CPU time."""
+
+    name: str
+    total_s: float
+    main_s: float
+    """Of the main thread."""
+    busiest_s: float
+    """Of the thread that has used most."""
+    lock_s: float
+    """With the interpreter lock held."""
+
+    def projected_s(self, cores: int) -> float:
+        """Return the shortest wall time that is possible on so many cores."""
+        return max(self.total_s / cores, self.busiest_s, self.lock_s)
+
+
+def thread_times(pid: int) -> dict[int, float]:
+    """Return the CPU time in s of each living thread of a process."""
+    times = {}
+    with suppress(OSError):
+        for folder in Path(f"/proc/{pid}/task").iterdir():
+            with suppress(OSError):
+                times[int(folder.name)] = int((folder / "schedstat").read_text().split()[0]) / 1e9
+    return times
+
+
+def peak_memory_mb(pid: int) -> float:
+    """Return the peak resident memory of a living process. `wait4` would count that of its parent, too."""
+    with suppress(OSError):
+        if peak := re.search(r"VmHWM:\s*(\d+)", Path(f"/proc/{pid}/status").read_text()):
+            return int(peak[1]) / 1024
+    return 0.0
+
+
+class LockSampler:
+    """Samples in which fraction of its active time each thread holds the lock.
+
+    The plain count of `py-spy --gil` would include the time in which the holder waits for one of too few cores.
+    """
+
+    def __init__(self, pid: int) -> None:
+        self._files = WORK / "scaling-lock.txt", WORK / "scaling-active.txt"
+        command = ["py-spy", "record", f"--pid={pid}", f"--rate={SAMPLES_PER_S}", "-fraw", "--threads", "--nonblocking"]
+        self._spies = []
+        for file, only in zip(self._files, (["--gil"], []), strict=True):
+            file.write_text("")
+            spy = subprocess.Popen([*command, *only, "-o", file], stdout=subprocess.PIPE, stderr=subprocess.DEVNULL)
+            assert spy.stdout
+            spy.stdout.readline()  # it has attached
+            self._spies.append(spy)
+
+    def stop(self) -> dict[int, float]:
+        """Return the fraction for each thread."""
+        for spy in self._spies:
+            spy.send_signal(signal.SIGINT)
+            spy.communicate()
+        held, active = Counter[int](), Counter[int]()
+        for counts, file in zip((held, active), self._files, strict=True):
+            for thread, samples in re.findall(r"^thread \((\d+)\).* (\d+)$", file.read_text(), re.MULTILINE):
+                counts[int(thread)] += int(samples)
+        return {thread: held[thread] / max(active[thread], held[thread]) for thread in held}
+
+
+def observe(command: Sequence[str], checkout: Path, first: str) -> tuple[list[Phase], float]:
+    """Run a program, and return its phases, of which the `first` is not announced, and its peak memory in MB."""
+    variables = os.environ | {"STABILIZE_MOTIONS": "", "PYTHONPATH": str(checkout)}
+    phases, name, times, peak_mb = [], first, dict[int, float](), 0.0
+    sampler: LockSampler | None = None
+    pipe = subprocess.PIPE
+    with subprocess.Popen(command, bufsize=0, stdin=pipe, stdout=pipe, cwd=checkout, env=variables) as child:
+        assert child.stdin and child.stdout
+        while name:
+            before, has_ended = dict(times), False
+            while not has_ended:
+                has_ended = bool(select([child.stdout], [], [], POLL_S)[0])
+                times |= thread_times(child.pid)
+                peak_mb = max(peak_mb, peak_memory_mb(child.pid))
+            used = {thread: time_s - before.get(thread, 0) for thread, time_s in times.items()}
+            held = sampler.stop() if sampler else {}
+            lock_s = sum(time_s * held.get(thread, 0) for thread, time_s in used.items())
+            phases.append(Phase(name, sum(used.values()), used[child.pid], max(used.values()), lock_s))
+            if name := child.stdout.readline().decode().strip():
+                sampler = LockSampler(child.pid)
+                child.stdin.write(b"\n")
+    if child.returncode:
+        raise peers.PeerError(f"{command[0]} failed ({child.returncode})")
+    return phases, peak_mb
+
+
+def report(name: str, phases: Sequence[Phase], peak_mb: float, cores: int, transcode_s: float) -> None:
+    """Print the phases of a program and its projection."""
+    wall_s = sum(phase.projected_s(cores) for phase in phases)
+    print(f"  {name}: projected {wall_s:.2f} s, {wall_s / transcode_s:.2f}x; measured peak memory {peak_mb:.0f} MB")
+    for phase in phases:
+        print(
+            f"    {phase.name:10} CPU {phase.total_s:6.2f} s, main thread {phase.main_s:5.2f},",
+            f"busiest thread {phase.busiest_s:5.2f}, lock {phase.lock_s:5.2f};",
+            f"projected {phase.projected_s(cores):5.2f}",
+            flush=True,
+        )
+
+
+def main(arguments: Sequence[str]) -> int:
+    """Print the projection for each number of cores."""
+    own_arguments, options = split_options(arguments)
+    parser = make_parser("speed.scaling", __doc__)
+    parser.add_argument("--cores", type=int, nargs="+", default=[8, 16], help="default: %(default)s")
+    parser.add_argument("--seconds", type=float, default=60, help="length of the 1080p clip (default: %(default)s)")
+    parser.add_argument("--video", type=Path, help="another clip")
+    parser.add_argument("--before", type=Path, help="also project this checkout of the project")
+    args = parser.parse_args(own_arguments)
+    if not shutil.which("py-spy"):
+        parser.error("py-spy is missing: pip install py-spy")
+    WORK.mkdir(exist_ok=True)
+    source = args.video.resolve() if args.video else scaled(SELFIE, 1080, round(30 * args.seconds))
+    target, encoder = WORK / "scaling.mp4", Encoder("veryfast")
+    checkouts = {"ours": ROOT} | ({"before": args.before.resolve()} if args.before else {})
+    for cores in args.cores:
+        print(f"{cores} cores")
+        threads = "-threads", str(cores)
+        command = [*peers.FFMPEG, *threads, "-i", str(source), "-map", "0:v:0", *encoder.ffmpeg, *threads, str(target)]
+        phases, peak_mb = observe(command, ROOT, "all")
+        transcode_s = phases[0].projected_s(cores)
+        report("transcode", phases, peak_mb, cores, transcode_s)
+        command = [sys.executable, "-c", PROGRAM, str(cores), *peers.run_arguments(source, target, encoder, options)]
+        for name, checkout in checkouts.items():
+            report(name, *observe(command, checkout, "start"), cores, transcode_s)
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main(sys.argv[1:]))
