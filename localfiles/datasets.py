@@ -14,8 +14,9 @@ from pathlib import Path
 NUS_NAME = re.compile(r"([0-9]+)(?:(stb)|_(.+))?")  # the clip's number, then the method unless it is the input
 DVS_LOG, DVS_FRAMES = "gyro_log*.txt", "frame_timestamps*.txt"
 # Words in the names of videos that the authors' code does not take as input.
-DVS_EXTRAS = re.compile("(?<![a-z])(no_ois|gimbal|grid|flow?)(?![a-z])", re.IGNORECASE)
+DVS_EXTRAS = re.compile("(?<![a-z])(no_ois|no_shutter|gimbal|grid|flow?)(?![a-z])", re.IGNORECASE)
 RESULT_ENDINGS = ("", "_stab_crop", "_stab")  # in order of preference; the DVS code writes the last two
+STABNET_ENDINGS = ("_cut", "")  # after the input's whole name, as in output/0.avi_cut.avi; the first has no borders
 
 
 @dataclass(frozen=True, slots=True)
@@ -66,7 +67,7 @@ def match_results(clips: Collection[Clip], root: Path, folder: Path, videos: Seq
     """Find each clip's result among those of `videos` that are below `folder`. File extensions are ignored.
 
     A result has the same relative path as its input has below `root` (as `batch` writes it), or is `<category>/<clip>`,
-    or `<clip>` if no other clip has that name.
+    or `<clip>` if no other clip has that name, or is where StabNet's code writes it.
     """
     by_name = {(video.parent, video.stem): video for video in videos}
     counts = Counter(clip.name for clip in clips)
@@ -74,7 +75,8 @@ def match_results(clips: Collection[Clip], root: Path, folder: Path, videos: Seq
     for clip in clips:
         mirrored = folder / clip.file.parent.relative_to(root), clip.file.stem
         places = [mirrored, (folder / clip.category, clip.name), *[(folder, clip.name)] * (counts[clip.name] == 1)]
-        names = ((parent, stem + ending) for parent, stem in places for ending in RESULT_ENDINGS)
+        names = [(parent, stem + ending) for parent, stem in places for ending in RESULT_ENDINGS]
+        names += [(folder / clip.category / "output", clip.file.name + ending) for ending in STABNET_ENDINGS]
         if result := next(filter(None, map(by_name.get, names)), None):
             results[clip] = result
     return results
@@ -113,6 +115,32 @@ def _deepstab(root: Path, videos: Sequence[Path]) -> PublishedDataset | None:
     return PublishedDataset("DeepStab", clips, {}) if match_results(clips, root, root / "stable", videos) else None
 
 
+def _stabnet(root: Path, videos: Sequence[Path]) -> PublishedDataset | None:
+    """Recognise NUS as StabNet lays it out: `<category>/unstable/0.avi` beside `<category>/stable/0.avi`.
+
+    Every folder beside `unstable` is a method.
+    """
+    stems = {(video.parent, video.stem) for video in videos}
+    inputs = [video for video in videos if video.parent.name == "unstable" and root in video.parents[2:]]
+    paired = [video for video in inputs if (video.parents[1] / "stable", video.stem) in stems]
+    if not paired:
+        return None
+    depth = min(len(video.parts) for video in paired)  # deeper ones are among the results of a method
+    parents = {video.parents[2] for video in paired if len(video.parts) == depth}  # a category may lack `stable`
+    clips = {
+        (video.parents[1], video.stem): Clip(video.parents[1].name, video.stem, video)
+        for video in inputs
+        if video.parents[2] in parents
+    }
+    if not all(clip.name.isdecimal() for clip in clips.values()):  # a user's own footage, sorted by hand
+        return None
+    methods: dict[str, Results] = defaultdict(dict)
+    for video in videos:
+        if video.parent.name != "unstable" and (clip := clips.get((video.parent.parent, video.stem))):
+            methods[video.parent.name][clip] = video
+    return PublishedDataset("NUS", tuple(clips.values()), methods)
+
+
 def _dvs(root: Path, videos: Sequence[Path]) -> PublishedDataset | None:
     """Recognise one folder per clip, with the video and its gyroscope log. The folder above it is the category."""
     by_folder: dict[Path, list[Path]] = defaultdict(list)
@@ -132,4 +160,4 @@ def _category(folder: Path, root: Path) -> str:
     return "" if folder == root else folder.name
 
 
-LAYOUTS: tuple[Callable[[Path, Sequence[Path]], PublishedDataset | None], ...] = (_nus, _deepstab, _dvs)
+LAYOUTS: tuple[Callable[[Path, Sequence[Path]], PublishedDataset | None], ...] = (_nus, _deepstab, _stabnet, _dvs)

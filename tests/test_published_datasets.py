@@ -78,6 +78,25 @@ def test_dvs_with_the_results_of_its_authors():
     assert pairs("D", "dvs") == ["dvs test/s_1 D/test/s_1/Cam_1.mp4 dvs/s_1_stab_crop.mp4"]
 
 
+def test_the_dvs_video_without_rolling_shutter_is_no_input():
+    make("D", "s_1/ControlCam_20200930_104820.mp4", "s_1/s_1_no_shutter.mp4", *(name[5:] for name in DVS[1:]))
+    assert batch_inputs("D") == ["D/s_1/ControlCam_20200930_104820.mp4"]
+    make("ours", "s_1.mp4")
+    assert pairs("D", "ours") == ["ours /s_1 D/s_1/ControlCam_20200930_104820.mp4 ours/s_1.mp4"]
+
+
+@pytest.mark.parametrize("result", ["{}/unstable/0.mp4", "{}/0.mp4", "{}/output/0.avi.avi", "{}/output/0.avi_cut.avi"])
+@pytest.mark.parametrize("folder", ["ours", "NUS/ours"])
+def test_nus_as_stabnet_lays_it_out(result, folder):
+    make("NUS", "Crowd/unstable/0.avi", "Crowd/stable/0.avi", "Zooming/unstable/0.avi")
+    make(folder, result.format("Crowd"), result.format("Zooming"))
+    assert batch_inputs("NUS") == ["NUS/Crowd/unstable/0.avi", "NUS/Zooming/unstable/0.avi"]
+    assert pairs("NUS", folder) == [
+        *(f"ours {c}/0 NUS/{c}/unstable/0.avi {folder}/{result.format(c)}" for c in ("Crowd", "Zooming")),
+        *(f"stable {c}/0 NUS/{c}/unstable/0.avi NUS/{c}/stable/0.avi" for c in ("Crowd", "Zooming")),
+    ]
+
+
 def test_a_category_of_nus_may_lack_the_results_of_its_authors():
     make("NUS", "Regular/0.avi", "Regular/0stb.avi", "Crowd/0.avi")
     assert batch_inputs("NUS") == ["NUS/Crowd/0.avi", "NUS/Regular/0.avi"]
@@ -85,7 +104,7 @@ def test_a_category_of_nus_may_lack_the_results_of_its_authors():
 
 def test_folders_named_like_those_of_deepstab_are_ordinary_footage():
     make("card", "stable/C0001.mp4", "unstable/C0001.mp4")
-    assert len(batch_inputs("card")) == 2
+    assert len(batch_inputs("card")) == len(batch_inputs(".")) == 2
 
 
 def test_similar_names_do_not_hide_the_other_inputs():

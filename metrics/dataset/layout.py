@@ -100,6 +100,8 @@ def _jobs(method: str, clips: Sequence[Clip], found: Results, folder: Path) -> l
     known, example = next(iter(found.items()))
     if example.parent == known.file.parent:  # beside the input, as 0stb.avi is
         expected = {clip: clip.file.with_name(clip.name + example.name.removeprefix(known.name)) for clip in clips}
+    elif folder not in example.parents:  # in a folder beside the input's, as <category>/stable is
+        expected = {c: c.file.parent.parent / example.parent.name / (c.name + example.suffix) for c in clips}
     else:
         expected = {clip: folder / clip.category / (clip.name + example.suffix) for clip in clips}
     return [Job(method, clip.category, clip.name, clip.file, out) for clip, out in (expected | found).items()]
