@@ -18,6 +18,7 @@ from metrics.model import SKIPPED, Judgement, Timing
 from metrics.parallel import Work, working
 from metrics.progress import Tick
 from metrics.robust.regions import output_region, own_region
+from metrics.robust.series import load_scipy
 from metrics.scene import Bars
 from metrics.spool import Spool
 from metrics.video import (
@@ -120,6 +121,8 @@ def _judged(out: Path, session: Session, tick: Tick | None) -> Judgement:
     with closing(session.footage(out)) as output:
         source = session.source
         with working(_threads(session, output), session.of_input) as work:
+            if session.mode == "robust":
+                work.start(load_scipy)  # while the first frames are being decoded
             found = (
                 _robust_alone(output, work, tick) if source is None else _compared(output, source, session, work, tick)
             )

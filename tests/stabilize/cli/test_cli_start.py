@@ -60,12 +60,12 @@ def test_a_plain_run_loads_only_what_it_needs(tmp_path):
 
 
 @pytest.mark.slow
-def test_the_judge_loads_neither_scipy_nor_other_commands(tmp_path):
+def test_metrics_loads_neither_the_statistics_of_score_nor_other_commands(tmp_path):
     steady = tmp_path / "steady.mp4"
     assert run(["run", str(ROOT / "samples/clips/walk.mp4"), "--end=1.2", "--set=gyro.use=off", "-o", str(steady)]) == 0
     (modules,) = loaded(f"metrics {steady} -q").values()
     assert "numpy.fft" in modules  # it came as far as the spectra
-    assert not modules & {"scipy", "stabilize.cli.run"}
+    assert not modules & {"scipy.stats", "stabilize.cli.run"}
 
 
 @pytest.mark.slow
