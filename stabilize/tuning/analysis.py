@@ -70,6 +70,8 @@ class Analysis:
         self.stage = Stage("analyse", 0, info.video.frames)
         self.error = ""
         """Why it failed."""
+        self.has_logs: bool | None = None
+        """Whether there is any gyro log to compare with the motion; None until that is known."""
         self.ended = threading.Event()
         self._info, self._config, self._gyro = info, config, gyro
         self._next_frames = FIRST_FRAMES
@@ -111,11 +113,11 @@ class Analysis:
         config = replace(self._config, render=RenderConfig())  # the analysis outlives a wrong output setting
         plan = plan_run(self._info, config, Request(gyro=self._gyro, cached=True))
         clip = Clip(plan, self._report, on_frame=self._heard)
-        has_logs = clip.logs is not None
+        self.has_logs = clip.logs is not None
         if self._info.video.frames > GLIMPSED_FRAMES_MIN:
             self._glimpse()
         known = Known(clip.motion, notes=clip.notes)
-        if has_logs:
+        if self.has_logs:
             from stabilize.tuning.log import Log  # imported late: most videos have no log
 
             self.known = known

@@ -13,8 +13,11 @@ from stabilize.errors import UsageError, file_errors
 from stabilize.settings.schema import brief
 from stabilize.storage.input_files import run_inputs
 from stabilize.tuning import form, shown
+from stabilize.tuning.advice import advice_text
 from stabilize.tuning.clip import Clip
 from stabilize.tuning.excerpt import SHOWN_S
+from stabilize.tuning.inactive import inactive_controls
+from stabilize.tuning.labels import FULL_FRAME
 from stabilize.tuning.pictures import Pictures
 from stabilize.tuning.rendering import Rendering
 from stabilize.tuning.text import page_text
@@ -97,6 +100,7 @@ def clip_facts(session: Session, asked: Mapping[str, Any]) -> dict[str, Any]:
         "timeBase": float(video.time_base),
         "origin": info.origin,
         "controls": form.controls(session.config),
+        "switches": [FULL_FRAME],
         "masks": form.mask_names(session.config),
         "presets": form.presets(),
         "target": page_text(session.target.name),
@@ -114,13 +118,13 @@ def state(session: Session, asked: Mapping[str, Any]) -> dict[str, Any]:
         "stage": analysis.stage,
         "known": 0 if known is None else len(known.motion.timeline),
         "whole": known is not None and known.is_whole,
-        "error": page_text(analysis.error),
+        "error": advice_text(analysis.error),
     }
     if rendering is not None:
         found["rendering"] = {
             "stage": rendering.stage,
             "status": rendering.status,
-            "said": rendering.said,
+            "said": advice_text(rendering.said),
             "target": page_text(rendering.target.name),
         }
     return found
@@ -130,8 +134,10 @@ def solve(session: Session, asked: Mapping[str, Any]) -> dict[str, Any]:
     """The path by some settings; only what says the same elsewhere while no motion is known."""
     clip, config, trim = session.clip, session.config_of(asked), session.trim_of(asked)
     target = session.file_of(asked, session.target)
-    solved = clip.solve(config, clip.analysis_by(config), trim)
-    said = {"command": form.command(clip.info.path, clip.run_config(config, trim), clip.gyro, target)}
+    analysis = clip.analysis_by(config)
+    solved = clip.solve(config, analysis, trim)
+    command = form.command(clip.info.path, clip.run_config(config, trim), clip.gyro, target)
+    said = {"command": command, "inactive": inactive_controls(analysis, config)}
     if solved is None:
         return said
     facts = shown.facts(solved.solution, solved.known.motion, solved.first)

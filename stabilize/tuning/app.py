@@ -20,9 +20,9 @@ from gyro.errors import GyroError
 from localfiles import LocalFileError
 from stabilize.errors import OutputError, StabilizeError, UsageError
 from stabilize.tuning import shown
+from stabilize.tuning.advice import advice_text
 from stabilize.tuning.answers import ANSWERS, Session
 from stabilize.tuning.still import render_still
-from stabilize.tuning.text import page_text
 
 BODY_BYTES_MAX = 1 << 20
 PTS = re.compile(r"-?[0-9]{1,18}")
@@ -105,7 +105,7 @@ def _told(request: Request, error: Exception) -> Response:
     """An error that the user can mend, as text for the page."""
     exists = isinstance(error, OutputError) and "already exists" in str(error)
     return Response(
-        msgspec.json.encode({"error": page_text(error), "exists": exists}), 400, media_type="application/json"
+        msgspec.json.encode({"error": advice_text(error), "exists": exists}), 400, media_type="application/json"
     )
 
 

@@ -26,7 +26,8 @@ from stabilize.config import (
 from stabilize.errors import UsageError
 from stabilize.settings.regions import IMAGE_SUFFIXES, SEPARATOR, split_regions
 from stabilize.settings.schema import brief
-from stabilize.tuning.labels import SECTIONS
+from stabilize.tuning.advice import advice_text
+from stabilize.tuning.labels import FULL_FRAME, SECTIONS, choices_of
 from stabilize.tuning.text import page_text, shell_command
 from stabilize.video.encode.containers import default_output
 
@@ -34,8 +35,6 @@ from stabilize.video.encode.containers import default_output
 FIXED_SECTIONS, FIXED = ("part", "decode"), ("gyro.lens", "render.hyperlapse", "encode.overwrite")
 REGIONS = ("motion.ignore", "motion.track_region")
 """The page sees and changes only their rectangles; mask images of the command line stay."""
-SMOOTHING = ("path.smoothness_s", "path.auto_smoothness")
-"""Each implies a value of the other, so they are applied together."""
 
 
 def controls(config: Config) -> list[dict[str, Any]]:
@@ -68,17 +67,18 @@ def presets() -> list[dict[str, Any]]:
 def changed(config: Config, values: Mapping[str, Any]) -> Config:
     """The settings with values from the page, by full names. Raises UsageError for any that it may not change."""
     known = {entry.name: entry for entry in _changeable(config)}
+    tables: dict[str, dict[str, Any]] = {}
     for name, value in values.items():
         if name not in known:
             raise UsageError(f"{brief(name)} cannot be changed on the page: pass it to `stabilize tune` instead")
         choices = known[name].extra["choices"]
         if choices and value is not None and value != known[name].default and value not in list(choices):
             raise UsageError(f"{name} must be one of {', '.join(choices)}, not {brief(value)}")  # and no plug-in
-        whole = _with_masks(known[name], value) if name in REGIONS else value
-        if name not in SMOOTHING:
-            config = cast(Config, updated(config, nested(name, whole)))
-    smoothing = {name.partition(".")[2]: values[name] for name in SMOOTHING if name in values}
-    return cast(Config, updated(config, {"path": smoothing}))
+        table, _, key = name.rpartition(".")
+        tables.setdefault(table, {})[key] = _with_masks(known[name], value) if name in REGIONS else value
+    for table, changes in tables.items():  # together, because settings of one table imply or exclude each other
+        config = cast(Config, updated(config, nested(table, changes)))
+    return config
 
 
 replacing = with_overwrite  # its released name
@@ -124,7 +124,9 @@ def _with_masks(entry: Entry, rectangles: Any) -> str | None:
 
 def _control(entry: Entry) -> dict[str, Any]:
     value = (SEPARATOR.join(_regions(entry.default, masks=False)) or None) if entry.name in REGIONS else entry.default
-    return {"name": entry.name, "value": value, "option": entry.extra["option"], **_described(entry.name)}
+    control = {"name": entry.name, "value": value, "option": entry.extra["option"], **_described(entry.name)}
+    shown = {"choices": choices_of(entry), "none": advice_text(entry.extra["none"])}
+    return control | {key: found for key, found in shown.items() if found}
 
 
 def _described(name: str) -> dict[str, Any]:
@@ -145,6 +147,8 @@ def _schema() -> dict[str, Any]:
 def _words(entry: Entry) -> list[str]:
     """A setting as words of a command line."""
     option, value = entry.extra["option"], entry.default
+    if (entry.name, value) == (FULL_FRAME["setting"], FULL_FRAME["value"]):
+        return [FULL_FRAME["option"]]
     if not option or value is False:
         return ["--set", f"{entry.name}={toml_value(value)}"]
     if value is True:

@@ -2,6 +2,11 @@
 
 from __future__ import annotations
 
+from typing import Literal, get_args, get_origin
+
+from stabilize.config import Entry
+from stabilize.settings.schema import kinds
+
 SECTIONS: dict[str, dict[str, str]] = {
     "Stabilisation": {
         "path.smoothness_s": "Smoothness",
@@ -86,3 +91,21 @@ SECTIONS: dict[str, dict[str, str]] = {
     },
 }
 """Section title -> dotted setting name -> label, in the order of the panel."""
+LABELS = {name: label for labels in SECTIONS.values() for name, label in labels.items()}
+
+FULL_FRAME = {
+    "label": "Full frame",
+    "option": "--full-frame",
+    "description": "Do not crop, and fill the borders from neighbouring frames. The preview hatches them; the 100 % "
+    "view shows the fill.",
+    "setting": "path.border",
+    "value": "fill",
+    "below": "path.max_crop",
+}
+"""A checkbox that stands for one value of a setting, as its option does."""
+
+
+def choices_of(entry: Entry) -> dict[str, str]:
+    """Return the values of a setting's menu with their meanings, which may be empty; nothing if it has no menu."""
+    listed = [value for kind in kinds(entry.hint) if get_origin(kind) is Literal for value in get_args(kind)]
+    return entry.extra["choices"] or dict.fromkeys(listed, "")

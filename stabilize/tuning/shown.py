@@ -12,7 +12,7 @@ from stabilize.path.measure import SolvedPath, kept, shake_along, steadied_parts
 from stabilize.reporting.path_plot import scene_motion
 from stabilize.reporting.solution import Solution
 from stabilize.reporting.summary import STEADY_SHIFT_PERCENT, smoothing_text, verdict
-from stabilize.tuning.text import page_text
+from stabilize.tuning.advice import advice_text
 
 FIELDS_MAX = 128  # that are asked for at once
 DIGITS = 4  # after the point
@@ -39,9 +39,9 @@ def facts(solution: Solution, motion: Motion, first: int = 0) -> dict[str, Any]:
         "unsteadied": [[part.start, part.stop] for part in stretches(_as_filmed(path, shake[0]))],
         "unmeasured": [[part.start, part.stop + 1] for part in stretches(unmeasured)],
         "curves": {name: lines.round(DIGITS).tolist() for name, lines in curves.items()},
-        "verdict": verdict(solution.evidence),
+        "verdict": advice_text(verdict(solution.evidence)),
         "smoothing": chosen_s and smoothing_text(chosen_s),
-        "notes": list(map(page_text, solution.evidence.notes)),
+        "notes": list(map(advice_text, solution.evidence.notes)),
     }
 
 

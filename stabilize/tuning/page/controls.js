@@ -1,25 +1,27 @@
 // The settings panel: a control for each setting, as the JSON schema describes it. The values are those of the store.
 
 import { timeText } from "./clock.js";
-import { button, byId, make } from "./dom.js";
+import { button, byId, make, setText } from "./dom.js";
 import { same } from "./state.js";
 
 const HIGHEST = 100; // of a setting without a maximum
 const TIME = "path.smoothness_s", AUTO = "path.auto_smoothness";
+const REPLACES = { "encode.crf": "encode.bitrate", "encode.bitrate": "encode.crf" }; // setting one unsets the other
 
 export class Controls {
-  #controls; #shown = new Map(); #store; #playhead; #notice;
+  #controls; #shown = []; #inactive = {}; #store; #playhead; #notice;
 
   // `playhead.now()` is the time in seconds at which keyframes are set; `playhead.seek(seconds)` pauses and moves it.
   // An element in `place` with data-above="NAME" is moved above the control of that setting.
   // `notice(text)` tells the user that a typed number was not accepted as it is.
-  constructor(place, controls, store, playhead, notice) {
+  constructor(place, { controls, switches }, store, playhead, notice) {
     this.#notice = notice;
     [this.#controls, this.#store, this.#playhead] = [new Map(controls.map((control) => [control.name, control])), store, playhead];
     const sections = new Map();
     for (const control of controls) {
       if (!sections.has(control.section)) sections.set(control.section, this.#section(place, control.section, sections.size === 0));
       sections.get(control.section).append(...place.querySelectorAll(`[data-above="${control.name}"]`), this.#make(control));
+      sections.get(control.section).append(...switches.filter(({ below }) => below === control.name).map((one) => this.#switch(one)));
     }
   }
 
@@ -53,6 +55,13 @@ export class Controls {
     for (const [name, show] of this.#shown) if (!keyedOnly || Array.isArray(this.get(name))) show(this.get(name));
   }
 
+  // `reasons` says by name why a setting can have no effect on this clip.
+  setInactive(reasons) {
+    if (same(reasons, this.#inactive)) return;
+    this.#inactive = reasons;
+    this.refresh();
+  }
+
   // In the order of the panel, so that equal settings are equal JSON.
   #with(values) {
     const all = [...this.#controls.keys()].map((name) => [name, name in values ? values[name] : this.get(name)]);
@@ -61,6 +70,7 @@ export class Controls {
 
   #put(name, value, dragging = false) {
     const implied = name === TIME ? { [AUTO]: false } : name === AUTO && value ? { [TIME]: this.#controls.get(TIME).default } : {};
+    if (name in REPLACES && value !== null) implied[REPLACES[name]] = null;
     this.set({ ...implied, [name]: value }, dragging);
   }
 
@@ -73,30 +83,47 @@ export class Controls {
   }
 
   #make(control) {
-    const { name } = control, kinds = control.anyOf || [control], box = make("div", "control"), id = `set-${name.replaceAll(".", "-")}`;
-    const number = kinds.find((kind) => kind.type === "number" || kind.type === "integer");
+    const { name } = control, kinds = control.anyOf || [control], takes = (...types) => kinds.find((kind) => types.includes(kind.type));
+    const number = !takes("string") && takes("number", "integer"); // a bit rate is a number, but is written as 8M
     const parts = control.choices ? this.#choice(control, kinds)
       : number ? this.#number(control, number, kinds)
-      : kinds.some((kind) => kind.type === "boolean") ? this.#box(control) : this.#text(control, kinds);
-    const label = make("label"), about = make("p", "about", control.description);
+      : takes("boolean") ? this.#box(control) : this.#text(control, kinds);
+    return this.#labelled(control, `set-${name.replaceAll(".", "-")}`, parts);
+  }
+
+  // A checkbox for one value of a setting that has its own control too.
+  #switch({ label, option, description, setting, value }) {
+    const control = this.#controls.get(setting), main = Object.assign(make("input"), { type: "checkbox" });
+    main.addEventListener("change", () => this.#put(setting, main.checked ? value : control.default));
+    const show = (current) => { main.checked = current === value; };
+    const isChanged = (current) => (current === value) !== (control.value === value);
+    return this.#labelled({ name: setting, label, option, description }, `switch${option.slice(1)}`, { main, show, isChanged });
+  }
+
+  #labelled(control, id, parts) {
+    const { name } = control, box = make("fieldset", "control"), isChanged = parts.isChanged ?? ((value) => !same(value, control.value));
+    const label = make("label"), about = make("p", "about", control.description), reason = make("p", "hint reason");
     label.append(make("span", "", control.label + (control.unit ? ` (${control.unit})` : "")), parts.main);
-    [label.htmlFor, parts.main.id, about.id] = [id, id, `${id}-about`];
-    parts.main.setAttribute("aria-describedby", about.id);
-    box.append(label, ...(parts.more || []), about);
+    [label.htmlFor, parts.main.id, about.id, reason.id] = [id, id, `${id}-about`, `${id}-reason`];
+    parts.main.setAttribute("aria-describedby", `${reason.id} ${about.id}`);
+    box.append(label, ...(parts.more || []), reason, about);
     const explain = () => byId("help").replaceChildren(make("strong", "", `${control.label} `), helpText(control, this.get(name)));
     for (const event of ["pointerenter", "focusin", "change"]) box.addEventListener(event, explain);
-    this.#shown.set(name, (value) => {
-      box.classList.toggle("changed", !same(value, control.value));
+    this.#shown.push([name, (value) => {
+      setText(reason, this.#inactive[name] ?? "");
+      box.disabled = name in this.#inactive && same(value, control.default); // a value that is set can still be removed
+      box.classList.toggle("changed", isChanged(value));
       box.classList.toggle("keyed", Array.isArray(value));
       parts.show(value);
-    });
+    }]);
     return box;
   }
 
-  #choice({ name, choices, names, none }, kinds) {
+  #choice({ name, choices, names, none, value: initial }, kinds) {
     const main = make("select");
     if (kinds.some((kind) => kind.type === "null")) main.add(new Option(none, ""));
     for (const [choice, meaning] of Object.entries(choices)) main.add(Object.assign(new Option(names?.[choice] ?? choice, choice), { title: meaning }));
+    if (initial !== null && !(initial in choices)) main.add(new Option(initial)); // a plug-in or file from the command line
     main.addEventListener("change", () => this.#put(name, main.value || null));
     return { main, show: (value) => { main.value = value ?? ""; } };
   }
@@ -167,7 +194,7 @@ export class Controls {
 
 // The setting's option, its description, and the meaning of its present value.
 function helpText({ name, option, description, choices, names, none }, value) {
-  const meaning = value === null ? ` Not set: ${none}.` : choices?.[value] ? ` ${names?.[value] ?? value}: ${choices[value]}.` : "";
+  const meaning = value === null && none ? ` Not set: ${none}.` : choices?.[value] ? ` ${names?.[value] ?? value}: ${choices[value]}.` : "";
   return `(${option || `--set ${name}`}) ${description}${meaning}`;
 }
 

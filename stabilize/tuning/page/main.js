@@ -24,7 +24,7 @@ const MARK_MS = 250; // between moves of the cursors while it plays: without a G
 const REST_MS = 300; // after a draft, before the whole is solved: that cannot be stopped, and would slow the next draft
 const clip = await ask("clip").catch((error) => { problem(error); throw error; });
 const clock = new Clock(clip), store = new Store(changed);
-const controls = new Controls(byId("controls"), clip.controls, store, {
+const controls = new Controls(byId("controls"), clip, store, {
   now: () => clock.seconds(frame), seek: (seconds) => seek(clock.frameAt(seconds)),
 }, notice);
 let path = null, draft = null, frame = 0, playing = null;
@@ -233,6 +233,7 @@ const solve = oneAtATime(async () => {
     problem(null);
     byId("command").textContent = facts.command;
     byId("copy").textContent = "Copy";
+    controls.setInactive(facts.inactive);
     solvedFrom = `${facts.pts?.length ?? 0} ${facts.whole ?? false}`;
     if (asked === changes) draft = null;
     if (facts.number) show(facts);

@@ -169,6 +169,33 @@ def test_automatic_smoothing_and_a_fixed_time_replace_each_other(browser: Chromi
     assert browser.run(SMOOTHNESS) == "1" and complaints(browser) == []
 
 
+def test_menus_a_bit_rate_and_full_frame_reach_the_command(browser: Chromium, served: Served) -> None:
+    open_page(browser, served)
+    for name, value in (("fuse-quality", "high"), ("encode-codec", "hevc"), ("encode-encoder", "auto")):
+        assert value in browser.run(f"[...document.getElementById('set-{name}').options].map((one) => one.value)")
+    change(browser, "set-encode-codec", "hevc", "change")
+    change(browser, "set-encode-crf", 20, "change")
+    says(browser, "#command", "--codec hevc --crf 20")
+    change(browser, "set-encode-bitrate", "8M", "change")
+    assert "--crf" not in says(browser, "#command", "--bitrate 8M")
+    browser.drag("#switch-full-frame", MIDDLE)
+    says(browser, "#command", "--full-frame")
+    says(browser, "#verdict", "no crop")
+    change(browser, "set-path-border", "black", "change")
+    assert not browser.run("document.getElementById('switch-full-frame').checked") and complaints(browser) == []
+    change(browser, "set-encode-bitrate", "fast", "change")
+    says(browser, "#problem", "“Bit rate”")
+
+
+def test_without_a_log_the_horizon_is_inactive_and_advice_names_controls(browser: Chromium, served: Served) -> None:
+    open_page(browser, served)
+    says(browser, "#set-path-horizon_deg-reason", "gyro log")
+    browser.drag("[aria-label='Maximum horizon tilt']", MIDDLE)
+    change(browser, "set-path-max_crop", "0.01", "change")
+    assert "--" not in says(browser, "#verdict", "“Maximum crop: ")
+    assert "--horizon" not in says(browser, "#command", "--max-crop 0.01") and complaints(browser) == []
+
+
 def test_it_plays_and_steps_by_keys(browser: Chromium, served: Served) -> None:
     open_page(browser, served)
     browser.key("ArrowRight", "ArrowRight", 39)
@@ -246,7 +273,7 @@ def test_tab_reaches_every_control_and_arrows_move_sliders_of_whole_numbers(brow
     count = browser.run("""for (const group of document.querySelectorAll('details')) group.open = true;
         const all = document.querySelectorAll('button, select, summary, #filmed, input:not([type=radio]), :checked');
         var left = new Set([...all].filter((one) => one.tagName !== 'OPTION'
-            && one.checkVisibility() && !one.disabled));
+            && one.checkVisibility() && !one.matches(':disabled')));
         addEventListener('focusin', (event) => left.delete(event.target)); left.size""")
     for _ in range(count + 1):
         browser.key("Tab", "Tab", 9)

@@ -36,6 +36,7 @@ CHOSEN: list[dict[str, Any]] = [
     {"path.aspect": "9:16", "path.tripod": True, "motion.subject": "100,50.5@0.25", "path.horizon_deg": 2},
     {"path.tripod": True, "motion.reference": True, "path.max_crop": 0.3},
     {"motion.mesh": False, "encode.preset": "8", "encode.pix_fmt": "yuv420p", "render.no_enlarge": True},
+    {"path.border": "fill", "fuse.quality": "high", "encode.codec": "hevc", "encode.bitrate": "8M"},
 ]
 
 

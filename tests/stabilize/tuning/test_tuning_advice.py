@@ -1,0 +1,68 @@
+"""Messages name the page's controls, and controls that cannot work on a clip say why."""
+
+from __future__ import annotations
+
+import shutil
+from contextlib import closing
+from pathlib import Path
+
+import pytest
+
+from stabilize.config import Config
+from stabilize.notes import path as notes
+from stabilize.tuning import answers, form
+from stabilize.tuning.advice import advice_text
+from stabilize.tuning.clip import Clip
+from stabilize.video.probe import probe
+
+
+@pytest.mark.parametrize(
+    "message, expected",
+    [
+        ("try --max-crop 0.25 or --full-frame.", "try “Maximum crop: 0.25” or “Full frame”."),
+        ("(--zoom static keeps it constant)", "(“Zoom mode: static” keeps it constant)"),
+        ("--solver dvs-gyro ignores --smoothness", "“Path solver: dvs-gyro” ignores “Smoothness”"),
+        ("needs --solver least-squares", "needs “Path solver: least-squares”"),
+        ("remove --aspect 9:16", "remove “Aspect ratio: 9:16”"),
+        ("--codec ffv1 supports more", "“Video codec: ffv1” supports more"),
+        ("--encoder-preset and --encoder differ", "“Encoder preset” and “Video encoder” differ"),
+        ("path.max_crop must be a number", "“Maximum crop” must be a number"),
+    ],
+)
+def test_options_become_labels_with_their_values(message: str, expected: str) -> None:
+    assert advice_text(message) == expected
+
+
+@pytest.mark.parametrize(
+    "message", ["`stabilize info --encoder auto` says why", "try --active-area off", "my --zoom.mp4", "a--zoom b"]
+)
+def test_commands_file_names_and_options_without_a_control_stay(message: str) -> None:
+    assert advice_text(message) == message
+
+
+def test_the_advice_to_select_a_subject_has_no_option_syntax() -> None:
+    assert not {"-", "@"} & set(advice_text(notes.SELECT_SUBJECT))
+
+
+def test_a_quality_replaces_the_bit_rate_of_the_command_line() -> None:
+    config = form.changed(Config(), {"encode.bitrate": "8M"})
+    encode = form.changed(config, {"encode.crf": 20, "encode.bitrate": None}).encode
+    assert (encode.crf, encode.bitrate) == (20, None)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("log", ["whole", "rates only", "constant", "turned off"])
+def test_the_horizon_is_inactive_exactly_where_a_run_cannot_level_it(handheld: Path, tmp_path: Path, log: str) -> None:
+    clip = Path(shutil.copy(handheld, tmp_path))
+    rows = [line.split(",") for line in handheld.with_suffix(".csv").read_text().splitlines()]
+    if log == "constant":
+        rows[1:] = [[row[0], "0.1", "0.2", "0.3", *row[4:]] for row in rows[1:]]
+    clip.with_suffix(".csv").write_text("\n".join(",".join(row[: 4 if log == "rates only" else None]) for row in rows))
+    config = form.changed(Config(), {"gyro.use": "off"} if log == "turned off" else {})
+    with closing(answers.Session(Clip(probe(clip), config, None), config, tmp_path / "out.mp4")) as session:
+        assert session.clip.analysis.ended.wait(120)
+        facts = answers.solve(session, {"settings": {"path.horizon_deg": 0}})
+        kinds = {note.kind for note in session.clip.solved(facts["number"]).solution.evidence.notes}
+    is_refused = bool(kinds & {"horizon_no_log", "horizon_no_gravity"})
+    assert ("path.horizon_deg" in facts["inactive"]) == is_refused == (log != "whole")
+    assert ("gyro.nudge_ms" in facts["inactive"]) == (log == "turned off")
