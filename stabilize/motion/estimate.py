@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Generator, Iterable, Iterator, Sequence
-from contextlib import closing
+from contextlib import ExitStack, closing
 from dataclasses import replace
 from fractions import Fraction
 from itertools import takewhile, tee
@@ -16,6 +16,7 @@ from stabilize.motion.observation import FrameMotion
 from stabilize.motion.parts import in_parts, part_starts
 from stabilize.motion.records import Heard, collect
 from stabilize.motion.sources import SOURCES
+from stabilize.motion.stage_process import has_cores_for_process
 from stabilize.motion.stream import Keep, MotionStream
 from stabilize.motion.tracking.tracks import follow_views
 from stabilize.motion.tracking.view import Shown, View, prepare_view
@@ -80,22 +81,26 @@ def estimate_frames(
 
     With `first_pts`, the timestamp of the video's first frame, `pictures` may start at the warm-up of any part.
     """
+    processes = ExitStack()
 
     def estimate(views: Iterable[View], of_eye: MotionConfig = config) -> Iterator[tuple[int, FrameMotion]]:
         def begin(first: int | None) -> MotionStream:
-            return MotionStream(geometry, time_base, of_eye, keep, first_pts=first, look_ahead_max=look_ahead_max)
+            owner = processes if has_cores_for_process() else None
+            return MotionStream(
+                geometry, time_base, of_eye, keep, first_pts=first, look_ahead_max=look_ahead_max, process_owner=owner
+            )
 
         if config.is_undivided:
             return ((0, frame) for frame in _final(begin(None), views))
         return in_parts(views, begin, time_base, first_pts)
 
     if eyes is None:
-        with prefetch(_views(pictures, config, time_base, first_pts), AHEAD_FRAMES) as views:
+        with processes, prefetch(_views(pictures, config, time_base, first_pts), AHEAD_FRAMES) as views:
             yield from estimate(_counted(views, progress))
         return
     halves = ([(pts, half.copy()) for half in eyes.halves(picture)] for pts, picture in pictures)
     followed = [_views(eye, config, time_base, first_pts) for eye in _apart(halves)]
-    with prefetch(zip(*followed, strict=True), AHEAD_FRAMES) as pairs:
+    with processes, prefetch(zip(*followed, strict=True), AHEAD_FRAMES) as pairs:
         left, right = _apart(pairs)
         join = of_both_eyes if config.subject is None else with_left_subject
         both = estimate(_counted(left, progress)), estimate(right, replace(config, subject=None))

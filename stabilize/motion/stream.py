@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Callable, Iterable
+from collections.abc import Callable
+from contextlib import ExitStack
 from dataclasses import replace
 from fractions import Fraction
-from typing import Protocol, TypeVar
 
 from localfiles.old_names import keep_old_names
 from stabilize.core import FrameGeometry, UInt8
@@ -22,29 +22,17 @@ from stabilize.motion.observation import FrameMotion
 from stabilize.motion.parameters import PARAMETERS
 from stabilize.motion.shots import FLASH_FRAMES, ShotFilter
 from stabilize.motion.sources import SOURCES
+from stabilize.motion.stage import Stage, push_all
+from stabilize.motion.stage_process import ProcessStage
 from stabilize.motion.tracking.stored_matches import median_residuals
 from stabilize.motion.tracking.tracks import Tracker
-from stabilize.motion.tracking.view import Shown, View, prepare_view
+from stabilize.motion.tracking.view import Shown, View, prepare_view, without_pixels
 from stabilize.motion.transitions import TransitionFilter
 from stabilize.nets.person_segmentation import people_net
 from stabilize.settings import MotionConfig
 
 LIVE_SMOOTHER_FRAMES = 4  # of a limited look-ahead; the rest is left to the path
-In_contra = TypeVar("In_contra", contravariant=True)
-Out = TypeVar("Out")
 Keep = Callable[[float], bool]  # whether to store the matches of a pair, given its end time in seconds
-
-
-class Stage(Protocol[In_contra, Out]):
-    """Passes frames on in their order, at most `look_ahead` frames late."""
-
-    look_ahead: int
-
-    def push(self, frame: In_contra, /) -> list[Out]:
-        """Add a frame, and return those that are decided now."""
-
-    def finish(self) -> list[Out]:
-        """Return the frames that are waiting."""
 
 
 def analysis_size(geometry: FrameGeometry, long_side: int) -> tuple[int, int]:
@@ -66,6 +54,7 @@ class MotionStream:
     Both return the frames whose motion is final, in their order; none lags more than `look_ahead` frames behind the one
     that was pushed. Whether their views were tracked before makes no difference.
     With a `look_ahead_max`, no frame waits for more than so many; None: for as many as tell its motion best.
+    With a `process_owner`, a second process fits the camera's motion, unless that needs the pixels (`--tripod`).
     """
 
     def __init__(
@@ -77,6 +66,7 @@ class MotionStream:
         *,
         first_pts: int | None = None,
         look_ahead_max: int | None = None,
+        process_owner: ExitStack | None = None,
     ) -> None:
         is_whole, size, tick_s = look_ahead_max is None, picture_size(geometry, config), float(time_base)
         budget = FLASH_FRAMES + SMOOTHER_FRAMES if look_ahead_max is None else look_ahead_max
@@ -87,7 +77,9 @@ class MotionStream:
             SceneFilter(geometry, size, config, OVERLAY_LOOK_AHEAD_FRAMES * is_whole),
         ]
         smoothed = min(SMOOTHER_FRAMES if is_whole else LIVE_SMOOTHER_FRAMES, budget - shots.look_ahead)
-        self._camera = CameraEstimator(geometry, tick_s, config, PARAMETERS, smoothed)
+        self._camera: Stage[View, FrameMotion] = CameraEstimator(geometry, tick_s, config, PARAMETERS, smoothed)
+        if process_owner is not None and is_whole and not config.reference:
+            self._camera = ProcessStage(self._camera, process_owner)
         self._motion_stages: list[Stage[FrameMotion, FrameMotion]] = []
         if config.reference:
             self._view_stages.append(DriftFilter(DRIFT_LOOK_AHEAD_FRAMES * is_whole))
@@ -133,10 +125,12 @@ class MotionStream:
 
     def _run(self, views: list[View], is_end: bool) -> list[FrameMotion]:
         for view_stage in self._view_stages:
-            views = _through(view_stage, views, is_end)
-        frames = _through(self._camera, views, is_end)
+            views = push_all(view_stage, views, is_end)
+        if isinstance(self._camera, ProcessStage):
+            views = [without_pixels(view) for view in views]
+        frames = push_all(self._camera, views, is_end)
         for motion_stage in self._motion_stages:
-            frames = _through(motion_stage, frames, is_end)
+            frames = push_all(motion_stage, frames, is_end)
         return self._followed(frames)
 
     def _followed(self, frames: list[FrameMotion]) -> list[FrameMotion]:
@@ -162,10 +156,6 @@ class MotionStream:
     def _time_s(self, pts: int) -> float:
         assert self._first_pts is not None
         return (pts - self._first_pts) * float(self._time_base)
-
-
-def _through(stage: Stage[In_contra, Out], frames: Iterable[In_contra], is_end: bool) -> list[Out]:
-    return [one for frame in frames for one in stage.push(frame)] + (stage.finish() if is_end else [])
 
 
 keep_old_names(__name__)

@@ -48,6 +48,13 @@ def prepare_view(shown: Shown) -> View:
     return View(pts, picture, corners(gray, strength_min=0), sharpness(picture), thumbnail(gray))
 
 
+def without_pixels(view: View) -> View:
+    """Return the view with only the statistics of its image, a tenth of the data to send to another process."""
+    picture = view.picture
+    empty = Picture(picture.gray[:0], picture.coarse[:0], picture.mean, picture.deviation)
+    return replace(view, picture=empty, thumbnail=view.thumbnail[:0])
+
+
 def sharpness(picture: Picture) -> float:
     """Return the mean absolute difference of neighbouring pixels, in gray levels."""
     gray = picture.gray

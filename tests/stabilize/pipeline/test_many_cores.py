@@ -13,6 +13,8 @@ import pytest
 
 from stabilize import Config
 from stabilize.config import with_settings
+from stabilize.motion import stage_process
+from stabilize.motion.fitting import camera
 from stabilize.pipeline import analyse, helper_processes, parts, stabilize_video
 from stabilize.pipeline.source import select_video
 from stabilize.runtime import parallel
@@ -102,6 +104,15 @@ def test_helpers_measure_the_motion_of_one_process(long_clip, tmp_path, pretend_
     found = measure_in_parts(long_clip, tmp_path, lambda stage, done, total: counts.append(done))
     np.testing.assert_equal(asdict(found), asdict(alone))
     assert counts == sorted(counts) and counts[-1] == FRAMES
+
+
+def test_a_second_process_fits_the_same_motion(long_clip, pretend_cores, monkeypatch):
+    pretend_cores(1)
+    alone = analyse(long_clip, Config())
+    pretend_cores(16)
+    monkeypatch.setattr(stage_process._Connection, "is_ready", True)  # the clip would be over before it is
+    monkeypatch.setattr(camera.FieldFitter, "fit", None)  # only another process can do the work
+    np.testing.assert_equal(asdict(analyse(long_clip, Config())), asdict(alone))
 
 
 def test_the_work_of_a_helper_that_fails_is_done_without_it(long_clip, tmp_path, pretend_cores, monkeypatch):
