@@ -22,8 +22,9 @@ from stabilize.runtime.progress import FrameProgress, StageProgress
 from stabilize.storage.input_files import setting_files
 from stabilize.storage.keys import result_key
 from stabilize.storage.motion_file import fingerprint
+from stabilize.video.decode.frame_reader import FrameReader
 from stabilize.video.decode.open_input import OpenInput
-from stabilize.video.decode.reader import FrameReader, read_luma, read_rgb
+from stabilize.video.decode.reader import read_luma, read_rgb
 from stabilize.video.metadata.side_data import check_flat
 from stabilize.video.metadata.stereo import one_eye
 from stabilize.video.probe import MediaInfo

@@ -39,8 +39,9 @@ from stabilize.settings import RenderConfig
 from stabilize.settings.deprecated import deprecation_warnings
 from stabilize.video.buffers import new_frame
 from stabilize.video.decode.active_area import align_bars, within
+from stabilize.video.decode.frame_reader import FrameFormat, FrameReader
 from stabilize.video.decode.open_input import OpenInput
-from stabilize.video.decode.reader import FrameFormat, FrameReader, read_frames
+from stabilize.video.decode.reader import read_frames
 from stabilize.video.frame import Frame
 from stabilize.video.metadata.stereo import one_eye
 from stabilize.video.probe import MediaInfo

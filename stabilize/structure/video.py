@@ -17,7 +17,8 @@ from stabilize.runtime.progress import StageProgress
 from stabilize.settings import MotionConfig
 from stabilize.structure.trajectory import Trajectory, estimate_trajectory
 from stabilize.video.decode.active_area import within
-from stabilize.video.decode.reader import FrameReader, read_luma
+from stabilize.video.decode.frame_reader import FrameReader
+from stabilize.video.decode.reader import read_luma
 from stabilize.video.probe import MediaInfo
 from stabilize.video.span import Span
 

@@ -19,7 +19,7 @@ from stabilize.pipeline import analyse, helper_processes, parts, stabilize_video
 from stabilize.pipeline.source import select_video
 from stabilize.runtime import parallel
 from stabilize.storage.checkpoints import CheckpointFolder
-from stabilize.video.decode import reader
+from stabilize.video.decode import frame_reader, reader
 from stabilize.video.decode.open_input import reopen
 from stabilize.video.probe import probe
 from tests.short_clips import small_pictures
@@ -50,7 +50,7 @@ def pretend_cores(monkeypatch):
         monkeypatch.setattr(parallel, "usable_cores", lambda: count)
         monkeypatch.setattr(parallel, "_processes", processes)
 
-    monkeypatch.setattr(reader, "_PIXELS_PER_THREAD", 1000)
+    monkeypatch.setattr(frame_reader, "_PIXELS_PER_THREAD", 1000)
     monkeypatch.setattr(helper_processes, "total_memory_bytes", lambda: 32 << 30)
     return pretend
 

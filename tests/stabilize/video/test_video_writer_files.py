@@ -20,7 +20,7 @@ import pytest
 from stabilize.errors import InputError, OutputError, UsageError
 from stabilize.settings import Codec, EncodeConfig
 from stabilize.video.buffers import new_frame, plane_views
-from stabilize.video.decode import reader
+from stabilize.video.decode import frame_reader
 from stabilize.video.decode.reader import read_frames
 from stabilize.video.encode.codecs import ENCODERS
 from stabilize.video.encode.containers import CONTAINERS, default_output
@@ -333,6 +333,6 @@ def test_a_disk_that_fails_while_it_is_read_is_named(clip: Path, monkeypatch: py
     def fail(*_: Any) -> Any:
         raise OSError(errno.EIO, "Input/output error")
 
-    monkeypatch.setattr(reader, "pick_video", fail)
+    monkeypatch.setattr(frame_reader, "pick_video", fail)
     with pytest.raises(InputError, match=r"in.mp4: cannot be read \(input/output error\)"):
         copy_video(clip, clip.with_name("out.mp4"))
