@@ -9,6 +9,7 @@ from __future__ import annotations
 from localfiles.resources import total_memory_bytes
 from stabilize.batches.jobs import Job
 from stabilize.errors import StabilizeError
+from stabilize.motion.sources import CLASSICAL_SOURCES
 from stabilize.video.probe import probe
 
 BASE_BYTES = 100 << 20
@@ -25,7 +26,7 @@ def memory_bytes(job: Job) -> int:
     except StabilizeError:
         return BASE_BYTES
     per_px = BYTES_PER_PX if job.config.path.output_border == "crop" else BYTES_PER_PX_FILLED
-    network = 0 if job.config.motion.flow in {"klt", "dis"} else NETWORK_BYTES
+    network = 0 if job.config.motion.flow in CLASSICAL_SOURCES else NETWORK_BYTES
     refinement = REFINEMENT_BYTES if job.config.fuse.quality == "high" else 0
     return BASE_BYTES + geometry.width * geometry.height * per_px + network + refinement
 

@@ -11,6 +11,7 @@ from localfiles.old_names import keep_old_names
 from stabilize.config import Config
 from stabilize.core import Motion
 from stabilize.motion.parts import part_count, warm_up_pts
+from stabilize.motion.sources import CLASSICAL_SOURCES
 from stabilize.pipeline.analysis import READ_AHEAD_FRAMES, Analyser, analysis_key, duration_s
 from stabilize.pipeline.helper_processes import helper_count
 from stabilize.pipeline.resume import Workers, by_checkpoint, complete_stage
@@ -26,7 +27,6 @@ from stabilize.video.span import WHOLE
 
 # A damaged header can state any duration, and parts beyond the real end would each get an empty checkpoint.
 CHECKPOINTS_MAX, INPUT_BYTES_PER_CHECKPOINT = 1440, 2048
-HELPER_SOURCES = ("klt", "dis")  # each helper would load its own network, and a plug-in is registered only here
 
 keep_old_names(__name__)
 
@@ -58,7 +58,8 @@ def measure_in_parts(
     key = analysis_key(info, analyser.config, matches, weights_state())
     checkpoints = folder.stage("analyse", key, 1 if is_whole else _checkpoint_count(info))
     task = _AnalysisTask(analyser, checkpoints)
-    helpers = helper_count() if config.motion.flow in HELPER_SOURCES else 0
+    # Each helper would load its own network, and a plug-in is registered only in this process.
+    helpers = helper_count() if config.motion.flow in CLASSICAL_SOURCES else 0
     workers = None if is_whole else workers
     warnings = complete_stage(checkpoints, task, info.video.frames, workers, progress, helpers=helpers)
     if is_whole:

@@ -28,8 +28,9 @@ from stabilize.notes.motion import network_absent
 from stabilize.runtime.plugins import Registry
 from stabilize.settings import Device, FlowName
 
+CLASSICAL_SOURCES = ("klt", "dis")  # built in, and without a network
 # Several of these may run at once. A network uses all cores by itself, and a plug-in promises nothing.
-PARALLEL_SOURCES = ("klt", "dis", "auto")
+PARALLEL_SOURCES = (*CLASSICAL_SOURCES, "auto")
 NETWORKS = (
     *("raft-small", "raft", "pwc", "gmflow", "flownet2", "flownet2-s", "flownet2-sd", "flownet2-c"),
     *("ca-udhn", "dut", "pwc-small", "multigrid"),
