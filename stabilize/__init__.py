@@ -2,7 +2,8 @@
 
 `stabilize_video` stabilises a file. Its three stages are also available separately: `analyse` estimates the motion,
 `solve` computes the stabilised camera path, and `render` writes the video. `stabilize_frames` and `live` yield NumPy
-arrays instead of writing a file, and `batch` processes many clips. `Config` holds all settings.
+arrays instead of writing a file, and `batch` processes many clips. They take the command's options as keywords, or a
+`Config`, which holds all settings.
 
 The package is loaded lazily, when one of these names is first used.
 """
@@ -20,6 +21,7 @@ if TYPE_CHECKING:
     from stabilize.batches.run import batch
     from stabilize.config import Config
     from stabilize.notes.note import Note
+    from stabilize.options.calls import with_options
     from stabilize.path.measure import cropping_ratio, kept, shake
     from stabilize.path.whole_frame import ActiveAreaWarning, whole_frame_field
     from stabilize.pipeline import analyse, analyze, gyro_rotation, render, rotation_of, solve, stabilize_video
@@ -52,6 +54,7 @@ __all__ = [
     "stabilize_video",
     "steady_frames",
     "whole_frame_field",
+    "with_options",
 ]
 _WHERE = {
     "ActiveAreaWarning": "stabilize.path.whole_frame",
@@ -76,6 +79,7 @@ _WHERE = {
     "stabilize_video": "stabilize.pipeline",
     "steady_frames": "stabilize.streaming.arrays",
     "whole_frame_field": "stabilize.path.whole_frame",
+    "with_options": "stabilize.options.calls",
 }
 
 

@@ -33,7 +33,7 @@ def test_every_exported_function_documents_its_arguments_and_result():
     for name, function in FUNCTIONS.items():
         text, signature = inspect.getdoc(function), inspect.signature(function)
         arguments = text.partition("\nArgs:\n")[2].partition("\n\n")[0]
-        assert re.findall(r"^    (\w+): ", arguments, re.MULTILINE) == list(signature.parameters), name
+        assert re.findall(r"^    \**(\w+): ", arguments, re.MULTILINE) == list(signature.parameters), name
         assert ("\nReturns:\n" in text or "\nYields:\n" in text) == (signature.return_annotation != "None"), name
 
 

@@ -17,7 +17,7 @@ LAYERS = [
     {"errors", "notes", "core", "settings", "runtime", "kernels"},
     {"fields", "video", "nets"},
     {"motion", "path", "rendering", "gyroscope", "structure", "refinement"},
-    {"config", "storage", "reporting"},
+    {"config", "options", "storage", "reporting"},
     {"pipeline"},
     {"batches", "streaming", "tuning", "handover", "training"},
     {"cli", "__main__"},

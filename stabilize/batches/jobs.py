@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from itertools import groupby
 from pathlib import Path
-from typing import Any, Self
+from typing import Any, Self, Unpack
 
 from gyro.lens.library import folder_state
 from gyro.readers import logs_beside
@@ -24,6 +24,8 @@ from stabilize.config import Config, to_toml, with_overwrite
 from stabilize.errors import InputError, UsageError, file_errors
 from stabilize.notes import files as notes
 from stabilize.notes.note import Note
+from stabilize.options.calls import with_options
+from stabilize.options.keywords import Options
 from stabilize.storage.input_files import setting_files
 from stabilize.storage.motion_file import fingerprint
 from stabilize.video.chapters.detection import group_chapters, left_out_among
@@ -99,7 +101,13 @@ def replacing(job: Job) -> Job:
 
 
 def find_jobs(
-    sources: Sequence[Path], folder: Path, config: Config, *, note: NoteCallback | None = None, join: bool = False
+    sources: Sequence[Path],
+    folder: Path,
+    config: Config | None = None,
+    *,
+    note: NoteCallback | None = None,
+    join: bool = False,
+    **options: Unpack[Options],
 ) -> list[Job]:
     """Create the jobs of a batch from videos, folders and clip lists.
 
@@ -116,6 +124,7 @@ def find_jobs(
         note: Called with each warning or note, such as for a missing chapter or an ignored column of a clip list. It
             gets a `Note` whose string is the message alone, without "note: " in front.
         join: Whether to make one job of the chapter files of each recording, named after the first chapter.
+        **options: Options of `stabilize batch`, such as `preset="walk"`. They override `config`; see `with_options`.
 
     Returns:
         One job per clip, for `batch`.
@@ -124,6 +133,7 @@ def find_jobs(
         InputError: A source is missing, no video was found, or a list cannot be read.
         UsageError: A list is invalid, or two clips have the same output.
     """
+    config = with_options(config, **options)
     on_note = None if note is None else lambda message: note(_UnprefixedNote(message))
     jobs = clips(sources, folder, config, note=on_note)
     if _same_target(jobs):

@@ -15,6 +15,7 @@ import threading
 import time
 from collections.abc import Callable
 from contextlib import suppress
+from pathlib import Path
 from typing import BinaryIO, Literal, NamedTuple, NoReturn
 
 from localfiles import check_target
@@ -136,16 +137,21 @@ def _send(out: BinaryIO, message: Progress | Ended) -> None:
 
 
 def _stabilize(job: Job, progress: StageProgress) -> Report:
-    from stabilize.pipeline import stabilize_video
+    from stabilize.pipeline.clip import Clip
+    from stabilize.pipeline.plan import plan_run
+    from stabilize.pipeline.request import Request
+
+    def write(source: Path) -> Report:  # not `stabilize_video`, whose errors name Python's keywords
+        return Clip(plan_run(source, job.config, Request(job.target, gyro=job.gyro)), progress).write()
 
     if not job.later_chapters:
-        return stabilize_video(job.source, job.target, job.config, progress, job.gyro)
+        return write(job.source)
     from stabilize.video.chapters.joining import join
 
     with file_errors():  # before the chapters are copied
         check_target(job.target, job.videos, job.config.encode.overwrite)
     with join(job.videos, job.target.absolute().parent, progress=progress) as video:
-        return stabilize_video(video, job.target, job.config, progress, job.gyro)
+        return write(video)
 
 
 def _run(job: Job, out: BinaryIO) -> Ended:

@@ -6,6 +6,7 @@ import os
 from difflib import get_close_matches
 from functools import cache
 from importlib.util import find_spec
+from itertools import pairwise
 from typing import Annotated, Any
 
 import typer
@@ -39,11 +40,24 @@ class LazyGroup(Group):
         return None
 
     def resolve_command(self, ctx: Any, args: list[str]) -> Any:
+        if args[:1] == ["export"] and _names_video(args):  # `export` itself takes a network
+            args = ["handover", *args[1:]]
         if args and _exists(args[0]):
             return args[0], _load(args[0]), args[1:]
         if args and not args[0].startswith("-"):
             ctx.fail(f"no such command: {args[0]}{_suggestion(args[0], self.list_commands(ctx))}")
         return super().resolve_command(ctx, args)
+
+
+def _names_video(words: list[str]) -> bool:
+    """Return whether a video is among the arguments of `export`, other than as the value of one of its options."""
+    arguments = (word for before, word in pairwise(words) if before not in ("--clip", "--output", "-o"))
+    suffixes = {os.path.splitext(word)[1].lower() for word in arguments if not word.startswith("-")} - {""}
+    if not suffixes:
+        return False
+    from stabilize.batches.jobs import VIDEO_SUFFIXES
+
+    return bool(suffixes & VIDEO_SUFFIXES)
 
 
 def _suggestion(word: str, names: list[str]) -> str:

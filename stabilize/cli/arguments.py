@@ -2,22 +2,26 @@
 
 from __future__ import annotations
 
+import os
 from pathlib import Path
 from typing import Annotated
 
 import typer
 
-from stabilize.errors import UsageError
+from stabilize.errors import OutputError, UsageError
 
 Input = Annotated[Path | None, typer.Argument(metavar="IN", help="The input video.")]
+# Outputs are text, because a `Path` drops the slash that marks a new folder.
 Output = Annotated[
-    Path | None, typer.Option("--output", "-o", metavar="OUT", help="Output video (default: NAME_stabilized.EXT).")
+    str | None,
+    typer.Option("--output", "-o", metavar="OUT", help="Output video or folder (default: NAME_stabilized.EXT)."),
 ]
 MotionOutput = Annotated[
-    Path | None, typer.Option("--output", "-o", metavar="OUT", help="Motion file (default: NAME_motion.npz).")
+    str | None,
+    typer.Option("--output", "-o", metavar="OUT", help="Motion file or folder (default: NAME_motion.npz)."),
 ]
 PathOutput = Annotated[
-    Path | None, typer.Option("--output", "-o", metavar="OUT", help="Path file (default: NAME_path.npz).")
+    str | None, typer.Option("--output", "-o", metavar="OUT", help="Path file or folder (default: NAME_path.npz).")
 ]
 SavedMotion = Annotated[
     Path | None, typer.Argument(metavar="MOTION", help="Motion file from `analyze`, or a vid.stab .trf file.")
@@ -70,3 +74,29 @@ def require_video(source: Path | None) -> Path:
     if source is None:
         raise UsageError("the input video is missing (IN)")
     return source
+
+
+def names_file(output: str | None) -> bool:
+    """Return whether -o gives a file name. A folder ends with a slash, or exists and is not named like an output."""
+    from stabilize.video.encode.containers import CONTAINERS
+
+    if output is None or output.endswith(("/", os.sep)):
+        return False
+    return output == "-" or not os.path.isdir(output) or Path(output).suffix.lower() in (*CONTAINERS, ".npz")
+
+
+def output_file(output: str | None, default: Path, *, create: bool = True) -> Path:
+    """Return the file that -o names, or the default name in the folder that it names. Raises OutputError.
+
+    With `create`, a missing folder is made.
+    """
+    if output is None:
+        return default
+    if names_file(output):
+        return Path(output)
+    try:
+        if create:
+            os.makedirs(output, exist_ok=True)
+    except OSError as error:
+        raise OutputError(f"{output}: the folder cannot be created ({error.strerror})") from error
+    return Path(output) / default.name

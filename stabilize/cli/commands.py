@@ -22,6 +22,7 @@ from stabilize.cli.arguments import (
     Quiet,
     SavedMotion,
     Video,
+    output_file,
     require_video,
 )
 from stabilize.cli.capabilities import suggest_kernels
@@ -48,10 +49,10 @@ def analyse(
     source, config = require_video(source), choices.resolve()
     pictures = find_sequence([source])
     name = base_name(source, pictures)
-    target = output or name.with_name(f"{name.stem}_motion.npz")
+    target = output_file(output, name.with_name(f"{name.stem}_motion.npz"))
     with file_errors():
         check_files([choices.file, *source_files(source, pictures, config)], [target], overwrite)
-    opened = context.with_resource(video_file(source, pictures, output, config))
+    opened = context.with_resource(video_file(source, pictures, target, config))
     from stabilize.cli.progress import progress
     from stabilize.cli.summary import show_motion
     from stabilize.pipeline.analysis import measure
@@ -107,7 +108,7 @@ def solve(
         raise UsageError(f"{motion}: a .trf file has no frame size or timestamps: add --video IN")
     else:
         loaded, origin = saved.motion_of(motion, select_video(video, config), config), fingerprint(video)
-    target = output or motion.with_name(f"{motion.stem.removesuffix('_motion')}_path.npz")
+    target = output_file(output, motion.with_name(f"{motion.stem.removesuffix('_motion')}_path.npz"))
     with file_errors():
         check_files([motion, choices.file, *run_inputs(video, config, gyro)], [target], overwrite)
     with spool.use_folder_of(target), progress(not (quiet or as_json)) as step:
@@ -152,13 +153,13 @@ def render(
     pictures = find_sequence([source])
     name, codec = base_name(source, pictures), config.encode.named_codec
     shaken = name.with_name(f"{name.stem}_shaken{output_suffix(name, codec)}")
-    output = output or (shaken if inverse else default_output(name.absolute(), codec))
-    request = Request(output, "inverse" if inverse else "run", gyro=gyro, mask=mask, named=choices.named)
+    target = output_file(output, shaken if inverse else default_output(name.absolute(), codec))
+    request = Request(target, "inverse" if inverse else "run", gyro=gyro, mask=mask, named=choices.named)
     with open_source(source, pictures, config, request, [motion, path, video, choices.file], quiet=quiet) as opened:
         if inverse and path is not None:
             from stabilize.cli.inverse import shake_again
 
-            shake_again(opened[0], path, video, output, config, quiet=quiet, as_json=as_json)
+            shake_again(opened[0], path, video, target, config, quiet=quiet, as_json=as_json)
         else:
             plan, loaded, solution = saved.plan_saved(opened[0].file, config, opened[1], motion, path, quiet or as_json)
             write_clip(plan, quiet, as_json, loaded, solution, warnings=opened[0].warnings, source=opened[0].argument)
@@ -179,8 +180,10 @@ def info(
     from stabilize.video.encode.containers import default_output
 
     prepare_process()
-    opened = context.with_resource(video_file(source, find_sequence([source]), output, config))
-    target = output or default_output(opened.name.absolute(), config.encode.named_codec)
+    pictures = find_sequence([source])
+    default = default_output(base_name(source, pictures).absolute(), config.encode.named_codec)
+    target = output_file(output, default, create=False)
+    opened = context.with_resource(video_file(source, pictures, target, config))
     planned = plan(opened.file, target, config, opened.pictures.numbers if opened.pictures else ())
     if as_json:
         say_json(as_dict(planned) | ({"path": str(source)} if opened.pictures else {}))

@@ -53,7 +53,10 @@ def export(
     quiet: Quiet = False,
     as_json: Json = False,
 ) -> None:
-    """Export a neural network to ONNX, to run it without PyTorch."""
+    """Export a neural network to ONNX, to run it without PyTorch.
+
+    To export a video's stabilisation to an editor, see `stabilize handover -h`.
+    """
     _check(net, int8, clip)
     for warning in deprecation_warnings(net):
         complain(f"warning: {warning}")

@@ -188,7 +188,16 @@ class _PlainHelp:
 
 
 class Command(_PlainHelp, TyperCommand):
-    """A command of `stabilize`."""
+    """A command of `stabilize`. One that has settings also understands FFmpeg's spellings of its options."""
+
+    def parse_args(self, ctx: Any, args: list[str]) -> list[str]:
+        options: list[Any] = [one for one in self.params if one.param_type_name == "option"]
+        takes_value = {name: not one.is_flag for one in options for name in (*one.opts, *one.secondary_opts)}
+        if "--set" in takes_value and not ctx.resilient_parsing:
+            from stabilize.cli.ffmpeg_options import translate  # not for `stabilize --help`: it loads the settings
+
+            args = translate(args, takes_value)
+        return super().parse_args(ctx, args)
 
 
 class Group(_PlainHelp, TyperGroup):
@@ -198,4 +207,6 @@ class Group(_PlainHelp, TyperGroup):
         if not args and not ctx.resilient_parsing:
             typer.echo(ctx.get_help())
             raise typer.Exit(2)
+        if args[:1] == ["help"]:
+            args = [*(word for word in args if word != "help"), "--help"]
         return super().parse_args(ctx, args)

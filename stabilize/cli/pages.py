@@ -26,9 +26,9 @@ class CommandPage:
 OPTION_GROUPS = {
     "Stabilisation": "--preset --quality --smoothness --max-crop --full-frame --tripod --gyro --ignore "
     "--track-region --pin-overlays --subject --stabilize-on --strength --zoom --border --max-fill --frame --deblur",
-    "Trimming, framing and speed": "--start --end --aspect --center --output-size --scale --no-upscale --remove-bars "
-    "--speed --slow --hyperlapse --output-fps --vfr --pitch",
-    "Encoding": "--codec --crf --bitrate --encoder --encoder-preset --pix-fmt --interpolation",
+    "Trimming, framing and speed": "--start --end --duration --aspect --center --output-size --scale --no-upscale "
+    "--remove-bars --speed --slow --hyperlapse --output-fps --vfr --pitch",
+    "Encoding": "--codec --crf --bitrate --encoder --encoder-preset --pix-fmt --no-audio --interpolation",
     "Checking the result": "--preview --compare --mask",
     "Input": "--join --fps --deinterlace --active-area --stereo --eye-resolution --flat",
     "Lens and gyroscope log": "--lens --lens-correction --horizon --focal --gyro-nudge --gyro-columns --gyro-units "

@@ -17,15 +17,27 @@ from localfiles.collisions import File
 from localfiles.leftovers import temporary_folder
 from localfiles.shell import quote
 from localfiles.terminal import complain
-from stabilize.cli.arguments import Gyro, Json, Mask, Output, Overwrite, Quiet, Scheduler, require_video
+from stabilize.cli.arguments import (
+    Gyro,
+    Json,
+    Mask,
+    Output,
+    Overwrite,
+    Quiet,
+    Scheduler,
+    names_file,
+    output_file,
+    require_video,
+)
 from stabilize.cli.capabilities import suggest_kernels
 from stabilize.cli.chapters import Join, find_chapters, joined_video, search_warnings, suggest_join
 from stabilize.cli.forecast import say_forecast
 from stabilize.cli.inputs import PIPE, Input, base_name, describe, find_sequence, source_files, video_file
-from stabilize.cli.options import Choices, parse_clock, with_settings_options
+from stabilize.cli.options import Choices, with_settings_options
 from stabilize.cli.progress import duration
 from stabilize.errors import InputError, UsageError, file_errors
 from stabilize.runtime.parallel import prepare_process
+from stabilize.settings.parsing import parse_clock
 
 if TYPE_CHECKING:
     from concurrent.futures import Executor
@@ -42,8 +54,9 @@ Inputs = Annotated[
     list[Path] | None,
     typer.Argument(
         metavar="IN...",
-        help="A video, or an image sequence such as img%04d.png.\n"
-        "`-` reads standard input. Several videos or a folder run as a batch, unless --join is given.",
+        help="A video or image sequence (img%04d.png). Several videos go into the folder of -o (default: stabilized).\n"
+        "`-` reads standard input. Several videos or a folder run as a batch and keep their names, unless --join is "
+        "given.",
     ),
 ]
 NumberOfWorkers = Annotated[
@@ -84,8 +97,8 @@ def run(
     quiet: Quiet = False,
     as_json: Json = False,
 ) -> None:
-    """Stabilise a video, keeping its audio, subtitles and metadata where the container allows. Rolling shutter (jello)
-    is corrected automatically, and more accurately with a gyroscope log.
+    """Stabilise a video, keeping its audio, subtitles and metadata where possible. Rolling shutter (jello) is corrected
+    automatically, best with a gyroscope log.
     """
     config = choices.resolve()
     source = require_video(sources[0] if sources else None)
@@ -96,13 +109,14 @@ def run(
     from stabilize.pipeline.plan import plan_run
     from stabilize.pipeline.request import Request
 
-    request = Request(output, gyro=gyro, mask=mask, compare=compare, workers=workers, scheduler=scheduler)
+    target = None if output is None else Path(output)
+    request = Request(target, gyro=gyro, mask=mask, compare=compare, workers=workers, scheduler=scheduler)
     request = replace(request, cached=cached, preview=preview is not None, local_workers=scheduler is None)
     if not join and pictures is None and (len(sources or ()) > 1 or os.path.isdir(source)):
         _run_several(sources or [], config, request, choices.file, quiet=quiet, as_json=as_json)
         return
-    if output is None:
-        name = _default_output(source, pictures, config, request)
+    if not names_file(output):
+        name = output_file(output, _default_output(source, pictures, config, request))
         request = replace(request, target=name, replaces_preview=request.preview)
     with open_source(source, pictures, config, request, [choices.file], quiet=silent, chapters=chapters) as opened:
         found, request = opened

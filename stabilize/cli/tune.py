@@ -15,7 +15,7 @@ import typer
 from localfiles import check_distinct
 from localfiles.installing import install_command
 from localfiles.terminal import complain, say
-from stabilize.cli.arguments import Gyro, Input, Output, require_video
+from stabilize.cli.arguments import Gyro, Input, Output, output_file, require_video
 from stabilize.cli.options import Choices, with_settings_options
 from stabilize.errors import UsageError, file_errors
 from stabilize.runtime.parallel import prepare_process
@@ -57,7 +57,7 @@ def tune(
 
     plan = plan_run(source, config, Request(purpose="tune", gyro=gyro))
     info, config = plan.info, plan.config
-    target = output or default_output(info.path.absolute(), config.encode.named_codec)
+    target = output_file(output, default_output(info.path.absolute(), config.encode.named_codec))
     with file_errors():  # the page asks before it replaces an existing output
         check_distinct([choices.file, *run_inputs(info.path, config, gyro)], [target])
     prepare_process()

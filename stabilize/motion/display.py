@@ -5,11 +5,12 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import replace
 from functools import wraps
-from typing import Any, TypeVar
+from typing import Any, ParamSpec, TypeVar, cast
 
 from localfiles.old_names import name_today
 from stabilize.core import Motion
 
+P = ParamSpec("P")
 T = TypeVar("T")
 PLACE = 2  # of `rotation` among the arguments of `solve` after the motion, from 0
 
@@ -21,7 +22,7 @@ def displayed(motion: Motion, rotation_deg: int) -> Motion:
     return replace(motion, geometry=replace(motion.geometry, rotation=rotation_deg % 360))
 
 
-def takes_rotation(solve: Callable[..., T]) -> Callable[..., T]:
+def takes_rotation(solve: Callable[P, T]) -> Callable[P, T]:
     """Decorate `solve`: in the first version an argument `rotation` stood before `gyro`, by name or by position."""
 
     @wraps(solve)
@@ -32,6 +33,6 @@ def takes_rotation(solve: Callable[..., T]) -> Callable[..., T]:
         if "rotation" in named:
             name_today("stabilize.pipeline.solve", "rotation")
             motion = displayed(motion, named.pop("rotation"))
-        return solve(motion, *values, **named)
+        return cast("Callable[..., T]", solve)(motion, *values, **named)
 
-    return call
+    return cast("Callable[P, T]", call)

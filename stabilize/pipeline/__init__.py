@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from concurrent.futures import Executor
 from pathlib import Path
+from typing import Unpack
 
 from localfiles.old_names import keep_old_names
 from localfiles.reading import PathLike
@@ -20,6 +21,8 @@ from stabilize.gyroscope.find import candidate_logs, switched_off_notes
 from stabilize.gyroscope.horizon import horizon_notes
 from stabilize.motion.display import displayed, takes_rotation
 from stabilize.notes.note import merge_notes
+from stabilize.options.calls import takes_options, with_options
+from stabilize.options.keywords import AnalyseOptions, GyroOptions, Options, RenderOptions, SolveOptions
 from stabilize.path.measure import SolvedPath
 from stabilize.pipeline.analysis import measure
 from stabilize.pipeline.clip import Analysis, Clip, Rendering
@@ -36,7 +39,13 @@ from stabilize.video.probe import MediaInfo
 keep_old_names(__name__)
 
 
-def analyse(source: Source, config: Config | None = None, progress: StageProgress | None = None) -> Motion:
+@takes_options(AnalyseOptions)
+def analyse(
+    source: Source,
+    config: Config | None = None,
+    progress: StageProgress | None = None,
+    **options: Unpack[AnalyseOptions],
+) -> Motion:
     """Estimate the motion between consecutive frames of a video.
 
     `analyze` is the same function.
@@ -45,6 +54,7 @@ def analyse(source: Source, config: Config | None = None, progress: StageProgres
         source: Path of the video, or the `MediaInfo` that `stabilize.video.probe.probe` returned for it.
         config: Settings; None for the defaults. The sections `motion`, `decode` and `part` control the analysis.
         progress: Called as `progress(stage, done, total)`, with counts of frames.
+        **options: Options of `stabilize analyze`, such as `flow="dis"`. They override `config`; see `with_options`.
 
     Returns:
         The motion of every frame pair. It can be passed to `solve` many times, with different path settings.
@@ -60,7 +70,7 @@ def analyse(source: Source, config: Config | None = None, progress: StageProgres
         print(len(motion.timeline), "frames in", len(motion.shots), "shots")
         ```
     """
-    config = config or Config()
+    config = with_options(config, **options)
     return measure(select_video(source, config), config, progress)[0]
 
 
@@ -68,12 +78,14 @@ analyze = analyse
 
 
 @takes_rotation
+@takes_options(SolveOptions)
 def solve(
     motion: Motion,
     config: Config | None = None,
     progress: StageProgress | None = None,
     gyro: CameraRotation | None = None,
     video: MediaInfo | None = None,
+    **options: Unpack[SolveOptions],
 ) -> SolvedPath:
     """Compute the stabilised camera path from the estimated motion.
 
@@ -87,6 +99,7 @@ def solve(
         gyro: Camera rotation from `gyro_rotation`; None to use visual motion alone.
         video: The result of `stabilize.video.probe.probe` for the video. Only high quality and the solvers "stabnet"
             and "xu2018" need it, because they read the frames.
+        **options: Options of `stabilize solve`, such as `max_crop=0.1`. They override `config`; see `with_options`.
 
     Returns:
         The path, for `render`, `shake` and `cropping_ratio`. The default solver returns a `SimilarityPath`.
@@ -99,23 +112,23 @@ def solve(
 
     Example:
         ```python
-        from stabilize.config import with_settings
-
         motion = stabilize.analyse("walk.mp4")
-        path = stabilize.solve(motion, with_settings(stabilize.Config(), ["path.max_crop=0.1"]))
+        path = stabilize.solve(motion, max_crop=0.1)
         print(stabilize.cropping_ratio(path))
         ```
     """
-    config = config or Config()
+    config = with_options(config, **options)
     return refined_path(*checked_path(motion, gyro, config, progress, video), config, progress, video)
 
 
+@takes_options(GyroOptions)
 def gyro_rotation(
     source: PathLike,
     motion: Motion,
     log: PathLike | None = None,
     config: Config | None = None,
     progress: StageProgress | None = None,
+    **options: Unpack[GyroOptions],
 ) -> tuple[CameraRotation | None, tuple[str, ...]]:
     """Synchronise a gyroscope log with a video and return the camera's rotation.
 
@@ -127,6 +140,7 @@ def gyro_rotation(
         log: Path of the log. None searches for a log beside the video, then for one embedded in it.
         config: Settings; None for the defaults. The section `gyro` controls reading and synchronisation.
         progress: Called as `progress(stage, done, total)`, with counts of frames.
+        **options: Options of the log and the lens, such as `focal=900`. They override `config`; see `with_options`.
 
     Returns:
         rotation: The rotation to pass to `solve`, or None if there is no log or it does not match the video.
@@ -142,7 +156,7 @@ def gyro_rotation(
         path = stabilize.solve(motion, gyro=rotation)
         ```
     """
-    config = config or Config()
+    config = with_options(config, **options)
     rotation, notes = _synchronise(motion, source, log, config, progress)
     return rotation, (*notes, *horizon_notes(config.path, rotation))
 
@@ -161,6 +175,7 @@ def _synchronise(
     return synchronised_rotation(motion, logs, config.gyro, progress)
 
 
+@takes_options(RenderOptions)
 def render(
     source: Source,
     path: StablePath,
@@ -169,6 +184,7 @@ def render(
     progress: StageProgress | None = None,
     *,
     mask: PathLike | None = None,
+    **options: Unpack[RenderOptions],
 ) -> tuple[str, ...]:
     """Warp a video along a stabilised path and encode the result.
 
@@ -183,6 +199,7 @@ def render(
         progress: Called as `progress(stage, done, total)`, with counts of frames.
         mask: Path of a second video that shows the origin of each output pixel: white for the frame itself, grey (128)
             for neighbouring frames, and black for synthesised pixels.
+        **options: Options of `render --path`, such as `overwrite=True`. They override `config`; see `with_options`.
 
     Returns:
         Warnings for the user. Those that start with "note: " need no action.
@@ -190,7 +207,7 @@ def render(
     Raises:
         UsageError: An output is also an input, or the settings cannot be combined.
         InputError: The video cannot be read.
-        OutputError: The target cannot be written, or it exists and `encode.overwrite` is false.
+        OutputError: The target cannot be written, or it exists and `overwrite` is not set.
         MotionError: The path belongs to another video.
 
     Example:
@@ -199,11 +216,12 @@ def render(
         warnings = stabilize.render("walk.mp4", path, "rendered.mp4")
         ```
     """
-    plan = plan_run(source, config, Request(target, "render", mask=mask), path)
+    plan = plan_run(source, with_options(config, **options), Request(target, "render", mask=mask), path)
     check_files_of(plan)
     return merge_notes(Clip(plan, progress).render(path)[1])
 
 
+@takes_options(Options)
 def stabilize_video(
     source: Source,
     target: PathLike,
@@ -214,6 +232,7 @@ def stabilize_video(
     mask: PathLike | None = None,
     analysis: Analysis | None = None,
     rendering: Rendering | None = None,
+    **options: Unpack[Options],
 ) -> Report:
     """Stabilise a video file: analyse its motion, solve the camera path and render the output.
 
@@ -236,6 +255,7 @@ def stabilize_video(
             `matches` says whether point matches are needed later, and returns a `Motion` and a tuple of warnings.
         rendering: Replaces the rendering. It is called as `rendering(info, solution, target, config, progress)`, with
             the path in `solution.path`, and returns a tuple of warnings.
+        **options: Options of `stabilize run`, such as `preset="walk"`. They override `config`; see `with_options`.
 
     Returns:
         The results of the run: shake before and after, cropping ratio, timings and warnings.
@@ -244,18 +264,18 @@ def stabilize_video(
         UsageError: An output is also an input, the settings cannot be combined, or they need a library or a lens
             profile that is missing.
         InputError: The video cannot be read.
-        OutputError: The target cannot be written, or it exists and `encode.overwrite` is false.
+        OutputError: The target cannot be written, or it exists and `overwrite` is not set.
         MotionError: No motion can be estimated.
         SolveError: No path satisfies the crop limit.
         GyroError: `gyro` or the lens profile in the settings cannot be read.
 
     Example:
         ```python
-        report = stabilize.stabilize_video("walk.mp4", "walk_stabilized.mp4")
+        report = stabilize.stabilize_video("walk.mp4", "walk_stabilized.mp4", preset="walk", max_crop=0.1)
         print(report.shake_after.shift_percent, report.cropping_ratio, report.warnings)
         ```
     """
-    plan = plan_run(source, config, Request(target, gyro=gyro, mask=mask))
+    plan = plan_run(source, with_options(config, **options), Request(target, gyro=gyro, mask=mask))
     return Clip(plan, progress, analysis=analysis).write(rendering)
 
 

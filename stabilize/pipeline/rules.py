@@ -115,7 +115,7 @@ def quality_conflict(config: Config, stereo: bool | None) -> str | None:
         (config.render.hyperlapse is not None, "smooths frames that --hyperlapse skips: remove one of them"),
         (stereo, "would change the depth of 3-D video: remove it, or add --stereo off"),
         (not (fuse.wobble_limit and fuse.wobble_s), "corrects wobble: set fuse.wobble_limit and fuse.wobble_s above 0"),
-        (stereo is None, "reads the frames again: give the video with --video, or video= in Python"),
+        (stereo is None, "reads the frames again: give the video with --video"),
     )
     return next((message for applies, message in rules if applies), None)
 

@@ -12,6 +12,7 @@ from localfiles.old_names import positional_fields
 from stabilize.settings.deprecated import DEPRECATED_NETWORKS
 from stabilize.settings.schema import SettingError, Settings, about, brief
 from stabilize.settings.values import (
+    CODEC_ALIASES,
     DEVICES,
     BackendName,
     Between,
@@ -227,7 +228,12 @@ class EncodeConfig(Settings):
 
     codec: Annotated[
         Codec | None,
-        about("h264, hevc, av1, vp9, prores or ffv1.", "--codec", none="the input's codec, if possible"),
+        about(
+            "h264, hevc, av1, vp9, prores or ffv1.",
+            "--codec",
+            none="the input's codec, if possible",
+            aliases=CODEC_ALIASES,
+        ),
     ] = None
     crf: Annotated[
         Annotated[float, Meta(ge=0, le=63)] | None,
@@ -274,6 +280,7 @@ class EncodeConfig(Settings):
             "the codec.",
         ),
     ] = "software"
+    no_audio: Annotated[bool, about("Leave out the audio tracks.", "--no-audio")] = False
 
     @property
     def named_codec(self) -> Codec | None:

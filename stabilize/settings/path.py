@@ -195,7 +195,7 @@ class PathConfig(Settings):
     max_crop: Annotated[
         KeyedCrop,
         about(
-            "Limit the crop to this fraction of the width; 0.1 keeps at least 90 % of it.",
+            "Limit the crop to this fraction of the width; 0.1 or 10% keeps at least 90 % of it.",
             "--max-crop",
             metavar="FRACTION",
             details="It may vary over time, as keyframes SECONDS:VALUE.",

@@ -40,6 +40,7 @@ def about(  # noqa: PLR0917
     old_option: str = "",
     names: Mapping[str, str] | None = None,
     deprecated: tuple[str, ...] = (),
+    aliases: Mapping[str, str] | None = None,
 ) -> Meta:
     """Return the annotation that describes a setting.
 
@@ -58,11 +59,12 @@ def about(  # noqa: PLR0917
         names: Stored value -> the standard name that is shown and accepted for it. The stored value does not change,
             because released programs and saved files rely on it.
         deprecated: Values that are accepted but not shown.
+        aliases: Another program's name for a value, in lower case -> the value. It is accepted but not shown.
     """
     shown = {"unit": unit, "none": none, "choices": dict(choices or {}), "names": dict(names or {})}
     extra: dict[str, Any] = shown | {"summary": text, "details": details, "option": option, "old_option": old_option}
     extra |= {"metavar": metavar, "plugins": plugins, "suffix": suffix, "separator": separator}
-    extra["deprecated"] = deprecated
+    extra |= {"deprecated": deprecated, "aliases": dict(aliases or {})}
     whole = f"{text} {details}".strip()
     return Meta(description=whole, extra=extra, extra_json_schema={k: v for k, v in shown.items() if v})
 
@@ -104,21 +106,43 @@ def _hints(kind: Any) -> dict[str, Any]:
 def checked(value: Any, hint: Any, name: str, typed: str | None = None) -> Any:
     """Convert `value` to the annotated type: integers become float, lists tuples. Raises SettingError.
 
-    Choices are lower case, so a text that is refused is tried again in lower case.
+    Choices are lower case, so a text that is refused is tried again in lower case. Aliases are resolved, and a
+    fraction may be a percentage.
     `typed` is the text of the option that the value was parsed from. The error then uses the syntax of options.
     """
     if isinstance(value, Settings):
         return value  # checked on construction
     if isinstance(value, str) and _is_plugin_or_file(value, hint):
         return value
-    is_miscased = isinstance(value, str) and not _accepts(hint, value)
+    meant = value
+    if isinstance(value, str) and not _accepts(hint, value):
+        meant = _extra(hint).get("aliases", {}).get(value.lower(), value.lower())
+    if isinstance(value, str | list | tuple) and _is_fraction(hint):
+        meant = _without_percentages(meant)
     try:
-        result = msgspec.convert(value.lower() if is_miscased else value, hint)
+        result = msgspec.convert(meant, hint)
     except (msgspec.ValidationError, OverflowError) as error:
-        raise SettingError(_wrong_keyframe(value, hint, name) or _wrong_value(value, hint, name, typed)) from error
+        raise SettingError(_wrong_keyframe(meant, hint, name) or _wrong_value(value, hint, name, typed)) from error
     if isinstance(result, tuple) and not _are_increasing(result):
         raise SettingError(f"{name}: needs 1 to {MAX_KEY_FRAMES} keyframes with increasing times")
     return next((stored for stored, name in _extra(hint).get("names", {}).items() if name == result), result)
+
+
+def _is_fraction(hint: Any) -> bool:
+    limits = [getattr(note, "le", None) for kind in kinds(hint) for note in getattr(kind, "__metadata__", ())]
+    return any(limit is not None and limit <= 1 for limit in limits)
+
+
+def _without_percentages(value: Any) -> Any:
+    """Replace "10%" by 0.1, in a value or in the values of its keyframes."""
+    if not isinstance(value, list | tuple):
+        return _percentage(value)
+    return [[p[0], _percentage(p[1])] if isinstance(p, list | tuple) and len(p) == 2 else p for p in value]
+
+
+def _percentage(value: Any) -> Any:
+    found = NUMBER_AS_TEXT.fullmatch(value) if isinstance(value, str) else None
+    return float(f"{found[1].replace(',', '.')}e-2") if found and found[2] else value  # 0.7 / 100 is not 0.007
 
 
 def _wrong_value(value: Any, hint: Any, name: str, typed: str | None) -> str:
@@ -170,9 +194,7 @@ def _number_hint(value: Any, hint: Any) -> str:
     number = value if found is None else float(found[1].replace(",", "."))
     if not isinstance(number, int | float):
         return _comma_hint(value, hint) if isinstance(value, str) else ""
-    limits = [getattr(note, "le", None) for kind in kinds(hint) for note in getattr(kind, "__metadata__", ())]
-    is_share = any(limit is not None and limit <= 1 for limit in limits)
-    if is_share and (1 < number <= 100 or (found is not None and found[2])):
+    if _is_fraction(hint) and (1 < number <= 100 or (found is not None and found[2])):
         return f"; it is a fraction: {number:g} % is {number / 100:g}"
     return "" if found is None else f"; write {number:g}"
 

@@ -87,6 +87,29 @@ BackendName: TypeAlias = Literal["cpu", "torch", "cuda"]
 Device: TypeAlias = Literal["auto", "cpu", "cuda", "mps"]
 DEVICES = {"auto": "CUDA if available, else the CPU", "cpu": "the CPU", "cuda": "an NVIDIA GPU", "mps": "Apple Metal"}
 Codec: TypeAlias = Literal["h264", "hevc", "av1", "vp9", "prores", "ffv1"]
+CODEC_ALIASES = {
+    alias: codec
+    for codec, aliases in {
+        "h264": "libx264 x264 h.264 avc",
+        "hevc": "libx265 x265 h.265 h265",
+        "av1": "libsvtav1 svt-av1",
+        "vp9": "libvpx-vp9",
+        "prores": "prores_ks",
+    }.items()
+    for alias in aliases.split()
+}
+X26X_PRESETS = (
+    "ultrafast",
+    "superfast",
+    "veryfast",
+    "faster",
+    "fast",
+    "medium",
+    "slow",
+    "slower",
+    "veryslow",
+    "placebo",
+)
 EncoderName: TypeAlias = Literal[
     "software", "auto", "nvenc", "qsv", "amf", "videotoolbox",
     "h264_nvenc", "hevc_nvenc", "av1_nvenc", "h264_qsv", "hevc_qsv", "av1_qsv", "h264_amf", "hevc_amf", "av1_amf",

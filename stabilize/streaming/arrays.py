@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
 from fractions import Fraction
 from itertools import chain
-from typing import Any, Literal, NamedTuple
+from typing import Any, Literal, NamedTuple, Unpack
 
 import cv2
 import numpy as np
@@ -17,6 +17,8 @@ from localfiles.reading import PathLike
 from stabilize.config import Config, with_settings
 from stabilize.core import Float, FrameGeometry, UInt8
 from stabilize.errors import UsageError
+from stabilize.options.calls import takes_options, with_options
+from stabilize.options.keywords import FrameOptions, LiveOptions
 from stabilize.pipeline.clip import Clip
 from stabilize.pipeline.plan import plan_run
 from stabilize.pipeline.request import Request
@@ -51,6 +53,7 @@ class StabilizedFrame(NamedTuple):
 
 
 @takes_old_keywords
+@takes_options(LiveOptions)
 def live(
     frames: Iterable[UInt8],
     config: Config | None = None,
@@ -58,6 +61,7 @@ def live(
     look_ahead: int = 30,
     fps: float = 30.0,
     rotations: Iterable[Float | None] | None = None,
+    **options: Unpack[LiveOptions],
 ) -> Iterator[UInt8]:
     """Stabilise frames as they arrive, from a webcam or any other iterable.
 
@@ -73,6 +77,7 @@ def live(
         rotations: Gyroscope data, one item per frame: the rotation vector (3,) since the previous frame, in radians
             about the camera's axes (x right, y down, z forward), or None where it is unknown. This needs the focal
             length, `gyro.focal_px`.
+        **options: Options of `stabilize live`, such as `max_crop=0.1`. They override `config`; see `with_options`.
 
     Yields:
         One stabilised uint8 image per input frame, with the same channels.
@@ -93,11 +98,11 @@ def live(
             print(frame.shape)
         ```
     """
-    config = with_settings(without_offline_settings(config or Config()), [f"path.look_ahead={look_ahead}"])
+    config = with_settings(without_offline_settings(with_options(config, **options)), [f"path.look_ahead={look_ahead}"])
     if not 0 < fps < np.inf:
         raise UsageError(f"fps must be above 0, not {fps}: give the nominal rate if the camera reports none")
     if rotations is not None and config.gyro.focal_px is None:
-        raise UsageError("gyroscope rotations need the focal length: set gyro.focal_px")
+        raise UsageError("gyroscope rotations need the focal length: give it in pixels as `focal` (gyro.focal_px)")
     known: dict[int, Float | None] = {}
     rest = _frames(frames, rotations, known)
     if (first := next(rest, None)) is None:
@@ -111,6 +116,7 @@ def live(
         yield frame.planes[0]
 
 
+@takes_options(FrameOptions)
 def stabilize_frames(
     source: PathLike | Iterable[UInt8],
     config: Config | None = None,
@@ -118,6 +124,7 @@ def stabilize_frames(
     gyro: PathLike | None = None,
     pixels: Pixels = "rgb",
     fps: float = 30.0,
+    **options: Unpack[FrameOptions],
 ) -> Iterator[StabilizedFrame]:
     """Stabilise a video and yield its frames as arrays, without writing a file.
 
@@ -132,6 +139,7 @@ def stabilize_frames(
         pixels: "rgb" or "bgr" for shape (h, w, 3), "gray" for (h, w), or "native" for a tuple of planes in the video's
             own pixel format and stored orientation. Only for a video file.
         fps: Frame rate of an iterable `source`, in frames per second.
+        **options: Options of `stabilize run`, except those of encoding. They override `config`; see `with_options`.
 
     Yields:
         The timestamp and image of each output frame.
@@ -149,13 +157,15 @@ def stabilize_frames(
             print(time_s, image.shape)
         ```
     """
+    config = with_options(config, **options)
     if not isinstance(source, str | bytes | os.PathLike):
         if gyro is not None or pixels not in ("rgb", "native"):
             raise UsageError("the arguments gyro and pixels need a video file as the source")
-        for number, picture in enumerate(live(source, config, look_ahead=min(round(fps), LOOK_AHEAD_MAX), fps=fps)):
+        look_ahead = min(round(fps), LOOK_AHEAD_MAX) if options.get("look_ahead") is None else config.path.look_ahead
+        for number, picture in enumerate(live(source, config, look_ahead=look_ahead, fps=fps)):
             yield StabilizedFrame(number / fps, picture)
         return
-    config = without_idle_networks(config or Config())
+    config = without_idle_networks(config)
     clip, first = Clip(plan_run(os.fsdecode(source), config, Request(gyro=gyro))), None
     convert = _converter(clip.info, pixels)
     renderer = FrameRenderer(clip.info, clip.solution.path, clip.config.render)

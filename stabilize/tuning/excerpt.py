@@ -12,7 +12,7 @@ from stabilize.core import Motion, Timeline
 from stabilize.core.matches import no_matches
 from stabilize.fields.rotation import CameraRotation
 from stabilize.path.measure import SolvedPath
-from stabilize.pipeline import solve
+from stabilize.pipeline.solving import checked_path, refined_path
 from stabilize.settings.keyframes import values_at
 
 SHOWN_S = 3.0
@@ -29,7 +29,8 @@ def frames_around(timeline: Timeline, frame: int) -> slice:
 def solve_excerpt(motion: Motion, rotation: CameraRotation | None, config: Config, frames: slice) -> SolvedPath:
     """The path of these frames alone. Raises like `pipeline.solve`."""
     part, rotation = slice_motion(motion, rotation, frames)
-    return solve(part, shift_keyframes(config, motion.timeline.time_at(frames.start)), None, rotation)
+    config = shift_keyframes(config, motion.timeline.time_at(frames.start))
+    return refined_path(*checked_path(part, rotation, config, None, None), config, None, None)
 
 
 def slice_motion(

@@ -66,6 +66,7 @@ SECTIONS: dict[str, dict[str, str]] = {
         "encode.crf": "Quality (CRF)",
         "encode.bitrate": "Bit rate",
         "encode.preset": "Encoder preset",
+        "encode.no_audio": "Leave out the audio",
         "encode.pix_fmt": "Pixel format",
     },
     "Motion analysis and solver": {

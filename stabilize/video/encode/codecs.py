@@ -14,6 +14,7 @@ from stabilize.notes import output as output_notes
 from stabilize.notes.note import Note
 from stabilize.settings import EncodeConfig
 from stabilize.settings.output import BIT_RATE_MAX
+from stabilize.settings.values import X26X_PRESETS
 from stabilize.video.encode.containers import Container, suffix_for
 from stabilize.video.frame import PixelLayout
 from stabilize.video.metadata.colour import FULL_RANGE
@@ -21,8 +22,6 @@ from stabilize.video.metadata.side_data import Hdr
 from stabilize.video.pixel_formats import LAYOUTS
 from stabilize.video.probe import VideoInfo
 
-_FAST_PRESETS = ("ultrafast", "superfast", "veryfast", "faster", "fast")
-_X26X_PRESETS = (*_FAST_PRESETS, "medium", "slow", "slower", "veryslow", "placebo")
 _FALLBACK_CODECS = (
     "h264",
     "av1",
@@ -94,8 +93,8 @@ class Encoder:
 ENCODERS: dict[str, Encoder] = {
     e.codec: e
     for e in (
-        Encoder("h264", "libx264", 18, "medium", _X26X_PRESETS, even_sizes=True, tags=_X26X_TAGS, sitings=_ALL_SITINGS),
-        Encoder("hevc", "libx265", 20, "medium", _X26X_PRESETS, even_sizes=True, tags=_X26X_TAGS, sitings=_ALL_SITINGS),
+        Encoder("h264", "libx264", 18, "medium", X26X_PRESETS, even_sizes=True, tags=_X26X_TAGS, sitings=_ALL_SITINGS),
+        Encoder("hevc", "libx265", 20, "medium", X26X_PRESETS, even_sizes=True, tags=_X26X_TAGS, sitings=_ALL_SITINGS),
         Encoder(
             "av1",
             "libsvtav1",

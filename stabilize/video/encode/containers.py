@@ -81,6 +81,8 @@ class Container:
     """Whether it stores audio timestamps. Without them, audio starts with the video."""
     early_header: bool = False
     """Whether its header is written before the first audio packet, as in an MP4 recording whose audio begins late."""
+    no_audio: bool = False
+    """Whether the user asked to leave out the audio."""
 
     @property
     def is_matroska(self) -> bool:
@@ -280,6 +282,8 @@ class TrackPlan:
     """Codec that it is converted to; "": it is not."""
     note: str = ""
     """A short `Note`, if the change is expected and needs no action; "": any change deserves a warning."""
+    is_requested: bool = False
+    """Whether the user asked for the change, which then needs no message."""
 
     @property
     def is_lost(self) -> bool:
@@ -293,6 +297,9 @@ def check_tracks(info: MediaInfo, container: Container) -> list[TrackPlan]:
     has_plain_audio = any(track.kind == "audio" and track.tag != _SPATIAL_AUDIO for track in info.tracks)
     for track in info.tracks:
         if track.index == info.video.index:
+            continue
+        if track.kind == "audio" and container.no_audio:
+            checked.append(TrackPlan(track, "--no-audio is set", is_requested=True))
             continue
         reason, codec, note = refusal(track, container), "", ""
         if track.kind == "data" and track.tag in _AUXILIARY_DATA:

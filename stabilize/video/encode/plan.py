@@ -40,7 +40,7 @@ def plan_output(
     config = config or EncodeConfig()
     size = size or (info.video.width, info.video.height)
     check_output_size(size)
-    container = container_of(target)
+    container = replace(container_of(target), no_audio=config.no_audio)
     info = _on_ticks(info) if container.time_base == 0 else info
     software = choose_encoding(software_settings(config), info.video, container, size, target_bit_rate(config, info))
     plan = OutputPlan(info, Path(target), size, container, software, config.overwrite, warnings=())

@@ -70,7 +70,7 @@ class TrackCopy:
         self._packets = packets
 
     def _warn(self, plan: TrackPlan, warning: Note) -> None:
-        if not plan.note:  # else the note of the output plan has it
+        if not (plan.note or plan.is_requested):  # a note is part of the output plan
             self.warnings.append(warning)
 
     def _add(self, stream: Any, track: Track) -> None:

@@ -14,6 +14,7 @@ import stabilize
 from stabilize.cli.boundary import run
 from stabilize.config import Config, load_config, with_settings
 from stabilize.errors import UsageError
+from stabilize.options.advice import with_keywords
 from stabilize.video.buffers import frame_to_ndarray
 from stabilize.video.decode.reader import read_frames
 from tests.short_clips import small_pictures, write_small
@@ -147,7 +148,8 @@ def test_same_error_before_any_work(entry_points, clip, settings, named, monkeyp
         del entry_points["arrays"]  # it warns instead: tests/released/test_programs_of_0_2.py
     errors = {name: call(clip, settings).error for name, call in entry_points.items()}
     assert named in errors["video"]
-    assert errors == dict.fromkeys(entry_points, errors["video"])
+    in_python = with_keywords(errors["video"])
+    assert errors == {name: in_python if name in ("python", "arrays") else errors["video"] for name in entry_points}
 
 
 def test_printed_settings_give_the_same_frame_rate_in_python(clip, tmp_path, capsys):

@@ -121,7 +121,7 @@ def test_a_share_of_0_is_as_without_a_lens(clip: Path, tmp_path: Path) -> None:
 def test_a_lens_that_nothing_tells_is_asked_for_before_any_work(clip: Path, tmp_path: Path) -> None:
     analysed: list[str] = []
     config = Config(path=PathConfig(lens_correction=1), gyro=GyroConfig(focal_px=F_PX))
-    with pytest.raises(UsageError, match=r"--lens-correction needs .* --lens"):
+    with pytest.raises(UsageError, match=r"lens_correction. needs .* `lens`"):
         stabilize_video(clip, tmp_path / "out.mkv", config, lambda stage, *_: analysed.append(stage))
     assert not analysed and not (tmp_path / "out.mkv").exists()
 

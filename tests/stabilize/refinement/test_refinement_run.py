@@ -74,9 +74,9 @@ def test_a_run_reads_the_frames_only_once_between_analysis_and_rendering(clip, t
     ("setting", "reason"),
     [
         ("path.solver=online", "default solver"),
-        ("render.hyperlapse=4", "--hyperlapse"),
+        ("render.hyperlapse=4", "hyperlapse"),
         ("fuse.wobble_limit=0", "above 0"),
-        ("path.zoom=static", "--video"),
+        ("path.zoom=static", "`video`"),
     ],
 )
 def test_what_high_quality_cannot_do_is_refused(motion, setting, reason):

@@ -170,15 +170,15 @@ PINNING = replace(Config(), render=RenderConfig(pin_overlays=True))
 @pytest.mark.parametrize(
     ("settings", "named"),
     [
-        ({"path": {"aspect": "9:16"}}, "--aspect"),
-        ({"path": {"frame": "expand"}}, "--frame expand"),
-        ({"render": {"slow": 2}}, "--slow"),
+        ({"path": {"aspect": "9:16"}}, "aspect"),
+        ({"path": {"frame": "expand"}}, "frame=.expand"),
+        ({"render": {"slow": 2}}, "slow"),
         ({"decode": {"stereo": "sbs"}}, "stereo"),
     ],
 )
 def test_conflicts_are_refused_before_the_analysis(settings, named, tmp_path):
     stages = []
-    with pytest.raises(UsageError, match=f"--pin-overlays is not possible with .*{named}"):
+    with pytest.raises(UsageError, match=f"pin_overlays=True is not possible with .*{named}"):
         config = updated(PINNING, settings)
         stabilize.stabilize_video(CLIPS / "handheld.mp4", tmp_path / "out.mp4", config, lambda *at: stages.append(at))
     assert stages == [] and list(tmp_path.iterdir()) == []
