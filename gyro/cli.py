@@ -95,12 +95,27 @@ def _file_facts(path: Path, options: ReadOptions) -> dict[str, object]:
         readout = None if lens.readout_s is None else f"{lens.readout_s * 1000:.5g} ms"
         return {"source": str(path), "format": "lens profile", "readout": readout, "lens": lens_text(lens)}
     try:
-        return log_facts(read_log(path, options))
+        log = read_log(path, options)
     except TooFewSamplesError as error:
         stated = error.stated
         if stated is None or not (stated.camera or stated.camera_lens or len(stated.time_s)):
             raise
-        return log_facts(replace(stated, notes=(*stated.notes, str(error))))
+        log = replace(stated, notes=(*stated.notes, str(error)))
+    return log_facts(replace(log, notes=(*log.notes, *_truncation_notes(path))))
+
+
+def _truncation_notes(path: Path) -> tuple[str, ...]:
+    """FFmpeg ends a truncated MP4 like a complete one, so the readers of embedded logs do not notice."""
+    if not path.is_file():
+        return ()
+    with file_errors(), path.open("rb") as file:
+        if file.read(8)[4:] != b"ftyp":
+            return ()
+        from localfiles.videos import is_mp4_truncated  # late: it loads FFmpeg
+
+        file.seek(0)
+        is_truncated = is_mp4_truncated(file, path.stat().st_size)
+    return ("the video is truncated, so its log may end early; copy the file again",) if is_truncated else ()
 
 
 def log_facts(log: GyroLog) -> dict[str, object]:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 from pathlib import Path
-from typing import Any
+from typing import Any, BinaryIO
 
 import av
 
@@ -75,3 +75,17 @@ def check_size(width: int, height: int, path: PathLike) -> None:
     if not (0 < width <= MAX_SIDE and 0 < height <= MAX_SIDE and width * height <= MAX_PIXELS):
         limit = f"{MAX_SIDE} px per side and {MAX_PIXELS >> 20} megapixels"
         raise ReadError(f"{path}: the frame size {width}x{height} is not supported (the limit is {limit})")
+
+
+def is_mp4_truncated(file: BinaryIO, size: int) -> bool:
+    """Return whether an MP4 of `size` bytes ends inside its media data. A trailer, such as a phone's, may follow."""
+    position = 0
+    while len(header := file.read(16)) >= 8:
+        length = int.from_bytes(header[:4], "big")
+        length = int.from_bytes(header[8:], "big") if length == 1 else length
+        if length < 8:  # 0: the box extends to the end of the file
+            return False
+        if position + length > size:
+            return header[4:8] in (b"mdat", b"moof")
+        position = file.seek(position + length)
+    return False

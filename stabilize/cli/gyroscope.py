@@ -12,6 +12,7 @@ import typer
 
 from gyro import cli as logs
 from gyro.cli import AccelOpt, ColumnsOpt, FormatOpt, LogArg, OverwriteOpt, TimeOpt, UnitOpt
+from localfiles.shell import quote
 
 # The library is imported inside the functions, so that --help is fast.
 if TYPE_CHECKING:
@@ -87,7 +88,8 @@ def export(  # noqa: PLR0917
         typer.Option("--output", "-o", help="Output file: .gcsv for the log, .csv or .json for camera orientations."),
     ],
     video: Annotated[
-        Path | None, typer.Option("--video", help="Export one orientation per frame of this video, in camera axes.")
+        Path | None,
+        typer.Option("--video", help="For .csv and .json: one orientation per frame of this video, in camera axes."),
     ] = None,
     columns: ColumnsOpt = None,
     gyro_units: UnitOpt = None,
@@ -108,6 +110,9 @@ def export(  # noqa: PLR0917
 
     if output.suffix.lower() not in (".gcsv", ".csv", ".json"):
         raise UsageError(f"{output}: unsupported output format; use .gcsv, .csv or .json")
+    if video is not None and output.suffix.lower() == ".gcsv":
+        command = f"stabilize handover {quote(video)} --gyro {quote(log)} -o {quote(output)}"
+        raise UsageError(f"--video applies only to .csv and .json; for a .gcsv on the video's clock, run: {command}")
     inputs = [*log_files(log), *([video, *folder_profiles(None)] if video else [])]
     logs.check_output(output, inputs, overwrite)
     gyro_log = read_log(log, logs.read_options(columns, gyro_units, accel_units, time_unit, log_format))

@@ -11,6 +11,7 @@ from collections.abc import Callable
 from typing import BinaryIO
 
 from localfiles.reading import PathLike
+from localfiles.videos import is_mp4_truncated
 from stabilize.errors import InputError
 from stabilize.video.y4m import FRAME, LINE_BYTES_MAX, parse_header, plain_frame
 
@@ -74,20 +75,6 @@ def _is_avi_truncated(file: BinaryIO, size: int) -> bool:
     return False
 
 
-def _is_mp4_truncated(file: BinaryIO, size: int) -> bool:
-    """Check the top-level boxes with media data. Other bytes may follow them, such as a phone's trailer."""
-    position = 0
-    while len(header := file.read(16)) >= 8:
-        length = int.from_bytes(header[:4], "big")
-        length = int.from_bytes(header[8:], "big") if length == 1 else length
-        if length < 8:  # 0: the box extends to the end of the file
-            return False
-        if position + length > size:
-            return header[4:8] in (b"mdat", b"moof")
-        position = file.seek(position + length)
-    return False
-
-
 def _is_ts_truncated(file: BinaryIO, size: int) -> bool:
     """Check whether the file ends inside a packet."""
     for length, sync in _TS_LAYOUTS:
@@ -126,7 +113,7 @@ def _is_y4m_truncated(file: BinaryIO, size: int) -> bool:
 _CHECKS: dict[str, Callable[[BinaryIO, int], bool]] = {
     "matroska": _is_matroska_truncated,
     "avi": _is_avi_truncated,
-    "mov": _is_mp4_truncated,
+    "mov": is_mp4_truncated,
     "mpegts": _is_ts_truncated,
     "ogg": _is_ogg_truncated,
     "yuv4mpegpipe": _is_y4m_truncated,

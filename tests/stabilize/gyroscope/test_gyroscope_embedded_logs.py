@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import re
+import shlex
 import shutil
 from dataclasses import replace
 from functools import partial
@@ -162,3 +163,26 @@ def test_wrong_conventions_are_corrected_or_rejected(tmp_path, write, capture):
         assert with_log < without + 0.03, name
         assert rotation is not None or [note.kind for note in notes] == ["gyro_unused"], name
         assert rotation is None or name in ("none", "a second")  # too little can be seen to correct them
+
+
+def test_info_refuses_a_vr180_video_as_run_does(tmp_path):
+    words = [str(real("camm_vr180_mesh.mp4")), "-o", str(tmp_path / "out.mp4")]
+    assert run(["info", *words]) == run(["run", *words]) == 3
+    assert run(["info", *words, "--flat"]) == 0
+
+
+def test_gyro_info_notes_a_truncated_video(tmp_path, capsys):
+    data = real("camm_pixelxl.mp4").read_bytes()
+    for size in (len(data), len(data) * 2 // 3):
+        (tmp_path / "clip.mp4").write_bytes(data[:size])
+        assert run(["gyro", "info", str(tmp_path / "clip.mp4"), "--json"]) == 0
+        notes = json.loads(capsys.readouterr().out)["note"]
+        assert any("truncated" in note for note in notes) == (size < len(data))
+
+
+def test_gyro_export_names_the_command_that_writes_a_synchronised_gcsv(tmp_path, capsys):
+    video, target = str(clip(tmp_path, "camm")), tmp_path / "out.gcsv"
+    assert run(["gyro", "export", video, "--video", video, "-o", str(target)]) == 2
+    assert not target.exists()
+    assert run(shlex.split(capsys.readouterr().err.partition("run: stabilize ")[2])) == 0
+    assert target.exists()

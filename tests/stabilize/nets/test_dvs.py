@@ -192,5 +192,5 @@ def test_without_the_published_weights_the_command_that_gets_them_is_named(
 def test_the_published_weights_do_not_run_without_flow(handheld_motion: Motion) -> None:
     from stabilize.pipeline import solve
 
-    with pytest.raises(UsageError, match="need optical flow: use solver=.dvs."):
+    with pytest.raises(UsageError, match=r"need optical flow: use solver=.dvs."):
         solve(handheld_motion, with_settings(Config(), ["path.solver=dvs-gyro", "gyro.focal_px=520"]))

@@ -82,7 +82,7 @@ def test_later_frames_change_nothing(motion: Motion, look_ahead: int) -> None:
 
 
 def test_a_full_frame_is_refused() -> None:
-    with pytest.raises(UsageError, match="solver=.least-squares"):
+    with pytest.raises(UsageError, match=r"solver=.least-squares"):
         solve(_shaken(9), with_settings(Config(), ["path.solver=online", "path.border=fill"]))
 
 

@@ -193,5 +193,5 @@ def test_a_camera_that_reports_no_frame_rate_is_refused() -> None:
 
 
 def test_high_quality_is_refused_for_arrays() -> None:
-    with pytest.raises(UsageError, match="quality=.high. is not possible with live video"):
+    with pytest.raises(UsageError, match=r"quality=.high. is not possible with live video"):
         next(stabilize.live([np.zeros((64, 64), np.uint8)], with_settings(Config(), ["fuse.quality=high"])))
