@@ -47,6 +47,8 @@ nav:
       - Live video: live.md
       - High quality: high-quality.md
       - Rolling shutter: rolling-shutter.md
+      - Horizon lock and lens correction: horizon.md
+      - Deblurring: deblurring.md
       - People and other subjects: people.md
       - Black bars and overlays: overlays.md
       - Reframing: reframing.md
@@ -57,7 +59,8 @@ nav:
       - Exporting to editors: editors.md
       - Split recordings: chapters.md
       - Resuming an interrupted run: resume.md
-      - Batches and clusters: clusters.md
+      - Batches and CSV lists: batches.md
+      - Workers and clusters: clusters.md
       - Hardware acceleration: hardware.md
   - Measuring quality:
       - Metrics: metrics.md
