@@ -63,8 +63,9 @@ samples: $(STAMP)  ## regenerate the sample clips, with their logs and ground tr
 site: $(STAMP)  ## build the documentation site into site/, without the network
 	$(PY) -m mkdocs build --quiet
 
-gallery: $(STAMP)  ## regenerate the animations of the README and the gallery
+gallery: $(STAMP)  ## regenerate the animations and screenshots of the README and the gallery
 	$(PY) -m benchmarks.gallery
+	$(PY) -m benchmarks.screenshots
 
 clean:
 	rm -rf .venv out site build dist *.egg-info tests/.generated stabilize/kernels/*.so stabilize/kernels/*.pyd
