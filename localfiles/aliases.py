@@ -144,6 +144,19 @@ OLD_NAMES: Mapping[str, Mapping[str, Today]] = {
     },
     "stabilize.rendering.stereo": {"check_eyes": Today("stabilize.pipeline.legacy:check_eyes")},
     "stabilize.rendering.fill.mask": {"check_mask": Today("stabilize.pipeline.legacy:check_mask")},
+    "stabilize.rendering.warp.size": _renamed(
+        shaped="with_output_aspect",
+        reframed="reframed_geometry",
+        shown_part="source_region",
+        planned_part="planned_source_region",
+        kept_size="cropped_size",
+        resized="resize_frame",
+    ),
+    "stabilize.rendering.warp.siting": _renamed(siting_of="chroma_siting", between_nodes="node_intervals"),
+    "stabilize.rendering.warp.extrapolated_field": _renamed(OpenField="ExtrapolatedField", read="sample_grid"),
+    "stabilize.rendering.warp.tiles": _renamed(
+        lay="warp_and_blend", mix="blend_frame", tiles="covering_tiles", at_pixels="nodes_to_pixels"
+    ),
     "stabilize.streaming.arrays": {"solved": Today("stabilize.pipeline.legacy:solved")},
     "stabilize.streaming.arrays.live": _renamed(turns="rotations"),
     "stabilize.pipeline.solve": {
@@ -356,7 +369,7 @@ OLD_MODULES: Mapping[str, str] = {
     "stabilize.rendering.neighbour_flow": "stabilize.rendering.fill.residual_flow",
     "stabilize.rendering.network_fill": "stabilize.rendering.fill.networks",
     "stabilize.rendering.network_view": "stabilize.rendering.frames.network_view",
-    "stabilize.rendering.open_field": "stabilize.rendering.warp.open_field",
+    "stabilize.rendering.open_field": "stabilize.rendering.warp.extrapolated_field",
     "stabilize.rendering.overlay_mattes": "stabilize.rendering.overlays.mattes",
     "stabilize.rendering.overlay_shapes": "stabilize.rendering.overlays.shapes",
     "stabilize.rendering.people": "stabilize.rendering.fill.people",

@@ -10,7 +10,7 @@ import numpy as np
 
 from stabilize.core import Float, Float32, StablePath, WarpField
 from stabilize.fields.grid import node_positions, sample
-from stabilize.rendering.warp.siting import between_nodes
+from stabilize.rendering.warp.siting import node_intervals
 
 Size = tuple[int, int]  # (width, height) in px
 HALF = (0.5, 0.5)
@@ -66,8 +66,8 @@ def inverse_map(forward: Float) -> Float:
 def at_pixels(nodes: Float | Float32, size: Size) -> Float32:
     """A map's values (2, height, width) at the centres of the pixels of a picture."""
     values = np.moveaxis(nodes, 2, 0).astype(np.float32)
-    left, across = between_nodes(nodes.shape[1], size[0], 0, 0)
-    top, down = between_nodes(nodes.shape[0], size[1], 0, 0)
+    left, across = node_intervals(nodes.shape[1], size[0], 0, 0)
+    top, down = node_intervals(nodes.shape[0], size[1], 0, 0)
     wide = values[..., left] + across * np.diff(values, axis=2)[..., left]
     return np.asarray(wide[:, top] + down[:, None] * np.diff(wide, axis=1)[:, top])
 

@@ -17,7 +17,7 @@ from stabilize.pipeline.preview import is_preview
 from stabilize.pipeline.request import Request
 from stabilize.pipeline.rules import check_rules
 from stabilize.pipeline.source import Source, inspect_video
-from stabilize.rendering.warp.size import planned_part, planned_size, planned_window
+from stabilize.rendering.warp.size import planned_size, planned_source_region, planned_window
 from stabilize.settings import Border
 from stabilize.storage.checkpoints import OUTPUT_STAGE, saved_stages
 from stabilize.video.decode.active_area import check_area
@@ -72,7 +72,7 @@ def plan_run(source: Source, config: Config | None, request: Request, saved: Sta
     info = replace(part_of(whole, config.part), is_previewed=request.replaces_preview)
     video, path, render = info.video, config.path, config.render
     if saved is None:
-        window = planned_window(planned_part(video, path, render), path, render)
+        window = planned_window(planned_source_region(video, path, render), path, render)
         border, reshaped = path.output_border, path.frame == "expand" or any(window)
         eye = one_eye(video).geometry
         excluded_blocks(eye, picture_size(eye, config.motion), config.motion)  # refuses regions that do not fit

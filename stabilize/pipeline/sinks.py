@@ -20,7 +20,7 @@ from stabilize.rendering.fill.mask import mask_writer
 from stabilize.rendering.renderer import FrameRenderer
 from stabilize.rendering.side_by_side import check_side_by_side, write_side_by_side
 from stabilize.rendering.warp.backends import open_backend
-from stabilize.rendering.warp.size import planned_window, plans_bars, scaled_size, shown_part
+from stabilize.rendering.warp.size import planned_window, plans_bars, scaled_size, source_region
 from stabilize.runtime.progress import StageProgress
 from stabilize.settings import EncodeConfig, RenderConfig
 from stabilize.storage.input_files import run_inputs
@@ -125,7 +125,7 @@ def write_comparison(plan: RunPlan, progress: StageProgress | None) -> None:
     request, path, render, video = plan.request, plan.config.path, plan.config.render, plan.info.video
     assert request.target is not None and request.compare is not None
     with_bars = plans_bars(video, path, render)
-    eye = shown_part(video, with_bars)
+    eye = source_region(video, with_bars)
     size = packed_size(scaled_size(eye, render, planned_window(eye, path, render)), video.stereo)
     report = (lambda done: progress("compare", min(done, video.frames), video.frames)) if progress else None
     info = within(plan.info, NO_BARS) if with_bars else plan.info

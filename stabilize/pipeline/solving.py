@@ -37,7 +37,7 @@ from stabilize.pipeline.analysis import motion_look_ahead
 from stabilize.pipeline.online import window_camera
 from stabilize.pipeline.rules import check_quality, pinning_conflict, quality_conflict
 from stabilize.pipeline.tracking_notes import overlay_notes, untracked_warnings
-from stabilize.rendering.warp.size import reframed, shaped
+from stabilize.rendering.warp.size import reframed_geometry, with_output_aspect
 from stabilize.reporting.evidence import evidence, subject_shake
 from stabilize.reporting.solution import Solution, timed
 from stabilize.reporting.tracking import tracking_of
@@ -143,9 +143,9 @@ def solved_path(
     refine: Refine | None = None,
 ) -> SolvedPath:
     """Solve the path once, without the check. Only `refine` applies the corrections of `--quality high`."""
-    config = replace(config, path=shaped(config.held_path, config.render, motion.geometry))
+    config = replace(config, path=with_output_aspect(config.held_path, config.render, motion.geometry))
     if motion.geometry.bars:
-        motion = replace(motion, geometry=reframed(motion.geometry, config.path))
+        motion = replace(motion, geometry=reframed_geometry(motion.geometry, config.path))
     file = None if video is None else video.path
     rotation, correction = _camera_rotation(motion, config, gyro, file), None
     fields = None if gyro is None else rotation_fields(gyro, motion.mesh_shape)

@@ -33,7 +33,14 @@ from stabilize.rendering.retiming.schedule import (
 )
 from stabilize.rendering.stereo import both_eyes, restored_together
 from stabilize.rendering.warp.backends import Warp, open_backend
-from stabilize.rendering.warp.size import keeps_bars, kept_size, scaled_geometry, scaled_size, shown_part, window_size
+from stabilize.rendering.warp.size import (
+    cropped_size,
+    keeps_bars,
+    scaled_geometry,
+    scaled_size,
+    source_region,
+    window_size,
+)
 from stabilize.runtime.parallel import cores, map_in_order, prefetch
 from stabilize.settings import RenderConfig
 from stabilize.settings.deprecated import deprecation_warnings
@@ -260,7 +267,7 @@ class _Scaled:
 def _scaled(info: MediaInfo, path: StablePath, config: RenderConfig) -> _Scaled:
     geometry, stereo = path.geometry, info.video.stereo
     with_bars = keeps_bars(geometry, config) and not any(path.margin)
-    video = shown_part(within(info, geometry.bars).video, with_bars)
+    video = source_region(within(info, geometry.bars).video, with_bars)
     window = path.margin if min(path.margin) < 0 else (0, 0)
     size, shown = scaled_size(video, config, window), window_size(video, config, window)
     framing = bar_layout(geometry, video.layout, size, with_bars) if geometry.bars else None
@@ -269,7 +276,7 @@ def _scaled(info: MediaInfo, path: StablePath, config: RenderConfig) -> _Scaled:
         path = path.resized(scaled_geometry(geometry, area_size))
         form = (*packed_size(size, stereo), video.layout) if framing is None else None
     if config.no_enlarge and path.border == "crop":
-        shown = kept_size(shown, float(path.width_share.min()))
+        shown = cropped_size(shown, float(path.width_share.min()))
     elif not any(window):
         shown = _with_margin(size, path)
     return _Scaled(packed_size(shown, stereo), path, form, framing)

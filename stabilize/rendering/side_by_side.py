@@ -8,7 +8,7 @@ import numpy as np
 
 from localfiles.reading import PathLike
 from stabilize.core.geometry import NO_BARS
-from stabilize.rendering.warp.size import resized
+from stabilize.rendering.warp.size import resize_frame
 from stabilize.runtime.parallel import prefetch
 from stabilize.runtime.progress import FrameProgress
 from stabilize.settings import EncodeConfig
@@ -62,7 +62,7 @@ def write_side_by_side(  # noqa: PLR0917
         for done, (left, right) in enumerate(zip(before, after, strict=False), start=1):
             out = new_frame(right.layout, *both, right.pts, right.duration)
             places = (0, half[axis == 0]) if video.rotation in INPUT_FIRST else (half[axis == 0], 0)
-            for frame, place in zip((resized(active_part(left, bars), inner), right), places, strict=True):
+            for frame, place in zip((resize_frame(active_part(left, bars), inner), right), places, strict=True):
                 _put(frame, out, half, (place * axis, place * (1 - axis)), black)
             writer.write(out)
             if progress:

@@ -27,7 +27,7 @@ from stabilize.rendering.frames.window import Window
 from stabilize.rendering.retiming.scene_motion import FLOW_MIN_PX
 from stabilize.rendering.retiming.schedule import Slot
 from stabilize.rendering.warp.backends import Warp
-from stabilize.rendering.warp.open_field import read
+from stabilize.rendering.warp.extrapolated_field import sample_grid
 from stabilize.runtime.parallel import THREADS_MAX, Shared
 from stabilize.settings import Device
 from stabilize.video.frame import Frame
@@ -86,7 +86,7 @@ def _levelled(field: WarpField, disparity: Float32, size: tuple[int, int]) -> Wa
     source_px, aside = (on_grid(values, node_grid(size)) for values in (field.source_px, aside))
     scale = np.array(disparity.shape[1::-1], np.float32) / np.array(size, np.float32)
     x, y = np.moveaxis((source_px + np.float32(0.5)) * scale - np.float32(0.5), 2, 0)
-    return WarpField(source_px + read(disparity, x, y) * np.float32(0.5) * aside)
+    return WarpField(source_px + sample_grid(disparity, x, y) * np.float32(0.5) * aside)
 
 
 def restored_together(composer: Composer, packing: Packing, device: Device) -> Composer:

@@ -33,12 +33,12 @@ from stabilize.rendering.overlays.bars import BarLayout, bar_layout
 from stabilize.rendering.warp.backends import Warp, open_backend
 from stabilize.rendering.warp.size import (
     keeps_bars,
-    planned_part,
+    planned_source_region,
     planned_window,
-    reframed,
+    reframed_geometry,
     scaled_geometry,
     scaled_size,
-    shaped,
+    with_output_aspect,
 )
 from stabilize.runtime.parallel import prefetch
 from stabilize.streaming.turns import Turns
@@ -76,13 +76,13 @@ def planned_frames(
     Without `fixed_size`, frames that the plan does not resize keep their own size when that changes.
     """
     config, video = plan.config, plan.info.video
-    shown = planned_part(video, config.path, config.render)
+    shown = planned_source_region(video, config.path, config.render)
     size = scaled_size(shown, config.render, planned_window(shown, config.path, config.render))
     is_resized = fixed_size or plan.size != (shown.width, shown.height)
     return steady_frames(
         frames,
         video.time_base,
-        replace(config, path=shaped(config.held_path, config.render, video.geometry)),
+        replace(config, path=with_output_aspect(config.held_path, config.render, video.geometry)),
         pixel_aspect=float(video.sample_aspect_ratio),
         siting=video.colour.chroma_location,
         rotation=video.rotation,
@@ -128,7 +128,7 @@ def steady_frames(
         assert first is not None
         whole = FrameGeometry(*own_size, pixel_aspect, rotation)
         geometry = whole.inside(given_bars(config.decode, whole, first.layout) if bars is None else bars)
-        with_bars = keeps_bars(reframed(geometry, config.path), config.render)
+        with_bars = keeps_bars(reframed_geometry(geometry, config.path), config.render)
         scaled = size or (own_size if with_bars else (geometry.width, geometry.height))
         framing = bar_layout(geometry, first.layout, scaled, with_bars)
         shown = geometry if size is None else scaled_geometry(geometry, framing.area_size)

@@ -17,7 +17,7 @@ from stabilize.rendering.fill.layers import on_grid
 from stabilize.rendering.frames.matching import SourceFrame
 from stabilize.rendering.frames.rgb import change
 from stabilize.rendering.warp.backends import Warp
-from stabilize.rendering.warp.tiles import corners_px, lay, resample
+from stabilize.rendering.warp.tiles import corners_px, resample, warp_and_blend
 from stabilize.video.frame import Frame
 
 CROSSOVER = 2  # the network's image is kept up to 1/2 of its resolution; resampling has weakened the octave above
@@ -46,7 +46,7 @@ def add_detail(
     total = (1 - np.sum(weights, axis=0)).clip(0)
     for one, weight in zip(sources, weights, strict=True):
         total = total + weight
-        lay(one.source.frame, _source_px(one), weight / np.maximum(total, np.float32(1e-3)), sharp, warp)
+        warp_and_blend(one.source.frame, _source_px(one), weight / np.maximum(total, np.float32(1e-3)), sharp, warp)
     size = max(2, reduced[0] // CROSSOVER), max(2, reduced[1] // CROSSOVER)
     soft, smooth = (_low_pass(one, size, border, warp) for one in (sharp, out))
     change(smooth, soft, sharp)
@@ -60,7 +60,7 @@ def _low_pass(frame: Frame, size: tuple[int, int], border: Float32, warp: Warp) 
     planes = zip(frame.planes, shapes, strict=True)
     small = tuple(cv2.resize(plane, shape[1::-1], interpolation=cv2.INTER_AREA) for plane, shape in planes)
     soft = _copy(frame)
-    lay(Frame(frame.pts, frame.layout, small), corners_px(size), border, soft, warp)
+    warp_and_blend(Frame(frame.pts, frame.layout, small), corners_px(size), border, soft, warp)
     return soft
 
 

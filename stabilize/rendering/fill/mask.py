@@ -18,7 +18,7 @@ from stabilize.rendering.compose import Composer
 from stabilize.rendering.frames.window import Window
 from stabilize.rendering.retiming.schedule import Slot
 from stabilize.rendering.warp.backends import Warp
-from stabilize.rendering.warp.tiles import at_pixels
+from stabilize.rendering.warp.tiles import nodes_to_pixels
 from stabilize.settings import EncodeConfig
 from stabilize.video.encode.containers import container_of
 from stabilize.video.encode.writer import VideoWriter
@@ -63,14 +63,14 @@ def with_masks(composer: Composer, masks: dict[int, Frame]) -> Composer:
 
 def _levels(weights: Float32, size: tuple[int, int]) -> UInt8:
     """From the weights (rows, cols, 2) of the frame itself and of all frames."""
-    own, filmed = np.moveaxis(at_pixels(weights, size) >= SHARE_MIN, 2, 0)
+    own, filmed = np.moveaxis(nodes_to_pixels(weights, size) >= SHARE_MIN, 2, 0)
     return np.where(own, OWN, np.where(filmed, NEIGHBOURS, MADE_UP)).astype(np.uint8)
 
 
 def _levels_of_one(field: WarpField, source_size: tuple[int, int], size: tuple[int, int]) -> UInt8:
     """Where a frame alone is read between its pixels, without any of the border around them."""
     centre = (np.array(source_size, np.float32) - 1) / 2
-    inside = np.abs(at_pixels(field.source_px, size) - centre) <= centre + ROUNDING_PX
+    inside = np.abs(nodes_to_pixels(field.source_px, size) - centre) <= centre + ROUNDING_PX
     return np.where(inside.all(axis=2), OWN, MADE_UP).astype(np.uint8)
 
 

@@ -21,7 +21,7 @@ from stabilize.rendering.frames.matching import SourceFrame
 from stabilize.rendering.frames.window import Window
 from stabilize.rendering.retiming.schedule import Slot
 from stabilize.rendering.warp.backends import Warp
-from stabilize.rendering.warp.tiles import SHARE_MIN, corners_px, lay
+from stabilize.rendering.warp.tiles import OPACITY_MIN, corners_px, warp_and_blend
 from stabilize.video.frame import Frame
 
 NEAR_STEPS = (1, 2, 3, 4, 6, 8)  # frames from a frame to the nearest neighbours that are looked at, either way
@@ -103,7 +103,7 @@ def _lay_neighbours(layer: Layer, known: Float32, out: Frame, warp: Warp) -> Flo
         known = known + new
         beside = cv2.dilate(laid.seen, BESIDE) * fit  # lest something else shows between two nodes at its edge
         share = np.divide(new, known, out=beside, where=known > 0)
-        lay(laid.source.frame, laid.source_px, share, out, warp)
+        warp_and_blend(laid.source.frame, laid.source_px, share, out, warp)
     return known
 
 
@@ -195,7 +195,7 @@ def most_useful(neighbours: Sequence[Candidate], missing: Float32, least: float)
 
 def fill_rest(out: Frame, known: Float32, share: Float32, warp: Warp) -> None:
     """Inpaint `out` in place from where it is `known`, with opacity `share`. Both are (rows, cols), from 0 to 1."""
-    if share.max() <= SHARE_MIN:
+    if share.max() <= OPACITY_MIN:
         return
     rows, cols = known.shape
     planes = []
@@ -207,7 +207,7 @@ def fill_rest(out: Frame, known: Float32, share: Float32, warp: Warp) -> None:
         weight = cv2.resize(known, size, interpolation=cv2.INTER_AREA)
         filled = spread(small.reshape(*shape[:2], -1).astype(np.float32), weight.astype(np.float32))
         planes.append(np.rint(filled).astype(plane.dtype).reshape(shape))
-    lay(Frame(out.pts, out.layout, tuple(planes)), corners_px((cols, rows)), share, out, warp)
+    warp_and_blend(Frame(out.pts, out.layout, tuple(planes)), corners_px((cols, rows)), share, out, warp)
 
 
 def _inner(seen: Float32) -> Float32:

@@ -28,7 +28,7 @@ from stabilize.rendering.frames.rgb import as_frame, as_rgb, levels_of
 from stabilize.rendering.frames.window import Window
 from stabilize.rendering.retiming.schedule import Slot
 from stabilize.rendering.warp.backends import Warp
-from stabilize.rendering.warp.tiles import corners_px, lay
+from stabilize.rendering.warp.tiles import corners_px, warp_and_blend
 from stabilize.settings import Device, FillNet
 from stabilize.video.frame import Frame
 
@@ -71,7 +71,7 @@ def completed(composer: Composer, complete: Complete, multiple: int = 1) -> Comp
                 result = complete(View(window, slot, path, levels, size, picture))
             filled = result if isinstance(result, Filled) else Filled(result)
             made, border = as_frame(filled.picture, levels, out), 1 - weights[..., 0]
-            lay(made, corners_px(made.size), border, out, warp)
+            warp_and_blend(made, corners_px(made.size), border, out, warp)
             if filled.sources and size != frame.size:
                 add_detail(filled.sources, made.size, border, out, warp)
         return weights

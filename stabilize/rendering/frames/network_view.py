@@ -15,7 +15,7 @@ from stabilize.rendering.frames.matching import SourceFrame
 from stabilize.rendering.frames.rgb import Levels, as_rgb
 from stabilize.rendering.frames.window import Window
 from stabilize.rendering.retiming.schedule import Slot
-from stabilize.rendering.warp.tiles import at_pixels
+from stabilize.rendering.warp.tiles import nodes_to_pixels
 from stabilize.settings import Device
 
 
@@ -39,7 +39,7 @@ class View:
     def source_px(self, source: SourceFrame) -> Float32:
         """(h, w, 2) where each pixel of the output is found in it."""
         scale = np.array(self.size, np.float32) / np.array(source.frame.size, np.float32)
-        places = at_pixels(self.path.field(source.index, self.slot.time_s).source_px, self.picture.shape[1::-1])
+        places = nodes_to_pixels(self.path.field(source.index, self.slot.time_s).source_px, self.picture.shape[1::-1])
         return np.asarray((places + np.float32(0.5)) * scale - np.float32(0.5), np.float32)
 
     def shown(self, source: SourceFrame) -> Float32:

@@ -19,7 +19,7 @@ from stabilize.rendering.frames.matching import Matching, SourceFrame
 from stabilize.rendering.frames.window import Window
 from stabilize.rendering.retiming.schedule import Slot
 from stabilize.rendering.warp.backends import Warp
-from stabilize.rendering.warp.size import resized
+from stabilize.rendering.warp.size import resize_frame
 from stabilize.video.decode.active_area import active_part, align_bars
 from stabilize.video.decode.bar_detection import BLACK_MAX
 from stabilize.video.frame import Frame, PixelLayout
@@ -43,7 +43,7 @@ class BarLayout:
 
     def area(self, frame: Frame) -> Frame:
         """Return the active area of a decoded frame, scaled."""
-        return resized(active_part(frame, self.input_bars), self.area_size)
+        return resize_frame(active_part(frame, self.input_bars), self.area_size)
 
     def surround(self, whole: Frame, out: Frame) -> None:
         """Fill the bars of an output frame whose active area is complete, from the decoded frame."""
@@ -51,7 +51,9 @@ class BarLayout:
         if not bars:
             return
         rows, cols = bars.slices(out.size)
-        for source, plane, layout in zip(resized(whole, out.size).planes, out.planes, out.layout.planes, strict=True):
+        for source, plane, layout in zip(
+            resize_frame(whole, out.size).planes, out.planes, out.layout.planes, strict=True
+        ):
             left, start_x, stop_x, right = _limits(cols, bars.rim[0::2], out.size[0], layout.width_shift)
             top, start_y, stop_y, bottom = _limits(rows, bars.rim[1::2], out.size[1], layout.height_shift)
             for bar in (np.s_[:top], np.s_[bottom:], np.s_[top:bottom, :left], np.s_[top:bottom, right:]):

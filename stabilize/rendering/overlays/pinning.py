@@ -23,7 +23,7 @@ from stabilize.rendering.overlays.mattes import Mattes, ReadFrames
 from stabilize.rendering.overlays.shapes import grown, matte_size
 from stabilize.rendering.retiming.schedule import Slot
 from stabilize.rendering.warp.backends import Warp
-from stabilize.rendering.warp.tiles import corners_px, lay, mix
+from stabilize.rendering.warp.tiles import blend_frame, corners_px, warp_and_blend
 from stabilize.video.frame import Frame
 
 FRINGE_PX = 2  # of the matte, around an overlay: chroma, ringing and the interpolation kernel reach so far
@@ -53,9 +53,9 @@ def with_pinned_overlays(composer: Composer, path: StablePath, read: ReadFrames)
         share = np.asarray(cv2.blur(np.pad(matte, (0, 1), "edge").astype(np.float32), (2, 2)), np.float32)  # at nodes
         _erase(window, slot, path, out, warp, mattes, share)
         if frame.size == out.size:
-            mix(frame, share, out)
+            blend_frame(frame, share, out)
         else:
-            lay(frame, corners_px(frame.size), share, out, warp)
+            warp_and_blend(frame, corners_px(frame.size), share, out, warp)
         return weights
 
     def warnings() -> tuple[Note, ...]:
@@ -101,7 +101,9 @@ def _erase(  # noqa: PLR0917
         seen = _shows_scene(mattes.of(best.source), size, on_grid(laid.source_px, grid))
         new = (1 - known) * wanted * seen * on_grid(fit[..., None], grid)[..., 0]
         known = known + new
-        lay(best.source.frame, laid.source_px, np.asarray(new / np.maximum(known, 1e-6), np.float32), out, warp)
+        warp_and_blend(
+            best.source.frame, laid.source_px, np.asarray(new / np.maximum(known, 1e-6), np.float32), out, warp
+        )
     fill_rest(out, known, 1 - known, warp)
 
 

@@ -23,7 +23,7 @@ from stabilize.rendering.frames.matching import SourceFrame
 from stabilize.rendering.frames.window import Window
 from stabilize.rendering.retiming.schedule import Slot
 from stabilize.rendering.warp.backends import Warp
-from stabilize.rendering.warp.tiles import lay
+from stabilize.rendering.warp.tiles import warp_and_blend
 from stabilize.video.frame import Frame
 
 REACH_FRAMES = 4  # from a frame to the sharp ones, either way
@@ -98,7 +98,7 @@ def _sharpen(own: Place, sides: tuple[Place, Place], way: float, out: Frame, war
         weight = weight * cv2.blur(cv2.erode(one.seen, EDGE), EDGE.shape)
     share = np.asarray(weight / 2, np.float32)  # of each; the second covers some of the first
     for side, flow, part in zip(sides, flows, (share / (1 - share), share), strict=True):
-        lay(side.source.frame, _along(side, flow), part, out, warp)
+        warp_and_blend(side.source.frame, _along(side, flow), part, out, warp)
 
 
 def _flow(first: Float32, second: Float32) -> Float32:

@@ -24,8 +24,8 @@ from stabilize.rendering.frames.window import Window
 from stabilize.rendering.retiming.scene_motion import SceneMotion, moving_at, scene_motion
 from stabilize.rendering.retiming.schedule import Slot
 from stabilize.rendering.warp.backends import Warp
-from stabilize.rendering.warp.open_field import OpenField, read
-from stabilize.rendering.warp.tiles import at_pixels, mix
+from stabilize.rendering.warp.extrapolated_field import ExtrapolatedField, sample_grid
+from stabilize.rendering.warp.tiles import blend_frame, nodes_to_pixels
 from stabilize.runtime.parallel import Shared
 from stabilize.settings import Between, Device, RenderConfig
 from stabilize.video.buffers import new_frame
@@ -42,7 +42,7 @@ SCENES_HELD = 4  # pairs of frames between which pictures are made at a time, at
 class Scene:
     """What moves between two frames; the same for all pictures in between."""
 
-    fields: tuple[OpenField, OpenField]
+    fields: tuple[ExtrapolatedField, ExtrapolatedField]
     """Of both frames, in an output whose camera stands still half way."""
     motion: SceneMotion
     """In a small picture of that output."""
@@ -98,7 +98,7 @@ def _by_flow() -> Make:
             moved = WarpField(field.source_px(places + np.float32(part) * way_px))
             shown.append(composer.fill(one, moment.slot, _path_with(path, one, moved), picture, warp))
             seen.append(weight * (place(one.centre, moved, grid).seen + BEYOND))
-        mix(pictures[1], seen[1] / (seen[0] + seen[1]), out)
+        blend_frame(pictures[1], seen[1] / (seen[0] + seen[1]), out)
         return shown[0]
 
     return make
@@ -109,16 +109,18 @@ def _scene(moment: Moment, size: tuple[int, int]) -> Scene:
     half_way_s = sum(one.centre.time_s for one in moment.sides) / 2
     fields = [moment.path.field(one.centre.index, half_way_s) for one in moment.sides]
     first, second = (_view(one.centre, field, size) for one, field in zip(moment.sides, fields, strict=True))
-    return Scene((OpenField.of(fields[0], size), OpenField.of(fields[1], size)), scene_motion(first, second))
+    return Scene(
+        (ExtrapolatedField.of(fields[0], size), ExtrapolatedField.of(fields[1], size)), scene_motion(first, second)
+    )
 
 
 def _view(source: SourceFrame, field: WarpField, size: tuple[int, int]) -> UInt8:
     """The luma that a frame shows in a small picture of the output, in 8-bit levels."""
     small, factor = levels(source.frame, FLOW_PX), max(1.0, max(size) / FLOW_PX)
-    grid = at_pixels(field.source_px, (max(1, round(size[0] / factor)), max(1, round(size[1] / factor))))
+    grid = nodes_to_pixels(field.source_px, (max(1, round(size[0] / factor)), max(1, round(size[1] / factor))))
     scale = np.array(small.shape[::-1], np.float32) / np.array(source.frame.size, np.float32)
     x, y = np.moveaxis((grid + np.float32(0.5)) * scale - np.float32(0.5), 2, 0)
-    return np.asarray(read(small[..., None], x, y)[..., 0].clip(0, 255), np.uint8)
+    return np.asarray(sample_grid(small[..., None], x, y)[..., 0].clip(0, 255), np.uint8)
 
 
 def _read_at(moving: Float32, places_px: Float32, size: tuple[int, int]) -> tuple[Float32, Float32]:
@@ -126,7 +128,7 @@ def _read_at(moving: Float32, places_px: Float32, size: tuple[int, int]) -> tupl
     rows, cols = moving.shape[:2]
     px_per_sample = np.array(size, np.float32) / np.array([cols, rows], np.float32)
     x, y = np.moveaxis((places_px + np.float32(0.5)) / px_per_sample - np.float32(0.5), 2, 0)
-    found = read(moving, x, y)
+    found = sample_grid(moving, x, y)
     return np.asarray(found[..., :2] * px_per_sample, np.float32), found[..., 2]
 
 
@@ -152,7 +154,7 @@ def _by_network(name: Between, device: Device) -> tuple[Make, int]:
         with alone:
             made = interpolate(seen, moment.share)
         blended = as_frame(first * np.float32(1 - moment.share) + second * np.float32(moment.share), levels, out)
-        mix(frames[1], np.full((2, 2), moment.share, np.float32), out)
+        blend_frame(frames[1], np.full((2, 2), moment.share, np.float32), out)
         change(out, blended, as_frame(made, levels, out))
         return shown[0]
 

@@ -12,9 +12,9 @@ from stabilize.runtime.plugins import Registry
 from stabilize.settings import RenderConfig
 from stabilize.video.frame import Frame
 
-# Fill the planes of the second frame from the first, as the field says. Several threads may call it at once.
+# Warps the first frame by the field into the planes of the second. Several threads may call it at once.
 Warp = Callable[[Frame, WarpField, Frame], None]
-# A backend is made for settings and a chroma siting (FFmpeg's name of the location, by default left).
+# A backend is opened with the settings and a chroma siting (FFmpeg's name of the location, by default left).
 Backend = Callable[[RenderConfig, str], Warp]
 BACKENDS: Registry[Backend] = Registry("stabilize.renderers", {"cpu": CpuWarp, "torch": TorchWarp, "cuda": cuda_warp})
 

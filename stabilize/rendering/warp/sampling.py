@@ -1,4 +1,4 @@
-"""Sub-pixel sampling of one plane; each way is a plain function in `SAMPLERS`.
+"""Sub-pixel sampling of one plane; each interpolation method is a function in `SAMPLERS`.
 
 OpenCV 5's remap uses exact coordinates for LINEAR and CUBIC, but rounds those of LANCZOS4 to 1/32 px. The lanczos
 sampler therefore doubles the plane with the Lanczos kernel, at whose fixed quarter-pixel phases nothing is rounded, and
@@ -18,7 +18,7 @@ from stabilize.video.frame import Plane
 
 
 class Band(NamedTuple):
-    """Some rows of an output plane, and where each of their samples (rows, width) is read in the source plane."""
+    """A band of rows of an output plane, with the source coordinates (rows, width) of its samples."""
 
     rows: slice
     x: Float32
@@ -29,36 +29,39 @@ Sampler = Callable[[Plane, Iterable[Band], Plane], None]
 
 
 def _remap(source: Plane, x: Float32, y: Float32, out: Plane, interpolation: int) -> None:
-    done = cv2.remap(source, x, y, interpolation, dst=out, borderMode=cv2.BORDER_REPLICATE)
-    if done is not out and not np.shares_memory(done, out):  # OpenCV declined the buffer, as it may
-        np.copyto(out, done.reshape(out.shape))
+    result = cv2.remap(source, x, y, interpolation, dst=out, borderMode=cv2.BORDER_REPLICATE)
+    if result is not out and not np.shares_memory(result, out):  # OpenCV may allocate its own buffer
+        np.copyto(out, result.reshape(out.shape))
 
 
 def bilinear(source: Plane, bands: Iterable[Band], out: Plane) -> None:
-    """Fast and soft. OpenCV's is exact for one channel, but not for the two of NV12: those are read apart."""
+    """Sample bilinearly, which is fast and soft.
+
+    OpenCV is exact for one channel but not for the two of NV12, so those are sampled separately.
+    """
     channels = [np.ascontiguousarray(c) for c in np.moveaxis(source, 2, 0)] if source.ndim == 3 else []
     for rows, x, y in bands:
         if channels:
-            out[rows] = np.dstack([_read(channel, x, y) for channel in channels])
+            out[rows] = np.dstack([_remap_bilinear(channel, x, y) for channel in channels])
         else:
             _remap(source, x, y, out[rows], cv2.INTER_LINEAR)
 
 
-def _read(source: Plane, x: Float32, y: Float32) -> Plane:
+def _remap_bilinear(source: Plane, x: Float32, y: Float32) -> Plane:
     return np.asarray(cv2.remap(source, x, y, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE))
 
 
 def bicubic(source: Plane, bands: Iterable[Band], out: Plane) -> None:
-    """Keys' kernel with a = -0.75."""
+    """Sample with Keys' cubic kernel, a = -0.75."""
     for rows, x, y in bands:
         _remap(source, x, y, out[rows], cv2.INTER_CUBIC)
 
 
 def lanczos(source: Plane, bands: Iterable[Band], out: Plane) -> None:
-    """Sharpest, and about four times as slow as bicubic."""
-    double = cv2.resize(source, (source.shape[1] * 2, source.shape[0] * 2), interpolation=cv2.INTER_LANCZOS4)
+    """Sample with the Lanczos kernel, which is the sharpest and about four times as slow as bicubic."""
+    upsampled = cv2.resize(source, (source.shape[1] * 2, source.shape[0] * 2), interpolation=cv2.INTER_LANCZOS4)
     for rows, x, y in bands:
-        _remap(double, x * 2 + np.float32(0.5), y * 2 + np.float32(0.5), out[rows], cv2.INTER_CUBIC)
+        _remap(upsampled, x * 2 + np.float32(0.5), y * 2 + np.float32(0.5), out[rows], cv2.INTER_CUBIC)
 
 
 SAMPLERS: dict[str, Sampler] = {"bilinear": bilinear, "bicubic": bicubic, "lanczos": lanczos}

@@ -1,4 +1,4 @@
-"""The size of the output, and a path for frames that are scaled to it when they are read."""
+"""Compute the output size from the settings, and scale frames and their geometry to it."""
 
 from __future__ import annotations
 
@@ -21,24 +21,24 @@ from stabilize.video.probe import VideoInfo
 from stabilize.video.stereo_packing import packed_size
 
 SIZE_PATTERN = re.compile(r"(\d{1,5})?x(\d{1,5})?")
-EVEN_PX, ROUNDING_PX = 2, 1e-6  # every pixel format and encoder takes even sizes
-DISTORTION_MAX = 0.01  # of the picture's shape, by rounding
+EVEN_PX, ROUNDING_PX = 2, 1e-6  # every pixel format and encoder accepts even sizes
+DISTORTION_MAX = 0.01  # the relative change of the aspect ratio that rounding may cause
 
 
-def shaped(path: PathConfig, config: RenderConfig, geometry: FrameGeometry) -> PathConfig:
-    """The settings of the path, with the shape that --output-size gives the output where it is not the frame's."""
-    width, height = _sides(config)
+def with_output_aspect(path: PathConfig, config: RenderConfig, geometry: FrameGeometry) -> PathConfig:
+    """Return the path settings with the aspect ratio of --output-size, if that differs from the frame's."""
+    width, height = _requested_sides(config)
     if path.aspect is not None or not (width and height):
         return path
-    geometry = geometry.whole if keeps_bars(reframed(geometry, path), config) else geometry
-    own_width, own_height = geometry.half_extent[::-1] if geometry.lies_on_its_side else geometry.half_extent
-    stretch = width / height * own_height / own_width
+    geometry = geometry.whole if keeps_bars(reframed_geometry(geometry, path), config) else geometry
+    frame_width, frame_height = geometry.half_extent[::-1] if geometry.lies_on_its_side else geometry.half_extent
+    stretch = width / height * frame_height / frame_width
     is_same = max(stretch, 1 / stretch) <= 1 + DISTORTION_MAX
     return path if is_same else replace(path, aspect=f"{width}:{height}")
 
 
-def reframed(geometry: FrameGeometry, path: PathConfig) -> FrameGeometry:
-    """Return the geometry for a path with these `shaped` settings: an output of another shape has no bars."""
+def reframed_geometry(geometry: FrameGeometry, path: PathConfig) -> FrameGeometry:
+    """Return the geometry for settings from `with_output_aspect`: a reframed or expanded output has no bars."""
     if geometry.bars and (path.aspect is not None or path.frame == "expand"):
         return replace(geometry, bars=replace(geometry.bars, kept=False))
     return geometry
@@ -51,59 +51,59 @@ def keeps_bars(geometry: FrameGeometry, config: RenderConfig) -> bool:
 
 def plans_bars(video: VideoInfo, path: PathConfig, config: RenderConfig) -> bool:
     """Return whether the output will have bars, before its path is known."""
-    return keeps_bars(reframed(video.geometry, shaped(path, config, video.geometry)), config)
+    return keeps_bars(reframed_geometry(video.geometry, with_output_aspect(path, config, video.geometry)), config)
 
 
-def shown_part(video: VideoInfo, with_bars: bool) -> VideoInfo:
+def source_region(video: VideoInfo, with_bars: bool) -> VideoInfo:
     """Return the video to which output sizes refer: one eye, and of that the whole frame or the active area."""
     eye = one_eye(video)
-    shown = eye.geometry.whole if with_bars else eye.geometry
-    return replace(eye, width=shown.width, height=shown.height, bars=NO_BARS)
+    region = eye.geometry.whole if with_bars else eye.geometry
+    return replace(eye, width=region.width, height=region.height, bars=NO_BARS)
 
 
-def planned_part(video: VideoInfo, path: PathConfig, config: RenderConfig) -> VideoInfo:
-    """Return `shown_part` before the path is known."""
-    return shown_part(video, plans_bars(video, path, config))
+def planned_source_region(video: VideoInfo, path: PathConfig, config: RenderConfig) -> VideoInfo:
+    """Return `source_region` before the path is known."""
+    return source_region(video, plans_bars(video, path, config))
 
 
 def planned_size(video: VideoInfo, path: PathConfig, config: RenderConfig) -> tuple[int, int]:
-    """(width, height) in stored px of the output, before its path is known. Raises like `scaled_size`."""
-    eye = planned_part(video, path, config)
+    """Return the output's (width, height) in stored px before the path is known. Raises like `scaled_size`."""
+    eye = planned_source_region(video, path, config)
     size = packed_size(window_size(eye, config, planned_window(eye, path, config)), video.stereo)
     check_output_size(size)
     return size
 
 
 def planned_window(video: VideoInfo, path: PathConfig, config: RenderConfig) -> Margin:
-    """What the output shows less of the frame by its shape, as `window_size` takes it."""
-    return window_margin(video.geometry, shaped(path, config, video.geometry).width_over_height)
+    """Return the margin that the output's aspect ratio removes from the frame, as `window_size` takes it."""
+    return window_margin(video.geometry, with_output_aspect(path, config, video.geometry).width_over_height)
 
 
 def window_size(video: VideoInfo, config: RenderConfig, window: Margin) -> tuple[int, int]:
-    """(width, height) in stored px of an output that shows less of the frame, at each side, by `window` px, below 0."""
+    """Return the (width, height) in stored px of an output that is cropped by `window` (px per side, negative)."""
     size = scaled_size(video, config, window)
     if window == (0, 0):
         return size
-    if all(asked := _sides(config)):
-        return (asked[1], asked[0]) if video.geometry.lies_on_its_side else (asked[0], asked[1])
+    if all(requested := _requested_sides(config)):
+        return (requested[1], requested[0]) if video.geometry.lies_on_its_side else (requested[0], requested[1])
     width, height = (
-        max(round(scaled * (1 + 2 * less / own) / EVEN_PX), 1) * EVEN_PX
-        for scaled, own, less in zip(size, (video.width, video.height), window, strict=True)
+        max(round(scaled * (1 + 2 * margin / side) / EVEN_PX), 1) * EVEN_PX
+        for scaled, side, margin in zip(size, (video.width, video.height), window, strict=True)
     )
     return width, height
 
 
 def scaled_size(video: VideoInfo, config: RenderConfig, window: Margin = (0, 0)) -> tuple[int, int]:
-    """(width, height) in stored px that frames are scaled to, in whole pixels of chroma, so that what the output shows
-    of them (see `window_size`) has the size that is asked for.
+    """Return the (width, height) in stored px to which frames are scaled, in whole chroma samples.
 
-    Raises UsageError for a size that is invalid or too large, or that would distort the picture.
+    The part of them that the output shows (see `window_size`) then has the requested size. Raises UsageError for a size
+    that is invalid or too large, or that would distort the image.
     """
     if config.no_enlarge and (config.size is not None or config.scale > 1):
         option = "--scale" if config.size is None else "--output-size"
         raise UsageError(f"--no-upscale sets the output size to the size of the crop: remove {option}")
     scaled = config.scale * video.width, config.scale * video.height
-    width, height = scaled if config.size is None else _wanted(video, config, window)
+    width, height = scaled if config.size is None else _requested_frame_size(video, config, window)
     if (round(width), round(height)) == (video.width, video.height):
         return video.width, video.height
     step_x, step_y = (max(1 << shift for shift in shifts) for shifts in _chroma_shifts(video))
@@ -112,14 +112,14 @@ def scaled_size(video: VideoInfo, config: RenderConfig, window: Margin = (0, 0))
     return size
 
 
-def kept_size(size: tuple[int, int], share: float) -> tuple[int, int]:
-    """(width, height) in px of a share of a frame, in whole pixels of chroma and no larger."""
+def cropped_size(size: tuple[int, int], share: float) -> tuple[int, int]:
+    """Return the (width, height) in px of the fraction `share` of each side, rounded down to even numbers."""
     width, height = (max(math.floor(side * share / EVEN_PX + ROUNDING_PX), 1) * EVEN_PX for side in size)
     return size if share >= 1 else (width, height)
 
 
-def _sides(config: RenderConfig) -> tuple[int, int]:
-    """(width, height) of the output that the settings name, as a player shows it; 0 for a side that they leave out."""
+def _requested_sides(config: RenderConfig) -> tuple[int, int]:
+    """Return the (width, height) that --output-size requests, in display orientation; 0 for an omitted side."""
     if config.size is None:
         return 0, 0
     found = SIZE_PATTERN.fullmatch(config.size)
@@ -129,20 +129,20 @@ def _sides(config: RenderConfig) -> tuple[int, int]:
     return width, height
 
 
-def _wanted(video: VideoInfo, config: RenderConfig, window: Margin) -> tuple[float, float]:
-    """The stored size of the frames that the settings ask for; a side that they leave out follows the other."""
-    asked = _sides(config)
+def _requested_frame_size(video: VideoInfo, config: RenderConfig, window: Margin) -> tuple[float, float]:
+    """Return the stored frame size that --output-size requires; an omitted side keeps the aspect ratio."""
+    requested = _requested_sides(config)
     if config.scale != 1:
         raise UsageError("--scale and --output-size both set the output size: remove one of them")
     on_side = video.geometry.lies_on_its_side
     stored = video.width + 2 * window[0], video.height + 2 * window[1]
-    shown = stored[::-1] if on_side else stored
-    factors = [side / own for side, own in zip(asked, shown, strict=True) if side]
-    rounding = 2 * EVEN_PX / min(stored) if any(window) else 0  # a window has whole pixels of chroma at each side
+    displayed = stored[::-1] if on_side else stored
+    factors = [side / actual for side, actual in zip(requested, displayed, strict=True) if side]
+    rounding = 2 * EVEN_PX / min(stored) if any(window) else 0  # a window has whole chroma samples on each side
     if min(factors) < DISTORTION_MAX or max(factors) / min(factors) > 1 + max(DISTORTION_MAX, rounding):
-        fitting = f"{asked[0]}x" if asked[0] else f"x{asked[1]}"
+        fitting = f"{requested[0]}x" if requested[0] else f"x{requested[1]}"
         advice = f"{fitting} keeps its aspect ratio"
-        raise UsageError(f"--output-size {config.size}: the video is {shown[0]}x{shown[1]}; {advice}")
+        raise UsageError(f"--output-size {config.size}: the video is {displayed[0]}x{displayed[1]}; {advice}")
     across, down = (factors[-1], factors[0]) if on_side else (factors[0], factors[-1])
     return across * video.width, down * video.height
 
@@ -153,14 +153,14 @@ def _chroma_shifts(video: VideoInfo) -> tuple[list[int], list[int]]:
 
 
 def scaled_geometry(geometry: FrameGeometry, size: tuple[int, int]) -> FrameGeometry:
-    """That of the same picture in another size: whatever rounding changes of its shape, the pixels make up for."""
+    """Return the geometry of a scaled frame. The pixel aspect ratio compensates for the rounding of `size`."""
     width, height = size
     aspect = geometry.pixel_aspect * (geometry.width / geometry.height) * (height / width)
     return FrameGeometry(width, height, aspect, geometry.rotation)
 
 
-def resized(frame: Frame, size: tuple[int, int]) -> Frame:
-    """The same picture in another size (width, height) in px, plane by plane."""
+def resize_frame(frame: Frame, size: tuple[int, int]) -> Frame:
+    """Resize a frame to (width, height) in px, plane by plane."""
     if frame.size == size:
         return frame
     kernel = cv2.INTER_AREA if size[0] < frame.size[0] else cv2.INTER_CUBIC
@@ -170,4 +170,4 @@ def resized(frame: Frame, size: tuple[int, int]) -> Frame:
     )
     if frame.layout.bits > 8:  # the cubic kernel overshoots
         planes = tuple(np.minimum(plane, frame.layout.max_value) for plane in planes)
-    return replace(frame, planes=planes)  # its buffer still tells the range of the levels
+    return replace(frame, planes=planes)  # its buffer still holds the colour range

@@ -16,11 +16,11 @@ from stabilize.rendering.warp.cpu_backend import CpuWarp
 from stabilize.rendering.warp.siting import Index
 from stabilize.video.frame import Frame, PixelLayout, Plane
 
-CELL_PX = 32, 16  # (width, height) of which tiles are made: whole chroma samples, and a row fills the kernel's vector
-FIELD_STEP_PX, FIELD_STEP_NODES = 16, 2  # the most between two nodes of a tile's field, where the map is bilinear
-OVERHEAD_CELLS = 32  # warping and mixing this many takes about as long as the calls for one more tile
+CELL_PX = 32, 16  # (width, height) of the cells of tiles: whole chroma samples, and a row fills the kernel's vector
+FIELD_STEP_PX, FIELD_STEP_NODES = 16, 2  # the largest node spacing of a tile's field, which is bilinear in between
+OVERHEAD_CELLS = 32  # warping and blending this many takes about as long as the calls for one more tile
 TILE_CELLS_MAX = 512  # keeps the temporary arrays in the cache
-SHARE_MIN = 0.01  # the least opacity that is visible
+OPACITY_MIN = 0.01  # the least opacity that is visible
 
 Pair = tuple[float, float]
 
@@ -30,9 +30,9 @@ class Tile:
     """A rectangular region of a frame."""
 
     x: slice
-    """Luma pixels."""
+    """Its columns, in luma pixels."""
     y: slice
-    """Luma pixels."""
+    """Its rows, in luma pixels."""
     size: tuple[int, int]
     """(width, height) of the whole frame."""
 
@@ -40,14 +40,14 @@ class Tile:
         """Resample values (rows, cols, channels) from the nodes of the whole frame to those of the tile's field."""
         step_px = min(FIELD_STEP_PX, FIELD_STEP_NODES * max(self.size) / (max(values.shape[:2]) - 1))
         across, down = (math.ceil((pixels.stop - pixels.start) / step_px) for pixels in (self.x, self.y))
-        return self._at(values, (across + 1, down + 1), (across, down), 0)
+        return self._sample(values, (across + 1, down + 1), (across, down), 0)
 
     def at_samples(self, values: Float32, plane: Plane) -> Float32:
         """Resample values (rows, cols, channels) from the nodes of the whole frame to the tile's samples."""
         count = plane.shape[1], plane.shape[0]
-        return self._at(values, count, count, 0.5)
+        return self._sample(values, count, count, 0.5)
 
-    def _at(self, values: Float32, count: tuple[int, int], parts: tuple[int, int], first: float) -> Float32:
+    def _sample(self, values: Float32, count: tuple[int, int], parts: tuple[int, int], first: float) -> Float32:
         """Sample at `count` (columns, rows) positions, spaced by the tile's size over `parts`, from `first`."""
         rows, cols = values.shape[:2]
         nodes_per_px = (cols - 1) / self.size[0], (rows - 1) / self.size[1]
@@ -70,16 +70,16 @@ def resample(values: Float32, first: Pair, step: Pair, size: tuple[int, int]) ->
 
     The positions begin at column and row `first` and lie `step` apart.
     """
-    places = np.array([[step[0], 0, first[0]], [0, step[1], first[1]]])
-    how = cv2.INTER_LINEAR | cv2.WARP_INVERSE_MAP
+    transform = np.array([[step[0], 0, first[0]], [0, step[1], first[1]]])
+    flags = cv2.INTER_LINEAR | cv2.WARP_INVERSE_MAP
     out = np.empty((values.shape[2], size[1], size[0]), np.float32)  # planar: callers work on one channel at a time
-    for c, channel in enumerate(out):  # apart: OpenCV rounds the places of two channels
+    for c, channel in enumerate(out):  # one at a time: with two channels, OpenCV rounds the coordinates
         grid = np.ascontiguousarray(values[..., c], np.float32)  # with another type, OpenCV would ignore `channel`
-        cv2.warpAffine(grid, places, size, channel, how, cv2.BORDER_REPLICATE)
+        cv2.warpAffine(grid, transform, size, channel, flags, cv2.BORDER_REPLICATE)
     return out.transpose(1, 2, 0)
 
 
-def at_pixels(values: Float32, size: tuple[int, int]) -> Float32:
+def nodes_to_pixels(values: Float32, size: tuple[int, int]) -> Float32:
     """Interpolate values (rows, cols, channels) of an edge-to-edge node grid at each pixel of (width, height)."""
     (rows, cols), (width, height) = values.shape[:2], size
     step = (cols - 1) / width, (rows - 1) / height
@@ -95,8 +95,11 @@ def _subsampled(pixels: slice, shift: int) -> slice:
     return slice(pixels.start >> shift, -(-pixels.stop >> shift))
 
 
-def tiles(share: Float32, size: tuple[int, int]) -> Iterator[Tile]:
-    """Yield a few disjoint tiles that cover a frame of (width, height) wherever `share` (rows, cols) is visible."""
+def covering_tiles(share: Float32, size: tuple[int, int]) -> Iterator[Tile]:
+    """Yield a few disjoint tiles that cover a frame of (width, height) wherever it is visible.
+
+    `share` (rows, cols) is its opacity at the nodes.
+    """
     cells = _visible_cells(share, size)
     for band in _bands(cells):
         edges = np.flatnonzero(np.diff(cells[band].any(axis=0), prepend=False, append=False)).tolist()
@@ -112,10 +115,10 @@ def tiles(share: Float32, size: tuple[int, int]) -> Iterator[Tile]:
             yield Tile(x, slice(top * CELL_PX[1], min((bottom + 1) * CELL_PX[1], size[1])), size)
 
 
-def _visible_cells(share: Float32, size: tuple[int, int]) -> NDArray[np.bool_]:
-    """Return for each cell (rows, cols) whether any node in or around it has more than SHARE_MIN."""
-    sums = cv2.integral((share > SHARE_MIN).view(np.uint8))
-    (left, right), (top, bottom) = map(_nodes_around, size, CELL_PX, share.shape[::-1])
+def _visible_cells(opacity: Float32, size: tuple[int, int]) -> NDArray[np.bool_]:
+    """Return for each cell (rows, cols) whether the opacity at any node in or around it exceeds OPACITY_MIN."""
+    sums = cv2.integral((opacity > OPACITY_MIN).view(np.uint8))
+    (left, right), (top, bottom) = map(_nodes_around, size, CELL_PX, opacity.shape[::-1])
     rows = sums[bottom] - sums[top]
     return np.asarray(rows[:, right] > rows[:, left])
 
@@ -130,56 +133,56 @@ def _bands(cells: NDArray[np.bool_]) -> Iterator[slice]:
     """Group rows of cells. A band ends when the unneeded cells in its columns cost more than new tiles would."""
     top = columns = needed = 0  # `columns` is a set of bits
     for row, packed in enumerate(np.packbits(cells, axis=1, bitorder="little")):
-        own = int.from_bytes(packed.tobytes(), "little")
-        area = (columns | own).bit_count() * (row + 1 - top)
-        if not columns or area - needed - own.bit_count() > OVERHEAD_CELLS or area > TILE_CELLS_MAX:
+        in_row = int.from_bytes(packed.tobytes(), "little")
+        area = (columns | in_row).bit_count() * (row + 1 - top)
+        if not columns or area - needed - in_row.bit_count() > OVERHEAD_CELLS or area > TILE_CELLS_MAX:
             if columns:
                 yield slice(top, row)
             top, columns, needed = row, 0, 0
-        columns, needed = columns | own, needed + own.bit_count()
+        columns, needed = columns | in_row, needed + in_row.bit_count()
     if columns:
         yield slice(top, len(cells))
 
 
-def lay(source: Frame, source_px: Float32, share: Float32, out: Frame, warp: Warp) -> None:
+def warp_and_blend(source: Frame, source_px: Float32, share: Float32, out: Frame, warp: Warp) -> None:
     """Warp a frame and alpha-blend it into the output, in place.
 
     `source_px` (rows, cols, 2) holds positions in the source frame, and `share` (rows, cols) the opacity from 0 to 1.
     Both are node grids that span the output from edge to edge.
     """
     if isinstance(warp, CpuWarp) and warp.can_blend(source, out):
-        warp.blend(source, source_px, share, out, SHARE_MIN)
+        warp.blend(source, source_px, share, out, OPACITY_MIN)
         return
-    for tile in tiles(share, out.size):
+    for tile in covering_tiles(share, out.size):
         targets = tile.planes(out)
-        found = tuple(np.empty(plane.shape, plane.dtype) for plane in targets)
-        warp(source, WarpField(tile.at_nodes(source_px)), Frame(out.pts, out.layout, found))
-        _mix_tile(tile, targets, found, share, out.layout)
+        warped = tuple(np.empty(plane.shape, plane.dtype) for plane in targets)
+        warp(source, WarpField(tile.at_nodes(source_px)), Frame(out.pts, out.layout, warped))
+        _blend_tile(tile, targets, warped, share, out.layout)
 
 
-def mix(other: Frame, share: Float32, out: Frame) -> None:
+def blend_frame(other: Frame, share: Float32, out: Frame) -> None:
     """Alpha-blend another frame into the output, in place; `share` (rows, cols) is its opacity at the nodes."""
-    for tile in tiles(share, out.size):
-        _mix_tile(tile, tile.planes(out), tile.planes(other), share, out.layout)
+    for tile in covering_tiles(share, out.size):
+        _blend_tile(tile, tile.planes(out), tile.planes(other), share, out.layout)
 
 
-def _mix_tile(
-    tile: Tile, targets: tuple[Plane, ...], others: tuple[Plane, ...], share: Float32, layout: PixelLayout
+def _blend_tile(
+    tile: Tile, targets: tuple[Plane, ...], others: tuple[Plane, ...], opacity: Float32, layout: PixelLayout
 ) -> None:
-    parts: dict[tuple[int, ...], Float32] = {}  # planes of one size have the same weights
+    weights: dict[tuple[int, ...], Float32] = {}  # planes of one size have the same weights
     for target, other in zip(targets, others, strict=True):
-        if (shape := other.shape[:2]) not in parts:
-            parts[shape] = tile.at_samples(share[..., None], other)
-        _mix(target, other, parts[shape] if other.ndim == 3 else parts[shape][..., 0], layout)
+        if (shape := other.shape[:2]) not in weights:
+            weights[shape] = tile.at_samples(opacity[..., None], other)
+        _blend_plane(target, other, weights[shape] if other.ndim == 3 else weights[shape][..., 0], layout)
 
 
-def _mix(target: Plane, other: Plane, share: Float32, layout: PixelLayout) -> None:
+def _blend_plane(target: Plane, other: Plane, opacity: Float32, layout: PixelLayout) -> None:
     """Blend `other` into `target`, rounded to the layout's code values."""
-    mixed = np.subtract(other, target, dtype=np.float32)
-    mixed *= share
-    mixed += target
+    blended = np.subtract(other, target, dtype=np.float32)
+    blended *= opacity
+    blended += target
     if layout.lsb_shift:
         unit = 1 << layout.lsb_shift
-        target[:] = np.rint(mixed / unit) * unit
+        target[:] = np.rint(blended / unit) * unit
     else:
-        target[:] = np.rint(mixed, out=mixed)
+        target[:] = np.rint(blended, out=blended)

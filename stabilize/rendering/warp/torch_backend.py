@@ -1,4 +1,4 @@
-"""The torch backend: the same planes by `grid_sample`, on whatever device PyTorch has."""
+"""The torch backend: warp native planes with `grid_sample`, on any PyTorch device."""
 
 from __future__ import annotations
 
@@ -10,17 +10,17 @@ import numpy as np
 from stabilize.core import WarpField
 from stabilize.errors import UsageError
 from stabilize.nets.devices import device_lock, device_of, torch_for
-from stabilize.rendering.warp.siting import between_nodes, plane_nodes, siting_of
+from stabilize.rendering.warp.siting import chroma_siting, node_intervals, plane_nodes
 from stabilize.settings import RenderConfig
 from stabilize.video.frame import Frame, PixelLayout, Plane, PlaneLayout
 
-KERNELS = ("bilinear", "bicubic")  # torch's bicubic is Keys' with a = -0.75, as OpenCV's
+KERNELS = ("bilinear", "bicubic")  # torch's bicubic is Keys' kernel with a = -0.75, like OpenCV's
 
 
 class TorchWarp:
-    """`grid_sample` on native planes. See `backends.Warp`.
+    """Warp native planes with `grid_sample`. See `backends.Warp`.
 
-    Raises UsageError where PyTorch or the device is not there, or has no such kernel.
+    Raises UsageError if PyTorch, the device or the interpolation kernel is unavailable.
     """
 
     def __init__(self, config: RenderConfig, siting: str) -> None:
@@ -34,48 +34,50 @@ class TorchWarp:
     def __call__(self, source: Frame, field: WarpField, out: Frame) -> None:
         with device_lock(self._device), self._torch.inference_mode():
             for layout, plane, target in zip(source.layout.planes, source.planes, out.planes, strict=True):
-                places = self._places(field, out.size, layout, plane)
+                grid = self._sampling_grid(field, out.size, layout, plane)
                 sampled = self._torch.nn.functional.grid_sample(
-                    self._uploaded(plane), places, mode=self._kernel, padding_mode="border", align_corners=False
+                    self._upload(plane), grid, mode=self._kernel, padding_mode="border", align_corners=False
                 )
                 _download(self._torch, sampled[0], target, source.layout)
 
-    def _uploaded(self, plane: Plane) -> Any:
-        """(1, channels, rows, cols), float32."""
+    def _upload(self, plane: Plane) -> Any:
+        """Copy a plane to the device as a float32 tensor (1, channels, rows, cols)."""
         samples = self._torch.tensor(plane, device=self._device).to(self._torch.float32)
         return (samples.permute(2, 0, 1) if samples.ndim == 3 else samples[None])[None]
 
-    def _places(self, field: WarpField, out_size: tuple[int, int], layout: PlaneLayout, plane: Plane) -> Any:
-        """Where each sample of the output's plane is read, (1, rows, cols, 2): from -1 to 1 between the outer edges of
-        the source's plane. As in `planes.plane_map`, bilinear between the nodes.
+    def _sampling_grid(self, field: WarpField, out_size: tuple[int, int], layout: PlaneLayout, plane: Plane) -> Any:
+        """Return the source coordinates (1, rows, cols, 2) of each sample of an output plane.
+
+        They run from -1 to 1 between the outer edges of the source plane, and are interpolated bilinearly between the
+        nodes, as in `cpu_backend.plane_map`.
         """
-        shifts, place = (layout.width_shift, layout.height_shift), siting_of(self._siting)
+        shifts, siting = (layout.width_shift, layout.height_shift), chroma_siting(self._siting)
         axes = []
         for axis, samples in ((0, plane.shape[1]), (1, plane.shape[0])):
-            nodes = (2 * plane_nodes(field.source_px, shifts, place, axis) + 1) / np.float32(samples) - 1
+            nodes = (2 * plane_nodes(field.source_px, shifts, siting, axis) + 1) / np.float32(samples) - 1
             axes.append(nodes.astype(np.float32))
         nodes = self._torch.tensor(np.stack(axes, axis=-1), device=self._device)
         for axis in (1, 0):  # columns, then rows
-            way = 1 - axis
-            before, share = self._between(field.source_px.shape[axis], out_size[way], shifts[way], place[way])
+            xy = 1 - axis
+            before, fraction = self._node_intervals(field.source_px.shape[axis], out_size[xy], shifts[xy], siting[xy])
             first, second = nodes.index_select(axis, before), nodes.index_select(axis, before + 1)
-            nodes = first + (share[:, None] if axis else share[:, None, None]) * (second - first)
+            nodes = first + (fraction[:, None] if axis else fraction[:, None, None]) * (second - first)
         return nodes[None]
 
-    def _between(self, nodes: int, length: int, shift: int, place: int) -> tuple[Any, Any]:
-        before, share = between_nodes(nodes, length, shift, place)
-        return self._torch.tensor(before, device=self._device), self._torch.tensor(share, device=self._device)
+    def _node_intervals(self, nodes: int, length: int, shift: int, siting: int) -> tuple[Any, Any]:
+        before, fraction = node_intervals(nodes, length, shift, siting)
+        return self._torch.tensor(before, device=self._device), self._torch.tensor(fraction, device=self._device)
 
 
 def cuda_warp(config: RenderConfig, siting: str) -> TorchWarp:
-    """The same on CUDA: refused where there is none, instead of slowly on the CPU."""
+    """Open the torch backend on CUDA. Without CUDA it fails instead of running slowly on the CPU."""
     return TorchWarp(replace(config, device="cuda"), siting)
 
 
 def _download(torch: Any, sampled: Any, target: Plane, layout: PixelLayout) -> None:
-    """Samples (channels, rows, cols) rounded to the layout's code values, in its range."""
+    """Copy samples (channels, rows, cols) into `target`, rounded and clamped to the layout's code values."""
     unit = 1 << layout.lsb_shift
     codes = (sampled / unit).round().clamp(0, layout.max_value // unit).to(torch.int32) * unit
     samples = codes.permute(1, 2, 0) if target.ndim == 3 else codes[0]
-    narrow = samples.to(torch.uint8 if target.itemsize == 1 else torch.int16)  # the same bits, in a part of the traffic
+    narrow = samples.to(torch.uint8 if target.itemsize == 1 else torch.int16)  # the same bits, but less to transfer
     np.copyto(target, narrow.cpu().numpy(), casting="unsafe")

@@ -25,7 +25,7 @@ from stabilize.path.crop_solver import interior_point
 from stabilize.rendering.fill import layers
 from stabilize.rendering.fill.push_pull import spread
 from stabilize.rendering.warp.cpu_backend import CpuWarp
-from stabilize.rendering.warp.tiles import lay
+from stabilize.rendering.warp.tiles import warp_and_blend
 from stabilize.settings import RenderConfig
 from stabilize.video.decode.downscale import downscale_plane
 from stabilize.video.frame import Frame
@@ -130,7 +130,7 @@ def test_a_frame_is_blended_in_one_pass_as_by_tiles(size, nodes, opacity_nodes, 
     def blended():
         around = [np.pad(plane, 16) for plane in below]
         out = Frame(0, layout, tuple(plane[16:-16, 16:-16] for plane in around))
-        lay(Frame(0, layout, source), source_px, opacity, out, CpuWarp(RenderConfig(), "center"))
+        warp_and_blend(Frame(0, layout, source), source_px, opacity, out, CpuWarp(RenderConfig(), "center"))
         return np.concatenate(around, axis=None).astype(int)
 
     compiled, plain = with_and_without(blended)

@@ -14,7 +14,7 @@ from stabilize.rendering.fill.push_pull import spread
 from stabilize.rendering.frames.matching import SourceFrame
 from stabilize.rendering.renderer import output_frames
 from stabilize.rendering.warp.backends import open_backend
-from stabilize.rendering.warp.tiles import SHARE_MIN, at_pixels, corners_px, tiles
+from stabilize.rendering.warp.tiles import OPACITY_MIN, corners_px, covering_tiles, nodes_to_pixels
 from stabilize.settings import RenderConfig
 from stabilize.video.frame import Frame
 from stabilize.video.pixel_formats import LAYOUTS
@@ -98,16 +98,16 @@ def test_near_frames_that_show_next_to_nothing_do_not_hide_a_far_one() -> None:
 def test_tiles_cover_every_visible_pixel_once(size: tuple[int, int], density: float) -> None:
     share = (np.random.default_rng(2).uniform(size=(37, 61)) < density).astype(np.float32)
     covered = np.zeros(size[::-1], np.uint8)
-    for tile in tiles(share, size):
+    for tile in covering_tiles(share, size):
         covered[tile.y, tile.x] += 1
     assert covered.max() == share.max()
-    assert covered[at_pixels(share[..., None], size)[..., 0] > SHARE_MIN].all()
+    assert covered[nodes_to_pixels(share[..., None], size)[..., 0] > OPACITY_MIN].all()
 
 
 def test_a_thin_border_takes_few_tiles_and_little_area() -> None:
     share = np.ones((136, 241), np.float32)
     share[4:-4, 4:-4] = 0
-    found = list(tiles(share, (1920, 1080)))
+    found = list(covering_tiles(share, (1920, 1080)))
     assert len(found) <= 6
     assert sum((tile.x.stop - tile.x.start) * (tile.y.stop - tile.y.start) for tile in found) < 0.13 * 1920 * 1080
 
