@@ -157,6 +157,13 @@ OLD_NAMES: Mapping[str, Mapping[str, Today]] = {
     "stabilize.rendering.warp.tiles": _renamed(
         lay="warp_and_blend", mix="blend_frame", tiles="covering_tiles", at_pixels="nodes_to_pixels"
     ),
+    "stabilize.rendering.frames.luma": _renamed(levels="downscaled_luma", shown_levels="warped_luma"),
+    "stabilize.rendering.frames.matching": _renamed(Matching="FrameMatcher"),
+    "stabilize.rendering.frames.network_view": _renamed(View="NetworkView", run="run_network"),
+    "stabilize.rendering.frames.rgb": _renamed(
+        levels_of="signal_levels", as_rgb="frame_to_rgb", as_frame="rgb_to_frame", change="add_difference"
+    ),
+    "stabilize.rendering.frames.window": _renamed(windows="sliding_windows"),
     "stabilize.streaming.arrays": {"solved": Today("stabilize.pipeline.legacy:solved")},
     "stabilize.streaming.arrays.live": _renamed(turns="rotations"),
     "stabilize.pipeline.solve": {

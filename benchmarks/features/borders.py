@@ -9,7 +9,7 @@ import cv2
 import numpy as np
 
 from stabilize.rendering.compose import COMPOSERS, Composer
-from stabilize.rendering.frames.matching import Matching
+from stabilize.rendering.frames.matching import FrameMatcher
 from stabilize.rendering.renderer import output_frames
 from stabilize.rendering.warp.backends import open_backend
 from stabilize.settings import RenderConfig
@@ -29,7 +29,7 @@ def composed(scene: Scene, composer: Composer) -> Iterator[UInt8]:
     info = probe(scene.file)
     warp = open_backend(RenderConfig(), info.video.colour.chroma_location)
     with read_frames(info) as frames:
-        for frame in output_frames(Matching(frames, scene.path.timeline, scene.clip), scene.path, warp, composer):
+        for frame in output_frames(FrameMatcher(frames, scene.path.timeline, scene.clip), scene.path, warp, composer):
             yield frame.planes[0]
 
 

@@ -14,7 +14,7 @@ from stabilize.core import StablePath
 from stabilize.errors import UsageError
 from stabilize.nets.weights import require_weights
 from stabilize.rendering.compose import Composer
-from stabilize.rendering.frames.matching import Matching
+from stabilize.rendering.frames.matching import FrameMatcher
 from stabilize.rendering.renderer import output_frames
 from stabilize.rendering.warp.backends import open_backend
 from stabilize.settings import RenderConfig
@@ -36,7 +36,7 @@ def render_luma(
     info, span = probe(file), Span(int(path.timeline.pts[part.start]), int(path.timeline.pts[part.stop]))
     warp = open_backend(RenderConfig(interpolation="bicubic"), info.video.colour.chroma_location)
     with read_frames(info) as frames:
-        sources = list(Matching(frames, path.timeline, file.name))
+        sources = list(FrameMatcher(frames, path.timeline, file.name))
     start_s = process_time()
     made = [frame.planes[0] for frame in output_frames(sources, path, warp, composer, part=span, size=size)]
     return made, (process_time() - start_s) / len(made)

@@ -15,8 +15,8 @@ from stabilize.notes.note import Note
 from stabilize.rendering.compose import COMPOSERS, Composer
 from stabilize.rendering.fill.mask import OWN, with_masks
 from stabilize.rendering.fill.networks import with_network
-from stabilize.rendering.frames.matching import Matching, SourceFrame, check_video
-from stabilize.rendering.frames.window import Window, frames_ahead, windows
+from stabilize.rendering.frames.matching import FrameMatcher, SourceFrame, check_video
+from stabilize.rendering.frames.window import Window, frames_ahead, sliding_windows
 from stabilize.rendering.overlays.bars import ActiveAreas, BarLayout, bar_layout, inside_bars, padded_mask
 from stabilize.rendering.overlays.pinning import with_pinned_overlays
 from stabilize.rendering.restore.deblur import deblurred
@@ -82,7 +82,7 @@ class FrameRenderer:
         )
         """Complete when `frames` has ended."""
         self._config = config
-        self._input: tuple[FrameReader[Frame], Matching | ActiveAreas] | None = None
+        self._input: tuple[FrameReader[Frame], FrameMatcher | ActiveAreas] | None = None
         self._masks: list[dict[int, Frame]] = [{} for _ in range(2 if self.info.video.stereo else 1) if masks]
 
     def frames(self, part: slice | None = None, source: OpenInput | None = None) -> Generator[Frame]:
@@ -189,10 +189,10 @@ def _sources(  # noqa: PLR0917
     config: RenderConfig,
     framing: BarLayout | None,
     needed: Span = WHOLE,
-) -> tuple[Matching | ActiveAreas, Iterable[SourceFrame]]:
+) -> tuple[FrameMatcher | ActiveAreas, Iterable[SourceFrame]]:
     """Return the matcher that places decoded frames on the path, and the source frames for the composer."""
     frames = frames if config.hyperlapse is None else chosen_frames(frames, path.timeline)
-    matching = Matching(frames, path.timeline, str(info.path))
+    matching = FrameMatcher(frames, path.timeline, str(info.path))
     checked = matching if framing is None else ActiveAreas(matching, framing, config.pin_overlays)
     sources = (source for source in checked if needed.contains(source.frame.pts))
     return checked, without_doubles(sources, path.shots) if config.has_new_pictures else sources
@@ -325,7 +325,7 @@ def output_frames(  # noqa: PLR0917
         composer.fill(window, slot, path, out, warp)
         return out
 
-    around = windows(sources, path.shots, composer.before, composer.after)
+    around = sliding_windows(sources, path.shots, composer.before, composer.after)
     own = (window for window in around if part.contains(window.centre.frame.pts))
     plans = (planned(window, slot) for window in own for slot in schedule(window.centre, window.following))
     return map_in_order(made, plans, workers or min(MAX_WORKERS, cores()))

@@ -20,9 +20,9 @@ from stabilize.fields.flow import dense_flow, forward_backward_error
 from stabilize.rendering.compose import Composer, with_fields
 from stabilize.rendering.fill.layers import node_grid, on_grid
 from stabilize.rendering.fill.push_pull import spread
-from stabilize.rendering.frames.luma import levels
+from stabilize.rendering.frames.luma import downscaled_luma
 from stabilize.rendering.frames.matching import SourceFrame
-from stabilize.rendering.frames.rgb import as_frame, as_rgb, change, levels_of
+from stabilize.rendering.frames.rgb import add_difference, frame_to_rgb, rgb_to_frame, signal_levels
 from stabilize.rendering.frames.window import Window
 from stabilize.rendering.retiming.scene_motion import FLOW_MIN_PX
 from stabilize.rendering.retiming.schedule import Slot
@@ -46,7 +46,7 @@ class _Eyes:
     @cached_property
     def disparities(self) -> list[Float32]:
         """For each eye (h, w, 1), over its picture: how far to the right the other one shows a point, px of an eye."""
-        left, right = (levels(one.frame, DISPARITY_PX).astype(np.uint8) for one in self.sources)
+        left, right = (downscaled_luma(one.frame, DISPARITY_PX).astype(np.uint8) for one in self.sources)
         if min(left.shape) < 2 * FLOW_MIN_PX:
             return [np.zeros((1, 1, 1), np.float32)] * 2
         flows, scale = (dense_flow(left, right), dense_flow(right, left)), self.sources[0].frame.size[0] / left.shape[1]
@@ -97,12 +97,12 @@ def restored_together(composer: Composer, packing: Packing, device: Device) -> C
 
     def fill(window: Window, slot: Slot, path: StablePath, out: Frame, warp: Warp) -> None:
         composer.fill(window, slot, path, out, warp)
-        eyes, values = packing.eyes(out), levels_of(window.centre.frame)
-        pictures = [as_rgb(eye, values, eye.size) for eye in eyes]
+        eyes, values = packing.eyes(out), signal_levels(window.centre.frame)
+        pictures = [frame_to_rgb(eye, values, eye.size) for eye in eyes]
         with alone:
             made = network(np.stack(pictures))
         for eye, before, after in zip(eyes, pictures, np.dsplit(made, 2), strict=True):
-            change(eye, as_frame(before, values, eye), as_frame(after, values, eye))
+            add_difference(eye, rgb_to_frame(before, values, eye), rgb_to_frame(after, values, eye))
 
     return replace(composer, fill=fill)
 

@@ -15,7 +15,7 @@ import numpy as np
 from stabilize.core import Float32, WarpField
 from stabilize.rendering.fill.layers import on_grid
 from stabilize.rendering.frames.matching import SourceFrame
-from stabilize.rendering.frames.rgb import change
+from stabilize.rendering.frames.rgb import add_difference
 from stabilize.rendering.warp.backends import Warp
 from stabilize.rendering.warp.tiles import corners_px, resample, warp_and_blend
 from stabilize.video.frame import Frame
@@ -49,7 +49,7 @@ def add_detail(
         warp_and_blend(one.source.frame, _source_px(one), weight / np.maximum(total, np.float32(1e-3)), sharp, warp)
     size = max(2, reduced[0] // CROSSOVER), max(2, reduced[1] // CROSSOVER)
     soft, smooth = (_low_pass(one, size, border, warp) for one in (sharp, out))
-    change(smooth, soft, sharp)
+    add_difference(smooth, soft, sharp)
     for plane, new in zip(out.planes, smooth.planes, strict=True):
         plane[:] = new
 

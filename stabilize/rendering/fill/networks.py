@@ -23,8 +23,8 @@ from stabilize.rendering.fill.layers import node_grid, on_grid, place
 from stabilize.rendering.fill.neighbours import NEW_SHARE_MIN, Candidate, candidates, most_useful
 from stabilize.rendering.fill.residual_flow import with_flow
 from stabilize.rendering.frames.matching import SourceFrame
-from stabilize.rendering.frames.network_view import View, run
-from stabilize.rendering.frames.rgb import as_frame, as_rgb, levels_of
+from stabilize.rendering.frames.network_view import NetworkView, run_network
+from stabilize.rendering.frames.rgb import frame_to_rgb, rgb_to_frame, signal_levels
 from stabilize.rendering.frames.window import Window
 from stabilize.rendering.retiming.schedule import Slot
 from stabilize.rendering.warp.backends import Warp
@@ -47,7 +47,7 @@ class Filled:
     sources: Sequence[DetailSource] = ()
 
 
-Complete = Callable[[View], Float32 | Filled]
+Complete = Callable[[NetworkView], Float32 | Filled]
 """complete(view): the whole output picture (h, w, 3)."""
 
 
@@ -65,12 +65,12 @@ def completed(composer: Composer, complete: Complete, multiple: int = 1) -> Comp
         weights = composer.fill(window, slot, path, out, warp)
         if weights is not None:
             frame = window.centre.frame
-            levels, size = levels_of(frame), looked_at(frame.size, multiple)
-            picture = as_rgb(out, levels, _with_margin(size, frame.size, out.size, multiple))
+            levels, size = signal_levels(frame), looked_at(frame.size, multiple)
+            picture = frame_to_rgb(out, levels, _with_margin(size, frame.size, out.size, multiple))
             with alone:
-                result = complete(View(window, slot, path, levels, size, picture))
+                result = complete(NetworkView(window, slot, path, levels, size, picture))
             filled = result if isinstance(result, Filled) else Filled(result)
-            made, border = as_frame(filled.picture, levels, out), 1 - weights[..., 0]
+            made, border = rgb_to_frame(filled.picture, levels, out), 1 - weights[..., 0]
             warp_and_blend(made, corners_px(made.size), border, out, warp)
             if filled.sources and size != frame.size:
                 add_detail(filled.sources, made.size, border, out, warp)
@@ -93,14 +93,14 @@ def _with_margin(size: tuple[int, int], frame: tuple[int, int], out: tuple[int, 
     return width, height
 
 
-def _neighbours(view: View) -> tuple[list[Candidate], Float32]:
+def _neighbours(view: NetworkView) -> tuple[list[Candidate], Float32]:
     """Those that may fill something, and (rows, cols) 1 where the frame itself shows nothing."""
     centre = view.window.centre
     own = place(centre, view.path.field(centre.index, view.slot.time_s), node_grid(view.picture.shape[1::-1]))
     return candidates(view.window, view.slot, view.path, own), 1 - own.seen
 
 
-def _best_neighbours(view: View, count: int) -> list[SourceFrame]:
+def _best_neighbours(view: NetworkView, count: int) -> list[SourceFrame]:
     """At most so many, which together show most of what is missing; the nearest first."""
     neighbours, missing = _neighbours(view)
     least = NEW_SHARE_MIN * float(missing.mean())
@@ -112,7 +112,7 @@ def _best_neighbours(view: View, count: int) -> list[SourceFrame]:
     return sorted(chosen, key=lambda source: abs(source.index - view.window.centre.index))
 
 
-def from_layers(network: Callable[[Float32], Float32], neighbours: int, view: View) -> Float32:
+def from_layers(network: Callable[[Float32], Float32], neighbours: int, view: NetworkView) -> Float32:
     """The output by a network that takes a frame and its neighbours with their flow; as it is where these end."""
     if not (chosen := _best_neighbours(view, neighbours)):
         return view.picture
@@ -121,7 +121,7 @@ def from_layers(network: Callable[[Float32], Float32], neighbours: int, view: Vi
     return _feathered(network(layers), layers, view)
 
 
-def from_blend(blend: Callable[[Float32], Sequence[Float32]], neighbours: int, view: View) -> Filled:
+def from_blend(blend: Callable[[Float32], Sequence[Float32]], neighbours: int, view: NetworkView) -> Filled:
     """Fill like `from_layers` with `nets.fill.ovs.blend_layers`, which also says where the detail comes from."""
     if not (chosen := _best_neighbours(view, neighbours)):
         return Filled(view.picture)
@@ -131,13 +131,13 @@ def from_blend(blend: Callable[[Float32], Sequence[Float32]], neighbours: int, v
     return Filled(_feathered(picture, layers, view), list(map(DetailSource, chosen, fields, flows, weights)))
 
 
-def _layers(view: View, chosen: Sequence[SourceFrame], chained: bool) -> Float32:
+def _layers(view: NetworkView, chosen: Sequence[SourceFrame], chained: bool) -> Float32:
     centre = view.window.centre
     views = np.stack([view.shown(source) for source in (centre, *chosen)])
     return with_flow(views, [source.index - centre.index for source in chosen], chained=chained)
 
 
-def _feathered(made: Float32, layers: Float32, view: View) -> Float32:
+def _feathered(made: Float32, layers: Float32, view: NetworkView) -> Float32:
     """Fade a network's output into the default fill where its layers end."""
     inside_px = cv2.distanceTransform(layers[..., 3].max(axis=0).astype(np.uint8), cv2.DIST_L2, 3)
     share = (inside_px.clip(0, FEATHER_PX) / FEATHER_PX)[..., None]
@@ -163,7 +163,7 @@ def _difrint(device: Device) -> Complete:
 
     network = load_frame_network("difrint", device)
 
-    def complete(view: View) -> Float32:
+    def complete(view: NetworkView) -> Float32:
         neighbours, missing = _neighbours(view)
         sides: tuple[list[Candidate], list[Candidate]] = [], []
         for one in neighbours:
@@ -182,7 +182,7 @@ def _fusta(device: Device) -> Complete:
 
     network, flow = fusta(load(weights_for("fusta"))).to(device_of(device)), FlowEstimator("raft", device)
 
-    def complete(view: View) -> Float32:
+    def complete(view: NetworkView) -> Float32:
         window, last = view.window, len(view.window.frames) - 1
         chosen = [min(max(window.position + step, 0), last) for step in FUSED_STEPS]  # the ends of a shot repeat
         pictures = {i: view.frame(window.frames[i]) for i in chosen}
@@ -195,7 +195,7 @@ def _fusta(device: Device) -> Complete:
         margin_px = MULTIPLE * (1 + int(furthest) // MULTIPLE)
         from_key, to_key = zip(*(flows[i] for i in chosen), strict=True)
         frames = [pictures[i] for i in chosen]
-        return run(network, device, (frames, to_key, from_key, [back.astype(np.float32)]), margin_px)
+        return run_network(network, device, (frames, to_key, from_key, [back.astype(np.float32)]), margin_px)
 
     return complete
 

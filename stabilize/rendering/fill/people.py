@@ -14,7 +14,7 @@ from stabilize.core import Float32, UInt8, WarpField
 from stabilize.nets.person_segmentation import PeopleNet, people_net
 from stabilize.rendering.fill.layers import FLOW_MAX_NODES
 from stabilize.rendering.frames.matching import SourceFrame
-from stabilize.rendering.frames.rgb import as_rgb, levels_of
+from stabilize.rendering.frames.rgb import frame_to_rgb, signal_levels
 
 SHARE_MIN = 0.02  # of a frame, from which on people are a layer
 SURE = 0.93  # mean chance within a person
@@ -79,7 +79,7 @@ def people_in(source: SourceFrame, rotation: int | None) -> People | None:
 def _mask(source: SourceFrame, net: PeopleNet, rotation: int | None) -> Float32:
     if net not in source.masks:
         rows, cols = source.overview.shape
-        chance = net.mask(as_rgb(source.frame, levels_of(source.frame), (cols, rows)), rotation)
+        chance = net.mask(frame_to_rgb(source.frame, signal_levels(source.frame), (cols, rows)), rotation)
         source.masks[net] = _sure_parts(chance)
     return source.masks[net]
 

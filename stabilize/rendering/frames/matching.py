@@ -20,19 +20,22 @@ from stabilize.video.decode.downscale import downscale_plane
 from stabilize.video.frame import Frame
 from stabilize.video.probe import MediaInfo
 
-BEYOND_S = 1.0  # after the last analysed frame, or before the first: whatever lies further out is another video's
-STRAY_FRAMES, STRAY_SHARE = 30, 0.1  # and so is a video in which more than these have times of their own
-OVERVIEW_PX = 241  # long side of what is compared between frames, at least, where they have so many pixels
+BEYOND_S = 1.0  # a frame further than this outside the analysed range belongs to another video
+UNMATCHED_FRAMES, UNMATCHED_FRACTION = (
+    30,
+    0.1,
+)  # more unmatched frames than this number plus this fraction mean the same
+OVERVIEW_PX = 241  # the least long side of the overview, on which frames are compared, unless a frame is smaller
 
 
-@dataclass(frozen=True)  # no slots: they leave no place for the cached overview
+@dataclass(frozen=True)  # no slots: `cached_property` needs a __dict__
 class SourceFrame:
-    """A decoded frame with its place on the path's timeline."""
+    """A decoded frame with its position on the path's timeline."""
 
     index: int
-    """Of the frame on the timeline, or of the nearest one there."""
+    """The index of the frame on the timeline, or of the nearest frame there."""
     time_s: float
-    """When that is shown, in seconds since the first."""
+    """The time of that frame, in seconds since the first."""
     frame: Frame
     """Its pixels; only the active area, if it has bars."""
     whole: Frame | None = None
@@ -41,9 +44,9 @@ class SourceFrame:
     @cached_property
     def overview(self) -> Float32:
         """The luma (rows, cols) in 8-bit levels, downscaled by an integer factor and cached."""
-        plane, width = self.frame.planes[0], max(1, max(self.frame.size) // OVERVIEW_PX)
-        rows, cols = plane.shape[0] // width, plane.shape[1] // width  # whole blocks are averaged much faster
-        small = downscale_plane(plane[: rows * width, : cols * width], (cols, rows))
+        plane, factor = self.frame.planes[0], max(1, max(self.frame.size) // OVERVIEW_PX)
+        rows, cols = plane.shape[0] // factor, plane.shape[1] // factor  # whole blocks are averaged much faster
+        small = downscale_plane(plane[: rows * factor, : cols * factor], (cols, rows))
         return np.asarray(small * np.float32(255 / self.frame.layout.max_value), np.float32)
 
     @property
@@ -59,16 +62,16 @@ class SourceFrame:
 
 def check_video(info: MediaInfo, path: StablePath | Motion) -> None:
     """Raise MotionError if a path or a motion clearly belongs to another video."""
-    made, video = path.geometry.whole, info.video
-    if (made.width, made.height) != (video.width, video.height):
+    analysed, video = path.geometry.whole, info.video
+    if (analysed.width, analysed.height) != (video.width, video.height):
         raise MotionError(
-            f"{info.path}: is {video.width}x{video.height}, but the motion was measured on {made.width}x{made.height}; "
-            "analyse it again, or give the same --stereo"
+            f"{info.path}: is {video.width}x{video.height}, but the motion was measured on "
+            f"{analysed.width}x{analysed.height}; analyse it again, or give the same --stereo"
         )
-    if made.rotation not in (None, video.rotation):
+    if analysed.rotation not in (None, video.rotation):
         raise MotionError(
             f"{info.path}: is rotated by {video.rotation} degrees, but the motion was measured on a video rotated by "
-            f"{made.rotation}; analyse it again"
+            f"{analysed.rotation}; analyse it again"
         )
     if path.timeline.time_base != video.time_base:
         raise MotionError(
@@ -77,10 +80,10 @@ def check_video(info: MediaInfo, path: StablePath | Motion) -> None:
         )
 
 
-class Matching:
-    """The iterator of `frames`, in order, as SourceFrames; `warnings` is up to date at every step.
+class FrameMatcher:
+    """Iterates over `frames` in order as SourceFrames; `warnings` is up to date at every step.
 
-    Raises MotionError once it is plain that the frames are another video's. `name` is what that calls the video.
+    Raises MotionError as soon as the frames clearly belong to another video. `name` names the video in that message.
     """
 
     def __init__(self, frames: Iterable[Frame], timeline: Timeline, name: str) -> None:
@@ -96,13 +99,13 @@ class Matching:
             index = self._timeline.nearest(frame.pts)
             if pts[index] != frame.pts:
                 self.strays += 1
-                self._check_stray(frame.pts, count)
+                self._check_unmatched(frame.pts, count)
             yield SourceFrame(index, self._timeline.time_at(index), frame)
 
-    def _check_stray(self, pts: int, count: int) -> None:
+    def _check_unmatched(self, pts: int, count: int) -> None:
         first, last = (int(end) for end in self._timeline.pts[[0, -1]])
         beyond = max(first - pts, pts - last) > self._beyond_ticks
-        if beyond or self.strays > STRAY_FRAMES + STRAY_SHARE * count:
+        if beyond or self.strays > UNMATCHED_FRAMES + UNMATCHED_FRACTION * count:
             raise MotionError(
                 f"{self._name}: is not the video that was analysed (the motion has no frame at pts {pts}); "
                 "analyse it again"

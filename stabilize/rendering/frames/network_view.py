@@ -1,4 +1,4 @@
-"""Output frames and those around them in RGB, as networks see them."""
+"""An output frame and its neighbouring source frames as RGB inputs of a network."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ import numpy as np
 from stabilize.core import Float32, StablePath
 from stabilize.nets.devices import device_lock, device_of
 from stabilize.rendering.frames.matching import SourceFrame
-from stabilize.rendering.frames.rgb import Levels, as_rgb
+from stabilize.rendering.frames.rgb import Levels, frame_to_rgb
 from stabilize.rendering.frames.window import Window
 from stabilize.rendering.retiming.schedule import Slot
 from stabilize.rendering.warp.tiles import nodes_to_pixels
@@ -20,46 +20,51 @@ from stabilize.settings import Device
 
 
 @dataclass(frozen=True, slots=True)
-class View:
-    """An output frame as a network sees it, and the frames around it."""
+class NetworkView:
+    """An output frame at a network's resolution, with access to the source frames around it."""
 
     window: Window
     slot: Slot
     path: StablePath
     levels: Levels
     size: tuple[int, int]
-    """(width, height) at which source frames are looked at."""
+    """(width, height) to which source frames are scaled."""
     picture: Float32
-    """(h, w, 3) the output as it is without the network, larger than that by the path's margin."""
+    """(h, w, 3) the output without the network; it exceeds `size` by the path's margin."""
 
     def frame(self, source: SourceFrame) -> Float32:
-        """(h, w, 3) a source frame."""
-        return as_rgb(source.frame, self.levels, self.size)
+        """Return a source frame as RGB (h, w, 3), scaled to `size`."""
+        return frame_to_rgb(source.frame, self.levels, self.size)
 
     def source_px(self, source: SourceFrame) -> Float32:
-        """(h, w, 2) where each pixel of the output is found in it."""
+        """Return the position (h, w, 2) of each output pixel in the scaled source frame."""
         scale = np.array(self.size, np.float32) / np.array(source.frame.size, np.float32)
-        places = nodes_to_pixels(self.path.field(source.index, self.slot.time_s).source_px, self.picture.shape[1::-1])
-        return np.asarray((places + np.float32(0.5)) * scale - np.float32(0.5), np.float32)
+        positions = nodes_to_pixels(
+            self.path.field(source.index, self.slot.time_s).source_px, self.picture.shape[1::-1]
+        )
+        return np.asarray((positions + np.float32(0.5)) * scale - np.float32(0.5), np.float32)
 
     def shown(self, source: SourceFrame) -> Float32:
-        """(h, w, 4) what a frame shows of the output, and 1 where it shows anything."""
+        """Warp a source frame to the output. Return (h, w, 4): RGB, and a mask that is 1 where it is valid."""
         x, y = np.moveaxis(self.source_px(source), 2, 0)
-        seen = (x >= 0) & (x <= self.size[0] - 1) & (y >= 0) & (y <= self.size[1] - 1)
-        shown = cv2.remap(self.frame(source), x, y, cv2.INTER_CUBIC, borderMode=cv2.BORDER_REPLICATE)
-        return np.asarray(np.dstack([shown.clip(0, 1), seen]), np.float32)
+        valid = (x >= 0) & (x <= self.size[0] - 1) & (y >= 0) & (y <= self.size[1] - 1)
+        warped = cv2.remap(self.frame(source), x, y, cv2.INTER_CUBIC, borderMode=cv2.BORDER_REPLICATE)
+        return np.asarray(np.dstack([warped.clip(0, 1), valid]), np.float32)
 
     def with_frame(self, source: SourceFrame) -> Float32:
-        """(h, w, 3) the same, over what there is."""
-        shown = self.shown(source)
-        return np.where(shown[..., 3:] > 0, shown[..., :3], self.picture)
+        """Return the output (h, w, 3) with the valid pixels of a warped source frame pasted over it."""
+        warped = self.shown(source)
+        return np.where(warped[..., 3:] > 0, warped[..., :3], self.picture)
 
 
-def run(network: Any, device: Device, inputs: Sequence[Sequence[Float32]], *options: int) -> Float32:
-    """The picture (h, w, 3) that a network makes of pictures and fields (h, w, channels), several of each kind."""
+def run_network(network: Any, device: Device, inputs: Sequence[Sequence[Float32]], *options: int) -> Float32:
+    """Run a network and return its RGB image (h, w, 3).
+
+    Each element of `inputs` becomes one argument: a batch of images or flow fields (h, w, channels).
+    """
     import torch
 
-    place = device_of(device)
-    with device_lock(place), torch.inference_mode():
-        batches = [torch.from_numpy(np.stack(kind)).to(place).permute(0, 3, 1, 2) for kind in inputs]
+    torch_device = device_of(device)
+    with device_lock(torch_device), torch.inference_mode():
+        batches = [torch.from_numpy(np.stack(arrays)).to(torch_device).permute(0, 3, 1, 2) for arrays in inputs]
         return np.asarray(network(*batches, *options)[0].clamp(0, 1).permute(1, 2, 0).cpu().numpy())

@@ -1,4 +1,4 @@
-"""A bounded window of decoded frames around each one."""
+"""A sliding window of decoded frames, with bounded memory."""
 
 from __future__ import annotations
 
@@ -17,46 +17,46 @@ class Window:
     """One source frame, and those around it in the same shot."""
 
     frames: tuple[SourceFrame, ...]
-    """In order; fewer at the ends of a shot."""
+    """The frames in order; there are fewer at the ends of a shot."""
     position: int
-    """Of the frame itself among them."""
+    """The index of the centre frame in `frames`."""
     following: SourceFrame | None
-    """The next frame, of whatever shot; None after the last."""
+    """The next frame, even if it begins another shot; None after the last."""
     scene_mask: Callable[[SourceFrame], Float32 | None] = field(default=lambda source: None)
-    """1 where the overview of a frame may fill other frames, 0 at its overlays; None: everywhere."""
+    """Returns a mask of a frame's overview: 1 where it may fill other frames, 0 at overlays; None means all 1."""
 
     @property
     def centre(self) -> SourceFrame:
         return self.frames[self.position]
 
 
-def windows(
+def sliding_windows(
     sources: Iterable[SourceFrame], shots: Sequence[slice], before: int = 0, after: int = 0
 ) -> Iterator[Window]:
-    """The window [i - before, i + after] of every frame i, within its shot.
+    """Yield the window [i - before, i + after] of every frame i, limited to its shot.
 
-    Holds before + 1 + max(after, 1) frames at the most: `following` needs the next one in any case.
+    At most before + 1 + max(after, 1) frames are held, because `following` always needs the next one.
     """
     starts = [shot.start for shot in shots]
-    coming = iter(sources)
+    upcoming = iter(sources)
     past: deque[SourceFrame] = deque(maxlen=before)
-    held = deque(islice(coming, frames_ahead(after)))  # the centre first
+    held = deque(islice(upcoming, frames_ahead(after)))  # the centre first
     while held:
-        held.extend(islice(coming, 1))
+        held.extend(islice(upcoming, 1))
         yield _window(past, held, after, starts)
         past.append(held.popleft())
 
 
 def _window(past: Sequence[SourceFrame], held: Sequence[SourceFrame], after: int, starts: Sequence[int]) -> Window:
-    def of_shot(sources: Iterable[SourceFrame]) -> tuple[SourceFrame, ...]:
+    def in_shot(sources: Iterable[SourceFrame]) -> tuple[SourceFrame, ...]:
         return tuple(source for source in sources if bisect_right(starts, source.index) == shot)
 
     shot = bisect_right(starts, held[0].index)
-    earlier = of_shot(past)
-    frames = (*earlier, *of_shot(islice(held, after + 1)))
+    earlier = in_shot(past)
+    frames = (*earlier, *in_shot(islice(held, after + 1)))
     return Window(frames, len(earlier), held[1] if len(held) > 1 else None)
 
 
 def frames_ahead(after: int) -> int:
-    """How many frames beyond the centre `windows` has drawn when it yields a window."""
+    """Return how many frames beyond the centre `sliding_windows` has read when it yields a window."""
     return max(after, 1)

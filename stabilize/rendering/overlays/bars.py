@@ -15,7 +15,7 @@ from stabilize.core.geometry import NO_BARS, Bars, FrameGeometry
 from stabilize.notes import rendering as rendering_notes
 from stabilize.notes.note import Note
 from stabilize.rendering.compose import Composer
-from stabilize.rendering.frames.matching import Matching, SourceFrame
+from stabilize.rendering.frames.matching import FrameMatcher, SourceFrame
 from stabilize.rendering.frames.window import Window
 from stabilize.rendering.retiming.schedule import Slot
 from stabilize.rendering.warp.backends import Warp
@@ -71,7 +71,7 @@ class ActiveAreas:
     Detection sees only a sample of the frames, so this notes when the image spreads into bars that were black.
     """
 
-    def __init__(self, decoded: Matching, framing: BarLayout, pins_overlays: bool = False) -> None:
+    def __init__(self, decoded: FrameMatcher, framing: BarLayout, pins_overlays: bool = False) -> None:
         self._decoded, self._framing, self._pins_overlays = decoded, framing, pins_overlays
         self._splits_text = False
         self._was_black = False

@@ -18,7 +18,7 @@ import numpy as np
 from stabilize.core import Float, Float32, StablePath
 from stabilize.rendering.compose import Composer
 from stabilize.rendering.fill.layers import Place, node_grid, place
-from stabilize.rendering.frames.luma import levels, shown_levels
+from stabilize.rendering.frames.luma import downscaled_luma, warped_luma
 from stabilize.rendering.frames.matching import SourceFrame
 from stabilize.rendering.frames.window import Window
 from stabilize.rendering.retiming.schedule import Slot
@@ -69,7 +69,7 @@ def deblurred(composer: Composer, frames: int) -> Composer:
 
 def _energy(frame: Frame) -> float:
     """Mean squared gradient of the luma, above 0."""
-    luma = levels(frame)
+    luma = downscaled_luma(frame)
     return float(sum(np.square(np.diff(luma, axis=axis)).mean() for axis in (0, 1))) + NOISE_ENERGY
 
 
@@ -89,11 +89,11 @@ def sharp_around(energies: Sequence[float], position: int) -> tuple[int, int, in
 
 def _sharpen(own: Place, sides: tuple[Place, Place], way: float, out: Frame, warp: Warp) -> None:
     """Mix two sharp frames into what the output shows of one that lies a share of the `way` between them."""
-    pictures = [shown_levels(side.source.frame, side.source_px, out, warp) for side in sides]
+    pictures = [warped_luma(side.source.frame, side.source_px, out, warp) for side in sides]
     flow = _flow(*pictures)
     flows = flow * np.float32(-way), flow * np.float32(1 - way)
     moved = [_moved(picture, flow) for picture, flow in zip(pictures, flows, strict=True)]
-    weight = cv2.resize(_weight(levels(out), *moved), own.seen.shape[::-1], interpolation=cv2.INTER_AREA)
+    weight = cv2.resize(_weight(downscaled_luma(out), *moved), own.seen.shape[::-1], interpolation=cv2.INTER_AREA)
     for one in (own, *sides):
         weight = weight * cv2.blur(cv2.erode(one.seen, EDGE), EDGE.shape)
     share = np.asarray(weight / 2, np.float32)  # of each; the second covers some of the first

@@ -14,8 +14,8 @@ import numpy as np
 
 from stabilize.core import Float32, StablePath
 from stabilize.rendering.compose import Composer
-from stabilize.rendering.frames.network_view import View
-from stabilize.rendering.frames.rgb import as_frame, as_rgb, change, levels_of
+from stabilize.rendering.frames.network_view import NetworkView
+from stabilize.rendering.frames.rgb import add_difference, frame_to_rgb, rgb_to_frame, signal_levels
 from stabilize.rendering.frames.window import Window
 from stabilize.rendering.retiming.schedule import Slot
 from stabilize.rendering.warp.backends import Warp
@@ -32,13 +32,13 @@ def restored(composer: Composer, name: RestoreNet, device: Device) -> Composer:
     def fill(window: Window, slot: Slot, path: StablePath, out: Frame, warp: Warp) -> Float32 | None:
         weights = composer.fill(window, slot, path, out, warp)
         source, last = window.centre.frame, len(window.frames) - 1
-        levels = levels_of(source)
-        view = View(window, slot, path, levels, source.size, as_rgb(out, levels, out.size))
+        levels = signal_levels(source)
+        view = NetworkView(window, slot, path, levels, source.size, frame_to_rgb(out, levels, out.size))
         around = (min(max(window.position + k, 0), last) for k in range(-REACH_FRAMES, REACH_FRAMES + 1))
         frames = [view.picture if i == window.position else view.with_frame(window.frames[i]) for i in around]
         with alone:
             made = network(np.stack(frames))
-        change(out, as_frame(view.picture, levels, out), as_frame(made, levels, out))
+        add_difference(out, rgb_to_frame(view.picture, levels, out), rgb_to_frame(made, levels, out))
         return weights
 
     before, after = max(composer.before, REACH_FRAMES), max(composer.after, REACH_FRAMES)

@@ -13,7 +13,7 @@ import cv2
 import numpy as np
 
 from stabilize.rendering.frames.matching import SourceFrame
-from stabilize.rendering.frames.window import Window, windows
+from stabilize.rendering.frames.window import Window, sliding_windows
 
 REPEATS_MAX = 3  # 15 to 60 frames a second; a picture that is shown for longer stands still
 CADENCE_FRAMES_MAX = 5  # from one that is repeated to the next: 25 to 30 a second
@@ -51,7 +51,7 @@ def frames_needed(count: int) -> int:
 def _runs(sources: Iterable[SourceFrame], shots: Sequence[slice]) -> Iterator[list[SourceFrame]]:
     """Each frame with those that repeat it."""
     run: list[SourceFrame] = []
-    for window in windows(sources, shots, REPEATS_MAX + 1, REPEATS_MAX):
+    for window in sliding_windows(sources, shots, REPEATS_MAX + 1, REPEATS_MAX):
         if run and not _repeats(window):
             yield run
             run = []

@@ -16,10 +16,10 @@ from localfiles.old_names import keep_old_names
 from stabilize.core import Float32, StablePath, UInt8, WarpField
 from stabilize.rendering.compose import Composer, with_fields
 from stabilize.rendering.fill.layers import on_grid, place
-from stabilize.rendering.frames.luma import levels
+from stabilize.rendering.frames.luma import downscaled_luma
 from stabilize.rendering.frames.matching import SourceFrame
-from stabilize.rendering.frames.network_view import View
-from stabilize.rendering.frames.rgb import as_frame, as_rgb, change, levels_of
+from stabilize.rendering.frames.network_view import NetworkView
+from stabilize.rendering.frames.rgb import add_difference, frame_to_rgb, rgb_to_frame, signal_levels
 from stabilize.rendering.frames.window import Window
 from stabilize.rendering.retiming.scene_motion import SceneMotion, moving_at, scene_motion
 from stabilize.rendering.retiming.schedule import Slot
@@ -116,7 +116,7 @@ def _scene(moment: Moment, size: tuple[int, int]) -> Scene:
 
 def _view(source: SourceFrame, field: WarpField, size: tuple[int, int]) -> UInt8:
     """The luma that a frame shows in a small picture of the output, in 8-bit levels."""
-    small, factor = levels(source.frame, FLOW_PX), max(1.0, max(size) / FLOW_PX)
+    small, factor = downscaled_luma(source.frame, FLOW_PX), max(1.0, max(size) / FLOW_PX)
     grid = nodes_to_pixels(field.source_px, (max(1, round(size[0] / factor)), max(1, round(size[1] / factor))))
     scale = np.array(small.shape[::-1], np.float32) / np.array(source.frame.size, np.float32)
     x, y = np.moveaxis((grid + np.float32(0.5)) * scale - np.float32(0.5), 2, 0)
@@ -139,23 +139,23 @@ def _by_network(name: Between, device: Device) -> tuple[Make, int]:
     interpolate, alone = FrameInterpolator(name, device), Lock()  # one frame at a time: each takes all cores
 
     def make(moment: Moment, composer: Composer, out: Frame, warp: Warp) -> Float32 | None:
-        levels = levels_of(moment.sides[0].centre.frame)
+        levels = signal_levels(moment.sides[0].centre.frame)
         frames = out, new_frame(out.layout, *out.size, out.pts, out.duration)
         shown = [
             composer.fill(one, moment.slot, moment.path, frame, warp)
             for one, frame in zip(moment.sides, frames, strict=True)
         ]
-        first, second = (as_rgb(frame, levels, out.size) for frame in frames)
+        first, second = (frame_to_rgb(frame, levels, out.size) for frame in frames)
         window, size = moment.sides[0], moment.sides[0].centre.frame.size
-        view, last = View(window, moment.slot, moment.path, levels, size, first), len(window.frames) - 1
+        view, last = NetworkView(window, moment.slot, moment.path, levels, size, first), len(window.frames) - 1
         own = {window.position: first, window.position + 1: second}
         around = (min(max(window.position + k, 0), last) for k in range(1 - interpolate.reach, interpolate.reach + 1))
         seen = [own[i] if i in own else view.with_frame(window.frames[i]) for i in around]
         with alone:
             made = interpolate(seen, moment.share)
-        blended = as_frame(first * np.float32(1 - moment.share) + second * np.float32(moment.share), levels, out)
+        blended = rgb_to_frame(first * np.float32(1 - moment.share) + second * np.float32(moment.share), levels, out)
         blend_frame(frames[1], np.full((2, 2), moment.share, np.float32), out)
-        change(out, blended, as_frame(made, levels, out))
+        add_difference(out, blended, rgb_to_frame(made, levels, out))
         return shown[0]
 
     return make, interpolate.reach

@@ -17,8 +17,8 @@ from stabilize.rendering.compose import COMPOSERS
 from stabilize.rendering.fill import networks as network_fill
 from stabilize.rendering.fill.networks import with_network
 from stabilize.rendering.frames.matching import SourceFrame
-from stabilize.rendering.frames.network_view import View
-from stabilize.rendering.frames.rgb import as_frame, as_rgb, levels_of
+from stabilize.rendering.frames.network_view import NetworkView
+from stabilize.rendering.frames.rgb import frame_to_rgb, rgb_to_frame, signal_levels
 from stabilize.rendering.renderer import output_frames
 from stabilize.rendering.warp.backends import open_backend
 from stabilize.settings import RenderConfig
@@ -35,8 +35,8 @@ SHIFT_PX = 9
 @pytest.mark.parametrize("name", [name for name in FORMATS if name in LAYOUTS])
 def test_a_frame_comes_back_from_rgb_as_it_was(name: str) -> None:
     frame = picture((0, 0), 0, LAYOUTS[name], shown=lambda x, y: 0.4 + 0.2 * world(x, y))  # colours that RGB has
-    levels = levels_of(frame)
-    back = as_frame(as_rgb(frame, levels, frame.size), levels, frame)
+    levels = signal_levels(frame)
+    back = rgb_to_frame(frame_to_rgb(frame, levels, frame.size), levels, frame)
     for new, old in zip(back.planes, frame.planes, strict=True):
         assert np.abs(new.astype(float) - old).mean() < 0.01 * frame.layout.max_value
 
@@ -46,12 +46,12 @@ def test_colours_are_those_that_ffmpeg_sees(name: str, colour_range: int) -> Non
     frame = new_frame(LAYOUTS[name], 32, 16, 0)
     for plane, level in zip(frame.planes, (120, 100, 150), strict=True):
         plane[:] = level
-    found = as_rgb(frame, levels_of(frame), (32, 16))
+    found = frame_to_rgb(frame, signal_levels(frame), (32, 16))
     expected = frame_to_ndarray(frame, "rgb24", BT709, colour_range)
     np.testing.assert_allclose(found * 255, expected, atol=1.5)
 
 
-def _outputs(complete: Callable[[View], Float32] | None, monkeypatch: pytest.MonkeyPatch) -> list[Frame]:
+def _outputs(complete: Callable[[NetworkView], Float32] | None, monkeypatch: pytest.MonkeyPatch) -> list[Frame]:
     """Of a camera that sways about the place where the output stays."""
     angle = np.arange(5) * (np.pi / 2)
     camera = SHIFT_PX * np.stack([np.sin(angle), np.cos(angle)], axis=1)
@@ -78,7 +78,7 @@ def test_the_network_is_seen_around_the_frame_only(monkeypatch: pytest.MonkeyPat
 def test_a_network_sees_frames_where_the_output_shows_them(monkeypatch: pytest.MonkeyPatch) -> None:
     off = []
 
-    def complete(view: View) -> Float32:
+    def complete(view: NetworkView) -> Float32:
         for source in view.window.frames:
             again = view.with_frame(source)
             off.append(float(np.abs(again - view.picture)[SHIFT_PX:-SHIFT_PX, SHIFT_PX:-SHIFT_PX].mean()))

@@ -9,7 +9,7 @@ import pytest
 
 from stabilize.core import Timeline
 from stabilize.errors import MotionError
-from stabilize.rendering.frames.matching import Matching
+from stabilize.rendering.frames.matching import FrameMatcher
 from stabilize.video.frame import Frame
 from tests.stabilize.rendering.rendering_scene import picture
 
@@ -21,7 +21,7 @@ TIMES = ANALYSED.pts.tolist()
 
 
 def _match(times: list[int]) -> tuple[list[int], int, tuple[str, ...]]:
-    matching = Matching((Frame(pts, BLANK.layout, BLANK.planes) for pts in times), ANALYSED, "clip.mp4")
+    matching = FrameMatcher((Frame(pts, BLANK.layout, BLANK.planes) for pts in times), ANALYSED, "clip.mp4")
     placed = list(matching)
     assert [source.time_s for source in placed] == [ANALYSED.time_s[source.index] for source in placed]
     return [source.index for source in placed], matching.strays, matching.warnings

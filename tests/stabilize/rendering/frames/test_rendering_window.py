@@ -12,7 +12,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from stabilize.rendering.frames.matching import SourceFrame
-from stabilize.rendering.frames.window import windows
+from stabilize.rendering.frames.window import sliding_windows
 from stabilize.video.frame import Frame
 from stabilize.video.pixel_formats import LAYOUTS
 from tests.stabilize.rendering.rendering_scene import picture
@@ -32,7 +32,7 @@ def _shots(lengths: list[int]) -> list[slice]:
 @given(st.lists(st.integers(1, 6), min_size=1, max_size=4), st.integers(0, 3), st.integers(0, 3))
 def test_a_window_is_the_frames_around_within_the_shot(lengths: list[int], before: int, after: int) -> None:
     shots, count = _shots(lengths), sum(lengths)
-    found = list(windows(_sources(count), shots, before, after))
+    found = list(sliding_windows(_sources(count), shots, before, after))
     assert [window.centre.index for window in found] == list(range(count))
     for i, window in enumerate(found):
         shot = next(shot for shot in shots if i < shot.stop)
@@ -53,10 +53,10 @@ def test_no_more_frames_are_held(before: int, after: int) -> None:
         alive.append(sum(pixels() is not None for pixels in drawn))
         return SourceFrame(index, float(index), Frame(index, GRAY, (luma,)))
 
-    for window in windows(map(decode, range(20)), [slice(0, 7), slice(7, 20)], before, after):
+    for window in sliding_windows(map(decode, range(20)), [slice(0, 7), slice(7, 20)], before, after):
         del window
     assert max(alive) == before + 1 + max(after, 1)
 
 
 def test_no_frames_no_windows() -> None:
-    assert list(windows(iter(()), [slice(0, 0)], 1, 1)) == []
+    assert list(sliding_windows(iter(()), [slice(0, 0)], 1, 1)) == []
