@@ -164,6 +164,7 @@ OLD_NAMES: Mapping[str, Mapping[str, Today]] = {
         levels_of="signal_levels", as_rgb="frame_to_rgb", as_frame="rgb_to_frame", change="add_difference"
     ),
     "stabilize.rendering.frames.window": _renamed(windows="sliding_windows"),
+    "stabilize.rendering.overlays.shapes": _renamed(without_faint="drop_faint_shapes", grown="dilate_matte"),
     "stabilize.streaming.arrays": {"solved": Today("stabilize.pipeline.legacy:solved")},
     "stabilize.streaming.arrays.live": _renamed(turns="rotations"),
     "stabilize.pipeline.solve": {

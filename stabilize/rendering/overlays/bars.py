@@ -35,11 +35,11 @@ class BarLayout:
     """Where the active area is in the input and in the output."""
 
     input_bars: Bars
-    """Around the area in a decoded frame."""
+    """The bars around the area in a decoded frame."""
     area_size: Size
     """The size to which the area is scaled before it is warped."""
     output_bars: Bars
-    """Around the area in an output frame; none if they are removed."""
+    """The bars around the area in an output frame; empty if they are removed."""
 
     def area(self, frame: Frame) -> Frame:
         """Return the active area of a decoded frame, scaled."""
@@ -66,7 +66,7 @@ class BarLayout:
 
 
 class ActiveAreas:
-    """The iterator of the active areas of frames, each with its whole frame; `warnings` is up to date at every step.
+    """Iterates over the active areas of frames, each with its whole frame; `warnings` is up to date at every step.
 
     Detection sees only a sample of the frames, so this notes when the image spreads into bars that were black.
     """
@@ -126,7 +126,7 @@ def _limits(area: slice, rim: tuple[int, ...], length: int, shift: int) -> tuple
 
 
 def bar_layout(geometry: FrameGeometry, layout: PixelLayout, size: Size, keeps_bars: bool) -> BarLayout:
-    """Return the framing for frames that are scaled to `size`: whole frames if the bars are kept, else their area."""
+    """Return the layout for frames that are scaled to `size`: whole frames if the bars are kept, else their area."""
     bars = scaled_bars(geometry, size, layout) if keeps_bars else NO_BARS
     return BarLayout(geometry.bars, bars.inner_size(size), bars)
 

@@ -1,7 +1,8 @@
-"""`--pin-overlays`: what is burnt into the frames stays where it was, while the scene behind it is stabilised.
+"""`--pin-overlays`: keep burnt-in overlays in place while the scene behind them is stabilised.
 
-The overlay's swinging copy is replaced by what neighbouring frames show of the scene, as in `rendering.fill`, but pixel
-by pixel: between the strokes of a text, a small shake uncovers much. Then the overlay is copied from the input frame.
+The warp moves the overlay with the frame. That displaced copy is replaced by the scene from neighbouring frames, as in
+`rendering.fill`, but pixel by pixel, because a small shake uncovers much between the strokes of a text. Then the
+overlay is copied from the input frame.
 """
 
 from __future__ import annotations
@@ -20,18 +21,18 @@ from stabilize.rendering.fill.neighbours import LAYERS_MAX, NEW_SHARE_MIN, REACH
 from stabilize.rendering.frames.matching import SourceFrame
 from stabilize.rendering.frames.window import Window
 from stabilize.rendering.overlays.mattes import Mattes, ReadFrames
-from stabilize.rendering.overlays.shapes import grown, matte_size
+from stabilize.rendering.overlays.shapes import dilate_matte, matte_size
 from stabilize.rendering.retiming.schedule import Slot
 from stabilize.rendering.warp.backends import Warp
 from stabilize.rendering.warp.tiles import blend_frame, corners_px, warp_and_blend
 from stabilize.video.frame import Frame
 
-FRINGE_PX = 2  # of the matte, around an overlay: chroma, ringing and the interpolation kernel reach so far
-SAMPLES = 2000  # of the missing nodes, at which neighbours are compared before they are chosen
+FRINGE_PX = 2  # the margin around an overlay, in matte px, that chroma, ringing and the interpolation kernel reach
+SAMPLES = 2000  # the number of missing nodes at which neighbours are compared before they are chosen
 
 
 def with_pinned_overlays(composer: Composer, path: StablePath, read: ReadFrames) -> Composer:
-    """The same composer; overlays keep their place in the frame. A frame without any is left as it is."""
+    """Wrap a composer so that overlays keep their position in the frame. Frames without overlays are unchanged."""
     mattes = Mattes(path, read)
     pinned = np.zeros(len(path.timeline), np.int8)  # by index; 1: it has overlays, -1: none, 0: not rendered
 
@@ -39,7 +40,7 @@ def with_pinned_overlays(composer: Composer, path: StablePath, read: ReadFrames)
         matte = mattes.of(source)
         if matte is None:
             return None
-        hidden = grown(matte, FRINGE_PX).astype(np.float32)
+        hidden = dilate_matte(matte, FRINGE_PX).astype(np.float32)
         small = cv2.resize(hidden, source.overview.shape[::-1], interpolation=cv2.INTER_AREA)
         return np.asarray(small == 0, np.float32)
 
@@ -50,12 +51,12 @@ def with_pinned_overlays(composer: Composer, path: StablePath, read: ReadFrames)
         pinned[window.centre.index] = -1 if matte is None else 1
         if matte is None:
             return weights
-        share = np.asarray(cv2.blur(np.pad(matte, (0, 1), "edge").astype(np.float32), (2, 2)), np.float32)  # at nodes
-        _erase(window, slot, path, out, warp, mattes, share)
+        opacity = np.asarray(cv2.blur(np.pad(matte, (0, 1), "edge").astype(np.float32), (2, 2)), np.float32)  # at nodes
+        _erase_overlay(window, slot, path, out, warp, mattes, opacity)
         if frame.size == out.size:
-            blend_frame(frame, share, out)
+            blend_frame(frame, opacity, out)
         else:
-            warp_and_blend(frame, corners_px(frame.size), share, out, warp)
+            warp_and_blend(frame, corners_px(frame.size), opacity, out, warp)
         return weights
 
     def warnings() -> tuple[Note, ...]:
@@ -70,15 +71,15 @@ def with_pinned_overlays(composer: Composer, path: StablePath, read: ReadFrames)
     return replace(composer, fill=fill, before=before, after=after, warnings=warnings)
 
 
-def _erase(  # noqa: PLR0917
+def _erase_overlay(  # noqa: PLR0917
     window: Window, slot: Slot, path: StablePath, out: Frame, warp: Warp, mattes: Mattes, covered: Float32
 ) -> None:
-    """Replace the swinging copy by the scene, except where it will be `covered` (rows, cols) at the matte's nodes."""
+    """Replace the displaced overlay by the scene, except where it will be `covered` (rows, cols; the matte's nodes)."""
     centre, grid = window.centre, (covered.shape[0], covered.shape[1])
     field, size = path.field(centre.index, slot.time_s), centre.frame.size
     border = cv2.BORDER_CONSTANT if path.border == "black" else cv2.BORDER_REFLECT
     known = _shows_scene(mattes.of(centre), size, on_grid(field.source_px, grid), border)
-    wanted = (covered < 1).astype(np.float32)
+    uncovered = (covered < 1).astype(np.float32)
     nodes = np.argwhere((known < 1) & (covered < 1))
     if not len(nodes):
         return
@@ -86,41 +87,45 @@ def _erase(  # noqa: PLR0917
     rows, cols = nodes[:: -(-len(nodes) // SAMPLES)].T
     own = place(centre, field, node_grid(out.size), window.scene_mask(centre))
     own_luma, neighbours = luma(own), candidates(window, slot, path, own)
-    shown = {
-        one: _shows_scene(mattes.of(one.source), size, _at(one.field.source_px, rows, cols, grid))[0]
+    visibility = {
+        one: _shows_scene(mattes.of(one.source), size, _sample_at_nodes(one.field.source_px, rows, cols, grid))[0]
         for one in neighbours
     }
     for _ in range(LAYERS_MAX):
         missing = 1 - known[rows, cols]
-        useful = {one: gain for one, seen in shown.items() if (gain := float((missing * seen).mean())) >= NEW_SHARE_MIN}
+        useful = {
+            one: gain
+            for one, visible in visibility.items()
+            if (gain := float((missing * visible).mean())) >= NEW_SHARE_MIN
+        }
         if not useful:
             break
         best = max(useful, key=lambda one: one.nearness * useful[one])
-        del shown[best]
-        laid, fit = aligned(place(best.source, best.field, own.seen.shape, best.mask), own, own_luma)
-        seen = _shows_scene(mattes.of(best.source), size, on_grid(laid.source_px, grid))
-        new = (1 - known) * wanted * seen * on_grid(fit[..., None], grid)[..., 0]
+        del visibility[best]
+        placement, confidence = aligned(place(best.source, best.field, own.seen.shape, best.mask), own, own_luma)
+        visible = _shows_scene(mattes.of(best.source), size, on_grid(placement.source_px, grid))
+        new = (1 - known) * uncovered * visible * on_grid(confidence[..., None], grid)[..., 0]
         known = known + new
         warp_and_blend(
-            best.source.frame, laid.source_px, np.asarray(new / np.maximum(known, 1e-6), np.float32), out, warp
+            best.source.frame, placement.source_px, np.asarray(new / np.maximum(known, 1e-6), np.float32), out, warp
         )
     fill_rest(out, known, 1 - known, warp)
 
 
 def _shows_scene(matte: UInt8 | None, size: tuple[int, int], source_px: Float32, border: int | None = None) -> Float32:
-    """1 where a frame of (width, height) shows the scene at `source_px` (rows, cols, 2), 0 where it shows an overlay.
+    """Return 1 where a frame of (width, height) shows the scene at `source_px` (rows, cols, 2), and 0 at overlays.
 
     Beyond the frame the result is 0, unless an OpenCV `border` mode continues the matte there.
     """
     reduced = matte_size(size)
-    hidden = np.zeros(reduced[::-1], np.float32) if matte is None else grown(matte, FRINGE_PX).astype(np.float32)
+    hidden = np.zeros(reduced[::-1], np.float32) if matte is None else dilate_matte(matte, FRINGE_PX).astype(np.float32)
     x, y = ((source_px[..., k] + np.float32(0.5)) * np.float32(reduced[k] / size[k]) - np.float32(0.5) for k in (0, 1))
     mode, beyond = (cv2.BORDER_CONSTANT, 1.0) if border is None else (border, 0.0)
     return np.asarray(1 - cv2.remap(hidden, x, y, cv2.INTER_LINEAR, borderMode=mode, borderValue=beyond), np.float32)
 
 
-def _at(values: Float32, rows: np.ndarray, cols: np.ndarray, grid: tuple[int, int]) -> Float32:
-    """(1, n, channels) values at nodes spread edge to edge, for n nodes of a finer grid."""
+def _sample_at_nodes(values: Float32, rows: np.ndarray, cols: np.ndarray, grid: tuple[int, int]) -> Float32:
+    """Sample values on an edge-to-edge node grid at n nodes of a finer `grid`. Return (1, n, channels)."""
     y, x = (
         (at * (coarse - 1) / (fine - 1)).astype(np.float32)[None]
         for at, coarse, fine in zip((rows, cols), values.shape[:2], grid, strict=True)

@@ -1,11 +1,12 @@
-"""The pixels of overlays, from a few frames between which the scene has moved.
+"""Segment overlays from a few frames between which the scene has moved.
 
-An edge that lies on the same pixels in all of them is fixed to the frame. Edges are compared, not levels, because a
-plain sky is constant too and must not be pinned with the text in front of it. A scene edge that moves along itself also
-stays in place, so a group of edges counts only if it has fixed corners (`fields.coherence`) where the scene has moved.
+An edge that lies on the same pixels in all of these frames is fixed to the frame. Edges are compared instead of
+intensities, because a plain sky is constant too and must not be pinned with the text in front of it. A scene edge that
+moves along itself also stays in place, so a group of edges counts only if it has fixed corners (`fields.coherence`)
+where the scene has moved.
 
-Running digits are never the same twice. They are recognised as edges with the levels of the fixed text, in line with
-it, at a place that has such edges in all the frames.
+Running digits, as in a clock, differ in every frame. They are recognised as edges that have the intensities of the
+fixed text, lie in line with it, and are in a region that has such edges in all the frames.
 """
 
 from __future__ import annotations
@@ -25,24 +26,24 @@ from stabilize.video.frame import Frame
 
 Mask = NDArray[np.bool_]
 Box = tuple[slice, slice]
-LONG_SIDE_PX = 960  # of the images in which overlays are found, at most
+LONG_SIDE_PX = 960  # the limit of the long side of the images in which overlays are found
 PANEL_EDGE, TEXT_EDGE, TEXT_CONTRAST = 2.0, 10.0, 35.0  # gray levels / px; the last is the upper quartile of a text
-ALIGNED = 0.9  # cosine between two gradients of the same edge
+ALIGNED = 0.9  # the least cosine between two gradients of the same edge
 COHERENCE_MIN = 0.5
-EDGE_PIXELS_MIN = 30  # of a text; a small symbol has about as many
+EDGE_PIXELS_MIN = 30  # the fewest edge pixels of a text; a small symbol has about as many
 PARALLEL = 0.75  # length of the mean of doubled gradient directions: 1 for a straight edge, below 0.5 for letters
 OPAQUE = 0.6  # fraction of the edges of a text that lie beside constant pixels
-INK_LEVELS = 15  # by which running digits may be less dark and less bright than the fixed text
-CONSTANT_LEVELS = 12  # by which compression and noise change an opaque pixel
+INK_LEVELS = 15  # gray levels by which running digits may be less dark and less bright than the fixed text
+CONSTANT_LEVELS = 12  # gray levels by which compression and noise may change an opaque pixel
 PRESENT = 0.6  # fraction of a shape's edges that a frame must have to show it
-RUNNING_CONTRAST = 0.6  # of the contrast of the fixed text
-RUNNING_HEIGHTS = 4  # of the text: how far running digits may extend its line
-WORD_GAP, PANEL_GAP = 0.012, 0.06  # of the long side: edges that are closer belong together
-PANEL_SPAN, PANEL_THICKNESS = 0.4, 0.07  # of the frame's side along a panel; of the short side
+RUNNING_CONTRAST = 0.6  # the least contrast of running digits, as a fraction of that of the fixed text
+RUNNING_HEIGHTS = 4  # how far running digits may extend a line of text, in text heights
+WORD_GAP, PANEL_GAP = 0.012, 0.06  # fractions of the long side: edges that are closer belong together
+PANEL_SPAN, PANEL_THICKNESS = 0.4, 0.07  # fractions of the frame's side along a panel, and of its short side
 
 
 class Edges:
-    """The luma of a frame, reduced by a whole factor, and its gradients."""
+    """The luma of a frame, downscaled by an integer factor, and its gradients."""
 
     def __init__(self, frame: Frame) -> None:
         small = cv2.resize(frame.planes[0], matte_size(frame.size), interpolation=cv2.INTER_AREA)
@@ -51,13 +52,13 @@ class Edges:
 
     @cached_property
     def gradient(self) -> NDArray[np.complex64]:
-        """(h, w) x + iy, in gray levels / px."""
+        """The gradient (h, w) as x + iy, in gray levels / px."""
         xy = np.dstack(cv2.spatialGradient(self.gray)).astype(np.float32) / np.float32(SOBEL_GAIN)
         return xy.view(np.complex64)[..., 0]
 
     @cached_property
     def extremes(self) -> tuple[UInt8, UInt8]:
-        """(h, w) the darkest and the brightest level around each pixel."""
+        """The local minimum and maximum (h, w) of the gray levels around each pixel."""
         around = np.ones((5, 5), np.uint8)
         return np.asarray(cv2.erode(self.gray, around), np.uint8), np.asarray(cv2.dilate(self.gray, around), np.uint8)
 
@@ -67,15 +68,15 @@ class Shape:
     """One overlay: a line of text, a logo or a panel. Its arrays cover its box."""
 
     box: Box
-    """Rows and columns of the reduced frame."""
+    """Its rows and columns in the downscaled frame."""
     edges: Mask
     """Its fixed edges."""
     direction: NDArray[np.complex64]
-    """Unit gradients of those."""
+    """The unit gradients of those edges."""
     area: Mask
-    """All of a panel; of text, where running digits may be."""
+    """The whole area of a panel; for text, the area in which running digits may appear."""
     contrast: float | None = None
-    """Of text, in gray levels / px; None for a panel."""
+    """The contrast of text, in gray levels / px; None for a panel."""
     stroke_px: int = 0
     """Gaps up to this width between the edges of text are part of it."""
     ink: tuple[float, float] = (0, 0)
@@ -83,13 +84,15 @@ class Shape:
 
     @property
     def is_faint(self) -> bool:
-        """Whether its edges cannot be told from those of a textured scene, so that only fragments would be found."""
+        """Whether its edges are indistinguishable from scene texture, so that only fragments would be found."""
         return self.contrast is not None and self.contrast < TEXT_CONTRAST
 
     def pixels(self, frame: Edges) -> Mask | None:
-        """What it covers of its box in a frame; None if the frame does not show it."""
+        """Return the mask of the overlay within its box in a frame, or None if the frame does not show it."""
         gradient = frame.gradient[self.box]
-        kept = self.edges & _agree(gradient, self.direction, PANEL_EDGE if self.contrast is None else TEXT_EDGE)
+        kept = self.edges & _matches_direction(
+            gradient, self.direction, PANEL_EDGE if self.contrast is None else TEXT_EDGE
+        )
         if kept.sum() < PRESENT * self.edges.sum():
             return None
         if self.contrast is None:
@@ -97,20 +100,20 @@ class Shape:
         return _morph(kept | (self.area & self.lettering(frame)), cv2.MORPH_CLOSE, self.stroke_px)
 
     def lettering(self, frame: Edges) -> Mask:
-        """The edges in its box that have the contrast and the levels of the text."""
+        """Return the mask of the edges in its box that have the contrast and the gray levels of the text."""
         (dark, bright), slope = (levels[self.box] for levels in frame.extremes), np.abs(frame.gradient[self.box])
         core = (slope > RUNNING_CONTRAST * (self.contrast or 0)) & (dark <= self.ink[0]) & (bright >= self.ink[1])
         return np.asarray((slope > TEXT_EDGE) & _morph(core, cv2.MORPH_DILATE, 3))
 
 
 def matte_size(size: tuple[int, int]) -> tuple[int, int]:
-    """(width, height) at which overlays are found in frames of a size."""
+    """Return the (width, height) at which overlays are detected in frames of this size."""
     factor = -(-max(size) // LONG_SIDE_PX)
     return max(size[0] // factor, 1), max(size[1] // factor, 1)
 
 
 def find_shapes(frames: Sequence[Edges], moved: Mask) -> list[Shape]:
-    """The overlays that all frames show. `moved` (h, w) is where the scene has moved enough to tell."""
+    """Return the overlays that all frames show. `moved` (h, w) marks where the scene has moved enough to tell."""
     shared = np.min([coherence(one.blocks, other.blocks) for one, other in combinations(frames, 2)], axis=0)
     blocks = (shared > COHERENCE_MIN).repeat(BLOCK_PX, 0).repeat(BLOCK_PX, 1)
     corners = moved & np.pad(blocks, [(0, n - m) for n, m in zip(moved.shape, blocks.shape, strict=True)])
@@ -120,18 +123,18 @@ def find_shapes(frames: Sequence[Edges], moved: Mask) -> list[Shape]:
     constant = np.ptp([frame.gray for frame in frames], axis=0) <= CONSTANT_LEVELS
     total = np.sum([frame.gradient for frame in frames], axis=0)
     direction = total / np.maximum(np.abs(total), np.float32(1e-6))
-    fixed = np.all([_agree(frame.gradient, direction, PANEL_EDGE) for frame in frames], axis=0)
+    fixed = np.all([_matches_direction(frame.gradient, direction, PANEL_EDGE) for frame in frames], axis=0)
     strength = np.min([np.abs(frame.gradient) for frame in frames], axis=0) * fixed
-    panels = list(_panels(constant, fixed, direction, corners))
+    panels = list(_find_panels(constant, fixed, direction, corners))
     for panel in panels:
         strength[panel.box][_morph(panel.area, cv2.MORPH_DILATE, 5)] = 0
-    return [*panels, *_texts(frames, strength, direction, corners, constant)]
+    return [*panels, *_find_texts(frames, strength, direction, corners, constant)]
 
 
-def without_faint(shapes: Sequence[Shape], size: tuple[int, int]) -> list[Shape]:
-    """Those shapes of several comparisons that most of them find clearly, in a reduced frame of (width, height).
+def drop_faint_shapes(shapes: Sequence[Shape], size: tuple[int, int]) -> list[Shape]:
+    """Keep the shapes that most of several comparisons detect clearly, in a downscaled frame of (width, height).
 
-    Parts of a faint logo stand out whenever the scene behind them suits; pinned, they would flicker.
+    Parts of a faint logo stand out only against some backgrounds, and would flicker if they were pinned.
     """
     votes = np.zeros(size[::-1], np.int16)
     for shape in shapes:
@@ -139,8 +142,8 @@ def without_faint(shapes: Sequence[Shape], size: tuple[int, int]) -> list[Shape]
     return [shape for shape in shapes if not shape.is_faint and votes[shape.box][shape.edges].sum() > 0]
 
 
-def _panels(constant: Mask, fixed: Mask, direction: NDArray[np.complex64], corners: Mask) -> Iterator[Shape]:
-    """Large areas of constant pixels between fixed edges."""
+def _find_panels(constant: Mask, fixed: Mask, direction: NDArray[np.complex64], corners: Mask) -> Iterator[Shape]:
+    """Yield the panels: large areas of constant pixels between fixed edges."""
     edges = fixed & constant
     between = _morph(edges & corners, cv2.MORPH_CLOSE, PANEL_GAP * max(fixed.shape), cv2.MORPH_RECT)
     solid = _morph(_morph(constant, cv2.MORPH_OPEN, 3), cv2.MORPH_CLOSE, 5) & between
@@ -150,14 +153,14 @@ def _panels(constant: Mask, fixed: Mask, direction: NDArray[np.complex64], corne
         at_edge = any(part.start == 0 or part.stop == n for part, n in zip(box, fixed.shape, strict=True))
         if at_edge and max(np.divide(area.shape, fixed.shape)) >= PANEL_SPAN:
             outlines, _ = cv2.findContours(area.astype(np.uint8), cv2.RETR_EXTERNAL, cv2.CHAIN_APPROX_SIMPLE)
-            whole = cv2.drawContours(np.zeros(area.shape, np.uint8), outlines, -1, 1, cv2.FILLED) > 0  # with its dials
+            whole = cv2.drawContours(np.zeros(area.shape, np.uint8), outlines, -1, 1, cv2.FILLED) > 0  # with its gauges
             yield Shape(box, edges[box] & area, direction[box].copy(), whole)
 
 
-def _texts(
+def _find_texts(
     frames: Sequence[Edges], strength: Float32, direction: NDArray[np.complex64], corners: Mask, constant: Mask
 ) -> Iterator[Shape]:
-    """Groups of strong fixed edges that run in more than one direction."""
+    """Yield the texts: groups of strong fixed edges that run in more than one direction."""
     strong, gap_px = (strength > TEXT_EDGE) & corners, WORD_GAP * max(strength.shape)
     opaque = _morph(constant, cv2.MORPH_DILATE, 3)  # an edge itself is mixed with the scene
     for group_box, group in _components(_morph(strong, cv2.MORPH_DILATE, gap_px)):
@@ -169,7 +172,7 @@ def _texts(
         edges[group_box] = members
         core = edges & (strength > RUNNING_CONTRAST * contrast)
         edges &= _morph(core, cv2.MORPH_DILATE, 5)  # without scene edges that happen to touch it
-        box, height_px = _line(core)
+        box, height_px = _text_line(core)
         dark, bright = (levels[core] for levels in frames[0].extremes)
         ink = float(np.percentile(dark, 75)) + INK_LEVELS, float(np.percentile(bright, 25)) - INK_LEVELS
         stroke_px = int(np.clip(height_px / 4, 3, gap_px + 3))
@@ -179,11 +182,11 @@ def _texts(
             lettered = [_morph(text.lettering(frame), cv2.MORPH_DILATE, min(height_px / 2, gap_px)) for frame in frames]
             for part, joined in _components(_morph(np.all(lettered, axis=0), cv2.MORPH_DILATE, gap_px)):
                 area[part] |= joined & (joined & core[box][part]).any()
-        yield _trimmed(text)
+        yield _trim_box(text)
 
 
-def _trimmed(shape: Shape) -> Shape:
-    """The same shape in a box with only the margin that closing its strokes needs; it is looked for in many frames."""
+def _trim_box(shape: Shape) -> Shape:
+    """Shrink a shape's box to the margin that closing its strokes needs, since it is searched for in many frames."""
     left, top, width, height = cv2.boundingRect((shape.edges | shape.area).astype(np.uint8))
     rows, cols = (
         slice(max(start - shape.stroke_px, 0), min(start + length + shape.stroke_px, n))
@@ -195,8 +198,8 @@ def _trimmed(shape: Shape) -> Shape:
     return replace(shape, box=box, edges=edges.copy(), direction=direction.copy(), area=area.copy())
 
 
-def _line(core: Mask) -> tuple[Box, int]:
-    """The box of some edges, with room for running digits at both ends of its longer side, and the letters' height."""
+def _text_line(core: Mask) -> tuple[Box, int]:
+    """Return the box of some edges, extended along its longer side for running digits, and the text height."""
     height_px = min(max((part for _, part in _components(_morph(core, cv2.MORPH_CLOSE, 3))), key=np.sum).shape)
     left, top, width, height = cv2.boundingRect(core.astype(np.uint8))
     room = RUNNING_HEIGHTS * min(width, height)
@@ -205,8 +208,8 @@ def _line(core: Mask) -> tuple[Box, int]:
     return box, height_px
 
 
-def _agree(gradient: NDArray[np.complex64], direction: NDArray[np.complex64], least: float) -> Mask:
-    return np.asarray((gradient * direction.conj()).real > np.maximum(ALIGNED * np.abs(gradient), least))
+def _matches_direction(gradient: NDArray[np.complex64], direction: NDArray[np.complex64], magnitude_min: float) -> Mask:
+    return np.asarray((gradient * direction.conj()).real > np.maximum(ALIGNED * np.abs(gradient), magnitude_min))
 
 
 def _components(mask: Mask) -> Iterator[tuple[Box, Mask]]:
@@ -221,6 +224,6 @@ def _morph(mask: Mask, operation: int, width_px: float, form: int = cv2.MORPH_EL
     return np.asarray(cv2.morphologyEx(mask.astype(np.uint8), operation, kernel) > 0)
 
 
-def grown(matte: UInt8, by_px: int) -> UInt8:
-    """A matte that reaches further by so many pixels."""
+def dilate_matte(matte: UInt8, by_px: int) -> UInt8:
+    """Dilate a matte by `by_px` pixels."""
     return np.asarray(cv2.dilate(matte, cv2.getStructuringElement(cv2.MORPH_ELLIPSE, (2 * by_px + 1,) * 2)), np.uint8)
