@@ -134,10 +134,22 @@ OLD_NAMES: Mapping[str, Mapping[str, Today]] = {
         "render_part": Today("stabilize.pipeline.legacy:render_part"),
     },
     "stabilize.rendering.retiming.interpolation": {"check_between": Today("stabilize.pipeline.legacy:check_networks")},
-    "stabilize.rendering.fill.networks": {"check_fill_net": Today("stabilize.pipeline.legacy:check_networks")},
-    "stabilize.rendering.fill": _moved(
-        "stabilize.rendering.fill.neighbours", "Candidate Layer fill candidates most_useful fill_rest"
-    ),
+    "stabilize.rendering.fill.networks": _renamed(
+        Filled="FillResult",
+        with_network="with_fill_network",
+        completed="with_inpainter",
+        looked_at="network_input_size",
+        from_layers="fill_from_layers",
+        from_blend="fill_from_blend",
+    )
+    | {"check_fill_net": Today("stabilize.pipeline.legacy:check_networks")},
+    "stabilize.rendering.fill": _moved("stabilize.rendering.fill.neighbours", "Candidate Layer")
+    | {
+        "fill": Today("stabilize.rendering.fill.neighbours:fill_from_neighbours"),
+        "candidates": Today("stabilize.rendering.fill.neighbours:find_candidates"),
+        "most_useful": Today("stabilize.rendering.fill.neighbours:best_candidate"),
+        "fill_rest": Today("stabilize.rendering.fill.neighbours:inpaint_remainder"),
+    },
     "stabilize.rendering.restore": {
         "restored": Today("stabilize.rendering.restore.networks:restored"),
         "check_restore": Today("stabilize.pipeline.legacy:check_networks"),
@@ -165,6 +177,20 @@ OLD_NAMES: Mapping[str, Mapping[str, Today]] = {
     ),
     "stabilize.rendering.frames.window": _renamed(windows="sliding_windows"),
     "stabilize.rendering.overlays.shapes": _renamed(without_faint="drop_faint_shapes", grown="dilate_matte"),
+    "stabilize.rendering.fill.push_pull": _renamed(spread="push_pull"),
+    "stabilize.rendering.fill.residual_flow": _renamed(with_flow="build_flow_layers"),
+    "stabilize.rendering.fill.layers": _renamed(
+        Place="Placement",
+        place="locate_nodes",
+        on_grid="resample_nodes",
+        luma="luma_at_nodes",
+        at_nodes="sample_overview",
+        aligned="align_neighbour",
+    ),
+    "stabilize.rendering.fill.borders": _renamed(
+        black="pad_black", mirror="pad_mirror", blur="pad_blur", with_border="pad_for_field"
+    ),
+    "stabilize.rendering.fill.people": _renamed(people_in="detect_people"),
     "stabilize.streaming.arrays": {"solved": Today("stabilize.pipeline.legacy:solved")},
     "stabilize.streaming.arrays.live": _renamed(turns="rotations"),
     "stabilize.pipeline.solve": {

@@ -22,7 +22,7 @@ import torch
 from stabilize.nets.fill.ovs import TwoBandOvs, blend_layers
 from stabilize.nets.frame_network import KINDS
 from stabilize.rendering.compose import COMPOSERS, Composer
-from stabilize.rendering.fill.networks import completed, from_blend, with_network
+from stabilize.rendering.fill.networks import fill_from_blend, with_fill_network, with_inpainter
 
 from ..arguments import make_parser
 from ..features.fill import FOLDER, scenes
@@ -38,8 +38,8 @@ def fill_methods(names: Iterable[Any]) -> dict[str, Composer]:
     """Return the default fill, the untrained `ovs` and the named networks."""
     default = COMPOSERS["fill"]
     blend = partial(blend_layers, TwoBandOvs(8, False))  # its last layer is zero, so its width does not matter
-    untrained = completed(default, partial(from_blend, blend, KINDS["ovs"].frames - 1))
-    networks = {name: with_network(default, name, "cpu") for name in names}
+    untrained = with_inpainter(default, partial(fill_from_blend, blend, KINDS["ovs"].frames - 1))
+    networks = {name: with_fill_network(default, name, "cpu") for name in names}
     return {"default fill": default, "ovs, untrained": untrained, **networks}
 
 

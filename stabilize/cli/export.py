@@ -121,7 +121,7 @@ def _examples(network: Exportable, shots: Shots, count: int, size: tuple[int, in
 
     from stabilize.nets.fill.ovs import is_two_band
     from stabilize.nets.onnx_runtime import padded_side
-    from stabilize.rendering.fill.residual_flow import with_flow
+    from stabilize.rendering.fill.residual_flow import build_flow_layers
     from stabilize.training.shots import draw_frames
 
     rng, examples, chained = np.random.default_rng(0), [], is_two_band(network.module)
@@ -131,6 +131,6 @@ def _examples(network: Exportable, shots: Shots, count: int, size: tuple[int, in
         if network.channels > 3:
             seen = np.ones_like(frames[..., :1])
             seen[0, :, :MISSING_PX] = 0
-            frames = with_flow(np.concatenate([frames, seen], axis=3), range(1, len(frames)), chained=chained)
+            frames = build_flow_layers(np.concatenate([frames, seen], axis=3), range(1, len(frames)), chained=chained)
         examples.append(np.ascontiguousarray(frames.transpose(0, 3, 1, 2)[None], np.float32))
     return examples

@@ -18,7 +18,7 @@ from stabilize.handover import maps
 from stabilize.notes import handover as handover_notes
 from stabilize.pipeline.plan import plan_run
 from stabilize.pipeline.request import Request
-from stabilize.rendering.fill.borders import black, with_border
+from stabilize.rendering.fill.borders import pad_black, pad_for_field
 from stabilize.rendering.overlays.bars import scaled_bars
 from stabilize.rendering.renderer import MAX_WORKERS, chosen_frames
 from stabilize.rendering.warp.backends import open_backend
@@ -70,7 +70,7 @@ def render_inverse(
         field = maps.stored_field(back, frame.size, video.rotation, video.rotation)
         out = new_frame(frame.layout, *size, frame.pts, frame.duration)
         if below is None or filmed is None:
-            warp(*with_border(frame, field, black), out)
+            warp(*pad_for_field(frame, field, pad_black), out)
             return out
         above = new_frame(frame.layout, *size, frame.pts)
         warp(frame, field, above)

@@ -7,8 +7,8 @@ from dataclasses import dataclass
 from typing import cast
 
 from stabilize.core import Float32, StablePath, WarpField
-from stabilize.rendering.fill.borders import Surround, black, blur, mirror, with_border
-from stabilize.rendering.fill.neighbours import REACH_FRAMES, fill
+from stabilize.rendering.fill.borders import Surround, pad_black, pad_blur, pad_for_field, pad_mirror
+from stabilize.rendering.fill.neighbours import REACH_FRAMES, fill_from_neighbours
 from stabilize.rendering.frames.window import Window
 from stabilize.rendering.retiming.schedule import Slot
 from stabilize.rendering.warp.backends import Warp
@@ -56,7 +56,7 @@ def _with_border(surround: Surround) -> Composer:
     """Return a composer that warps the source frame and extends it beyond its edge with `surround`."""
 
     def bordered(window: Window, slot: Slot, path: StablePath, out: Frame, warp: Warp) -> None:
-        frame, field = with_border(window.centre.frame, path.field(window.centre.index, slot.time_s), surround)
+        frame, field = pad_for_field(window.centre.frame, path.field(window.centre.index, slot.time_s), surround)
         warp(frame, field, out)
 
     return Composer(bordered)
@@ -64,8 +64,8 @@ def _with_border(surround: Surround) -> Composer:
 
 COMPOSERS: dict[Border, Composer] = {
     "crop": Composer(crop),
-    "fill": Composer(fill, REACH_FRAMES, REACH_FRAMES),
-    "black": _with_border(black),
-    "mirror": _with_border(mirror),
-    "blur": _with_border(blur),
+    "fill": Composer(fill_from_neighbours, REACH_FRAMES, REACH_FRAMES),
+    "black": _with_border(pad_black),
+    "mirror": _with_border(pad_mirror),
+    "blur": _with_border(pad_blur),
 }

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from stabilize.nets.weights import require_network
-from stabilize.rendering.fill.networks import FUSED_STEPS, looked_at
+from stabilize.rendering.fill.networks import FUSED_STEPS, network_input_size
 from stabilize.settings import Device, RenderConfig
 
 if TYPE_CHECKING:
@@ -24,7 +24,7 @@ def network_costs(config: RenderConfig, size: tuple[int, int], ratio: float) -> 
     whole = abs(ratio - round(ratio)) < 0.05 * ratio
     new = (1 - 1 / round(ratio) if whole else 1.0) if config.has_own_times else 0.0
     uses = (
-        (config.fill_net, looked_at(size), 1 + new),
+        (config.fill_net, network_input_size(size), 1 + new),
         (config.restore, (size[0] // 2, size[1]) if config.restore == "nafssr" else size, 1 + new),
         (None if config.between == "flow" else config.between, size, new),
     )

@@ -14,7 +14,7 @@ from stabilize.notes import rendering as rendering_notes
 from stabilize.notes.note import Note
 from stabilize.rendering.compose import COMPOSERS, Composer
 from stabilize.rendering.fill.mask import OWN, with_masks
-from stabilize.rendering.fill.networks import with_network
+from stabilize.rendering.fill.networks import with_fill_network
 from stabilize.rendering.frames.matching import FrameMatcher, SourceFrame, check_video
 from stabilize.rendering.frames.window import Window, frames_ahead, sliding_windows
 from stabilize.rendering.overlays.bars import ActiveAreas, BarLayout, bar_layout, inside_bars, padded_mask
@@ -243,7 +243,7 @@ def _composer(
 def _of_one_eye(path: StablePath, config: RenderConfig) -> Composer:
     composer = COMPOSERS[path.border]
     if config.fill_net is not None:
-        composer = with_network(composer, config.fill_net, config.device)
+        composer = with_fill_network(composer, config.fill_net, config.device)
     composer = deblurred(composer, len(path.timeline)) if config.deblur else composer
     if config.restore is not None:
         composer = restored(composer, config.restore, config.device)

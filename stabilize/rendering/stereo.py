@@ -18,8 +18,8 @@ from localfiles.old_names import keep_old_names
 from stabilize.core import Float32, StablePath, WarpField
 from stabilize.fields.flow import dense_flow, forward_backward_error
 from stabilize.rendering.compose import Composer, with_fields
-from stabilize.rendering.fill.layers import node_grid, on_grid
-from stabilize.rendering.fill.push_pull import spread
+from stabilize.rendering.fill.layers import node_grid, resample_nodes
+from stabilize.rendering.fill.push_pull import push_pull
 from stabilize.rendering.frames.luma import downscaled_luma
 from stabilize.rendering.frames.matching import SourceFrame
 from stabilize.rendering.frames.rgb import add_difference, frame_to_rgb, rgb_to_frame, signal_levels
@@ -51,7 +51,7 @@ class _Eyes:
             return [np.zeros((1, 1, 1), np.float32)] * 2
         flows, scale = (dense_flow(left, right), dense_flow(right, left)), self.sources[0].frame.size[0] / left.shape[1]
         return [
-            spread(
+            push_pull(
                 flow[..., :1] * np.float32(scale), (forward_backward_error(flow, back) < AGREED_PX).astype(np.float32)
             )
             for flow, back in (flows, flows[::-1])
@@ -83,7 +83,7 @@ def _levelled(field: WarpField, disparity: Float32, size: tuple[int, int]) -> Wa
     """The field for an eye of (width, height): half of its disparity stays along the rows, and in proportion."""
     along = np.gradient(field.source_px, axis=1)  # a step along a row of the output, in the frame
     aside = along / max(np.linalg.norm(along.mean(axis=(0, 1))), np.float32(1e-6)) - np.array([1, 0], np.float32)
-    source_px, aside = (on_grid(values, node_grid(size)) for values in (field.source_px, aside))
+    source_px, aside = (resample_nodes(values, node_grid(size)) for values in (field.source_px, aside))
     scale = np.array(disparity.shape[1::-1], np.float32) / np.array(size, np.float32)
     x, y = np.moveaxis((source_px + np.float32(0.5)) * scale - np.float32(0.5), 2, 0)
     return WarpField(source_px + sample_grid(disparity, x, y) * np.float32(0.5) * aside)

@@ -26,7 +26,7 @@ EXPOSURE_DRIFT = 0.006  # sigma of the log gain per frame
 BLUR_SIGMA_PX = 1.2  # largest blur of a neighbour
 
 WithFlow = Callable[[Float32, Sequence[int]], Float32]
-"""See `rendering.fill.residual_flow.with_flow`."""
+"""See `rendering.fill.residual_flow.build_flow_layers`."""
 
 
 def fill_example(scene: Scene, rng: Generator, side_px: int, *, neighbours: int, with_flow: WithFlow) -> Example:

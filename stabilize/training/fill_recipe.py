@@ -12,7 +12,7 @@ from torch import Tensor, nn
 from stabilize.nets.fill.ovs import is_earlier, is_two_band, log_distance
 from stabilize.nets.frame_network import KINDS, FrameNetwork
 from stabilize.nets.weights.state_dict import State
-from stabilize.rendering.fill.residual_flow import with_flow
+from stabilize.rendering.fill.residual_flow import build_flow_layers
 from stabilize.training.fill_examples import fill_example
 from stabilize.training.patches import Draw
 
@@ -46,7 +46,7 @@ def fill_recipe(name: str, start: State | None = None) -> FillRecipe:
     """Return the recipe of a fill network. `start` holds the weights that training continues, if any."""
     neighbours = KINDS[name].frames - 1
     if name == "ovs" and not (start and is_earlier(start)):
-        draw = partial(fill_example, neighbours=neighbours, with_flow=partial(with_flow, chained=True))
+        draw = partial(fill_example, neighbours=neighbours, with_flow=partial(build_flow_layers, chained=True))
         return FillRecipe(draw, TWO_BAND_LOSSES, chained=True)
-    draw = partial(fill_example, neighbours=min(neighbours, EARLIER_NEIGHBOURS), with_flow=with_flow)
+    draw = partial(fill_example, neighbours=min(neighbours, EARLIER_NEIGHBOURS), with_flow=build_flow_layers)
     return FillRecipe(draw, EARLIER_LOSSES, chained=False)

@@ -1,7 +1,7 @@
-"""What the output shows beyond the frame's own edge, made of the frame alone.
+"""Black, mirrored and blurred borders, which need no frame but the source itself.
 
-The frame is made larger on all sides and read from there. So the borders work with every backend, kernel and pixel
-format, and the edge of the frame is interpolated like any other edge in the picture: it is not jagged.
+The frame is padded on all sides before it is warped. The borders therefore work with every backend, kernel and pixel
+format, and the frame's edge is interpolated like any other edge in the image, so it is not jagged.
 """
 
 from __future__ import annotations
@@ -16,42 +16,42 @@ from stabilize.core import WarpField
 from stabilize.video.frame import Frame, Plane
 from stabilize.video.metadata.colour import FULL_RANGE
 
-KERNEL_PX = 4  # that interpolation reads around a place
-ALIGNED_PX = 4  # the added width is a multiple, so that chroma keeps its siting
-BLUR_SHARE = 0.02  # standard deviation of the blur, of the plane's long side
-BLUR_FADE_SHARE = 0.05  # from the edge outwards, of the same, until all is blurred
+KERNEL_PX = 4  # the reach of the interpolation kernel
+ALIGNED_PX = 4  # the padding is a multiple of this, so that chroma keeps its siting
+BLUR_FRACTION = 0.02  # the standard deviation of the blur, as a fraction of the plane's long side
+BLUR_FADE_FRACTION = 0.05  # the distance from the edge at which the blur is complete, in the same unit
 
 Size = tuple[int, int]
-# Makes a plane larger by (columns, rows) on each side; the last argument is its level of black.
+# Pads a plane by (columns, rows) on each side; the last argument is its black level.
 Surround = Callable[[Plane, Size, int], Plane]
 
 
-def black(plane: Plane, added: Size, level: int) -> Plane:
-    """Black; where the frame has transparency, that too."""
-    return _larger(plane, added, cv2.BORDER_CONSTANT, level)
+def pad_black(plane: Plane, added: Size, level: int) -> Plane:
+    """Pad a plane with black, which is transparent if the frame has an alpha plane."""
+    return _pad(plane, added, cv2.BORDER_CONSTANT, level)
 
 
-def mirror(plane: Plane, added: Size, level: int) -> Plane:
-    """The frame, mirrored at its edges."""
-    return _larger(plane, added, cv2.BORDER_REFLECT)
+def pad_mirror(plane: Plane, added: Size, level: int) -> Plane:
+    """Pad a plane by reflecting it at its edges."""
+    return _pad(plane, added, cv2.BORDER_REFLECT)
 
 
-def blur(plane: Plane, added: Size, level: int) -> Plane:
-    """The mirrored frame, the more blurred the further from the edge."""
-    wide = mirror(plane, added, level)
-    soft = _blurred(wide, BLUR_SHARE * max(plane.shape[:2]))
-    fade = BLUR_FADE_SHARE * max(plane.shape[:2])
-    across, down = (_outside(plane.shape[1 - axis], added[axis]) / fade for axis in (0, 1))
-    for rows, columns in _around(plane, added):
-        share = np.hypot(down[rows, None], across[columns]).clip(0, 1)
-        sharp, part = wide[rows, columns], soft[rows, columns].astype(np.float32)
-        sharp[:] = np.rint(sharp + (share[..., None] if plane.ndim == 3 else share) * (part - sharp))
-    return wide
+def pad_blur(plane: Plane, added: Size, level: int) -> Plane:
+    """Pad a plane with its reflection, blurred more with the distance from the edge."""
+    padded = pad_mirror(plane, added, level)
+    blurred = _gaussian_blur(padded, BLUR_FRACTION * max(plane.shape[:2]))
+    fade = BLUR_FADE_FRACTION * max(plane.shape[:2])
+    across, down = (_distance_outside(plane.shape[1 - axis], added[axis]) / fade for axis in (0, 1))
+    for rows, columns in _padding_strips(plane, added):
+        opacity = np.hypot(down[rows, None], across[columns]).clip(0, 1)
+        sharp, part = padded[rows, columns], blurred[rows, columns].astype(np.float32)
+        sharp[:] = np.rint(sharp + (opacity[..., None] if plane.ndim == 3 else opacity) * (part - sharp))
+    return padded
 
 
-def with_border(source: Frame, field: WarpField, surround: Surround) -> tuple[Frame, WarpField]:
-    """The frame, made as much larger as the field needs it, and the field of the same places in there."""
-    added = _added(field, source.size)
+def pad_for_field(source: Frame, field: WarpField, surround: Surround) -> tuple[Frame, WarpField]:
+    """Pad a frame as far as the field reaches. Return it and the field in the padded frame's coordinates."""
+    added = _padding(field, source.size)
     if added == (0, 0):
         return source, field
     planes = tuple(
@@ -62,9 +62,9 @@ def with_border(source: Frame, field: WarpField, surround: Surround) -> tuple[Fr
 
 
 def black_levels(frame: Frame) -> tuple[int, ...]:
-    """The sample value of black in each plane: neutral in chroma, transparent in alpha.
+    """Return the code value of black in each plane: neutral in chroma, transparent in alpha.
 
-    The range of luma is that of the decoded frame, and limited where that is not known.
+    Luma has the colour range of the decoded frame, or limited range if that is unknown.
     """
     layout = frame.layout
     full_range = layout.name.startswith("yuvj") or (frame.buffer is not None and frame.buffer.color_range == FULL_RANGE)
@@ -73,16 +73,16 @@ def black_levels(frame: Frame) -> tuple[int, ...]:
     return tuple(level << layout.lsb_shift for level in levels)
 
 
-def _added(field: WarpField, size: Size) -> Size:
-    """Columns and rows that are missing on a side; no more than the frame has, whatever the field says."""
+def _padding(field: WarpField, size: Size) -> Size:
+    """Return the padding (columns, rows) per side that the field needs, limited to about the frame's own size."""
     centre = (np.array(size) - 1) / 2
     beyond = np.abs(field.source_px - centre).max(axis=(0, 1)) - np.array(size) / 2
     needed = np.where(beyond > 0, -(-(np.minimum(beyond, size) + KERNEL_PX) // ALIGNED_PX) * ALIGNED_PX, 0)
     return int(needed[0]), int(needed[1])
 
 
-def _around(plane: Plane, added: Size) -> list[tuple[slice, slice]]:
-    """Rows and columns of the four parts of the larger plane that are not the plane itself."""
+def _padding_strips(plane: Plane, added: Size) -> list[tuple[slice, slice]]:
+    """Return the rows and columns of the four strips of padding in the padded plane."""
     columns, rows = added
     inner, right = slice(rows, rows + plane.shape[0]), columns + plane.shape[1]
     whole = slice(None)
@@ -94,21 +94,21 @@ def _around(plane: Plane, added: Size) -> list[tuple[slice, slice]]:
     ]
 
 
-def _larger(plane: Plane, added: Size, kind: int, level: int = 0) -> Plane:
+def _pad(plane: Plane, added: Size, kind: int, level: int = 0) -> Plane:
     columns, rows = added
     value = (level,) * 4
     return np.asarray(cv2.copyMakeBorder(plane, rows, rows, columns, columns, kind, value=value))
 
 
-def _blurred(plane: Plane, sigma: float) -> Plane:
-    """By a Gaussian, at a size at which that is quick."""
-    smaller = max(1, int(sigma / 2))
-    size = max(1, plane.shape[1] // smaller), max(1, plane.shape[0] // smaller)
-    small = cv2.GaussianBlur(cv2.resize(plane, size, interpolation=cv2.INTER_AREA), (0, 0), max(sigma / smaller, 0.1))
+def _gaussian_blur(plane: Plane, sigma: float) -> Plane:
+    """Apply a Gaussian blur, at a reduced size for speed."""
+    factor = max(1, int(sigma / 2))
+    size = max(1, plane.shape[1] // factor), max(1, plane.shape[0] // factor)
+    small = cv2.GaussianBlur(cv2.resize(plane, size, interpolation=cv2.INTER_AREA), (0, 0), max(sigma / factor, 0.1))
     return np.asarray(cv2.resize(small, plane.shape[1::-1], interpolation=cv2.INTER_LINEAR))
 
 
-def _outside(length: int, added: int) -> NDArray[np.float32]:
-    """How far each sample of a line that was made longer is from the former ends; 0 in between."""
-    place = np.arange(-added, length + added, dtype=np.float32)
-    return np.asarray(np.maximum(np.maximum(-place, place - (length - 1)), 0))
+def _distance_outside(length: int, added: int) -> NDArray[np.float32]:
+    """Return the distance of each sample of a padded line from the original line; 0 inside it."""
+    position = np.arange(-added, length + added, dtype=np.float32)
+    return np.asarray(np.maximum(np.maximum(-position, position - (length - 1)), 0))

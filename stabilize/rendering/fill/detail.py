@@ -1,6 +1,6 @@
 """Restore the detail that a border loses when a network fills it at a reduced size.
 
-The network says where each neighbour matches and how much it counts. The neighbours are sampled again with that, in
+The network gives the flow and the blending weight of each neighbour. With those, the neighbours are sampled again in
 their native planes, and they supply the high frequencies of the border.
 """
 
@@ -13,7 +13,7 @@ import cv2
 import numpy as np
 
 from stabilize.core import Float32, WarpField
-from stabilize.rendering.fill.layers import on_grid
+from stabilize.rendering.fill.layers import resample_nodes
 from stabilize.rendering.frames.matching import SourceFrame
 from stabilize.rendering.frames.rgb import add_difference
 from stabilize.rendering.warp.backends import Warp
@@ -30,11 +30,11 @@ class DetailSource:
 
     source: SourceFrame
     field: WarpField
-    """Where the path finds the output in it."""
+    """Its warp field, from the path."""
     flow: Float32
-    """(h, w, 2) the network's correction of that, in pixels of the reduced output."""
+    """(h, w, 2) the network's correction of that field, in pixels of the reduced output."""
     weight: Float32
-    """(h, w, 1) its share of the detail."""
+    """(h, w, 1) its blending weight for the detail."""
 
 
 def add_detail(
@@ -68,9 +68,9 @@ def _source_px(one: DetailSource) -> Float32:
     """Return where each node (rows, cols, 2) is found in the source, applying the flow to first order."""
     flow, (height, width) = _at_nodes(one.flow), one.flow.shape[:2]
     rows, cols = flow.shape[:2]
-    places = on_grid(one.field.source_px, (rows, cols))
-    down, across = np.gradient(places, height / (rows - 1), width / (cols - 1), axis=(0, 1))
-    return np.asarray(places + across * flow[..., :1] + down * flow[..., 1:], np.float32)
+    positions = resample_nodes(one.field.source_px, (rows, cols))
+    down, across = np.gradient(positions, height / (rows - 1), width / (cols - 1), axis=(0, 1))
+    return np.asarray(positions + across * flow[..., :1] + down * flow[..., 1:], np.float32)
 
 
 def _at_nodes(values: Float32) -> Float32:

@@ -1,6 +1,6 @@
-"""Masks: where an output frame shows pixels that were filmed, for programs that paint the rest anew.
+"""Masks that mark the source of each output pixel, for external inpainting tools.
 
-White is the frame itself, gray other frames, black is made up: a border, or what takes after its surroundings.
+White is the frame itself, gray is neighbouring frames, and black is synthetic: a border or an inpainted area.
 """
 
 from __future__ import annotations
@@ -27,16 +27,16 @@ from stabilize.video.metadata.colour import FULL_RANGE, Colour
 from stabilize.video.pixel_formats import LAYOUTS
 from stabilize.video.probe import MediaInfo
 
-OWN, NEIGHBOURS, MADE_UP = 255, 128, 0  # levels of a mask
-SHARE_MIN = 0.9  # of a pixel, that the frame itself or all frames must give: where they fade out, it is made up
+OWN, NEIGHBOURS, SYNTHETIC = 255, 128, 0  # the gray levels of a mask
+WEIGHT_MIN = 0.9  # the least weight of the frame itself, or of all frames; where they fade out, a pixel is synthetic
 ROUNDING_PX = 0.01
-LOSSLESS = EncodeConfig(codec="h264", crf=0, preset="veryfast", pix_fmt="yuv444p")  # of any size, and widely read
+LOSSLESS = EncodeConfig(codec="h264", crf=0, preset="veryfast", pix_fmt="yuv444p")  # accepts any size, widely supported
 
 
 def mask_writer(info: MediaInfo, target: PathLike, size: tuple[int, int], overwrite: bool) -> VideoWriter:
-    """Writes masks of (width, height): a video with the times and the rotation of the input, and no other track.
+    """Open a writer for masks of (width, height), with the input's timestamps and rotation and no other stream.
 
-    Raises UsageError for a container that cannot hold it.
+    Raises UsageError if the container cannot hold lossless H.264.
     """
     if LOSSLESS.codec not in container_of(target).video:
         raise UsageError(f"{os.fspath(target)}: cannot hold a lossless mask; choose a name that ends in .mkv or .mp4")
@@ -46,32 +46,32 @@ def mask_writer(info: MediaInfo, target: PathLike, size: tuple[int, int], overwr
 
 
 def with_masks(composer: Composer, masks: dict[int, Frame]) -> Composer:
-    """The same composer; it leaves the mask of each output frame in `masks`, by its pts."""
+    """Wrap a composer so that it stores the mask of each output frame in `masks`, keyed by PTS."""
 
     def fill(window: Window, slot: Slot, path: StablePath, out: Frame, warp: Warp) -> Float32 | None:
         weights = composer.fill(window, slot, path, out, warp)
         if weights is None:
             field = path.field(window.centre.index, slot.time_s)
-            levels = _levels_of_one(field, window.centre.frame.size, out.size)
+            levels = _mask_from_field(field, window.centre.frame.size, out.size)
         else:
-            levels = _levels(weights, out.size)
+            levels = _mask_from_weights(weights, out.size)
         masks[slot.pts] = Frame(slot.pts, LAYOUTS["gray"], (levels,), slot.duration)
         return weights
 
     return replace(composer, fill=fill)
 
 
-def _levels(weights: Float32, size: tuple[int, int]) -> UInt8:
-    """From the weights (rows, cols, 2) of the frame itself and of all frames."""
-    own, filmed = np.moveaxis(nodes_to_pixels(weights, size) >= SHARE_MIN, 2, 0)
-    return np.where(own, OWN, np.where(filmed, NEIGHBOURS, MADE_UP)).astype(np.uint8)
+def _mask_from_weights(weights: Float32, size: tuple[int, int]) -> UInt8:
+    """Return the mask from the weights (rows, cols, 2) of the frame itself and of all frames."""
+    own, real = np.moveaxis(nodes_to_pixels(weights, size) >= WEIGHT_MIN, 2, 0)
+    return np.where(own, OWN, np.where(real, NEIGHBOURS, SYNTHETIC)).astype(np.uint8)
 
 
-def _levels_of_one(field: WarpField, source_size: tuple[int, int], size: tuple[int, int]) -> UInt8:
-    """Where a frame alone is read between its pixels, without any of the border around them."""
+def _mask_from_field(field: WarpField, source_size: tuple[int, int], size: tuple[int, int]) -> UInt8:
+    """Return the mask of an output from one frame: white where it is sampled between pixels, without any border."""
     centre = (np.array(source_size, np.float32) - 1) / 2
     inside = np.abs(nodes_to_pixels(field.source_px, size) - centre) <= centre + ROUNDING_PX
-    return np.where(inside.all(axis=2), OWN, MADE_UP).astype(np.uint8)
+    return np.where(inside.all(axis=2), OWN, SYNTHETIC).astype(np.uint8)
 
 
 keep_old_names(__name__)

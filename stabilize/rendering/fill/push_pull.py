@@ -8,10 +8,10 @@ import numpy as np
 from stabilize import kernels
 from stabilize.core import Float, Float32
 
-KNOWN = 1e-6  # weight from which a value counts
+KNOWN = 1e-6  # the least weight at which a value counts as known
 
 
-def spread(values: Float | Float32, weight: Float | Float32) -> Float32:
+def push_pull(values: Float | Float32, weight: Float | Float32) -> Float32:
     """Inpaint `values` (rows, cols, channels) where their `weight` (rows, cols), from 0 to 1, is low.
 
     Known values are kept in proportion to their weight. The rest is interpolated from the nearest known values, more
@@ -32,6 +32,6 @@ def spread(values: Float | Float32, weight: Float | Float32) -> Float32:
     small_weight = cv2.resize(weight, half, interpolation=cv2.INTER_AREA)
     sums = cv2.resize(weighted, half, interpolation=cv2.INTER_AREA).reshape(half[1], half[0], -1)
     means = sums / np.maximum(small_weight, KNOWN)[..., None]
-    coarse = spread(means, np.minimum(2 * small_weight, 1).astype(np.float32))
+    coarse = push_pull(means, np.minimum(2 * small_weight, 1).astype(np.float32))
     around = cv2.resize(coarse, size, interpolation=cv2.INTER_LINEAR).reshape(values.shape)
     return np.asarray(weighted + (1 - weight[..., None]) * around, np.float32)

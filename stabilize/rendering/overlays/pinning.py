@@ -16,8 +16,14 @@ from stabilize.core import Float32, StablePath, UInt8
 from stabilize.notes import rendering as rendering_notes
 from stabilize.notes.note import Note
 from stabilize.rendering.compose import Composer
-from stabilize.rendering.fill.layers import aligned, luma, node_grid, on_grid, place
-from stabilize.rendering.fill.neighbours import LAYERS_MAX, NEW_SHARE_MIN, REACH_FRAMES, candidates, fill_rest
+from stabilize.rendering.fill.layers import align_neighbour, locate_nodes, luma_at_nodes, node_grid, resample_nodes
+from stabilize.rendering.fill.neighbours import (
+    LAYERS_MAX,
+    NEW_FRACTION_MIN,
+    REACH_FRAMES,
+    find_candidates,
+    inpaint_remainder,
+)
 from stabilize.rendering.frames.matching import SourceFrame
 from stabilize.rendering.frames.window import Window
 from stabilize.rendering.overlays.mattes import Mattes, ReadFrames
@@ -78,15 +84,15 @@ def _erase_overlay(  # noqa: PLR0917
     centre, grid = window.centre, (covered.shape[0], covered.shape[1])
     field, size = path.field(centre.index, slot.time_s), centre.frame.size
     border = cv2.BORDER_CONSTANT if path.border == "black" else cv2.BORDER_REFLECT
-    known = _shows_scene(mattes.of(centre), size, on_grid(field.source_px, grid), border)
+    known = _shows_scene(mattes.of(centre), size, resample_nodes(field.source_px, grid), border)
     uncovered = (covered < 1).astype(np.float32)
     nodes = np.argwhere((known < 1) & (covered < 1))
     if not len(nodes):
         return
-    fill_rest(out, known, 1 - known, warp)  # or specks of the overlay would remain where two neighbours meet
+    inpaint_remainder(out, known, 1 - known, warp)  # or specks of the overlay would remain where two neighbours meet
     rows, cols = nodes[:: -(-len(nodes) // SAMPLES)].T
-    own = place(centre, field, node_grid(out.size), window.scene_mask(centre))
-    own_luma, neighbours = luma(own), candidates(window, slot, path, own)
+    own = locate_nodes(centre, field, node_grid(out.size), window.scene_mask(centre))
+    own_luma, neighbours = luma_at_nodes(own), find_candidates(window, slot, path, own)
     visibility = {
         one: _shows_scene(mattes.of(one.source), size, _sample_at_nodes(one.field.source_px, rows, cols, grid))[0]
         for one in neighbours
@@ -96,20 +102,22 @@ def _erase_overlay(  # noqa: PLR0917
         useful = {
             one: gain
             for one, visible in visibility.items()
-            if (gain := float((missing * visible).mean())) >= NEW_SHARE_MIN
+            if (gain := float((missing * visible).mean())) >= NEW_FRACTION_MIN
         }
         if not useful:
             break
         best = max(useful, key=lambda one: one.nearness * useful[one])
         del visibility[best]
-        placement, confidence = aligned(place(best.source, best.field, own.seen.shape, best.mask), own, own_luma)
-        visible = _shows_scene(mattes.of(best.source), size, on_grid(placement.source_px, grid))
-        new = (1 - known) * uncovered * visible * on_grid(confidence[..., None], grid)[..., 0]
+        placement, confidence = align_neighbour(
+            locate_nodes(best.source, best.field, own.seen.shape, best.mask), own, own_luma
+        )
+        visible = _shows_scene(mattes.of(best.source), size, resample_nodes(placement.source_px, grid))
+        new = (1 - known) * uncovered * visible * resample_nodes(confidence[..., None], grid)[..., 0]
         known = known + new
         warp_and_blend(
             best.source.frame, placement.source_px, np.asarray(new / np.maximum(known, 1e-6), np.float32), out, warp
         )
-    fill_rest(out, known, 1 - known, warp)
+    inpaint_remainder(out, known, 1 - known, warp)
 
 
 def _shows_scene(matte: UInt8 | None, size: tuple[int, int], source_px: Float32, border: int | None = None) -> Float32:

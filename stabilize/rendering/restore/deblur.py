@@ -17,7 +17,7 @@ import numpy as np
 
 from stabilize.core import Float, Float32, StablePath
 from stabilize.rendering.compose import Composer
-from stabilize.rendering.fill.layers import Place, node_grid, place
+from stabilize.rendering.fill.layers import Placement, locate_nodes, node_grid
 from stabilize.rendering.frames.luma import downscaled_luma, warped_luma
 from stabilize.rendering.frames.matching import SourceFrame
 from stabilize.rendering.frames.window import Window
@@ -58,7 +58,7 @@ def deblurred(composer: Composer, frames: int) -> Composer:
         trio = sharp_around([energy(source) for source in near], window.position - first)
         if trio is not None:
             fields = [(near[k], path.field(near[k].index, slot.time_s)) for k in trio]
-            before, own, after = (place(source, field, node_grid(out.size)) for source, field in fields)
+            before, own, after = (locate_nodes(source, field, node_grid(out.size)) for source, field in fields)
             # By frames: time stamps are often uneven where captures are not.
             _sharpen(own, (before, after), (trio[1] - trio[0]) / (trio[2] - trio[0]), out, warp)
         return weights
@@ -87,7 +87,7 @@ def sharp_around(energies: Sequence[float], position: int) -> tuple[int, int, in
     return (before, position, after) if blurred else None
 
 
-def _sharpen(own: Place, sides: tuple[Place, Place], way: float, out: Frame, warp: Warp) -> None:
+def _sharpen(own: Placement, sides: tuple[Placement, Placement], way: float, out: Frame, warp: Warp) -> None:
     """Mix two sharp frames into what the output shows of one that lies a share of the `way` between them."""
     pictures = [warped_luma(side.source.frame, side.source_px, out, warp) for side in sides]
     flow = _flow(*pictures)
@@ -117,7 +117,7 @@ def _moved(values: Float32, flow: Float32) -> Float32:
     return np.asarray(cv2.remap(values, *at, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE), np.float32)
 
 
-def _along(side: Place, flow: Float32) -> Float32:
+def _along(side: Placement, flow: Float32) -> Float32:
     """(rows, cols, 2) where a frame that is moved by a flow shows the nodes."""
     rows, cols = side.seen.shape
     nodes = cv2.resize(flow, (cols, rows), interpolation=cv2.INTER_AREA) * np.float32(cols / flow.shape[1])

@@ -15,7 +15,7 @@ import numpy as np
 from localfiles.old_names import keep_old_names
 from stabilize.core import Float32, StablePath, UInt8, WarpField
 from stabilize.rendering.compose import Composer, with_fields
-from stabilize.rendering.fill.layers import on_grid, place
+from stabilize.rendering.fill.layers import locate_nodes, resample_nodes
 from stabilize.rendering.frames.luma import downscaled_luma
 from stabilize.rendering.frames.matching import SourceFrame
 from stabilize.rendering.frames.network_view import NetworkView
@@ -88,7 +88,7 @@ def _by_flow() -> Make:
         first, path = moment.sides[0].centre, moment.path
         scene = scenes.get(first.index, lambda: _scene(moment, out.size))
         grid = scene.motion[0].sure.shape[0] + 1, scene.motion[0].sure.shape[1] + 1
-        own = on_grid(path.field(first.index, moment.slot.time_s).source_px, grid)
+        own = resample_nodes(path.field(first.index, moment.slot.time_s).source_px, grid)
         places = scene.fields[0].places_px(own)
         pictures = out, new_frame(out.layout, *out.size, out.pts, out.duration)
         shown, seen = [], []
@@ -97,7 +97,7 @@ def _by_flow() -> Make:
         for one, field, (part, weight), picture in zip(moment.sides, scene.fields, ends, pictures, strict=True):
             moved = WarpField(field.source_px(places + np.float32(part) * way_px))
             shown.append(composer.fill(one, moment.slot, _path_with(path, one, moved), picture, warp))
-            seen.append(weight * (place(one.centre, moved, grid).seen + BEYOND))
+            seen.append(weight * (locate_nodes(one.centre, moved, grid).seen + BEYOND))
         blend_frame(pictures[1], seen[1] / (seen[0] + seen[1]), out)
         return shown[0]
 

@@ -14,7 +14,7 @@ import numpy as np
 
 from stabilize.core import Float32, UInt8
 from stabilize.fields.flow import dense_flow, forward_backward_error
-from stabilize.rendering.fill.push_pull import spread
+from stabilize.rendering.fill.push_pull import push_pull
 
 FLOW_MIN_PX = 12  # side of a picture in which flow is found; in smaller ones nothing moves
 DOUBT_PX = 0.5  # between a pixel and where it ends after both flows, at which it counts half
@@ -48,7 +48,7 @@ def scene_motion(first: UInt8, second: UInt8) -> SceneMotion:
 
 def _departure(flow: Float32, back: Float32) -> Departure:
     sure = 1 / (1 + np.square(forward_backward_error(flow, back) / np.float32(DOUBT_PX)))
-    flow = spread(flow, sure)
+    flow = push_pull(flow, sure)
     size = np.array(sure.shape[::-1])
     cells = size // CELL_PX
     flow, sure = (
@@ -70,7 +70,7 @@ def moving_at(motion: SceneMotion, share: float) -> Float32:
         near * (((count - ARRIVED[0]) / (ARRIVED[1] - ARRIVED[0])).clip(0, 1) + UNSEEN)
         for near, count in ((1 - share, there[3]), (share, back[3]))
     )
-    return np.dstack([spread(way, (there[3] + back[3]).clip(0, 1)), second / (first + second)]).astype(np.float32)
+    return np.dstack([push_pull(way, (there[3] + back[3]).clip(0, 1)), second / (first + second)]).astype(np.float32)
 
 
 def _arrived(departure: Departure, share: float) -> Float32:

@@ -23,7 +23,7 @@ from stabilize.motion.tracking.levels import combine_levels
 from stabilize.motion.tracking.lucas_kanade import contrast_pyramid, track_points
 from stabilize.path.crop_solver import interior_point
 from stabilize.rendering.fill import layers
-from stabilize.rendering.fill.push_pull import spread
+from stabilize.rendering.fill.push_pull import push_pull
 from stabilize.rendering.warp.cpu_backend import CpuWarp
 from stabilize.rendering.warp.tiles import warp_and_blend
 from stabilize.settings import RenderConfig
@@ -147,7 +147,7 @@ def test_values_are_spread_as_by_opencv(shape, known):
     rng = np.random.default_rng(2)
     values = rng.uniform(-10, 10, shape).astype(np.float32)
     weight = (rng.random(shape[:2]) * (rng.random(shape[:2]) < known)).astype(np.float32)
-    np.testing.assert_allclose(*with_and_without(lambda: spread(values, weight)), atol=0.02)
+    np.testing.assert_allclose(*with_and_without(lambda: push_pull(values, weight)), atol=0.02)
 
 
 @built
@@ -155,7 +155,9 @@ def test_values_are_spread_as_by_opencv(shape, known):
 def test_a_grid_is_sampled_as_by_opencv(shape):
     rng = np.random.default_rng(3)
     values, (x, y) = rng.random(shape, np.float32), rng.uniform(-1, 5, (2, 7, 131)) * np.reshape(shape[::-1], (2, 1, 1))
-    np.testing.assert_allclose(*with_and_without(lambda: layers._read(values, x, y, 0.25, -0.375)), atol=1e-4)
+    np.testing.assert_allclose(
+        *with_and_without(lambda: layers._sample_bilinear(values, x, y, 0.25, -0.375)), atol=1e-4
+    )
 
 
 @built

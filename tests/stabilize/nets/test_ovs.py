@@ -19,7 +19,7 @@ from stabilize import Config  # noqa: E402
 from stabilize.nets.fill.ovs import Ovs, _shared_error, blend_layers, ovs  # noqa: E402
 from stabilize.nets.frame_network import KINDS, FrameNetwork  # noqa: E402
 from stabilize.rendering.fill import networks as network_fill  # noqa: E402
-from stabilize.rendering.fill.residual_flow import with_flow  # noqa: E402
+from stabilize.rendering.fill.residual_flow import build_flow_layers  # noqa: E402
 from stabilize.rendering.frames.matching import SourceFrame  # noqa: E402
 from stabilize.rendering.renderer import output_frames  # noqa: E402
 from stabilize.rendering.warp.backends import open_backend  # noqa: E402
@@ -51,7 +51,9 @@ def views_with_a_step() -> np.ndarray:
 
 
 def test_chained_flow_aligns_the_neighbours_beyond_the_frame() -> None:
-    direct, chained = (with_flow(views_with_a_step(), STEPS, chained=one)[2, 16:-16, 72:] for one in (False, True))
+    direct, chained = (
+        build_flow_layers(views_with_a_step(), STEPS, chained=one)[2, 16:-16, 72:] for one in (False, True)
+    )
     assert np.abs(direct[..., 5]).max() < 1 and np.abs(chained[..., 5] - 3).mean() < 0.2
     assert (chained[..., 7] == -2).all()
 
@@ -120,7 +122,7 @@ def earlier_network() -> Ovs:
 
 
 def test_weights_of_earlier_versions_give_the_same_fill() -> None:
-    layers = torch.from_numpy(with_flow(views_with_a_step(), STEPS)).permute(0, 3, 1, 2)[None]
+    layers = torch.from_numpy(build_flow_layers(views_with_a_step(), STEPS)).permute(0, 3, 1, 2)[None]
     made = ovs(earlier_network().state_dict())(layers)
     released = [0.3792, 0.4371, 0.7061, 0.4513, 0.6187]  # computed by the version before two-band blending
     np.testing.assert_allclose(made[0, 1, 40, 52::12], released, atol=2e-3)
@@ -133,8 +135,8 @@ def test_weights_of_earlier_versions_are_trained_further_and_teach() -> None:
 
     teacher, views = FrameNetwork(KINDS["ovs"], earlier_network()), views_with_a_step()[[0, 1, 1]]
     views[2, ..., :3] *= 0.8  # so that the weights by distance matter
-    direct = with_flow(views, STEPS)
-    with_steps = np.concatenate([direct[..., :7], with_flow(views, STEPS, chained=True)[..., 7:]], axis=3)
+    direct = build_flow_layers(views, STEPS)
+    with_steps = np.concatenate([direct[..., :7], build_flow_layers(views, STEPS, chained=True)[..., 7:]], axis=3)
     adapted = fill_recipe("ovs").adapt(teacher)
     given = (torch.from_numpy(one).permute(0, 3, 1, 2)[None] for one in (with_steps, direct))
     torch.testing.assert_close(adapted.of_batch(next(given)), teacher.of_batch(next(given)))
@@ -145,7 +147,7 @@ def test_the_renderer_gets_the_image_that_is_trained(yuv: bool) -> None:
     network = network_factory("ovs", 8, None, yuv)().requires_grad_(False)
     for parameter in network.parameters():
         parameter.add_(0.02 * torch.randn_like(parameter))
-    layers = with_flow(views_with_a_step()[:, :70, :90], STEPS, chained=True)
+    layers = build_flow_layers(views_with_a_step()[:, :70, :90], STEPS, chained=True)
     trained = FrameNetwork(KINDS["ovs"], network).of_batch(torch.from_numpy(layers).permute(0, 3, 1, 2)[None])
     np.testing.assert_allclose(blend_layers(network, layers)[0], trained[0].permute(1, 2, 0), atol=1e-4)
 

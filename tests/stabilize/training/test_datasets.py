@@ -9,7 +9,7 @@ import numpy as np
 import pytest
 
 from stabilize.errors import InputError
-from stabilize.rendering.fill.residual_flow import with_flow
+from stabilize.rendering.fill.residual_flow import build_flow_layers
 from stabilize.training.datasets import Scene, find_dataset
 from stabilize.training.fill_examples import fill_example
 from stabilize.training.frame_examples import between_example, restore_example
@@ -88,7 +88,7 @@ def shaken() -> Scene:
 
 def test_neighbours_show_what_is_withheld_and_the_frame_does_not(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("stabilize.training.fill_examples.AUGMENTED", 0)
-    example = fill_example(shaken(), np.random.default_rng(2), 64, neighbours=3, with_flow=with_flow)
+    example = fill_example(shaken(), np.random.default_rng(2), 64, neighbours=3, with_flow=build_flow_layers)
     assert example.counts is not None
     off, ring = np.abs(example.given[..., :3] - example.true).mean(axis=3), example.counts > 0
     assert off[0][ring].mean() > 0.08 and off[3][ring & (example.given[3, ..., 3] > 0)].mean() < 0.01
@@ -108,7 +108,7 @@ def test_the_truth_lies_half_way_however_the_camera_shook() -> None:
 def test_flow_goes_on_beyond_the_edge_without_looking_there() -> None:
     world, views = texture() / 255, np.ones((2, 96, 96, 4), np.float32)
     views[0, ..., :3], views[1, ..., :3], views[0, :, 70:, 3] = world[:96, 2:98], world[:96, :96], 0
-    layers = with_flow(views, [1])
+    layers = build_flow_layers(views, [1])
     np.testing.assert_allclose(layers[1, :, 70:, 4:6].mean(axis=(0, 1)), (2, 0), atol=0.4)
     views[0, :, 70:] = 0
-    np.testing.assert_array_equal(with_flow(views, [1]), layers)
+    np.testing.assert_array_equal(build_flow_layers(views, [1]), layers)

@@ -9,8 +9,8 @@ import pytest
 
 from stabilize.core import WarpField
 from stabilize.rendering.compose import COMPOSERS
-from stabilize.rendering.fill.layers import aligned, luma, node_grid, on_grid, place
-from stabilize.rendering.fill.push_pull import spread
+from stabilize.rendering.fill.layers import align_neighbour, locate_nodes, luma_at_nodes, node_grid, resample_nodes
+from stabilize.rendering.fill.push_pull import push_pull
 from stabilize.rendering.frames.matching import SourceFrame
 from stabilize.rendering.renderer import output_frames
 from stabilize.rendering.warp.backends import open_backend
@@ -25,7 +25,7 @@ def test_known_values_stay_and_others_lie_between_them() -> None:
     rng = np.random.default_rng(1)
     values = rng.uniform(10, 20, (37, 53, 2)).astype(np.float32)
     known = (rng.uniform(size=(37, 53)) < 0.1).astype(np.float32)
-    filled = spread(values, known)
+    filled = push_pull(values, known)
     np.testing.assert_allclose(filled[known > 0], values[known > 0], rtol=1e-5)
     assert values[known > 0].min() <= filled.min() <= filled.max() <= values[known > 0].max() * 1.0001
 
@@ -33,8 +33,8 @@ def test_known_values_stay_and_others_lie_between_them() -> None:
 def test_a_constant_spreads_as_it_is_and_nothing_stays_nothing() -> None:
     known = np.zeros((20, 31), np.float32)
     known[3:5, 7] = 1
-    np.testing.assert_allclose(spread(np.full((20, 31, 1), 7, np.float32), known), 7, rtol=1e-5)
-    assert not spread(np.full((20, 31, 1), 7, np.float32), np.zeros((20, 31), np.float32)).any()
+    np.testing.assert_allclose(push_pull(np.full((20, 31, 1), 7, np.float32), known), 7, rtol=1e-5)
+    assert not push_pull(np.full((20, 31, 1), 7, np.float32), np.zeros((20, 31), np.float32)).any()
 
 
 def _swaying(shift_px: float) -> ShiftPath:
@@ -119,9 +119,11 @@ def test_a_misplaced_neighbour_is_aligned_up_to_the_edge_of_the_output(size: tup
     y, x = np.indices(size[::-1])
     plane = (128 + 40 * np.sin(x / 9 + y / 23) + 40 * np.sin(y / 8 - x / 17)).astype(np.uint8)
     source, grid = SourceFrame(0, 0.0, Frame(0, LAYOUTS["gray"], (plane,))), node_grid(size)
-    own = place(source, WarpField(corners_px(size)), grid)
-    moved, fit = aligned(
-        place(source, WarpField(on_grid(corners_px(size), (73, 129)) + error_px), grid), own, luma(own)
+    own = locate_nodes(source, WarpField(corners_px(size)), grid)
+    moved, fit = align_neighbour(
+        locate_nodes(source, WarpField(resample_nodes(corners_px(size), (73, 129)) + error_px), grid),
+        own,
+        luma_at_nodes(own),
     )
     off_px = np.linalg.norm(moved.source_px - own.source_px, axis=2)
     assert np.median(off_px) < 0.5
@@ -132,5 +134,5 @@ def test_a_misplaced_neighbour_is_aligned_up_to_the_edge_of_the_output(size: tup
 @pytest.mark.parametrize("size", [(640, 2), (2, 640), (640, 14), (2, 2)])
 def test_a_frame_thinner_than_a_block_of_nodes_is_not_displaced(size: tuple[int, int]) -> None:
     source = SourceFrame(0, 0.0, Frame(0, LAYOUTS["gray"], (np.full(size[::-1], 90, np.uint8),)))
-    own = place(source, WarpField(corners_px(size)), node_grid(size))
-    np.testing.assert_allclose(aligned(own, own, luma(own))[0].source_px, own.source_px, atol=0.01)
+    own = locate_nodes(source, WarpField(corners_px(size)), node_grid(size))
+    np.testing.assert_allclose(align_neighbour(own, own, luma_at_nodes(own))[0].source_px, own.source_px, atol=0.01)

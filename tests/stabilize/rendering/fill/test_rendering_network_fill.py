@@ -15,7 +15,7 @@ from stabilize.pipeline.rules import check_rules
 from stabilize.pipeline.sinks import require_networks
 from stabilize.rendering.compose import COMPOSERS
 from stabilize.rendering.fill import networks as network_fill
-from stabilize.rendering.fill.networks import with_network
+from stabilize.rendering.fill.networks import with_fill_network
 from stabilize.rendering.frames.matching import SourceFrame
 from stabilize.rendering.frames.network_view import NetworkView
 from stabilize.rendering.frames.rgb import frame_to_rgb, rgb_to_frame, signal_levels
@@ -59,7 +59,7 @@ def _outputs(complete: Callable[[NetworkView], Float32] | None, monkeypatch: pyt
     composer = COMPOSERS["fill"]
     if complete is not None:
         monkeypatch.setitem(network_fill.NETWORKS, "difrint", lambda device: complete)
-        composer = with_network(composer, "difrint", "cpu")
+        composer = with_fill_network(composer, "difrint", "cpu")
     frames = [picture(tuple(shift), 10 * i, LAYOUTS["yuv420p"]) for i, shift in enumerate(path.camera.tolist())]
     sources = [SourceFrame(i, path.timeline.time_at(i), frame) for i, frame in enumerate(frames)]
     return list(output_frames(sources, path, open_backend(RenderConfig(), "left"), composer))
@@ -112,5 +112,5 @@ def test_the_neighbours_that_a_small_network_gets_show_what_is_missing(monkeypat
         return np.asarray((layers[..., :3] * seen).sum(axis=0) / seen.sum(axis=0).clip(1))
 
     true = picture((0, 0), 0, LAYOUTS["yuv420p"]).planes[0].astype(int)
-    for frame in _outputs(lambda view: network_fill.from_layers(mean_of_all, 4, view), monkeypatch):
+    for frame in _outputs(lambda view: network_fill.fill_from_layers(mean_of_all, 4, view), monkeypatch):
         assert np.abs(frame.planes[0] - true).mean() < 1

@@ -14,8 +14,8 @@ from stabilize.core import FrameGeometry, WarpField, field_nodes
 from stabilize.errors import UsageError
 from stabilize.pipeline.rules import check_live_settings
 from stabilize.rendering.compose import COMPOSERS, Composer, crop
-from stabilize.rendering.fill.layers import node_grid, place
-from stabilize.rendering.fill.neighbours import candidates
+from stabilize.rendering.fill.layers import locate_nodes, node_grid
+from stabilize.rendering.fill.neighbours import find_candidates
 from stabilize.rendering.frames.matching import SourceFrame
 from stabilize.rendering.overlays.pinning import with_pinned_overlays
 from stabilize.rendering.renderer import output_frames
@@ -124,8 +124,8 @@ def test_neighbours_offer_a_filled_border_only_their_scene(monkeypatch):
     offered = []
 
     def look(window, slot, path, out, warp):
-        own = place(window.centre, path.field(SHOWN, slot.time_s), node_grid(out.size))
-        offered.extend(candidates(window, slot, path, own))
+        own = locate_nodes(window.centre, path.field(SHOWN, slot.time_s), node_grid(out.size))
+        offered.extend(find_candidates(window, slot, path, own))
         crop(window, slot, path, out, warp)
 
     monkeypatch.setitem(COMPOSERS, "fill", Composer(look))
