@@ -151,7 +151,7 @@ OLD_NAMES: Mapping[str, Mapping[str, Today]] = {
         "fill_rest": Today("stabilize.rendering.fill.neighbours:inpaint_remainder"),
     },
     "stabilize.rendering.restore": {
-        "restored": Today("stabilize.rendering.restore.networks:restored"),
+        "restored": Today("stabilize.rendering.restore.networks:with_restoration"),
         "check_restore": Today("stabilize.pipeline.legacy:check_networks"),
     },
     "stabilize.rendering.stereo": {"check_eyes": Today("stabilize.pipeline.legacy:check_eyes")},
@@ -191,6 +191,7 @@ OLD_NAMES: Mapping[str, Mapping[str, Today]] = {
         black="pad_black", mirror="pad_mirror", blur="pad_blur", with_border="pad_for_field"
     ),
     "stabilize.rendering.fill.people": _renamed(people_in="detect_people"),
+    "stabilize.rendering.restore.deblur": _renamed(deblurred="with_deblurring", sharp_around="find_sharp_neighbours"),
     "stabilize.streaming.arrays": {"solved": Today("stabilize.pipeline.legacy:solved")},
     "stabilize.streaming.arrays.live": _renamed(turns="rotations"),
     "stabilize.pipeline.solve": {

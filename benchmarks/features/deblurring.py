@@ -29,7 +29,7 @@ from rich.table import Table
 
 from stabilize import Config
 from stabilize.rendering.compose import COMPOSERS
-from stabilize.rendering.restore.deblur import deblurred
+from stabilize.rendering.restore.deblur import with_deblurring
 
 from ..arguments import make_parser
 from ..peers import CLIPS, WORK, machine
@@ -68,7 +68,7 @@ def render(file: Path, name: str) -> Rendered:
     start = process_time()
     plain = list(composed(scene, composer))
     middle = process_time()
-    sharp = list(composed(scene, deblurred(composer, len(path.timeline))))
+    sharp = list(composed(scene, with_deblurring(composer, len(path.timeline))))
     spent = middle - start, process_time() - middle
     return Rendered(scene, plain, sharp, (1000 * spent[0] / len(plain), 1000 * spent[1] / len(plain)))
 

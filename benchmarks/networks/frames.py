@@ -27,8 +27,8 @@ from stabilize.nets.interpolation import film, flavr, rife, rrin, superslomo
 from stabilize.nets.restoration import edvr, nafssr
 from stabilize.nets.weights.checkpoints import BUNDLED
 from stabilize.rendering.compose import COMPOSERS
-from stabilize.rendering.restore.deblur import deblurred
-from stabilize.rendering.restore.networks import restored
+from stabilize.rendering.restore.deblur import with_deblurring
+from stabilize.rendering.restore.networks import with_restoration
 from stabilize.training.frame_tasks import STUDENTS, network_factory
 
 from ..arguments import make_parser
@@ -72,7 +72,7 @@ def in_between(names: Sequence[Any], clips: Sequence[Path]) -> None:
 def restore(names: Sequence[Any], clips: Sequence[Path]) -> None:
     """Print the PSNR of restored frames beside the classical methods, and what a network does to undegraded ones."""
     crop, rows, sections = COMPOSERS["crop"], [], []
-    networks = {name: restored(crop, name, "cpu") for name in names}
+    networks = {name: with_restoration(crop, name, "cpu") for name in names}
     print_row(
         *("clip", "blur px", *(f"{name} dB" for name in ("bicubic", "--deblur", "best unsharp mask", *names))),
         *(f"{name} {metric}" for name in ("bicubic", *names) for metric in ("SSIM", "temporal error")),
@@ -80,7 +80,7 @@ def restore(names: Sequence[Any], clips: Sequence[Path]) -> None:
     )
     for source in clips:
         clip = restoration.degrade_clip(source)
-        classical = {"bicubic": crop, "--deblur": deblurred(crop, restoration.FRAMES)}
+        classical = {"bicubic": crop, "--deblur": with_deblurring(crop, restoration.FRAMES)}
         truth, made = clip.ground_truth(), {name: clip.render(one) for name, one in classical.items()}
         made["best unsharp mask"] = restoration.best_unsharp_mask(made["bicubic"], truth)
         made |= {name: clip.render(one) for name, one in networks.items()}

@@ -19,8 +19,8 @@ from stabilize.rendering.frames.matching import FrameMatcher, SourceFrame, check
 from stabilize.rendering.frames.window import Window, frames_ahead, sliding_windows
 from stabilize.rendering.overlays.bars import ActiveAreas, BarLayout, bar_layout, inside_bars, padded_mask
 from stabilize.rendering.overlays.pinning import with_pinned_overlays
-from stabilize.rendering.restore.deblur import deblurred
-from stabilize.rendering.restore.networks import restored
+from stabilize.rendering.restore.deblur import with_deblurring
+from stabilize.rendering.restore.networks import with_restoration
 from stabilize.rendering.retiming.duplicates import frames_needed, without_doubles
 from stabilize.rendering.retiming.interpolation import with_between
 from stabilize.rendering.retiming.schedule import (
@@ -244,9 +244,9 @@ def _of_one_eye(path: StablePath, config: RenderConfig) -> Composer:
     composer = COMPOSERS[path.border]
     if config.fill_net is not None:
         composer = with_fill_network(composer, config.fill_net, config.device)
-    composer = deblurred(composer, len(path.timeline)) if config.deblur else composer
+    composer = with_deblurring(composer, len(path.timeline)) if config.deblur else composer
     if config.restore is not None:
-        composer = restored(composer, config.restore, config.device)
+        composer = with_restoration(composer, config.restore, config.device)
     return with_between(composer, config) if config.has_new_pictures else composer
 
 

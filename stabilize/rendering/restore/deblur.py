@@ -1,10 +1,10 @@
-"""Frames that shake has blurred get their detail from sharp ones before and after.
+"""Deblur frames with motion blur by transferring detail from sharp frames before and after them.
 
-Once the picture stands still, such frames pulse (Matsushita et al. 2006, section 5). Two sharp frames are laid over the
-output by the path, then moved towards each other by dense flow, each by its share of the way between them, so that
-moving objects come to lie where they were. Nothing is aligned with the blurred frame itself: that misleads the flow. It
-is the judge: what both show counts where they agree with each other, where the blurred frame shows the same at a
-coarser scale, and where it has less detail.
+In a stabilised video, such frames appear to pulse (Matsushita et al. 2006, section 5). Two sharp frames are warped to
+the output by the path, then towards each other by dense flow, each in proportion to its distance in time, so that
+moving objects land where they were in the blurred frame. Nothing is aligned with the blurred frame itself, because blur
+misleads the flow. It only validates the result: the sharp frames are used where they agree with each other, where the
+blurred frame matches them at a coarser scale, and where it has less detail.
 """
 
 from __future__ import annotations
@@ -26,24 +26,24 @@ from stabilize.rendering.warp.backends import Warp
 from stabilize.rendering.warp.tiles import warp_and_blend
 from stabilize.video.frame import Frame
 
-REACH_FRAMES = 4  # from a frame to the sharp ones, either way
-NEAR_FRAMES = 4.0  # further away, a frame must have e times the gradient energy to be preferred
-BLURRED = 0.8  # of the gradient energy of either sharp frame: a frame with more is left as it is
-FLOW_MIN_PX = 12  # side of a picture that OpenCV finds flow in
-NOISE_LEVELS = 4.0  # contrast that is no evidence
-NOISE_ENERGY = 0.5  # squared levels a pixel
-COARSE = 0.01  # of the long side, sigma: a scale at which a blurred picture looks much as a sharp one does
-FINE_PX = 2.0  # sigma: a scale at which ghosts of thin things show
-# From a ratio at which the sharp frames count for nothing to one at which they count in full: detail against ghosts
+REACH_FRAMES = 4  # the greatest distance to a sharp frame, in both directions
+NEAR_FRAMES = 4.0  # a frame that is this much further away must have e times the gradient energy to be preferred
+BLURRED_RATIO = 0.8  # a frame is deblurred only below this fraction of the gradient energy of both sharp frames
+FLOW_MIN_PX = 12  # the shortest side of an image in which OpenCV finds flow
+NOISE_LEVELS = 4.0  # the contrast that is attributed to noise
+NOISE_ENERGY = 0.5  # the gradient energy of noise, in squared levels per pixel
+COARSE_FRACTION = 0.01  # sigma, as a fraction of the long side, at which a blurred image looks much like a sharp one
+FINE_PX = 2.0  # sigma at which ghosts of thin objects are visible
+# Each pair holds the ratios at which the sharp frames get weight 0 and weight 1. They trade detail against ghosting
 # (docs/decisions.md, "Border filling and deblurring").
-APART = 1.0, 0.5  # difference between them over their contrast, both at the fine scale
-MISFIT = 0.6, 0.3  # difference to the blurred frame over their contrast, at the coarse scale; less misses long blur
-SHARPER = 1.1, 1.4  # their gradients over those of the blurred frame
-EDGE = np.ones((5, 5), np.uint8)  # nodes over which they fade out where one of the frames ends
+DISAGREEMENT_RAMP = 1.0, 0.5  # their difference over their contrast, both at the fine scale
+MISMATCH_RAMP = 0.6, 0.3  # difference from the blurred frame over contrast, at the coarse scale; less misses long blur
+SHARPNESS_RAMP = 1.1, 1.4  # their gradients over those of the blurred frame
+EDGE = np.ones((5, 5), np.uint8)  # the nodes over which they fade out at the edge of any of the frames
 
 
-def deblurred(composer: Composer, frames: int) -> Composer:
-    """The same composer; blurred frames get detail from sharp ones. `frames` is how many the timeline has."""
+def with_deblurring(composer: Composer, frames: int) -> Composer:
+    """Wrap a composer so that blurred frames get detail from sharp ones. `frames` is the length of the timeline."""
     energies = np.zeros(frames, np.float32)  # by index; 0: not measured yet
 
     def energy(source: SourceFrame) -> float:
@@ -55,11 +55,11 @@ def deblurred(composer: Composer, frames: int) -> Composer:
         weights = composer.fill(window, slot, path, out, warp)
         first = max(0, window.position - REACH_FRAMES)
         near = window.frames[first : window.position + REACH_FRAMES + 1]
-        trio = sharp_around([energy(source) for source in near], window.position - first)
+        trio = find_sharp_neighbours([energy(source) for source in near], window.position - first)
         if trio is not None:
             fields = [(near[k], path.field(near[k].index, slot.time_s)) for k in trio]
             before, own, after = (locate_nodes(source, field, node_grid(out.size)) for source, field in fields)
-            # By frames: time stamps are often uneven where captures are not.
+            # Interpolate by frame count: timestamps are often uneven although the capture times are not.
             _sharpen(own, (before, after), (trio[1] - trio[0]) / (trio[2] - trio[0]), out, warp)
         return weights
 
@@ -68,75 +68,81 @@ def deblurred(composer: Composer, frames: int) -> Composer:
 
 
 def _energy(frame: Frame) -> float:
-    """Mean squared gradient of the luma, above 0."""
+    """Return the mean squared gradient of the luma, plus a noise floor that keeps it above 0."""
     luma = downscaled_luma(frame)
     return float(sum(np.square(np.diff(luma, axis=axis)).mean() for axis in (0, 1))) + NOISE_ENERGY
 
 
-def sharp_around(energies: Sequence[float], position: int) -> tuple[int, int, int] | None:
-    """The sharpest near frame before a position, the position, and the sharpest after it, by their gradient energies.
+def find_sharp_neighbours(energies: Sequence[float], position: int) -> tuple[int, int, int] | None:
+    """Return the indices of the sharpest near frame before `position`, of that frame, and of the sharpest after it.
 
-    None where a side has no frame, or where the frame itself has about as much detail.
+    Sharpness is gradient energy. The result is None if one side has no frame, or if the frame itself has about as much
+    detail.
     """
     if not 0 < position < len(energies) - 1:
         return None
     preferred = [energy * np.exp(-abs(k - position) / NEAR_FRAMES) for k, energy in enumerate(energies)]
     before = int(np.argmax(preferred[:position]))
     after = position + 1 + int(np.argmax(preferred[position + 1 :]))
-    blurred = energies[position] < BLURRED * min(energies[before], energies[after])
+    blurred = energies[position] < BLURRED_RATIO * min(energies[before], energies[after])
     return (before, position, after) if blurred else None
 
 
-def _sharpen(own: Placement, sides: tuple[Placement, Placement], way: float, out: Frame, warp: Warp) -> None:
-    """Mix two sharp frames into what the output shows of one that lies a share of the `way` between them."""
-    pictures = [warped_luma(side.source.frame, side.source_px, out, warp) for side in sides]
-    flow = _flow(*pictures)
-    flows = flow * np.float32(-way), flow * np.float32(1 - way)
-    moved = [_moved(picture, flow) for picture, flow in zip(pictures, flows, strict=True)]
-    weight = cv2.resize(_weight(downscaled_luma(out), *moved), own.seen.shape[::-1], interpolation=cv2.INTER_AREA)
+def _sharpen(own: Placement, sides: tuple[Placement, Placement], fraction: float, out: Frame, warp: Warp) -> None:
+    """Blend two sharp frames into the output of a frame that lies at `fraction` of the way between them."""
+    images = [warped_luma(side.source.frame, side.source_px, out, warp) for side in sides]
+    flow = _flow(*images)
+    flows = flow * np.float32(-fraction), flow * np.float32(1 - fraction)
+    warped = [_warp_by_flow(image, flow) for image, flow in zip(images, flows, strict=True)]
+    weight = cv2.resize(_weight(downscaled_luma(out), *warped), own.seen.shape[::-1], interpolation=cv2.INTER_AREA)
     for one in (own, *sides):
         weight = weight * cv2.blur(cv2.erode(one.seen, EDGE), EDGE.shape)
-    share = np.asarray(weight / 2, np.float32)  # of each; the second covers some of the first
-    for side, flow, part in zip(sides, flows, (share / (1 - share), share), strict=True):
-        warp_and_blend(side.source.frame, _along(side, flow), part, out, warp)
+    half_weight = np.asarray(weight / 2, np.float32)  # of each; the second covers some of the first
+    for side, flow, opacity in zip(sides, flows, (half_weight / (1 - half_weight), half_weight), strict=True):
+        warp_and_blend(side.source.frame, _displace_nodes(side, flow), opacity, out, warp)
 
 
 def _flow(first: Float32, second: Float32) -> Float32:
-    """(rows, cols, 2) from the pixels of one picture to the other's; tiny pictures are taken as they lie."""
+    """Return the flow (rows, cols, 2) from one image to the other; it is 0 for tiny images."""
     if min(first.shape) < FLOW_MIN_PX:
         return np.zeros((*first.shape, 2), np.float32)
-    search = cv2.DISOpticalFlow.create(cv2.DISOPTICAL_FLOW_PRESET_FAST)
-    grays = (np.asarray(picture.clip(0, 255), np.uint8) for picture in (first, second))
-    return np.asarray(search.calc(*grays, None), np.float32)  # type: ignore[call-overload]
+    dis = cv2.DISOpticalFlow.create(cv2.DISOPTICAL_FLOW_PRESET_FAST)
+    grays = (np.asarray(image.clip(0, 255), np.uint8) for image in (first, second))
+    return np.asarray(dis.calc(*grays, None), np.float32)  # type: ignore[call-overload]
 
 
-def _moved(values: Float32, flow: Float32) -> Float32:
-    """What lies where a flow (rows, cols, 2) points to in a picture (rows, cols)."""
+def _warp_by_flow(values: Float32, flow: Float32) -> Float32:
+    """Warp an image (rows, cols) backwards by a flow (rows, cols, 2)."""
     y, x = np.indices(values.shape, np.float32)
     at = np.asarray(x + flow[..., 0], np.float32), np.asarray(y + flow[..., 1], np.float32)
     return np.asarray(cv2.remap(values, *at, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE), np.float32)
 
 
-def _along(side: Placement, flow: Float32) -> Float32:
-    """(rows, cols, 2) where a frame that is moved by a flow shows the nodes."""
+def _displace_nodes(side: Placement, flow: Float32) -> Float32:
+    """Return the source positions (rows, cols, 2) of the nodes after a frame is warped by a flow."""
     rows, cols = side.seen.shape
     nodes = cv2.resize(flow, (cols, rows), interpolation=cv2.INTER_AREA) * np.float32(cols / flow.shape[1])
-    return np.dstack([_moved(np.ascontiguousarray(axis), nodes) for axis in np.moveaxis(side.source_px, 2, 0)])
+    return np.dstack([_warp_by_flow(np.ascontiguousarray(axis), nodes) for axis in np.moveaxis(side.source_px, 2, 0)])
 
 
 def _weight(own: Float32, before: Float32, after: Float32) -> Float32:
-    """(rows, cols) how much the mean of two sharp pictures is to count, 0 to 1."""
-    coarse_px = COARSE * max(own.shape)
+    """Return the blending weight (rows, cols) of the mean of two sharp images, from 0 to 1."""
+    coarse_px = COARSE_FRACTION * max(own.shape)
     sharp = (before + after) / 2
-    apart = np.sqrt(_soft((before - after) ** 2, FINE_PX)) / _contrast(sharp, FINE_PX)
-    misfit = np.abs(_soft(sharp - own, coarse_px)) / _contrast(sharp, 1.5 * coarse_px)
-    sharper = np.sqrt(_detail(sharp, coarse_px) / _detail(own, coarse_px))
-    return _soft(_ramp(apart, *APART) * _ramp(misfit, *MISFIT) * _ramp(sharper, *SHARPER), FINE_PX)
+    disagreement = np.sqrt(_gaussian_blur((before - after) ** 2, FINE_PX)) / _contrast(sharp, FINE_PX)
+    mismatch = np.abs(_gaussian_blur(sharp - own, coarse_px)) / _contrast(sharp, 1.5 * coarse_px)
+    sharpness_gain = np.sqrt(_local_energy(sharp, coarse_px) / _local_energy(own, coarse_px))
+    return _gaussian_blur(
+        _ramp(disagreement, *DISAGREEMENT_RAMP)
+        * _ramp(mismatch, *MISMATCH_RAMP)
+        * _ramp(sharpness_gain, *SHARPNESS_RAMP),
+        FINE_PX,
+    )
 
 
-def _contrast(picture: Float | Float32, sigma: float) -> Float32:
-    """Standard deviation around each pixel, noise included."""
-    variance = _soft(picture**2, sigma) - _soft(picture, sigma) ** 2
+def _contrast(image: Float | Float32, sigma: float) -> Float32:
+    """Return the local standard deviation around each pixel, plus a noise floor."""
+    variance = _gaussian_blur(image**2, sigma) - _gaussian_blur(image, sigma) ** 2
     return np.asarray(np.sqrt(variance.clip(0)) + NOISE_LEVELS, np.float32)
 
 
@@ -144,11 +150,11 @@ def _ramp(values: Float | Float32, none: float, full: float) -> Float32:
     return np.asarray(((values - none) / (full - none)).clip(0, 1), np.float32)
 
 
-def _soft(values: Float | Float32, sigma: float) -> Float32:
+def _gaussian_blur(values: Float | Float32, sigma: float) -> Float32:
     return np.asarray(cv2.GaussianBlur(values, (0, 0), sigma), np.float32)
 
 
-def _detail(picture: Float | Float32, sigma: float) -> Float32:
-    """Gradient energy around each pixel, noise included."""
-    across, down = (cv2.Sobel(picture, cv2.CV_32F, *axis, scale=1 / 8) for axis in ((1, 0), (0, 1)))
-    return np.asarray(_soft(across**2 + down**2, sigma) + NOISE_ENERGY, np.float32)
+def _local_energy(image: Float | Float32, sigma: float) -> Float32:
+    """Return the local gradient energy around each pixel, plus a noise floor."""
+    across, down = (cv2.Sobel(image, cv2.CV_32F, *axis, scale=1 / 8) for axis in ((1, 0), (0, 1)))
+    return np.asarray(_gaussian_blur(across**2 + down**2, sigma) + NOISE_ENERGY, np.float32)

@@ -15,7 +15,7 @@ from benchmarks.networks import restoration  # noqa: E402
 from benchmarks.peers import CLIPS  # noqa: E402
 from stabilize.nets.frame_network import load_frame_network  # noqa: E402
 from stabilize.rendering.compose import COMPOSERS  # noqa: E402
-from stabilize.rendering.restore.networks import restored  # noqa: E402
+from stabilize.rendering.restore.networks import with_restoration  # noqa: E402
 
 pytestmark = [pytest.mark.slow, pytest.mark.skipif(not CLIPS.is_dir(), reason=f"{CLIPS} is absent")]
 
@@ -31,7 +31,7 @@ def _only_bundled_weights(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> No
 def test_sttn_gains_a_decibel_without_flicker_and_spares_sharp_frames(tmp_path: Path, monkeypatch) -> None:
     monkeypatch.setattr(restoration, "SCORED", slice(7, 10))
     clip, crop = restoration.degrade_clip(CLIPS / "flamingos.avi", tmp_path), COMPOSERS["crop"]
-    sttn, truth = restored(crop, "sttn", "cpu"), clip.ground_truth()
+    sttn, truth = with_restoration(crop, "sttn", "cpu"), clip.ground_truth()
     bicubic, made = clip.render(crop), clip.render(sttn)
     assert restoration.score(made, truth).psnr_db > restoration.score(bicubic, truth).psnr_db + 1
     assert restoration.temporal_error(made, truth) < restoration.temporal_error(bicubic, truth)

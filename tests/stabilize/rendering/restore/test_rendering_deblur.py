@@ -10,7 +10,7 @@ import pytest
 from stabilize.rendering.compose import COMPOSERS
 from stabilize.rendering.frames.matching import SourceFrame
 from stabilize.rendering.renderer import output_frames
-from stabilize.rendering.restore.deblur import deblurred
+from stabilize.rendering.restore.deblur import with_deblurring
 from stabilize.rendering.warp.backends import open_backend
 from stabilize.settings import Border, RenderConfig
 from stabilize.video.frame import Frame, PixelLayout
@@ -61,7 +61,7 @@ def _outputs(
     frames[BLURRED] = _blurred(tuple(camera[BLURRED]), 10 * BLURRED, layout)
     sources = [SourceFrame(i, path.timeline.time_at(i), frame) for i, frame in enumerate(frames)]
     warp, composer = open_backend(RenderConfig(), "left"), COMPOSERS[border]
-    plain, sharp = (list(output_frames(sources, path, warp, c)) for c in (composer, deblurred(composer, FRAMES)))
+    plain, sharp = (list(output_frames(sources, path, warp, c)) for c in (composer, with_deblurring(composer, FRAMES)))
     return plain, sharp
 
 

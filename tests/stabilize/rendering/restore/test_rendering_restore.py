@@ -22,7 +22,7 @@ def test_the_network_sees_five_frames_that_stand_still(monkeypatch: pytest.Monke
 
     path, warp = shaky(5), open_backend(RenderConfig(), "left")
     monkeypatch.setitem(restore.NETWORKS, "edvr", lambda device: network)
-    composer = restore.restored(COMPOSERS["crop"], "edvr", "cpu")
+    composer = restore.with_restoration(COMPOSERS["crop"], "edvr", "cpu")
     usual = list(output_frames(filmed(path), path, warp, COMPOSERS["crop"]))
     found = list(output_frames(filmed(path), path, warp, composer))
     inner = np.s_[:, 12:-12, 12:-12]
