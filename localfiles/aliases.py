@@ -133,7 +133,10 @@ OLD_NAMES: Mapping[str, Mapping[str, Today]] = {
         "check_networks": Today("stabilize.pipeline.legacy:check_networks"),
         "render_part": Today("stabilize.pipeline.legacy:render_part"),
     },
-    "stabilize.rendering.retiming.interpolation": {"check_between": Today("stabilize.pipeline.legacy:check_networks")},
+    "stabilize.rendering.retiming.interpolation": _renamed(
+        Scene="PairMotion", Moment="IntermediateFrame", with_between="with_interpolation"
+    )
+    | {"check_between": Today("stabilize.pipeline.legacy:check_networks")},
     "stabilize.rendering.fill.networks": _renamed(
         Filled="FillResult",
         with_network="with_fill_network",
@@ -192,6 +195,16 @@ OLD_NAMES: Mapping[str, Mapping[str, Today]] = {
     ),
     "stabilize.rendering.fill.people": _renamed(people_in="detect_people"),
     "stabilize.rendering.restore.deblur": _renamed(deblurred="with_deblurring", sharp_around="find_sharp_neighbours"),
+    "stabilize.rendering.retiming.duplicates": _renamed(without_doubles="drop_duplicates"),
+    "stabilize.rendering.retiming.scene_motion": _renamed(
+        Departure="CellFlow", scene_motion="estimate_scene_motion", moving_at="motion_at"
+    ),
+    "stabilize.rendering.retiming.schedule": _renamed(
+        as_filmed="source_schedule",
+        at_even_times="constant_rate_schedule",
+        at_own_times="variable_rate_schedule",
+        one_after_another="hyperlapse_schedule",
+    ),
     "stabilize.streaming.arrays": {"solved": Today("stabilize.pipeline.legacy:solved")},
     "stabilize.streaming.arrays.live": _renamed(turns="rotations"),
     "stabilize.pipeline.solve": {

@@ -27,7 +27,7 @@ from stabilize.pipeline import solve_video
 from stabilize.rendering.compose import COMPOSERS
 from stabilize.rendering.frames.matching import SourceFrame
 from stabilize.rendering.renderer import FrameRenderer, output_frames
-from stabilize.rendering.retiming.interpolation import with_between
+from stabilize.rendering.retiming.interpolation import with_interpolation
 from stabilize.rendering.retiming.schedule import Slot
 from stabilize.rendering.warp.backends import open_backend
 from stabilize.settings import Between, PartConfig, PathConfig, RenderConfig
@@ -83,7 +83,7 @@ def ours(name: Between, given: Pictures, shares: Sequence[float] = (0.5,)) -> Pi
     def slots(source: SourceFrame, following: SourceFrame | None) -> list[Slot]:
         return [Slot(0, 0, (source.index + share) / RATE) for share in shares if following]
 
-    composer, warp = with_between(COMPOSERS["crop"], config), open_backend(config, "left")
+    composer, warp = with_interpolation(COMPOSERS["crop"], config), open_backend(config, "left")
     made = output_frames(sources, path, warp, composer, slots)
     return np.stack([_packed(frame) for frame in made])
 

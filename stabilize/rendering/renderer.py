@@ -21,15 +21,15 @@ from stabilize.rendering.overlays.bars import ActiveAreas, BarLayout, bar_layout
 from stabilize.rendering.overlays.pinning import with_pinned_overlays
 from stabilize.rendering.restore.deblur import with_deblurring
 from stabilize.rendering.restore.networks import with_restoration
-from stabilize.rendering.retiming.duplicates import frames_needed, without_doubles
-from stabilize.rendering.retiming.interpolation import with_between
+from stabilize.rendering.retiming.duplicates import drop_duplicates, frames_needed
+from stabilize.rendering.retiming.interpolation import with_interpolation
 from stabilize.rendering.retiming.schedule import (
     Schedule,
     Slot,
-    as_filmed,
-    at_even_times,
-    at_own_times,
-    one_after_another,
+    constant_rate_schedule,
+    hyperlapse_schedule,
+    source_schedule,
+    variable_rate_schedule,
 )
 from stabilize.rendering.stereo import both_eyes, restored_together
 from stabilize.rendering.warp.backends import Warp, open_backend
@@ -195,7 +195,7 @@ def _sources(  # noqa: PLR0917
     matching = FrameMatcher(frames, path.timeline, str(info.path))
     checked = matching if framing is None else ActiveAreas(matching, framing, config.pin_overlays)
     sources = (source for source in checked if needed.contains(source.frame.pts))
-    return checked, without_doubles(sources, path.shots) if config.has_new_pictures else sources
+    return checked, drop_duplicates(sources, path.shots) if config.has_new_pictures else sources
 
 
 def chosen_frames(frames: Iterable[Frame], timeline: Timeline) -> Iterator[Frame]:
@@ -215,8 +215,14 @@ def _read_again(  # noqa: PLR0917
 
 def _schedule(output: MediaInfo, path: StablePath, config: RenderConfig) -> Schedule:
     if not config.has_own_times:
-        return as_filmed
-    schedule = one_after_another if config.hyperlapse else at_own_times if config.variable_rate else at_even_times
+        return source_schedule
+    schedule = (
+        hyperlapse_schedule
+        if config.hyperlapse
+        else variable_rate_schedule
+        if config.variable_rate
+        else constant_rate_schedule
+    )
     return schedule(output, path.timeline)
 
 
@@ -247,7 +253,7 @@ def _of_one_eye(path: StablePath, config: RenderConfig) -> Composer:
     composer = with_deblurring(composer, len(path.timeline)) if config.deblur else composer
     if config.restore is not None:
         composer = with_restoration(composer, config.restore, config.device)
-    return with_between(composer, config) if config.has_new_pictures else composer
+    return with_interpolation(composer, config) if config.has_new_pictures else composer
 
 
 @dataclass(frozen=True, slots=True)
@@ -303,7 +309,7 @@ def output_frames(  # noqa: PLR0917
     path: StablePath,
     warp: Warp,
     composer: Composer,
-    schedule: Schedule = as_filmed,
+    schedule: Schedule = source_schedule,
     part: Span = WHOLE,
     size: tuple[int, int] | None = None,
     *,

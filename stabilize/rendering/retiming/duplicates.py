@@ -1,7 +1,8 @@
-"""Frames that only repeat the one before, as a conversion to a higher rate leaves them, are one frame.
+"""Detect and drop duplicate frames, such as those that a conversion to a higher frame rate inserts.
 
-Else all motion would stop and go in slow motion. The one frame is of the middle of the time for which it is shown.
-Where such frames come in a cadence, as from 24 to 30 a second, those in between are spread evenly again.
+With them, all motion would stutter in slow motion. The frame that remains is placed at the middle of the time for which
+it was displayed. Where duplicates follow a cadence, as from 24 to 30 fps, the frames between them are spaced evenly
+again.
 """
 
 from __future__ import annotations
@@ -15,15 +16,15 @@ import numpy as np
 from stabilize.rendering.frames.matching import SourceFrame
 from stabilize.rendering.frames.window import Window, sliding_windows
 
-REPEATS_MAX = 3  # 15 to 60 frames a second; a picture that is shown for longer stands still
-CADENCE_FRAMES_MAX = 5  # from one that is repeated to the next: 25 to 30 a second
-PATCH_PX = 5  # of the overview, over which a change is averaged
-SAME_LEVELS = 6.0  # by which an encoder changes a patch that is repeated, at most (docs/decisions.md)
-SAME_RATIO = 0.15  # the same, of the changes of the frames before and after
+REPEATS_MAX = 3  # as from 15 to 60 fps; an image that is displayed for longer is a still
+CADENCE_FRAMES_MAX = 5  # the longest distance between repeated frames, as from 25 to 30 fps
+PATCH_PX = 5  # the side of the patches of the overview over which differences are averaged
+SAME_LEVELS = 6.0  # the most by which an encoder changes a repeated patch, in 8-bit levels (docs/decisions.md)
+SAME_RATIO = 0.15  # the same limit, as a fraction of the differences between the frames before and after
 
 
-def without_doubles(sources: Iterable[SourceFrame], shots: Sequence[slice]) -> Iterator[SourceFrame]:
-    """The frames that show something new, each at the time at which it was taken. Both ends of a shot stay."""
+def drop_duplicates(sources: Iterable[SourceFrame], shots: Sequence[slice]) -> Iterator[SourceFrame]:
+    """Yield the frames that are not duplicates, each at its estimated capture time. Both ends of a shot are kept."""
     ends = {end for shot in shots for end in (shot.start, shot.stop - 1)}
     anchor: float | None = None  # the time of the last repeated frame, while a cadence may go on
     waiting: list[SourceFrame] = []
@@ -49,10 +50,10 @@ def frames_needed(count: int) -> int:
 
 
 def _runs(sources: Iterable[SourceFrame], shots: Sequence[slice]) -> Iterator[list[SourceFrame]]:
-    """Each frame with those that repeat it."""
+    """Yield each frame together with its duplicates."""
     run: list[SourceFrame] = []
     for window in sliding_windows(sources, shots, REPEATS_MAX + 1, REPEATS_MAX):
-        if run and not _repeats(window):
+        if run and not _is_duplicate(window):
             yield run
             run = []
         run.append(window.centre)
@@ -60,15 +61,19 @@ def _runs(sources: Iterable[SourceFrame], shots: Sequence[slice]) -> Iterator[li
         yield run
 
 
-def _repeats(window: Window) -> bool:
-    """Whether a frame is the same as the one before, while the picture changes just before and after."""
+def _is_duplicate(window: Window) -> bool:
+    """Return whether a frame equals the previous one, although the video changes just before and after it."""
     frames, at = window.frames, window.position
-    if at == 0 or (own := _change(frames[at - 1], frames[at])) > SAME_LEVELS:
+    if at == 0 or (difference := _patch_difference(frames[at - 1], frames[at])) > SAME_LEVELS:
         return False
     sides = range(1, at), range(at + 1, len(frames))
-    return all(any(SAME_RATIO * _change(frames[i - 1], frames[i]) > own for i in side) for side in sides if side)
+    return all(
+        any(SAME_RATIO * _patch_difference(frames[i - 1], frames[i]) > difference for i in side)
+        for side in sides
+        if side
+    )
 
 
-def _change(first: SourceFrame, second: SourceFrame) -> float:
-    """Of the patch that changes most, in 8-bit levels: a small thing that moves is a change."""
+def _patch_difference(first: SourceFrame, second: SourceFrame) -> float:
+    """Return the mean absolute difference of the patch that differs most, in 8-bit levels, so small objects count."""
     return float(np.max(cv2.blur(cv2.absdiff(first.overview, second.overview), (PATCH_PX, PATCH_PX))))

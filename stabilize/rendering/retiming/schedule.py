@@ -1,4 +1,4 @@
-"""Which output frames there are, and when: a plain function of each source frame and the next."""
+"""Schedules, which give the timestamps of the output frames for each source frame and the next."""
 
 from __future__ import annotations
 
@@ -17,29 +17,29 @@ from stabilize.video.speed import Time
 
 @dataclass(frozen=True, slots=True)
 class Slot:
-    """An output frame that is to be made."""
+    """The timing of an output frame that is to be rendered."""
 
     pts: int
-    """When it is shown, in units of the video's time base."""
+    """Its timestamp, in units of the video's time base."""
     duration: int
-    """How long, in the same units; 0: until the next one."""
+    """Its duration in the same units; 0 means until the next frame."""
     time_s: float
-    """What moment of the path it shows, in seconds since the first frame."""
+    """The time on the path that it shows, in seconds since the first frame."""
 
 
-# From a source frame and the next one (None after the last) to the slots whose windows have that source frame in the
-# centre: those from its own time up to the next one's. Their pts increase strictly over the whole video.
+# Maps a source frame and the next one (None after the last) to the slots whose windows are centred on that frame: those
+# from its own time up to the next one's. Their PTS increase strictly over the whole video.
 Schedule = Callable[[SourceFrame, SourceFrame | None], Sequence[Slot]]
 
 
-def as_filmed(source: SourceFrame, following: SourceFrame | None) -> tuple[Slot, ...]:
-    """One output frame for each source frame, at its own time."""
+def source_schedule(source: SourceFrame, following: SourceFrame | None) -> tuple[Slot, ...]:
+    """Schedule one output frame for each source frame, with the same timestamp."""
     return (Slot(source.frame.pts, source.frame.duration, source.time_s),)
 
 
 @dataclass(frozen=True, slots=True)
 class _Clock:
-    """The times of an output (`video.retiming`), in its time base, since the first frame of a timeline."""
+    """Converts to the times of a retimed output (`video.retiming`), in its time base, since a timeline's start."""
 
     shown: MediaInfo
     timeline: Timeline
@@ -50,39 +50,39 @@ class _Clock:
 
     @property
     def step(self) -> int:
-        """From one frame to the next, at the output's rate."""
+        """The frame interval at the output's rate, in its time base."""
         return int(1 / (self.shown.video.average_rate * self.shown.video.time_base))
 
     def span(self, source: SourceFrame, following: SourceFrame | None) -> tuple[Time, Time]:
-        """From a frame to the next. The last one is shown for as long as in the input."""
-        start_s, unit = self._taken_s(source), self.timeline.time_base
+        """Return the output times of a frame and of the next. The last frame keeps its duration from the input."""
+        start_s, unit = self._capture_s(source), self.timeline.time_base
         if following is None:
             stop_s = start_s + (source.frame.duration or round(self.timeline.interval_s / unit)) * unit
         else:
-            stop_s = self._taken_s(following)
+            stop_s = self._capture_s(following)
         first = self._ticks(self._first_s)
         return self._ticks(start_s) - first, self._ticks(stop_s) - first
 
     def slot(self, start: Time, stop: Time) -> Slot:
-        """The output frame that is shown between two times."""
+        """Return the slot of the output frame that is displayed between two times."""
         first = self._ticks(self._first_s)
-        filmed_s = self.shown.pace.filmed((first + start) * self.shown.video.time_base)
-        return Slot(round(first) + round(start), round(stop) - round(start), float(filmed_s - self._first_s))
+        input_s = self.shown.pace.filmed((first + start) * self.shown.video.time_base)
+        return Slot(round(first) + round(start), round(stop) - round(start), float(input_s - self._first_s))
 
     @property
     def _first_s(self) -> Fraction:
         return int(self.timeline.pts[0]) * self.timeline.time_base
 
-    def _taken_s(self, source: SourceFrame) -> Fraction:
-        moved_s = source.time_s - self.timeline.time_at(source.index)  # by `rendering.retiming.duplicates`
-        return source.frame.pts * self.timeline.time_base + Fraction(moved_s)
+    def _capture_s(self, source: SourceFrame) -> Fraction:
+        shift_s = source.time_s - self.timeline.time_at(source.index)  # by `rendering.retiming.duplicates`
+        return source.frame.pts * self.timeline.time_base + Fraction(shift_s)
 
-    def _ticks(self, filmed_s: Fraction) -> Time:
-        return self.shown.pace.shown(filmed_s) / self.shown.video.time_base
+    def _ticks(self, input_s: Fraction) -> Time:
+        return self.shown.pace.shown(input_s) / self.shown.video.time_base
 
 
-def at_even_times(shown: MediaInfo, timeline: Timeline) -> Schedule:
-    """Frames at the constant rate of an output (`video.retiming`), from the first frame of the path's timeline on."""
+def constant_rate_schedule(shown: MediaInfo, timeline: Timeline) -> Schedule:
+    """Return the schedule at the constant rate of an output (`video.retiming`), from the timeline's first frame."""
     clock = _Clock(shown, timeline)
     step = clock.step
 
@@ -93,10 +93,10 @@ def at_even_times(shown: MediaInfo, timeline: Timeline) -> Schedule:
     return slots
 
 
-def at_own_times(shown: MediaInfo, timeline: Timeline) -> Schedule:
-    """Each frame at its own time, and evenly after it as many pictures as bring the output to its rate.
+def variable_rate_schedule(shown: MediaInfo, timeline: Timeline) -> Schedule:
+    """Return a schedule that keeps each frame's time and adds evenly spaced frames to reach the output's rate.
 
-    Where frames come faster than that, some are left out.
+    Where the source frames exceed that rate, some are dropped.
     """
     clock = _Clock(shown, timeline)
 
@@ -104,13 +104,13 @@ def at_own_times(shown: MediaInfo, timeline: Timeline) -> Schedule:
         start, stop = map(round, clock.span(source, following))
         count = round((stop - start) / clock.step) or ceil(stop / clock.step) - ceil(start / clock.step)
         ends = [start + Fraction((stop - start) * k, max(count, 1)) for k in range(count + 1)]
-        made = [clock.slot(*pair) for pair in pairwise(ends)]
-        return [replace(slot, time_s=source.time_s) for slot in made[:1]] + made[1:]
+        result = [clock.slot(*pair) for pair in pairwise(ends)]
+        return [replace(slot, time_s=source.time_s) for slot in result[:1]] + result[1:]
 
     return slots
 
 
-def one_after_another(shown: MediaInfo, timeline: Timeline) -> Schedule:
-    """The frames of a hyperlapse (`path.crop_solver.hyperlapse`), at the constant rate of its output."""
+def hyperlapse_schedule(shown: MediaInfo, timeline: Timeline) -> Schedule:
+    """Return the schedule of a hyperlapse (`path.crop_solver.hyperlapse`): its frames at the output's constant rate."""
     step = _Clock(shown, timeline).step
     return lambda source, following: [Slot(shown.origin + source.index * step, step, source.time_s)]

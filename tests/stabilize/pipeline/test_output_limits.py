@@ -12,7 +12,7 @@ from stabilize.cli.boundary import run
 from stabilize.config import Config, with_settings
 from stabilize.core import Timeline
 from stabilize.errors import UsageError
-from stabilize.rendering.retiming.schedule import at_even_times
+from stabilize.rendering.retiming.schedule import constant_rate_schedule
 from stabilize.rendering.warp.size import planned_size
 from stabilize.settings import PathConfig, RenderConfig
 from stabilize.video.encode.limits import FRAMES_MAX, check_output_length
@@ -85,7 +85,7 @@ def test_the_size_limit_is_that_of_inputs():
 
 def schedule(seconds, **settings):
     timeline = Timeline(np.arange(30 * seconds), Fraction(1, 30))
-    return at_even_times(retimed(lasting(seconds), RenderConfig(**settings)), timeline)
+    return constant_rate_schedule(retimed(lasting(seconds), RenderConfig(**settings)), timeline)
 
 
 def test_an_output_past_a_length_limit_is_not_scheduled():

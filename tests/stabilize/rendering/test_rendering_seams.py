@@ -10,7 +10,7 @@ from stabilize.rendering.compose import COMPOSERS, Composer, crop
 from stabilize.rendering.frames.matching import SourceFrame
 from stabilize.rendering.frames.window import Window
 from stabilize.rendering.renderer import output_frames
-from stabilize.rendering.retiming.schedule import Schedule, Slot, as_filmed
+from stabilize.rendering.retiming.schedule import Schedule, Slot, source_schedule
 from stabilize.rendering.warp.backends import Warp, open_backend
 from stabilize.settings import RenderConfig
 from stabilize.video.buffers import new_frame
@@ -36,13 +36,13 @@ def _blend(window: Window, slot: Slot, path: StablePath, out: Frame, warp: Warp)
 def _twice(source: SourceFrame, following: SourceFrame | None) -> list[Slot]:
     """At the frame's own time, and midway to the next."""
     if following is None:
-        return [*as_filmed(source, None)]
+        return [*source_schedule(source, None)]
     pts, time_s = following.frame.pts - source.frame.pts, following.time_s - source.time_s
     start = source.frame.pts
     return [Slot(start + pts * k // 2, pts // 2, source.time_s + time_s * k / 2) for k in (0, 1)]
 
 
-def _rendered(path: ShiftPath, composer: Composer, schedule: Schedule = as_filmed) -> list[Frame]:
+def _rendered(path: ShiftPath, composer: Composer, schedule: Schedule = source_schedule) -> list[Frame]:
     return list(output_frames(filmed(path), path, open_backend(RenderConfig(), "left"), composer, schedule))
 
 
@@ -56,11 +56,11 @@ def _truth(path: ShiftPath, time_s: float) -> Frame:
 
 
 @pytest.mark.parametrize("composer", [*COMPOSERS.values(), Composer(_blend, after=1)], ids=[*COMPOSERS, "blend"])
-@pytest.mark.parametrize("schedule", [as_filmed, _twice])
+@pytest.mark.parametrize("schedule", [source_schedule, _twice])
 def test_every_way_shows_the_world_where_the_path_says(composer: Composer, schedule: Schedule) -> None:
     path = shaky()
     frames = _rendered(path, composer, schedule)
-    slots = 6 if schedule is as_filmed else 11
+    slots = 6 if schedule is source_schedule else 11
     assert [frame.pts for frame in frames] == [k * TICKS * 6 // (slots + slots % 2) for k in range(slots)]
     for frame in frames:
         assert _error(frame, _truth(path, frame.pts / 300)) <= 2

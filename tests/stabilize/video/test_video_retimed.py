@@ -15,7 +15,7 @@ import pytest
 from stabilize import Config, stabilize_video
 from stabilize.core import Timeline
 from stabilize.rendering.frames.matching import SourceFrame
-from stabilize.rendering.retiming.schedule import at_even_times
+from stabilize.rendering.retiming.schedule import constant_rate_schedule
 from stabilize.settings import PartConfig, Pitch, RenderConfig
 from stabilize.video.audio.tempo import AudioRetimer
 from stabilize.video.decode.reader import read_frames
@@ -38,7 +38,7 @@ def _write(source: Path, target: Path, render: RenderConfig) -> list[Fraction]:
         frames = list(reading)
     timeline = Timeline(np.array([frame.pts for frame in frames]), info.video.time_base)
     sources = [SourceFrame(i, timeline.time_at(i), frame) for i, frame in enumerate(frames)]
-    slots_between = at_even_times(shown, timeline)
+    slots_between = constant_rate_schedule(shown, timeline)
     with VideoWriter(shown, target) as writer:
         for one, following in zip(sources, [*sources[1:], None], strict=True):
             for slot in slots_between(one, following):

@@ -8,7 +8,7 @@ import numpy as np
 import pytest
 
 from stabilize.rendering.frames.matching import SourceFrame
-from stabilize.rendering.retiming.duplicates import without_doubles
+from stabilize.rendering.retiming.duplicates import drop_duplicates
 from tests.stabilize.rendering.rendering_scene import picture
 
 
@@ -23,18 +23,18 @@ def _pan(numbers: Sequence[int]) -> list[SourceFrame]:
 @pytest.mark.parametrize("filmed, stored", [(24, 30), (25, 30), (15, 30), (24, 60), (15, 60), (30, 30)])
 def test_frames_are_as_far_apart_as_they_were_filmed(filmed: int, stored: int) -> None:
     numbers = [i * filmed // stored for i in range(45)]
-    inner = [one for one in without_doubles(_pan(numbers), [slice(0, 45)]) if 6 <= one.index <= 38]
+    inner = [one for one in drop_duplicates(_pan(numbers), [slice(0, 45)]) if 6 <= one.index <= 38]
     assert (np.diff([numbers[one.index] for one in inner]) == 1).all()
     assert np.diff([one.time_s for one in inner]) == pytest.approx(stored / filmed)
 
 
 def test_a_still_stands_for_as_long_as_it_did() -> None:
     frames = _pan([0, 1, 2, *[3] * 10, 4, 5, 6])
-    assert [one.time_s for one in without_doubles(frames, [slice(0, 16)])] == list(range(16))
+    assert [one.time_s for one in drop_duplicates(frames, [slice(0, 16)])] == list(range(16))
 
 
 def test_shots_begin_and_end_when_they_did() -> None:
-    left = without_doubles(_pan([i // 2 for i in range(16)]), [slice(0, 8), slice(8, 16)])
+    left = drop_duplicates(_pan([i // 2 for i in range(16)]), [slice(0, 8), slice(8, 16)])
     times_s = {one.index: one.time_s for one in left}
     assert [times_s[i] for i in (0, 7, 8, 15)] == [0, 7, 8, 15] and 3 not in times_s
 
@@ -42,4 +42,4 @@ def test_shots_begin_and_end_when_they_did() -> None:
 def test_a_small_thing_that_moves_while_the_camera_stops_is_new() -> None:
     frames = _pan([0, 1, 2, 2, 3, 4])
     frames[3].frame.planes[0][20:23, 20:23] = 255
-    assert len(list(without_doubles(frames, [slice(0, 6)]))) == 6
+    assert len(list(drop_duplicates(frames, [slice(0, 6)]))) == 6

@@ -12,7 +12,7 @@ from stabilize.rendering.compose import COMPOSERS
 from stabilize.rendering.frames.matching import SourceFrame
 from stabilize.rendering.frames.rgb import LUMA
 from stabilize.rendering.renderer import output_frames
-from stabilize.rendering.retiming.interpolation import with_between
+from stabilize.rendering.retiming.interpolation import with_interpolation
 from stabilize.rendering.retiming.schedule import Slot
 from stabilize.rendering.warp.backends import open_backend
 from stabilize.settings import Border, RenderConfig
@@ -47,7 +47,7 @@ def _made(border: Border, shots: tuple[slice, ...], parts: int) -> tuple[ShiftPa
         times = [source.index + k / parts for k in range(parts)]
         return [Slot(round(parts * TICKS * t), TICKS, float(t * TICKS * path.timeline.time_base)) for t in times]
 
-    composer = with_between(COMPOSERS[border], RenderConfig())
+    composer = with_interpolation(COMPOSERS[border], RenderConfig())
     return path, sources, list(output_frames(sources, path, open_backend(RenderConfig(), "left"), composer, schedule))
 
 
@@ -101,7 +101,7 @@ def test_a_network_sees_all_frames_in_the_place_of_the_output(monkeypatch: pytes
     path = ShiftPath(np.array([[0.0, 0], [3, -2], [-2, 1]]), np.zeros((3, 2)), (slice(0, 3),))
     sources = [SourceFrame(i, path.timeline.time_at(i), picture((x, y))) for i, (x, y) in enumerate(path.camera)]
     slot = Slot(5, 5, 0.25 * TICKS * float(path.timeline.time_base))
-    composer = with_between(COMPOSERS["crop"], RenderConfig(between="rife", device="cpu"))
+    composer = with_interpolation(COMPOSERS["crop"], RenderConfig(between="rife", device="cpu"))
     warp = open_backend(RenderConfig(), "left")
     made = next(output_frames(sources, path, warp, composer, lambda source, following: [slot]))
     ((frames, time),) = seen
