@@ -157,7 +157,8 @@ OLD_NAMES: Mapping[str, Mapping[str, Today]] = {
         "restored": Today("stabilize.rendering.restore.networks:with_restoration"),
         "check_restore": Today("stabilize.pipeline.legacy:check_networks"),
     },
-    "stabilize.rendering.stereo": {"check_eyes": Today("stabilize.pipeline.legacy:check_eyes")},
+    "stabilize.rendering.stereo": _renamed(both_eyes="stereo_composer", restored_together="with_stereo_restoration")
+    | {"check_eyes": Today("stabilize.pipeline.legacy:check_eyes")},
     "stabilize.rendering.fill.mask": {"check_mask": Today("stabilize.pipeline.legacy:check_mask")},
     "stabilize.rendering.warp.size": _renamed(
         shaped="with_output_aspect",

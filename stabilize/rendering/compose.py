@@ -52,20 +52,20 @@ def crop(window: Window, slot: Slot, path: StablePath, out: Frame, warp: Warp) -
     warp(window.centre.frame, path.field(window.centre.index, slot.time_s), out)
 
 
-def _with_border(surround: Surround) -> Composer:
+def _padding_composer(surround: Surround) -> Composer:
     """Return a composer that warps the source frame and extends it beyond its edge with `surround`."""
 
-    def bordered(window: Window, slot: Slot, path: StablePath, out: Frame, warp: Warp) -> None:
+    def pad_and_warp(window: Window, slot: Slot, path: StablePath, out: Frame, warp: Warp) -> None:
         frame, field = pad_for_field(window.centre.frame, path.field(window.centre.index, slot.time_s), surround)
         warp(frame, field, out)
 
-    return Composer(bordered)
+    return Composer(pad_and_warp)
 
 
 COMPOSERS: dict[Border, Composer] = {
     "crop": Composer(crop),
     "fill": Composer(fill_from_neighbours, REACH_FRAMES, REACH_FRAMES),
-    "black": _with_border(pad_black),
-    "mirror": _with_border(pad_mirror),
-    "blur": _with_border(pad_blur),
+    "black": _padding_composer(pad_black),
+    "mirror": _padding_composer(pad_mirror),
+    "blur": _padding_composer(pad_blur),
 }

@@ -1,4 +1,4 @@
-"""What the networks of a run will take of time and memory, found before it begins."""
+"""Estimate the time and memory that the networks of a run will need, before it begins."""
 
 from __future__ import annotations
 
@@ -16,22 +16,22 @@ if TYPE_CHECKING:
 
 
 def network_costs(config: RenderConfig, size: tuple[int, int], ratio: float) -> dict[str, Cost]:
-    """For an output frame of (width, height), of which there are `ratio` for each that was filmed.
+    """Return each network's cost per output frame of (width, height), at `ratio` output frames per input frame.
 
     Raises UsageError where a network cannot run, InputError for damaged weights.
     """
-    # At a whole ratio, the filmed frames are among those of the output. Each of the others is composed from both sides.
-    whole = abs(ratio - round(ratio)) < 0.05 * ratio
-    new = (1 - 1 / round(ratio) if whole else 1.0) if config.has_own_times else 0.0
+    # At an integer ratio, the input frames are among the output frames. Each of the others is composed from both sides.
+    is_integer = abs(ratio - round(ratio)) < 0.05 * ratio
+    interpolated = (1 - 1 / round(ratio) if is_integer else 1.0) if config.has_own_times else 0.0
     uses = (
-        (config.fill_net, network_input_size(size), 1 + new),
-        (config.restore, (size[0] // 2, size[1]) if config.restore == "nafssr" else size, 1 + new),
-        (None if config.between == "flow" else config.between, size, new),
+        (config.fill_net, network_input_size(size), 1 + interpolated),
+        (config.restore, (size[0] // 2, size[1]) if config.restore == "nafssr" else size, 1 + interpolated),
+        (None if config.between == "flow" else config.between, size, interpolated),
     )
     costs: dict[str, Cost] = {}
-    for name, seen, calls in uses:
+    for name, input_size, calls in uses:
         if name and calls:
-            cost = _cost(name, seen, 1 / max(ratio, 2), config.device)
+            cost = _cost(name, input_size, 1 / max(ratio, 2), config.device)
             costs[name] = replace(cost, seconds=calls * cost.seconds)
     return costs
 
@@ -47,7 +47,7 @@ def _cost(name: str, size: tuple[int, int], time: float, device: Device) -> Cost
     cost = network.cost(size, time)
     if name != "fusta":
         return cost
-    # It runs RAFT as well, and takes its frames whole: features are carried across them.
-    flow, picture, area_px = FlowEstimator("raft", device), np.zeros((SIDE_MIN_PX,) * 2, np.uint8), size[0] * size[1]
-    flow_s = len(FUSED_STEPS) * seconds_of(lambda: flow(picture, picture)) * area_px / picture.size
+    # FuSta also runs RAFT, and cannot be tiled: it warps features across the whole frame.
+    flow, image, area_px = FlowEstimator("raft", device), np.zeros((SIDE_MIN_PX,) * 2, np.uint8), size[0] * size[1]
+    flow_s = len(FUSED_STEPS) * seconds_of(lambda: flow(image, image)) * area_px / image.size
     return Cost(cost.seconds + flow_s, network.bytes_per_px * area_px)

@@ -31,7 +31,7 @@ from stabilize.rendering.retiming.schedule import (
     source_schedule,
     variable_rate_schedule,
 )
-from stabilize.rendering.stereo import both_eyes, restored_together
+from stabilize.rendering.stereo import stereo_composer, with_stereo_restoration
 from stabilize.rendering.warp.backends import Warp, open_backend
 from stabilize.rendering.warp.size import (
     cropped_size,
@@ -56,9 +56,9 @@ from stabilize.video.retiming import retimed
 from stabilize.video.span import WHOLE, Span
 from stabilize.video.stereo_packing import packed_size
 
-MAX_WORKERS = 4  # threads that compose, if frames are large or each thread needs much memory of its own
+MAX_WORKERS = 4  # composing threads, if frames are large or each thread needs much memory of its own
 WORKER_PIXELS_MAX = 16 * 1920 * 1080  # in the frames of all threads, if there are more than MAX_WORKERS
-FRAMES_AHEAD = 1  # decoded before they are needed: the threads that compose are ahead of the encoder as it is
+FRAMES_AHEAD = 1  # frames decoded in advance; the composing threads already run ahead of the encoder
 
 
 class FrameRenderer:
@@ -69,11 +69,11 @@ class FrameRenderer:
     """
 
     def __init__(self, info: MediaInfo, path: StablePath, config: RenderConfig, *, masks: bool = False) -> None:
-        self.info = _as_measured(info, path, config)
+        self.info = _analysed_input(info, path, config)
         """The input as it is read."""
         self.output = retimed(self.info, config)
         """The input on the clock of the output."""
-        scaled = _scaled(self.info, path, config)
+        scaled = _plan_scaling(self.info, path, config)
         self.size, self.path, self._form, self._framing = scaled.size, scaled.path, scaled.form, scaled.framing
         self.warnings: tuple[str, ...] = (
             *(() if self.info is info else (rendering_notes.stereo_measured_as_flat(),)),
@@ -113,7 +113,7 @@ class FrameRenderer:
             reading = read_frames(info, around if seek else replace(around, start=info.span.start), self._form)
         sources_pts: deque[int] = deque()
 
-        def recorded(centre: SourceFrame, following: SourceFrame | None) -> Sequence[Slot]:
+        def record_slots(centre: SourceFrame, following: SourceFrame | None) -> Sequence[Slot]:
             slots = schedule(centre, following)
             sources_pts.extend([centre.frame.pts] * len(slots))
             return slots
@@ -122,7 +122,7 @@ class FrameRenderer:
             matching, sources = _sources(decoded, info, path, config, framing, around)
             self._input = reading, matching
             workers = worker_count(config, self.size, (info.video.width, info.video.height))
-            composed = output_frames(sources, path, warp, composer, recorded, own, self.size, workers=workers)
+            composed = output_frames(sources, path, warp, composer, record_slots, own, self.size, workers=workers)
             with closing(composed) as frames:
                 yield from ((sources_pts.popleft(), frame) for frame in frames)
         self.warnings = (*reading.report.warnings, *self.warnings, *matching.warnings, *composer.warnings())
@@ -167,17 +167,17 @@ def _rate_warnings(output: MediaInfo, path: StablePath, config: RenderConfig) ->
     return (rendering_notes.hyperlapse_of_other_rate(steps / length_s),)
 
 
-def _as_measured(info: MediaInfo, path: StablePath, config: RenderConfig) -> MediaInfo:
+def _analysed_input(info: MediaInfo, path: StablePath, config: RenderConfig) -> MediaInfo:
     """Return the video as the path saw it: not as stereo if the path is of whole frames. Raises MotionError."""
-    video, made = info.video, path.geometry.whole
-    if video.stereo and (made.width, made.height) == (video.width, video.height):
+    video, analysed = info.video, path.geometry.whole
+    if video.stereo and (analysed.width, analysed.height) == (video.width, video.height):
         info = replace(info, video=replace(video, stereo=None))
-    times = video.time_base / path.timeline.time_base
-    if config.hyperlapse not in (None, times):
+    speed_up = video.time_base / path.timeline.time_base
+    if config.hyperlapse not in (None, speed_up):
         raise MotionError(f"the path was not solved for --hyperlapse {config.hyperlapse}: render with --motion instead")
-    shown = replace(one_eye(info.video), time_base=video.time_base / (config.hyperlapse or 1))
-    check_video(replace(info, video=shown), path)
-    if align_bars(bars := path.geometry.bars, (made.width, made.height), video.layout) != bars:
+    eye = replace(one_eye(info.video), time_base=video.time_base / (config.hyperlapse or 1))
+    check_video(replace(info, video=eye), path)
+    if align_bars(bars := path.geometry.bars, (analysed.width, analysed.height), video.layout) != bars:
         raise MotionError(f"{info.path}: the saved active area does not fit its pixel format; analyse it again")
     return info
 
@@ -234,19 +234,19 @@ def _composer(
     masks: Sequence[dict[int, Frame]] = (),
 ) -> Composer:
     """Return the composer of whole frames. It stores each eye's masks in `masks`, if that is not empty."""
-    stereo, together = info.video.stereo, config.restore == "nafssr"
-    alone = replace(config, restore=None) if together else config
-    eyes = [_of_one_eye(path, alone) for _ in range(2 if stereo else 1)]  # each remembers things of its own frames
+    stereo, restores_stereo = info.video.stereo, config.restore == "nafssr"
+    eye_config = replace(config, restore=None) if restores_stereo else config
+    eyes = [_eye_composer(path, eye_config) for _ in range(2 if stereo else 1)]  # each caches data of its own frames
     if config.pin_overlays:
         eyes = [with_pinned_overlays(eyes[0], path, partial(_read_again, info, path, config, framing))]
     eyes = list(map(with_masks, eyes, masks)) or eyes
     if stereo is None:
         return eyes[0] if framing is None else inside_bars(eyes[0], framing)
-    composer = both_eyes(eyes, stereo)
-    return restored_together(composer, stereo, config.device) if together else composer
+    composer = stereo_composer(eyes, stereo)
+    return with_stereo_restoration(composer, stereo, config.device) if restores_stereo else composer
 
 
-def _of_one_eye(path: StablePath, config: RenderConfig) -> Composer:
+def _eye_composer(path: StablePath, config: RenderConfig) -> Composer:
     composer = COMPOSERS[path.border]
     if config.fill_net is not None:
         composer = with_fill_network(composer, config.fill_net, config.device)
@@ -257,39 +257,39 @@ def _of_one_eye(path: StablePath, config: RenderConfig) -> Composer:
 
 
 @dataclass(frozen=True, slots=True)
-class _Scaled:
-    """How frames get to the size of the output."""
+class _Scaling:
+    """The output size, and how frames are scaled to it."""
 
     size: tuple[int, int]
     """(width, height) of the output."""
     path: StablePath
-    """For frames of that scale."""
+    """The path for the scaled frames."""
     form: FrameFormat | None = None
-    """In which frames are read; None: that of the video."""
+    """The format in which frames are read; None means that of the video."""
     framing: BarLayout | None = None
     """How their active area is cropped and scaled; None: they have no bars."""
 
 
-def _scaled(info: MediaInfo, path: StablePath, config: RenderConfig) -> _Scaled:
+def _plan_scaling(info: MediaInfo, path: StablePath, config: RenderConfig) -> _Scaling:
     geometry, stereo = path.geometry, info.video.stereo
     with_bars = keeps_bars(geometry, config) and not any(path.margin)
     video = source_region(within(info, geometry.bars).video, with_bars)
     window = path.margin if min(path.margin) < 0 else (0, 0)
-    size, shown = scaled_size(video, config, window), window_size(video, config, window)
+    size, output_size = scaled_size(video, config, window), window_size(video, config, window)
     framing = bar_layout(geometry, video.layout, size, with_bars) if geometry.bars else None
     area_size, form = size if framing is None else framing.area_size, None
     if area_size != (geometry.width, geometry.height):
         path = path.resized(scaled_geometry(geometry, area_size))
         form = (*packed_size(size, stereo), video.layout) if framing is None else None
     if config.no_enlarge and path.border == "crop":
-        shown = cropped_size(shown, float(path.width_share.min()))
+        output_size = cropped_size(output_size, float(path.width_share.min()))
     elif not any(window):
-        shown = _with_margin(size, path)
-    return _Scaled(packed_size(shown, stereo), path, form, framing)
+        output_size = _with_margin(size, path)
+    return _Scaling(packed_size(output_size, stereo), path, form, framing)
 
 
 def _with_margin(size: tuple[int, int], path: StablePath) -> tuple[int, int]:
-    """(width, height) of the output for frames of a size."""
+    """Return the output's (width, height) for frames of this size."""
     return size[0] + 2 * path.margin[0], size[1] + 2 * path.margin[1]
 
 
@@ -317,21 +317,21 @@ def output_frames(  # noqa: PLR0917
 ) -> Generator[Frame]:
     """Yield the output frames for a part of the source frames, in order; several are composed in parallel.
 
-    `size` is their (width, height), by default that of the sources and the path's margin. A field spans any.
+    `size` is their (width, height), by default that of the sources and the path's margin. Warp fields fit any size.
     `workers` is the number of threads, by default one per core up to MAX_WORKERS.
     """
 
-    def planned(window: Window, slot: Slot) -> tuple[Window, Slot, Frame]:
+    def allocate(window: Window, slot: Slot) -> tuple[Window, Slot, Frame]:
         """Allocate the frame in the thread that frees it, so that its memory is reused."""
         frame = window.centre.frame
         return window, slot, new_frame(frame.layout, *(size or _with_margin(frame.size, path)), slot.pts, slot.duration)
 
-    def made(plan: tuple[Window, Slot, Frame]) -> Frame:
+    def compose(plan: tuple[Window, Slot, Frame]) -> Frame:
         window, slot, out = plan
         composer.fill(window, slot, path, out, warp)
         return out
 
     around = sliding_windows(sources, path.shots, composer.before, composer.after)
     own = (window for window in around if part.contains(window.centre.frame.pts))
-    plans = (planned(window, slot) for window in own for slot in schedule(window.centre, window.following))
-    return map_in_order(made, plans, workers or min(MAX_WORKERS, cores()))
+    plans = (allocate(window, slot) for window in own for slot in schedule(window.centre, window.following))
+    return map_in_order(compose, plans, workers or min(MAX_WORKERS, cores()))

@@ -1,8 +1,9 @@
-"""Both eyes of a stereo video by one path, with their disparity kept.
+"""Render both eyes of a stereo video along one path, and keep their disparity horizontal.
 
-A warp that turns both pictures alike turns the disparity between them, too: 15 px at 2 degrees become half a pixel of
-height, which eyes cannot fuse without strain. So the path moves the view half way between the eyes, and each eye shows
-a point beside that, in the same row. The disparity for this may be rough: its errors count by the sine of the angle.
+A warp that rotates both images alike also rotates the disparity: 15 px at 2 degrees become half a pixel of vertical
+disparity, which viewers cannot fuse without strain. The path therefore moves the view midway between the eyes, and each
+eye shows a point beside that, in the same row. A rough disparity is enough, since its errors are scaled by the sine of
+the angle.
 """
 
 from __future__ import annotations
@@ -33,76 +34,79 @@ from stabilize.settings import Device
 from stabilize.video.frame import Frame
 from stabilize.video.stereo_packing import Packing
 
-DISPARITY_PX = 320  # long side of the pictures in which it is found, at most
-AGREED_PX = 1.0  # there, between a pixel and where it ends by way of the other eye: with more it is hidden from that
+DISPARITY_PX = 320  # the limit of the long side of the images in which disparity is measured
+CONSISTENCY_PX = 1.0  # a pixel of those images with a larger left-right consistency error is occluded in the other eye
 
 
-@dataclass(frozen=True)  # no slots: they leave no place for what is cached
+@dataclass(frozen=True)  # no slots: `cached_property` needs a __dict__
 class _Eyes:
-    """A frame as the left and the right eye see it."""
+    """The left and the right view of a frame."""
 
     sources: Sequence[SourceFrame]
 
     @cached_property
     def disparities(self) -> list[Float32]:
-        """For each eye (h, w, 1), over its picture: how far to the right the other one shows a point, px of an eye."""
+        """For each eye, a map (h, w, 1) of how far to the right the other eye shows a point, in px of one eye."""
         left, right = (downscaled_luma(one.frame, DISPARITY_PX).astype(np.uint8) for one in self.sources)
         if min(left.shape) < 2 * FLOW_MIN_PX:
             return [np.zeros((1, 1, 1), np.float32)] * 2
         flows, scale = (dense_flow(left, right), dense_flow(right, left)), self.sources[0].frame.size[0] / left.shape[1]
         return [
             push_pull(
-                flow[..., :1] * np.float32(scale), (forward_backward_error(flow, back) < AGREED_PX).astype(np.float32)
+                flow[..., :1] * np.float32(scale),
+                (forward_backward_error(flow, back) < CONSISTENCY_PX).astype(np.float32),
             )
             for flow, back in (flows, flows[::-1])
         ]
 
 
-def both_eyes(composers: Sequence[Composer], packing: Packing) -> Composer:
-    """A composer of whole frames, from one for the left eye and one for the right; the path is that of one eye."""
-    divided = Shared[int, _Eyes](composers[0].before + composers[0].after + THREADS_MAX)
+def stereo_composer(composers: Sequence[Composer], packing: Packing) -> Composer:
+    """Return a composer of packed frames from those of the left and the right eye. The path is that of one eye."""
+    cache = Shared[int, _Eyes](composers[0].before + composers[0].after + THREADS_MAX)
 
-    def divide(source: SourceFrame) -> _Eyes:
+    def split_eyes(source: SourceFrame) -> _Eyes:
         return _Eyes([replace(source, frame=eye) for eye in packing.eyes(source.frame)])
 
     def fill(window: Window, slot: Slot, path: StablePath, out: Frame, warp: Warp) -> None:
-        frames = [divided.get(source.frame.pts, partial(divide, source)) for source in window.frames]
-        for eye, (composer, picture) in enumerate(zip(composers, packing.eyes(out), strict=True)):
-            seen = Window(tuple(frame.sources[eye] for frame in frames), window.position, None)
-            composer.fill(seen, slot, _path_of_eye(path, frames, eye), picture, warp)
+        frames = [cache.get(source.frame.pts, partial(split_eyes, source)) for source in window.frames]
+        for eye, (composer, eye_out) in enumerate(zip(composers, packing.eyes(out), strict=True)):
+            eye_window = Window(tuple(frame.sources[eye] for frame in frames), window.position, None)
+            composer.fill(eye_window, slot, _eye_path(path, frames, eye), eye_out, warp)
 
     return replace(composers[0], fill=fill)
 
 
-def _path_of_eye(path: StablePath, frames: Sequence[_Eyes], eye: int) -> StablePath:
+def _eye_path(path: StablePath, frames: Sequence[_Eyes], eye: int) -> StablePath:
     by_index, size = {frame.sources[eye].index: frame for frame in frames}, frames[0].sources[eye].frame.size
-    return with_fields(path, lambda i, time_s: _levelled(path.field(i, time_s), by_index[i].disparities[eye], size))
+    return with_fields(
+        path, lambda i, time_s: _cancel_vertical_disparity(path.field(i, time_s), by_index[i].disparities[eye], size)
+    )
 
 
-def _levelled(field: WarpField, disparity: Float32, size: tuple[int, int]) -> WarpField:
-    """The field for an eye of (width, height): half of its disparity stays along the rows, and in proportion."""
+def _cancel_vertical_disparity(field: WarpField, disparity: Float32, size: tuple[int, int]) -> WarpField:
+    """Adjust the field of an eye of (width, height) so that its half of the disparity stays horizontal and to scale."""
     along = np.gradient(field.source_px, axis=1)  # a step along a row of the output, in the frame
-    aside = along / max(np.linalg.norm(along.mean(axis=(0, 1))), np.float32(1e-6)) - np.array([1, 0], np.float32)
-    source_px, aside = (resample_nodes(values, node_grid(size)) for values in (field.source_px, aside))
+    correction = along / max(np.linalg.norm(along.mean(axis=(0, 1))), np.float32(1e-6)) - np.array([1, 0], np.float32)
+    source_px, correction = (resample_nodes(values, node_grid(size)) for values in (field.source_px, correction))
     scale = np.array(disparity.shape[1::-1], np.float32) / np.array(size, np.float32)
     x, y = np.moveaxis((source_px + np.float32(0.5)) * scale - np.float32(0.5), 2, 0)
-    return WarpField(source_px + sample_grid(disparity, x, y) * np.float32(0.5) * aside)
+    return WarpField(source_px + sample_grid(disparity, x, y) * np.float32(0.5) * correction)
 
 
-def restored_together(composer: Composer, packing: Packing, device: Device) -> Composer:
-    """The same composer of whole frames; NAFSSR restores each eye by what the other one shows."""
+def with_stereo_restoration(composer: Composer, packing: Packing, device: Device) -> Composer:
+    """Wrap a composer of packed frames so that NAFSSR restores each eye with the help of the other."""
     from stabilize.nets.frame_network import load_frame_network  # imported late: it needs PyTorch
 
-    network, alone = load_frame_network("nafssr", device), Lock()  # one frame at a time: each takes all cores
+    network, lock = load_frame_network("nafssr", device), Lock()  # one frame at a time: each takes all cores
 
     def fill(window: Window, slot: Slot, path: StablePath, out: Frame, warp: Warp) -> None:
         composer.fill(window, slot, path, out, warp)
-        eyes, values = packing.eyes(out), signal_levels(window.centre.frame)
-        pictures = [frame_to_rgb(eye, values, eye.size) for eye in eyes]
-        with alone:
-            made = network(np.stack(pictures))
-        for eye, before, after in zip(eyes, pictures, np.dsplit(made, 2), strict=True):
-            add_difference(eye, rgb_to_frame(before, values, eye), rgb_to_frame(after, values, eye))
+        eyes, levels = packing.eyes(out), signal_levels(window.centre.frame)
+        images = [frame_to_rgb(eye, levels, eye.size) for eye in eyes]
+        with lock:
+            result = network(np.stack(images))
+        for eye, before, after in zip(eyes, images, np.dsplit(result, 2), strict=True):
+            add_difference(eye, rgb_to_frame(before, levels, eye), rgb_to_frame(after, levels, eye))
 
     return replace(composer, fill=fill)
 
