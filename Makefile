@@ -59,6 +59,7 @@ check: lint types test
 
 samples: $(STAMP)  ## regenerate the sample clips, with their logs and ground truth
 	$(PY) -m samples walk handheld shutter --out samples/clips --crf 21
+	$(PY) -m samples demo --out out/samples --crf 24 && cp out/samples/demo.mp4 samples/
 
 site: $(STAMP)  ## build the documentation site into site/, without the network
 	$(PY) -m mkdocs build --quiet

@@ -26,7 +26,7 @@ from .arguments import make_parser
 
 ROOT = Path(__file__).parents[1]
 CLIPS, IMAGES, PAGE = ROOT / "samples" / "clips", ROOT / "docs" / "images", ROOT / "docs" / "gallery.md"
-SECONDS, RATE, WIDTH_PX, QUALITY = 4.0, 10, 320, 45  # of an animation; the width is that of each half
+SECONDS, QUALITY, GAP_PX = 4.0, 45, 8  # of an animation
 
 
 @dataclass(frozen=True, slots=True)
@@ -38,6 +38,9 @@ class Entry:
     text: str
     clip: str
     options: tuple[str, ...] = ()
+    rate: int = 10
+    width_px: int = 320
+    """Of each half."""
 
     @property
     def command(self) -> str:
@@ -50,26 +53,26 @@ Each animation shows the input on the left and the output on the right. All clip
 the `samples` package. To run the examples, prepare a folder in a clone of the project:
 
 ```sh
-python -m samples person-45 --out out/gallery    # render the one clip that is not in samples/clips
-cp samples/clips/*.mp4 samples/clips/*.csv out/gallery/
+python -m samples person-45 --out out/gallery    # render the one clip that is not included
+cp samples/demo.mp4 samples/clips/*.mp4 samples/clips/*.csv out/gallery/
 cd out/gallery
 ```
 """
 ENTRIES = (
-    Entry("walk", "Walking", "The default settings. The gyro log `walk.csv` is found and used automatically.", "walk"),
+    Entry("demo", "Walking", "The default settings, without a gyro log.", "demo", rate=30, width_px=416),
     Entry("tripod", "Tripod mode", "All camera motion is removed, as in a locked-off shot.", "handheld", ("--tripod",)),
     Entry(
         *("full-frame", "Full frame", "Nothing is cropped. Missing borders are filled from neighbouring frames."),
-        *("walk", ("--full-frame",)),
+        *("demo", ("--full-frame",)),
     ),
     Entry(
         *("expand", "Expanded canvas", "The output is larger than the input, so every frame is shown whole."),
-        *("handheld", ("--frame", "expand", "--border", "black")),
+        *("demo", ("--frame", "expand", "--border", "black")),
     ),
     Entry("people", "A person in the foreground", "Both the person and the background are stabilised.", "person-45"),
     Entry(
         *("upright", "Reframing to vertical", "A 9:16 window moves within the wide frame to cancel the shake."),
-        *("walk", ("--aspect", "9:16")),
+        *("demo", ("--aspect", "9:16")),
     ),
     Entry("shutter", "Rolling shutter", "Skew and wobble are corrected, here with the clip's gyro log.", "shutter"),
 )
@@ -77,41 +80,46 @@ ENTRIES = (
 
 def clip_of(entry: Entry, folder: Path) -> Path:
     """The committed clip, or one that is drawn now."""
-    known = CLIPS / f"{entry.clip}.mp4"
-    if known.exists():
+    name = f"{entry.clip}.mp4"
+    if known := next(CLIPS.parent.rglob(name), None):
         return known
-    write_clip(replace(GENERATED[entry.clip], duration_s=SECONDS), folder / known.name, files=False)
-    return folder / known.name
+    write_clip(replace(GENERATED[entry.clip], duration_s=SECONDS), folder / name, files=False)
+    return folder / name
 
 
-def pictures(file: Path, width: int) -> Iterator[np.ndarray]:
-    """RGB pictures of a video at RATE, resized."""
+def labelled_frames(file: Path, entry: Entry, label: str) -> Iterator[np.ndarray]:
+    """Yield the RGB frames of one half of an animation, fitted into a white 16:9 frame."""
+    width, height = entry.width_px, entry.width_px * 9 // 16
     with av.open(str(file)) as container:
         due_s = 0.0
         for frame in container.decode(video=0):
             if frame.time is not None and due_s - 1e-6 <= frame.time < SECONDS:
-                height = round(width * frame.height / frame.width / 2) * 2
-                yield cv2.resize(frame.to_ndarray(format="rgb24"), (width, height), interpolation=cv2.INTER_AREA)
-                due_s += 1 / RATE
+                scale = min(width / frame.width, height / frame.height)
+                w, h = round(scale * frame.width), round(scale * frame.height)
+                image = np.full((height, width, 3), 255, np.uint8)
+                shown = image[(height - h) // 2 :, (width - w) // 2 :][:h, :w]
+                shown[:] = cv2.resize(frame.to_ndarray(format="rgb24"), (w, h), interpolation=cv2.INTER_AREA)
+                (text_width, _), _ = cv2.getTextSize(label, cv2.FONT_HERSHEY_SIMPLEX, 0.6, 1)
+                image[6:32, 6 : text_width + 22] = 24
+                cv2.putText(image, label, (14, 25), cv2.FONT_HERSHEY_SIMPLEX, 0.6, (255, 255, 255), 1, cv2.LINE_AA)
+                yield image
+                due_s += 1 / entry.rate
 
 
-def moving_picture(before: Path, after: Path, target: Path) -> None:
-    """An animated WebP with both side by side."""
-    pairs = list(zip(pictures(before, WIDTH_PX), pictures(after, WIDTH_PX), strict=False))
-    high = max(picture.shape[0] for pair in pairs for picture in pair)
+def animation(before: Path, after: Path, entry: Entry) -> bytes:
+    """Return an animated WebP of two videos side by side."""
+    pairs = zip(labelled_frames(before, entry, "Input"), labelled_frames(after, entry, "Stabilised"), strict=False)
+    images = [np.hstack([left, np.full_like(left[:, :GAP_PX], 255), right]) for left, right in pairs]
     with TemporaryDirectory() as folder:
-        file = Path(folder, "picture.webp")
+        file = Path(folder, "animation.webp")
         with av.open(str(file), "w", options={"loop": "0"}) as out:
-            stream = out.add_stream("libwebp_anim", rate=RATE, options={"quality": str(QUALITY), "preset": "picture"})
-            stream.width, stream.height, stream.pix_fmt = 2 * WIDTH_PX + 8, high, "yuv420p"
-            for pair in pairs:
-                canvas = np.full((high, 2 * WIDTH_PX + 8, 3), 255, np.uint8)
-                for left, picture in zip((0, WIDTH_PX + 8), pair, strict=True):
-                    top = (high - picture.shape[0]) // 2
-                    canvas[top : top + picture.shape[0], left : left + WIDTH_PX] = picture
-                out.mux(stream.encode(av.VideoFrame.from_ndarray(canvas, format="rgb24")))
+            options = {"quality": str(QUALITY), "preset": "picture"}
+            stream = out.add_stream("libwebp_anim", rate=entry.rate, options=options)
+            (stream.height, stream.width), stream.pix_fmt = images[0].shape[:2], "yuv420p"
+            for image in images:
+                out.mux(stream.encode(av.VideoFrame.from_ndarray(image, format="rgb24")))
             out.mux(stream.encode(None))
-        write_bytes(target, file.read_bytes(), overwrite=True)
+        return file.read_bytes()
 
 
 def path_drawing() -> str:
@@ -143,7 +151,7 @@ def main(words: Sequence[str] | None = None) -> int:
             source, steady = clip_of(entry, Path(folder)), Path(folder, "steady.mp4")
             command = [sys.executable, "-m", "stabilize", "run", str(source), "-o", str(steady), "-q", *entry.options]
             subprocess.run(command, check=True, cwd=ROOT)
-            moving_picture(source, steady, IMAGES / f"{entry.name}.webp")
+            write_bytes(IMAGES / f"{entry.name}.webp", animation(source, steady, entry), overwrite=True)
         print(IMAGES / f"{entry.name}.webp")
     write_text(IMAGES / "path.svg", path_drawing(), overwrite=True)
     write_text(PAGE, page(), overwrite=True)

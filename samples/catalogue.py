@@ -309,4 +309,17 @@ NEAR = [
     _near("stalls", 44, {"bob_m": 0.02, "sway_m": 0.015, "step_hz": 1.65, "velocity_m_s": (0.7, 0, 0.15)}),
 ]
 
-CLIPS: dict[str, ClipSpec] = {spec.name: spec for spec in (*REAL, *FLAT, *HARD, *PORTRAITS, *NEAR)}
+DEMO = ClipSpec(
+    "demo",
+    width=960,
+    height=540,
+    duration_s=5,
+    world="valley",
+    motion=replace(MOTIONS["walk"], tremor_deg=0.45, tremor_hz=(1, 6), bob_m=0.015, sway_m=0.02, roll_deg=1.2),
+    lens=Lens(760),
+    shutter=Shutter(0.015),
+    noise=0.7,
+    seed=53,
+)
+
+CLIPS: dict[str, ClipSpec] = {spec.name: spec for spec in (DEMO, *REAL, *FLAT, *HARD, *PORTRAITS, *NEAR)}

@@ -9,6 +9,7 @@ from functools import lru_cache
 import numpy as np
 from numpy.typing import NDArray
 
+from . import landscape
 from .cards import CARDS, GAIT_HZ
 from .movers import Mover, movers
 from .spec import EYE_HEIGHT_M, ClipSpec
@@ -226,6 +227,32 @@ def stalls(spec: ClipSpec, seed: int) -> World:
     return World(_panorama(seed), (_ground(seed), _far_house(seed, 16.0), *trees, *_near_objects(seed, places)))
 
 
+def valley(spec: ClipSpec, seed: int) -> World:
+    """A trail through a meadow with spruces, towards a mountain lake: the scene of the demo."""
+    rng = np.random.default_rng((seed, 17))
+    shore_m, per_m = 19.0, landscape.TRAIL_TEXELS_PER_M
+    backdrop = Backdrop(atlas(landscape.mountains(rng)), landscape.PANORAMA_TEXELS_PER_RAD)
+    meadow = (atlas(landscape.trail(rng)),)
+    ground = Surface(np.array([0, EYE_HEIGHT_M, 0]), _axes(0, 90), (np.inf, shore_m), meadow, (per_m, per_m))
+    spruces, grasses = (
+        [atlas(draw(rng)[0], periodic=False) for _ in range(5)] for draw in (landscape.spruce, landscape.grass)
+    )
+
+    def standing(textures: list[Atlas], x: float, z: float, width_m: float) -> Surface:
+        texture = textures[rng.integers(len(textures))]
+        scale = texture.width / width_m
+        half_m = width_m / 2, texture.height / scale / 2
+        return Surface(np.array([x, EYE_HEIGHT_M - half_m[1], z]), _axes(), half_m, (texture,), (scale, scale))
+
+    left, right = [(-10.4, 18, 3.8), (-8, 17.5, 2.7), (-6.2, 18, 1.5), (-7.4, 13, 3.6)], [(7, 18, 1.8), (8.6, 16, 3)]
+    cards = [standing(spruces, *tree) for tree in (*left, *right)]
+    for z in np.geomspace(3.5, shore_m, 34):
+        for side in (-1, 1):
+            places = np.arange(landscape.TRAIL_HALF_WIDTH_M + rng.uniform(1.1, 1.35), 0.8 * z, rng.uniform(1.6, 2.6))
+            cards += [standing(grasses, side * x, z + rng.uniform(-0.1, 0.1), rng.uniform(2.6, 3)) for x in places]
+    return World(backdrop, (ground, *sorted(cards, key=lambda card: -card.origin_m[2])))
+
+
 def wall(spec: ClipSpec, seed: int) -> World:
     """One endless painted wall square to the camera at `distance_m`: an exact homography for any camera motion."""
     per_m = 1.2 * spec.lens.f_px / spec.distance_m
@@ -261,6 +288,7 @@ WORLDS: dict[str, Callable[[ClipSpec, int], World]] = {
     "market": market,
     "arcade": arcade,
     "stalls": stalls,
+    "valley": valley,
     "wall": wall,
     "house": house,
     "sky": sky,
