@@ -9,6 +9,7 @@ import math
 from collections.abc import Mapping
 from contextlib import closing
 from dataclasses import asdict
+from itertools import product
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any
 
@@ -17,7 +18,7 @@ import typer
 from localfiles import check_files, write_text
 from localfiles.aliases import OLD_NAMES
 from localfiles.old_names import keep_old_names
-from localfiles.terminal import say, say_json
+from localfiles.terminal import complain, say, say_json
 from metrics.errors import UsageError, file_errors
 
 if TYPE_CHECKING:
@@ -26,10 +27,10 @@ if TYPE_CHECKING:
 keep_old_names(__name__)
 
 MODE_HELP = (
-    "Metric definitions: robust, or those of a paper's evaluation script: dvs, difrint (also used by FuSta), "
-    "difrint-v0 or nndvs."
+    "Metric definitions: robust (the default), or those of a paper's tables: dvs, difrint (also used by FuSta), "
+    "difrint-v0 or nndvs. Separate several with commas."
 )
-Mode = Annotated[str, typer.Option("--mode", metavar="MODE", parser=str.lower, help=MODE_HELP)]
+Mode = Annotated[list[str] | None, typer.Option("--mode", metavar="MODE", help=MODE_HELP, show_default=False)]
 Quiet = Annotated[bool, typer.Option("--quiet", "-q", help="Do not show progress.")]
 Outputs = Annotated[
     list[Path], typer.Argument(metavar="OUT...", help="The stabilised video, or several that were made from one input.")
@@ -44,7 +45,7 @@ def metrics_command(
     outs: Outputs,
     *,
     ref: Reference = None,
-    mode: Mode = "robust",
+    mode: Mode = None,
     show_all: Annotated[bool, typer.Option("--all", help="Print all metrics, not only the main ones.")] = False,
     as_json: Annotated[bool, typer.Option("--json", help="Print all metrics as JSON.")] = False,
     csv: Annotated[Path | None, typer.Option("--csv", help="Write per-frame measurements to this CSV file.")] = None,
@@ -59,15 +60,17 @@ def metrics_command(
     The video may come from any stabiliser. Several outputs are compared side by side. For a trimmed output, the
     matching part of the input is found automatically.
     """
-    from metrics.judging import Session, check_mode
+    from metrics.judging import Session, parse_modes
     from metrics.parallel import prepare_process
     from metrics.progress import progress
     from metrics.video import expected_frames, probe, unchanged
 
-    check_mode(mode, ref is not None)
+    modes = parse_modes(mode or (), ref is not None)
     prepare_process()
-    if report is not None and mode != "robust":
-        raise UsageError(f"--report is only available with --mode robust: remove --mode {mode}")
+    if report is not None and "robust" not in modes:
+        raise UsageError(f"--report needs the mode robust: use --mode robust,{','.join(modes)}")
+    if csv is not None and len(modes) > 1:
+        raise UsageError(f"--csv writes the frames of one mode, but {len(modes)} were given: give only one")
     if csv is not None and len(outs) > 1:
         raise UsageError(f"--csv writes the frames of one video, but {len(outs)} were given: give only one")
     inputs = [*outs, *([] if ref is None else [ref])]
@@ -75,38 +78,59 @@ def metrics_command(
         check_files(inputs, [csv, report], overwrite)
     show_progress = not (quiet or as_json)
     texts: dict[Path, str] = {}
-    judgements = []
-    with unchanged(*inputs), closing(Session(ref, mode, len(outs))) as session:
-        for out in outs:
-            with progress(f"measuring {out.name}", expected_frames(probe(out)), show_progress) as tick:
-                judgements.append(session.judge(out, tick))
+    by_mode: dict[str, list[Judgement]] = {name: [] for name in modes}
+    with unchanged(*inputs), closing(Session(ref, modes, len(outs))) as session:
+        for out, name in product(outs, modes):
+            label = f"measuring {out.name}" + f" ({name})" * (len(modes) > 1)
+            with progress(label, expected_frames(probe(out)), show_progress) as tick:
+                by_mode[name].append(session.judge(out, tick, name))
         if csv is not None:
-            texts[csv] = _frames_csv(judgements[0])
+            texts[csv] = _frames_csv(by_mode[modes[0]][0])
         if report is not None:
             from metrics.report.page import report_page
 
             with progress(f"writing {report.name}", None, show_progress):
-                texts[report] = report_page(*judgements)
+                texts[report] = report_page(*by_mode["robust"])
     try:
         for path, text in texts.items():
             with file_errors():
                 write_text(path, text, inputs, overwrite)
     finally:  # print the scores even if the files cannot be written
-        _print(judgements, as_json, show_all)
+        everything = [judgement for judgements in by_mode.values() for judgement in judgements]
+        if as_json:
+            _print_json(everything)
+        else:
+            for judgements in by_mode.values():
+                _print_tables(judgements, show_all)
+        _ask_if_swapped(everything)
 
 
-def _print(judgements: list[Judgement], as_json: bool, show_all: bool) -> None:
+def _ask_if_swapped(judgements: list[Judgement]) -> None:
+    from metrics.swap import SWAPPED_NOTE
+
+    pairs = ((one.out.path, one.ref.path) for one in judgements if one.ref and SWAPPED_NOTE in one.notes)
+    for out, ref in dict.fromkeys(pairs):
+        complain(
+            f"warning: are the arguments swapped? {out} shakes more than {ref} and shows a wider view. "
+            "The stabilised video comes first, and --ref takes its input"
+        )
+
+
+def _print_json(judgements: list[Judgement]) -> None:
+    from metrics.verdict import verdict
+
+    facts: list[dict[str, Any]] = [
+        {"verdict": verdict(one), "timing": asdict(one.timing)} | one.as_dict() for one in judgements
+    ]
+    for judged in facts:
+        judged["scores"] |= _by_old_names(judged["scores"])
+    say_json(facts[0] if len(facts) == 1 else facts)
+
+
+def _print_tables(judgements: list[Judgement], show_all: bool) -> None:
     from metrics.tables import comparison_table, headline_table, print_table, scores_table
     from metrics.verdict import verdict
 
-    if as_json:
-        facts: list[dict[str, Any]] = [
-            {"verdict": verdict(one), "timing": asdict(one.timing)} | one.as_dict() for one in judgements
-        ]
-        for judged in facts:
-            judged["scores"] |= _by_old_names(judged["scores"])
-        say_json(facts[0] if len(facts) == 1 else facts)
-        return
     if judgements[0].mode == "robust":
         for judgement in judgements:
             say(f"{judgement.out.path.name}: {verdict(judgement)}")

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import closing
-from dataclasses import astuple, replace
+from dataclasses import astuple, dataclass, replace
 from pathlib import Path
 
 import numpy as np
@@ -12,9 +12,10 @@ import numpy as np
 from localfiles.resources import total_memory_bytes, usable_cores
 from metrics.compat.sift import BYTES_PER_PIXEL
 from metrics.errors import UsageError
-from metrics.footage import Footage, retimed
+from metrics.footage import Footage
 from metrics.matching import find_timing
 from metrics.model import SKIPPED, Judgement, Timing
+from metrics.pairing import CommonFrames
 from metrics.parallel import Work, working
 from metrics.progress import Tick
 from metrics.robust.regions import output_region, own_region
@@ -27,8 +28,6 @@ from metrics.video import (
     GrayFrame,
     VideoInfo,
     mismatches,
-    pair_by_time,
-    pairing_tolerance_s,
     probe,
     unchanged,
     with_frame_count,
@@ -36,6 +35,7 @@ from metrics.video import (
 
 MODES = ("robust", "dvs", "difrint", "difrint-v0", "nndvs")
 """The metric definitions: `robust` (the default), and reproductions of the evaluation scripts of published papers."""
+FULL_SIZE_MODES = frozenset({"difrint", "difrint-v0", "nndvs"})  # they detect the same SIFT features, at full size
 MEMORY_FRACTION_MAX = 0.5  # of the machine's, for the SIFT pyramids of all threads
 
 
@@ -43,7 +43,8 @@ def judge(out: str | Path, ref: str | Path | None = None, mode: str = "robust", 
     """Measure the quality of a stabilised video.
 
     Frames are paired by timestamp. If the output was trimmed, or plays at another constant speed, the matching part of
-    the input is found first. The mode `robust` excludes black bars and static overlays.
+    the input is found first. Only the time span that both videos cover is measured. The mode `robust` excludes black
+    bars and static overlays.
 
     Args:
         out: Path of the stabilised video.
@@ -73,40 +74,81 @@ def judge(out: str | Path, ref: str | Path | None = None, mode: str = "robust", 
 
 
 class Session:
-    """Measures outputs of one input in turn, with the results of `judge`. Close it after use.
+    """Measures outputs of one input in turn, in one mode or several, with the results of `judge`. Close it after use.
 
-    If there are several `outputs`, the input's frames and features are kept for the next one. The results do not depend
-    on `threads`, which defaults to one per core.
+    Frames and features are kept where another of the `outputs` or modes needs them. Those of an output are kept until
+    the next output, so measure each one in all its modes first. The results do not depend on `threads`, which defaults
+    to one per core.
     """
 
-    def __init__(self, ref: Path | None, mode: str, outputs: int = 1, threads: int | None = None) -> None:
-        check_mode(mode, ref is not None)
-        self.ref, self.mode, self.threads = ref, mode, threads or usable_cores()
-        self.is_shared = outputs > 1
-        self.of_input = Spool(enabled=self.is_shared)
+    def __init__(
+        self, ref: Path | None, mode: str | Sequence[str], outputs: int = 1, threads: int | None = None
+    ) -> None:
+        self.modes = (mode,) if isinstance(mode, str) else tuple(mode)
+        for name in self.modes:
+            check_mode(name, ref is not None)
+        self.ref, self.threads, self.is_shared = ref, threads or usable_cores(), outputs > 1
+        self._shares_features = len(FULL_SIZE_MODES.intersection(self.modes)) > 1
+        self.of_input = Spool(enabled=self.is_shared or self._shares_features)
         self._source: Footage | None = None
+        self._output: _Output | None = None
 
-    def judge(self, out: Path, tick: Tick | None = None) -> Judgement:
-        """Measure one output. After an error, the others can still be measured."""
+    def judge(self, out: Path, tick: Tick | None = None, mode: str | None = None) -> Judgement:
+        """Measure one output in one of the session's modes, by default the first. An error affects no other call."""
         with unchanged(out, self.ref):
-            return _judged(out, self, tick)
-
-    def footage(self, path: Path) -> Footage:
-        """Return a video at the size that the mode measures."""
-        return Footage(probe(path), full_size=self.mode != "robust")
+            return _judged(out, self, mode or self.modes[0], tick)
 
     @property
     def source(self) -> Footage | None:
         """The input, opened on first use."""
         if self._source is None and self.ref is not None:
-            self._source = self.footage(self.ref)
+            self._source = self._open(self.ref)
         return self._source
 
+    def output(self, path: Path) -> _Output:
+        """Return an output, and close the previous one if it was another."""
+        if self._output is None or self._output.video.info.path != path:
+            self._close_output()
+            self._output = _Output(self._open(path), Spool(enabled=self._shares_features))
+        return self._output
+
+    def frames(self, video: Footage, mode: str, *, keep: bool = False) -> Iterator[GrayFrame]:
+        """Return the frames at the mode's size. They are kept if asked, or if another mode reads the same ones."""
+        readers = sum(_sized(video, other) is _sized(video, mode) for other in self.modes)
+        return _sized(video, mode).frames(keep=keep or readers > 1)
+
     def close(self) -> None:
-        """Delete what was kept of the input."""
+        """Delete what was kept of the videos."""
+        self._close_output()
         self.of_input.close()
         if self._source is not None:
             self._source.close()
+
+    def _open(self, path: Path) -> Footage:
+        return Footage(probe(path), full_size=self.modes != ("robust",))
+
+    def _close_output(self) -> None:
+        if self._output is not None:
+            self._output.video.close()
+            self._output.features.close()
+        self._output = None
+
+
+@dataclass
+class _Output:
+    """An output, with what its modes share."""
+
+    video: Footage
+    features: Spool
+    timing: Timing | None = None
+
+
+def parse_modes(names: Iterable[str], with_ref: bool) -> tuple[str, ...]:
+    """Return the modes of all `--mode` options, which may be lists with commas. Raises like `check_mode`."""
+    modes = tuple(dict.fromkeys(mode.strip().lower() for name in names for mode in name.split(","))) or ("robust",)
+    for mode in modes:
+        check_mode(mode, with_ref)
+    return modes
 
 
 def check_mode(mode: str, with_ref: bool) -> None:
@@ -117,21 +159,26 @@ def check_mode(mode: str, with_ref: bool) -> None:
         raise UsageError(f"mode {mode} needs the input video: pass it with --ref")
 
 
-def _judged(out: Path, session: Session, tick: Tick | None) -> Judgement:
-    with closing(session.footage(out)) as output:
-        source = session.source
-        with working(_threads(session, output), session.of_input) as work:
-            if session.mode == "robust":
-                work.start(load_scipy)  # while the first frames are being decoded
-            found = (
-                _robust_alone(output, work, tick) if source is None else _compared(output, source, session, work, tick)
-            )
-        return replace(found, out=with_frame_count(output.info), notes=found.notes + _damage(output, "output"))
+def _sized(video: Footage, mode: str) -> Footage:
+    return video.small if mode == "robust" else video
 
 
-def _threads(session: Session, output: Footage) -> int:
+def _judged(out: Path, session: Session, mode: str, tick: Tick | None) -> Judgement:
+    output, source = session.output(out), session.source
+    with working(_threads(session, mode, output.video), session.of_input, output.features) as work:
+        if mode == "robust":
+            work.start(load_scipy)  # while the first frames are being decoded
+        if source is None:
+            found = _robust_alone(output.video, work, tick)
+        else:
+            found = _compared(output, session, mode, work, tick)
+    notes = found.notes + _damage(_sized(output.video, mode), "output")
+    return replace(found, out=with_frame_count(output.video.info), notes=notes)
+
+
+def _threads(session: Session, mode: str, output: Footage) -> int:
     """Limit the threads of the modes that detect SIFT features at full size: each needs 0.5 GB at 1080p."""
-    if session.mode in ("robust", "dvs") or session.source is None:
+    if mode not in FULL_SIZE_MODES or session.source is None:
         return session.threads
     pixels = max(video.info.size[0] * video.info.size[1] for video in (output, session.source))
     return max(1, min(session.threads, int(MEMORY_FRACTION_MAX * total_memory_bytes() / (BYTES_PER_PIXEL * pixels))))
@@ -146,16 +193,21 @@ def _robust_alone(output: Footage, work: Work, tick: Tick | None) -> Judgement:
     return replace(found, notes=found.notes + region.notes("output"))
 
 
-def _compared(output: Footage, source: Footage, session: Session, work: Work, tick: Tick | None) -> Judgement:
-    timing = find_timing(output.small, source.small, work)
-    pairs = _counted(_pairs(output, source, timing, keep_input=session.is_shared), tick)
-    if session.mode == "robust":
-        found = _robust(pairs, output, source, timing, work)
+def _compared(output: _Output, session: Session, mode: str, work: Work, tick: Tick | None) -> Judgement:
+    source = session.source
+    assert source is not None
+    video, out, ref = output.video, output.video.info, source.info
+    timing = output.timing = output.timing or find_timing(video.small, source.small, work)
+    common = CommonFrames(
+        session.frames(video, mode), session.frames(source, mode, keep=session.is_shared), ref, timing
+    )
+    if mode == "robust":
+        found = _robust(_counted(common, tick), video.small, source.small, timing, work)
     else:
-        found = _published(session.mode, pairs, output.info, source.info, work)
-    notes = _timing_notes(timing, output.info, source.info) + found.notes
-    notes += mismatches(output.info, source.info, compare_lengths=timing == Timing()) + _damage(source, "input")
-    return replace(found, ref=with_frame_count(source.info), notes=notes, timing=timing)
+        found = _published(mode, _counted(common, tick), out, ref, work)
+    notes = _timing_notes(timing, out, ref) + common.notes + found.notes
+    notes += mismatches(out, ref, compare_lengths=timing == Timing()) + _damage(_sized(source, mode), "input")
+    return replace(found, ref=with_frame_count(ref), notes=notes, timing=timing)
 
 
 def _robust(pairs: FramePairs, output: Footage, source: Footage, timing: Timing, work: Work) -> Judgement:
@@ -179,16 +231,6 @@ def _published(mode: str, pairs: FramePairs, out: VideoInfo, ref: VideoInfo, wor
     return judge_program(mode, pairs, out, ref, work)
 
 
-def _pairs(output: Footage, source: Footage, timing: Timing, *, keep_input: bool) -> FramePairs:
-    """Pair the frames of both videos, on the output's clock."""
-    tolerance_s = pairing_tolerance_s(source.info) / timing.speed
-    frames = output.frames(keep=False)
-    if timing.offset_s < 0:  # the input is the trimmed one
-        first_s, last_s = (timing.output_time(t_s) - tolerance_s for t_s in (0.0, source.info.duration_s))
-        frames = (frame for frame in frames if first_s <= frame.t_s <= last_s)
-    return pair_by_time(frames, retimed(source.frames(keep=keep_input), timing), tolerance_s)
-
-
 def _active_area(frame: GrayFrame, bars: Bars) -> GrayFrame:
     return replace(frame, gray=bars.remove(frame.gray))
 
@@ -209,12 +251,10 @@ def _damage(video: Footage, name: str) -> tuple[str, ...]:
 def _timing_notes(timing: Timing, out: VideoInfo, ref: VideoInfo) -> tuple[str, ...]:
     if timing.speed != 1:
         return (f"{out.path.name} plays at {timing.speed:.3g}x speed; the input was measured at that speed too",)
-    if timing.offset_s == 0:
+    if timing.offset_s <= 0:  # `CommonFrames` describes an input that is the trimmed one
         return ()
-    part, whole = (out, ref) if timing.offset_s > 0 else (ref, out)
-    start_s = abs(timing.offset_s)
-    times = f"{start_s:.2f} to {start_s + part.duration_s:.2f} s"
-    return (f"{part.path.name} shows {times} of {whole.path.name}; only that part was compared",)
+    times = f"{timing.offset_s:.2f} to {timing.offset_s + out.duration_s:.2f} s"
+    return (f"{out.path.name} shows {times} of {ref.path.name}; only that part was compared",)
 
 
 def _counted(pairs: FramePairs, tick: Tick | None) -> Iterator[FramePair]:

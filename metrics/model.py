@@ -16,7 +16,7 @@ SCORES = "metrics.model.Judgement.scores"  # the group of their old names
 SCHEMA = 1
 # Increase this whenever a score of any mode changes: stored scores of another version are not reused.
 VERSION = "9"
-SKIPPED = "were skipped"  # ends each note about a damaged video, also in stored scores
+SKIPPED = "were skipped"  # ends each note about frames that were not measured, also in stored scores
 
 Better = Literal["higher", "lower", "neither"]
 Series = NDArray[np.float64]

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from metrics.model import VERSION
+
 HEADLINE = ("stability", "distortion", "visible", "shake", "worst_jerk")
 """Keys of the five main results of the mode `robust`."""
 
@@ -52,6 +54,24 @@ _PUBLISHED = {
     "stability_translation": "translation stability",
     "stability_rotation": "rotation stability",
 }
+# Mode: (whose definitions it has, which published tables it compares with).
+_DEFINITIONS = {
+    "robust": ("the stabilize project's own", "Not comparable with published tables, which use the same names"),
+    "dvs": ("the script of DVS", "Comparable with the tables of Shi et al., WACV 2022"),
+    "difrint": (
+        "the current script of DIFRINT",
+        "Comparable with tables made with that script, such as FuSta's (Liu et al., ICCV 2021)",
+    ),
+    "difrint-v0": (
+        "the first script of DIFRINT, with SIFT in place of SURF",
+        "Approximately comparable with tables made with that script, published with Choi and Kweon, TOG 2020",
+    ),
+    "nndvs": (
+        "the script of NNDVS, with SIFT matches in place of its network's flow",
+        "Approximately comparable with the tables of Zhang et al., ICCV 2023",
+    ),
+}
+PAPER_MODES_HINT = "For published tables, use --mode dvs (DVS), difrint (DIFRINT, FuSta) or nndvs (NNDVS)."
 _UNITS = {"share": "ratio", "deg": "degrees"}
 
 
@@ -77,3 +97,9 @@ def meaning(key: str) -> str:
 def unit_label(unit: str) -> str:
     """Return a `Score.unit` as it is shown."""
     return _UNITS.get(unit, unit)
+
+
+def definitions(mode: str) -> str:
+    """Return the sentences that name a mode's definitions and their version, and the tables that they compare with."""
+    source, comparable = _DEFINITIONS[mode]
+    return f"Definitions: {source} (mode {mode}, stabilize metrics version {VERSION}). {comparable}."

@@ -38,7 +38,7 @@ def prepare_process() -> None:
 
 @dataclass(frozen=True)
 class Work:
-    """The threads of a measurement, and what it shares with those of other outputs. By default, neither."""
+    """The threads of a measurement, and what it shares with those of other outputs and modes. By default, neither."""
 
     pool: ThreadPoolExecutor | None = None
     """None computes in the calling thread."""
@@ -46,6 +46,8 @@ class Work:
     """Size of the pool."""
     of_input: Spool = field(default_factory=lambda: Spool(enabled=False))
     """Results that depend only on the input, by a name and the indices of their frames."""
+    of_output: Spool = field(default_factory=lambda: Spool(enabled=False))
+    """The same for the output, which several modes may measure."""
 
     def start(self, preparation: Callable[[], None]) -> None:
         """Run an optional preparation in the background. Nothing is done without threads, and errors are ignored."""
@@ -71,14 +73,14 @@ class Work:
 
 
 @contextmanager
-def working(threads: int, of_input: Spool) -> Iterator[Work]:
+def working(threads: int, of_input: Spool, of_output: Spool) -> Iterator[Work]:
     """Provide a `Work` with so many threads, which end with the block."""
     if threads == 1:
-        yield Work(of_input=of_input)
+        yield Work(None, 1, of_input, of_output)
         return
     pool = ThreadPoolExecutor(threads)
     try:
-        yield Work(pool, threads, of_input)
+        yield Work(pool, threads, of_input, of_output)
     finally:
         pool.shutdown(cancel_futures=True)
 

@@ -5,14 +5,15 @@ from __future__ import annotations
 import io
 import re
 import sys
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from typing import Any
 
 from localfiles.old_names import keep_old_names
 from localfiles.text import clean
 from metrics.model import Judgement, Score
-from metrics.names import label, main_keys, meaning, unit_label
+from metrics.names import PAPER_MODES_HINT, definitions, label, main_keys, meaning, unit_label
+from metrics.swap import SWAPPED_NOTE
 
 keep_old_names(__name__)
 
@@ -21,7 +22,9 @@ ARROWS = {"higher": "↑", "lower": "↓", "neither": ""}
 NUMERIC_CELL = re.compile(r"-?\d+(\.\d+)?( %| \[-?\d+(\.\d+)?, -?\d+(\.\d+)?\])?")  # a number, a share, an interval
 COLUMN_GAP = 3  # characters between two columns on a terminal
 MAX_COLUMN_WIDTH = 40  # characters on a terminal; longer cells wrap
-DVS_HINT = "Use --mode dvs for the definitions of the DVS paper (Shi et al., WACV 2022)."
+BEST_MARK = "*"  # on a terminal
+
+Cell = tuple[int, int]  # row and column
 
 
 @dataclass(frozen=True)
@@ -35,6 +38,26 @@ class Table:
     """Lines below the table."""
     keys: int = 1
     """How many of the first columns identify a row."""
+    caption: str = ""
+    """Sentences that must stay with the table wherever it is copied."""
+    label: str = ""
+    """Its name for cross-references in LaTeX: letters, digits, colons and hyphens."""
+    best: frozenset[Cell] = frozenset()
+    """The cells with the best values."""
+
+
+def best_cells(rows: Sequence[Sequence[str]], contests: Iterable[tuple[str, Iterable[Cell]]]) -> frozenset[Cell]:
+    """Return the winners of each group of cells, given with its direction ("higher" or "lower").
+
+    Values that are printed alike tie, and all of them win. A group with fewer than two values has no winner.
+    """
+    best: set[Cell] = set()
+    for better, cells in contests:
+        values = {(r, c): float(rows[r][c].split()[0]) for r, c in cells if rows[r][c] != NO_VALUE}
+        if len(values) > 1 and better in ("higher", "lower"):
+            top = (max if better == "higher" else min)(values.values())
+            best.update(cell for cell, value in values.items() if value == top)
+    return frozenset(best)
 
 
 def number(value: float | None, unit: str = "share") -> str:
@@ -52,7 +75,7 @@ def scores_table(judgement: Judgement) -> Table:
     scores = (judgement[key] for key in keys)
     rows = tuple((*_row([score], judgement), f"{score.failures}/{score.total}") for score in scores)
     header = ("metric", "output", *_input_column(judgement), "unit", "failed")
-    return Table(_title([judgement]), header, rows, _notes([judgement], keys))
+    return Table(_title([judgement]), header, rows, _notes([judgement], keys), caption=definitions(judgement.mode))
 
 
 def comparison_table(judgements: list[Judgement]) -> Table:
@@ -73,7 +96,7 @@ def headline_table(judgements: list[Judgement]) -> Table:
     table, legend, hints = _side_by_side(judgements, keys), [], ["Use --all for all metrics."]
     if first.mode == "robust":
         legend = [f"{label(key)}: {meaning(key)}" for key in keys if first[key].better != "neither"]
-        hints.append(DVS_HINT if first.ref else "Add --ref INPUT to measure distortion and cropping ratio.")
+        hints.append(PAPER_MODES_HINT if first.ref else "Add --ref INPUT to measure distortion and cropping ratio.")
     notes = [line for block in (legend, table.notes, hints) if block for line in ("", *block)]
     return replace(table, notes=tuple(notes))
 
@@ -82,7 +105,9 @@ def _side_by_side(judgements: list[Judgement], keys: list[str]) -> Table:
     first = judgements[0]
     names = [one.out.path.name for one in judgements] if len(judgements) > 1 else ["output"]
     rows = tuple(_row([one[key] for one in judgements], first) for key in keys)
-    return Table(_title(judgements), ("metric", *names, *_input_column(first), "unit"), rows, _notes(judgements, keys))
+    contests = ((first[key].better, [(row, 1 + n) for n in range(len(names))]) for row, key in enumerate(keys))
+    header, best = ("metric", *names, *_input_column(first), "unit"), best_cells(rows, contests)
+    return Table(_title(judgements), header, rows, _notes(judgements, keys), caption=definitions(first.mode), best=best)
 
 
 def _input_column(judgement: Judgement) -> tuple[str, ...]:
@@ -104,7 +129,8 @@ def _row(scores: list[Score], judgement: Judgement) -> tuple[str, ...]:
 
 def _notes(judgements: list[Judgement], keys: list[str]) -> tuple[str, ...]:
     notes = [f"{label(key, one.mode)}: {one[key].note}" for one in judgements for key in keys if one[key].note]
-    return tuple(f"note: {note}" for note in dict.fromkeys([*notes, *(n for one in judgements for n in one.notes)]))
+    notes += (note for one in judgements for note in one.notes if note != SWAPPED_NOTE)  # that one is a warning
+    return tuple(f"note: {note}" for note in dict.fromkeys(notes))
 
 
 def print_table(table: Table) -> None:
@@ -118,7 +144,8 @@ def print_table(table: Table) -> None:
             if columns[table.keys] > table.keys:  # not the first block
                 console.print()
             console.print(_rich(table, columns))
-        for note in table.notes:
+        legend = ["", table.caption] * bool(table.caption) + [f"{BEST_MARK} marks the best value."] * bool(table.best)
+        for note in (*legend, *table.notes):
             console.print(Text(clean(note)))
     print("\n".join(line.rstrip() for line in captured.get().splitlines()) + "\n", flush=True)
 
@@ -148,7 +175,12 @@ def _blocks(table: Table, width: int) -> Iterator[tuple[int, ...]]:
 def _width(table: Table, column: int) -> int:
     from rich.cells import cell_len
 
-    return min(MAX_COLUMN_WIDTH, max(cell_len(clean(cells[column])) for cells in (table.header, *table.rows)))
+    return min(MAX_COLUMN_WIDTH, max(map(cell_len, (clean(table.header[column]), *_shown(table, column)))))
+
+
+def _shown(table: Table, column: int) -> list[str]:
+    """Return the cells of a column. The mark of a best value comes first, so that the digits stay aligned."""
+    return [BEST_MARK * ((number, column) in table.best) + clean(row[column]) for number, row in enumerate(table.rows)]
 
 
 def _rich(table: Table, columns: tuple[int, ...]) -> Any:
@@ -160,6 +192,6 @@ def _rich(table: Table, columns: tuple[int, ...]) -> Any:
     for column in columns:
         numeric = all(NUMERIC_CELL.fullmatch(row[column]) or row[column] == NO_VALUE for row in table.rows)
         rich.add_column(Text(clean(table.header[column])), justify="right" if numeric else "left", overflow="fold")
-    for row in table.rows:
-        rich.add_row(*(Text(clean(row[column])) for column in columns))
+    for row in zip(*(_shown(table, column) for column in columns), strict=True):
+        rich.add_row(*map(Text, row))
     return rich

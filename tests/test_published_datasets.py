@@ -160,7 +160,7 @@ def test_the_documented_commands_write_a_table_per_category(tmp_path, monkeypatc
 
     nus = summary("scores/robust_summary.csv")
     ours, unchanged = (nus["cropping ratio ↑", method] for method in ("ours", "stb"))
-    assert ours["clips"] == "2/2" and list(ours)[3:] == ["all", "Crowd", "Regular"]
+    assert ours["clips"] == "2/2" and list(ours)[3:6] == ["all", "Crowd", "Regular"]
     assert float(ours["Crowd"]) < 0.99 < float(unchanged["Crowd"])
     assert ("cropping ratio ↑", "difrint") in summary("scores/difrint_summary.csv")
     assert summary("deepstab_scores/robust_summary.csv")["distortion ↑", "stable"]["clips"] == "1/1"

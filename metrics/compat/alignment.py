@@ -12,6 +12,7 @@ from numpy.typing import NDArray
 from metrics.compat.sift import Features, Matrix, detect, homography
 from metrics.opencv import cv2
 from metrics.parallel import Work, with_previous
+from metrics.spool import Spool
 from metrics.video import FramePair, FramePairs, Gray, GrayFrame, Size
 
 TILES = 6
@@ -96,13 +97,10 @@ def detect_views(pairs: FramePairs, size: Size | None, work: Work) -> Iterator[V
 
     def detect_both(item: tuple[FramePair | None, FramePair]) -> tuple[Views, bool]:
         before, (out, ref) = item
-        out = _resized(out, size)
         is_repeated = bool(before and before[1] and ref and before[1].index == ref.index)
         if ref is None or is_repeated:
-            return (View(out, detect(out.gray)), None), is_repeated
-        ref = _resized(ref, size)
-        features = work.of_input.cached(("features", ref.index), detect, ref.gray)
-        return (View(out, detect(out.gray)), View(ref, features)), False
+            return (_view(out, size, work.of_output), None), is_repeated
+        return (_view(out, size, work.of_output), _view(ref, size, work.of_input)), False
 
     last = None
     for (out_view, ref_view), is_repeated in work.map(detect_both, with_previous(pairs)):
@@ -110,8 +108,10 @@ def detect_views(pairs: FramePairs, size: Size | None, work: Work) -> Iterator[V
         yield out_view, last
 
 
-def _resized(frame: GrayFrame, size: Size | None) -> GrayFrame:
-    return frame if size is None else replace(frame, gray=cv2.resize(frame.gray, size, interpolation=cv2.INTER_LINEAR))
+def _view(frame: GrayFrame, size: Size | None, known: Spool) -> View:
+    if size is not None:
+        frame = replace(frame, gray=cv2.resize(frame.gray, size, interpolation=cv2.INTER_LINEAR))
+    return View(frame, known.cached(("features", frame.gray.shape, frame.index), detect, frame.gray))
 
 
 @dataclass(frozen=True)
@@ -131,7 +131,7 @@ def _match(tiles: bool, work: Work, item: tuple[Views | None, Views]) -> _Matche
     B = homography(ref.features, out.features) if ref else None
     T_in = matrices = None
     if prev_ref and ref:
-        key = "homography", prev_ref.frame.index, ref.frame.index
+        key = "homography", ref.frame.gray.shape, prev_ref.frame.index, ref.frame.index
         T_in = work.of_input.cached(key, homography, prev_ref.features, ref.features)
     if tiles and ref and B is not None:
         gray = out.frame.gray

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import partial
 from itertools import islice
 
@@ -13,13 +13,15 @@ from metrics.compat import figures
 from metrics.compat.alignment import Alignments, Views, detect_views
 from metrics.compat.programs import mean_and_min, share_score, stability_scores
 from metrics.compat.sift import Matrix, homography
-from metrics.compat.signal import Stability, stability
-from metrics.model import Judgement, Score
+from metrics.compat.signal import LENGTH_MIN, Stability, stability
+from metrics.compat.swap import published_swap_notes
+from metrics.model import Judgement
 from metrics.opencv import cv2
 from metrics.parallel import Work, with_previous
 from metrics.video import FramePair, FramePairs, Gray, GrayFrame, VideoInfo
 
 SKIPPED_FRAMES = 31  # at the start of every list; `start` in the program
+TOO_SHORT = f"too few frames: the NNDVS script skips the first {SKIPPED_FRAMES}"
 NOTES = (
     "nndvs reproduces the metrics of NNDVS, but takes the input-to-output homography from SIFT matches instead of the"
     " network's flow, so cropping ratio and distortion are close to the original's, not equal",
@@ -47,6 +49,8 @@ class KltPath:
     """Last entry of the path."""
     path: list[Matrix] = field(default_factory=lambda: [np.eye(3)])
     """Accumulated homographies."""
+    steps: list[Matrix] = field(default_factory=list)
+    """Homographies from each matched frame to the next."""
     failed: int = 0
     """Failed matches."""
 
@@ -62,6 +66,7 @@ class KltPath:
             return
         self.H = (motion @ self.H).astype(np.float32).astype(np.float64)
         self.path.append(self.H)
+        self.steps.append(motion)
         self.previous = frame
 
     @property
@@ -133,11 +138,7 @@ def judge_nndvs(pairs: FramePairs, out: VideoInfo, ref: VideoInfo, work: Work | 
             out_path.stability, ref_path.stability, failures=out_path.failed, total=max(alignments.frames - 1, 0)
         ),
     ]
-    if alignments.frames <= SKIPPED_FRAMES:
-        scores = [_without_value(score) for score in scores]
-    return Judgement("nndvs", out, ref, tuple(scores), NOTES, {"t_s": np.array(alignments.t_s), "cropping": crop})
-
-
-def _without_value(score: Score) -> Score:
-    note = f"too few frames: the NNDVS script skips the first {SKIPPED_FRAMES}"
-    return Score(score.name, None, score.unit, score.better, score.input, score.failures, score.total, note)
+    if alignments.frames < SKIPPED_FRAMES + LENGTH_MIN:
+        scores = [score if score.value is not None else replace(score, note=TOO_SHORT) for score in scores]
+    notes = published_swap_notes(alignments.B_out_in, out_path.steps, ref_path.steps, out.size, ref.size) + NOTES
+    return Judgement("nndvs", out, ref, tuple(scores), notes, {"t_s": np.array(alignments.t_s), "cropping": crop})

@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 import numpy as np
 
 from metrics.compat import figures
-from metrics.compat.alignment import Alignments, align
-from metrics.compat.signal import Stability, accumulate, stability
+from metrics.compat.alignment import TILES_SKIPPED_FRAMES, Alignments, align
+from metrics.compat.signal import LENGTH_MIN, Stability, accumulate, stability
+from metrics.compat.swap import published_swap_notes
 from metrics.model import Judgement, Score, Series, finite
 from metrics.parallel import Work
 from metrics.video import FramePairs, Size, VideoInfo
@@ -45,14 +46,20 @@ def judge_program(mode: str, pairs: FramePairs, out: VideoInfo, ref: VideoInfo, 
         total=max(alignments.frames - 1, 0),
     )
     frames = {"t_s": np.array(alignments.t_s), **columns}
-    return Judgement(mode, out, ref, tuple(scores), program.notes, frames)
+    sizes = program.size or out.size, program.size or ref.size
+    swapped = published_swap_notes(alignments.measured_B, alignments.T_next_prev, alignments.T_in, *sizes)
+    return Judgement(mode, out, ref, tuple(scores), swapped + program.notes, frames)
 
 
 def stability_scores(of_out: Stability, of_in: Stability, *, failures: int, total: int) -> list[Score]:
     """The three stability figures and those of the input. Where the program prints NaN (0/0), a note says so."""
-    static = "undefined for a perfectly still camera (0/0); the original script prints NaN"
+    reason = "undefined for a perfectly still camera (0/0); the original script prints NaN"
+    if total < LENGTH_MIN:
+        reason = f"too few frames: the spectrum needs {LENGTH_MIN + 1}"
+    elif failures == total:
+        reason = "no two consecutive frames could be matched"
     return [
-        Score(name, value, "share", "higher", input_value, failures, total, "" if value is not None else static)
+        Score(name, value, "share", "higher", input_value, failures, total, "" if value is not None else reason)
         for name, value, input_value in (
             ("stability", of_out.mean, of_in.mean),
             ("stability_translation", of_out.translation, of_in.translation),
@@ -119,7 +126,11 @@ def _dvs(alignments: Alignments) -> tuple[list[Score], dict[str, Series]]:
     scores += _dvs_views(alignments, width, height)
     tiles = alignments.tiles
     mean_tile, low_tile = (tiles.total / tiles.count, tiles.lowest) if tiles.count else (None, None)
-    scores += [share_score("correlation", mean_tile, alignments), share_score("correlation_min", low_tile, alignments)]
+    for name, value in (("correlation", mean_tile), ("correlation_min", low_tile)):
+        scores.append(share_score(name, value, alignments))
+        if 0 < tiles.frames <= TILES_SKIPPED_FRAMES:
+            note = f"too few frames: the DVS script skips the first {TILES_SKIPPED_FRAMES}"
+            scores[-1] = replace(scores[-1], note=note)
     return scores, {"eigen_ratio": ratios}
 
 

@@ -6,6 +6,7 @@ some clips could not be scored.
 
 from __future__ import annotations
 
+import json
 from collections.abc import Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
@@ -51,7 +52,7 @@ def score_command(
     dataset: Dataset,
     results: Results = None,
     *,
-    mode: Mode = "robust",
+    mode: Mode = None,
     to: ScoresFolder = Path("scores"),
     jobs: Processes = 0,
     as_json: TablesAsJson = False,
@@ -61,13 +62,13 @@ def score_command(
     """Compare stabilisation methods on a dataset such as NUS, and write tables as Markdown, LaTeX and CSV."""
     from metrics.dataset.run import processes
 
-    workers = processes(jobs or usable_cores())
-    score(dataset, mode, to, workers, as_json=as_json, overwrite=overwrite, quiet=quiet, results=results or ())
+    workers, modes = processes(jobs or usable_cores()), mode or ()
+    score(dataset, modes, to, workers, as_json=as_json, overwrite=overwrite, quiet=quiet, results=results or ())
 
 
 def score(
     dataset: Path,
-    mode: str,
+    mode: str | Sequence[str],
     to: Path,
     workers: Workers,
     *,
@@ -81,36 +82,64 @@ def score(
     from metrics.dataset.results import prepare, result_texts, write_results
     from metrics.dataset.run import score_dataset
     from metrics.dataset.summary import terminal_table
-    from metrics.judging import check_mode
+    from metrics.judging import parse_modes
+    from metrics.names import PAPER_MODES_HINT
     from metrics.progress import progress
     from metrics.tables import print_table
 
-    check_mode(mode, with_ref=True)
+    modes = parse_modes([mode] if isinstance(mode, str) else mode, with_ref=True)
     pairs = find_jobs(dataset, results)
     inputs = [dataset, *(path for job in pairs for path in (job.ref, job.out))]
-    prepare(to, mode, inputs, overwrite)
+    for name in modes:
+        prepare(to, name, inputs, overwrite)
     with progress(f"scoring {dataset.name}", None, not (quiet or as_json)) as on_frames:
-        outcomes = score_dataset(pairs, mode, to / "finished", workers, on_frames=on_frames)
-    texts = result_texts(outcomes, mode)
-    write_results(to, texts, inputs, overwrite)
+        outcomes = score_dataset(pairs, modes, to / "finished", workers, on_frames=on_frames)
+    documents = []
+    for name in modes:
+        of_mode = [o for o in outcomes if o.job.mode == name]
+        texts = result_texts(of_mode, name)
+        write_results(to, texts, inputs, overwrite)
+        documents.append(json.loads(texts[f"{name}.json"]))
+        if not as_json:
+            if name != modes[0]:
+                say("")
+            print_table(terminal_table(of_mode, name))
+            say(f"Summary: {to / name}_summary.md, .tex and .csv")
+            say(f"Clips, intervals and win rates: {to / name}.md, .tex and .json")
     if as_json:
-        for line in texts[f"{mode}.json"].splitlines():
+        for line in json.dumps(documents if len(modes) > 1 else documents[0], indent=1).splitlines():
             say(line)
-    else:
-        print_table(terminal_table(outcomes, mode))
-        say(f"Summary for a paper: {to / mode}_summary.md, .tex and .csv")
-        say(f"Clips, intervals and win rates: {to / mode}.md, .tex and .json")
+    elif modes == ("robust",):
+        say(PAPER_MODES_HINT)
+    _ask_if_swapped(outcomes)
     _report_failures(outcomes)
+
+
+def _ask_if_swapped(outcomes: tuple[Outcome, ...]) -> None:
+    from metrics.swap import SWAPPED_NOTE
+
+    for method in dict.fromkeys(o.job.method for o in outcomes):
+        scored = [o for o in outcomes if o.job.method == method and o.judgement]
+        if swapped := {o.job.out: o.job.ref for o in scored if SWAPPED_NOTE in o.notes}:
+            out, ref = next(iter(swapped.items()))
+            complain(
+                f"warning: are inputs and results swapped? On {len(swapped)} of {len({o.job.out for o in scored})} "
+                f"clips, {method} shakes more than the input and shows a wider view, such as {out} against {ref}. "
+                "The dataset comes first, then the results"
+            )
 
 
 def _report_failures(outcomes: tuple[Outcome, ...]) -> None:
     from metrics.model import SKIPPED
 
+    lines = []
     for o in outcomes:
         name = "/".join(filter(None, (o.job.method, o.job.category, o.job.clip)))
         if o.judgement is None:
-            complain(f"not scored: {name}: {o.error}")
-        elif skipped := [note for note in o.judgement.get("says", ()) if note.endswith(SKIPPED)]:
-            complain(f"scored only in part: {name}: {'; '.join(skipped)}")
+            lines.append(f"not scored: {name}: {o.error}")
+        elif skipped := [note for note in o.notes if note.endswith(SKIPPED)]:
+            lines.append(f"scored only in part: {name}: {'; '.join(skipped)}")
+    for line in dict.fromkeys(lines):  # once for all modes
+        complain(line)
     if any(o.judgement is None for o in outcomes):
         raise typer.Exit(SOME_CLIPS_FAILED)

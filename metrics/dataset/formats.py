@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable, Iterator
 
 from localfiles.text import clean, csv_text, markdown_text
 from metrics.tables import NO_VALUE, NUMERIC_CELL, Table
@@ -48,8 +48,11 @@ def _csv(cell: str) -> str:
 
 def as_markdown(table: Table) -> str:
     """Return a GitHub table under its title."""
-    lines = [f"### {markdown_text(table.title)}", "", _md_row(table.header), "|" + " --- |" * len(table.header)]
-    lines += map(_md_row, table.rows)
+    lines = [f"### {markdown_text(table.title)}", ""]
+    if caption := _caption(table):
+        lines += [markdown_text(caption), ""]
+    lines += [_md_row(map(markdown_text, table.header)), "|" + " --- |" * len(table.header)]
+    lines += map(_md_row, _escaped_rows(table, markdown_text, "**{}**"))
     lines.append("")
     for note in table.notes:
         lines += [markdown_text(note), ""]
@@ -57,14 +60,26 @@ def as_markdown(table: Table) -> str:
 
 
 def _md_row(cells: Iterable[str]) -> str:
-    return "| " + " | ".join(map(markdown_text, cells)) + " |"
+    return "| " + " | ".join(cells) + " |"
+
+
+def _caption(table: Table) -> str:
+    return f"{table.caption} The best values are bold." if table.best else table.caption
+
+
+def _escaped_rows(table: Table, escape: Callable[[str], str], bold: str) -> Iterator[list[str]]:
+    """Yield the rows with their cells escaped, and the best ones formatted by `bold`."""
+    for r, row in enumerate(table.rows):
+        yield [bold.format(escape(cell)) if (r, c) in table.best else escape(cell) for c, cell in enumerate(row)]
 
 
 def as_latex(table: Table) -> str:
-    """Return a booktabs tabular with its title as caption."""
+    """Return a booktabs tabular with its caption and label."""
     columns = "l" * table.keys + "r" * (len(table.header) - table.keys)
-    lines = [r"\begin{table}", rf"\caption{{{_tex(table.title)}}}", rf"\begin{{tabular}}{{{columns}}}"]
-    lines += [r"\toprule", _tex_row(table.header), r"\midrule", *map(_tex_row, table.rows), r"\bottomrule"]
+    caption = ". ".join(filter(None, (table.title, _caption(table))))
+    lines = [r"\begin{table}", rf"\caption{{{_tex(caption)}}}", *[rf"\label{{{table.label}}}"] * bool(table.label)]
+    lines += [rf"\begin{{tabular}}{{{columns}}}", r"\toprule", _tex_row(map(_tex, table.header)), r"\midrule"]
+    lines += [*map(_tex_row, _escaped_rows(table, _tex, r"\textbf{{{}}}")), r"\bottomrule"]
     notes = [f"% {clean(note)}" for note in table.notes]
     return "\n".join([*lines, r"\end{tabular}", *notes, r"\end{table}", ""])
 
@@ -75,4 +90,4 @@ def _tex(text: str) -> str:
 
 
 def _tex_row(cells: Iterable[str]) -> str:
-    return " & ".join(map(_tex, cells)) + r" \\"
+    return " & ".join(cells) + r" \\"

@@ -34,6 +34,7 @@ class Job:
     clip: str
     ref: Path
     out: Path
+    mode: str = "robust"
 
 
 def find_jobs(dataset: Path, results: Sequence[Path] = ()) -> tuple[Job, ...]:

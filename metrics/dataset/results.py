@@ -15,22 +15,23 @@ from localfiles import ReadError, check_files, local_file, write_text
 from localfiles.errors import reason
 from metrics.dataset.formats import as_csv, as_latex, as_markdown
 from metrics.dataset.run import Outcome
-from metrics.dataset.summary import as_dict, labelled_tables, paper_table, summary_tables
+from metrics.dataset.summary import as_dict, csv_table, labelled_tables, paper_table, summary_tables, with_reasons
 from metrics.errors import OutputError, file_errors
 
-# The start of each kind of file that depends on neither the clips nor the version: four cells, or one or two lines.
-HEADS = {".csv": r"(\w+,){3}\w+", ".md": r".*\n", ".tex": r".*\n.*\n", ".json": r".*\n.*\n"}
+# The start of each kind of file that depends on neither the clips nor the version: four cells, a title, or two lines.
+HEADS = {".csv": r"(\w+,){3}\w+", ".md": r".*\n", ".tex": r".*\n[^.]*", ".json": r".*\n.*\n"}
 
 
 def result_texts(outcomes: Sequence[Outcome], mode: str) -> dict[str, str]:
     """Return the content of every file by name."""
     tables, summary = summary_tables(outcomes, mode), paper_table(outcomes, mode)
     labelled = labelled_tables(tables, outcomes, mode).values()
+    tables["clips"] = with_reasons(tables["clips"], outcomes, mode)
     return {
-        f"{mode}_summary.csv": as_csv(summary),
+        f"{mode}_summary.csv": as_csv(csv_table(summary, mode)),
         f"{mode}_summary.md": as_markdown(summary),
         f"{mode}_summary.tex": as_latex(summary),
-        **{f"{mode}_{name}.csv": as_csv(table) for name, table in tables.items()},
+        **{f"{mode}_{name}.csv": as_csv(csv_table(table, mode)) for name, table in tables.items()},
         f"{mode}.md": "\n".join(map(as_markdown, labelled)),
         f"{mode}.tex": "\n".join(map(as_latex, labelled)),
         f"{mode}.json": json.dumps(as_dict(outcomes, mode), allow_nan=False, indent=1),

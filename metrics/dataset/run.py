@@ -1,16 +1,16 @@
 """Judge every pair of a dataset in parallel. A clip that fails becomes a row with the reason.
 
-A task is one input with the outputs of all methods, so that the input is decoded and its features are computed once.
+A task is one input with all its outputs and modes, so that each video is decoded and its features are computed once.
 """
 
 from __future__ import annotations
 
 import math
 import os
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from concurrent.futures import FIRST_COMPLETED, BrokenExecutor, Executor, Future, wait
 from contextlib import AbstractContextManager, closing
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
@@ -41,6 +41,16 @@ class Outcome:
     """Why there is no judgement."""
     reused: bool = False
     """True if the judgement was stored by an earlier run."""
+
+    @property
+    def notes(self) -> Sequence[str]:
+        """The remarks of the judgement."""
+        return tuple((self.judgement or {}).get("says", ()))
+
+    def reason(self, name: str) -> str:
+        """Return why a score of a measured clip has no value; empty if it has one."""
+        score = (self.judgement or {}).get("scores", {}).get(name)
+        return str(score.get("note", "")) if score and score["value"] is None else ""
 
     def value(self, name: str) -> float | None:
         """Return a score's value; None if the clip failed or the score could not be measured."""
@@ -75,21 +85,23 @@ def processes(count: int) -> Workers:
 
 def score_dataset(
     jobs: Iterable[Job],
-    mode: str,
+    mode: str | Sequence[str],
     folder: Path,
     workers: Workers,
     tick: Callable[[int], None] | None = None,
     *,
     on_frames: Progress | None = None,
 ) -> tuple[Outcome, ...]:
-    """Return outcomes in the order of `jobs`. Finished clips are stored in `folder` and not judged again.
+    """Return outcomes in the order of `jobs`, each in one mode or several.
 
+    Finished clips are stored in `folder` and not judged again.
     `tick` is called with the number of finished jobs, and `on_frames` with the measured and the total output frames.
     """
-    jobs = tuple(jobs)
+    modes = (mode,) if isinstance(mode, str) else mode
+    jobs = tuple(replace(job, mode=name) for job in jobs for name in modes)
     done: dict[Job, Outcome] = {}
     with closing(FrameCounts(on_frames)) as counts:
-        for outcome in _outcomes(jobs, mode, folder, workers, counts):
+        for outcome in _outcomes(jobs, folder, workers, counts):
             done[outcome.job] = outcome
             counts.finish(outcome.job)
             if tick is not None:
@@ -98,13 +110,13 @@ def score_dataset(
 
 
 def _outcomes(
-    jobs: tuple[Job, ...], mode: str, folder: Path, workers: Workers, counts: FrameCounts | None = None
+    jobs: tuple[Job, ...], folder: Path, workers: Workers, counts: FrameCounts | None = None
 ) -> Iterator[Outcome]:
     counts = counts or FrameCounts(None)
     todo: dict[Job, _Content] = {}
     for job in jobs:
         try:
-            content = _Content.of(job, mode)
+            content = _Content.of(job)
         except VideoReadError as error:
             yield Outcome(job, None, str(error))
             continue
@@ -114,11 +126,11 @@ def _outcomes(
         else:
             yield Outcome(job, earlier, reused=True)
     crashed: list[Job] = []
-    for outcome in _pool(list(todo), mode, workers, crashed, counts):
+    for outcome in _pool(list(todo), workers, crashed, counts):
         yield _stored(outcome, folder, todo[outcome.job])
     for job in list(crashed):  # one of these killed its process, and with it the pool: retry each alone
         crashed_alone: list[Job] = []
-        for outcome in _pool([job], mode, workers, crashed_alone, counts):
+        for outcome in _pool([job], workers, crashed_alone, counts):
             yield _stored(outcome, folder, todo[outcome.job])
         if crashed_alone:
             yield Outcome(job, None, "the scoring process was killed (decoder crash or out of memory)")
@@ -134,9 +146,9 @@ class _Content:
     """State of the files when they were hashed."""
 
     @classmethod
-    def of(cls, job: Job, mode: str) -> _Content:
+    def of(cls, job: Job) -> _Content:
         stamps = _stamps(job)  # before the files are read, so that a later change is detected
-        return cls(state.fingerprint(job, mode), stamps)
+        return cls(state.fingerprint(job, job.mode), stamps)
 
 
 def _stamps(job: Job) -> tuple[tuple[int, ...], ...]:
@@ -152,7 +164,7 @@ def _stored(outcome: Outcome, folder: Path, content: _Content) -> Outcome:
     return outcome
 
 
-def _pool(jobs: list[Job], mode: str, workers: Workers, crashed: list[Job], counts: FrameCounts) -> Iterator[Outcome]:
+def _pool(jobs: list[Job], workers: Workers, crashed: list[Job], counts: FrameCounts) -> Iterator[Outcome]:
     if not jobs:
         return
     tasks = _by_input(jobs)
@@ -166,7 +178,8 @@ def _pool(jobs: list[Job], mode: str, workers: Workers, crashed: list[Job], coun
         futures = {}
         for task, paths, count in zip(tasks, outs, threads, strict=True):
             files = [counts.file(job) if isinstance(workers, LocalWorkers) else None for job in task]
-            futures[_submit(pool, _judge, paths, os.path.abspath(task[0].ref), mode, count, files)] = task
+            modes = [job.mode for job in task]
+            futures[_submit(pool, _judge, paths, os.path.abspath(task[0].ref), modes, count, files)] = task
         for future in _as_completed(futures, counts.show):
             task, error = futures[future], future.exception()
             if isinstance(error, BrokenExecutor):
@@ -203,17 +216,19 @@ def _as_completed(futures: Iterable[Future[Any]], on_poll: Callable[[], None]) -
         on_poll()
 
 
-def _judge(outs: list[str], ref: str, mode: str, threads: int, progress_files: list[Path | None]) -> list[Result]:
-    """Judge the outputs of one input, in a worker."""
+def _judge(
+    outs: list[str], ref: str, modes: list[str], threads: int, progress_files: list[Path | None]
+) -> list[Result]:
+    """Judge the outputs of one input, in a worker. The lists have an entry per job."""
     from metrics.judging import Session
     from metrics.parallel import prepare_process
 
     prepare_process()
     results: list[Result] = []
-    with closing(Session(Path(ref), mode, len(outs), threads)) as session:
-        for out, file in zip(outs, progress_files, strict=True):
+    with closing(Session(Path(ref), sorted(set(modes)), len(set(outs)), threads)) as session:
+        for out, mode, file in zip(outs, modes, progress_files, strict=True):
             try:
-                results.append((session.judge(Path(out), reporter(file)).as_dict(), ""))
+                results.append((session.judge(Path(out), reporter(file), mode).as_dict(), ""))
             except Exception as error:  # noqa: BLE001  # reported, and the other outputs are still scored
                 results.append((None, _reason(error)))
     return results

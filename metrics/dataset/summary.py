@@ -3,16 +3,17 @@
 from __future__ import annotations
 
 import itertools
-from collections.abc import Sequence
+from collections import Counter
+from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from statistics import fmean
 from typing import Any
 
 from metrics.dataset.run import Outcome
 from metrics.dataset.statistics import MIN_CLIPS, Mean, bootstrap, duel
-from metrics.model import Better
-from metrics.names import HEADLINE, label, unit_label
-from metrics.tables import ARROWS, Table, number
+from metrics.model import VERSION, Better
+from metrics.names import HEADLINE, definitions, label, unit_label
+from metrics.tables import ARROWS, NO_VALUE, Cell, Table, best_cells, number
 
 ADDED_SCORES = ("worst_jerk",)  # the last columns of every CSV, so that scripts find the released ones where they were
 TABLE_SCORES = {
@@ -30,6 +31,7 @@ MEANS_NOTES = (
     "Mean over clips [95 % BCa bootstrap interval]. The row (input) is for the unstabilised clips.",
     f"A mean has no interval if there are fewer than {MIN_CLIPS} clips or all have the same value.",
 )
+SUMMARY_NOTE = "Mean over clips, in all and per category. The row (input) is for the unstabilised clips."
 ARROWS_NOTE = "↑ means that higher is better, ↓ that lower is better. A distortion of 1 means none."
 SHORT_LABELS = {"visible": "cropping", "cropping": "cropping", "shake": "shake", "worst_jerk": "jerk"}
 WINS_NOTE = "Percentage of clips on which the first method is better than the second. Ties count half."
@@ -63,9 +65,74 @@ def labelled_tables(tables: dict[str, Table], outcomes: Sequence[Outcome], mode:
         headings = {name: label(name, mode) if kind == "wins" else _heading(outcomes, name, mode) for name in names}
         header = tuple(headings.get(table.header[column], table.header[column]) for column in columns)
         rows = tuple(tuple(row[column] for column in columns) for row in table.rows)
-        notes = table.notes if kind == "wins" else (*table.notes, ARROWS_NOTE)
-        labelled[kind] = replace(table, header=header, rows=rows, notes=notes)
+        shown = replace(table, header=header, rows=rows, caption=definitions(mode), label=f"tab:{mode}-{kind}")
+        if kind != "wins":
+            rivals = _rivals([row[1 : table.keys] for row in rows], [row[0] for row in rows])
+            best = _best_in_columns(rows, rivals, first, [_first(outcomes, name, "better") for name in names])
+            shown = replace(shown, notes=(*table.notes, ARROWS_NOTE, *_dash_notes(outcomes, names, mode)), best=best)
+        labelled[kind] = shown
     return labelled
+
+
+def _rivals(groups: Sequence[object], methods: Sequence[str]) -> list[list[int]]:
+    """Return the numbers of the rows that compete, given each row's group and method. The input does not compete."""
+    rivals: dict[object, list[int]] = {}
+    for row, (group, method) in enumerate(zip(groups, methods, strict=True)):
+        if method != INPUT_ROW:
+            rivals.setdefault(group, []).append(row)
+    return list(rivals.values())
+
+
+def _best_in_columns(
+    rows: Sequence[Sequence[str]], rivals: Iterable[list[int]], first: int, directions: Sequence[str]
+) -> frozenset[Cell]:
+    """Return the best cells among rival rows, in the columns from `first` on, which have these directions."""
+    groups = itertools.product(rivals, enumerate(directions, first))
+    return best_cells(rows, ((better, [(row, column) for row in group]) for group, (column, better) in groups))
+
+
+def _reasons(outcome: Outcome, names: Sequence[str], mode: str) -> list[str]:
+    """Say which of these scores a measured clip lacks, with a sentence for each reason."""
+    lacking: dict[str, list[str]] = {}
+    for name in names:
+        if reason := outcome.reason(name):
+            lacking.setdefault(reason, []).append(label(name, mode))
+    return [f"{', '.join(labels)}: {reason}" for reason, labels in lacking.items()]
+
+
+def _dash_notes(outcomes: Sequence[Outcome], names: Sequence[str], mode: str) -> list[str]:
+    """Explain the values that are dashes, or that a mean leaves out."""
+    counts: dict[str, Counter[str]] = {}
+    for o in outcomes:
+        for reason in _reasons(o, names, mode):
+            counts.setdefault(reason, Counter())[o.job.method] += 1
+    clips = Counter(o.job.method for o in outcomes)
+    return [
+        f"No value ({NO_VALUE}) for {reason}. Clips: {', '.join(f'{m} {n}/{clips[m]}' for m, n in methods.items())}."
+        for reason, methods in counts.items()
+    ]
+
+
+def _caption(outcomes: Sequence[Outcome], mode: str) -> str:
+    """Return the definitions, with a warning if the means of two methods are over different clips."""
+    methods = len({o.job.method for o in outcomes})
+    values = itertools.product(outcomes, headline_scores(mode))
+    counts = Counter((o.job.category, o.job.clip, name) for o, name in values if o.value(name) is not None)
+    is_uneven = any(count < methods for count in counts.values())
+    return definitions(mode) + " The methods' means are not all over the same clips." * is_uneven
+
+
+def with_reasons(clips: Table, outcomes: Sequence[Outcome], mode: str) -> Table:
+    """Return the `clip_table` with a last column that says why values are missing."""
+    reasons = ("; ".join(_reasons(o, TABLE_SCORES[mode], mode)) for o in outcomes)
+    rows = tuple((*row, reason) for row, reason in zip(clips.rows, reasons, strict=True))
+    return replace(clips, header=(*clips.header, "not_measured"), rows=rows)
+
+
+def csv_table(table: Table, mode: str) -> Table:
+    """Return a table that names its definitions in every row, after the released columns: CSV has no caption."""
+    rows = tuple((*row, mode, VERSION) for row in table.rows)
+    return replace(table, header=(*table.header, "mode", "metrics_version"), rows=rows)
 
 
 def _heading(outcomes: Sequence[Outcome], name: str, mode: str) -> str:
@@ -76,7 +143,7 @@ def _heading(outcomes: Sequence[Outcome], name: str, mode: str) -> str:
 def paper_table(outcomes: Sequence[Outcome], mode: str) -> Table:
     """Return the table that papers print: a row per headline score and method, and a column per category."""
     categories = sorted({o.job.category for o in outcomes} - {""})
-    rows = []
+    rows, names = [], []
     for name, (method, which, members) in itertools.product(headline_scores(mode), _method_groups(outcomes)):
         values = [(o.job.category, value) for o in members if (value := _value(o, name, which)) is not None]
         if not values and which == "input":
@@ -84,8 +151,16 @@ def paper_table(outcomes: Sequence[Outcome], mode: str) -> Table:
         columns = [[v for _, v in values], *([v for c, v in values if c == category] for category in categories)]
         means = (number(fmean(column) if column else None, _unit(outcomes, name)) for column in columns)
         rows.append((_heading(outcomes, name, mode), method, f"{len(values)}/{len(members)}", *means))
-    notes = "Mean over clips, in all and per category. The row (input) is for the unstabilised clips.", ARROWS_NOTE
-    return Table(f"Summary · {mode}", ("metric", "method", "clips", "all", *categories), tuple(rows), notes, keys=2)
+        names.append(name)
+    header = ("metric", "method", "clips", "all", *categories)
+    contests = (
+        (_first(outcomes, names[group[0]], "better"), [(row, column) for row in group])
+        for group in _rivals(names, [row[1] for row in rows])
+        for column in range(header.index("all"), len(header))
+    )
+    notes = (SUMMARY_NOTE, ARROWS_NOTE, *_dash_notes(outcomes, headline_scores(mode), mode))
+    table = Table(f"Summary · {mode}", header, tuple(rows), notes, keys=2, label=f"tab:{mode}-summary")
+    return replace(table, caption=_caption(outcomes, mode), best=best_cells(rows, contests))
 
 
 def _method_groups(outcomes: Sequence[Outcome]) -> list[tuple[str, str, list[Outcome]]]:
@@ -110,8 +185,10 @@ def terminal_table(outcomes: Sequence[Outcome], mode: str) -> Table:
     counts = (f"{method} {sum(1 for o in members if o.judgement)}/{len(members)}" for method, _, members in groups[:-1])
     lower = ["Residual shake and worst jerk are in % of the long side; lower is better."] if mode == "robust" else []
     higher = f"{'Otherwise, higher' if lower else 'Higher'} is better: a distortion of 1 means no distortion."
-    notes = ("", *lower, higher, f"Clips scored: {', '.join(counts)}.")
-    return Table(f"Mean over clips · {mode}", header, tuple(rows), notes, keys=2)
+    notes = (*lower, higher, f"Clips scored: {', '.join(counts)}.", *_dash_notes(outcomes, names, mode))
+    rivals = _rivals([row // len(groups) for row in range(len(rows))], [row[1] for row in rows])
+    best = _best_in_columns(rows, rivals, 2, [_first(outcomes, name, "better") for name in names])
+    return Table(f"Mean over clips · {mode}", header, tuple(rows), notes, 2, _caption(outcomes, mode), best=best)
 
 
 def informative_tables(tables: dict[str, Table]) -> tuple[Table, ...]:
@@ -213,6 +290,7 @@ def as_dict(outcomes: Sequence[Outcome], mode: str) -> dict[str, Any]:
     methods = sorted({o.job.method for o in outcomes})
     return {
         "mode": mode,
+        "metrics_version": VERSION,
         "outcomes": [
             {
                 "method": o.job.method,

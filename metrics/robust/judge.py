@@ -17,13 +17,12 @@ from metrics.robust.jerk import added_jerks, jerks, worst
 from metrics.robust.measure import Measured, Overlap, Overlays, Track, measure
 from metrics.robust.sweeps import split_at, sweeps
 from metrics.robust.wobble import wobble_map
+from metrics.swap import swap_notes
 from metrics.video import FramePairs, VideoInfo
 
 REPORT_LONG_SIDE_PX = 1920.0  # lengths are reported in px of a frame of this long side, whatever the video size
 LONG_SIDE_PERCENT = "% of the long side"
 SUBJECT_NOTE = "a foreground subject was measured separately; stability, shake and jerk refer to the background"
-SWAPPED_NOTE = "the output shows more than the input and shakes more: the videos may be swapped (--ref takes the input)"
-SWAPPED_VISIBLE, SWAPPED_EMPTY = 0.98, 0.05  # fractions of the input's and of the output's area
 EDGE_HIT_MARGIN = -0.002  # share of the side; margins above it may be measurement error
 
 
@@ -127,7 +126,7 @@ SUBJECT_SCORES = ("shake", "vibration", "acceleration")  # of those above
 
 
 def _motion_scores(out_motion: Motion | None, ref_motion: Motion | None, track: Track) -> list[Score]:
-    reason = "" if out_motion else "the motion could not be tracked for one continuous second"
+    reason = "" if out_motion else _too_short(track) or "the motion could not be tracked for one continuous second"
     return [
         Score(
             name,
@@ -141,6 +140,12 @@ def _motion_scores(out_motion: Motion | None, ref_motion: Motion | None, track: 
         )
         for name, unit, better, score in MOTION_SCORES
     ]
+
+
+def _too_short(track: Track) -> str:
+    """Return the reason for a missing score if the video is too short for a spectrum, or else nothing."""
+    is_short = not track.t_s or track.t_s[-1] - track.t_s[0] < path.MIN_WINDOW_S - 1e-6
+    return f"the video is too short: its first and last frames must be {path.MIN_WINDOW_S:g} s apart" * is_short
 
 
 def _jerk_scores(measured: Measured, out: VideoInfo, ref: VideoInfo | None) -> list[Score]:
@@ -219,7 +224,8 @@ def _rms(values: Series) -> float | None:
 def _wobble_score(out_value: Series, ref_value: Series, track: Track) -> Score:
     value, before = _rms(out_value * REPORT_LONG_SIDE_PX), _rms(ref_value * REPORT_LONG_SIDE_PX)
     unmeasured = int(np.isnan(out_value).sum())
-    note = f"{unmeasured} of {out_value.size} grid cells had too few tracks" if unmeasured else ""
+    sparse = f"{unmeasured} of {out_value.size} grid cells had too few tracks" if unmeasured else ""
+    note = _too_short(track) or sparse
     return Score("wobble", value, "px at 1920", "lower", before, track.failures, len(track.step), note)
 
 
@@ -268,11 +274,13 @@ def _overlap_score(overlap: Overlap, name: str, better: Better, value: float | N
 
 
 def _swap_notes(scores: list[Score]) -> tuple[str, ...]:
-    """Warn if the output contains its whole input, extends beyond it and shakes more."""
-    values = {score.name: score.value or 0 for score in scores}
-    shake_in = next(score.input for score in scores if score.name == "shake")
-    is_wider = values.get("visible", 0) > SWAPPED_VISIBLE and values.get("empty", 0) > SWAPPED_EMPTY
-    return (SWAPPED_NOTE,) if is_wider and shake_in is not None and values["shake"] > shake_in else ()
+    by_name = {score.name: score for score in scores}
+    if "visible" not in by_name:
+        return ()
+    # Both are the area that the videos share: as a fraction of the input, and of the output.
+    of_input, of_output = by_name["visible"].value or 0, 1 - (by_name["empty"].value or 0)
+    shake = by_name["shake" if by_name["shake"].value is not None else "worst_jerk"]  # a short clip has only jerk
+    return swap_notes(of_input / of_output if of_output else None, shake.value, shake.input)
 
 
 def _notes(measured: Measured, out_motion: Motion | None, out: VideoInfo) -> tuple[str, ...]:

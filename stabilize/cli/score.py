@@ -14,7 +14,7 @@ def score(
     dataset: Dataset,
     results: Results = None,
     *,
-    mode: Mode = "robust",
+    mode: Mode = None,
     to: ScoresFolder = Path("scores"),
     jobs: Processes = 0,
     scheduler: Scheduler = None,
@@ -32,6 +32,6 @@ def score(
     from stabilize.batches.workers import cluster_executor
     from stabilize.runtime.parallel import usable_cores
 
-    count = jobs or usable_cores()
+    count, modes = jobs or usable_cores(), mode or ()
     workers = processes(count) if scheduler is None else lambda _: cluster_executor(scheduler, count)
-    scoring.score(dataset, mode, to, workers, as_json=as_json, overwrite=overwrite, quiet=quiet, results=results or ())
+    scoring.score(dataset, modes, to, workers, as_json=as_json, overwrite=overwrite, quiet=quiet, results=results or ())

@@ -74,6 +74,8 @@ USAGE, INPUT, OUTPUT = 2, 3, 4
         (["http://example.com/a.mp4"], "only local files are read", INPUT),
         (["{clip}", "--mode", "best"], "choose from", USAGE),
         (["{clip}", "--mode", "dvs"], "--ref", USAGE),
+        (["{clip}", "--mode", "robust,best", "--ref", "{clip}"], "choose from", USAGE),
+        (["{clip}", "--mode", "robust,dvs", "--ref", "{clip}", "--csv", "frames.csv"], "one mode", USAGE),
         (["{clip}", "--mode", "dvs", "--ref", "{clip}", "--report", "r.html"], "robust", USAGE),
         (["{clip}", "--csv", "x.out", "--report", "./x.out"], "different files", USAGE),
         (["{clip}", "--csv", "{clip}.none/x.csv", "-q"], "folder does not exist", OUTPUT),

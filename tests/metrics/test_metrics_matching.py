@@ -19,7 +19,7 @@ from metrics.robust.jerk import added_jerks, jerks
 from metrics.scene import Bars, find_bars, find_overlays
 from metrics.takes import Change, are_unrelated
 from metrics.verdict import verdict
-from metrics.video import probe
+from metrics.video import probe, read_gray
 from tests.metrics import scenes
 
 W, H, FPS = 160, 120, 10
@@ -97,6 +97,22 @@ def test_the_matching_part_of_a_trimmed_output_is_compared(before, tmp_path):
     assert found["visible"].value == pytest.approx(1, abs=0.002)
     assert "part.mkv shows 0.70 to 1.40 s of shaky_pan.mkv" in found.notes[0]
     assert timing(before, part).offset_s == pytest.approx(-0.7)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("mode", ["robust", "difrint"])
+@pytest.mark.parametrize("is_truncated", [True, False], ids=["header too long", "short"])
+def test_an_output_is_measured_only_as_far_as_its_input_goes(is_truncated, mode, before, tmp_path):
+    ref = tmp_path / "in.mkv"
+    ref.write_bytes(before.read_bytes()[: before.stat().st_size * 2 // 3])
+    count = sum(1 for _ in read_gray(ref))
+    if not is_truncated:
+        scenes.write(ref, BEFORE[:count], FPS)
+    frames = AFTER[:count] + BEFORE[count:]  # it shakes only where the input has ended
+    found = judge(scenes.write(tmp_path / "out.mkv", frames, FPS), ref, mode)
+    expected = judge(scenes.write(tmp_path / "part.mkv", frames[:count], FPS), ref, mode)
+    assert 10 < count < 18 and found.scores == expected.scores
+    assert any(f"0.00 s to {(count - 1) / FPS:.2f} s" in note for note in found.notes)
 
 
 @pytest.mark.slow

@@ -9,7 +9,7 @@ import tempfile
 import tracemalloc
 from collections import Counter
 from contextlib import closing
-from itertools import pairwise
+from itertools import pairwise, product
 from pathlib import Path
 
 import cv2
@@ -75,12 +75,23 @@ def test_shared_work_and_threads_change_no_result_and_decode_each_video_once(mod
 
 
 @pytest.mark.slow
-def test_features_are_computed_once_across_methods(videos, monkeypatch):
+@pytest.mark.parametrize("long_side, decodes", [(640, 1), (100, 2)], ids=["one size", "two sizes"])
+def test_modes_share_their_frames_and_change_no_result(long_side, decodes, videos, decoded, monkeypatch):
+    monkeypatch.setattr(footage, "WORK_LONG_SIDE_PX", long_side)
+    modes = ("dvs", "robust", "difrint", "nndvs")
+    with closing(Session(videos["input"], modes)) as session:
+        together = [everything(session.judge(videos["steady"], mode=mode)) for mode in modes]
+    assert decoded == {"input": decodes, "steady": decodes}
+    assert together == [everything(judge(videos["steady"], videos["input"], mode)) for mode in modes]
+
+
+@pytest.mark.slow
+def test_features_are_computed_once_across_methods_and_modes(videos, monkeypatch):
     calls = []
     monkeypatch.setattr(alignment, "detect", lambda gray: calls.append(1) or sift.detect(gray))
-    with closing(Session(videos["input"], "difrint", outputs=2)) as session:
-        for name in ("steady", "half"):
-            session.judge(videos[name])
+    with closing(Session(videos["input"], ("difrint", "difrint-v0"), outputs=2)) as session:
+        for name, mode in product(("steady", "half"), session.modes):
+            session.judge(videos[name], mode=mode)
     assert len(calls) == 3 * FRAMES
 
 

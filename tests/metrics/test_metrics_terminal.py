@@ -55,10 +55,10 @@ def test_the_summary_of_nus_is_one_table_of_80_columns(
     monkeypatch.setenv("COLUMNS", "80")
     print_table(terminal_table(found, "robust"))
     lines = capsys.readouterr().out.splitlines()
-    assert max(map(cell_len, lines)) <= 80 and len(lines) <= 30
+    assert max(map(cell_len, lines)) <= 80 and len(lines) <= 33
     rows = [line.split() for line in lines]
     assert rows[1] == ["category", "method", "stability", "distortion", "cropping", "shake", "jerk"]
-    assert rows[3:5] == [["Crowd", "method0", *["0.6250"] * 5], ["method1", *["0.5000"] * 5]]
+    assert rows[3:5] == [["Crowd", "method0", *["*0.6250"] * 5], ["method1", *["0.5000"] * 5]]
     assert rows[5] == ["(input)", *["12.2500"] * 5]
     assert [row[0] for row in rows[3:24:3]] == [*categories, "all"]
     assert "Clips scored: method0 17/18, method1 18/18." in lines
@@ -68,9 +68,9 @@ def test_released_csv_columns_keep_their_positions() -> None:
     texts = result_texts(outcomes(), "robust")
     for kind in ("clips", "categories", "methods", "wins"):
         released = Path(__file__).parents[1] / f"released/0b6750e/batch/scores/robust_{kind}.csv"
-        assert texts[released.name].startswith(released.read_text().splitlines()[0] + ",worst_jerk\n")
-    assert texts["robust_clips.csv"].splitlines()[1].endswith(",3/240,0.2500")
-    assert "| 0.2500 | 3/240 |\n" in texts["robust.md"]
+        assert texts[released.name].startswith(released.read_text().splitlines()[0] + ",worst_jerk,")
+    assert ",3/240,0.2500," in texts["robust_clips.csv"].splitlines()[1]
+    assert "| **0.2500** | 3/240 |\n" in texts["robust.md"]
 
 
 def test_a_single_category_is_not_repeated() -> None:

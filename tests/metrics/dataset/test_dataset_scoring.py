@@ -117,7 +117,7 @@ def test_a_broken_clip_does_not_stop_the_run_and_finished_ones_are_reused(
         return []
 
     monkeypatch.setattr(run, "_pool", never)
-    again = list(run._outcomes(find_jobs(dataset), "robust", tmp_path / "finished", run.processes(1)))
+    again = list(run._outcomes(find_jobs(dataset), tmp_path / "finished", run.processes(1)))
     assert sorted(o.reused for o in again) == [True, True, True]
 
 

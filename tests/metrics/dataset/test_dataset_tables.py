@@ -1,0 +1,76 @@
+"""The tables of `score` name their definitions, mark the best values and explain their dashes."""
+
+import csv
+import re
+from pathlib import Path
+
+import pytest
+
+from metrics.dataset.layout import Job
+from metrics.dataset.results import result_texts
+from metrics.dataset.run import Outcome
+from metrics.dataset.summary import terminal_table
+from metrics.judging import MODES, judge
+from metrics.model import VERSION
+
+
+def outcome(method, category, stability, shake):
+    scores = {
+        "stability": {"value": stability, "input": 0.99, "unit": "share", "better": "higher"},
+        "shake": {"value": shake, "input": 0.01, "unit": "%", "better": "lower"},
+    }
+    scores = {name: score | {"failures": 0, "total": 9} for name, score in scores.items()}
+    return Outcome(Job(method, category, "0", Path("i"), Path("o")), {"scores": scores})
+
+
+OUTCOMES = [
+    outcome("a", "run", 0.90001, 2.0),
+    outcome("a", "walk", 0.5, 0.1),
+    outcome("b", "run", 0.90004, 1.0),  # a tie as printed
+    outcome("b", "walk", 0.7, 0.3),
+]
+
+
+@pytest.mark.parametrize("suffix, bold", [("md", r"\*\*(.+?)\*\*"), ("tex", r"\\textbf\{(.+?)\}")])
+def test_the_best_method_is_bold_in_each_direction_and_the_input_never(suffix, bold):
+    texts = result_texts(OUTCOMES, "robust")
+    assert re.findall(bold, texts[f"robust_summary.{suffix}"]) == [
+        *("0.9000", "0.8000", "0.9000", "0.7000"),  # stability: a in run; b in all, run and walk
+        *("0.10", "0.65", "1.00"),  # shake: a in walk; b in all and run
+    ]
+    per_clip = ["0.9000", "0.10", "0.9000", "1.00", "0.7000"]
+    assert re.findall(bold, texts[f"robust.{suffix}"]) == [*per_clip, *per_clip, "0.8000", "0.65"]
+    assert not any("*" in text for name, text in texts.items() if name.endswith(".csv"))
+
+
+def test_the_terminal_marks_the_best_of_each_category_but_not_a_lone_method():
+    table = terminal_table(OUTCOMES, "robust")
+    marked = [table.rows[row][column] for row, column in sorted(table.best)]
+    assert marked == ["0.9000", "0.9000", "1.00", "0.10", "0.7000", "0.8000", "0.65"]
+    assert not terminal_table(OUTCOMES[:2], "robust").best
+
+
+def test_the_caption_warns_of_means_over_different_clips():
+    failed = [*OUTCOMES[:3], Outcome(OUTCOMES[3].job, None, "broken")]
+    assert "same clips" in terminal_table(failed, "robust").caption
+    assert "same clips" not in terminal_table(OUTCOMES, "robust").caption
+
+
+@pytest.mark.parametrize("mode", MODES)
+def test_every_table_names_its_mode_and_version_and_has_its_own_label(mode):
+    texts, named = result_texts(OUTCOMES, mode), f"mode {mode}, stabilize metrics version {VERSION}"
+    latex = texts[f"{mode}.tex"] + texts[f"{mode}_summary.tex"]
+    captions = dict(re.findall(r"\\caption\{(.*)\}\n\\label\{(.*)\}", latex))
+    assert len(set(captions.values())) == latex.count(r"\begin{table}") == 5
+    shown = *captions, texts[f"{mode}.md"], texts[f"{mode}_summary.md"], terminal_table(OUTCOMES, mode).caption
+    assert all(named in text for text in shown)
+    for text in (text for name, text in texts.items() if name.endswith(".csv")):
+        assert {(row["mode"], row["metrics_version"]) for row in csv.DictReader(text.splitlines())} == {(mode, VERSION)}
+
+
+@pytest.mark.parametrize("mode, reason", [("robust", "too short"), ("nndvs", "too few frames")])
+def test_the_dashes_of_a_short_clip_have_a_reason(mode, reason, walk_before):
+    found = [Outcome(OUTCOMES[0].job, judge(walk_before, walk_before, mode).as_dict())]
+    texts = result_texts(found, mode)
+    assert reason in " ".join(terminal_table(found, mode).notes)
+    assert all(reason in texts[f"{mode}{name}"] for name in ("_summary.md", "_summary.tex", ".md", "_clips.csv"))
