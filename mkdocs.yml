@@ -3,10 +3,12 @@ site_name: stabilize
 site_description: Video stabilisation from optical flow and gyroscope logs, with quality metrics
 docs_dir: docs
 strict: true
+use_directory_urls: false  # links name files, so that the site also works when it is opened from disk
+extra_css: [site.css]
 theme:
   name: material
   font: false
-  features: [navigation.sections, navigation.footer, content.code.copy, search.suggest]
+  features: [navigation.sections, toc.integrate, navigation.footer, content.code.copy, search.suggest]
   palette:
     - media: "(prefers-color-scheme: light)"
       scheme: default

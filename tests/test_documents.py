@@ -144,4 +144,7 @@ def test_the_site_is_built_without_a_dead_link(tmp_path: Path) -> None:
     words = [sys.executable, "-m", "mkdocs", "build", "--strict", "--quiet", "--site-dir", str(tmp_path / "site")]
     done = subprocess.run(words, capture_output=True, text=True, check=False, cwd=ROOT)
     assert done.returncode == 0, done.stderr
-    assert "https://fonts" not in (tmp_path / "site" / "index.html").read_text()
+    home = (tmp_path / "site" / "index.html").read_text()
+    assert "https://fonts" not in home
+    links = set(re.findall(r'href="([^":#]+)["#]', home))  # the navigation reaches every page
+    assert len(links) > 30 and [link for link in links if not (tmp_path / "site" / link).is_file()] == []
