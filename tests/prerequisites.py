@@ -37,7 +37,7 @@ OPTIONAL = (
     Prerequisite("not applicable", r"^not applicable: ", "nothing to install"),
 )
 REQUIRED = (
-    Prerequisite("test data", r"\bshared[/\\]data\b", "put the recordings in ../shared/data (not public)"),
+    Prerequisite("test data", r"\bshared[/\\]data\b", "put the recordings in ../shared/data (tests/recordings.toml)"),
     Prerequisite("PyTorch, ONNX", r"could not import '(torch|onnx|safetensors|stabilize\.nets)", "make install-nets"),
     Prerequisite("person segmentation weights", r"weights `people`", "make test-weights"),
     Prerequisite("FFmpeg", r"\bff(mpeg|probe)\b|vid\.stab", "apt-get install ffmpeg"),

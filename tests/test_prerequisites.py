@@ -57,7 +57,7 @@ def test_elsewhere_each_prerequisite_gets_one_line(run_suite, monkeypatch):
         "Chromium (2 tests): apt-get install chromium",
         "PyTorch, ONNX (1 whole file): make install-nets",
         "development environment (1 whole file): make install",
-        "test data (1 test): put the recordings in ../shared/data (not public)",
+        "test data (1 test): put the recordings in ../shared/data (tests/recordings.toml)",
         "flaky (1 test): add this reason to tests/prerequisites.py",
         "a GPU (1 test): use a machine with CUDA",
     } <= set(result.outlines)
