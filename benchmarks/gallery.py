@@ -26,7 +26,7 @@ from .arguments import make_parser
 
 ROOT = Path(__file__).parents[1]
 CLIPS, IMAGES, PAGE = ROOT / "samples" / "clips", ROOT / "docs" / "images", ROOT / "docs" / "gallery.md"
-SECONDS, QUALITY, GAP_PX = 4.0, 45, 8  # of an animation
+SECONDS, QUALITY, GAP_PX = 4.0, 50, 8  # of an animation
 
 
 @dataclass(frozen=True, slots=True)
@@ -114,7 +114,7 @@ def animation(before: Path, after: Path, entry: Entry) -> bytes:
         file = Path(folder, "animation.webp")
         with av.open(str(file), "w", options={"loop": "0"}) as out:
             options = {"quality": str(QUALITY), "preset": "picture"}
-            stream = out.add_stream("libwebp_anim", rate=entry.rate, options=options)
+            stream = out.add_stream("libwebp", rate=entry.rate, options=options)  # libwebp_anim leaves stale blocks
             (stream.height, stream.width), stream.pix_fmt = images[0].shape[:2], "yuv420p"
             for image in images:
                 out.mux(stream.encode(av.VideoFrame.from_ndarray(image, format="rgb24")))

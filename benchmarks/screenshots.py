@@ -18,7 +18,7 @@ from tests.metrics.chromium import Chromium
 from .arguments import make_parser
 
 ROOT = Path(__file__).parents[1]
-CLIP, IMAGES = ROOT / "samples" / "clips" / "walk.mp4", ROOT / "docs" / "images"
+CLIP, IMAGES = ROOT / "samples" / "demo.mp4", ROOT / "docs" / "images"
 STABILIZE = (sys.executable, "-m", "stabilize")
 FRAME, QUALITY = 102, 75
 
@@ -50,7 +50,7 @@ def report_page(browser: Chromium, clip: Path) -> bytes:
     subprocess.run([*STABILIZE, "run", clip.name, "-q"], check=True, cwd=clip.parent)
     scoring = ["metrics", f"{clip.stem}_stabilized.mp4", "--ref", clip.name, "--report", "report.html", "-q"]
     subprocess.run([*STABILIZE, *scoring], check=True, cwd=clip.parent, stdout=subprocess.DEVNULL)
-    browser.open(clip.with_name("report.html"), 1120, 1106, "dark")
+    browser.open(clip.with_name("report.html"), 1120, 1074, "dark")
     browser.wait("[...document.querySelectorAll('video')].every((video) => video.readyState >= 2)")
     return capture(browser)
 
@@ -59,8 +59,7 @@ def main(words: Sequence[str] | None = None) -> int:
     make_parser("screenshots", __doc__).parse_args(words)
     with TemporaryDirectory() as folder, closing(Chromium()) as browser:
         browser.call("Emulation.setScrollbarsHidden", hidden=True)
-        for file in (CLIP, CLIP.with_suffix(".csv")):
-            shutil.copy(file, folder)
+        shutil.copy(CLIP, folder)
         for name, page in (("tune", tune_page), ("report", report_page)):
             write_bytes(IMAGES / f"{name}.webp", page(browser, Path(folder, CLIP.name)), overwrite=True)
             print(IMAGES / f"{name}.webp")
