@@ -29,7 +29,7 @@ if TYPE_CHECKING:
     from stabilize.streaming.arrays import live, stabilize_frames, steady_frames
     from stabilize.video.chapters.joining import join
 
-__version__ = "0.3.0"
+__version__ = "0.4.0"
 __all__ = [
     "ActiveAreaWarning",
     "Config",
