@@ -32,6 +32,7 @@ PRELUDE = """forward() {{
     cat {printed}
 }}
 stabilize() {{ forward stabilize "$@"; }}
+python3() {{ [ "$1 $2" = "-m venv" ] || command python3 "$@"; }}
 pip() {{ :; }}
 pipx() {{ :; }}
 uv() {{ :; }}

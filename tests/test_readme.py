@@ -28,6 +28,7 @@ def clone(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     ignored = shutil.ignore_patterns(".*", "out", "build", "dist", "*.egg-info", "tests")
     shutil.copytree(ROOT, home, ignore=ignored)
     write_stand_ins(home / "samples" / "clips")
+    shutil.copy(home / "samples" / "clips" / "handheld.mp4", home / "samples" / "demo.mp4")
     (home / ".venv").mkdir()
     for entry in Path(sys.prefix).iterdir():
         if entry.name != ".installed":
