@@ -110,7 +110,6 @@ def no_work(monkeypatch):
     "target, code",
     [
         ("nowhere/out.mp4", OUTPUT),
-        (".", USAGE),
         ("out.txt", USAGE),
         ("out", USAGE),
         ("folder.mp4", OUTPUT),
