@@ -165,6 +165,8 @@ def _margin_rows(margin: tuple[int, int]) -> list[tuple[str, str]]:
 
 def _cropping(source: Report | Evidence) -> str:
     text = f"{source.crop_kept:.3f} of the frame area (minimum {source.least_crop_kept:.3f})"
+    if source.window_cropping_ratio is not None:
+        text += f", {source.window_cropping_ratio:.3f} of the largest window with this aspect ratio"
     return text if source.border == "crop" else f"{text}, counting the filled area"
 
 

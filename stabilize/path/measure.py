@@ -79,6 +79,11 @@ def cropping_ratio(path: SolvedPath) -> float:
 kept = cropping_ratio  # its name in earlier releases
 
 
+def window_cropping_ratio(path: SolvedPath) -> float | None:
+    """Return the cropping ratio relative to the largest window of the output's aspect ratio; None if not reframed."""
+    return float(np.mean(path.width_share**2)) if min(path.margin) < 0 else None
+
+
 def at_crop_limit(path: SolvedPath, max_crop: Float) -> NDArray[np.bool_]:
     """Return which frames (n,) are cropped as far as their limit (n,) allows; none if the border is filled."""
     return np.asarray((path.crop >= AT_LIMIT_SHARE * max_crop) & (path.border == "crop"))

@@ -25,6 +25,7 @@ from stabilize.path.measure import (
     shake_in_pairs,
     shake_of_steps,
     steadied_parts,
+    window_cropping_ratio,
 )
 from stabilize.path.prepare.subject import displacement
 from stabilize.path.residual import Residual
@@ -82,6 +83,8 @@ class Evidence:
     """Lowest and highest magnification by the crop; 1 is none."""
     smoothness_range_s: tuple[float, float] | None = None
     """Shortest and longest smoothing time that was chosen automatically; None if the time was fixed."""
+    window_cropping_ratio: float | None = None
+    """Cropping ratio relative to the largest window with the output's aspect ratio; None unless it is reframed."""
 
     def __post_init__(self) -> None:
         shares = (self.crop_kept, self.least_crop_kept, self.crop_breathing, self.crop_limit, self.at_crop_limit)
@@ -139,6 +142,7 @@ def evidence(  # noqa: PLR0917
         shake_unknown=unknown,
         shake_fraction=0.0 if unknown else pair_count(runs) / pairs,
         zoom_range=zoom_range(path),
+        window_cropping_ratio=window_cropping_ratio(path),
     )
 
 

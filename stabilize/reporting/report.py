@@ -98,6 +98,8 @@ class Report:
     """Each warning and note with its kind, severity, time ranges and remedy."""
     smoothness_range_s: tuple[float, float] | None = None
     """Shortest and longest smoothing time that was chosen automatically; None if the time was fixed."""
+    window_cropping_ratio: float | None = None
+    """Cropping ratio relative to the largest window with the output's aspect ratio; None unless it is reframed."""
 
     @property
     def cropping_ratio(self) -> float:

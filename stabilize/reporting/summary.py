@@ -45,7 +45,8 @@ def _kept(figures: Report | Evidence) -> str:
     """Describe the crop. With a filled border, only lens correction reduces the field of view."""
     if figures.border != "crop" and figures.crop_kept > NOTHING_CROPPED_MIN:
         return "no crop"
-    return f"cropping ratio {figures.crop_kept:.2f}"
+    text, of_window = f"cropping ratio {figures.crop_kept:.2f}", figures.window_cropping_ratio
+    return text if of_window is None else f"{text} ({of_window:.2f} of the largest window)"
 
 
 def _percent(share: float) -> str:

@@ -20,7 +20,7 @@ from stabilize.fields.rotation import BANDS, CameraRotation
 from stabilize.motion.fitting.mesh import mesh_shape
 from stabilize.notes.note import Note, NoteRecord, as_notes
 from stabilize.path.lens_correction import LensCorrection
-from stabilize.path.measure import SolvedPath
+from stabilize.path.measure import SolvedPath, window_cropping_ratio
 from stabilize.path.rotation.path import RotationPath
 from stabilize.path.similarity import SimilarityPath
 from stabilize.reporting.evidence import Evidence, zoom_range
@@ -148,7 +148,8 @@ def _read_shots(archive: Archive, frames: int) -> Shots:
 def _read_evidence(archive: Archive, path: SolvedPath) -> Evidence:
     notes = tuple(Note(**record) for record in msgspec.convert(archive.header["notes"], list[NoteRecord]))
     evidence = msgspec.convert(archive.header["evidence"], Evidence)
-    return replace(evidence, notes=notes, zoom_range=evidence.zoom_range or zoom_range(path))
+    zoom = evidence.zoom_range or zoom_range(path)
+    return replace(evidence, notes=notes, zoom_range=zoom, window_cropping_ratio=window_cropping_ratio(path))
 
 
 def _similarity_arrays(path: SimilarityPath) -> Arrays:
