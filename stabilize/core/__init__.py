@@ -200,6 +200,11 @@ class Motion:
     """(n-1,) 1 where the later frame repeats the earlier one, else 0. None in old files."""
     transition: Float32 | None = field(default=None, kw_only=True)
     """(n-1,) 1 for a cut that is the middle of a dissolve or a wipe, else 0. None in old files."""
+    focus: Float | None = field(default=None, kw_only=True)
+    """(n, 4) centre and half size of what a reframed window follows where there is no subject; NaN if nothing.
+
+    The solve stage searches the video for it when it is needed, so it is None after an analysis, and is not saved.
+    """
 
     def __post_init__(self) -> None:
         frames = len(self.timeline)
@@ -220,6 +225,7 @@ class Motion:
             if getattr(self, name) is not None and len(getattr(self, name)) != pairs:
                 # A program that predates this field has cut the other arrays with `dataclasses.replace`.
                 object.__setattr__(self, name, None)
+        require(self.focus is None or self.focus.shape == (frames, 4), f"focus must be ({frames}, 4)")
         for name in PAIR_FRACTIONS:
             if (values := getattr(self, name)) is not None:
                 check_array(values, name, np.float32, (pairs,))
@@ -300,6 +306,8 @@ class CameraPath:
     unknown, and None if it is unknown throughout."""
     subject: Subject | None = None
     """The foreground subject in the rectified frames, if there is one."""
+    focus: Float | None = field(default=None, kw_only=True)
+    """As in `Motion`. It places a reframed window, and has no other influence on the path."""
 
     def __post_init__(self) -> None:
         frames = len(self.timeline)

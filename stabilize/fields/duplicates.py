@@ -47,6 +47,7 @@ def without_duplicates(motion: Motion, distinct: Index) -> Motion:
         matches=no_matches(),
         match_residual=None,
         subject=_subject(motion.subject, distinct),
+        focus=None if motion.focus is None else motion.focus[distinct],
         **arrays,
     )
 
@@ -62,6 +63,7 @@ def select_frames(camera: CameraPath, frames: Index, timeline: Timeline) -> Came
         shots=tuple(map(slice, starts, [*starts[1:], len(frames)])),
         level=None if camera.level is None else camera.level[frames],
         subject=_subject(camera.subject, frames),
+        focus=None if camera.focus is None else camera.focus[frames],
     )
 
 

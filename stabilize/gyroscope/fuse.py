@@ -73,7 +73,8 @@ def camera_path(
         for shot in motion.shots:
             spare_subject(wobble, step, motion.subject, shot, interval_s)
     level = None if rotation is None else rotation.level
-    return CameraPath(motion.timeline, motion.geometry, step, wobble, tuple(motion.shots), level, motion.subject)
+    shots = tuple(motion.shots)
+    return CameraPath(motion.timeline, motion.geometry, step, wobble, shots, level, motion.subject, focus=motion.focus)
 
 
 def _anchor(motion: Motion, rotation: RotationFields | None, config: FuseConfig, step: Float, wobble: Float16) -> None:

@@ -7,6 +7,8 @@ from collections.abc import Sequence
 from stabilize.notes.note import Note, TimeRanges, describe_ranges
 
 SELECT_SUBJECT = "select one with --subject X,Y@TIME"
+INSTALL_SEGMENTATION = "install person segmentation with `stabilize weights fetch people`"
+GIVE_VIDEO = "add --video IN to search the frames for a small subject"
 AT_LIMIT_FRAMES = 0.5  # fraction of the frames at the crop limit from which the summary suggests more room
 MAX_CROP_FACTOR, MAX_CROP_LEAST, MAX_CROP_MOST = 1.5, 0.1, 0.6  # of the next crop limit to try
 
@@ -112,14 +114,16 @@ def center_ignored() -> Note:
     return Note("ignored_setting", "warning", "--center has no effect: a hyperlapse always stabilises the background")
 
 
-def no_subject_to_center() -> Note:
+def no_subject_to_center(*remedies: str) -> Note:
     """`--center` found nothing to centre."""
-    return Note("no_subject", "warning", "--center has no effect, because no subject was found", SELECT_SUBJECT)
+    remedy = ", or ".join((SELECT_SUBJECT, *remedies))
+    return Note("no_subject", "warning", "--center has no effect, because no subject was found", remedy)
 
 
-def no_subject_to_frame() -> Note:
+def no_subject_to_frame(*remedies: str) -> Note:
     """A narrow output window found nothing to follow."""
-    return Note("no_subject", "warning", "no subject was found, so the crop stays near the centre", SELECT_SUBJECT)
+    remedy = ", or ".join((SELECT_SUBJECT, *remedies))
+    return Note("no_subject", "warning", "no subject was found, so the crop stays near the centre", remedy)
 
 
 def subject_off_centre(percent: float, option: str, *, suffices: bool) -> Note:

@@ -26,6 +26,7 @@ from stabilize.options.keywords import AnalyseOptions, GyroOptions, Options, Ren
 from stabilize.path.measure import SolvedPath
 from stabilize.pipeline.analysis import measure
 from stabilize.pipeline.clip import Analysis, Clip, Rendering
+from stabilize.pipeline.focus import with_focus
 from stabilize.pipeline.plan import plan_run
 from stabilize.pipeline.request import Request
 from stabilize.pipeline.sinks import check_files_of
@@ -97,8 +98,8 @@ def solve(
         config: Settings; None for the defaults. The section `path` controls the solver.
         progress: Called as `progress(stage, done, total)`, with counts of frames.
         gyro: Camera rotation from `gyro_rotation`; None to use visual motion alone.
-        video: The result of `stabilize.video.probe.probe` for the video. Only high quality and the solvers "stabnet"
-            and "xu2018" need it, because they read the frames.
+        video: The result of `stabilize.video.probe.probe` for the video. High quality and the solvers "stabnet" and
+            "xu2018" need it, because they read the frames. Reframing uses it to find a small subject.
         **options: Options of `stabilize solve`, such as `max_crop=0.1`. They override `config`; see `with_options`.
 
     Returns:
@@ -118,6 +119,7 @@ def solve(
         ```
     """
     config = with_options(config, **options)
+    motion = with_focus(motion, config, video, progress)
     return refined_path(*checked_path(motion, gyro, config, progress, video), config, progress, video)
 
 

@@ -34,6 +34,7 @@ from stabilize.path.solvers import (
     run_solver,
 )
 from stabilize.pipeline.analysis import motion_look_ahead
+from stabilize.pipeline.focus import focus_remedies, with_focus
 from stabilize.pipeline.online import window_camera
 from stabilize.pipeline.rules import check_quality, pinning_conflict, quality_conflict
 from stabilize.pipeline.tracking_notes import overlay_notes, untracked_warnings
@@ -66,6 +67,7 @@ def solve_with(
         backwards = motion_look_ahead(config) is None
         notes += (subject_ignored(),) if unused else lost_notes(motion, config.motion.subject_point, backwards)
     with timed(seconds, "solve"):
+        motion = with_focus(motion, config, video, progress)
         path, used = checked_path(motion, rotation, config, progress, video)
         path = refined_path(path, used, config, progress, video)
         residual = None if config.render.hyperlapse else residual_motion(motion, path)
@@ -75,7 +77,7 @@ def solve_with(
         notes += diagnose(motion, path, residual, settings, _unused_options(config, stereo))
     can_pin = pinning_conflict(config.render, stereo=stereo, reshaped=any(path.margin)) is None
     notes += untracked_warnings(motion, used.rotation, config.motion) + overlay_notes(motion, can_pin=can_pin)
-    notes += center_notes(path, config.path, config.render.hyperlapse is not None)
+    notes += center_notes(path, config.path, config.render.hyperlapse is not None, focus_remedies(motion, config))
     notes += () if config.render.remove_bars else area_notes(path.geometry)
     max_crop = values_at(config.path.max_crop, path.timeline.time_s)
     tracking, subject = tracking_of(motion, used.rotation, path.timeline), subject_shake(path)

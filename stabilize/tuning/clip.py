@@ -10,9 +10,12 @@ from itertools import count
 from pathlib import Path
 
 from stabilize.config import Config
+from stabilize.core import Motion
 from stabilize.errors import MotionError, UsageError
+from stabilize.motion.layers.focus import find_focus
 from stabilize.path.measure import SolvedPath
 from stabilize.pipeline.analysis import motion_look_ahead
+from stabilize.pipeline.focus import with_focus
 from stabilize.pipeline.plan import plan_run
 from stabilize.pipeline.request import Request
 from stabilize.pipeline.solving import solve_with
@@ -59,6 +62,7 @@ class Clip:
         self._solved: deque[Solved] = deque(maxlen=SOLVED_MAX)
         self._drafts: deque[Draft] = deque(maxlen=DRAFTS_MAX)
         self._numbers = count(1)
+        self._searched: tuple[Known, Motion] | None = None
         self._facts = _facts_of(config)
         self.analysis = Analysis(info, config, gyro)
 
@@ -98,7 +102,8 @@ class Clip:
                 rotation, notes = known.rotation(config)
                 # High quality would read all frames again after every edit, so only Render applies it.
                 previewed = replace(config, fuse=replace(config.fuse, quality="standard"))
-                solution = solve_with(*slice_motion(known.motion, rotation, frames), previewed, video=info)
+                motion = self._motion(known, config, may_search=True)
+                solution = solve_with(*slice_motion(motion, rotation, frames), previewed, video=info)
             solution = solution.after({}, (*known.notes, *notes))
             solved = Solved(next(self._numbers), config, solution, known, frames.start)
         self._solved.append(solved)
@@ -115,10 +120,21 @@ class Clip:
         around = frames_around(known.motion.timeline, frame)
         frames = slice(max(around.start, used.start), min(around.stop, used.stop))
         with self.analysis.paused():
-            path = solve_excerpt(known.motion, known.rotation(config)[0], config, frames)
+            path = solve_excerpt(self._motion(known, config), known.rotation(config)[0], config, frames)
         draft = Draft(next(self._numbers), frames.start, path)
         self._drafts.append(draft)
         return draft
+
+    def _motion(self, known: Known, config: Config, *, may_search: bool = False) -> Motion:
+        """Return the motion with what a narrow window follows. That reads the video, so it is done once, at the end."""
+        if not known.is_whole:
+            return replace(known.motion, focus=find_focus(known.motion, ()))
+        searched = self._searched
+        motion = searched[1] if searched is not None and searched[0] is known else known.motion
+        motion = with_focus(motion, config, self.info if may_search else None)
+        if motion.focus is not None:
+            self._searched = known, motion
+        return motion
 
     def solved(self, number: int) -> Solved:
         """Return an earlier result of `solve`. Raises UsageError if it is no longer cached."""

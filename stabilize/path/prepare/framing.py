@@ -1,8 +1,9 @@
 """Place the output window for `--aspect` and `--center`.
 
-A window with another aspect ratio must contain the subject's head, or stay near the centre if there is no subject. Both
-give a corridor for its pose, within which the solver smooths freely. Leaving the corridor has an exact penalty instead
-of a constraint, so there is a solution even if the head does not fit. The corridor itself moves without a new jerk.
+A window with another aspect ratio must contain the subject's head, or else the focus (`CameraPath.focus`), or else
+stay near the centre. Each gives a corridor for its pose, within which the solver smooths freely. Leaving the corridor
+has an exact penalty instead of a constraint, so there is a solution even if the head does not fit. The corridor itself
+moves without a new jerk.
 """
 
 from __future__ import annotations
@@ -10,10 +11,11 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 
 import numpy as np
+from numpy.typing import NDArray
 
-from stabilize.core import CameraPath, Float, FrameGeometry, Subject
+from stabilize.core import CameraPath, Float, FrameGeometry
 from stabilize.fields.similarity import to_complex
-from stabilize.fields.smoothing import gaussian_mean, in_frames, running_maximum, running_sum
+from stabilize.fields.smoothing import gaussian_mean, in_frames, local_mean, running_maximum, running_sum
 from stabilize.fields.subject import moved_by
 from stabilize.fields.warp import Margin
 from stabilize.notes.path import center_ignored, no_subject_to_center, no_subject_to_frame, subject_off_centre
@@ -28,8 +30,12 @@ from stabilize.settings import PathConfig
 from stabilize.settings.keyframes import values_at
 
 HELD_S = 2.0  # before and after a subject is seen, in which the window stays with it: it may only have paused
+LEAD_S = 0.5  # the same for the focus, which includes its pauses
+FOCUS_PADDING_UNITS = 0.06  # further padding: the focus is often only the part of a body that moves
+FOCUS_HALF_MAX_UNITS = 0.08  # its size is too uncertain to give up the room for stabilisation
 FADE_S = 0.5  # standard deviation of the way between the subject and the centre of the frame
 HEAD_S, SIZE_S = 0.7, 0.5  # standard deviations of the mean of the silhouette's position, and of its size
+OWN_S = 0.3  # the same of the velocity of the focus against the background
 PADDING_UNITS = 0.06  # around the head, where the window has room for it
 SLACK_MIN_UNITS = 0.01  # of the corridor to each side: within it, the window ignores the noise of the head's position
 CENTRED_UNITS = 0.25  # how far from the centre a window without a subject may go: an eighth of the long side
@@ -63,6 +69,20 @@ class Framing:
     """(n, 2) where `center` draws the window; None without that setting."""
 
 
+@dataclass(frozen=True, slots=True)
+class _Target:
+    """What the window follows in the n frames of a shot: the subject, and the focus where there is none."""
+
+    presence: Float
+    """(n,) as in `Framing`."""
+    body: Float
+    """(n, 2) centre of the whole."""
+    head: Float
+    """(n, 2) smoothed centre of the part that has to be in view."""
+    half: Float
+    """(n, 2) half size of that part."""
+
+
 def framing_of(camera: CameraPath, config: PathConfig, window: Margin) -> Framing | None:
     """Return the framing of an output with the margin `window`, or None if the settings ask for none."""
     subject, frames, interval_s = camera.subject, len(camera.timeline), camera.timeline.interval_s
@@ -73,23 +93,63 @@ def framing_of(camera: CameraPath, config: PathConfig, window: Margin) -> Framin
     presence, centred = np.zeros(frames), np.zeros((frames, 2))
     room = CENTER_ROOM * _room(camera, config, window)
     for shot in camera.shots:
-        if subject is None or not subject.share[shot].any():
+        target = _target(camera, shot)
+        if target is None:
             continue
-        presence[shot] = _presence(subject.share[shot], interval_s)
+        presence[shot] = target.presence
         there, step = presence[shot, None], camera.step[shot.start : shot.stop - 1]
         if config.center:
-            centred[shot] = _without_jerks(there * subject.centre[shot].clip(-room[shot], room[shot]), step, interval_s)
+            centred[shot] = _without_jerks(there * target.body.clip(-room[shot], room[shot]), step, interval_s)
         if any(window):
-            head, around, needed = _around_head(camera, subject, shot, config, window)
+            head, around, needed = _around_head(camera, target, shot, config, window)
             middle[shot] = _without_jerks(there * head, step, interval_s)
             slack[shot], scale[shot] = there * around + (1 - there) * usual, presence[shot] * needed
     return Framing(middle, slack, scale, presence, centred if config.center else None)
 
 
-def _presence(share: Float, interval_s: float) -> Float:
-    """Return 1 (n,) within HELD_S of a subject, falling smoothly to 0."""
-    held = running_maximum((share > 0).astype(np.float64), 2 * round(in_frames(HELD_S, interval_s)) + 1)
-    return gaussian_mean(held, in_frames(FADE_S, interval_s)).clip(0, 1)
+def is_narrow(geometry: FrameGeometry, window: Margin) -> bool:
+    """Return whether a window with this margin shows so little of the frame that it may miss the subject."""
+    return bool(min(np.divide(window, (geometry.width, geometry.height))) < -NARROW_MARGIN)
+
+
+def _seen(camera: CameraPath, frames: slice) -> tuple[NDArray[np.bool_], NDArray[np.bool_]]:
+    """Return which of some frames (n,) have a subject, and which have a focus."""
+    never = np.zeros(frames.stop - frames.start, bool)
+    has_subject = never if camera.subject is None else camera.subject.share[frames] > 0
+    return has_subject, never if camera.focus is None else np.isfinite(camera.focus[frames, 0])
+
+
+def _target(camera: CameraPath, shot: slice) -> _Target | None:
+    """Return what the window follows in a shot, or None."""
+    subject, interval_s, pairs = camera.subject, camera.timeline.interval_s, slice(shot.start, shot.stop - 1)
+    has_subject, has_focus = _seen(camera, shot)
+    if not (seen := has_subject | has_focus).any():
+        return None
+    boxes, moved = np.zeros((len(seen), 6)), np.zeros(len(seen) - 1, np.complex128)  # body, head, half size
+    if subject is not None and has_subject.any():
+        boxes = np.column_stack([subject.centre[shot], *head_boxes(subject, camera.geometry, shot)])
+        moved = np.where(subject.weight[pairs] > 0, moved_by(subject.step[pairs], boxes[:-1, 2:4]), 0)
+    if camera.focus is not None and has_focus.any():
+        focus = camera.focus[shot][has_focus]
+        half = np.minimum(focus[:, 2:] + FOCUS_PADDING_UNITS, FOCUS_HALF_MAX_UNITS)
+        boxes[has_focus] = np.column_stack([focus[:, :2], focus[:, :2], half])
+        known = np.flatnonzero(seen)
+        boxes = np.column_stack([np.interp(np.arange(len(seen)), known, column) for column in boxes[known].T])
+        # It has no tracked motion. It shakes with the background, and its own motion is taken to be smooth.
+        carried = moved_by(camera.step[pairs], boxes[:-1, 2:4]).view(np.float64).reshape(-1, 2)
+        own = local_mean(np.diff(boxes[:, 2:4], axis=0) - carried, in_frames(OWN_S, interval_s))
+        moved = np.where(has_focus[1:] & has_focus[:-1], (carried + own) @ np.array([1, 1j]), moved)
+    way = running_sum(moved).view(np.float64).reshape(-1, 2)
+    # Its motion is precise from frame to frame, its silhouette only on average.
+    head = way + gaussian_mean(boxes[:, 2:4] - way, in_frames(HEAD_S, interval_s))
+    held = np.maximum(_held(has_subject, HELD_S, interval_s), _held(has_focus, LEAD_S, interval_s))
+    presence = gaussian_mean(held, in_frames(FADE_S, interval_s)).clip(0, 1)
+    return _Target(presence, np.where(has_focus[:, None], head, boxes[:, :2]), head, boxes[:, 4:])
+
+
+def _held(seen: NDArray[np.bool_], reach_s: float, interval_s: float) -> Float:
+    """Return 1 (n,) within `reach_s` of a frame that is `seen` (n,), else 0."""
+    return running_maximum(seen.astype(np.float64), 2 * round(in_frames(reach_s, interval_s)) + 1)
 
 
 def _room(camera: CameraPath, config: PathConfig, window: Margin) -> Float:
@@ -101,19 +161,13 @@ def _room(camera: CameraPath, config: PathConfig, window: Margin) -> Float:
 
 
 def _around_head(
-    camera: CameraPath, subject: Subject, shot: slice, config: PathConfig, window: Margin
+    camera: CameraPath, target: _Target, shot: slice, config: PathConfig, window: Margin
 ) -> tuple[Float, Float, Float]:
     """Return the centre (n, 2), slack (n, 2) and smallest scale (n,) at which the window contains the head."""
     interval_s, frame = camera.timeline.interval_s, half_span(camera.geometry)
     output = output_span(camera.geometry, window)
-    centre, half = head_boxes(subject, camera.geometry, shot)
-    # Its tracked motion is precise from frame to frame, its silhouette only on average.
-    pairs = slice(shot.start, shot.stop - 1)
-    moved = np.where(subject.weight[pairs] > 0, moved_by(subject.step[pairs], centre[:-1]), 0)
-    way = running_sum(moved).view(np.float64).reshape(-1, 2)
-    centre = way + gaussian_mean(centre - way, in_frames(HEAD_S, interval_s))
-    sigma = in_frames(SIZE_S, interval_s)
-    half = gaussian_mean(half, sigma) + PADDING_UNITS
+    centre, sigma = target.head, in_frames(SIZE_S, interval_s)
+    half = gaussian_mean(target.half, sigma) + PADDING_UNITS
     for_size = np.minimum((half / output).max(axis=1), SCALE_MAX)
     for_place = np.minimum(((np.abs(centre) + half - frame) / output + 1).max(axis=1), SCALE_MAX)
     scale = gaussian_mean(running_maximum(np.maximum(for_size, for_place), 4 * round(sigma) + 1), sigma)
@@ -172,22 +226,28 @@ def framing_terms(framing: Framing, frames: slice, geometry: FrameGeometry, view
     return tuple(terms)
 
 
-def center_notes(path: SolvedPath, config: PathConfig, hyperlapse: bool = False) -> tuple[str, ...]:
-    """Return a warning if the subject cannot be centred, or if a narrow window has none to follow."""
+def center_notes(
+    path: SolvedPath, config: PathConfig, hyperlapse: bool = False, remedies: tuple[str, ...] = ()
+) -> tuple[str, ...]:
+    """Return a warning if the subject cannot be centred, or if a narrow window has none to follow.
+
+    `remedies` are the ways to find one, apart from --subject.
+    """
     if not isinstance(path, SimilarityPath):
         return ()
+    camera = path.camera
+    has_subject, has_focus = _seen(camera, slice(0, len(camera.timeline)))
+    seen = has_subject | has_focus
     if not config.center:
-        is_narrow = min(np.divide(path.margin, (path.geometry.width, path.geometry.height))) < -NARROW_MARGIN
-        is_blind = path.camera.subject is None and config.steady != "background" and not hyperlapse
-        return (no_subject_to_frame(),) if is_narrow and is_blind else ()
+        is_blind = not seen.any() and config.steady != "background" and not hyperlapse
+        return (no_subject_to_frame(*remedies),) if is_narrow(path.geometry, path.margin) and is_blind else ()
     if hyperlapse:
         return (center_ignored(),)
-    camera, subject = path.camera, path.camera.subject
     window = min(path.margin[0], 0), min(path.margin[1], 0)
-    if subject is None or not subject.share.any():
-        return (no_subject_to_center(),)
-    seen = subject.share > 0
-    away = np.abs(subject.centre[seen])
+    if not seen.any():
+        return (no_subject_to_center(*remedies),)
+    centre = np.zeros((len(seen), 2)) if camera.subject is None else camera.subject.centre
+    away = np.abs((centre if camera.focus is None else np.where(has_focus[:, None], camera.focus[:, :2], centre))[seen])
     lacking = (away - CENTER_ROOM * _room(camera, config, window)[seen]).max(axis=1)
     if np.mean(lacking > OFF_CENTRE_UNITS) < OFF_CENTRE_FRAMES:
         return ()

@@ -1,0 +1,88 @@
+"""Read the video again to find what a narrow window should follow, if the analysis found no subject for it."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from dataclasses import replace
+
+import cv2
+import numpy as np
+
+from stabilize.config import Config
+from stabilize.core import Float, Motion, UInt8
+from stabilize.fields.warp import window_margin
+from stabilize.motion.layers.focus import find_focus, sample_frames, searched_parts
+from stabilize.motion.layers.regions import excluded_blocks
+from stabilize.motion.layers.saliency import LONG_SIDE_PX, SHORT_SIDE_MIN_PX
+from stabilize.motion.stream import picture_size
+from stabilize.nets.person_segmentation import people_net
+from stabilize.notes.path import GIVE_VIDEO, INSTALL_SEGMENTATION
+from stabilize.path.prepare.framing import is_narrow
+from stabilize.rendering.warp.size import with_output_aspect
+from stabilize.runtime.progress import StageProgress
+from stabilize.settings import MotionConfig
+from stabilize.video.decode.reader import FrameReader, read_rgb
+from stabilize.video.probe import MediaInfo
+from stabilize.video.span import Span
+from stabilize.video.stereo_packing import packed_size
+
+
+def needs_focus(motion: Motion, config: Config) -> bool:
+    """Return whether the window is narrow, free to move, and without a subject for some time.
+
+    The online solver must not use later frames, and an object that the user chose is not replaced by another.
+    """
+    path, geometry = with_output_aspect(config.path, config.render, motion.geometry), motion.geometry
+    if path.solver != "l1" or path.tripod or config.render.hyperlapse or config.motion.subject is not None:
+        return False
+    return is_narrow(geometry, window_margin(geometry, path.width_over_height)) and bool(searched_parts(motion))
+
+
+def with_focus(
+    motion: Motion, config: Config, video: MediaInfo | None, progress: StageProgress | None = None
+) -> Motion:
+    """Return the motion with a `focus` if the settings need one, and otherwise without. An existing one is reused.
+
+    Raises InputError, and MotionError if the motion is not that of the video.
+    """
+    if not needs_focus(motion, config):
+        return motion if motion.focus is None else replace(motion, focus=None)
+    if motion.focus is not None or video is None:
+        return motion
+    return replace(motion, focus=_search(motion, config.motion, video, progress))
+
+
+def focus_remedies(motion: Motion, config: Config) -> tuple[str, ...]:
+    """Return what would help to find something to follow in a result of `with_focus`, apart from --subject."""
+    if not needs_focus(motion, config):
+        return ()
+    if motion.focus is None:
+        return (GIVE_VIDEO,)
+    return (INSTALL_SEGMENTATION,) if people_net() is None else ()
+
+
+def _search(motion: Motion, config: MotionConfig, video: MediaInfo, progress: StageProgress | None) -> Float:
+    from stabilize.structure.video import analysis_images  # imported late: it loads SciPy
+
+    small, stereo, frames = MotionConfig(long_side=LONG_SIDE_PX), video.video.stereo, len(motion.timeline)
+    size = picture_size(motion.geometry, small)
+    if min(size) < SHORT_SIDE_MIN_PX:
+        return find_focus(motion, ())
+    excluded, visible = excluded_blocks(motion.geometry, picture_size(motion.geometry, config), config), None
+    if excluded is not None:
+        visible = cv2.resize(excluded.astype(np.uint8), size, interpolation=cv2.INTER_NEAREST) == 0
+
+    def read(info: MediaInfo, size: tuple[int, int], span: Span) -> FrameReader[tuple[int, UInt8]]:
+        return read_rgb(info, packed_size(size, stereo), span)
+
+    def of_one_eye(images: Iterable[UInt8]) -> Iterator[UInt8]:
+        for done, image in enumerate(images):
+            if progress:
+                progress("reframe", done, frames)
+            yield image if stereo is None else stereo.halves(image)[0]
+
+    with analysis_images(video, motion, small, read) as images:
+        focus = find_focus(motion, sample_frames(motion, of_one_eye(images), people_net(), visible))
+    if progress:
+        progress("reframe", frames, frames)
+    return focus
