@@ -7,7 +7,7 @@ PIP := $(PY) -m pip install --quiet --no-compile
 # setuptools frames a warning that folders here are named like the packages: they are the packages.
 QUIET := PYTHONWARNINGS='ignore:Editable installation'
 
-.PHONY: install install-nets test-weights run test test-slow test-by-hand test-windows test-arm gate lint types check samples settings site gallery clean
+.PHONY: install install-nets test-weights run test test-slow test-by-hand test-windows test-arm gate benchmarks lint types check samples settings site gallery clean
 
 $(STAMP): pyproject.toml constraints.txt setup.py $(wildcard stabilize/kernels/*.[ch])
 	test -x $(PY) || $(PYTHON) -m venv .venv
@@ -48,6 +48,9 @@ test-arm: $(STAMP)  ## cross-compile the kernels for ARM64 and compare each with
 
 gate: $(STAMP)  ## the quality gate: the default run on real clips, against the committed baseline
 	OPENBLAS_NUM_THREADS=1 $(PY) -m benchmarks.gate
+
+benchmarks: $(STAMP)  ## measure every published figure on an idle machine, or those of ONLY=GROUP, and generate the tables
+	$(PY) -m benchmarks $(ONLY)
 
 lint: $(STAMP)
 	$(PY) -m ruff check .

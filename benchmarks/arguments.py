@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from argparse import ArgumentParser, RawDescriptionHelpFormatter
-from collections.abc import Collection, Sequence
+from collections.abc import Sequence
 
 
 def make_parser(module: str, description: str | None) -> ArgumentParser:
@@ -11,15 +11,6 @@ def make_parser(module: str, description: str | None) -> ArgumentParser:
     return ArgumentParser(
         prog=f"python -m benchmarks.{module}", description=description, formatter_class=RawDescriptionHelpFormatter
     )
-
-
-def parse_names(parser: ArgumentParser, known: Collection[str], what: str) -> list[str]:
-    """Parse a command line that selects some of the `known` names. An empty one selects them all."""
-    parser.add_argument("names", nargs="*", metavar="NAME", help=f"{what}: {', '.join(known)} (default: all)")
-    names: list[str] = parser.parse_args().names
-    if unknown := [name for name in names if name not in known]:
-        parser.error(f"unknown {what}: {', '.join(unknown)}; choose from {', '.join(known)}")
-    return names or list(known)
 
 
 def split_options(arguments: Sequence[str]) -> tuple[list[str], list[str]]:

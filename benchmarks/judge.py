@@ -1,7 +1,7 @@
 """Image motion and retained field of view, measured with OpenCV alone. docs/benchmarks/quality.md defines the metrics.
 
 Lengths are px at a long side of 640. The *centre path* is the running sum of the frame centre's displacement between
-frames. Roll and scale are running sums of the best-fitting similarity's rotation and log scale.
+frames. Roll is the running sum of the best-fitting similarity's rotation.
 """
 
 from __future__ import annotations
@@ -22,10 +22,8 @@ Float = NDArray[np.float64]
 Bool = NDArray[np.bool_]
 Gray = NDArray[np.uint8]
 
-VERSION = 5  # of the measures: cached measurements of another version are not used
 LONG_SIDE = 640
-SMOOTH_S, LONG_SMOOTH_S = 0.5, 2.0
-SPEED_SMOOTH_S = 0.1  # of the scale, before its speed is taken: what is quicker is the measurement's own noise
+SMOOTH_S = 0.5
 MIN_INLIERS = 15
 MIN_SHARE = 0.3  # of the tracks
 FORWARD_BACKWARD_PX = 0.5
@@ -46,8 +44,6 @@ class Steps:
     """(n-1, 2) where the centre goes."""
     roll_deg: Float
     """(n-1,) clockwise turn."""
-    scale: Float
-    """(n-1,) natural log of the change of size."""
     found: Bool
     """(n-1,) whether the fit succeeded; the rest is 0 where it did not."""
     fps: float
@@ -64,12 +60,6 @@ class Shake:
     """RMS of the centre path about its Gaussian smooth of 0.5 s."""
     roll_deg: float
     """RMS of the roll about its Gaussian smooth of 0.5 s."""
-    breathing: float
-    """RMS of the log scale about its Gaussian smooth of 0.5 s, %."""
-    slow_breathing: float
-    """RMS of the log scale about its Gaussian smooth of 2 s, %."""
-    zoom_speed: float
-    """Peak speed of the scale, % a second."""
     judged: float
     """Share of the pairs."""
 
@@ -186,23 +176,23 @@ def _moved(H: Float, x: float, y: float) -> Float:
 
 def steps_of(path: Path) -> Steps:
     """Measure a video."""
-    rows: list[tuple[float, float, float, float, bool]] = []
+    rows: list[tuple[float, float, float, bool]] = []
     previous: Gray | None = None
     for picture in frames(path):
         if previous is not None:
             rows.append(_step(motion(previous, picture), picture.shape))
         previous = picture
-    table = np.array(rows, float).reshape(-1, 5)
-    return Steps(table[:, :2], table[:, 2], table[:, 3], table[:, 4].astype(bool), frame_rate(path))
+    table = np.array(rows, float).reshape(-1, 4)
+    return Steps(table[:, :2], table[:, 2], table[:, 3].astype(bool), frame_rate(path))
 
 
-def _step(fit: Fit | None, shape: tuple[int, ...]) -> tuple[float, float, float, float, bool]:
-    """Shift of the centre, roll, log scale, and whether there was a fit."""
+def _step(fit: Fit | None, shape: tuple[int, ...]) -> tuple[float, float, float, bool]:
+    """Shift of the centre, roll, and whether there was a fit."""
     if fit is None:
-        return 0.0, 0.0, 0.0, 0.0, False
+        return 0.0, 0.0, 0.0, False
     centre = np.array([(shape[1] - 1) / 2, (shape[0] - 1) / 2])
     shift, turned = _moved(fit.H, *centre) - centre, _turn_and_scale(fit)
-    return float(shift[0]), float(shift[1]), float(np.degrees(np.angle(turned))), float(np.log(abs(turned))), True
+    return float(shift[0]), float(shift[1]), float(np.degrees(np.angle(turned))), True
 
 
 def frame_rate(path: Path) -> float:
@@ -212,29 +202,13 @@ def frame_rate(path: Path) -> float:
         return float(stream.average_rate or stream.guessed_rate or 30)
 
 
-def shake(steps: Steps, judged: Bool) -> Shake:
-    """Judge on the pairs (n-1,) that were found in every version of the clip: cuts and failures are bridged at constant
-    speed.
-    """
+def shake(steps: Steps, judged: Bool, fps: float) -> Shake:
+    """Score the pairs (n-1,) that were fitted in every version of a clip, bridging the others at constant speed."""
     if judged.sum() < 3:
-        nan = float("nan")
-        return Shake(nan, nan, nan, nan, nan, nan, 0.0)
-    centre, roll, scale = (
-        _path(step, judged) for step in (steps.step_px, steps.roll_deg[:, None], 100 * steps.scale[:, None])
-    )
-
-    def departure(path: Float, smooth_s: float) -> float:
-        return _rms((path - smooth(path, smooth_s * steps.fps))[1:][judged])
-
-    return Shake(
-        _rms(np.diff(centre, 2, axis=0)[judged[1:] & judged[:-1]]),
-        departure(centre, SMOOTH_S),
-        departure(roll, SMOOTH_S),
-        departure(scale, SMOOTH_S),
-        departure(scale, LONG_SMOOTH_S),
-        float(np.abs(np.diff(smooth(scale, SPEED_SMOOTH_S * steps.fps), axis=0)).max()) * steps.fps,
-        float(judged.mean()),
-    )
+        return Shake(np.nan, np.nan, np.nan, 0.0)
+    centre, roll = _path(steps.step_px, judged), _path(steps.roll_deg[:, None], judged)
+    jitter_px, roll_deg = (_rms((path - smooth(path, SMOOTH_S * fps))[1:][judged]) for path in (centre, roll))
+    return Shake(_rms(np.diff(centre, 2, axis=0)[judged[1:] & judged[:-1]]), jitter_px, roll_deg, float(judged.mean()))
 
 
 def _path(step: Float, judged: Bool) -> Float:
@@ -317,9 +291,11 @@ def visible_share(H_in_out: Float) -> float:
     return float(area)
 
 
-def centre_wander_px(H_in_out: list[Float], aspect: float) -> float:
-    """How much the output's middle wanders over the input's picture, RMS about its mean: the output path on a tripod
-    clip.
+def isotropy(H_in_out: Float, aspect: float) -> float:
+    """Return the distortion score of a map between frames of unit size, whose width over height is `aspect`.
+
+    It is the ratio of the smaller to the larger singular value of the map's derivative at the centre.
     """
-    centres = np.array([_moved(H, 0.5, 0.5) for H in H_in_out]) * LONG_SIDE * np.array([1, 1 / aspect])
-    return _rms(centres - centres.mean(axis=0)) if len(centres) else float("nan")
+    derivative = H_in_out[:2, :2] - np.outer(_moved(H_in_out, 0.5, 0.5), H_in_out[2, :2])
+    larger, smaller = np.linalg.svd(derivative * [[1, aspect], [1 / aspect, 1]], compute_uv=False)
+    return float(smaller / larger)

@@ -5,10 +5,11 @@ from __future__ import annotations
 import hashlib
 import json
 import os
+import re
 import subprocess
 import sys
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from pathlib import Path
 from time import perf_counter
@@ -16,6 +17,12 @@ from time import perf_counter
 ROOT = Path(__file__).parents[1]
 WORK = Path(__file__).parent / "work"
 CLIPS = ROOT.parent / "shared" / "data" / "clips"
+HARD_CLIPS = CLIPS.with_name("hard")
+REAL_CLIPS = (
+    *("brickpath", "cat", "citywalk", "corridor", "courtyard", "cup", "dog", "dusk", "flamingos", "fpv", "hippo"),
+    *("noticeboards", "plaza", "rotated180", "rover", "sculpture", "selfie", "slowrot", "snowboard", "static_box"),
+    "walkin",
+)
 FFMPEG = ("ffmpeg", "-nostdin", "-hide_banner", "-loglevel", "error", "-y")
 
 
@@ -84,6 +91,14 @@ def _main_thread_s(pid: int) -> float:
     return int(Path(f"/proc/{pid}/schedstat").read_text().split()[0]) / 1e9
 
 
+def peak_memory_mb(pid: int) -> float:
+    """Return the peak resident memory of a living process. `wait4` would count that of its parent, too."""
+    with suppress(OSError):
+        if peak := re.search(r"VmHWM:\s*(\d+)", Path(f"/proc/{pid}/status").read_text()):
+            return int(peak[1]) / 1024
+    return 0.0
+
+
 def transcode(source: Path, target: Path, encoder: Encoder) -> Cost:
     """Decode and encode, nothing between."""
     return cost([*FFMPEG, "-i", str(source), "-map", "0:v:0", *encoder.ffmpeg, str(target)])
@@ -99,6 +114,15 @@ def vidstab(source: Path, target: Path, encoder: Encoder, smoothing: int = 30) -
     call([*FFMPEG, "-i", str(source), "-map", "0:v:0", "-fps_mode", "passthrough", "-vf", detect, "-f", "null", "-"])
     call([*FFMPEG, "-i", str(source), "-map", "0:v:0", "-vf", transform, *encoder.ffmpeg, str(target)])
     motions.unlink()
+
+
+def cut_clip(source: Path, folder: Path, frames: int) -> Path:
+    """Write the first frames of a clip into a folder, nearly losslessly and with a long side of at most 640 px."""
+    target = folder / "cut.mp4"
+    scale = "scale='min(640,iw)':'min(640,ih)':force_original_aspect_ratio=decrease:force_divisible_by=2"
+    output = ["-map", "0:v:0", "-vf", scale, "-frames:v", str(frames), *Encoder("veryfast", 14).ffmpeg, str(target)]
+    call([*FFMPEG, "-i", str(source), *output])
+    return target
 
 
 def ours(source: Path, target: Path, encoder: Encoder, options: Sequence[str] = ()) -> str:

@@ -1,18 +1,29 @@
-"""Every benchmark script starts, and benchmarks/README.md lists it."""
+"""The published tables agree with the saved results, a run resumes, and every tool starts."""
 
 from __future__ import annotations
 
+import json
+import math
 import runpy
 import sys
 from pathlib import Path
+from xml.etree import ElementTree
 
+import numpy as np
 import pytest
 
-FOLDER = Path(__file__).parents[1] / "benchmarks"
+from benchmarks import pages, runner
+from benchmarks.__main__ import main
+from benchmarks.peers import ROOT, PeerError
+from benchmarks.quality import comparison
+from benchmarks.records import RESULTS, load_record, save_record, to_json
+from benchmarks.study import STUDIES, load_study
+
+FOLDER = ROOT / "benchmarks"
 SCRIPTS = sorted(
     ".".join(file.relative_to(FOLDER).with_suffix("").parts).removesuffix(".__main__")
     for file in FOLDER.rglob("*.py")
-    if '"__main__"' in file.read_text()
+    if file != FOLDER / "__main__.py" and '"__main__"' in file.read_text()
 )
 
 
@@ -31,3 +42,91 @@ def test_a_script_shows_its_help(name, monkeypatch, capsys):
         runpy.run_module(f"benchmarks.{name}", run_name="__main__")
     assert ended.value.code == 0
     assert f"usage: python -m benchmarks.{name} " in capsys.readouterr().out
+
+
+def test_the_pages_agree_with_the_saved_results():
+    stale = [str(file) for file, text in pages.generate(ROOT).items() if (ROOT / file).read_text("utf-8") != text]
+    assert not stale, "run `python -m benchmarks --tables`"
+
+
+def test_every_generated_block_has_one_place_in_the_pages():
+    marked = [name for page in pages.PAGES for name in pages.BLOCK.findall((ROOT / page).read_text("utf-8"))]
+    generated = [block for name in STUDIES for block in load_study(name).blocks]
+    assert sorted(name for name in marked if name != pages.SOURCE) == sorted(generated)
+
+
+def test_saved_results_cover_all_cases_of_a_study():
+    for file in (ROOT / RESULTS).glob("*.json"):
+        assert list(load_record(ROOT, file.stem)["cases"]) == list(load_study(file.stem).cases)
+
+
+def test_results_replace_only_their_own_blocks(tmp_path):
+    source = {"version": "9.9", "date": "2001-02-03", "machine": "an abacus"}
+    save_record(
+        tmp_path, "speed.live", source, json.loads(to_json({"live-0": {"median_ms": 4321.2, "p99_ms": math.nan}}))
+    )
+    files, page = pages.generate(tmp_path), Path("docs/benchmarks/speed.md")
+    old, new = (
+        {one[1]: one[0] for one in pages.BLOCK.finditer(text)}
+        for text in ((ROOT / page).read_text("utf-8"), files[page])
+    )
+    assert {name for name in old if old[name] != new[name]} == {"live", "source"}
+    assert "| 4321 |  |" in new["live"]
+    assert all(fact in new["source"] for fact in (*source.values(), "speed.runs")) and "speed.live" not in new["source"]
+    assert files[Path("README.md")] == (ROOT / "README.md").read_text("utf-8")
+
+
+def test_the_comparison_counts_wins_in_each_metrics_direction_and_draws_every_setting():
+    def clip(shake, view, distortion):
+        peer = {"shake": 6.4, "roll": 1, "acceleration": 1, "cropping_ratio": 0.8, "distortion": 0.999}
+        own = peer | {"shake": shake, "cropping_ratio": view, "distortion": distortion}
+        versions = {f"vid.stab {frames}": peer for frames in comparison.SMOOTHINGS}
+        return {"input": peer} | versions | {f"stabilize {time}": own for time in comparison.SMOOTHNESSES}
+
+    results = {"a": clip(1.6, 0.9, 0.99), "b": clip(3.2, 0.85, 0.99), "c": clip(12.8, 0.7, 1)}
+    shake, _, _, view, distortion = (
+        row.strip("| ").split(" | ")[1:] for row in comparison.summary(results).splitlines()[2:]
+    )
+    assert shake == ["1.00", "1.00", "0.50", "0.50 times", "2"]
+    assert view[-2:] == ["+0.05", "2"] and distortion[-2:] == ["-0.009", "1"]
+    lines = ElementTree.fromstring(comparison.chart(results)).findall(".//{*}polyline")
+    own, peer, _ = (np.array([point.split(",") for point in line.get("points").split()], int) for line in lines)
+    assert own.shape == (3, 2) and (own > peer).all()  # wider is further right, and steadier is further down
+
+
+def test_the_code_digest_covers_sources_and_weights_but_not_results(tmp_path):
+    def changes_digest(name):
+        before = runner.code_digest(tmp_path)
+        (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
+        (tmp_path / name).write_text(before)
+        return runner.code_digest(tmp_path) != before
+
+    assert all(map(changes_digest, ["stabilize/a.py", "stabilize/a.py", "stabilize/b.so", "metrics/c/d.safetensors"]))
+    assert not any(map(changes_digest, ["benchmarks/results/a.json", "benchmarks/work/b", "gyro/__pycache__/c.pyc"]))
+
+
+def test_a_run_repeats_only_unfinished_cases_and_keeps_nothing_of_changed_code(tmp_path, monkeypatch):
+    def run(program, cases):
+        monkeypatch.setattr(runner, "WORKER", f"import sys, pathlib; _, _, case, folder = sys.argv; {program}")
+        return runner.Runner("code", tmp_path, 2).run("speed.live", cases)
+
+    def returning(value):
+        return f"pathlib.Path(folder, {runner.RESULT!r}).write_text('{value}')"
+
+    monkeypatch.setattr(runner, "code_digest", lambda: "code")
+    with pytest.raises(PeerError, match="broken"):
+        run(f"assert case != 'a', 'broken'; {returning(1)}", "ab")
+    assert run(returning(2), "ab") == {"a": 2, "b": 1}
+    monkeypatch.setattr(runner, "code_digest", lambda: "edited")
+    with pytest.raises(runner.CodeChangedError):
+        run(returning(3), "c")
+    monkeypatch.setattr(runner, "code_digest", lambda: "code")
+    assert run(returning(4), "c") == {"c": 4}
+
+
+@pytest.mark.parametrize(
+    "words", [["--cases", "hippo"], ["--tables", "qualty"], ["--tables", "--trial", "x", "--cases", "hipo"]]
+)
+def test_the_command_refuses_unknown_names_and_partial_published_results(words):
+    with pytest.raises(SystemExit, match="2"):
+        main(words)

@@ -7,9 +7,9 @@ no code is shared with `stabilize.rendering`.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass
-from itertools import pairwise, zip_longest
+from itertools import pairwise
 from pathlib import Path
 
 import av
@@ -17,12 +17,10 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
-from stabilize import Config
-from stabilize.config import with_settings
 from stabilize.core import StablePath, field_nodes
 
-from ..peers import FFMPEG, WORK, call, fingerprint, unfinished
-from ..quality.paths import solved
+from ..peers import FFMPEG, call
+from .render import solve_clip
 
 UInt8 = NDArray[np.uint8]
 Float32 = NDArray[np.float32]
@@ -37,7 +35,6 @@ SSIM_SIGMA_PX, SSIM_C1, SSIM_C2 = 1.5, (0.01 * 255) ** 2, (0.03 * 255) ** 2  # W
 class Scene:
     """A clip without its margin, and how it is to be shown; n frames."""
 
-    clip: str
     file: Path
     """The cut clip, lossless."""
     path: StablePath
@@ -56,8 +53,6 @@ class Truth:
     """(rows, cols), 0 where the whole frame has nothing either."""
     ring: Bool
     """Pixels that the cut frame lacks and the whole one has."""
-    objects: Bool
-    """Those of them that show moving objects, as far as that is known."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -74,28 +69,21 @@ class Figures:
     """Gradient energy over the truth's."""
 
 
-def open_scene(source: Path, frames: int, config: Config, objects: Iterable[Bool] = ()) -> Scene:
-    """Cut, measure and solve a clip, its first `frames` frames; `objects` says where each whole frame shows any."""
-    whole, cut = split(source, frames)
-    path = solved(cut, with_settings(config, ["path.border=fill"]))
-    pictures, originals = read_luma(cut), read_luma(whole)
-    known = zip_longest(originals, objects, fillvalue=np.zeros_like(originals[0], bool))
-    truth = [truth_of(path, k, *whole, pictures[k].shape) for k, whole in enumerate(known)]
-    return Scene(source.stem, cut, path, pictures, truth)
-
-
-def split(source: Path, frames: int) -> tuple[Path, Path]:
-    """The first frames of a clip, whole and without their margin, as lossless files in `work/full_frame`."""
-    key = fingerprint(source, frames, MARGIN_SHARE)
-    whole, cut = (WORK / "full_frame" / f"{source.stem}-{kind}-{key}.mkv" for kind in ("whole", "cut"))
-    whole.parent.mkdir(parents=True, exist_ok=True)
+def open_scene(source: Path, frames: int, folder: Path) -> Scene:
+    """Write the first frames of a clip into a folder, whole and without their margin, and stabilise the latter."""
     kept = ":".join(f"i{side}-4*floor(i{side}*{MARGIN_SHARE}/2)" for side in "wh")  # even margins: whole chroma samples
-    for target, pixels in ((whole, "format=yuv420p"), (cut, f"format=yuv420p,crop={kept}")):
-        if not target.exists():
-            with unfinished(target) as part:
-                lossless = ("-frames:v", str(frames), "-fps_mode", "passthrough", "-vf", pixels, "-c:v", "ffv1")
-                call([*FFMPEG, "-i", str(source), "-map", "0:v:0", *lossless, str(part)])
-    return whole, cut
+    whole = write_lossless(source, folder / "whole.mkv", frames)
+    cut = write_lossless(source, folder / "cut.mkv", frames, f"crop={kept}")
+    path, lumas = solve_clip(cut, "path.border=fill"), read_luma(cut)
+    truth = [truth_of(path, index, luma, lumas[index].shape) for index, luma in enumerate(read_luma(whole))]
+    return Scene(cut, path, lumas, truth)
+
+
+def write_lossless(source: Path, target: Path, frames: int, *filters: str) -> Path:
+    """Write the first frames of a clip as yuv420p, after some of FFmpeg's filters."""
+    output = ("-frames:v", str(frames), "-fps_mode", "passthrough", "-vf", ",".join(["format=yuv420p", *filters]))
+    call([*FFMPEG, "-i", str(source), "-map", "0:v:0", *output, "-c:v", "ffv1", str(target)])
+    return target
 
 
 def read_luma(file: Path) -> list[UInt8]:
@@ -104,11 +92,9 @@ def read_luma(file: Path) -> list[UInt8]:
         return [np.array(frame.to_ndarray()[: frame.height], np.uint8) for frame in container.decode(video=0)]
 
 
-def source_map(
-    path: StablePath, index: int, shape: tuple[int, ...], source: int | None = None
-) -> tuple[Float32, Float32]:
-    """Where each pixel of an output frame (rows, cols) lies in a source frame, by default that of its time."""
-    nodes = path.field(index if source is None else source, path.timeline.time_at(index)).source_px
+def source_map(path: StablePath, index: int, shape: tuple[int, ...]) -> tuple[Float32, Float32]:
+    """Where each pixel of an output frame (rows, cols) lies in its source frame."""
+    nodes = path.field(index, path.timeline.time_at(index)).source_px
     down, across = (_between_nodes(*sizes) for sizes in zip(nodes.shape, shape, strict=False))
     x, y = (np.asarray(down @ nodes[..., axis] @ across.T, np.float32) for axis in (0, 1))
     return x, y
@@ -127,30 +113,26 @@ def beyond(place: tuple[Float32, Float32], shape: tuple[int, ...], margin_px: fl
     return np.asarray(~inside)
 
 
-def truth_of(path: StablePath, index: int, whole: UInt8, objects: Bool, shape: tuple[int, ...]) -> Truth:
+def truth_of(path: StablePath, index: int, whole: UInt8, shape: tuple[int, ...]) -> Truth:
     """The whole frame of the same time, placed as the path says."""
     x, y = source_map(path, index, shape)
     place = x + np.float32((whole.shape[1] - shape[1]) / 2), y + np.float32((whole.shape[0] - shape[0]) / 2)
     luma = cv2.remap(whole, *place, cv2.INTER_CUBIC, borderMode=cv2.BORDER_CONSTANT)
     ring = beyond((x, y), shape, SEAM_PX) & ~beyond(place, whole.shape, -SEAM_PX)
-    return Truth(np.asarray(luma), ring, ring & (cv2.remap(objects.astype(np.uint8), *place, cv2.INTER_NEAREST) > 0))
+    return Truth(np.asarray(luma), ring)
 
 
-def ring_share(truth: Sequence[Truth]) -> float:
-    """Mean share of the output's pixels that is judged."""
-    return float(np.mean([frame.ring.mean() for frame in truth]))
-
-
-def errors(outputs: Sequence[UInt8], truth: Sequence[Truth]) -> Float:
-    """(n,) sum of squared errors over each ring."""
-    return np.array([_squares(out, frame.luma, frame.ring) for out, frame in zip(outputs, truth, strict=True)])
+def judge_frames(outputs: Sequence[UInt8], truth: Sequence[UInt8]) -> Figures:
+    """Compare whole luma frames with their ground truth."""
+    return judge(outputs, [Truth(luma, np.ones(luma.shape, bool)) for luma in truth])
 
 
 def judge(outputs: Sequence[UInt8], truth: Sequence[Truth]) -> Figures:
     """Compare output frames (rows, cols) with the truth; NaN where there is no ring."""
     with np.errstate(invalid="ignore", divide="ignore"):
         pixels = np.sum([frame.ring.sum() for frame in truth])
-        psnr = 10 * np.log10(255**2 * pixels / errors(outputs, truth).sum())
+        squares = np.sum([_squares(out, frame.luma, frame.ring) for out, frame in zip(outputs, truth, strict=True)])
+        psnr = 10 * np.log10(255**2 * pixels / squares)
         ssim = np.sum([_ssim(out, frame) for out, frame in zip(outputs, truth, strict=True)]) / pixels
         lumas, rings = [frame.luma for frame in truth], [frame.ring for frame in truth]
         flicker = _change(outputs, rings) - _change(lumas, rings)

@@ -14,11 +14,10 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
-from stabilize import Config
+from stabilize import analyse
 from stabilize.core import Motion
 
-from ..peers import FFMPEG, WORK, call, fingerprint, unfinished
-from ..quality.paths import motion_of
+from .held_out import write_lossless
 
 UInt8 = NDArray[np.uint8]
 Float = NDArray[np.float64]
@@ -34,19 +33,10 @@ def blurred_frames(frames: int) -> dict[int, float]:
     return {int(k): length for k, length in zip(places, cycle(LENGTHS), strict=False) if k < frames - 1}
 
 
-def blur_some(source: Path, frames: int) -> tuple[Path, Path]:
-    """The first frames of a clip as they are and with some of them blurred, as lossless files in `work/deblur`."""
-    key = fingerprint(source, frames, GAPS_FRAMES, LENGTHS)
-    sharp, blurred = (WORK / "deblur" / f"{source.stem}-{kind}-{key}.mkv" for kind in ("sharp", "blurred"))
-    sharp.parent.mkdir(parents=True, exist_ok=True)
-    if not sharp.exists():
-        with unfinished(sharp) as part:
-            lossless = ("-frames:v", str(frames), "-fps_mode", "passthrough", "-pix_fmt", FORMAT, "-c:v", "ffv1")
-            call([*FFMPEG, "-i", str(source), "-map", "0:v:0", *lossless, str(part)])
-    if not blurred.exists():
-        motion = motion_of(sharp, Config())
-        with unfinished(blurred) as part:
-            _write(part, sharp, motion)
+def blur_some(source: Path, frames: int, folder: Path) -> tuple[Path, Path]:
+    """Write the first frames of a clip into a folder, as they are and with some of them blurred."""
+    sharp, blurred = write_lossless(source, folder / "sharp.mkv", frames), folder / "blurred.mkv"
+    _write(blurred, sharp, analyse(sharp))
     return sharp, blurred
 
 

@@ -20,8 +20,7 @@ from stabilize.config import with_settings
 from stabilize.core import Float, UInt8
 
 from .. import judge
-from ..arguments import make_parser
-from ..peers import WORK
+from ..study import TEXT, Results, Study, table
 from .held_out import read_luma
 
 GROUND, WAVES, BOARD = 0.015, 0.008, 0.035  # disparity, of an eye's width
@@ -104,23 +103,25 @@ def steps_px(frames: list[list[Any]], eye: int) -> float:
     return float(np.mean([np.linalg.norm(fit.after_px - fit.before_px, axis=1).mean() for fit in fits if fit]))
 
 
-def main() -> None:
-    make_parser("features.stereo", __doc__).parse_args()
-    WORK.mkdir(exist_ok=True)
-    print("| | vertical error: mean, p95 | horizontal error: mean, p95 | motion: left, right |")
-    for pair in (Pair(), Pair("tab"), Pair(half=True)):
-        source, target = write_pair(WORK / "pair.mkv", pair), WORK / "pair-steady.mkv"
-        before = eyes_of(source, pair)
-        for setting in ("", *["off"] * (pair == Pair()), pair.kind):
-            if setting:
-                stabilize_video(
-                    source, target, with_settings(Config(), [f"decode.stereo={setting}", "encode.overwrite=true"])
-                )
-            after = eyes_of(target, pair) if setting else before
-            across, down = (f"{e.mean():.3f}, {np.percentile(e, 95):.3f}" for e in errors_px(before[::4], after[::4]).T)
-            steps = ", ".join(f"{steps_px(after[10:20], eye):.2f}" for eye in (0, 1))
-            print(f"| {'half ' * pair.half}{pair.kind}: {setting or 'input'} | {down} | {across} | {steps} |")
+def measure(kind: str, folder: Path) -> dict[str, list[float]]:
+    """Return the vertical and the horizontal error and the motion, for the input and without and with `--stereo`."""
+    pair = Pair(kind)
+    source = write_pair(folder / "pair.mkv", pair)
+    versions = {"input": eyes_of(source, pair)}
+    for setting in (kind, "off"):
+        stabilize_video(source, folder / f"{setting}.mkv", with_settings(Config(), [f"decode.stereo={setting}"]))
+        versions[f"`--stereo {setting}`"] = eyes_of(folder / f"{setting}.mkv", pair)
+    return {
+        name: [*errors_px(versions["input"][::4], eyes[::4]).mean(axis=0)[::-1], steps_px(eyes[10:20], 0)]
+        for name, eyes in versions.items()
+    }
 
 
-if __name__ == "__main__":
-    main()
+def disparities(results: Results) -> str:
+    """Write a row for each version."""
+    columns = {"version": TEXT, "mean vertical disparity (px)": 3, "mean error of horizontal disparity (px)": 3}
+    rows = ([name, *values] for name, values in results["sbs"].items())
+    return table(columns | {"left eye's motion per frame (px)": 2}, rows)
+
+
+STUDY = Study(["sbs"], measure, {"stereo": disparities})

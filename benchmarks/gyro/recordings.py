@@ -1,34 +1,28 @@
 """Measure the effect of a gyro log on real recordings, from the output pixels.
 
 Each recording is stabilised without and with its log. Then one second of it is blacked out or blurred, the path is
-solved on that copy and rendered on the intact frames, and only that second is measured. The exit code is 1 if the log
-raises the track acceleration of an intact recording by more than 3 %, or its worst jerk by more than 1 px.
+solved on that copy and rendered on the intact frames, and only that second is measured.
 """
 
 from __future__ import annotations
 
-import sys
-from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
-from tempfile import TemporaryDirectory
 
-import cv2
 import numpy as np
 
 from stabilize import pipeline
 from stabilize.config import Config, with_settings
 
 from .. import judge
-from ..arguments import make_parser
 from ..peers import CLIPS
 from ..scenes import Scene, obscured
+from ..study import TEXT, Results, Study, finite_median, table
 from ..tracks import Acceleration, track_acceleration
 
 DATA = CLIPS.parent
 LOSSLESS = ("encode.codec=h264", "encode.preset=ultrafast", "encode.crf=0", "encode.overwrite=true")
 CONFIG = with_settings(Config(), LOSSLESS)
-ACCELERATION_RATIO_MAX, JERK_EXCESS_MAX_PX = 1.03, 1.0
 BLUR = 0.02  # sigma, as a fraction of the long side
 
 
@@ -63,57 +57,68 @@ RECORDINGS = {
 }
 
 
-def stabilised(recording: Recording, source: Path, frames: slice, folder: Path) -> tuple[list[Acceleration], float]:
-    """Measure some frames without and with the log, solved on `source`; also return the fraction with the log."""
+def _stabilise(recording: Recording, source: Path, frames: slice, folder: Path) -> tuple[list[Acceleration], float]:
+    """Measure some frames without and with the log, solved on `source`; also return the fraction with the log.
+
+    Only the frames that can be measured in both outputs count.
+    """
     motion, output, results = pipeline.analyse(source, CONFIG), folder / "output.mp4", []
     for log in (None, recording.log_file):
         solution = pipeline.solve_motion(motion, CONFIG, gyro=log)
         pipeline.render(DATA / recording.video, solution.path, output, CONFIG)
         results.append(track_acceleration(output, part=frames))
-    return results, solution.evidence.gyro_fraction or 0.0
-
-
-def common(results: Sequence[Acceleration]) -> list[Acceleration]:
-    """The results in the frames that all of them measure."""
     missing = np.isnan([one.per_frame_px for one in results]).any(axis=0)
-    return [replace(one, per_frame_px=np.where(missing, np.nan, one.per_frame_px)) for one in results]
+    common = [replace(one, per_frame_px=np.where(missing, np.nan, one.per_frame_px)) for one in results]
+    return common, solution.evidence.gyro_fraction or 0.0
 
 
-def measure(recording: Recording, folder: Path) -> tuple[list[str], bool]:
-    """Return the cells of a recording's row, and whether the log does no harm."""
+def measure(name: str, folder: Path) -> dict[str, object]:
+    """Return pairs of results without and with the log: for the whole recording, and for its obscured second."""
+    recording = RECORDINGS[name]
     video = DATA / recording.video
-    results, fraction = stabilised(recording, video, slice(None), folder)
-    off, on = common(results)
-    cells = [f"{100 * fraction:.0f}", f"{off.mean_px:.2f}", f"{on.mean_px:.2f}", f"{on.mean_px / off.mean_px:.2f}"]
-    cells += [f"{off.worst_px:.1f}", f"{on.worst_px:.1f}"]
+    (off, on), fraction = _stabilise(recording, video, slice(None), folder)
     second = slice(recording.second, recording.second + round(judge.frame_rate(video)))
-    for blur in (None, BLUR):
+    obscured_px = {}
+    for kind, blur in (("black", None), ("blurred", BLUR)):
         edit = obscured(range(second.start, second.stop), blur)
         copy = Scene(recording.video, frames=len(on.per_frame_px), edit=edit).write(folder / "obscured.mp4")
-        without, with_log = common(stabilised(recording, copy, second, folder)[0])
-        cells.append(f"{with_log.mean_px / without.mean_px:.2f}")
-    cells.append(f"{np.nanmean(on.per_frame_px[second]) / without.mean_px:.2f}")
-    harmless = on.mean_px <= ACCELERATION_RATIO_MAX * off.mean_px and on.worst_px <= off.worst_px + JERK_EXCESS_MAX_PX
-    return cells, harmless
+        obscured_px[kind] = [one.mean_px for one in _stabilise(recording, copy, second, folder)[0]]
+    obscured_px["intact"] = [obscured_px["blurred"][0], float(np.nanmean(on.per_frame_px[second]))]
+    whole = {"acceleration": [off.mean_px, on.mean_px], "worst_jerk": [off.worst_px, on.worst_px]}
+    return {"fraction_with_log": fraction, **whole, **obscured_px}
 
 
-def main(arguments: Sequence[str]) -> int:
-    """Print the table as Markdown."""
-    parser = make_parser("gyro.recordings", __doc__)
-    parser.add_argument("--recordings", nargs="+", choices=RECORDINGS, default=list(RECORDINGS), metavar="NAME")
-    args = parser.parse_args(arguments)
-    cv2.setNumThreads(1)
-    columns = ["recording", "log used, %", "acceleration without, px", "with, px", "ratio", "worst jerk without, px"]
-    columns += ["with, px", "black second, ratio", "blurred second, ratio", "intact second, ratio"]
-    print(f"| {' | '.join(columns)} |\n{'| --- ' * len(columns)}|")
-    harmed = False
-    with TemporaryDirectory() as folder:
-        for name in args.recordings:
-            cells, harmless = measure(RECORDINGS[name], Path(folder))
-            print(f"| {' | '.join([name, *cells])} |", flush=True)
-            harmed |= not harmless
-    return int(harmed)
+def _ratio(pair: list[float]) -> float:
+    return pair[1] / pair[0]
 
 
-if __name__ == "__main__":
-    sys.exit(main(sys.argv[1:]))
+def headline(results: Results) -> str:
+    """Write the sentence of the README."""
+    changes = [100 * (_ratio(one["acceleration"]) - 1) for one in results.values()]
+    return (
+        f"On {len(changes)} real recordings, a gyro log changed the remaining acceleration by {min(changes):+.0f} to "
+        f"{max(changes):+.0f} %, and by {finite_median(changes):+.0f} % in the median "
+        "([gyro logs](docs/benchmarks/gyro.md))."
+    )
+
+
+def intact_table(results: Results) -> str:
+    """Write the results of the whole recordings."""
+    columns = {"recording": TEXT, "frames that use the log (%)": 0, "track acceleration without (px)": 2}
+    columns |= {"track acceleration with (px)": 2, "ratio": 2, "worst jerk without (px)": 1, "worst jerk with (px)": 1}
+    rows = (
+        [name, 100 * one["fraction_with_log"], *one["acceleration"], _ratio(one["acceleration"]), *one["worst_jerk"]]
+        for name, one in results.items()
+    )
+    return table(columns, rows)
+
+
+def obscured_table(results: Results) -> str:
+    """Write the ratios in the obscured second."""
+    kinds = dict.fromkeys(("black", "blurred", "intact"), 2)
+    rows: list[list[str | float]] = [[name, *(_ratio(one[kind]) for kind in kinds)] for name, one in results.items()]
+    return table({"recording": TEXT} | kinds, rows)
+
+
+BLOCKS = {"headline-gyro": headline, "gyro": intact_table, "gyro-obscured": obscured_table}
+STUDY = Study(list(RECORDINGS), measure, BLOCKS)

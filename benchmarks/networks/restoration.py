@@ -1,4 +1,4 @@
-"""Ground truth for `--restore`: real clips, degraded in a way that shares no code with the training.
+"""Measure `--restore sttn` on real clips that are degraded in a way that shares no code with the training.
 
 Frames from the middle of a clip are the ground truth. A copy is blurred along the measured camera motion, as by a 180
 degree shutter, scaled to 3/4, as by a crop, and given noise and H.264 compression. The copy is stabilised and rendered
@@ -8,24 +8,30 @@ at the original size, and compared with the ground truth rendered along the same
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import asdict, dataclass
 from pathlib import Path
+from statistics import fmean
 
 import av
 import cv2
 import numpy as np
 
-from stabilize import Config
+from stabilize import analyse
 from stabilize.core import FrameGeometry, StablePath
 from stabilize.rendering.compose import COMPOSERS, Composer
+from stabilize.rendering.restore.deblur import with_deblurring
+from stabilize.rendering.restore.networks import with_restoration
 from stabilize.video.probe import probe
 
-from ..features.held_out import Figures, Float, Truth, UInt8, judge
+from ..features.held_out import Float, UInt8, judge_frames
+from ..features.render import render_luma, solve_clip
 from ..features.shake_blur import blur
-from ..peers import FFMPEG, WORK, call, fingerprint, unfinished
-from ..quality.paths import motion_of, solved
-from .network_tables import render_luma
+from ..peers import FFMPEG, call
+from ..scenes import clip_file
+from ..study import TEXT, Results, Study, method_rows, table
 
+# The network was designed on other clips.
+CLIPS = ("citywalk", "corridor", "dog", "dusk", "flamingos", "fpv", "hippo", "noticeboards", "plaza", "selfie")
 FRAMES, SCORED = 16, slice(6, 12)
 LONG_SIDE_PX = 480  # of the ground truth, at most; downscaling hides some of a clip's own blur and compression
 EXPOSURE_FRACTION, SCALE, NOISE_LEVELS, CRF = 0.5, 0.75, 2.0, 20
@@ -41,37 +47,31 @@ class DegradedClip:
     path: StablePath
     size: tuple[int, int]
     """(width, height) of the sharp clip and of every output."""
-    blur_px: float
-    """Mean length of the added blur in the scored frames."""
 
     def render(self, composer: Composer, *, degraded: bool = True) -> list[UInt8]:
         """Return the stabilised luma of the scored frames."""
         if degraded:
-            return render_luma(self.degraded, self.path, composer, SCORED, self.size)[0]
-        return render_luma(self.sharp, self.path.resized(FrameGeometry(*self.size)), composer, SCORED)[0]
+            return render_luma(self.degraded, self.path, composer, SCORED, self.size)
+        return render_luma(self.sharp, self.path.resized(FrameGeometry(*self.size)), composer, SCORED)
 
     def ground_truth(self) -> list[UInt8]:
         """Return the same frames of the sharp clip."""
         return self.render(COMPOSERS["crop"], degraded=False)
 
 
-def degrade_clip(source: Path, folder: Path = WORK / "restoration") -> DegradedClip:
-    """Write both versions of a clip into a folder, unless it has them, and stabilise the degraded one."""
-    key = fingerprint(source, FRAMES, LONG_SIDE_PX, EXPOSURE_FRACTION, SCALE, NOISE_LEVELS, CRF)
-    sharp, degraded = (folder / f"{source.stem}-{kind}-{key}.mp4" for kind in ("sharp", "degraded"))
-    folder.mkdir(parents=True, exist_ok=True)
-    if not sharp.exists():
-        _cut(source, sharp)
+def degrade_clip(source: Path, folder: Path) -> DegradedClip:
+    """Write both versions of a clip into a folder, and stabilise the degraded one."""
+    sharp, degraded = folder / "sharp.mp4", folder / "degraded.mp4"
+    _cut(source, sharp)
     with av.open(str(sharp)) as container:
         frames = [np.asarray(frame.to_ndarray(), np.uint8) for frame in container.decode(video=0)]
     size = frames[0].shape[1], len(frames[0]) * 2 // 3
-    steps = motion_of(sharp, Config()).H_next_prev
+    steps = analyse(sharp).H_next_prev
     motions = [steps[np.clip([index - 1, index], 0, len(steps) - 1)] for index in range(len(frames))]
     lengths = [EXPOSURE_FRACTION * _speed(motion) for motion in motions]
-    if not degraded.exists():
-        rng = np.random.default_rng(0)
-        _encode([_degrade(*one, rng) for one in zip(frames, motions, lengths, strict=True)], degraded)
-    return DegradedClip(sharp, degraded, solved(degraded, Config()), size, max(size) * float(np.mean(lengths[SCORED])))
+    rng = np.random.default_rng(0)
+    _encode([_degrade(*one, rng) for one in zip(frames, motions, lengths, strict=True)], degraded)
+    return DegradedClip(sharp, degraded, solve_clip(degraded), size)
 
 
 def _cut(source: Path, target: Path) -> None:
@@ -79,9 +79,8 @@ def _cut(source: Path, target: Path) -> None:
     factor = f"min(1,{LONG_SIDE_PX}/max(iw,ih))"
     filters = f"scale='8*round(iw*{factor}/8)':'8*round(ih*{factor}/8)':flags=lanczos,format=yuv420p,setpts=N/30/TB"
     start = "-ss", str(probe(source).duration_s / 2), "-i", str(source)
-    with unfinished(target) as part:
-        output = "-frames:v", str(FRAMES), "-r", "30", "-qp", "0", "-preset", "ultrafast", "-an", str(part)
-        call([*FFMPEG, *start, "-vf", filters, *output])
+    output = "-frames:v", str(FRAMES), "-r", "30", "-qp", "0", "-preset", "ultrafast", "-an", str(target)
+    call([*FFMPEG, *start, "-vf", filters, *output])
 
 
 def _speed(H_next_prev: Float) -> float:
@@ -103,18 +102,12 @@ def _degrade(frame: UInt8, H_next_prev: Float, length: float, rng: np.random.Gen
 
 
 def _encode(frames: Sequence[UInt8], target: Path) -> None:
-    with unfinished(target) as part, av.open(str(part), "w", format="mp4") as container:
+    with av.open(str(target), "w") as container:
         stream = container.add_stream("libx264", 30, options={"crf": str(CRF), "threads": "1"})
         stream.width, stream.height = frames[0].shape[1], len(frames[0]) * 2 // 3
         for frame in frames:
             container.mux(stream.encode(av.VideoFrame.from_ndarray(frame, "yuv420p")))
         container.mux(stream.encode())
-
-
-def score(frames: Sequence[UInt8], truth: Sequence[UInt8]) -> Figures:
-    """Compare whole luma frames with their ground truth."""
-    everywhere = np.ones(truth[0].shape, bool)
-    return judge(frames, [Truth(one, everywhere, ~everywhere) for one in truth])
 
 
 def temporal_error(frames: Sequence[UInt8], truth: Sequence[UInt8]) -> float:
@@ -128,3 +121,28 @@ def best_unsharp_mask(frames: Sequence[UInt8], truth: Sequence[UInt8]) -> list[U
     details = (given - [cv2.GaussianBlur(one, (0, 0), sigma) for one in given] for sigma in UNSHARP_SIGMAS_PX)
     candidates = (np.rint(given + amount * detail).clip(0, 255) for detail in details for amount in UNSHARP_AMOUNTS)
     return list(min(candidates, key=lambda one: float(np.square(one - truth).mean())).astype(np.uint8))
+
+
+def measure(name: str, folder: Path) -> dict[str, dict[str, float]]:
+    """Score the network and the classical methods on a clip."""
+    clip, crop = degrade_clip(clip_file(name), folder), COMPOSERS["crop"]
+    truth, bicubic = clip.ground_truth(), clip.render(crop)
+    made = {
+        "bicubic (default)": bicubic,
+        "`--deblur`": clip.render(with_deblurring(crop, FRAMES)),
+        "unsharp mask, tuned per clip on the ground truth": best_unsharp_mask(bicubic, truth),
+        "`sttn`": clip.render(with_restoration(crop, "sttn", "cpu")),
+    }
+    return {
+        method: asdict(judge_frames(frames, truth)) | {"temporal_error": temporal_error(frames, truth)}
+        for method, frames in made.items()
+    }
+
+
+def means(results: Results) -> str:
+    """Write the means over the clips."""
+    rows = method_rows(results, ("psnr_db", "ssim", "temporal_error"), fmean)
+    return table({"method": TEXT, "PSNR (dB)": 2, "SSIM": 3, "temporal error (levels)": 1}, rows)
+
+
+STUDY = Study(CLIPS, measure, {"restoration": means})

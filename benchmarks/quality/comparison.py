@@ -1,164 +1,121 @@
-"""Compare steadiness and retained field of view with vid.stab, measured on the output pixels.
-
-docs/benchmarks/quality.md defines the metrics. Arguments after `--` go to `stabilize run`.
-"""
+"""Compare steadiness, field of view and distortion with vid.stab on the real clips, at three settings of each."""
 
 from __future__ import annotations
 
-import argparse
-import json
-import sys
-from collections.abc import Sequence
-from concurrent.futures import ProcessPoolExecutor
-from dataclasses import asdict, dataclass
-from datetime import date
-from functools import partial
 from pathlib import Path
 
-import numpy as np
-from rich.console import Console
-from rich.table import Table
+from ..judge import LONG_SIDE
+from ..peers import REAL_CLIPS
+from ..scenes import clip_file
+from ..study import TEXT, Results, Study, finite_median, table
+from .chart import Point, draw_chart
+from .versions import INPUT, Score, score_versions, write_ours, write_vidstab
 
-from ..arguments import make_parser, split_options
-from ..peers import CLIPS, WORK, PeerError, ffmpeg_version, machine
-from . import pareto
-from .bars import Compared, verdicts
-from .measured import ENCODER, INPUT, TRANSCODE, Score, kept, measure_ours, score_together, vidstab_name
-
-SMOOTHING = 30  # vid.stab's, frames
-FIGURES = (("accel", 3), ("jitter", 2), ("roll", 2), ("breathing", 2), ("zoom_speed", 1), ("fov", 3))
-RATIOS = ("accel", "jitter", "roll")
-
-
-@dataclass(frozen=True, slots=True)
-class Row:
-    """A clip: the figures, or the reason why there are none of ours."""
-
-    clip: str
-    before: Score
-    peer: Score
-    mine: Score | None
-    plain: Score | None
-    """Of a plain transcode."""
-    failure: str = ""
-
-    @property
-    def compared(self) -> Compared | None:
-        """All four versions, where ours finished."""
-        if self.mine is None or self.plain is None:
-            return None
-        return Compared(self.clip, self.before, self.peer, self.mine, self.plain)
+SMOOTHINGS = (10, 30, 60)  # of vid.stab, in frames
+SMOOTHNESSES = ("0.5", "auto", "3")  # of ours, in seconds
+PEER, OURS = "vid.stab 30", "stabilize auto"
+COMPARED = {"input": INPUT, "vid.stab": PEER, "stabilize": OURS}
+METRICS = {
+    "shake": "residual shake (% of the long side)",
+    "roll": "residual roll (degrees)",
+    "acceleration": "acceleration (px per frame², at a long side of 640)",
+    "cropping_ratio": "cropping ratio (fraction of the area retained)",
+    "distortion": "distortion (1 is none)",
+}
+HIGHER_IS_BETTER = ("cropping_ratio", "distortion")
+CHART = "shake-and-view.svg"
 
 
-def compare(source: Path, options: Sequence[str], identity: bool) -> Row:
-    """Run everything that is not kept, for one clip."""
-    before, peer, plain = (kept(source, name) for name in (INPUT, vidstab_name(SMOOTHING), TRANSCODE))
-    try:
-        mine = plain if identity else measure_ours(source, options)
-    except PeerError as error:
-        score_before, score_peer = score_together([before, peer])
-        return Row(source.stem, score_before, score_peer, None, None, str(error))
-    versions = [before, peer, mine, plain]
-    lengths = [len(v.steps.found) for v in versions]
-    differ = f"frame counts differ: {lengths} (input, vid.stab, ours, transcode)" if len(set(lengths)) > 1 else ""
-    score_before, score_peer, score_mine, score_plain = score_together(versions)
-    return Row(source.stem, score_before, score_peer, score_mine, score_plain, differ)
+def measure(clip: str, folder: Path) -> dict[str, Score]:
+    """Score a clip as each program stabilises it at each setting."""
+    source = clip_file(clip)
+    outputs = {f"vid.stab {frames}": write_vidstab(source, folder, frames) for frames in SMOOTHINGS}
+    outputs |= {f"stabilize {time}": write_ours(source, folder, "--smoothness", time) for time in SMOOTHNESSES}
+    return score_versions(source, outputs)
 
 
-def table(rows: Sequence[Row]) -> Table:
-    """Per clip and as medians: input / vid.stab / ours."""
-    title = "input / vid.stab / ours; px RMS at a long side of 640, degrees, %, % per second, fraction of the area"
-    out = Table(title=title, box=None, pad_edge=False)
-    out.add_column("clip")
-    for name in (*(figure for figure, _ in FIGURES), *(f"{name}\nratio" for name in RATIOS), "scored"):
-        out.add_column(name.replace("_", " "), justify="right")
-    for row in rows:
-        out.add_row(row.clip, *_cells(row), f"{(row.mine or row.peer).judged:.2f}")
-    finished = [c for c in (row.compared for row in rows) if c]
-    if finished:
-        ratios = [f"{np.median([c.ratio(name) for c in finished]):.2f}" for name in RATIOS]
-        medians = [
-            "/".join(f"{np.median([getattr(s, name) for s in part]):.{digits}f}" for part in _versions(finished))
-            for name, digits in FIGURES
-        ]
-        out.add_row("median", *medians, *ratios, "", style="bold")
-    return out
+def _values(results: Results, version: str, metric: str) -> list[float]:
+    """Return a metric of each clip in the unit of `METRICS`."""
+    return [clip[version][metric] * (100 / LONG_SIDE if metric == "shake" else 1) for clip in results.values()]
 
 
-def _versions(rows: Sequence[Compared]) -> tuple[list[Score], list[Score], list[Score]]:
-    return [r.before for r in rows], [r.peer for r in rows], [r.mine for r in rows]
+def _format(metric: str, value: float, sign: str = "") -> str:
+    return f"{value:{sign}.{3 if metric == 'distortion' else 2}f}"
 
 
-def _cells(row: Row) -> list[str]:
-    scores = (row.before, row.peer, row.mine)
-    figures = [
-        "/".join("-" if s is None else f"{getattr(s, name):.{digits}f}" for s in scores) for name, digits in FIGURES
+def _medians(results: Results, metric: str) -> list[str]:
+    return [_format(metric, finite_median(_values(results, version, metric))) for version in COMPARED.values()]
+
+
+def _wins(results: Results, metric: str, winner: str, loser: str) -> int:
+    sign = 1 if metric in HIGHER_IS_BETTER else -1
+    return sum(sign * (clip[winner][metric] - clip[loser][metric]) > 0 for clip in results.values())
+
+
+def _per_clip(results: Results, metric: str) -> str:
+    pairs = [(clip[OURS][metric], clip[PEER][metric]) for clip in results.values()]
+    if metric in HIGHER_IS_BETTER:
+        return _format(metric, finite_median(own - peer for own, peer in pairs), "+")
+    return f"{finite_median(own / peer for own, peer in pairs):.2f} times"
+
+
+def headline(results: Results) -> str:
+    """Write the table of the README."""
+    rows = [[title, *_medians(results, metric)] for metric, title in METRICS.items()]
+    return (
+        f"The table gives medians over {len(results)} real clips with the default settings. "
+        "The clips were also used during development.\n\n"
+        f"{table({'metric': TEXT} | dict.fromkeys(COMPARED, 2), rows)}\n\n"
+        f"Compared clip by clip, the median difference in cropping ratio is {_per_clip(results, 'cropping_ratio')}. "
+        f"vid.stab leaves less shake on {_wins(results, 'shake', PEER, OURS)} of the clips\n"
+        f"and less distortion on {_wins(results, 'distortion', PEER, OURS)} "
+        "([method and all clips](docs/benchmarks/quality.md))."
+    )
+
+
+def summary(results: Results) -> str:
+    """Write the table of medians, with the comparison clip by clip."""
+    columns = (*COMPARED, "per clip, against vid.stab", "clips where stabilize is better")
+    rows: list[list[str | float]] = [
+        [title, *_medians(results, metric), _per_clip(results, metric), _wins(results, metric, OURS, PEER)]
+        for metric, title in METRICS.items()
     ]
-    compared = row.compared
-    return [*figures, *(f"{compared.ratio(name):.2f}" if compared else "-" for name in RATIOS)]
+    return table({f"median over {len(results)} clips": TEXT} | dict.fromkeys(columns, 0), rows)
 
 
-def _shown(console: Console, row: Row) -> Row:
-    """A line as soon as a clip is done: a run that is cut short has still said something."""
-    figures = zip(FIGURES, _cells(row), strict=False)
-    console.print(f"{row.clip}: {' '.join(f'{name} {cell}' for (name, _), cell in figures)}")
-    return row
+def all_clips(results: Results) -> str:
+    """Write a row for each clip."""
+    columns: dict[str, list[str]] = {"clip": list(results)}
+    for metric in ("shake", "acceleration", *HIGHER_IS_BETTER):
+        for title, version in COMPARED.items():
+            if version != INPUT or metric not in HIGHER_IS_BETTER:
+                values = _values(results, version, metric)
+                columns[f"{metric.replace('_', ' ')}: {title}"] = [_format(metric, value) for value in values]
+    return table({title: TEXT if title == "clip" else 2 for title in columns}, zip(*columns.values(), strict=True))
 
 
-def _parser() -> argparse.ArgumentParser:
-    parser = make_parser("quality.comparison", __doc__)
-    pareto.add_arguments(parser)
-    parser.add_argument(
-        "--jobs", type=int, default=2, choices=[1, 2], help="clips to run in parallel (default: %(default)s)"
-    )
-    parser.add_argument("--identity", action="store_true", help="score a plain transcode, to show measurement noise")
-    parser.add_argument(
-        "--json", type=Path, default=WORK / "quality.json", help="file for the results (default: %(default)s)"
-    )
-    return parser
+def chart(results: Results) -> str:
+    """Draw the median shake against the median cropping ratio for every setting."""
+
+    def point(version: str, label: str) -> Point:
+        view, shake = (finite_median(_values(results, version, metric)) for metric in ("cropping_ratio", "shake"))
+        return Point(view, shake, label)
+
+    peer = [point(f"vid.stab {frames}", f"{frames} frames") for frames in SMOOTHINGS]
+    own = [point(f"stabilize {time}", "default" if time == "auto" else f"{time} s") for time in SMOOTHNESSES]
+    curves = {"stabilize": own, "vid.stab": peer, "input": [point(INPUT, "")]}
+    return draw_chart(f"Medians over {len(results)} real clips, at three smoothing settings", curves)
 
 
-def main(arguments: Sequence[str]) -> int:
-    """Exit code 0: every bar is met; 1: not; 2: nothing to measure."""
-    own, options = split_options(arguments)
-    args = _parser().parse_args(own)
-    console = Console(width=170)
-    (WORK / "quality").mkdir(parents=True, exist_ok=True)
-    sources = pareto.chosen_clips(args)
-    if not sources:
-        console.print(f"no clips in {CLIPS}: nothing to measure")
-        return 2
-    record: dict[str, object] = {
-        "date": date.today().isoformat(),
-        "machine": machine(),
-        "ffmpeg": ffmpeg_version(),
-        "encoder": asdict(ENCODER),
-        "options": options,
-    }
-    with ProcessPoolExecutor(args.jobs) as pool:
-        if args.pareto:
-            curves = pareto.run(console, pool, sources, args.smoothness, options)
-            record["clips"], passed = [asdict(curve) for curve in curves], all(curve.passed for curve in curves)
-        else:
-            job = partial(compare, options=options, identity=args.identity)
-            rows = [_shown(console, row) for row in pool.map(job, sources)]
-            record["clips"], passed = [asdict(row) for row in rows], _judged(console, rows, record)
-    args.json.write_text(json.dumps(record, indent=1) + "\n")
-    return 0 if passed else 1
+def _chart_link(folder: str) -> str:
+    return f"![Residual shake against cropping ratio, for stabilize and vid.stab]({folder}/images/{CHART})"
 
 
-def _judged(console: Console, rows: Sequence[Row], record: dict[str, object]) -> bool:
-    """Print the table and the bars, and put the bars into the record; whether all are met."""
-    console.print(table(rows))
-    for row in rows:
-        if row.failure:
-            console.print(f"[red]{row.clip}: {row.failure}[/red]")
-    bars = verdicts([c for c in (row.compared for row in rows) if c], [row.clip for row in rows if row.failure])
-    for bar in bars:
-        console.print(f"{'[green]pass' if bar.passed else '[red]FAIL'}[/]  {bar.text}: {bar.figure}")
-    record["bars"] = [asdict(bar) for bar in bars]
-    return all(bar.passed for bar in bars)
-
-
-if __name__ == "__main__":
-    sys.exit(main(sys.argv[1:]))
+BLOCKS = {
+    "headline": headline,
+    "headline-chart": lambda _: _chart_link("docs"),
+    "comparison": summary,
+    "comparison-chart": lambda _: _chart_link(".."),
+    "comparison-clips": all_clips,
+}
+STUDY = Study(REAL_CLIPS, measure, BLOCKS, {CHART: chart})

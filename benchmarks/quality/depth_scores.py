@@ -8,20 +8,15 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
-from pathlib import Path
-from typing import TYPE_CHECKING
 
 import numpy as np
 
 from samples import ClipSpec
 
 from ..judge import Float
-from .depth_truth import FOLDER, Tracks, cached_tracks, fast_truth
+from .depth_truth import Tracks, fast_truth
 from .depth_warps import Warps
 from .distortion import camera_residuals_px, line_bends_px, percentile_95, rms
-
-if TYPE_CHECKING:
-    from stabilize.core import StablePath
 
 NEAR_M, FAR_M = 5.0, 10.0
 CAMERA_EVERY = 2  # frames between the fits of a camera
@@ -53,11 +48,6 @@ class TrueScores:
     """Over the lines."""
     view: float
     """Median fraction of the input's area that is retained."""
-
-
-def score_path(path: StablePath, spec: ClipSpec, folder: Path = FOLDER) -> TrueScores:
-    """Score a path that was solved for all frames of the clip of `spec`. The ground truth is cached in `folder`."""
-    return score_warps(Warps.from_path(path), spec, cached_tracks(spec, folder))
 
 
 def score_warps(warps: Warps, spec: ClipSpec, tracks: Sequence[Tracks]) -> TrueScores:

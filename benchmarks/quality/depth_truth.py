@@ -4,25 +4,19 @@ from __future__ import annotations
 
 from dataclasses import dataclass, replace
 from functools import cache
-from hashlib import sha256
-from pathlib import Path
 
 import numpy as np
 from numpy.typing import NDArray
 from scipy.spatial.transform import Rotation
 
-import samples
 from samples import CLIPS, ClipSpec, ScenePoints, Truth, truth
 from samples.motion import CameraTrack
 
 from ..judge import Float
-from ..peers import WORK, unfinished
 
-FOLDER = WORK / "depth"
-TUNING, HELD_OUT = ("near-lane", "near-market"), ("near-arcade", "near-stalls")
+WALKS = ("near-lane", "near-market", "near-arcade", "near-stalls")  # the last two are held out
 SHUTTER, SHUTTER_DURATION_S = ("shutter", "shutter-columns"), 3
-GENERATED = (*TUNING, *HELD_OUT, *SHUTTER)
-ARRAYS = ("world_m", "depth_m", "input_px", "smooth_px", "lines_px")
+GENERATED = (*WALKS, *SHUTTER)
 GRID_COLUMNS = 32  # points across the frame
 SEED_EVERY = 8  # frames between the grids whose points are followed
 GAIT_STEPS = 2  # the length of a track
@@ -80,25 +74,6 @@ def fast_truth(spec: ClipSpec) -> Truth:
 def clip_spec(name: str) -> ClipSpec:
     """Return the specification of a generated clip as these benchmarks use it."""
     return replace(CLIPS[name], duration_s=SHUTTER_DURATION_S) if name in SHUTTER else CLIPS[name]
-
-
-def cached_tracks(spec: ClipSpec, folder: Path = FOLDER) -> list[Tracks]:
-    """Return `scene_tracks`, from a file unless the specification or the code that produces them has changed."""
-    code = [Path(__file__), *sorted(Path(samples.__file__).parent.glob("*.py"))]
-    key = sha256(repr(spec).encode() + b"".join(file.read_bytes() for file in code)).hexdigest()[:16]
-    store = folder / "cache" / f"{spec.name}-tracks-{key}.npz"
-    if not store.exists():
-        store.parent.mkdir(parents=True, exist_ok=True)
-        groups = scene_tracks(spec)
-        arrays = {f"{name}{i}": getattr(group, name) for i, group in enumerate(groups) for name in ARRAYS}
-        spans = [(group.seed, group.frames.start, group.frames.stop) for group in groups]
-        with unfinished(store) as part:
-            np.savez(part, allow_pickle=False, spans=spans, **arrays)
-    with np.load(store) as data:
-        return [
-            Tracks(seed, range(start, stop), *(data[f"{name}{i}"] for name in ARRAYS))
-            for i, (seed, start, stop) in enumerate(data["spans"].tolist())
-        ]
 
 
 def scene_tracks(spec: ClipSpec) -> list[Tracks]:

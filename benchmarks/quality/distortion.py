@@ -5,13 +5,20 @@ The distortion score of `metrics` is the anisotropy of one homography per frame,
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+
+import cv2
 import numpy as np
 from scipy.optimize import least_squares
 from scipy.spatial.transform import Rotation
 
-from ..judge import Float
+from ..judge import Float, Gray
+from .depth_warps import Warps
 
 LINE_POINTS_MIN = 9
+LENGTH_MIN_PX, SEGMENTS_MAX = 50, 60  # of the edges of a real frame; the longest are taken
+DETECT_EVERY = 5  # frames
+ALONG = np.linspace(-1, 1, 17)  # the points of an edge
 
 
 def camera_residuals_px(local_m: Float, seen_px: Float) -> tuple[Float, Float]:
@@ -75,3 +82,25 @@ def rms(values: Float) -> float:
 def percentile_95(values: Float) -> float:
     """Return the 95th percentile; NaN if there are no values."""
     return float(np.percentile(values, 95)) if len(values) else np.nan
+
+
+def long_segments(image: Gray) -> Float:
+    """Return points (segments, stations, 2) along the longest straight edges, without their last 5 % at each end."""
+    found = cv2.createLineSegmentDetector().detect(image)[0]
+    ends = np.zeros((0, 2, 2)) if found is None else found.reshape(-1, 2, 2).astype(np.float64)
+    length = np.linalg.norm(ends[:, 1] - ends[:, 0], axis=1)
+    longest = np.argsort(-length)[:SEGMENTS_MAX]
+    ends = ends[longest[length[longest] >= LENGTH_MIN_PX]]
+    return np.asarray(ends.mean(axis=1, keepdims=True) + 0.45 * ALONG[:, None] * np.diff(ends, axis=1))
+
+
+def warped_line_bends_px(inputs: Sequence[Gray], warps: Warps, input_width: int) -> Float:
+    """Return the RMS distance from a straight line of each long segment of the input, after the warp.
+
+    `inputs` may be scaled; `input_width` is the width that the warp fields refer to.
+    """
+    bends = []
+    for frame in range(0, len(warps.source_px), DETECT_EVERY):
+        lines_px = (long_segments(inputs[frame]) + 0.5) * input_width / inputs[frame].shape[1] - 0.5
+        bends.append(line_bends_px(warps.to_output(frame, lines_px)))
+    return np.asarray(np.concatenate(bends) * warps.scale)

@@ -42,6 +42,7 @@ from ..arguments import make_parser
 from ..judge import Float, Gray, frames, smooth
 from ..peers import WORK
 from ..scenes import clip_file
+from ..study import TEXT, Results, Study, table
 from ..tracks import three_frame_tracks
 from .disturbances import DISTURBANCES, RATE, Footage
 from .jerk import ALLOWED_PX, jerks, output_jerks
@@ -57,6 +58,7 @@ FRAMES = 75
 TRIPODS, BUMPED_TRIPODS = 0.12, 0.6  # fraction of all cases, and of those with a bump
 CLEAN_RATIO, CLEAN_MARGIN_PX, VIBRATION_RATIO = 1.5, 0.1, 0.4
 PASS_RATE_MIN = 0.9
+PUBLISHED_CASES, PUBLISHED_SEED = 200, 5
 
 
 @dataclass(frozen=True, slots=True, order=True)
@@ -97,6 +99,10 @@ class Result:
         """Whether the output is worse than the input, and the run gave no warning."""
         shakier = self.acceleration > max(self.input_acceleration + CLEAN_MARGIN_PX, self.acceleration_max)
         return (shakier or self.jerk > self.input_jerk + ALLOWED_PX) and not self.warnings
+
+    def as_dict(self) -> dict[str, Any]:
+        """Return the fields and both outcomes."""
+        return asdict(self) | {"passed": self.passed, "silently_worse": self.silently_worse}
 
     def __str__(self) -> str:
         return (
@@ -193,20 +199,41 @@ def _solve(clip: Footage) -> Solution:
         return solve_motion(analyse(video), Config())
 
 
+def _groups(cases: Sequence[Case]) -> list[list[Case]]:
+    return [list(group) for _, group in groupby(sorted(cases), lambda case: (case.clip, case.tripod))]
+
+
 def run_cases(cases: Sequence[Case], jobs: int | None, parameters: MotionParameters = PARAMETERS) -> Iterator[Result]:
     """Yield the results, grouped by clip."""
-    groups = [list(group) for _, group in groupby(sorted(cases), lambda case: (case.clip, case.tripod))]
     with ProcessPoolExecutor(jobs, get_context("spawn"), prepare_process) as pool:
-        for results in pool.map(partial(measure, parameters=parameters), groups):
+        for results in pool.map(partial(measure, parameters=parameters), _groups(cases)):
             yield from results
 
 
-def _table(results: Sequence[Result]) -> Iterator[str]:
-    yield "| disturbance | passed alone | passed in pairs |\n| --- | ---: | ---: |"
+def measure_recording(name: str, _: Path) -> list[dict[str, Any]]:
+    """Run the published cases of one held-out recording."""
+    cases = [
+        case for case in draw_cases(CLIPS["held-out"], PUBLISHED_CASES, PUBLISHED_SEED) if Path(case.clip).stem == name
+    ]
+    return [result.as_dict() for group in _groups(cases) for result in measure(group)]
+
+
+def pass_rates(results: Results) -> str:
+    """Write the number of passed cases, in all and by disturbance, from the `Result.as_dict` of each recording."""
+    cases = [case for recording in results.values() for case in recording]
+    rows = []
     for name in DISTURBANCES:
-        own = [one for one in results if name in one.case.disturbances]
-        groups = ([one.passed for one in own if len(one.case.disturbances) == size] for size in (1, 2))
-        yield f"| {name.replace('_', ' ')} | " + " | ".join(f"{sum(group)} of {len(group)}" for group in groups) + " |"
+        own = [one for one in cases if name in one["case"]["disturbances"]]
+        groups = ([one["passed"] for one in own if len(one["case"]["disturbances"]) == size] for size in (1, 2))
+        rows.append([name.replace("_", " "), *(f"{sum(group)} of {len(group)}" for group in groups)])
+    passed, silent = (sum(one[key] for one in cases) for key in ("passed", "silently_worse"))
+    return (
+        f"Of {len(cases)} cases, {passed} pass. In {silent}, the output is worse than the input and the run gives no "
+        f"warning.\n\n{table({'disturbance': TEXT, 'passed alone': 0, 'passed in pairs': 0}, rows)}"
+    )
+
+
+STUDY = Study([Path(clip).stem for clip in CLIPS["held-out"]], measure_recording, {"robustness": pass_rates})
 
 
 def main(arguments: Sequence[str]) -> int:
@@ -230,8 +257,7 @@ def main(arguments: Sequence[str]) -> int:
         print(result, flush=True)
         results.append(result)
     passed, silent = sum(one.passed for one in results), sum(one.silently_worse for one in results)
-    print(*_table(results), sep="\n")
-    print(f"{passed} of {len(results)} passed; {silent} are worse than their input without a warning")
+    print(pass_rates({args.clips: [one.as_dict() for one in results]}))
     WORK.mkdir(exist_ok=True)
     (WORK / "robustness.json").write_text(json.dumps([asdict(one) for one in results], indent=1))
     return int(not results or passed < PASS_RATE_MIN * len(results) or silent > 0)

@@ -1,16 +1,14 @@
-"""Measure the time and memory needed to solve the camera path of a long recording.
+"""Measure the time needed to solve the camera path of a long recording.
 
 The motion is synthetic: hand tremor and slow swings at 60 fps, with wobble at every mesh node.
 """
 
 from __future__ import annotations
 
-import resource
 from fractions import Fraction
-from time import perf_counter, process_time
+from time import perf_counter
 
 import numpy as np
-from rich.console import Console
 from scipy.signal import butter, sosfilt
 
 from stabilize.core import CameraPath, Float16, FrameGeometry, Timeline
@@ -19,14 +17,12 @@ from stabilize.runtime import spool
 from stabilize.settings import PathConfig
 
 from ..arguments import make_parser
-from ..peers import machine
 
 FPS = 60
 BAND_HZ = (0.3, 6.0)
 SHAKE = (0.01, 0.003, 0.03, 0.03)  # RMS of roll (radians), log scale, x and y (units of half the long side)
 WOBBLE_UNITS = 0.002
 MESH = (10, 17)
-TIME_MAX_S = 30.0
 
 
 def camera_path(frames: int) -> CameraPath:
@@ -50,21 +46,15 @@ def _wobble(rng: np.random.Generator, frames: int) -> Float16:
     return wobble
 
 
-def main() -> int:
-    """Print wall time, processor time and memory."""
+def main() -> None:
+    """Print the wall time of the solver."""
     parser = make_parser("speed.long_path", __doc__)
     parser.add_argument("--minutes", type=float, default=60.0, help="duration (default: %(default)g)")
-    frames = round(parser.parse_args().minutes * 60 * FPS)
-    camera = camera_path(frames)
-    wall, processor = perf_counter(), process_time()
+    camera = camera_path(round(parser.parse_args().minutes * 60 * FPS))
+    start_s = perf_counter()
     solve_path(camera, PathConfig())
-    wall, processor = perf_counter() - wall, process_time() - processor
-    peak_mb = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss / 1024
-    console = Console()
-    console.print(machine())
-    console.print(f"{frames} frames: {wall:.1f} s, {processor:.1f} s of CPU time, peak memory {peak_mb:.0f} MB")
-    return int(wall > TIME_MAX_S)
+    print(f"{perf_counter() - start_s:.2f} s")
 
 
 if __name__ == "__main__":
-    raise SystemExit(main())
+    main()

@@ -9,7 +9,6 @@ release 0b6750e: give `--before` a checkout of that commit, with its kernels bui
 
 from __future__ import annotations
 
-import argparse
 import json
 import math
 import sys
@@ -22,10 +21,10 @@ from statistics import median
 
 from .. import peers
 from ..arguments import make_parser, split_options
-from ..peers import CLIPS, FFMPEG, ROOT, WORK, Cost, Encoder
-from .memory import repeated
+from ..peers import ROOT, WORK, Cost, Encoder
+from ..study import TEXT, Results, Study, table
+from .inputs import SELFIE, WALK, repeated, scaled
 
-WALK, SELFIE = ROOT / "samples/clips/walk.mp4", CLIPS / "selfie.mp4"
 IMPORTS = (sys.executable, "-c", "import numpy, cv2, av")
 NO_ENCODER, NO_ENCODER_RATIO_MAX = "1080p-no-encoder", 2 / 3
 
@@ -44,22 +43,11 @@ class Case:
     options: tuple[str, ...] = ()
 
 
-def scaled(clip: Path, height: int, frames: int) -> Path:
-    """The clip repeated and scaled to 16:9, created once."""
-    WORK.mkdir(exist_ok=True)
-    target = WORK / f"{height}p-{clip.stem}-{peers.fingerprint(clip, frames)}.mp4"
-    if not target.exists():
-        scale = ("-vf", f"scale={height * 16 // 9}:{height}:flags=bicubic,setsar=1", "-r", "30")
-        encode = ("-frames:v", str(frames), "-c:v", "libx264", "-preset", "veryfast", "-crf", "16", "-an")
-        with peers.unfinished(target) as part:
-            peers.call([*FFMPEG, "-stream_loop", "-1", "-i", str(clip), *scale, *encode, str(part)])
-    return target
-
-
 CASES = {
     "1080p": Case(partial(scaled, SELFIE, 1080, 300), ratio_max=1.25),
     "1080p-veryfast": Case(partial(scaled, SELFIE, 1080, 300), "veryfast", 1.35, main_thread_max=0.15),
     "1080p-full-frame": Case(partial(scaled, SELFIE, 1080, 300), "veryfast", 2.3, options=("--full-frame",)),
+    "1080p-high": Case(partial(scaled, SELFIE, 1080, 300), "veryfast", options=("--quality", "high")),
     "4k-veryfast": Case(partial(scaled, SELFIE, 2160, 120), "veryfast", 1.8),
     "1080p-walk": Case(partial(scaled, WALK, 1080, 240), options=("--gyro", str(WALK.with_suffix(".csv")))),
     "1080p-walk-no-log": Case(partial(scaled, WALK, 1080, 240)),
@@ -68,10 +56,22 @@ CASES = {
     "walk-no-log": Case(lambda: WALK, options=("--set", "gyro.use=off")),
     "second": Case(partial(scaled, WALK, 360, 30), beyond_imports_max_s=1),
 }
+PUBLISHED = {
+    "1080p": "1080p, 10 s",
+    "1080p-veryfast": "1080p, 10 s",
+    "1080p-full-frame": "the same with `--full-frame`",
+    "1080p-high": "the same with `--quality high`",
+    "4k-veryfast": "4K, 4 s",
+    "walk": "`walk` at 640x360, 8 s, with its gyro log",
+}
+ROUNDS = 3
 
 
-def measure(case: Case, args: argparse.Namespace, options: Sequence[str]) -> dict[str, list[Cost]]:
+def measure(
+    case: Case, rounds: int, options: Sequence[str] = (), *, before: Path | None = None, vidstab: bool = False
+) -> dict[str, list[Cost]]:
     """What each program takes, round by round."""
+    WORK.mkdir(exist_ok=True)
     job = case.source(), WORK / "speed.mp4", Encoder(case.preset)
     command = peers.our_command(*job, ["--json", *case.options, *options])
     programs: dict[str, Callable[[], Cost]] = {
@@ -79,11 +79,11 @@ def measure(case: Case, args: argparse.Namespace, options: Sequence[str]) -> dic
         "ours": partial(peers.cost, command),
         "transcode": partial(peers.transcode, *job),
     }
-    if args.before:
-        programs["before"] = partial(peers.cost, command, args.before.resolve())
-    if args.vidstab:
+    if before:
+        programs["before"] = partial(peers.cost, command, before.resolve())
+    if vidstab:
         programs["vid.stab"] = lambda: Cost(peers.timed(partial(peers.vidstab, *job)), 0, 0, "")
-    return alternate(programs, args.rounds)
+    return alternate(programs, rounds)
 
 
 def alternate(programs: dict[str, Callable[[], Cost]], rounds: int) -> dict[str, list[Cost]]:
@@ -122,24 +122,29 @@ def report(case: Case, costs: dict[str, list[Cost]]) -> bool:
     return verdict(is_fast and main_thread["ours"] <= case.main_thread_max)
 
 
-def measure_stages(args: argparse.Namespace) -> dict[str, list[Cost]]:
+def measure_stages(rounds: int, before: Path | None = None) -> dict[str, list[Cost]]:
     """Run each checkout's own `benchmarks.speed.stages` without an encoder, round by round."""
 
     def cost(checkout: Path) -> Cost:
         module = "benchmarks.speed.stages" if (checkout / "benchmarks/speed").is_dir() else "benchmarks.stages"
         return peers.cost([sys.executable, "-m", module, str(CASES["1080p"].source()), "--encoders"], checkout)
 
-    checkouts = {"ours": ROOT} | ({"before": args.before.resolve()} if args.before else {})
-    return alternate({name: partial(cost, folder) for name, folder in checkouts.items()}, args.rounds)
+    checkouts = {"ours": ROOT} | ({"before": before.resolve()} if before else {})
+    return alternate({name: partial(cost, folder) for name, folder in checkouts.items()}, rounds)
+
+
+def stage_times_ms(run: Cost) -> dict[str, float]:
+    """Parse the output of `stages.py`."""
+    return {stage: float(time_ms) for stage, time_ms in (line.rsplit(maxsplit=1) for line in run.printed.splitlines())}
 
 
 def report_stages(costs: dict[str, list[Cost]]) -> bool:
     """Print the CPU time per frame of each checkout; returns whether ours is within the limit, if it has a pair."""
     total_ms = {}
     for name, rounds in costs.items():
-        each = [dict(line.rsplit(maxsplit=1) for line in one.printed.splitlines()) for one in rounds]
-        total_ms[name] = [sum(map(float, stages.values())) for stages in each]
-        parts = (f"{stage} {median(float(stages[stage]) for stages in each):.1f}" for stage in each[0])
+        each = [stage_times_ms(one) for one in rounds]
+        total_ms[name] = [sum(stages.values()) for stages in each]
+        parts = (f"{stage} {median(stages[stage] for stages in each):.1f}" for stage in each[0])
         print(f"  {name:10} CPU{median(total_ms[name]):7.1f} ms per frame:", "; ".join(parts))
     if "before" not in costs:
         print("  not judged: the target needs --before", flush=True)
@@ -155,13 +160,57 @@ def verdict(passed: bool) -> bool:
     return passed
 
 
+def as_columns(costs: dict[str, list[Cost]]) -> dict[str, dict[str, list[float]]]:
+    """Return the times and the memory of each program, round by round."""
+    keys = ("wall_s", "processor_s", "peak_mb")
+    return {name: {key: [getattr(one, key) for one in rounds] for key in keys} for name, rounds in costs.items()}
+
+
+def median_ratio(result: Results, program: str, reference: str = "transcode", key: str = "wall_s") -> float:
+    """Return the median over the rounds of one program's time over another's, from the result of `as_columns`."""
+    return describe_ratios(result[program][key], result[reference][key])[0]
+
+
+def measure_published(case: str, _: Path) -> dict[str, dict[str, list[float]]]:
+    """Time a case of `PUBLISHED`."""
+    return as_columns(measure(CASES[case], ROUNDS, vidstab=case == "1080p"))
+
+
+def runs_table(results: Results) -> str:
+    """Write a row for each case, and one for vid.stab."""
+    rows: list[list[str | float]] = []
+    for case, one in results.items():
+        setting: list[str | float] = [CASES[case].preset, median(one["transcode"]["wall_s"])]
+        ratios = median_ratio(one, "ours"), median_ratio(one, "ours", key="processor_s")
+        rows.append(
+            [PUBLISHED[case], *setting, *ratios, *(max(one[name]["peak_mb"]) for name in ("ours", "transcode"))]
+        )
+        if "vid.stab" in one:
+            rows.append(["the same by vid.stab, both passes", *setting, median_ratio(one, "vid.stab"), "", "", ""])
+    columns = {"clip": TEXT, "x264 preset": TEXT, "transcode (s)": 1, "wall time ratio": 2, "CPU time ratio": 2}
+    return table(columns | {"peak memory (MB)": 0, "transcode memory (MB)": 0}, rows)
+
+
+def headline(results: Results) -> str:
+    """Write the sentence of the README."""
+    cases = (("1080p", "ours"), ("1080p", "vid.stab"), ("walk", "ours"))
+    large, peer, small = (median_ratio(results[case], name) if case in results else math.nan for case, name in cases)
+    return (
+        f"On one 1080p clip, a default run takes {large:.1f} times as long as a plain transcode, and vid.stab "
+        f"{peer:.1f} times. The short, small demo clip\ntakes {small:.1f} times ([speed](docs/benchmarks/speed.md))."
+    )
+
+
+STUDY = Study(list(PUBLISHED), measure_published, {"headline-speed": headline, "speed": runs_table}, timed=True)
+
+
 def main(arguments: Sequence[str]) -> int:
     """Exit code 0: all cases are within their limits; 1: they are not."""
     own_arguments, options = split_options(arguments)
     parser = make_parser("speed", __doc__)
     names = [*CASES, NO_ENCODER]
     parser.add_argument("--cases", nargs="+", choices=names, default=[name for name in names if "min" not in name])
-    parser.add_argument("--rounds", type=int, default=3, help="repetitions (default: %(default)s)")
+    parser.add_argument("--rounds", type=int, default=ROUNDS, help="repetitions (default: %(default)s)")
     parser.add_argument("--vidstab", action="store_true", help="also measure vid.stab")
     parser.add_argument("--before", type=Path, help="also measure this checkout of the project")
     parser.add_argument(
@@ -173,10 +222,10 @@ def main(arguments: Sequence[str]) -> int:
     for name in args.cases:
         print(name)
         if name == NO_ENCODER:
-            costs[name] = measure_stages(args)
+            costs[name] = measure_stages(args.rounds, args.before)
             passed &= report_stages(costs[name])
         else:
-            costs[name] = measure(CASES[name], args, options)
+            costs[name] = measure(CASES[name], args.rounds, options, before=args.before, vidstab=args.vidstab)
             passed &= report(CASES[name], costs[name])
     record = {"date": date.today().isoformat(), "machine": peers.machine(), "ffmpeg": peers.ffmpeg_version()}
     args.json.write_text(json.dumps(record | {"options": options, "cases": costs}, indent=1, default=asdict) + "\n")

@@ -25,9 +25,13 @@ from select import select
 
 from .. import peers
 from ..arguments import make_parser, split_options
-from ..peers import ROOT, WORK, Encoder
-from .runs import SELFIE, scaled
+from ..peers import ROOT, WORK, Encoder, peak_memory_mb
+from ..study import TEXT, Results, Study, table
+from .inputs import SELFIE, scaled
 
+CORES, SECONDS = 16, 60  # of the published projection
+ENCODER, OUTPUT = Encoder("veryfast"), WORK / "scaling.mp4"
+TITLES = {"start": "start-up", "analyse": "analysis", "solve": "solving", "render": "rendering", "all": "a transcode"}
 POLL_S = 0.05  # a thread that ends loses at most so much of its CPU time
 SAMPLES_PER_S = 50
 # The command line, on a machine with more cores. It announces each phase and waits for an answer.
@@ -76,14 +80,6 @@ def thread_times(pid: int) -> dict[int, float]:
             with suppress(OSError):
                 times[int(folder.name)] = int((folder / "schedstat").read_text().split()[0]) / 1e9
     return times
-
-
-def peak_memory_mb(pid: int) -> float:
-    """Return the peak resident memory of a living process. `wait4` would count that of its parent, too."""
-    with suppress(OSError):
-        if peak := re.search(r"VmHWM:\s*(\d+)", Path(f"/proc/{pid}/status").read_text()):
-            return int(peak[1]) / 1024
-    return 0.0
 
 
 class LockSampler:
@@ -141,6 +137,45 @@ def observe(command: Sequence[str], checkout: Path, first: str) -> tuple[list[Ph
     return phases, peak_mb
 
 
+def observe_transcode(source: Path, cores: int) -> tuple[list[Phase], float]:
+    """Observe a plain transcode with the threads of so many cores."""
+    threads = "-threads", str(cores)
+    command = [*peers.FFMPEG, *threads, "-i", str(source), "-map", "0:v:0", *ENCODER.ffmpeg, *threads, str(OUTPUT)]
+    return observe(command, ROOT, "all")
+
+
+def observe_run(source: Path, cores: int, checkout: Path, options: Sequence[str] = ()) -> tuple[list[Phase], float]:
+    """Observe `stabilize run` with the threads of so many cores."""
+    command = [sys.executable, "-c", PROGRAM, str(cores), *peers.run_arguments(source, OUTPUT, ENCODER, options)]
+    return observe(command, checkout, "start")
+
+
+def measure(*_: object) -> dict[str, object]:
+    """Observe both programs on the published case."""
+    source = scaled(SELFIE, 1080, 30 * SECONDS)
+    phases, peak_mb = observe_run(source, CORES, ROOT)
+    return {"phases": phases, "peak_mb": peak_mb, "transcode": observe_transcode(source, CORES)[0][0]}
+
+
+def projection(results: Results) -> str:
+    """Write a row for each phase, and the projected ratio."""
+    (result,) = results.values()
+    *phases, transcode = (Phase(**one) for one in (*result["phases"], result["transcode"]))
+    rows: list[list[str | float]] = []
+    for one in (*phases, transcode):
+        lock_s = "not sampled" if one.name in ("start", "all") else one.lock_s
+        rows.append([TITLES.get(one.name, one.name), one.total_s, one.busiest_s, lock_s, one.projected_s(CORES)])
+    columns = {"phase": TEXT, "CPU time (s)": 1, "busiest thread (s)": 1, "lock held (s)": 1, "projected (s)": 1}
+    ratio = sum(one.projected_s(CORES) for one in phases) / transcode.projected_s(CORES)
+    return (
+        f"{table(columns, rows)}\n\nThe run projects to {ratio:.1f} times a transcode, "
+        f"and its measured peak memory was {result['peak_mb']:.0f} MB."
+    )
+
+
+STUDY = Study([f"{CORES}-cores"], measure, {"scaling": projection}, timed=True)
+
+
 def report(name: str, phases: Sequence[Phase], peak_mb: float, cores: int, transcode_s: float) -> None:
     """Print the phases of a program and its projection."""
     wall_s = sum(phase.projected_s(cores) for phase in phases)
@@ -159,7 +194,9 @@ def main(arguments: Sequence[str]) -> int:
     own_arguments, options = split_options(arguments)
     parser = make_parser("speed.scaling", __doc__)
     parser.add_argument("--cores", type=int, nargs="+", default=[8, 16], help="default: %(default)s")
-    parser.add_argument("--seconds", type=float, default=60, help="length of the 1080p clip (default: %(default)s)")
+    parser.add_argument(
+        "--seconds", type=float, default=SECONDS, help="length of the 1080p clip (default: %(default)s)"
+    )
     parser.add_argument("--video", type=Path, help="another clip")
     parser.add_argument("--before", type=Path, help="also project this checkout of the project")
     args = parser.parse_args(own_arguments)
@@ -167,18 +204,14 @@ def main(arguments: Sequence[str]) -> int:
         parser.error("py-spy is missing: pip install py-spy")
     WORK.mkdir(exist_ok=True)
     source = args.video.resolve() if args.video else scaled(SELFIE, 1080, round(30 * args.seconds))
-    target, encoder = WORK / "scaling.mp4", Encoder("veryfast")
     checkouts = {"ours": ROOT} | ({"before": args.before.resolve()} if args.before else {})
     for cores in args.cores:
         print(f"{cores} cores")
-        threads = "-threads", str(cores)
-        command = [*peers.FFMPEG, *threads, "-i", str(source), "-map", "0:v:0", *encoder.ffmpeg, *threads, str(target)]
-        phases, peak_mb = observe(command, ROOT, "all")
+        phases, peak_mb = observe_transcode(source, cores)
         transcode_s = phases[0].projected_s(cores)
         report("transcode", phases, peak_mb, cores, transcode_s)
-        command = [sys.executable, "-c", PROGRAM, str(cores), *peers.run_arguments(source, target, encoder, options)]
         for name, checkout in checkouts.items():
-            report(name, *observe(command, checkout, "start"), cores, transcode_s)
+            report(name, *observe_run(source, cores, checkout, options), cores, transcode_s)
     return 0
 
 

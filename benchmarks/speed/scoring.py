@@ -18,7 +18,9 @@ from statistics import median
 from .. import peers
 from ..arguments import make_parser
 from ..peers import CLIPS, FFMPEG, ROOT, WORK, Cost
-from .runs import SELFIE, WALK, alternate, describe_ratios, scaled, verdict
+from ..study import TEXT, Results, Study, table
+from .inputs import SELFIE, WALK, scaled
+from .runs import ROUNDS, alternate, as_columns, describe_ratios, median_ratio, verdict
 
 STABILIZE = (sys.executable, "-m", "stabilize")
 METRICS_RATIO_MAX, SCORE_RATIO_MAX = 0.7, 0.5
@@ -94,12 +96,30 @@ def report(costs: dict[str, list[Cost]], reference: str, ratio_max: float) -> bo
     return verdict(ratio["ours"] <= ratio_max)
 
 
+def measure_published(case: str, folder: Path) -> dict[str, dict[str, list[float]]]:
+    """Time one of `METRICS_CASES`."""
+    return as_columns(measure_metrics(METRICS_CASES[case](), folder, None, ROUNDS))
+
+
+def metrics_table(results: Results) -> str:
+    """Write the time of `metrics` relative to that of the run."""
+    rows: list[list[str | float]] = [
+        [case.removeprefix("metrics-"), median_ratio(one, "ours", "run")] for case, one in results.items()
+    ]
+    return table(
+        {"clip": TEXT, "wall time of `metrics --ref` over that of the default run that wrote its video": 2}, rows
+    )
+
+
+STUDY = Study(list(METRICS_CASES), measure_published, {"scoring": metrics_table}, timed=True)
+
+
 def main(arguments: Sequence[str]) -> int:
     """Exit code 0: all cases are within their limits; 1: they are not."""
     parser = make_parser("speed.scoring", __doc__)
     names = [*METRICS_CASES, SCORE_CASE]
     parser.add_argument("--cases", nargs="+", choices=names, default=names)
-    parser.add_argument("--rounds", type=int, default=3, help="repetitions (default: %(default)s)")
+    parser.add_argument("--rounds", type=int, default=ROUNDS, help="repetitions (default: %(default)s)")
     parser.add_argument("--before", type=Path, help="also measure this checkout of the project")
     args = parser.parse_args(arguments)
     before, passed = args.before and args.before.resolve(), True

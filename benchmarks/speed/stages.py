@@ -28,6 +28,8 @@ from stabilize.video.probe import MediaInfo
 
 from ..arguments import make_parser
 from ..peers import WORK
+from ..study import Results, Study, table
+from .runs import NO_ENCODER, ROUNDS, measure_stages, stage_times_ms
 
 T = TypeVar("T")
 
@@ -45,6 +47,22 @@ def psnr_db(info: MediaInfo, encoded: Path) -> float:
     """Mean over the frames, of luma of 8 bits."""
     pairs = zip(read_frames(info), read_frames(encoded), strict=True)
     return float(np.mean([cv2.PSNR(one.planes[0], other.planes[0]) for one, other in pairs]))
+
+
+def measure(*_: object) -> dict[str, float]:
+    """Return the median time of each stage for the 1080p clip, without an encoder."""
+    rounds = [stage_times_ms(one) for one in measure_stages(ROUNDS)["ours"]]
+    return {stage: float(np.median([one[stage] for one in rounds])) for stage in rounds[0]}
+
+
+def stages_table(results: Results) -> str:
+    """Write the stages and their sum in one row."""
+    (times_ms,) = results.values()
+    titles = [{"decode, reduced": "decode for analysis", "sync": "synchronise"}.get(stage, stage) for stage in times_ms]
+    return table(dict.fromkeys([*titles, "total"], 1), [[*times_ms.values(), sum(times_ms.values())]])
+
+
+STUDY = Study([NO_ENCODER], measure, {"stages": stages_table}, timed=True)
 
 
 def main() -> None:

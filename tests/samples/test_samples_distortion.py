@@ -12,8 +12,7 @@ import pytest
 from benchmarks.quality.depth_scores import score_warps
 from benchmarks.quality.depth_truth import fast_truth, scene_tracks
 from benchmarks.quality.depth_warps import Warps
-from benchmarks.quality.distortion import camera_residuals_px, line_bends_px
-from benchmarks.quality.distortion_edges import edge_flex_px, warped_line_bends_px
+from benchmarks.quality.distortion import camera_residuals_px, line_bends_px, warped_line_bends_px
 from samples import CLIPS, CameraMotion, ClipSpec, Lens, MovingCard, generate, truth
 from stabilize.core import FrameGeometry, WarpField
 
@@ -124,20 +123,6 @@ def test_lines_of_the_input_are_bent_only_by_a_bent_warp(bars) -> None:
     good, bad = (warped_line_bends_px([bars] * FRAMES, warps_of(warp), SIZE[0]) for warp in (turned, bent))
     assert len(good) > 50 and good.max() < 0.01
     assert np.median(bad) > 0.1
-
-
-def test_edges_flex_only_if_their_bend_changes(bars) -> None:
-    pixels = np.dstack(np.meshgrid(np.arange(640.0), np.arange(360.0)))
-
-    def flex(warp):
-        maps = (warp(frame).astype(np.float32) for frame in range(10))
-        return edge_flex_px([cv2.remap(bars, xy, None, cv2.INTER_CUBIC, None, cv2.BORDER_REPLICATE) for xy in maps])
-
-    good, bad = flex(lambda i: turned(pixels, i)), flex(lambda i: bent(pixels, i))
-    assert min(len(good), len(bad)) > 15
-    assert np.median(good) < 0.03 and np.median(bad) > 0.12
-    assert np.median(flex(lambda i: bent(turned(pixels, i / 4), 0))) < 0.04  # as a lens bends them
-    assert not len(edge_flex_px([np.zeros_like(bars)] * 6))
 
 
 @pytest.mark.slow

@@ -34,7 +34,7 @@ def whole() -> np.ndarray:
 
 @pytest.fixture(scope="module")
 def truth(whole: np.ndarray) -> Truth:
-    return truth_of(shifted_path(12, -7), 3, whole, whole > 128, (ROWS, COLS))
+    return truth_of(shifted_path(12, -7), 3, whole, (ROWS, COLS))
 
 
 def test_the_truth_is_the_whole_frame_where_the_path_looks(whole: np.ndarray, truth: Truth) -> None:
@@ -43,7 +43,6 @@ def test_the_truth_is_the_whole_frame_where_the_path_looks(whole: np.ndarray, tr
     ring = np.ones((ROWS, COLS), bool)
     ring[7 - 1 :, : COLS - 12 + 1] = False  # what the cut frame shows, and a seam of one pixel around it
     np.testing.assert_array_equal(truth.ring, ring)
-    np.testing.assert_array_equal(truth.objects, ring & (expected > 128))
 
 
 def test_errors_outside_the_ring_do_not_count(truth: Truth) -> None:

@@ -77,7 +77,7 @@ def test_resuming_accepts_a_default_value_and_a_new_teacher(cli: Any, monkeypatc
 @pytest.mark.slow
 @pytest.mark.parametrize("name", ["difrint", "fusta", "edvr", "flavr"])
 def test_a_network_of_the_published_shape_is_foretold(name: str, cli: Any) -> None:
-    from benchmarks.networks.frames import PUBLISHED
+    from benchmarks.networks.architectures import PUBLISHED
     from stabilize.nets.flow.raft import LARGE, Raft
     from stabilize.nets.weights.checkpoints import CHECKPOINTS, parts_of
     from stabilize.rendering.network_costs import network_costs

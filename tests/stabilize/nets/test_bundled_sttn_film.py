@@ -10,7 +10,8 @@ import pytest
 
 torch = pytest.importorskip("torch")
 
-from benchmarks.features import interpolation as between  # noqa: E402
+from benchmarks.features import interpolation  # noqa: E402
+from benchmarks.features.held_out import judge_frames  # noqa: E402
 from benchmarks.networks import restoration  # noqa: E402
 from benchmarks.peers import CLIPS  # noqa: E402
 from stabilize.nets.frame_network import load_frame_network  # noqa: E402
@@ -24,8 +25,6 @@ pytestmark = [pytest.mark.slow, pytest.mark.skipif(not CLIPS.is_dir(), reason=f"
 def _only_bundled_weights(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     torch.set_num_threads(1)
     monkeypatch.setenv("STABILIZE_WEIGHTS", str(tmp_path / "weights"))
-    monkeypatch.setattr("benchmarks.quality.paths.WORK", tmp_path)
-    monkeypatch.setattr(between, "FOLDER", tmp_path)
 
 
 def test_sttn_gains_a_decibel_without_flicker_and_spares_sharp_frames(tmp_path: Path, monkeypatch) -> None:
@@ -33,15 +32,15 @@ def test_sttn_gains_a_decibel_without_flicker_and_spares_sharp_frames(tmp_path: 
     clip, crop = restoration.degrade_clip(CLIPS / "flamingos.avi", tmp_path), COMPOSERS["crop"]
     sttn, truth = with_restoration(crop, "sttn", "cpu"), clip.ground_truth()
     bicubic, made = clip.render(crop), clip.render(sttn)
-    assert restoration.score(made, truth).psnr_db > restoration.score(bicubic, truth).psnr_db + 1
+    assert judge_frames(made, truth).psnr_db > judge_frames(bicubic, truth).psnr_db + 1
     assert restoration.temporal_error(made, truth) < restoration.temporal_error(bicubic, truth)
-    assert restoration.score(clip.render(sttn, degraded=False), truth).psnr_db > 40
+    assert judge_frames(clip.render(sttn, degraded=False), truth).psnr_db > 40
 
 
 def test_film_follows_motion_about_as_well_as_the_default() -> None:
-    frames = between.steadied(CLIPS / "hippo.mp4")[-7:]
-    made = between.blended(frames[::2]), between.ours("flow", frames[::2]), between.ours("film", frames[::2])
-    blending, flow, film = (between.judged(one, frames[1::2])[0] for one in made)
+    frames = interpolation.excerpt(CLIPS / "hippo.mp4")[-7:]
+    made = interpolation.blend(frames[::2]), *(interpolation.interpolate(one, frames[::2]) for one in ("flow", "film"))
+    blending, flow, film = (interpolation.score(one, frames[1::2]).psnr_db for one in made)
     assert film > blending + 3  # the untrained network blends
     assert film > flow - 0.5
 

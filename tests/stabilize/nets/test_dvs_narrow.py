@@ -121,12 +121,12 @@ def test_weights_of_the_published_layout_that_take_the_shift_get_it(tmp_path: Pa
 @pytest.mark.slow
 @pytest.mark.skipif(not PHONE.exists(), reason="../shared/data/real_gyro is not here")
 def test_on_a_real_walk_it_is_nearly_as_steady_as_the_online_solver() -> None:
-    from benchmarks.networks.dvs import measure, solve_all
+    from benchmarks.networks.dvs import score_path, solve_all
 
     motion = pipeline.analyse(PHONE / "walk301.mp4", with_settings(Config(), ["part.end_s=4"]))
     rotation, _ = pipeline.rotation_of(PHONE / "walk301.mp4", motion, PHONE / "imu.csv")
     assert rotation is not None
-    paths = solve_all(motion, rotation)
-    online, dvs, gyro, untrained = (measure(motion, next(paths)[1]) for _ in range(4))
-    assert dvs[0] < 1.5 * online[0] and dvs[2] >= online[2] - 1e-6
-    assert dvs[0] < gyro[0] < 0.5 * untrained[0]
+    paths, acceleration, width = solve_all(motion, rotation), "RMS acceleration", "retained width"
+    online, dvs, gyro, untrained = (score_path(motion, next(paths)[1]) for _ in range(4))
+    assert dvs[acceleration] < 1.5 * online[acceleration] and dvs[width] >= online[width] - 1e-6
+    assert dvs[acceleration] < gyro[acceleration] < 0.5 * untrained[acceleration]

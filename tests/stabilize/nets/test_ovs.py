@@ -12,10 +12,9 @@ import pytest
 torch = pytest.importorskip("torch")
 
 from benchmarks.features import held_out  # noqa: E402
+from benchmarks.features.render import render_luma  # noqa: E402
 from benchmarks.networks.fill import fill_methods  # noqa: E402
-from benchmarks.networks.network_tables import render_luma  # noqa: E402
 from benchmarks.peers import CLIPS  # noqa: E402
-from stabilize import Config  # noqa: E402
 from stabilize.nets.fill.ovs import Ovs, _shared_error, blend_layers, ovs  # noqa: E402
 from stabilize.nets.frame_network import KINDS, FrameNetwork  # noqa: E402
 from stabilize.rendering.fill import networks as network_fill  # noqa: E402
@@ -154,12 +153,11 @@ def test_the_renderer_gets_the_image_that_is_trained(yuv: bool) -> None:
 
 @pytest.mark.slow
 @pytest.mark.skipif(not CLIPS.exists(), reason="../shared/data is not here")
-def test_the_bundled_weights_fill_a_real_clip_well(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(held_out, "WORK", tmp_path)
-    scene, scored = held_out.open_scene(CLIPS / "corridor.mp4", 60, Config()), slice(26, 32)
+def test_the_bundled_weights_fill_a_real_clip_well(tmp_path: Path) -> None:
+    scene, scored = held_out.open_scene(CLIPS / "corridor.mp4", 60, tmp_path), slice(26, 32)
     rendered = partial(render_luma, scene.file, scene.path, part=scored)
     default, untrained, trained = (
-        held_out.judge(rendered(method)[0], scene.truth[scored]) for method in fill_methods(["ovs"]).values()
+        held_out.judge(rendered(method), scene.truth[scored]) for method in fill_methods(["ovs"]).values()
     )
     assert trained.psnr_db > default.psnr_db + 1 and trained.psnr_db > untrained.psnr_db + 0.1
     assert 0.85 < trained.gradient < 1.15 and trained.flicker < max(default.flicker, 0) + 0.5

@@ -87,15 +87,15 @@ def test_the_first_layout_still_loads_and_trains(name: str, layout: type, tmp_pa
 @pytest.mark.slow
 @needs_data
 def test_bundled_pwc_small_is_accurate_on_middlebury() -> None:
-    errors, _ = benchmark.measure(benchmark.network("pwc-small"))
-    assert errors[-2] < 0.36  # 0.33 px; DIS and RAFT-small have 0.40 px
+    error_px, _ = benchmark.middlebury_errors_px(benchmark.network("pwc-small"))
+    assert error_px < 0.36  # 0.33 px; DIS and RAFT-small have 0.40 px
 
 
 @pytest.mark.slow
 @needs_data
 def test_bundled_multigrid_aligns_real_frames_better_than_its_untrained_start() -> None:
     pairs = list(benchmark.adjacent_frames(["sculpture", "walkin"]))
-    networks = benchmark.network("multigrid"), benchmark.untrained("multigrid")
+    networks = benchmark.network("multigrid"), benchmark.network("multigrid", trained=False)
     trained_db, untrained_db = (np.mean([benchmark.aligned_psnr(one, *pair) for pair in pairs]) for one in networks)
     assert trained_db > untrained_db + 2
 
@@ -104,7 +104,7 @@ def test_bundled_multigrid_aligns_real_frames_better_than_its_untrained_start() 
 @needs_data
 @pytest.mark.parametrize("name", TASKS)
 def test_bundled_weights_follow_a_large_shift_of_blurred_compressed_frames(name: str) -> None:
-    photograph = cv2.blur(benchmark.picture(benchmark.GRAF / "graf1.png"), (7, 1))
+    photograph = cv2.blur(benchmark.picture(benchmark.PAIRS.with_name("homography") / "graf1.png"), (7, 1))
     views = photograph[100:292, 100:420], photograph[121:313, 55:375]
     frames = [cv2.imdecode(cv2.imencode(".jpg", view, (cv2.IMWRITE_JPEG_QUALITY, 40))[1], 0) for view in views]
     forward, _ = FlowEstimator(name)(*frames)

@@ -1,0 +1,34 @@
+"""Measure the bundled `film` on the held-out frames of real clips, beside blending and the default interpolation."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from statistics import fmean
+
+from ..features.interpolation import blend, excerpt, interpolate, score
+from ..scenes import clip_file
+from ..study import TEXT, Results, Study, table
+
+CLIPS = ("corridor", "dog", "hippo", "plaza", "selfie")  # the network was designed on others
+FRAMES = 11
+
+
+def measure(clip: str, _: Path) -> dict[str, float]:
+    """Return the PSNR of each method, in dB."""
+    frames = excerpt(clip_file(clip))[-FRAMES:]
+    made = {
+        "frame blending (untrained network)": blend(frames[::2]),
+        "`flow` (default)": interpolate("flow", frames[::2]),
+        "`film`": interpolate("film", frames[::2]),
+    }
+    return {method: score(one, frames[1::2]).psnr_db for method, one in made.items()}
+
+
+def all_clips(results: Results) -> str:
+    """Write a column for each clip, and their mean."""
+    psnr_db = {method: [one[method] for one in results.values()] for method in next(iter(results.values()))}
+    rows = ([method, *values, fmean(values)] for method, values in psnr_db.items())
+    return table({"method": TEXT} | dict.fromkeys([*results, "mean"], 2), rows)
+
+
+STUDY = Study(CLIPS, measure, {"film": all_clips})

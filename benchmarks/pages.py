@@ -1,0 +1,68 @@
+"""Generate the tables and charts of the documentation from the files of results.
+
+A page has `<!-- results: NAME -->` and `<!-- end -->` around each generated block. A block whose study has no results
+keeps its content. The block `source` says with which version and on which machine the page's results were measured.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Any
+
+from .peers import ROOT
+from .records import load_record
+from .study import STUDIES, load_study
+
+PAGES = (Path("README.md"), *(page.relative_to(ROOT) for page in sorted((ROOT / "docs/benchmarks").glob("*.md"))))
+BLOCK = re.compile(r"<!-- results: ([\w-]+) -->\n.*?<!-- end -->", re.DOTALL)
+SOURCE = "source"
+
+
+def generate(root: Path) -> dict[Path, str]:
+    """Return the text of the clone's pages and charts for the results under `root`, by relative path."""
+    records = {name: load_record(root, name) for name in STUDIES}
+    owners, blocks, files = {}, {}, {}
+    for name, record in records.items():
+        study = load_study(name)
+        owners |= dict.fromkeys(study.blocks, name)
+        if record:
+            blocks |= {block: render(record["cases"]) for block, render in study.blocks.items()}
+            files |= {Path("docs/images", file): draw(record["cases"]) for file, draw in study.images.items()}
+    for page in PAGES:
+        text = (ROOT / page).read_text(encoding="utf-8")
+        used = {owners[block]: records[owners[block]] for block in BLOCK.findall(text) if block != SOURCE}
+        files[page] = fill_blocks(text, blocks | ({SOURCE: describe_source(used)} if any(used.values()) else {}))
+    return files
+
+
+def fill_blocks(text: str, blocks: Mapping[str, str]) -> str:
+    """Replace the content of those blocks of a page that are given."""
+
+    def fill(old: re.Match[str]) -> str:
+        return f"<!-- results: {old[1]} -->\n\n{blocks[old[1]]}\n\n<!-- end -->" if old[1] in blocks else old[0]
+
+    return BLOCK.sub(fill, text)
+
+
+def describe_source(records: Mapping[str, Mapping[str, Any] | None]) -> str:
+    """Name the versions and machines of some studies, and the studies that have no results."""
+    sources = [record["source"] for record in records.values() if record]
+    runs = dict.fromkeys(f"version {one['version']} on {one['date']} ({one['machine']})" for one in sources)
+    text = f"Measured by `python -m benchmarks` with {' and '.join(runs)}."
+    if missing := [f"`{name}`" for name, record in records.items() if not record]:
+        text += f" The figures of {', '.join(missing)} predate that version."
+    return text
+
+
+def write_pages(root: Path) -> list[Path]:
+    """Write the pages and charts under `root`, and return those that have changed."""
+    changed = []
+    for relative, text in generate(root).items():
+        file = root / relative
+        if not file.exists() or file.read_text(encoding="utf-8") != text:
+            file.parent.mkdir(parents=True, exist_ok=True)
+            file.write_text(text, encoding="utf-8")
+            changed.append(file)
+    return changed
