@@ -9,13 +9,10 @@ import os
 import sys
 from argparse import ArgumentParser, Namespace
 from collections.abc import Sequence
-from datetime import date
 from pathlib import Path
 
-from stabilize import __version__
-
 from .pages import write_pages
-from .peers import CLIPS, ROOT, PeerError, ffmpeg_version, machine
+from .peers import CLIPS, ROOT, PeerError
 from .records import save_record
 from .runner import CodeChangedError, Runner
 from .study import STUDIES, load_study
@@ -38,11 +35,11 @@ def select_cases(names: Sequence[str], cases: Sequence[str] | None) -> dict[str,
 def measure(selected: dict[str, list[str]], root: Path, jobs: int) -> list[str]:
     """Measure and save each study, and return the names of those that failed. Raises CodeChangedError."""
     runner, failed = Runner.for_this_clone(jobs), []
-    source = {"version": __version__, "code": runner.code, "date": date.today().isoformat(), "machine": machine()}
     for name, cases in selected.items():
         print(name, flush=True)
         try:
-            save_record(root, name, source | {"ffmpeg": ffmpeg_version()}, runner.run(name, cases))
+            results = runner.run(name, cases)
+            save_record(root, name, runner.source(name, cases), results)
         except PeerError as error:
             print(error, file=sys.stderr)
             failed.append(name)

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import dataclass
+from functools import lru_cache
 from itertools import zip_longest
 from pathlib import Path
 from typing import Any
@@ -265,10 +266,14 @@ def registered(picture: Gray, reference: Gray) -> Float:
     return rough if fine is None else np.asarray(fine @ rough)
 
 
+@lru_cache(256)  # the same input frames are registered with every stabilised version
+def _features(pixels: bytes, shape: tuple[int, ...]) -> tuple[Any, Any]:
+    image = np.frombuffer(pixels, np.uint8).reshape(shape)
+    return cv2.SIFT.create(1200, contrastThreshold=0.02).detectAndCompute(image, None)
+
+
 def _by_features(picture: Gray, reference: Gray) -> Float:
-    detector = cv2.SIFT.create(1200, contrastThreshold=0.02)
-    keys, words = detector.detectAndCompute(picture, None)
-    keys_ref, words_ref = detector.detectAndCompute(reference, None)
+    (keys, words), (keys_ref, words_ref) = (_features(one.tobytes(), one.shape) for one in (picture, reference))
     if words is None or words_ref is None or min(len(words), len(words_ref)) < MIN_INLIERS:
         raise UnregisteredError("too few features")
     pairs = [p for p in cv2.BFMatcher().knnMatch(words, words_ref, k=2) if len(p) == 2]

@@ -23,7 +23,7 @@ SOURCE = "source"
 def generate(root: Path) -> dict[Path, str]:
     """Return the text of the clone's pages and charts for the results under `root`, by relative path."""
     records = {name: load_record(root, name) for name in STUDIES}
-    owners, blocks, files = {}, {}, {}
+    owners, blocks, files = dict[str, str](), dict[str, str](), dict[Path, str]()
     for name, record in records.items():
         study = load_study(name)
         owners |= dict.fromkeys(study.blocks, name)

@@ -15,6 +15,7 @@ import sys
 from collections.abc import Iterable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
+from datetime import date
 from importlib.metadata import distributions
 from pathlib import Path
 from tempfile import TemporaryDirectory
@@ -98,6 +99,14 @@ class Runner:
         if failures:
             raise PeerError("\n".join(failures))
         return {case: json.loads(self._store(name, case).read_text()) for case in cases}
+
+    def source(self, name: str, cases: Sequence[str]) -> dict[str, str]:
+        """Describe the code and the machine that measured some cases, and the day on which the last one ended."""
+        from stabilize import __version__  # here, to keep the workers small
+
+        day = date.fromtimestamp(max(self._store(name, case).stat().st_mtime for case in cases)).isoformat()
+        versions = {"version": __version__, "code": self.code, "ffmpeg": ffmpeg_version()}
+        return versions | {"date": day, "machine": machine()}
 
     def _store(self, name: str, case: str) -> Path:
         return self.cache / name / f"{case}.json"

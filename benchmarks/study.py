@@ -67,4 +67,5 @@ def method_rows(
 ) -> list[list[str | float]]:
     """Summarise results of the form {case: {method: {metric: value}}} in one row per method."""
     cases = list(results.values())
-    return [[method, *(average([one[method][name] for one in cases]) for name in metrics)] for method in cases[0]]
+    methods = cases[0] if cases else ()
+    return [[method, *(average([one[method][name] for one in cases]) for name in metrics)] for method in methods]

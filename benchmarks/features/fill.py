@@ -30,13 +30,13 @@ def baselines(scene: Scene) -> Iterator[dict[str, UInt8]]:
         place = source_map(scene.path, index, luma.shape)
         missing = beyond(place, luma.shape)
         mirrored, repeated = (
-            np.asarray(cv2.remap(luma, *place, cv2.INTER_CUBIC, borderMode=border))
+            np.asarray(cv2.remap(luma, *place, cv2.INTER_CUBIC, borderMode=border), np.uint8)
             for border in (cv2.BORDER_REFLECT_101, cv2.BORDER_REPLICATE)
         )
         blurred = np.where(missing, cv2.GaussianBlur(repeated, (0, 0), BLUR_SIGMA * luma.shape[1]), repeated)
-        inpainted = np.asarray(cv2.inpaint(repeated, missing.astype(np.uint8), INPAINT_RADIUS_PX, cv2.INPAINT_TELEA))
+        inpainted = cv2.inpaint(repeated, missing.astype(np.uint8), INPAINT_RADIUS_PX, cv2.INPAINT_TELEA)
         kept = np.where(missing, kept, repeated)
-        yield {"mirror": mirrored, "blur": blurred, "inpaint": inpainted, "keep": kept}
+        yield {"mirror": mirrored, "blur": blurred, "inpaint": np.asarray(inpainted, np.uint8), "keep": kept}
 
 
 def measure(clip: str, folder: Path) -> dict[str, Figures]:

@@ -60,7 +60,7 @@ def _blurred(frame: av.VideoFrame, motion: Motion, index: int, length: float) ->
     luma, chroma = samples[: frame.height], samples[frame.height :].reshape(2, frame.height // 2, frame.width // 2)
     motions = motion.H_next_prev[index - 1 : index + 1]
     planes = [blur(plane, motions, length * max(plane.shape)) for plane in (luma, *chroma)]
-    done = av.VideoFrame.from_ndarray(np.concatenate([plane.reshape(-1, frame.width) for plane in planes]), FORMAT)
+    done = av.VideoFrame.from_ndarray(np.concatenate(planes, axis=None).reshape(-1, frame.width), FORMAT)
     done.pts, done.time_base = frame.pts, frame.time_base
     return done
 

@@ -117,7 +117,7 @@ def obscured_table(results: Results) -> str:
     """Write the ratios in the obscured second."""
     kinds = dict.fromkeys(("black", "blurred", "intact"), 2)
     rows: list[list[str | float]] = [[name, *(_ratio(one[kind]) for kind in kinds)] for name, one in results.items()]
-    return table({"recording": TEXT} | kinds, rows)
+    return table({"recording": TEXT, **kinds}, rows)
 
 
 BLOCKS = {"headline-gyro": headline, "gyro": intact_table, "gyro-obscured": obscured_table}

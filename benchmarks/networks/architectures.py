@@ -67,4 +67,4 @@ def prepare_call(name: str) -> Callable[[], object]:
         return partial(module, frames[:1, :1])
     if name == "stabnet":
         return partial(module, frames.new_zeros(1, 13, 288, 512))
-    return lambda: module.flow(*(module.encode(255 * frame) for frame in frames.split(1)))
+    return lambda: module.flow(*(module.encode(255 * frame[None]) for frame in frames))

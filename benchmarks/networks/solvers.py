@@ -46,7 +46,7 @@ def measure(clip: str, folder: Path) -> dict[str, dict[str, float | None]]:
 def medians(results: Results) -> str:
     """Write the medians over the clips."""
     columns = {"stability": 2, "residual shake (% of the long side)": 2, "distortion": 3, "cropping ratio": 2}
-    return table({"solver": TEXT} | columns, method_rows(results, METRICS))
+    return table({"solver": TEXT, **columns}, method_rows(results, METRICS))
 
 
 STUDY = Study(CLIPS, measure, {"solvers": medians})

@@ -81,7 +81,7 @@ def _table(clips: tuple[str, ...], decimals: Mapping[str, int], results: Results
         if clip in results
         for quality in QUALITIES
     )
-    return table({"clip": TEXT, "quality": TEXT} | titles, rows)
+    return table({"clip": TEXT, "quality": TEXT, **titles}, rows)
 
 
 BLOCKS = {

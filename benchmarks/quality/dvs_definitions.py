@@ -23,10 +23,13 @@ METRICS = {
 
 
 def measure(clip: str, folder: Path) -> dict[str, dict[str, float | None]]:
-    """Score both programs on the start of a clip."""
+    """Score both programs on the start of a clip; neither, if an output cannot be matched with the input."""
     source = cut_clip(clip_file(clip), folder, FRAMES)
     outputs = {"vid.stab": write_vidstab(source, folder), "stabilize": write_ours(source, folder)}
-    scores = {name: metrics.judge(output, source, "dvs") for name, output in outputs.items()}
+    try:
+        scores = {name: metrics.judge(output, source, "dvs") for name, output in outputs.items()}
+    except metrics.MismatchError:
+        return {}
     before = {INPUT: {metric: scores["stabilize"][metric].input for metric in METRICS}}
     return before | {name: {metric: one[metric].value for metric in METRICS} for name, one in scores.items()}
 
@@ -36,10 +39,12 @@ def means(results: Results) -> str:
     complete = {
         clip: methods
         for clip, methods in results.items()
-        if all(math.isfinite(value) for scores in methods.values() for value in scores.values())
+        if methods and all(math.isfinite(value) for scores in methods.values() for value in scores.values())
     }
     rows = method_rows(complete, list(METRICS), fmean)
     caption = f"The table gives means over the first {FRAMES} frames of {len(complete)} real clips; higher is better."
+    if left_out := [f"`{clip}`" for clip in results if clip not in complete]:
+        caption += f" Left out because a score is undefined: {', '.join(left_out)}."
     return f"{caption}\n\n{table({'method': TEXT} | dict.fromkeys(METRICS.values(), 3), rows)}"
 
 

@@ -30,7 +30,7 @@ def all_methods(results: Results) -> str:
         for clip, methods in results.items()
         for method, score in methods.items()
     )
-    return table({"clip": TEXT, "method": TEXT} | columns, rows)
+    return table({"clip": TEXT, "method": TEXT, **columns}, rows)
 
 
 STUDY = Study(("night", "roadside"), measure, {"published": all_methods})
