@@ -104,13 +104,11 @@ def steps_px(frames: list[list[Any]], eye: int) -> float:
 
 
 def measure(kind: str, folder: Path) -> dict[str, list[float]]:
-    """Return the vertical and the horizontal error and the motion, for the input and without and with `--stereo`."""
+    """Return the vertical and the horizontal error and the motion, for the input and the output."""
     pair = Pair(kind)
     source = write_pair(folder / "pair.mkv", pair)
-    versions = {"input": eyes_of(source, pair)}
-    for setting in (kind, "off"):
-        stabilize_video(source, folder / f"{setting}.mkv", with_settings(Config(), [f"decode.stereo={setting}"]))
-        versions[f"`--stereo {setting}`"] = eyes_of(folder / f"{setting}.mkv", pair)
+    stabilize_video(source, folder / "output.mkv", with_settings(Config(), [f"decode.stereo={kind}"]))
+    versions = {"input": eyes_of(source, pair), f"`--stereo {kind}`": eyes_of(folder / "output.mkv", pair)}
     return {
         name: [*errors_px(versions["input"][::4], eyes[::4]).mean(axis=0)[::-1], steps_px(eyes[10:20], 0)]
         for name, eyes in versions.items()
