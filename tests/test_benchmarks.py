@@ -81,7 +81,7 @@ def test_the_comparison_counts_wins_in_each_metrics_direction_and_draws_every_se
         peer = {"shake": 6.4, "roll": 1, "acceleration": 1, "cropping_ratio": 0.8, "distortion": 0.999}
         own = peer | {"shake": shake, "cropping_ratio": view, "distortion": distortion}
         versions = {f"vid.stab {frames}": peer for frames in comparison.SMOOTHINGS}
-        return {"input": peer} | versions | {f"stabilize {time}": own for time in comparison.SMOOTHNESSES}
+        return {"input": peer} | versions | {f"stabilize {name}": own for name in comparison.CROP_LIMITS}
 
     results = {"a": clip(1.6, 0.9, 0.99), "b": clip(3.2, 0.85, 0.99), "c": clip(12.8, 0.7, 1)}
     shake, _, _, view, distortion = (

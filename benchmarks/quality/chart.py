@@ -23,7 +23,7 @@ class Point(NamedTuple):
 def draw_chart(title: str, curves: Mapping[str, Sequence[Point]]) -> str:
     """Draw a line through the points of each program, on a white ground that also suits a dark page."""
     points = [point for curve in curves.values() for point in curve]
-    view_min = VIEW_STEP * math.floor(min(point.cropping_ratio for point in points) / VIEW_STEP - 0.5)
+    view_min = VIEW_STEP * math.floor(min(point.cropping_ratio for point in points) / VIEW_STEP - 1.5)
     highest = max(point.shake_percent for point in points)
     shake_step = 0.5 * math.ceil(highest / 4)
     shake_max = shake_step * math.ceil(highest / shake_step)
@@ -57,7 +57,7 @@ def _curve(index: int, name: str, points: Sequence[tuple[int, int, str]]) -> Ite
     yield f'<g fill="{colour}"><circle cx="{legend_x + 5}" cy="42" r="5"/>{_text(legend_x + 16, 46, name)}'
     yield f'<polyline points="{line}" fill="none" stroke="{colour}" stroke-width="2"/>'
     for x, y, label in points:
-        label_text = _text(x, y - 11, label, 'text-anchor="middle"') if index else _text(x + 6, y + 18, label)
+        label_text = _text(x + 8, y - 11, label, 'text-anchor="end"') if index else _text(x + 6, y + 18, label)
         yield f'<circle cx="{x}" cy="{y}" r="5"/>{label_text}'
     yield "</g>"
 

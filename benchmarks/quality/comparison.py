@@ -12,8 +12,8 @@ from .chart import Point, draw_chart
 from .versions import INPUT, Score, score_versions, write_ours, write_vidstab
 
 SMOOTHINGS = (10, 30, 60)  # of vid.stab, in frames
-SMOOTHNESSES = ("0.5", "auto", "3")  # of ours, in seconds
-PEER, OURS = "vid.stab 30", "stabilize auto"
+CROP_LIMITS = {"max crop 5 %": ("--max-crop", "0.05"), "10 %": ("--max-crop", "0.1"), "default": ()}  # of ours
+PEER, OURS = "vid.stab 30", "stabilize default"
 COMPARED = {"input": INPUT, "vid.stab": PEER, "stabilize": OURS}
 METRICS = {
     "shake": "residual shake (% of the long side)",
@@ -30,7 +30,7 @@ def measure(clip: str, folder: Path) -> dict[str, Score]:
     """Score a clip as each program stabilises it at each setting."""
     source = clip_file(clip)
     outputs = {f"vid.stab {frames}": write_vidstab(source, folder, frames) for frames in SMOOTHINGS}
-    outputs |= {f"stabilize {time}": write_ours(source, folder, "--smoothness", time) for time in SMOOTHNESSES}
+    outputs |= {f"stabilize {name}": write_ours(source, folder, *options) for name, options in CROP_LIMITS.items()}
     return score_versions(source, outputs)
 
 
@@ -101,10 +101,10 @@ def chart(results: Results) -> str:
         view, shake = (finite_median(_values(results, version, metric)) for metric in ("cropping_ratio", "shake"))
         return Point(view, shake, label)
 
-    peer = [point(f"vid.stab {frames}", f"{frames} frames") for frames in SMOOTHINGS]
-    own = [point(f"stabilize {time}", "default" if time == "auto" else f"{time} s") for time in SMOOTHNESSES]
+    peer = [point(f"vid.stab {frames}", f"smoothing {frames}") for frames in SMOOTHINGS]
+    own = [point(f"stabilize {name}", name) for name in CROP_LIMITS]
     curves = {"stabilize": own, "vid.stab": peer, "input": [point(INPUT, "")]}
-    return draw_chart(f"Medians over {len(results)} real clips, at three smoothing settings", curves)
+    return draw_chart(f"Medians over {len(results)} real clips, at three settings of each program", curves)
 
 
 def _chart_link(folder: str) -> str:
