@@ -13,7 +13,8 @@ import pytest
 
 from stabilize import Config
 from stabilize.config import with_settings
-from stabilize.motion import stage_process
+from stabilize.motion import parts as motion_parts
+from stabilize.motion import stage_process, stream
 from stabilize.motion.fitting import camera
 from stabilize.pipeline import analyse, helper_processes, parts, stabilize_video
 from stabilize.pipeline.source import select_video
@@ -30,11 +31,11 @@ FRAMES = 64
 def write_walk(file, rate):
     images = list(small_pictures("walk", FRAMES, (160, 96)))
     with av.open(str(file), "w") as out:
-        stream = out.add_stream("libx264", rate=rate, options={"g": "8"}, width=160, height=96)
-        stream.time_base = stream.codec_context.time_base = 1 / rate
+        track = out.add_stream("libx264", rate=rate, options={"g": "8"}, width=160, height=96)
+        track.time_base = track.codec_context.time_base = 1 / rate
         for image in images:
-            out.mux(stream.encode(av.VideoFrame.from_ndarray(image, format="rgb24")))
-        out.mux(stream.encode())
+            out.mux(track.encode(av.VideoFrame.from_ndarray(image, format="rgb24")))
+        out.mux(track.encode())
     return file
 
 
@@ -113,6 +114,21 @@ def test_a_second_process_fits_the_same_motion(long_clip, pretend_cores, monkeyp
     monkeypatch.setattr(stage_process._Connection, "is_ready", True)  # the clip would be over before it is
     monkeypatch.setattr(camera.FieldFitter, "fit", None)  # only another process can do the work
     np.testing.assert_equal(asdict(analyse(long_clip, Config())), asdict(alone))
+
+
+def test_the_second_process_of_a_part_ends_with_that_part(long_clip, pretend_cores, monkeypatch):
+    """At a high frame rate, a part's last frames are final before the time at which it would be cut off."""
+    pretend_cores(16)
+    for name, value in {"PART_S": 24.0, "WARM_UP_S": 8.0}.items():  # six parts, which overlap by eight frames
+        monkeypatch.setattr(motion_parts, name, value)
+    for name in ("OVERLAY_LOOK_AHEAD_FRAMES", "SMOOTHER_FRAMES", "STILL_FRAMES"):
+        monkeypatch.setattr(stream, name, 0)
+    monkeypatch.setattr(stream, "TransitionFilter", lambda: stream.ShotFilter(stream.PARAMETERS, 0))
+    monkeypatch.setattr(stage_process._Connection, "is_ready", False)
+    counts = []
+    before = len(psutil.Process().children())
+    analyse(long_clip, Config(), lambda *_: counts.append(len(psutil.Process().children()) - before))
+    assert max(counts) == 2
 
 
 def test_the_work_of_a_helper_that_fails_is_done_without_it(long_clip, tmp_path, pretend_cores, monkeypatch):
