@@ -100,7 +100,7 @@ class _Connection:
         return self._greeting.done() and self._greeting.exception() is None
 
     def send(self, message: object) -> None:
-        self._writer.submit(_write, self._requests, message)  # a failure shows as a missing reply
+        self._writer.submit(self._write_or_kill, message)
 
     def ask(self, message: object) -> Future[Any]:
         self.send(message)
@@ -112,6 +112,12 @@ class _Connection:
             threads.shutdown(cancel_futures=True)
         with suppress(OSError), self._process:  # closes the pipes, and waits
             pass
+
+    def _write_or_kill(self, message: object) -> None:
+        try:
+            _write(self._requests, message)
+        except Exception:  # noqa: BLE001 - shows as a missing reply, for which both sides would otherwise wait forever
+            self._process.kill()
 
 
 def _write(pipe: IO[bytes], message: object) -> None:

@@ -77,6 +77,17 @@ def test_a_killed_process_is_an_error(owner):
         push_all(stage, [1] * 100, is_end=True)
 
 
+@pytest.mark.timeout(20)
+def test_a_message_that_cannot_be_sent_is_an_error_and_not_a_wait(owner):
+    class TooLarge:
+        def __reduce__(self):
+            raise MemoryError
+
+    stage, _, _, _ = moved_stage(owner)
+    with pytest.raises(MotionError):
+        push_all(stage, [TooLarge()], is_end=True)
+
+
 def test_without_a_process_the_stage_stays_here(monkeypatch, owner):
     def refuse(*_, **__):
         raise BlockingIOError
