@@ -21,7 +21,8 @@ from stabilize.path.prepare.framing import is_narrow
 from stabilize.rendering.warp.size import with_output_aspect
 from stabilize.runtime.progress import StageProgress
 from stabilize.settings import MotionConfig
-from stabilize.video.decode.reader import FrameReader, read_rgb
+from stabilize.video.decode.frame_reader import FrameReader
+from stabilize.video.decode.reader import read_rgb
 from stabilize.video.probe import MediaInfo
 from stabilize.video.span import Span
 from stabilize.video.stereo_packing import packed_size
