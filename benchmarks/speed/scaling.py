@@ -3,7 +3,8 @@
 The run and a plain transcode start the threads that they would start on so many cores. No phase can be shorter than
 its CPU time divided by the cores, than its busiest thread, or than the time for which it holds the interpreter lock.
 The projection is the largest of the three, summed over the phases. It ignores waiting and memory bandwidth, in both
-programs. Only the main process is observed, so the clip must be too short for helper processes: one part.
+programs. Only the main process's lock is sampled. That suffices for the single thread of the process that fits the
+camera, but not for the helper processes of a video longer than a minute.
 
 Needs Linux and `py-spy`, which samples the lock. Arguments after `--` go to `stabilize run`.
 """
@@ -22,6 +23,8 @@ from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 from select import select
+
+import psutil
 
 from .. import peers
 from ..arguments import make_parser, split_options
@@ -70,6 +73,13 @@ class Phase:
     def projected_s(self, cores: int) -> float:
         """Return the shortest wall time that is possible on so many cores."""
         return max(self.total_s / cores, self.busiest_s, self.lock_s)
+
+
+def with_children(pid: int) -> list[int]:
+    """Return a process and its living descendants."""
+    with suppress(psutil.Error):
+        return [pid, *(child.pid for child in psutil.Process(pid).children(recursive=True))]
+    return [pid]
 
 
 def thread_times(pid: int) -> dict[int, float]:
@@ -123,8 +133,10 @@ def observe(command: Sequence[str], checkout: Path, first: str) -> tuple[list[Ph
             before, has_ended = dict(times), False
             while not has_ended:
                 has_ended = bool(select([child.stdout], [], [], POLL_S)[0])
-                times |= thread_times(child.pid)
-                peak_mb = max(peak_mb, peak_memory_mb(child.pid))
+                processes = with_children(child.pid)
+                for pid in processes:
+                    times |= thread_times(pid)
+                peak_mb = max(peak_mb, sum(map(peak_memory_mb, processes)))
             used = {thread: time_s - before.get(thread, 0) for thread, time_s in times.items()}
             held = sampler.stop() if sampler else {}
             lock_s = sum(time_s * held.get(thread, 0) for thread, time_s in used.items())
