@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping, Sequence
 
 from localfiles.shell import quote
@@ -9,6 +10,7 @@ from stabilize.errors import UsageError
 from stabilize.options.choices import keyword_for_value, keyword_of, option_of
 
 INPUT = "-i"
+_OUTPUT = re.compile(r"-[qy]*o|--output$")  # also after other short options, as in -qo
 FFMPEG_OPTIONS = {
     "-ss": "--start",
     "-to": "--end",
@@ -50,10 +52,6 @@ def translate(words: Sequence[str], takes_value: Mapping[str, bool]) -> list[str
             bare += [] if word.startswith("-") else [word]
             result.append(word if equals else option)
     # It is not taken as the output: `-i *.mp4 -y` would replace the second of two videos.
-    if (
-        has_input
-        and len(bare) == 1
-        and not any(word.startswith(("-o", "--output=")) or word == "--output" for word in result)
-    ):
+    if has_input and len(bare) == 1 and not any(map(_OUTPUT.match, result)):
         raise UsageError(f"{bare[0]}: if it is the output, write -o {quote(bare[0])}; if it is an input, remove -i")
     return [*result, *rest]

@@ -43,7 +43,7 @@ def _as_keyword(found: re.Match[str]) -> str:
     if hint is None and keyword not in FILE_KEYWORDS:
         return found[0]
     rest, value = f" {with_keywords(word)}".rstrip(), word.strip("'")
-    if hint == bool | None:
+    if hint == bool | None and word != "must":  # "--center must be true or false" advises no value
         return f"{keyword}=True{rest}"
     if not (_VALUE.fullmatch(value) or value in _choices(keyword)):
         return f"`{keyword}`{rest}"

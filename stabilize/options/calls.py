@@ -27,7 +27,8 @@ def with_options(config: Config | None = None, **options: Unpack[Options]) -> Co
     Args:
         config: The settings to start from; None for the defaults. They are not modified.
         **options: Options with underscores for dashes. As on the command line, `preset` is applied first and `set`,
-            which takes `KEY=VALUE` strings for the settings without an option, last.
+            which takes `KEY=VALUE` strings for the settings without an option, last. `tripod=False` and
+            `full_frame=False` are the same as leaving them out.
 
     Returns:
         The changed settings.

@@ -15,6 +15,8 @@ SAME = [
     ("--preset walk --preset=slow", "--preset walk --encoder-preset slow"),
     ("-an -r 24 -s 1280x720", "--no-audio --fps 24 --output-size 1280x720"),
     ("--gyro-columns -ss", "--gyro-columns=-ss"),
+    ("-i in.mp4 -qo out.mp4", "in.mp4 -q -o out.mp4"),
+    ("-i in.mp4 other.mp4 --output=out", "in.mp4 other.mp4 -o out"),
     ("-- -ss", ""),
 ]
 

@@ -124,6 +124,7 @@ def test_generators_take_keywords_and_advise_them(clip):
     [
         ("add --full-frame or --frame expand", 'add full_frame=True or frame="expand"'),
         ("raise --max-crop, or use --crf 1.5.", "raise `max_crop`, or use crf=1.5."),
+        ("--overwrite must be true or false, not 0", "`overwrite` must be true or false, not 0"),
         ("remove --slow and --speed", "remove `slow` and `speed`"),
         ("use --set fuse.wobble_limit=0 (or --stereo off)", 'use set="fuse.wobble_limit=0" (or stereo="off")'),
         ("run `stabilize train fill --device cpu`, add --int8", "run `stabilize train fill --device cpu`, add --int8"),
