@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
+from dataclasses import replace
 
 from stabilize.core import Motion, Timeline, UInt8
 from stabilize.errors import MotionError
@@ -19,6 +20,7 @@ from stabilize.structure.trajectory import Trajectory, estimate_trajectory
 from stabilize.video.decode.active_area import within
 from stabilize.video.decode.frame_reader import FrameReader
 from stabilize.video.decode.reader import read_luma
+from stabilize.video.metadata.stereo import one_eye
 from stabilize.video.probe import MediaInfo
 from stabilize.video.span import Span
 
@@ -34,6 +36,7 @@ def video_trajectory(
     progress: StageProgress | None = None,
 ) -> Trajectory:
     """Estimate the trajectory in the frames of a motion. Raises like `analysis_images` and `excluded_blocks`."""
+    check_video(video, motion)  # it reads whole frames, so the motion of one eye does not fit
     excluded = excluded_blocks(motion.geometry, picture_size(motion.geometry, config), config)
     with analysis_images(video, motion, config) as images:
         return estimate_trajectory(images, motion, rotation, progress, excluded=excluded)
@@ -45,9 +48,11 @@ def analysis_images(
 ) -> Iterator[Iterator[UInt8]]:
     """Provide one image of the active area per frame of a motion, at the size of the analysis.
 
-    A saved motion may cover another part than `video.span`. Raises InputError, and MotionError for another video.
+    A saved motion may cover another part than `video.span`. If it is that of one eye of a 3-D video, `read` has to
+    allow for both. Raises InputError, and MotionError for another video.
     """
-    check_video(video, motion)
+    is_whole = (motion.geometry.whole.width, motion.geometry.whole.height) == (video.video.width, video.video.height)
+    check_video(video if is_whole else replace(video, video=one_eye(video.video)), motion)
     first, last = motion.timeline.pts[[0, -1]].tolist()
     size, span = picture_size(motion.geometry, config), Span(first, last + 1, video.span.times_repaired)
     with (

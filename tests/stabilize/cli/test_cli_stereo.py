@@ -82,6 +82,14 @@ def test_what_has_no_two_eyes_is_refused(tmp_path, cli, options, message):
     assert result.code == 2 and message in result.err
 
 
+def test_a_narrow_window_is_cut_from_each_eye_of_a_clip_that_is_searched_for_a_subject(tmp_path, cli):
+    source = write(tmp_path / "in.mkv", frames=12, rate=Fraction(4), size=(320, 90))
+    result = cli("run", source, "--stereo", "sbs", "--aspect", "2:3", "-o", tmp_path / "out.mkv")
+    assert result.code == 0, result.err
+    video = probe(tmp_path / "out.mkv").video
+    assert (video.width, video.height) == (120, 90)
+
+
 def test_a_motion_of_whole_frames_is_still_rendered(tmp_path, cli):
     source, motion = _marked(tmp_path / "in.mkv", "left_right"), tmp_path / "motion.npz"
     assert cli("analyse", source, "--stereo", "off", "-o", motion).code == 0
