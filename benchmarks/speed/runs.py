@@ -197,7 +197,8 @@ def headline(results: Results) -> str:
     large, peer, small = (median_ratio(results[case], name) if case in results else math.nan for case, name in cases)
     return (
         f"On one 1080p clip, a default run takes {large:.1f} times as long as a plain transcode, and vid.stab "
-        f"{peer:.1f} times. A short clip at 360p with a gyro log\ntakes {small:.1f} times ([speed](docs/benchmarks/speed.md))."
+        f"{peer:.1f} times. A short clip at 360p with a gyro log\n"
+        f"takes {small:.1f} times ([speed](docs/benchmarks/speed.md))."
     )
 
 
