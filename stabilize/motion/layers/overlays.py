@@ -5,7 +5,8 @@ their structure in two such comparisons in a row are fixed to the frame.
 
 A tripod shot with a large moving object looks much the same, and there the fixed part is the background. So a fixed
 part counts as an overlay only if what moves is spread over the frame. If it is large enough to be a background, what
-moves must also reach both sides of the frame and shake as one, which clouds, water and traffic do not.
+moves must also reach both sides of the frame and shake as one, which clouds, water and traffic do not. While a
+steady camera travels forwards, the horizon stands still too, so then even a small part needs that shake.
 """
 
 from __future__ import annotations
@@ -82,7 +83,7 @@ class OverlayDetector:
 
     def _update(self, coherent: Mask, steps: Float32, moved: Mask) -> None:
         fixed, self._candidates = coherent & self._candidates, coherent
-        if (fixed & ~self._confirmed).mean() <= SMALL_AREA:
+        if (fixed & ~self._confirmed).mean() <= SMALL_AREA and not (fixed.any() and _travels_steadily(steps, moved)):
             self._overlay = fixed
         elif _reaches_both_sides(moved) and _shakes_as_one(_against_rest(steps, moved)):
             self._overlay = self._confirmed = fixed
@@ -129,6 +130,16 @@ def _is_spread(moved: Mask) -> bool:
 
 def _reaches_both_sides(moved: Mask) -> bool:
     return bool(min(moved[:, :SIDE_CELLS].sum(), moved[:, -SIDE_CELLS:].sum()) >= SIDE_CELLS_MIN)
+
+
+def _travels_steadily(steps: Float32, moved: Mask) -> bool:
+    """Whether the two halves of the frame move in opposite directions, without a common shake."""
+    across, is_left = np.nansum(steps[..., 0], axis=0), np.arange(moved.shape[1]) < moved.shape[1] / 2
+    halves = across[moved & is_left], across[moved & ~is_left]
+    if min(map(len, halves)) < SIDE_CELLS_MIN:
+        return False
+    low, high = sorted(float(np.median(half)) for half in halves)
+    return low < -MOVED_PX and high > MOVED_PX and not _shakes_as_one(_against_rest(steps, moved))
 
 
 def _against_rest(steps: Float32, moved: Mask) -> Float32:

@@ -97,6 +97,15 @@ def test_the_background_of_a_tripod_shot_is_no_overlay(front, where):
     assert np.array_equal(measured(frames).H_next_prev, measured(frames, overlays="off").H_next_prev)
 
 
+def test_the_horizon_ahead_of_a_steady_camera_is_no_overlay():
+    frames = []
+    for index in range(FRAMES):
+        zoom = cv2.getRotationMatrix2D((WIDTH / 2, HEIGHT / 2), 0, 1.015**index)
+        frames.append(cv2.warpAffine(cut(WORLD, (50, 50)).astype(np.uint8), zoom, (WIDTH, HEIGHT)))
+        frames[-1][88:112, 90:230] = PANEL[:24, :140]
+    assert overlay_boxes([list(enumerate(frames))], GEOMETRY) == []
+
+
 @pytest.mark.parametrize(("rotation", "box"), [(0, (40, 134, 150, 18)), (90, (48, 40, 18, 150))])
 def test_overlays_are_reported_in_the_displayed_frame(rotation, box):
     """The box is that of the text without its running digits."""
