@@ -57,7 +57,7 @@ _PUBLISHED = {
 # Mode: (whose definitions it has, which published tables it compares with).
 _DEFINITIONS = {
     "robust": ("the stabilize project's own", "Not comparable with published tables, which use the same names"),
-    "dvs": ("the script of DVS", "Comparable with the tables of Shi et al., WACV 2022"),
+    "dvs": ("the script of DVS, whose FOV ratio ignores zoom", "Comparable with the tables of Shi et al., WACV 2022"),
     "difrint": (
         "the current script of DIFRINT",
         "Comparable with tables made with that script, such as FuSta's (Liu et al., ICCV 2021)",

@@ -13,6 +13,7 @@ from typing import Protocol
 from localfiles.terminal import complain
 from localfiles.text import clean
 
+ESTIMATE_FRAMES_MIN = 10  # the time of the first ones is mostly start-up
 BAR_DELAY_S = 1.0  # before the bar appears, even if no step is done yet
 LINE_INTERVAL_S = 5.0
 Tick = Callable[[int], None]  # called with the number of steps done so far
@@ -81,4 +82,6 @@ def _line(label: str, done: int, total: int | None, elapsed_s: float) -> str:
         return f"{label}: {elapsed_s:.0f} s so far"
     if total is None or done >= total:
         return f"{label}: {done} frames done"
+    if done < ESTIMATE_FRAMES_MIN:
+        return f"{label}: {done} of {total} frames"
     return f"{label}: {done} of {total} frames, about {elapsed_s / done * (total - done):.0f} s left"
