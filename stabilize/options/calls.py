@@ -19,6 +19,8 @@ from stabilize.settings.schema import brief
 
 P = ParamSpec("P")
 T = TypeVar("T")
+_HABITS = {"input": "source", "output": "target", "ss": "start", "to": "end", "t": "duration"}
+_HABITS |= {"input_path": "source", "output_path": "target"}
 
 
 def with_options(config: Config | None = None, **options: Unpack[Options]) -> Config:
@@ -97,7 +99,8 @@ def _check_keywords(function: str, given: Collection[str], known: Collection[str
 def _suggestion(name: str, known: Collection[str]) -> str:
     if name in Options.__annotations__:
         return "; that option has no effect here"
-    spellings = {keyword: keyword for keyword in sorted(known)}
+    spellings = {other: keyword for other, keyword in _HABITS.items() if keyword in known}
+    spellings |= {keyword: keyword for keyword in sorted(known)}
     for keyword, entry in setting_options().items():
         others = (entry.name.rpartition(".")[2], keyword_of(entry.extra["old_option"]))
         spellings = dict.fromkeys(others if keyword in known else (), keyword) | spellings

@@ -87,7 +87,9 @@ def test_a_keyword_overrides_the_config():
     assert not stabilize.with_options(with_overwrite(stabilize.Config()), overwrite=False).encode.overwrite
 
 
-@pytest.mark.parametrize("wrong, meant", [("maxcrop", "max_crop"), ("start_s", "start"), ("giro", "gyro")])
+@pytest.mark.parametrize(
+    "wrong, meant", [("maxcrop", "max_crop"), ("start_s", "start"), ("giro", "gyro"), ("output", "target")]
+)
 def test_a_misspelt_keyword_names_the_right_one(wrong, meant):
     with pytest.raises(TypeError, match=f"'{meant}'"):
         stabilize.stabilize_video("a.mp4", "b.mp4", **{wrong: 1})
