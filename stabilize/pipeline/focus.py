@@ -66,6 +66,8 @@ def _search(motion: Motion, config: MotionConfig, video: MediaInfo, progress: St
     from stabilize.structure.video import analysis_images  # imported late: it loads SciPy
 
     small, stereo, frames = MotionConfig(long_side=LONG_SIDE_PX), video.video.stereo, len(motion.timeline)
+    if (motion.geometry.whole.width, motion.geometry.whole.height) == (video.video.width, video.video.height):
+        stereo = None  # analysed as one image
     size = picture_size(motion.geometry, small)
     if min(size) < SHORT_SIDE_MIN_PX:
         return find_focus(motion, ())
