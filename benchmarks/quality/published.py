@@ -2,13 +2,20 @@
 
 from __future__ import annotations
 
+import math
+from dataclasses import replace
 from pathlib import Path
 
 from ..peers import HARD_CLIPS
 from ..study import TEXT, Results, Study, table
 from .versions import Score, score_versions, write_ours, write_vidstab
 
-PUBLISHED = {"DVS": "dvs", "Yu and Ramamoorthi 2020": "yu2020"}
+YU = "Yu and Ramamoorthi 2020"
+PUBLISHED = {"DVS": "dvs", YU: "yu2020"}
+YU_NOTE = (
+    f"The videos of {YU} do not align with the input, so their cropping ratio and distortion are left out. `night` is\n"
+    "shrunk inside a black border, which also shrinks its shake, and `roadside` shows the scene at a later time."
+)
 METRICS = ("shake", "roll", "acceleration", "cropping_ratio", "distortion")
 
 
@@ -19,7 +26,8 @@ def measure(clip: str, folder: Path) -> dict[str, Score]:
     outputs["vid.stab"] = write_vidstab(source, folder)
     outputs["stabilize"] = write_ours(source, folder)
     outputs["stabilize, `online`"] = write_ours(source, folder, "--solver", "online", "--look-ahead", "10")
-    return score_versions(source, outputs)
+    scores = score_versions(source, outputs)
+    return scores | {YU: replace(scores[YU], cropping_ratio=math.nan, distortion=math.nan)}
 
 
 def all_methods(results: Results) -> str:
@@ -30,7 +38,7 @@ def all_methods(results: Results) -> str:
         for clip, methods in results.items()
         for method, score in methods.items()
     )
-    return table({"clip": TEXT, "method": TEXT, **columns}, rows)
+    return table({"clip": TEXT, "method": TEXT, **columns}, rows) + f"\n\n{YU_NOTE}"
 
 
 STUDY = Study(("night", "roadside"), measure, {"published": all_methods})
