@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 
 LINE_INTERVAL_S = 5.0
 STDOUT = "-"
-# So that two cores keep up with 720p at 30 frames a second: `python -m benchmarks.speed.live`.
+# So that two cores keep up with 720p at 30 frames a second: `python -m benchmarks speed.live`.
 QUICK = ("motion.long_side=480",)
 SourceName = Annotated[
     str,
