@@ -12,7 +12,6 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 
 from gyro.errors import file_errors
-from gyro.log import TooFewSamplesError
 from localfiles import terminal
 
 # The library is imported inside the functions, so that --help is fast.
@@ -87,6 +86,7 @@ def _file_facts(path: Path, options: ReadOptions) -> dict[str, object]:
     """Return the facts of a log, of a camera's metadata that has too few samples for one, or of a lens profile."""
     from gyro.describe import lens_text
     from gyro.lens import load_lens
+    from gyro.log import TooFewSamplesError
     from gyro.readers import read_log
     from gyro.readers.foreign import is_lens_profile
 
