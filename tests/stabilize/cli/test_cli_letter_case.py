@@ -4,6 +4,7 @@ import typing
 
 import pytest
 
+from metrics.judging import parse_modes
 from stabilize.cli.app import _load
 from stabilize.config import Config, entries, load_config, with_preset, with_settings
 from stabilize.settings import EncodeConfig
@@ -34,6 +35,11 @@ def test_options(cli):
     assert upper.code == 0 and upper.out == lower.out
 
 
+def test_modes_of_metrics():
+    given = _load("metrics").make_context("metrics", ["a.mp4", "--mode", "DVS,Robust"]).params["mode"]
+    assert parse_modes(given, with_ref=True) == ("dvs", "robust")
+
+
 def test_file_names_keep_their_case(cli):
     assert '"My.ONNX"' in cli("run", "--print-config", "--flow", "My.ONNX").out
 
@@ -41,7 +47,6 @@ def test_file_names_keep_their_case(cli):
 @pytest.mark.parametrize(
     ("words", "name"),
     [
-        ("metrics a.mp4 --mode DVS", "mode"),
         ("export PWC-Small", "net"),
         ("handover a.mp4 --trf TEXT", "trf"),
         ("weights path RAFT", "name"),
