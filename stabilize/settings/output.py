@@ -61,7 +61,7 @@ class RenderConfig(Settings):
             "Resampling kernel of the warp.",
             "--interpolation",
             metavar="KERNEL",
-            choices={"bilinear": "fast and soft", "bicubic": "sharp", "lanczos": "sharpest, but four times slower"},
+            choices={"bilinear": "fast and soft", "bicubic": "sharp", "lanczos": "sharpest, but much slower"},
         ),
     ] = "bicubic"
     backend: Annotated[
@@ -81,7 +81,7 @@ class RenderConfig(Settings):
             "Network that fills the borders of --full-frame.",
             "--fill-net",
             none="none",
-            details="On a CPU, ovs takes about a second per frame, and the others can take minutes.",
+            details="On a CPU, only ovs is fast enough for more than a few frames.",
             choices={
                 "difrint": "DIFRINT, from an earlier and a later frame",
                 "fusta": "FuSta, from eleven frames",

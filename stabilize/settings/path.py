@@ -64,7 +64,7 @@ class FuseConfig(Settings):
             "high: steadier, but slower.",
             option="--quality",
             metavar="LEVEL",
-            details="It removes the bob of near objects by their depth, and fine jitter, in up to 4 times the time.",
+            details="It removes the bob of near objects by their depth, and fine jitter.",
         ),
     ] = "standard"
     depth: Annotated[
