@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import cv2
 import numpy as np
+from numpy.typing import ArrayLike
 
 from .textures import Float32, Rng, noise
 
@@ -20,13 +21,14 @@ def _colour(red: float, green: float, blue: float) -> Float32:
     return np.array([red, green, blue], np.float32)
 
 
-def _blend(under: Float32, over: Float32, amount: Float32) -> Float32:
-    return np.asarray(under + np.clip(amount, 0, 1)[..., None] * (over - under), np.float32)
+def _blend(under: ArrayLike, over: Float32, amount: ArrayLike) -> Float32:
+    start = np.asarray(under)
+    return np.asarray(start + np.clip(np.asarray(amount), 0, 1)[..., None] * (over - start), np.float32)
 
 
-def _sample(image: Float32, x: Float32, y: Float32) -> Float32:
-    places = (np.ascontiguousarray(axis, np.float32) for axis in np.broadcast_arrays(x, y))
-    return np.asarray(cv2.remap(image, *places, cv2.INTER_LINEAR, borderMode=cv2.BORDER_WRAP), np.float32)
+def _sample(image: Float32, x: ArrayLike, y: ArrayLike) -> Float32:
+    map_x, map_y = (np.ascontiguousarray(axis, np.float32) for axis in np.broadcast_arrays(x, y))
+    return np.asarray(cv2.remap(image, map_x, map_y, cv2.INTER_LINEAR, borderMode=cv2.BORDER_WRAP), np.float32)
 
 
 def _heights(rng: Rng) -> Float32:

@@ -156,7 +156,7 @@ def _best_tracks(samples: list[Sample], motion: Motion) -> list[Float]:
         if evidence[new].max(initial=0) > best_evidence:
             best, best_evidence = int(new[evidence[new].argmax()]), float(evidence[new].max())
         done, frame = done + len(new), sample.frame
-    chain = []
+    chain: list[int] = []
     while best >= 0:
         chain.insert(0, best)
         best = int(before[best])
