@@ -24,6 +24,7 @@ LOCK_SUFFIX = ".stabilize-tmp.lock"
 # Version 0.2 locked the file or folder itself. It removes all unlocked ones with these names, so ours differ.
 OLD_SUFFIXES = (".stabilize.part", ".stabilize.parts")
 NAME_ATTEMPTS = 20
+_reserved: set[Path] = set()  # the lock files of this process; global like its stop signals
 
 
 @contextmanager
@@ -32,10 +33,12 @@ def temporary_name(folder: Path, prefix: str, suffix: str) -> Iterator[Path]:
     remove_abandoned(folder)
     for _ in range(NAME_ATTEMPTS):  # another process's clean-up may be first to lock the new file
         stem = f".{prefix}{secrets.token_hex(4)}"
-        lock = try_lock(folder / (stem + LOCK_SUFFIX))
+        lock_file = folder / (stem + LOCK_SUFFIX)
+        _reserved.add(lock_file)
+        lock = try_lock(lock_file)
         if lock is not None:
             break
-        _remove(folder / (stem + LOCK_SUFFIX))
+        _remove(lock_file)
     else:
         raise OSError(errno.EBUSY, "no new file can be locked; choose another folder", os.fspath(folder))
     path = folder / (stem + suffix)
@@ -45,6 +48,17 @@ def temporary_name(folder: Path, prefix: str, suffix: str) -> Iterator[Path]:
         yield path
     finally:
         lock.release(keep_file=not _remove(path))  # with the lock file, a later run tries again
+        _reserved.discard(lock_file)
+
+
+def remove_own() -> None:
+    """Remove the temporary files that this process still has, before it exits without the interpreter's clean-up.
+
+    A signal can raise between the creation of a file and the `with` block that would remove it.
+    """
+    for lock_file in list(_reserved):
+        if _remove_protected(lock_file):
+            _remove(lock_file)
 
 
 @contextmanager
@@ -85,11 +99,15 @@ def _remove_if_abandoned(lock_file: Path) -> None:
         return
     is_removed = False
     try:
-        stem = lock_file.name.removesuffix(LOCK_SUFFIX)
-        paths = (lock_file.with_name(stem + suffix) for suffix in (SUFFIX, FOLDER_SUFFIX))
-        is_removed = lock.is_enforced and all(map(_remove, paths))
+        is_removed = lock.is_enforced and _remove_protected(lock_file)
     finally:
         lock.release(keep_file=not is_removed)
+
+
+def _remove_protected(lock_file: Path) -> bool:
+    """Remove the file or folder that belongs to a lock file, and return whether it is gone."""
+    stem = lock_file.name.removesuffix(LOCK_SUFFIX)
+    return all(_remove(lock_file.with_name(stem + suffix)) for suffix in (SUFFIX, FOLDER_SUFFIX))
 
 
 def _remove_old_if_abandoned(path: Path) -> None:

@@ -19,7 +19,7 @@ from pathlib import Path
 from typing import BinaryIO, Literal, NamedTuple, NoReturn
 
 from localfiles import check_target
-from localfiles.leftovers import remove_abandoned
+from localfiles.leftovers import remove_abandoned, remove_own
 from localfiles.memory import memory_shortage
 from localfiles.processes import start_python
 from localfiles.streams import pipe_errors
@@ -114,6 +114,7 @@ def main(message: bytes, processes: int = 1) -> None:
         prepare_process(processes)
         _answer(message)
     except signals.Interrupted:
+        remove_own()
         os._exit(1)
 
 

@@ -22,8 +22,10 @@ def main(arguments: "list[str] | None" = None) -> None:
     except signals.Interrupted as interrupt:
         code = signals.report(interrupt)
         signals.ignore()
-        # All files are closed. A thread that had just started may still be inside FFmpeg and would crash during the
-        # interpreter's shutdown.
+        from localfiles.leftovers import remove_own
+
+        remove_own()
+        # A thread that had just started may still be inside FFmpeg and would crash during the interpreter's shutdown.
         os._exit(code)
     if any(thread.name.startswith("stabilize-") for thread in threading.enumerate()):
         os._exit(code)  # the same, of a thread that waits for a camera or reads on

@@ -200,3 +200,19 @@ finally:
     os._exit(42)
 """
     assert subprocess.run([sys.executable, "-c", code], check=False).returncode == 42
+
+
+def test_a_file_that_no_with_block_owns_yet_is_removed(tmp_path):
+    code = f"""
+import signal
+from localfiles import pending_file
+from stabilize.cli import boundary, main
+def run_process(arguments):
+    context = pending_file({str(tmp_path / "out.mp4")!r})
+    assert context.__enter__().exists()
+    signal.raise_signal(signal.SIGTERM)
+boundary.run_process = run_process
+main()
+"""
+    done = subprocess.run([sys.executable, "-c", code], cwd=ROOT, capture_output=True, check=False)
+    assert (done.returncode, os.listdir(tmp_path)) == (128 + signal.SIGTERM, [])
