@@ -63,11 +63,10 @@ def focus_remedies(motion: Motion, config: Config) -> tuple[str, ...]:
 
 
 def _search(motion: Motion, config: MotionConfig, video: MediaInfo, progress: StageProgress | None) -> Float:
-    from stabilize.structure.video import analysis_images  # imported late: it loads SciPy
+    from stabilize.structure.video import analysis_images, is_of_whole_frames  # imported late: it loads SciPy
 
-    small, stereo, frames = MotionConfig(long_side=LONG_SIDE_PX), video.video.stereo, len(motion.timeline)
-    if (motion.geometry.whole.width, motion.geometry.whole.height) == (video.video.width, video.video.height):
-        stereo = None  # analysed as one image
+    small, frames = MotionConfig(long_side=LONG_SIDE_PX), len(motion.timeline)
+    stereo = None if is_of_whole_frames(motion, video) else video.video.stereo
     size = picture_size(motion.geometry, small)
     if min(size) < SHORT_SIDE_MIN_PX:
         return find_focus(motion, ())

@@ -42,6 +42,11 @@ def video_trajectory(
         return estimate_trajectory(images, motion, rotation, progress, excluded=excluded)
 
 
+def is_of_whole_frames(motion: Motion, video: MediaInfo) -> bool:
+    """Return whether a motion was measured on the whole frames of a video, and not on one eye of a 3-D one."""
+    return (motion.geometry.whole.width, motion.geometry.whole.height) == (video.video.width, video.video.height)
+
+
 @contextmanager
 def analysis_images(
     video: MediaInfo, motion: Motion, config: MotionConfig, read: Read = read_luma
@@ -51,8 +56,7 @@ def analysis_images(
     A saved motion may cover another part than `video.span`. If it is that of one eye of a 3-D video, `read` has to
     allow for both. Raises InputError, and MotionError for another video.
     """
-    is_whole = (motion.geometry.whole.width, motion.geometry.whole.height) == (video.video.width, video.video.height)
-    check_video(video if is_whole else replace(video, video=one_eye(video.video)), motion)
+    check_video(video if is_of_whole_frames(motion, video) else replace(video, video=one_eye(video.video)), motion)
     first, last = motion.timeline.pts[[0, -1]].tolist()
     size, span = picture_size(motion.geometry, config), Span(first, last + 1, video.span.times_repaired)
     with (
