@@ -242,9 +242,9 @@ def _inside(video: Footage, bars: Bars) -> VideoInfo:
 def _damage(video: Footage, name: str) -> tuple[str, ...]:
     notes = []
     if video.log.damaged:
-        notes.append(f"{name}: {video.log.damaged} damaged packets {SKIPPED}")
+        notes.append(f"{name}: damaged packets ({video.log.damaged}) {SKIPPED}")
     if video.log.untimed:
-        notes.append(f"{name}: {video.log.untimed} frames with missing or invalid timestamps {SKIPPED}")
+        notes.append(f"{name}: frames with missing or invalid timestamps ({video.log.untimed}) {SKIPPED}")
     return tuple(notes)
 
 

@@ -39,6 +39,11 @@ class LazyGroup(Group):
             return Command(cmd_name, help=COMMANDS[NAMES[cmd_name]].summary, hidden=cmd_name not in COMMANDS)
         return None
 
+    def parse_args(self, ctx: Any, args: list[str]) -> list[str]:
+        if len(args) > 1 and args[0] == "-i" and not ctx.resilient_parsing:  # as FFmpeg is called
+            ctx.fail(f"a command is missing; to stabilise a video: stabilize run {quote(args[1])}")
+        return super().parse_args(ctx, args)
+
     def resolve_command(self, ctx: Any, args: list[str]) -> Any:
         if args[:1] == ["export"] and _names_video(args):  # `export` itself takes a network
             args = ["handover", *args[1:]]

@@ -20,6 +20,7 @@ SUGGESTIONS = [
     ("calibrat", "did you mean: stabilize calibrate"),
     ("gyro snyc a b", "'sync'"),
     ("clip.mp4", "to stabilise a video: stabilize run clip.mp4"),
+    ("-i clip.mp4 out.mp4", "stabilize run clip.mp4"),
     ("my/clip.MOV --tripod", "stabilize run my/clip.MOV"),
     ("run clip.mp4 --smoothnes 2", "--smoothness"),
     ("run clip.mp4 --rolling-shutter", "--rolling-shutter; rolling shutter is corrected automatically"),
