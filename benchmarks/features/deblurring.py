@@ -36,7 +36,7 @@ def measure(clip: str, folder: Path) -> dict[str, Figures]:
 def medians(results: Results) -> str:
     """Write the medians over the clips."""
     rows = method_rows(results, ("psnr_db", "ssim", "gradient"))
-    caption = f"The table has medians over the first {FRAMES} frames of {len(results)} real clips."
+    caption = f"The table has medians over {len(results)} real clips, for the blurred frames among the first {FRAMES}."
     return f"{caption}\n\n{table({'method': TEXT, 'PSNR (dB)': 1, 'SSIM': 2, 'gradient energy': 2}, rows)}"
 
 

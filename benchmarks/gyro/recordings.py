@@ -83,7 +83,7 @@ def measure(name: str, folder: Path) -> dict[str, object]:
         edit = obscured(range(second.start, second.stop), blur)
         copy = Scene(recording.video, frames=len(on.per_frame_px), edit=edit).write(folder / "obscured.mp4")
         obscured_px[kind] = [one.mean_px for one in _stabilise(recording, copy, second, folder)[0]]
-    obscured_px["intact"] = [obscured_px["blurred"][0], float(np.nanmean(on.per_frame_px[second]))]
+    obscured_px["intact"] = [float(np.nanmean(one.per_frame_px[second])) for one in (off, on)]
     whole = {"acceleration": [off.mean_px, on.mean_px], "worst_jerk": [off.worst_px, on.worst_px]}
     return {"fraction_with_log": fraction, **whole, **obscured_px}
 
@@ -94,10 +94,12 @@ def _ratio(pair: list[float]) -> float:
 
 def headline(results: Results) -> str:
     """Write the sentence of the README."""
-    changes = [100 * (_ratio(one["acceleration"]) - 1) for one in results.values()]
+    whole, black = (
+        100 * (finite_median(_ratio(one[kind]) for one in results.values()) - 1) for kind in ("acceleration", "black")
+    )
     return (
-        f"On {len(changes)} real recordings, a gyro log changed the remaining acceleration by {min(changes):+.0f} to "
-        f"{max(changes):+.0f} %, and by {finite_median(changes):+.0f} % in the median "
+        f"In the median of {len(results)} real recordings, a gyro log changes the remaining track acceleration by "
+        f"{whole:+.0f} %, and by {black:+.0f} % in a second that is blacked out\n"
         "([gyro logs](docs/benchmarks/gyro.md))."
     )
 

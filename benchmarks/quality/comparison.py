@@ -63,8 +63,7 @@ def headline(results: Results) -> str:
     """Write the table of the README."""
     rows = [[title, *_medians(results, metric)] for metric, title in METRICS.items()]
     return (
-        f"The table gives medians over {len(results)} real clips with the default settings. "
-        "The clips were also used during development.\n\n"
+        f"The table gives medians over {len(results)} real clips, which were also used during development.\n\n"
         f"{table({'metric': TEXT} | dict.fromkeys(COMPARED, 2), rows)}\n\n"
         f"Compared clip by clip, the median difference in cropping ratio is {_per_clip(results, 'cropping_ratio')}. "
         f"vid.stab leaves less shake on {_wins(results, 'shake', PEER, OURS)} of the clips\n"

@@ -228,8 +228,9 @@ def pass_rates(results: Results) -> str:
         rows.append([name.replace("_", " "), *(f"{sum(group)} of {len(group)}" for group in groups)])
     passed, silent = (sum(one[key] for one in cases) for key in ("passed", "silently_worse"))
     return (
-        f"Of {len(cases)} cases, {passed} pass. In {silent}, the output is worse than the input and the run gives no "
-        f"warning.\n\n{table({'disturbance': TEXT, 'passed alone': 0, 'passed in pairs': 0}, rows)}"
+        f"Of {len(cases)} cases, {passed} pass. In {silent} of the others, the run gives no warning although it adds "
+        f"over {CLEAN_MARGIN_PX:g} px of acceleration or {ALLOWED_PX:g} px of jerk to the input.\n\n"
+        f"{table({'disturbance': TEXT, 'passed alone': 0, 'passed in pairs': 0}, rows)}"
     )
 
 

@@ -27,6 +27,8 @@ class Score:
     distortion: float
     fitted: float
     """The fraction of the frame pairs that were scored."""
+    aligned: int
+    """The number of frames behind the cropping ratio and the distortion."""
 
 
 def write_ours(source: Path, folder: Path, *options: str) -> Path:
@@ -57,5 +59,7 @@ def score_versions(source: Path, outputs: Mapping[str, Path]) -> dict[str, Score
         warps = [np.eye(3)] if name == INPUT else judge.placements(source, outputs[name])
         view = float(np.median([judge.visible_share(H) for H in warps] or np.nan))
         distortion = float(np.mean([judge.isotropy(H, width / height) for H in warps] or np.nan))
-        scores[name] = Score(shake.jitter_px, shake.roll_deg, shake.accel_px, view, distortion, shake.judged)
+        scores[name] = Score(
+            shake.jitter_px, shake.roll_deg, shake.accel_px, view, distortion, shake.judged, len(warps)
+        )
     return scores
