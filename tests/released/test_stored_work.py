@@ -21,7 +21,8 @@ MOTIONS = [
     *saved("078603c/subject_schema3.npz"),
     *saved("0b6750e/walk_motion.npz"),
     *saved("5eb91fd/walk_motion.npz"),
-    *saved("5eb91fd/bars_analysis.npz"),
+    *saved("ec619e2/walk_motion.npz"),
+    *saved("*/bars_analysis.npz"),
 ]
 
 

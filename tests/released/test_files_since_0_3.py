@@ -1,4 +1,4 @@
-"""The files that 5eb91fd (0.3.0) wrote open whole, and the work continues. README.md says how they were made."""
+"""The files of each release since 0.3.0 open whole, and the work continues. README.md says how they were made."""
 
 import json
 import os
@@ -20,8 +20,14 @@ from stabilize.video.decode.reader import read_frames
 from tests.released.record import CLIPS, keys
 from tests.released.records import SAVED, saved
 
-FOLDER = SAVED / "5eb91fd"
-PATHS = saved("5eb91fd/*_path.npz")
+RELEASES = ("5eb91fd", "ec619e2")
+PATHS = [file for release in RELEASES for file in saved(f"{release}/*_path.npz")]
+FIRST = SAVED / RELEASES[0]  # only this one has checkpoints and trained weights
+
+
+@pytest.fixture(params=RELEASES)
+def folder(request):
+    return SAVED / request.param
 
 
 def header_of(file):
@@ -33,7 +39,7 @@ def as_json(value):
     return json.loads(json.dumps(value))
 
 
-@pytest.mark.parametrize("file", [*PATHS, *saved("5eb91fd/path_*.npz")])
+@pytest.mark.parametrize("file", [*PATHS, *(file for release in RELEASES for file in saved(f"{release}/path_*.npz"))])
 def test_a_path_keeps_every_stored_value(file):
     path, evidence, source = load_path(file)
     header = header_of(file)
@@ -44,7 +50,11 @@ def test_a_path_keeps_every_stored_value(file):
         for name in set(stored) - {"header", "pts", "shot_stops", "edge_crop"}:
             found = getattr(path if hasattr(path, name) else path.camera, name)
             np.testing.assert_array_equal(0 if found is None else found, stored[name], name)
-    assert as_json(asdict(evidence)).items() >= (header["evidence"] | {"notes": header["notes"]}).items()
+    notes = [note.record() for note in evidence.notes] if header["schema"] > 5 else evidence.notes
+    assert (
+        as_json(asdict(evidence) | {"notes": notes}).items()
+        >= (header["evidence"] | {"notes": header["notes"]}).items()
+    )
     assert as_json(asdict(path.geometry)).items() >= header["geometry"].items()
     assert (str(path.timeline.time_base), source.sha256) == (header["time_base"], header["source"]["sha256"])
     facts = header[header["kind"]]
@@ -54,37 +64,37 @@ def test_a_path_keeps_every_stored_value(file):
 
 @pytest.mark.parametrize("file", PATHS)
 def test_a_path_renders_its_video(file, tmp_path):
-    video = FOLDER / ("bars.mp4" if file.stem == "bars_path" else "small.mp4")
+    video = file.parent / ("bars.mp4" if file.stem == "bars_path" else "small.mp4")
     timing = {"high_path": ["--end", "0.3"], "hyperlapse_path": ["--hyperlapse", "2"]}.get(file.stem, [])
     assert run(["render", str(video), "--path", str(file), "-o", str(tmp_path / "out.mp4"), *timing, "-q"]) == 0
     with np.load(file) as stored:
         assert len(list(read_frames(tmp_path / "out.mp4"))) == len(stored["pts"])
 
 
-def test_a_motion_with_bars_is_solved_and_rendered_inside_them(tmp_path):
-    motion, _ = load_motion(FOLDER / "bars_analysis.npz")
+def test_a_motion_with_bars_is_solved_and_rendered_inside_them(folder, tmp_path):
+    motion, _ = load_motion(folder / "bars_analysis.npz")
     assert motion.geometry.bars.sides == (0, 20, 0, 24) and motion.geometry.bars.rim == (0, 0, 0, 4)
     path = stabilize.solve(motion)
     before, after = stabilize.shake(path)
     assert after.shift_percent < 0.1 * before.shift_percent
-    stabilize.render(FOLDER / "bars.mp4", path, tmp_path / "out.mp4")
+    stabilize.render(folder / "bars.mp4", path, tmp_path / "out.mp4")
     luma = np.array([frame.planes[0] for frame in read_frames(tmp_path / "out.mp4")])
     assert luma.shape == (24, 130, 160) and luma[:, :16].max() < 32 < luma[:, 24:100].mean()
 
 
-def test_a_lens_profile_gives_the_lens_of_its_path(tmp_path):
+def test_a_lens_profile_gives_the_lens_of_its_path(folder, tmp_path):
     target = tmp_path / "path.npz"
-    facts = header_of(FOLDER / "lens_path.npz")["similarity"]["correction"]
-    assert run(["analyse", str(FOLDER / "small.mp4"), "-o", str(tmp_path / "motion.npz"), "-q"]) == 0
-    lens = ["--lens", str(FOLDER / "lens.json"), "--lens-correction", str(facts["share"])]
+    facts = header_of(folder / "lens_path.npz")["similarity"]["correction"]
+    assert run(["analyse", str(folder / "small.mp4"), "-o", str(tmp_path / "motion.npz"), "-q"]) == 0
+    lens = ["--lens", str(folder / "lens.json"), "--lens-correction", str(facts["share"])]
     assert run(["solve", str(tmp_path / "motion.npz"), "-o", str(target), *lens, "-q"]) == 0
     assert header_of(target)["similarity"]["correction"]["lens"] == facts["lens"]
 
 
 @pytest.fixture
-def batch(tmp_path, monkeypatch):
+def batch(folder, tmp_path, monkeypatch):
     """The jobs of a copy of the batch, which is the working directory."""
-    monkeypatch.chdir(shutil.copytree(FOLDER / "one_batch", tmp_path / "batch"))
+    monkeypatch.chdir(shutil.copytree(folder / "one_batch", tmp_path / "batch"))
     return stabilize.find_jobs([Path("a.mp4"), Path("broken.mp4")], Path("out"), Config())
 
 
@@ -133,10 +143,10 @@ def test_scoring_continues_and_its_tables_keep_their_columns_and_keys():
     assert {file: file.read_bytes() for file in finished} == finished
 
 
-def test_the_json_for_editors_keeps_its_keys_and_conventions(tmp_path):
+def test_the_json_for_editors_keeps_its_keys_and_conventions(folder, tmp_path):
     target = ["-o", str(tmp_path / "handover.json")]
-    assert run(["handover", str(FOLDER / "small.mp4"), "--end", "0.2", *target, "-q"]) == 0
-    stored, today = (json.loads((folder / "handover.json").read_text()) for folder in (FOLDER, tmp_path))
+    assert run(["handover", str(folder / "small.mp4"), "--end", "0.2", *target, "-q"]) == 0
+    stored, today = (json.loads((one / "handover.json").read_text()) for one in (folder, tmp_path))
     assert {*keys(today)} >= {*keys(stored)}
     rows = zip(stored.pop("frames"), today["frames"], strict=True)
     assert (today | {"video": "small.mp4"}).items() >= stored.items()
@@ -147,9 +157,9 @@ def test_the_json_for_editors_keeps_its_keys_and_conventions(tmp_path):
 
 
 @pytest.mark.slow
-def test_a_trajectory_keeps_its_columns_and_conventions(tmp_path):
-    assert run(["handover", str(FOLDER / "small.mp4"), "-o", str(tmp_path / "camera.tum"), "-q"]) == 0
-    stored, today = np.loadtxt(FOLDER / "camera.tum"), np.loadtxt(tmp_path / "camera.tum")
+def test_a_trajectory_keeps_its_columns_and_conventions(folder, tmp_path):
+    assert run(["handover", str(folder / "small.mp4"), "-o", str(tmp_path / "camera.tum"), "-q"]) == 0
+    stored, today = np.loadtxt(folder / "camera.tum"), np.loadtxt(tmp_path / "camera.tum")
     assert today.shape == stored.shape
     np.testing.assert_allclose(today[:, 0], stored[:, 0], atol=1e-6)
     # The estimate may improve, but another order of the quaternion, other axes or the inverse pose would not fit.
@@ -158,7 +168,7 @@ def test_a_trajectory_keeps_its_columns_and_conventions(tmp_path):
 
 @pytest.mark.slow
 def test_the_checkpoints_of_an_interrupted_run_are_redone_with_a_note(tmp_path, monkeypatch):
-    monkeypatch.chdir(shutil.copytree(FOLDER / "resume", tmp_path / "resume"))
+    monkeypatch.chdir(shutil.copytree(FIRST / "resume", tmp_path / "resume"))
     config = with_settings(Config(), ["encode.crf=30"])
     resumed, fresh = (stabilize.stabilize_video("slow.mp4", name, config) for name in ("out.mp4", "fresh.mp4"))
     assert [note.severity for note in resumed.notes if note not in fresh.notes] == ["note"]
@@ -171,8 +181,8 @@ def test_trained_weights_are_read_whole():
     torch = pytest.importorskip("torch")
     from stabilize.training.checkpoint_file import read_snapshot
 
-    stored = torch.load(FOLDER / "dvs.pth", weights_only=True)
-    snapshot = read_snapshot(FOLDER / "dvs.pth", stored["training"]["network"])
+    stored = torch.load(FIRST / "dvs.pth", weights_only=True)
+    snapshot = read_snapshot(FIRST / "dvs.pth", stored["training"]["network"])
     torch.testing.assert_close(dict(snapshot.weights), dict(stored["state_dict"]), rtol=0, atol=0)
     torch.testing.assert_close(snapshot.optimiser["state"], stored["training"]["optimiser"]["state"], rtol=0, atol=0)
     assert [asdict(entry) for entry in snapshot.log] == stored["training"]["log"]
@@ -183,7 +193,7 @@ def test_trained_weights_are_read_whole():
 def test_trained_weights_are_imported_and_used(tmp_path, monkeypatch, capsys):
     pytest.importorskip("torch")
     monkeypatch.setenv("STABILIZE_WEIGHTS", str(tmp_path / "weights"))
-    assert run(["weights", "import", "dvs", str(FOLDER / "dvs.pth")]) == 0
+    assert run(["weights", "import", "dvs", str(FIRST / "dvs.pth")]) == 0
     capsys.readouterr()
     log = ["--gyro", str(CLIPS / "walk.csv"), "--solver", "dvs-gyro", "--end", "2"]
     assert run(["run", str(CLIPS / "walk.mp4"), "-o", str(tmp_path / "out.mp4"), *log, "--json"]) == 0
