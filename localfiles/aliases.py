@@ -29,6 +29,7 @@ def _moved(module: str, names: str) -> dict[str, Today]:
 
 
 OLD_NAMES: Mapping[str, Mapping[str, Today]] = {
+    "stabilize.cli.options": _moved("stabilize.settings.parsing", "parse_clock"),
     "stabilize.config": {"WarpConfig": Today("RenderConfig")},
     "stabilize.motion.shots": {"thumbnail": Today("stabilize.motion.tracking.view:thumbnail")},
     "stabilize.motion.stream": {"follow_views": Today("stabilize.motion.tracking.tracks:follow_views")},
@@ -263,6 +264,7 @@ OLD_NAMES: Mapping[str, Mapping[str, Today]] = {
     "stabilize.video.buffers": {"picture_of": Today("frame_to_ndarray")},
     "stabilize.video.decode.interlace_detection": {"as_flagged": Today("with_flagged_interlacing")},
     "metrics.cli": {name: Today(f"metrics.dataset.cli:{name}") for name in ("score", "score_command")},
+    "metrics.matching": _moved("metrics.footage", "retimed"),
     "metrics.tables": {
         name: Today(f"metrics.dataset.formats:{name}") for name in ("as_csv", "as_latex", "as_markdown")
     },

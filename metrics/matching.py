@@ -13,6 +13,7 @@ from dataclasses import dataclass, replace
 
 import numpy as np
 
+from localfiles.old_names import keep_old_names
 from metrics.compat.sift import Features
 from metrics.errors import MismatchError
 from metrics.footage import Footage
@@ -22,6 +23,8 @@ from metrics.scene import Bars
 from metrics.similarity import match
 from metrics.takes import Moment, are_unrelated, changes, is_degraded
 from metrics.video import GrayFrame, VideoInfo, pairing_tolerance_s
+
+keep_old_names(__name__)
 
 QUICK, THOROUGH = (4, 224), (8, 448)  # number of probe frames, and the long side in px at which they are compared
 FEATURES_MIN = 30  # with fewer, a frame that finds no match proves nothing

@@ -13,6 +13,7 @@ from typing import Annotated, Any
 
 import typer
 
+from localfiles.old_names import keep_old_names
 from stabilize.cli.help import HelpAll, with_default
 from stabilize.config import (
     PRESETS,
@@ -27,6 +28,8 @@ from stabilize.config import (
 from stabilize.options.choices import Choices as Choices  # noqa: PLC0414
 from stabilize.options.choices import keyword_of, options, section_of
 from stabilize.settings.schema import kinds
+
+keep_old_names(__name__)
 
 MAX_INLINE_CHOICES = 3
 

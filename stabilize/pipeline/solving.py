@@ -99,6 +99,11 @@ def _unused_options(config: Config, stereo: bool) -> list[str]:
     return [option for option, is_unused in unused.items() if is_unused]
 
 
+def may_solve_again(config: Config) -> bool:
+    """Return whether a path with a new jerk may be repaired by solving it again with fewer sources."""
+    return config.path.solver in REPAIRED_SOLVERS and config.render.hyperlapse is None
+
+
 def checked_path(
     motion: Motion,
     gyro: CameraRotation | None,
@@ -114,7 +119,7 @@ def checked_path(
     if not is_final:
         check_quality(config, None if video is None else video.video.stereo is not None)
     path = solved_path(motion, gyro, config, progress if is_final else None, video)
-    if config.path.solver not in REPAIRED_SOLVERS or config.render.hyperlapse is not None:
+    if not may_solve_again(config):
         return path, Sources(motion, gyro)
     path, used = repaired_path(
         Sources(motion, gyro), path, lambda one: solved_path(one.motion, one.rotation, config, None, video)

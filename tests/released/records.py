@@ -23,6 +23,24 @@ def recorded(version: str, kind: str) -> Names:
     return {where: set(names.split()) for where, names in json.loads(text).get(kind, {}).items()}
 
 
+def released_definitions() -> Names:
+    """Return the functions and classes that each module has had in any release, including internal ones."""
+    definitions: Names = {}
+    for file in (SAVED / "0b6750e" / "modules.json", *SAVED.glob("*/definitions.json")):
+        for module, names in json.loads(file.read_text()).items():
+            definitions.setdefault(module, set()).update(names.split())
+    return definitions
+
+
+def lost_before_0_3() -> set[str]:
+    """Return the dotted paths of the internal modules and names that were dropped before any test covered them."""
+    lines = (SAVED / "lost_before_0_3.txt").read_text().splitlines()
+    paths = set()
+    for module, *names in (line.split() for line in lines if not line.startswith("#")):
+        paths.update([f"{module}.{name}" for name in names] or [module])
+    return paths
+
+
 def saved(pattern: str) -> list[Any]:
     """The files of all versions."""
     files = sorted(SAVED.glob(pattern))

@@ -2,7 +2,6 @@
 
 import importlib
 import inspect
-import json
 import pickle
 import subprocess
 import sys
@@ -11,10 +10,21 @@ import pytest
 
 from localfiles.aliases import OLD_MODULES, OLD_NAMES
 from tests.released.public_names import module_paths
-from tests.released.records import REMOVED, SAVED, VERSIONS, exists, is_removed, is_within, recorded, resolve
+from tests.released.records import (
+    REMOVED,
+    SAVED,
+    VERSIONS,
+    exists,
+    is_removed,
+    is_within,
+    lost_before_0_3,
+    recorded,
+    released_definitions,
+    resolve,
+)
 
-# Only 0b6750e recorded the internal names in its modules.
-INTERNAL = json.loads((SAVED / "0b6750e" / "modules.json").read_text())
+LOST = lost_before_0_3()
+INTERNAL = {module: names for module, names in released_definitions().items() if module not in LOST}
 MODULES = {*INTERNAL, *(path for version in VERSIONS for path in recorded(version, "modules").get("", ()))}
 ALIASES = {
     (owner, name) for version in VERSIONS for owner, names in recorded(version, "aliases").items() for name in names
@@ -41,10 +51,13 @@ def test_every_released_module_is_accounted_for():
 @uses_old_names
 @pytest.mark.parametrize("package", sorted({package_of(module) for module in INTERNAL}))
 def test_released_modules_keep_their_names(package):
-    paths = [module for module in INTERNAL if package_of(module) == package]
-    if package != "stabilize.cli":  # its interface is the command line
-        paths += [f"{module}.{name}" for module in paths for name in INTERNAL[module].split()]
-    assert [path for path in paths if not is_removed(path) and not exists(path)] == [], REMEDY
+    modules = {module for module in INTERNAL if package_of(module) == package}
+    paths = modules | {f"{module}.{name}" for module in modules for name in INTERNAL[module]}
+    assert [path for path in sorted(paths - LOST) if not is_removed(path) and not exists(path)] == [], REMEDY
+
+
+def test_every_release_lists_its_definitions():
+    assert [version for version in VERSIONS if not (SAVED / version / "definitions.json").exists()] == []
 
 
 @uses_old_names
