@@ -73,6 +73,15 @@ def lens_selected(message: str) -> Note:
     return Note("gyro_adjusted", "note", message)
 
 
+def lens_not_used(option: str) -> Note:
+    """`option` is --lens or --focal."""
+    text = (
+        f"{option} was not used for the stabilisation, because a lens model is needed only with a gyroscope log, "
+        "--lens-correction or --solver rotation"
+    )
+    return Note("lens_unused", "note", text)
+
+
 def horizon_without_log() -> Note:
     text = "the horizon was not levelled, because no log is in use"
     return Note("horizon_no_log", "warning", text, remedy="add --gyro with a log that gives the direction of gravity")

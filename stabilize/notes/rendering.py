@@ -54,3 +54,9 @@ def deprecated_network(network: str) -> Note:
 
 def missing_kernels(reason: str, remedy: str) -> Note:
     return Note("missing_kernels", "note", f"this is slower without the compiled kernels ({reason})", remedy=remedy)
+
+
+def path_of_other_file(name: str) -> Note:
+    """The fingerprint of the rendered file differs from that of the analysed one."""
+    text = f"the path was computed from another file, or from an earlier version of {name}"
+    return Note("other_source", "warning", text, remedy="unless both show the same footage, analyse this file")
