@@ -11,15 +11,7 @@ from stabilize.fields.similarity import compose, inverse, to_complex, to_real
 from stabilize.path.crop_solver import interior_point as ip
 from stabilize.path.crop_solver.differences import between_paths, differences
 from tests.stabilize.path.shaking_camera import shaky_steps
-from tests.stabilize.path.two_paths import ABSOLUTE, SQUARED, two_path_problem
-
-
-def _objective(problem: ip.Problem, poses: np.ndarray) -> float:
-    total = float(np.sum(problem.cost * poses[:, 0]))
-    for term in problem.terms:
-        size = np.abs(term.residual(poses))
-        total += float(np.sum(term.weight * (size**2 / 2 if term.squared else size)))
-    return total
+from tests.stabilize.path.two_paths import ABSOLUTE, SQUARED, objective, two_path_problem
 
 
 def _dense(term: ip.Term, n: int) -> np.ndarray:
@@ -55,7 +47,7 @@ def test_the_optimum_is_that_of_an_independent_solver(seed: int, squared: tuple[
     oracle = clarabel.DefaultSolver(P, cost, constraints, bound, cones, settings).solve()
     best = np.array(oracle.x[: 8 * n]).reshape(n, 2, 4)
     solved = ip.solve(problem, tolerance=1e-7)
-    assert _objective(problem, solved) == pytest.approx(_objective(problem, best), rel=1e-3, abs=1e-6)
+    assert objective(problem, solved) == pytest.approx(objective(problem, best), rel=1e-3, abs=1e-6)
 
 
 def test_least_squares_without_active_limits_has_the_closed_form() -> None:

@@ -25,3 +25,11 @@ def two_path_problem(step: np.ndarray, squared: tuple[bool, ...]) -> ip.Problem:
     limit = np.tile([-0.8, 1.0, 1.0, 0.55, 0.55], (n, 1))
     start = np.tile([0.85, 0, 0, 0], (n, 1))
     return ip.Problem(terms, np.tile([-0.1, 0, 0, 0], (n, 1)), g, limit, start)
+
+
+def objective(problem: ip.Problem, poses: np.ndarray) -> float:
+    total = float(np.sum(problem.cost * poses[:, 0]))
+    for term in problem.terms:
+        size = np.abs(term.residual(poses))
+        total += float(np.sum(term.weight * (size**2 / 2 if term.squared else size)))
+    return total
