@@ -13,7 +13,7 @@ from numpy.typing import NDArray
 
 from gyro.log import Float
 
-WINDOW_S = 6.0  # over which the offline VQF effectively averages
+WINDOW_S = 6.0  # over which the low-pass filter of attitude.py effectively averages
 STRIDE_S = 1.0
 SPEED_STD_M_S = 1.5  # prior of the travelling speed: a walk, unless the log shows otherwise
 CORRELATION_S = 1.0  # of the velocity about its trend: a stride

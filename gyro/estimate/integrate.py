@@ -1,4 +1,4 @@
-"""Integration of angular rates to orientations, levelled by VQF where there is an accelerometer."""
+"""Integration of angular rates to orientations, levelled by gravity where there is an accelerometer."""
 
 from __future__ import annotations
 
@@ -6,17 +6,19 @@ import math
 from dataclasses import dataclass, replace
 
 import numpy as np
-import vqf
 from numpy.typing import NDArray
 from scipy.spatial.transform import Rotation, Slerp
 
 from gyro.errors import LogError
+from gyro.estimate.attitude import estimate_attitude
 from gyro.estimate.gravity import tilt_std
+from gyro.estimate.quaternions import CHUNK_SAMPLES, accumulate
 from gyro.log import Float, GyroLog
-from localfiles.old_names import takes_old_names
+from localfiles.old_names import keep_old_names, takes_old_names
 
-CHUNK_SAMPLES = 65536  # per step, so that an hour at 500 Hz fits in a few hundred MB
-VQF_RATE_HZ = 50.0
+keep_old_names(__name__)
+
+ATTITUDE_RATE_HZ = 50.0  # at which the vertical and the bias are estimated
 GAP_MIN_S = 0.1  # within a longer gap a hand can turn around, so interpolation is not trusted
 
 
@@ -109,8 +111,8 @@ def _index_span(index: NDArray[np.intp]) -> slice:
 def integrate(log: GyroLog, bias_rad_s: Float | None = None, use_accel: bool = True) -> OrientationTrack:
     """Integrate the angular rates of a log into orientations.
 
-    With an accelerometer, the offline variant of VQF (Laidig & Seel 2023) detects rest, removes the bias and aligns the
-    world's z axis with gravity.
+    With an accelerometer, the remaining bias is estimated and removed, and the world's z axis is aligned with gravity.
+    The sensor model is that of VQF (Laidig and Seel 2023).
 
     Args:
         log: The gyroscope log.
@@ -140,7 +142,7 @@ def integrate(log: GyroLog, bias_rad_s: Float | None = None, use_accel: bool = T
     gaps = find_gaps(log)
     step = increments(log.time_s, rate)
     integrated = OrientationTrack(log.time_s, accumulate(step), rate, gaps, bias, gravity=False, step_rad=step)
-    return integrated if log.accel_m_s2 is None or not use_accel else _level_with_vqf(integrated, log.accel_m_s2)
+    return integrated if log.accel_m_s2 is None or not use_accel else _level_by_gravity(integrated, log.accel_m_s2)
 
 
 def find_gaps(log: GyroLog) -> Float:
@@ -209,60 +211,18 @@ def integrals(time_s: Float, values: Float, start_s: Float, end_s: Float) -> Flo
     return out
 
 
-def accumulate(step_rad: Float) -> Rotation:
-    """Return the running product of n rotation vectors (n, 3): n + 1 orientations, the first the identity."""
-    return Rotation.from_quat(running_quaternions(step_rad))
+def _level_by_gravity(integrated: OrientationTrack, accel_m_s2: Float) -> OrientationTrack:
+    """Level a track and remove its bias, in place: an hour fills a hundred MB.
 
-
-def running_quaternions(step_rad: Float) -> Float:
-    """As `accumulate`, as quaternions (n + 1, 4), x, y, z, w, without a change of sign."""
-    out = np.empty((len(step_rad) + 1, 4))
-    out[0] = 0, 0, 0, 1
-    total = np.eye(2, dtype=complex)
-    for first in range(0, len(step_rad), CHUNK_SAMPLES):
-        products = _running_products(step_rad[first : first + CHUNK_SAMPLES], total)
-        total = products[-1]
-        a, b = products[:, 0, 0], products[:, 1, 0]
-        out[first + 1 : first + 1 + len(products)] = np.stack([-b.imag, b.real, -a.imag, a.real], axis=1)
-    return out
-
-
-def _running_products(step_rad: Float, total: NDArray[np.complex128]) -> NDArray[np.complex128]:
-    """Return `total` (2, 2) times the products of the first 1, 2, ... steps: within blocks of sqrt(n) in parallel, then
-    block after block. Quaternions as complex matrices compose ten times faster than `Rotation`; over so few steps they
-    keep their length to 1e-13."""
-    n = len(step_rad)
-    block = math.isqrt(n - 1) + 1
-    within = np.zeros((block, block, 2, 2), complex)
-    within.reshape(-1, 2, 2)[:n] = _unit_matrices(step_rad)
-    for j in range(1, block):
-        within[:, j] = within[:, j - 1] @ within[:, j]
-    for i in range(block):
-        ahead = total @ within[i, -1]
-        within[i] = total @ within[i]
-        total = ahead
-    return within.reshape(-1, 2, 2)[:n]
-
-
-def _unit_matrices(rotvec: Float) -> NDArray[np.complex128]:
-    """Return w - i (x s_x + y s_y + z s_z) (n, 2, 2) of the quaternions of rotation vectors (n, 3), with the matrices
-    of Pauli."""
-    half = np.sqrt(np.sum(rotvec**2, axis=1)) / 2
-    w, (x, y, z) = np.cos(half), np.sinc(half / np.pi) / 2 * rotvec.T
-    return np.stack([w - 1j * z, -y - 1j * x, y - 1j * x, w + 1j * z], axis=1).reshape(-1, 2, 2)
-
-
-def _level_with_vqf(integrated: OrientationTrack, accel_m_s2: Float) -> OrientationTrack:
-    """Level a track and remove its bias by VQF, in place: an hour fills a hundred MB.
-
-    VQF needs a constant sample rate, so it runs at knots (at most 50 Hz) of the integrated orientation. Its correction
-    is slow and is interpolated at every sample. Fast motion stays as integrated, without VQF's lag of half a sample.
+    The attitude is estimated at evenly spaced knots. The correction that follows from it is slow, and is interpolated
+    at every sample. Fast motion stays as it was integrated.
     """
     knots = _knots(integrated.time_s)
     at_knots = integrated.evaluate(knots)
     force = _knot_means(integrated.time_s, accel_m_s2, knots)
-    quat, bias = _vqf(at_knots, knots[1] - knots[0], force)
-    levelled = Rotation.from_quat(quat)
+    interval_s = float(knots[1] - knots[0])
+    step_rad = (at_knots[:-1].inv() * at_knots[1:]).as_rotvec()
+    levelled, bias = estimate_attitude(np.vstack([step_rad[:1], step_rad]) / interval_s, force, interval_s)
     yaw_rate = levelled.apply(_knot_means(integrated.time_s, integrated.rate_rad_s, knots) - bias)[:, 2]
     std = tilt_std(knots, levelled.apply(force), yaw_rate)
     correction = Slerp(knots, levelled * at_knots.inv())
@@ -276,7 +236,7 @@ def _level_with_vqf(integrated: OrientationTrack, accel_m_s2: Float) -> Orientat
 
 
 def _knots(time_s: Float) -> Float:
-    rate_hz = min(1 / float(np.median(np.diff(time_s))), VQF_RATE_HZ)
+    rate_hz = min(1 / float(np.median(np.diff(time_s))), ATTITUDE_RATE_HZ)
     return np.linspace(time_s[0], time_s[-1], max(math.ceil((time_s[-1] - time_s[0]) * rate_hz), 1) + 1)
 
 
@@ -285,11 +245,3 @@ def _knot_means(time_s: Float, values: Float, knots: Float) -> Float:
     half = (knots[1] - knots[0]) / 2
     low, high = np.maximum(knots - half, time_s[0]), np.minimum(knots + half, time_s[-1])
     return np.asarray(integrals(time_s, values, low, high) / (high - low)[:, None])
-
-
-def _vqf(R_world_body: Rotation, interval_s: float, accel_m_s2: Float) -> tuple[Float, Float]:
-    """Return quaternions (n, 4), scalar last, earth from body, and the bias (n, 3) that VQF estimates."""
-    step = (R_world_body[:-1].inv() * R_world_body[1:]).as_rotvec()
-    rate = np.vstack([step[:1], step]) / interval_s
-    result = vqf.offlineVQF(rate, np.ascontiguousarray(accel_m_s2), None, interval_s)
-    return np.roll(result["quat6D"], -1, axis=1), np.asarray(result["bias"])

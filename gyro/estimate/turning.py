@@ -9,7 +9,8 @@ from numpy.typing import NDArray
 
 from gyro.log import Float
 
-from .integrate import increments, running_quaternions
+from .integrate import increments
+from .quaternions import running_quaternions
 
 BLUR_S = 1 / 30  # exposure time at which `Camera.blur` is 1
 BLUR_REACH_S = 0.274 * BLUR_S

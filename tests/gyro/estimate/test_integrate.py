@@ -13,7 +13,8 @@ from scipy.spatial.transform import Rotation
 
 from gyro.errors import LogError
 from gyro.estimate import integrate
-from gyro.estimate.integrate import accumulate, increments
+from gyro.estimate.integrate import increments
+from gyro.estimate.quaternions import accumulate
 from gyro.estimate.slow_logs import with_more_samples
 from gyro.log import GyroLog
 from tests.gyro.estimate import simulate
@@ -59,7 +60,7 @@ def test_coning_is_integrated() -> None:
     assert angle(accumulate((rate[1:] + rate[:-1]) / 2 * 0.01)[-1], accumulate(middle)[-1]) > 1e-2  # trapezoid alone
 
 
-def test_vqf_levels_the_world_and_finds_the_bias() -> None:
+def test_gravity_levels_the_world_and_finds_the_bias() -> None:
     t = np.arange(0, 20, 0.005)
     tilt = Rotation.from_euler("xyz", [20, -35, 0], degrees=True)
     accel = np.tile(tilt.inv().apply([0, 0, 9.81]), (len(t), 1))

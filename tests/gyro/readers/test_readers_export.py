@@ -201,6 +201,6 @@ def test_calibrate_writes_a_profile(tmp_path, capsys):
 
 def test_help_is_fast():
     """No heavy library is imported before a command runs."""
-    code = "import gyro.cli, sys; print(sorted({'numpy', 'cv2', 'scipy', 'av', 'vqf', 'torch'} & set(sys.modules)))"
+    code = "import gyro.cli, sys; print(sorted({'numpy', 'cv2', 'scipy', 'av', 'torch'} & set(sys.modules)))"
     printed = subprocess.run([sys.executable, "-c", code], cwd=ROOT, capture_output=True, text=True, check=True)
     assert printed.stdout.strip() == "[]"
