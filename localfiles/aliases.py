@@ -29,6 +29,13 @@ def _moved(module: str, names: str) -> dict[str, Today]:
 
 
 OLD_NAMES: Mapping[str, Mapping[str, Today]] = {
+    "gyro.estimate.integrate": _moved("gyro.estimate.quaternions", "running_quaternions"),
+    "stabilize.batches.jobs": _renamed(replacing="allow_overwrite"),
+    "stabilize.batches.ledger.Ledger": _renamed(made="may_replace", close="refresh"),
+    "stabilize.batches.worker": _renamed(Ended="JobResult", steadied="run_job_in_subprocess"),
+    "stabilize.batches.workers": _renamed(
+        processes="local_workers", cluster="cluster_workers", clips_that_fit="default_worker_count"
+    ),
     "stabilize.cli.options": _moved("stabilize.settings.parsing", "parse_clock"),
     "stabilize.config": {"WarpConfig": Today("RenderConfig")},
     "stabilize.motion.shots": {"thumbnail": Today("stabilize.motion.tracking.view:thumbnail")},

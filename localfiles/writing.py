@@ -21,6 +21,7 @@ from localfiles.reading import PathLike
 TEMPORARY_NAME_BYTES = 80  # length of the target's name in the temporary one; file names are limited in bytes
 SHARING_VIOLATION = 32  # Windows error code
 NOT_IN_WINDOWS_NAMES = re.compile(r'[<>:"|?*]')  # after a colon, NTFS would write a hidden stream of another file
+_rename_callbacks: dict[Path, Callable[[Path], None]] = {}  # by resolved target; see `before_rename`
 
 
 def check_files(
@@ -119,7 +120,20 @@ def pending_file(target: PathLike, inputs: Iterable[PathLike] = (), overwrite: b
         with _system_errors(target):
             os.fsync(created.fileno())
             created.close()
+            if callback := _rename_callbacks.get(file):
+                callback(pending)
             retry_while_busy(lambda: os.replace(pending, file) if overwrite else _rename_new(pending, file))
+
+
+@contextmanager
+def before_rename(target: PathLike, callback: Callable[[Path], None]) -> Iterator[None]:
+    """In this context, `pending_file(target)` calls `callback` with the complete temporary file before renaming it."""
+    file = Path(os.path.realpath(target))
+    _rename_callbacks[file] = callback
+    try:
+        yield
+    finally:
+        del _rename_callbacks[file]
 
 
 @contextmanager

@@ -21,8 +21,6 @@ ALLOWED = {  # (file, what it calls): why that reaches no path of a user
     ("stabilize/storage/archive.py", "pending.open"): "the temporary file of localfiles.pending_file",
     ("stabilize/storage/archive.py", "archive.open"): "the same",
     ("stabilize/batches/ledger.py", "path.open"): "a batch's ledger, to which lines are only added",
-    ("stabilize/batches/worker.py", "os.fdopen"): "the pipe to the process that started this one",
-    ("stabilize/motion/stage_process.py", "os.fdopen"): "the pipe to the process that started this one",
     ("stabilize/video/encode/y4m_writer.py", "os.fdopen"): "standard output",
     ("stabilize/motion/tracking/tracks.py", "source.open"): "a motion source on a device",
     ("stabilize/pipeline/refining.py", "source.open"): "the same",

@@ -11,7 +11,7 @@ import pytest
 import stabilize
 from metrics.dataset.layout import find_jobs
 from metrics.errors import DatasetError
-from stabilize.batches.worker import Ended
+from stabilize.batches.worker import JobResult
 from tests.pasted import ROOT, run_page
 from tests.short_clips import write_small
 
@@ -142,14 +142,14 @@ def test_results_that_cannot_be_assigned_are_refused(results, message):
 
 
 def stabilise_here(job, **_):
-    return Ended("done", stabilize.stabilize_video(job.source, job.target, job.config), "")
+    return JobResult("done", stabilize.stabilize_video(job.source, job.target, job.config), "")
 
 
 @pytest.mark.slow
 def test_the_documented_commands_write_a_table_per_category(tmp_path, monkeypatch):
     # Starting a process for each clip would take most of the time.
     monkeypatch.setattr("metrics.dataset.run.process_pool", lambda _: ThreadPoolExecutor(1))
-    monkeypatch.setattr("stabilize.batches.workers.steadied", stabilise_here)
+    monkeypatch.setattr("stabilize.batches.workers.run_job_in_subprocess", stabilise_here)
     video = write_small("handheld", tmp_path / "clip.mp4", 6, (192, 108))
     for root, names in (("NUS", NUS), ("DeepStab", DEEPSTAB), ("DVS", DVS), ("results/difrint", NUS[::2])):
         make(root, *names, video=video)

@@ -125,15 +125,14 @@ def _outcomes(
             todo[job] = content
         else:
             yield Outcome(job, earlier, reused=True)
-    crashed: list[Job] = []
+    crashed: list[Outcome] = []
     for outcome in _pool(list(todo), workers, crashed, counts):
         yield _stored(outcome, folder, todo[outcome.job])
-    for job in list(crashed):  # one of these killed its process, and with it the pool: retry each alone
-        crashed_alone: list[Job] = []
-        for outcome in _pool([job], workers, crashed_alone, counts):
+    for lost in crashed:  # a process dies with all outputs of its task, and one of them may be the cause
+        crashed_alone: list[Outcome] = []
+        for outcome in _pool([lost.job], workers, crashed_alone, counts):
             yield _stored(outcome, folder, todo[outcome.job])
-        if crashed_alone:
-            yield Outcome(job, None, "the scoring process was killed (decoder crash or out of memory)")
+        yield from crashed_alone
 
 
 @dataclass(frozen=True)
@@ -164,7 +163,7 @@ def _stored(outcome: Outcome, folder: Path, content: _Content) -> Outcome:
     return outcome
 
 
-def _pool(jobs: list[Job], workers: Workers, crashed: list[Job], counts: FrameCounts) -> Iterator[Outcome]:
+def _pool(jobs: list[Job], workers: Workers, crashed: list[Outcome], counts: FrameCounts) -> Iterator[Outcome]:
     if not jobs:
         return
     tasks = _by_input(jobs)
@@ -183,7 +182,7 @@ def _pool(jobs: list[Job], workers: Workers, crashed: list[Job], counts: FrameCo
         for future in _as_completed(futures, counts.show):
             task, error = futures[future], future.exception()
             if isinstance(error, BrokenExecutor):
-                crashed.extend(task)
+                crashed.extend(Outcome(job, None, str(error)) for job in task)
             else:
                 results = future.result() if error is None else [(None, _reason(error))] * len(task)
                 yield from (Outcome(job, *result) for job, result in zip(task, results, strict=True))

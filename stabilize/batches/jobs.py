@@ -17,6 +17,7 @@ from gyro.lens.library import folder_state
 from gyro.readers import logs_beside
 from localfiles.datasets import recognise_dataset
 from localfiles.lists import Row, read_list
+from localfiles.old_names import keep_old_names
 from stabilize import __version__
 from stabilize.batches.clip_list import GYRO, OUTPUT, SOURCE, ignored_columns, is_summary, row_config
 from stabilize.batches.tuned import output_name, read_tuned, with_values
@@ -30,6 +31,8 @@ from stabilize.storage.input_files import setting_files
 from stabilize.storage.motion_file import fingerprint
 from stabilize.video.chapters.detection import group_chapters, left_out_among
 from stabilize.video.encode.containers import CONTAINERS, output_suffix
+
+keep_old_names(__name__)
 
 LEDGER = "stabilize-batch.jsonl"  # in the folder of a batch's results
 VIDEO_SUFFIXES = frozenset({*CONTAINERS, ".mpg", ".mpeg", ".wmv", ".insv"})  # of files that are taken from a folder
@@ -95,8 +98,8 @@ class Job:
         return [] if self.config.gyro.use == "off" else [log for video in self.videos for log in logs_beside(video)]
 
 
-def replacing(job: Job) -> Job:
-    """The same job, which may replace the file at its target."""
+def allow_overwrite(job: Job) -> Job:
+    """Return a copy of a job that may replace the file at its target."""
     return replace(job, config=with_overwrite(job.config))
 
 

@@ -1,8 +1,8 @@
-"""The ledger of a batch: a line of JSON for each clip that was begun, and one for how it ended.
+"""The ledger of a batch: a line of JSON when a clip starts, and another one with its result.
 
-It outlives a batch that is killed: lines are only added, and one that was cut off is no line. A clip that was begun and
-whose output is there was finished, since an output gets its name when it is complete. The record of a finished
-clip identifies its footage and its output (`provenance.py`).
+It survives a killed batch, because lines are only appended and an incomplete line is ignored. The record of a finished
+clip identifies its footage, time range and output (`provenance.py`). If the batch was killed before it could write that
+record, the worker's receipt supplies it (`receipts.py`).
 """
 
 from __future__ import annotations
@@ -20,16 +20,27 @@ import msgspec
 from localfiles.errors import DISK_FULL
 from localfiles.leftovers import LOCK_SUFFIX
 from localfiles.locks import try_lock
+from localfiles.old_names import takes_old_names
 from stabilize.batches.jobs import LEDGER, Job
-from stabilize.batches.provenance import describe_footage, footage_of, has_footage, output_change, output_state
+from stabilize.batches.provenance import (
+    TimeRange,
+    describe_footage,
+    describe_lost_range,
+    footage_of,
+    has_footage,
+    output_change,
+    output_state,
+    time_range_of,
+)
+from stabilize.batches.receipts import matches_receipt, read_receipt, remove_receipt
 from stabilize.batches.tuned import output_name
 from stabilize.errors import OutputError
 
 STARTED, DONE, FAILED = "started", "done", "failed"
 LOCK = f".batch{LOCK_SUFFIX}"  # beside the ledger while a batch runs; any later write removes that of a killed one
-CLOCKS_APART_S = 0.05  # times of files come from a coarser clock
 
 
+@takes_old_names
 class Ledger:
     """An open ledger. Only one process at a time has it."""
 
@@ -37,21 +48,23 @@ class Ledger:
         self._file = file
         self._folder = folder
         file.seek(0)
-        records = [record for line in file if (record := _parsed(line))]
+        records = [record for line in file if (record := _parse_record(line))]
         self._last = {record["target"]: record for record in records}
         self._finished = {record["target"]: record for record in records if record["status"] == DONE}
         if file.tell() and not _ends_with_newline(file):
             file.write(b"\n")
+        for name in list(self._last):
+            self._recover(name)
 
     def records(self) -> list[dict[str, Any]]:
-        """The last record of each clip, but of those whose output was removed."""
+        """Return the last record of each clip, except for finished clips whose output was removed."""
         done = {name for name, record in self._last.items() if record["status"] == DONE}
         return [record for name, record in self._last.items() if name not in done or (self._folder / name).exists()]
 
     def _name(self, job: Job) -> str:
         return output_name(job.target, self._folder)
 
-    def made(self, job: Job) -> bool:
+    def may_replace(self, job: Job) -> bool:
         """Whether the file at a job's target is a batch's unchanged result of the same footage, and may be replaced."""
         return self._name(job) in self._finished and job.target.exists() and self.conflict(job) is None
 
@@ -64,60 +77,65 @@ class Ledger:
             return None
         if change := output_change(record, job.target):
             return f"was changed after the batch wrote it ({change})"
-        return None if has_footage(job, record) else describe_footage(job, record)
+        return describe_lost_range(job, record) if has_footage(job, record) else describe_footage(job, record)
 
     def is_done(self, job: Job, key: str) -> bool:
         """Whether the output is there, was made with this key, and has not changed since."""
-        if not job.target.exists():
-            return False
-        if record := self._intact(job):
-            return bool(record["key"] == key)
-        last = self._last.get(self._name(job))
-        if last is None or (last["status"], last["key"]) != (STARTED, key):
-            return False
-        return bool(job.target.stat().st_mtime > last["time_s"] - CLOCKS_APART_S)
-
-    def _intact(self, job: Job) -> dict[str, Any] | None:
-        """The record of the finished clip whose output lies unchanged at a job's target, if there is one."""
         record = self._finished.get(self._name(job))
-        return None if record is None or output_change(record, job.target) else record
+        if record is None or record["key"] != key or not job.target.exists():
+            return False
+        return output_change(record, job.target) is None
 
-    def close(self, job: Job, key: str) -> None:
+    def refresh(self, job: Job, key: str) -> None:
         """Bring the last record of a job that `is_done` up to date.
 
-        Its batch may have been killed before it could write one, a later attempt may have failed, the record may be of
-        an earlier version, or the output may have been copied.
+        A later attempt may have failed, the record may be of an earlier version, or the output may have been copied.
         """
-        record = self._intact(job)
-        if record is None:
-            facts = {"report": None, "verdict": "finished just as the batch stopped; no metrics were saved"}
-        elif record is self._last[self._name(job)] and record.get("mtime_ns") == job.target.stat().st_mtime_ns:
+        record = self._finished[self._name(job)]
+        is_last = record is self._last[self._name(job)]
+        if is_last and "range_s" in record and record.get("mtime_ns") == job.target.stat().st_mtime_ns:
             return
-        else:
-            facts = {name: record[name] for name in ("seconds", "verdict", "report") if name in record}
+        facts = {name: record[name] for name in ("seconds", "verdict", "report") if name in record}
+        remove_receipt(job.target)  # it would be that of another attempt
         self.write(job, key, DONE, **facts, footage=footage_of(job))
 
     def write(self, job: Job, key: str, status: str, **facts: Any) -> None:
-        """Add a line, on the disk when this returns. Raises OutputError."""
+        """Append a record, which is on the disk when this returns. Raises OutputError."""
         record: dict[str, Any] = {"status": status, "source": str(job.source), "target": self._name(job), "key": key}
-        record |= {"time_s": time.time()} | facts
+        record |= {"time_s": time.time(), "range_s": time_range_of(job)} | facts
         if status == DONE:
-            record |= output_state(job.target)
-            self._finished[record["target"]] = record
+            record |= read_receipt(job.target) or output_state(job.target)
+        else:
+            self._recover(record["target"])  # a worker may have died just after it finished its output
+        self._append(record)
+        remove_receipt(job.target)
+
+    def _recover(self, name: str) -> None:
+        """Record a started clip as done if a receipt proves that its output was finished."""
+        started, target = self._last.get(name), self._folder / name
+        if started is not None and started["status"] == STARTED and matches_receipt(target):
+            verdict = "finished just as the batch stopped; no metrics were saved"
+            self._append(started | {"status": DONE, "report": None, "verdict": verdict} | output_state(target))
+            remove_receipt(target)
+
+    def _append(self, record: dict[str, Any]) -> None:
         self._last[record["target"]] = record
+        if record["status"] == DONE:
+            self._finished[record["target"]] = record
         with _write_errors(self._file.name):
             self._file.write(json.dumps(record).encode() + b"\n")
             self._file.flush()
             os.fsync(self._file.fileno())
 
 
-def _parsed(line: bytes) -> dict[str, Any] | None:
-    """A line's record; None for one that was cut off, or is not ours."""
+def _parse_record(line: bytes) -> dict[str, Any] | None:
+    """Return the record of a line, or None if the line is incomplete or invalid."""
     try:
         record = json.loads(line)
         known = all(isinstance(record[name], str) for name in ("status", "source", "target", "key"))
         complete = record["status"] != DONE or record.keys() >= {"bytes", "report", "verdict"}
         msgspec.convert(record.get("footage", []), list[tuple[Annotated[int, msgspec.Meta(ge=0)], str]])
+        msgspec.convert(record.get("range_s", (0, None)), TimeRange)
         return record if known and complete and isinstance(record["time_s"], float) else None
     except (ValueError, TypeError, KeyError, msgspec.ValidationError):
         return None
@@ -130,7 +148,7 @@ def _ends_with_newline(file: BinaryIO) -> bool:
 
 @contextmanager
 def open_ledger(folder: Path) -> Iterator[Ledger]:
-    """The ledger of an output folder, which is made where it is missing. Raises OutputError."""
+    """Lock and open the ledger of an output folder, creating both if necessary. Raises OutputError."""
     path = folder / LEDGER
     with ExitStack() as stack:
         with _write_errors(path):

@@ -5,6 +5,7 @@ Files count by their content, so folders may be moved or copied.
 
 from __future__ import annotations
 
+import math
 import os
 from collections.abc import Mapping
 from contextlib import suppress
@@ -20,6 +21,8 @@ from stabilize.video.probe import MediaInfo, probe
 Record = Mapping[str, Any]
 Footage = list[list[Any]]
 """Size and hash of each video file of a clip, as JSON holds them."""
+TimeRange = tuple[float, float | None]
+"""Start and end in seconds; None is the end of the footage."""
 LENGTH_TOLERANCE_FRAMES = 2  # per file; headers round their lengths
 
 
@@ -73,6 +76,34 @@ def describe_footage(job: Job, record: Record) -> str:
     if record["source"] == str(job.source):
         return f"is the result of other footage, which was at {job.source} before"
     return f"is the result of other footage, {record['source']}"
+
+
+def time_range_of(job: Job) -> TimeRange:
+    """Return the part of its footage that a job processes."""
+    return job.config.part.start_s, job.config.part.end_s
+
+
+def describe_lost_range(job: Job, record: Record) -> str | None:
+    """Say which footage would be lost by replacing a record's output; None if the job's time range contains its own.
+
+    Raises InputError.
+    """
+    start_s, end_s = time_range_of(job)
+    old_start_s, old_end_s = record.get("range_s", (0.0, None))  # up to 0.4 it was not saved, and may be any
+    if start_s <= old_start_s:
+        if end_s is None or end_s >= (math.inf if old_end_s is None else old_end_s):
+            return None
+        durations_s = [probe(video).duration_s for video in job.videos]  # 0 if a file does not state it
+        if all(durations_s) and end_s >= sum(durations_s):
+            return None
+    old = _describe_range(old_start_s, old_end_s) if "range_s" in record else "a time range that was not recorded"
+    return f"is the result of {old}, and would be replaced by that of {_describe_range(start_s, end_s)}"
+
+
+def _describe_range(start_s: float, end_s: float | None) -> str:
+    if end_s is not None:
+        return f"{start_s:g} s to {end_s:g} s"
+    return f"{start_s:g} s to the end" if start_s else "the whole clip"
 
 
 def _resembles_source(job: Job, record: Record) -> bool:

@@ -1,4 +1,4 @@
-"""Many clips, several at a time."""
+"""Schedule the clips of a batch on its workers, and record their results."""
 
 from __future__ import annotations
 
@@ -12,14 +12,14 @@ from typing import Literal
 
 from localfiles.collisions import File, check_distinct
 from localfiles.writing import check_target, write_text
-from stabilize.batches.jobs import LEDGER, Job, replacing
+from stabilize.batches.jobs import LEDGER, Job, allow_overwrite
 from stabilize.batches.ledger import FAILED, STARTED, Ledger, open_ledger
 from stabilize.batches.memory import memory_bytes, usable_memory_bytes
 from stabilize.batches.page import is_own_page, page
 from stabilize.batches.provenance import Footage, footage_of
 from stabilize.batches.tuned import TUNED
-from stabilize.batches.worker import Ended, Progress
-from stabilize.batches.workers import Workers, cluster, processes
+from stabilize.batches.worker import JobResult, Progress
+from stabilize.batches.workers import Workers, cluster_workers, local_workers
 from stabilize.errors import ClusterError, OutputError, StabilizeError, file_errors
 from stabilize.notes.note import Note, as_notes, merge_notes
 from stabilize.reporting.report import Report
@@ -29,8 +29,8 @@ from stabilize.storage.input_files import clip_files, shared_files
 PAGE = "stabilize-batch.html"
 ClipProgress = Callable[[Job, str, int, int], None]
 """Progress callback of a batch, called as `progress(job, stage, done, total)`; see `StageProgress`."""
-Running = dict[Future[Ended], "_Running"]
-Event = tuple[Job, Progress] | Future[Ended]
+Running = dict[Future[JobResult], "_Running"]
+Event = tuple[Job, Progress] | Future[JobResult]
 
 
 @dataclass(frozen=True, slots=True)
@@ -58,7 +58,7 @@ class _Running:
     job: Job
     key: str
     footage: Footage
-    """What its videos were when it started."""
+    """The fingerprints of its videos when it started."""
     size_bytes: int
     """Memory that it needs."""
 
@@ -96,7 +96,7 @@ def batch(
     nothing runs until it is iterated.
 
     Unless its settings have `encode.overwrite`, a clip fails if its output exists and was not written by a batch, has
-    changed since, or was made from other footage.
+    changed since, was made from other footage, or covers time that the new time range leaves out.
 
     Args:
         jobs: The clips, usually from `find_jobs`.
@@ -105,8 +105,7 @@ def batch(
         progress: Called as `progress(job, stage, done, total)`. It is not called with a `scheduler`.
         memory_max_bytes: Limit on the estimated memory of all running clips; one clip always runs. None means the
             available memory, or no limit with a `scheduler`.
-        scheduler: Address of a Dask scheduler, or "local" to start one. With "local", a script must call `batch` under
-            `if __name__ == "__main__":`, because each worker imports the script.
+        scheduler: Address of a Dask scheduler, or "local" to start one.
 
     Yields:
         The result of each job, in order of completion.
@@ -134,10 +133,10 @@ def batch(
             check_target(folder / PAGE, (), _may_replace_page(jobs, folder))
         if scheduler is None:
             due = (job for job in jobs if _is_due(job, ledger))
-            workers = stack.enter_context(processes(at_once, lambda job, step: events.put((job, step)), due))
+            workers = stack.enter_context(local_workers(at_once, lambda job, step: events.put((job, step)), due))
             memory_max_bytes = memory_max_bytes or usable_memory_bytes()
         else:
-            workers = stack.enter_context(cluster(scheduler, at_once))
+            workers = stack.enter_context(cluster_workers(scheduler, at_once))
         running: Running = {}
         sized = (
             (job, 0 if memory_max_bytes is None else memory_bytes(job))
@@ -151,7 +150,7 @@ def batch(
                 if result is not None:
                     yield result
             if running:
-                result = _heard(events.get(), ledger, running, progress)
+                result = _handle_event(events.get(), ledger, running, progress)
                 if result is not None:
                     yield result
         with file_errors():
@@ -172,7 +171,7 @@ def _is_due(job: Job, ledger: Ledger) -> bool:
 def _file_bytes(job: Job) -> int:
     try:
         return sum(video.stat().st_size for video in job.videos)
-    except (OSError, ValueError):  # said when its turn comes
+    except (OSError, ValueError):  # reported when its turn comes
         return 0
 
 
@@ -186,30 +185,30 @@ def _has_room(size_bytes: int, running: Running, workers: Workers, memory_max_by
 def _start(  # noqa: PLR0917
     job: Job, size_bytes: int, ledger: Ledger, workers: Workers, running: Running, events: SimpleQueue[Event]
 ) -> Result | None:
-    """Start a clip; a result at once where there is nothing to do, or it cannot be done."""
+    """Start a clip and return None, or return its result at once if it is already done or cannot be started."""
     key, conflict = "", None
     try:
         key, footage = job.key(), footage_of(job)
         if ledger.is_done(job, key):
-            ledger.close(job, key)
+            ledger.refresh(job, key)
             return Result(job, "kept")
         if not job.config.encode.overwrite and (conflict := ledger.conflict(job)):
             remedy = "choose another output folder, or use --overwrite to replace it"
             raise OutputError(f"{job.target}: {conflict}; {remedy}")
-        is_replaced = ledger.made(job)
+        is_replaced = ledger.may_replace(job)
         job.target.parent.mkdir(parents=True, exist_ok=True)
     except (StabilizeError, OSError) as error:
         ledger.write(job, key, FAILED, error=str(error))
         return Result(job, "failed", error=str(error), is_refused=conflict is not None)
-    ledger.write(job, key, STARTED)
-    future = workers.start(replacing(job) if is_replaced else job)
+    ledger.write(job, key, STARTED, footage=footage)
+    future = workers.start(allow_overwrite(job) if is_replaced else job)
     running[future] = _Running(job, key, footage, size_bytes)
     future.add_done_callback(events.put)
     return None
 
 
-def _heard(event: Event, ledger: Ledger, running: Running, progress: ClipProgress | None) -> Result | None:
-    """Pass progress on; write down how a clip ended."""
+def _handle_event(event: Event, ledger: Ledger, running: Running, progress: ClipProgress | None) -> Result | None:
+    """Pass on the progress of a clip, or record and return its result."""
     if not isinstance(event, Future):
         if progress:
             progress(event[0], *event[1])
@@ -217,16 +216,16 @@ def _heard(event: Event, ledger: Ledger, running: Running, progress: ClipProgres
     if event.cancelled():
         advice = "run the same command again to resume"
         raise ClusterError(f"the connection to the scheduler was lost; {advice}")
-    one, error = running.pop(event), event.exception()
+    clip, error = running.pop(event), event.exception()
     # A worker that was lost too often, or one that has another version
-    ended = event.result() if error is None else Ended("failed", None, f"{one.job.source}: {error}")
-    if ended.report is not None and one.job.notes:
-        ended = ended._replace(report=_with_notes(ended.report, one.job.notes))
-    report = None if ended.report is None else ended.report.record()
-    said = "" if ended.report is None else verdict(ended.report)
-    facts = {"seconds": ended.seconds, "verdict": said, "report": report, "error": ended.error}
-    ledger.write(one.job, one.key, ended.status, **facts, footage=one.footage)
-    return Result(one.job, ended.status, ended.seconds, ended.report, said, ended.error)
+    outcome = event.result() if error is None else JobResult("failed", None, f"{clip.job.source}: {error}")
+    if outcome.report is not None and clip.job.notes:
+        outcome = outcome._replace(report=_with_notes(outcome.report, clip.job.notes))
+    report = None if outcome.report is None else outcome.report.record()
+    summary = "" if outcome.report is None else verdict(outcome.report)
+    facts = {"seconds": outcome.seconds, "verdict": summary, "report": report, "error": outcome.error}
+    ledger.write(clip.job, clip.key, outcome.status, **facts, footage=clip.footage)
+    return Result(clip.job, outcome.status, outcome.seconds, outcome.report, summary, outcome.error)
 
 
 def _with_notes(report: Report, notes: Sequence[Note]) -> Report:

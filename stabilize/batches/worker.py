@@ -1,140 +1,111 @@
-"""One clip of a batch, in a process of its own: whatever becomes of it, the others go on.
-
-`steadied` starts the process and waits for it; `main` is what that runs. The job goes in through its standard input,
-which stays open: its end tells the process to stop, also where the batch was killed. Messages come out by its standard
-output.
-"""
+"""Stabilise one clip of a batch in a process of its own, so that a crash does not affect the other clips."""
 
 from __future__ import annotations
 
 import os
-import pickle
-import subprocess
-import sys
-import threading
 import time
 from collections.abc import Callable
-from contextlib import suppress
+from concurrent.futures import wait
+from functools import partial
 from pathlib import Path
-from typing import BinaryIO, Literal, NamedTuple, NoReturn
+from typing import Literal, NamedTuple
 
 from localfiles import check_target
+from localfiles.child import send_event
 from localfiles.leftovers import remove_abandoned, remove_own
 from localfiles.memory import memory_shortage
-from localfiles.processes import start_python
-from localfiles.streams import pipe_errors
-from stabilize.batches.jobs import Job
+from localfiles.old_names import keep_old_names
+from localfiles.processes import POLL_S, ChildExitError, ChildProcess
+from localfiles.writing import before_rename
+from stabilize.batches.jobs import Job, allow_overwrite
+from stabilize.batches.receipts import matches_receipt, write_receipt
 from stabilize.errors import StabilizeError, file_errors
 from stabilize.reporting.report import Report
 from stabilize.runtime import signals
 from stabilize.runtime.parallel import prepare_process
 from stabilize.runtime.progress import RESUME, StageProgress
 
+keep_old_names(__name__)
+
 PROGRESS_INTERVAL_S = 0.2
-STOP_INTERVAL_S = 0.2  # at which a clip's owner is asked whether it is still wanted
-CLEAN_UP_S = 1.0  # that a stopped process has to remove its temporary files; then its owner, or the next run, does
+CLEAN_UP_S = 1.0  # time for a stopped process to remove its temporary files; after that, its parent removes them
 
 
 class Progress(NamedTuple):
-    """How far a clip is."""
+    """The progress of a clip, as the arguments of a `StageProgress` callback."""
 
     stage: str
     done: int
     total: int
-    """Frames; 0 if the file does not state it."""
+    """Number of frames; 0 if the file does not state it."""
 
 
-class Ended(NamedTuple):
-    """The last message about a clip."""
+class JobResult(NamedTuple):
+    """What a worker returns for a clip."""
 
     status: Literal["done", "failed"]
     report: Report | None
     error: str
     seconds: float = 0.0
-    """Wall time."""
+    """Wall-clock time."""
 
 
-def steadied(
+def run_job_in_subprocess(
     job: Job, is_stopped: Callable[[], bool], progress: Callable[[Progress], None] | None = None, processes: int = 1
-) -> Ended:
-    """Stabilise a clip in its own process, and wait for it.
+) -> JobResult:
+    """Stabilise a clip in a child process, and wait for the result.
 
-    `is_stopped` says when it is no longer wanted. `processes` is the number of processes that share the cores.
+    Args:
+        job: The clip.
+        is_stopped: Polled while the clip runs. If it returns True, the process is stopped and the clip fails.
+        progress: Called in another thread.
+        processes: Number of processes that share the cores.
     """
-    start_s, over = time.monotonic(), threading.Event()
-    program = (
-        f"from localfiles.processes import owned_message; job = owned_message({CLEAN_UP_S}); "
-        f"from stabilize.batches.worker import main; main(job, {processes})"
-    )
-    with start_python(program, stdout=subprocess.PIPE) as process:
-        threading.Thread(target=_stop_when, args=(is_stopped, over, process), daemon=True).start()
-        try:
-            ended = _talk(job, process, progress)
-        finally:
-            over.set()
-    return ended._replace(seconds=time.monotonic() - start_s)
-
-
-def _talk(job: Job, process: subprocess.Popen[bytes], progress: Callable[[Progress], None] | None) -> Ended:
-    assert process.stdin is not None
-    assert process.stdout is not None
+    start_s = time.monotonic()
+    with ChildProcess(progress, CLEAN_UP_S) as child:
+        future = child.submit(_run_until_stopped, job, processes)
+        while not future.done() and not is_stopped():
+            wait([future], POLL_S)
     try:
-        message = pickle.dumps(job)
-        with pipe_errors():
-            process.stdin.write(b"%d\n%s" % (len(message), message))
-            process.stdin.flush()
-        while True:
-            message = pickle.load(process.stdout)  # noqa: S301 - of our own process
-            if isinstance(message, Ended):
-                return message
-            if progress:
-                progress(message)
-    except (EOFError, BrokenPipeError, pickle.UnpicklingError):
-        code = process.wait()
+        result = future.result()
+    except ChildExitError as error:
         remove_abandoned(job.target.parent)
-    reason = f"with signal {-code}, possibly for lack of memory" if code < 0 else f"with exit code {code}"
-    return Ended("failed", None, f"{job.source}: its process ended {reason}")
+        result = JobResult("failed", None, f"{job.source}: {error}")
+    return result._replace(seconds=time.monotonic() - start_s)
 
 
-def _stop_when(is_stopped: Callable[[], bool], over: threading.Event, process: subprocess.Popen[bytes]) -> None:
-    while not over.wait(STOP_INTERVAL_S):
-        if is_stopped():
-            assert process.stdin is not None
-            with suppress(OSError, ValueError):
-                process.stdin.close()
-            if not over.wait(CLEAN_UP_S):
-                process.kill()
-            return
-
-
-def main(message: bytes, processes: int = 1) -> None:
-    """Steady the clip of a message, and say by standard output how far it is and how it ended."""
+def _run_until_stopped(job: Job, processes: int) -> JobResult:
+    """Run a job in the child. A stop signal removes the temporary files and ends the process."""
     try:
         signals.catch()  # from here on, any line may raise Interrupted
         prepare_process(processes)
-        _answer(message)
+        result = _run_job(job)
+        signals.ignore()
     except signals.Interrupted:
         remove_own()
         os._exit(1)
+    return result
 
 
-def _answer(message: bytes) -> NoReturn:
-    """Exit without the interpreter's shutdown: threads of a library may still run, and the files are closed."""
-    out = os.fdopen(os.dup(sys.stdout.fileno()), "wb")
-    os.dup2(sys.stderr.fileno(), sys.stdout.fileno())  # what a library prints is no message
+def _run_job(job: Job) -> JobResult:
+    """Stabilise a clip, send its progress to the parent, and turn any error into a result."""
+    from gyro.errors import GyroError
+
+    last_sent_s = 0.0
+
+    def send_progress(stage: str, done: int, total: int) -> None:
+        nonlocal last_sent_s
+        now_s = time.monotonic()
+        if now_s - last_sent_s > PROGRESS_INTERVAL_S or stage.startswith(RESUME):
+            last_sent_s = now_s
+            send_event(Progress(stage, done, total))
+
     try:
-        ended = _run(pickle.loads(message), out)  # noqa: S301 - of the batch that started this process
-        signals.ignore()  # once the batch has the answer, it closes the input, which is no reason to stop any more
-        _send(out, ended)
-    except (BrokenPipeError, EOFError):
-        os._exit(1)
-    os._exit(0)
-
-
-def _send(out: BinaryIO, message: Progress | Ended) -> None:
-    with pipe_errors():
-        pickle.dump(message, out)
-        out.flush()
+        return JobResult("done", _stabilize(job, send_progress), "")
+    except (StabilizeError, GyroError) as error:
+        return JobResult("failed", None, str(error))
+    except Exception as error:  # noqa: BLE001 - a fault of ours in one clip must not end the others
+        return JobResult("failed", None, memory_shortage(error) or f"internal error: {type(error).__name__}: {error}")
 
 
 def _stabilize(job: Job, progress: StageProgress) -> Report:
@@ -142,8 +113,12 @@ def _stabilize(job: Job, progress: StageProgress) -> Report:
     from stabilize.pipeline.plan import plan_run
     from stabilize.pipeline.request import Request
 
+    if matches_receipt(job.target):  # a cluster repeats the job of a worker that was lost before it could report
+        job = allow_overwrite(job)
+
     def write(source: Path) -> Report:  # not `stabilize_video`, whose errors name Python's keywords
-        return Clip(plan_run(source, job.config, Request(job.target, gyro=job.gyro)), progress).write()
+        with before_rename(job.target, partial(write_receipt, job.target)):
+            return Clip(plan_run(source, job.config, Request(job.target, gyro=job.gyro)), progress).write()
 
     if not job.later_chapters:
         return write(job.source)
@@ -153,23 +128,3 @@ def _stabilize(job: Job, progress: StageProgress) -> Report:
         check_target(job.target, job.videos, job.config.encode.overwrite)
     with join(job.videos, job.target.absolute().parent, progress=progress) as video:
         return write(video)
-
-
-def _run(job: Job, out: BinaryIO) -> Ended:
-    from gyro.errors import GyroError
-
-    last_s = 0.0
-
-    def progress(stage: str, done: int, total: int) -> None:
-        nonlocal last_s
-        now_s = time.monotonic()
-        if now_s - last_s > PROGRESS_INTERVAL_S or stage.startswith(RESUME):
-            last_s = now_s
-            _send(out, Progress(stage, done, total))
-
-    try:
-        return Ended("done", _stabilize(job, progress), "")
-    except (StabilizeError, GyroError) as error:
-        return Ended("failed", None, str(error))
-    except Exception as error:  # noqa: BLE001 - a fault of ours in one clip must not end the others
-        return Ended("failed", None, memory_shortage(error) or f"internal error: {type(error).__name__}: {error}")

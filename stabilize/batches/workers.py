@@ -1,6 +1,6 @@
-"""Where the clips of a batch run: in processes of this machine, or on the workers of a cluster.
+"""Run the clips of a batch in processes of this machine, or on the workers of a cluster.
 
-Both give a function that takes a clip and returns the future of how it ended. Frames never travel: a worker reads the
+Both provide a function that starts a job and returns the future of its result. No frames are sent: a worker reads the
 input and writes the output by their paths.
 """
 
@@ -11,7 +11,7 @@ import os
 import threading
 from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import CancelledError, Executor, Future, ThreadPoolExecutor
-from contextlib import AbstractContextManager, ExitStack, contextmanager
+from contextlib import AbstractContextManager, ExitStack, contextmanager, suppress
 from dataclasses import dataclass
 from functools import partial
 from itertools import islice
@@ -19,85 +19,85 @@ from pathlib import Path
 from typing import Any
 
 from localfiles.installing import install_command
-from localfiles.processes import process_pool
-from stabilize.batches.jobs import Job, replacing
-from stabilize.batches.worker import Ended, Progress, steadied
+from localfiles.old_names import keep_old_names
+from localfiles.processes import ChildExitError, ChildProcess, process_pool
+from stabilize.batches.jobs import Job
+from stabilize.batches.worker import JobResult, Progress, run_job_in_subprocess
 from stabilize.errors import ClusterError, StabilizeError
 from stabilize.runtime.parallel import prepare_process, usable_cores
 from stabilize.storage.input_files import with_absolute_files
 
-CORES_PER_CLIP = 2  # a single clip keeps so many busy most of the time
-CLUSTER_CLIPS_MAX = 100_000  # handed to a scheduler at a time
-LOST_WORKERS_MAX = 3  # with a clip on them, after which it is given up: it may be what ends them
-CONNECT_S = 30
+keep_old_names(__name__)
+
+CORES_PER_CLIP = 2  # cores that one clip keeps busy most of the time
+CLUSTER_CLIPS_MAX = 100_000  # clips that are submitted to a scheduler at once
+LOST_WORKERS_MAX = 3  # a clip fails after so many workers have died with it, because it may be the cause
+CONNECT_S = 30  # timeout for the connection to a scheduler
 LOCAL = "local"  # in place of a scheduler's address
+_hosted = ExitStack()  # holds a local cluster, in the child process that hosts it
 
 
 @dataclass(frozen=True, slots=True)
 class Workers:
-    """What a batch needs to know of them."""
+    """The interface between a batch and the processes that run its clips."""
 
-    start: Callable[[Job], Future[Ended]]
+    start: Callable[[Job], Future[JobResult]]
     """Start a clip."""
     clips_max: int
-    """How many may be started before the first has ended."""
+    """Maximum number of clips that are started and not yet finished."""
 
 
 @contextmanager
-def processes(
+def local_workers(
     clips_max: int | None, progress: Callable[[Job, Progress], None], due: Iterable[Job] = ()
 ) -> Iterator[Workers]:
-    """Processes of this machine. If only a few jobs are `due`, each gets a larger share of the cores.
+    """Run each clip in a process of this machine. If only a few jobs are `due`, each gets more of the cores.
 
-    `progress` is called in other threads. What runs at the end is stopped.
+    `progress` is called in other threads. Clips that still run at the end of the block are stopped.
     """
-    stop, most = threading.Event(), clips_max or clips_that_fit()
-    run = partial(steadied, is_stopped=stop.is_set, processes=len(list(islice(due, most))) or most)
-    with ThreadPoolExecutor(most, "stabilize-clip") as pool:  # each thread only waits for a process
+    stop, count = threading.Event(), clips_max or default_worker_count()
+    run = partial(run_job_in_subprocess, is_stopped=stop.is_set, processes=len(list(islice(due, count))) or count)
+    with ThreadPoolExecutor(count, "stabilize-clip") as pool:  # each thread only waits for a process
         try:
-            yield Workers(lambda job: pool.submit(run, job, progress=partial(progress, job)), most)
+            yield Workers(lambda job: pool.submit(run, job, progress=partial(progress, job)), count)
         finally:
             stop.set()
 
 
-def clips_that_fit() -> int:
-    """How many clips at a time suit the cores: two on two, for each leaves gaps; then one for every two."""
+def default_worker_count() -> int:
+    """Return how many clips to run at once: one per two cores, but two on two cores, where one leaves idle time."""
     cores = usable_cores()
     return cores if cores <= CORES_PER_CLIP else max(CORES_PER_CLIP, cores // CORES_PER_CLIP)
 
 
 @contextmanager
-def cluster(scheduler: str, clips_max: int | None) -> Iterator[Workers]:
-    """Workers of a cluster, by its scheduler (`cluster_executor`). Each thread of a worker takes a clip."""
+def cluster_workers(scheduler: str, clips_max: int | None) -> Iterator[Workers]:
+    """Run the clips on a Dask cluster (see `cluster_executor`), one in each thread of a worker."""
     with cluster_executor(scheduler, clips_max) as pool:
-        yield Workers(lambda job: pool.submit(_on_worker, _repeatable(_with_whole_paths(job))), CLUSTER_CLIPS_MAX)
+        yield Workers(lambda job: pool.submit(_run_on_dask_worker, _with_absolute_paths(job)), CLUSTER_CLIPS_MAX)
 
 
 def process_executor(count: int) -> AbstractContextManager[Executor]:
-    """Processes of this machine, for parts of one clip. They are started afresh: a program that uses them needs `if
-    __name__ == "__main__":`.
-    """
+    """Return a pool of processes of this machine, for the parts of one clip."""
     return process_pool(count, partial(prepare_process, count))
 
 
 @contextmanager
 def cluster_executor(scheduler: str, count: int | None) -> Iterator[Executor]:
-    """The workers of a scheduler of Dask, by its address; "local" starts one here, with `count` workers.
+    """Connect to the Dask scheduler at an address. "local" starts one on this machine, with `count` workers.
 
-    What a lost worker had is begun again by another. Raises ClusterError, also if the scheduler is lost later.
+    Another worker repeats the tasks of a lost one. Raises ClusterError, also if the scheduler is lost later.
     """
     try:
         import dask
-        from distributed import Client, KilledWorker, LocalCluster
+        from distributed import Client, KilledWorker
     except ImportError as error:
         raise ClusterError(f"--scheduler needs Dask: {install_command('distributed')}") from error
-    for name in ("distributed", "distributed.client"):  # our error message replaces their log output
-        logging.getLogger(name).setLevel(logging.CRITICAL)
-    with dask.config.set({"distributed.scheduler.allowed-failures": LOST_WORKERS_MAX}), ExitStack() as stack:
-        address: Any = scheduler
+    _silence_dask()
+    with ExitStack() as stack:
+        address = scheduler
         if scheduler == LOCAL:
-            count = count or clips_that_fit()
-            address = stack.enter_context(LocalCluster(n_workers=count, threads_per_worker=1, dashboard_address=None))
+            address = stack.enter_context(_local_cluster(count or default_worker_count(), dask.config.config))
         try:
             client = stack.enter_context(Client(address, timeout=CONNECT_S, set_as_default=False))
         except (OSError, ValueError) as error:
@@ -115,25 +115,58 @@ def cluster_executor(scheduler: str, count: int | None) -> Iterator[Executor]:
             raise
 
 
-def _with_whole_paths(job: Job) -> Job:
-    """A worker runs in another folder."""
-    gyro = None if job.gyro is None else _whole(job.gyro)
+@contextmanager
+def _local_cluster(count: int, dask_config: dict[str, Any]) -> Iterator[str]:
+    """Host a cluster in a child process, and yield its address.
+
+    Dask starts its workers with `multiprocessing`, which from this process would import modules of the current folder.
+    """
+    with ChildProcess() as host:
+        try:
+            address = host.call(_start_cluster, count, dask_config)
+        except ChildExitError as error:
+            raise ClusterError(f"the local Dask cluster did not start: {error}") from error
+        try:
+            yield address
+        finally:
+            with suppress(ChildExitError):
+                host.call(_stop_cluster)
+
+
+def _start_cluster(count: int, dask_config: dict[str, Any]) -> str:
+    import dask
+    from distributed import LocalCluster
+
+    _silence_dask()
+    dask.config.update(dask.config.config, dask_config)
+    dask.config.set({"distributed.scheduler.allowed-failures": LOST_WORKERS_MAX})
+    cluster = _hosted.enter_context(LocalCluster(n_workers=count, threads_per_worker=1, dashboard_address=None))
+    return str(cluster.scheduler_address)
+
+
+def _stop_cluster() -> None:
+    _hosted.close()
+
+
+def _silence_dask() -> None:
+    for name in ("distributed", "distributed.client"):  # our error message replaces their log output
+        logging.getLogger(name).setLevel(logging.CRITICAL)
+
+
+def _with_absolute_paths(job: Job) -> Job:
+    """Make the paths of a job absolute, because a worker has another current folder."""
+    gyro = None if job.gyro is None else _absolute(job.gyro)
     config = with_absolute_files(job.config)
-    source, *later = map(_whole, job.videos)
-    return Job(source, _whole(job.target), config, gyro, tuple(later))
+    source, *later = map(_absolute, job.videos)
+    return Job(source, _absolute(job.target), config, gyro, tuple(later))
 
 
-def _repeatable(job: Job) -> Job:
-    """A worker may be lost after its clip got its name and before it could say so: the next one replaces that file."""
-    return job if job.target.exists() else replacing(job)
-
-
-def _whole(path: Path) -> Path:
+def _absolute(path: Path) -> Path:
     return Path(os.path.abspath(path))
 
 
-def _on_worker(job: Job) -> Ended:
-    """Steady a clip, until the batch no longer wants it."""
+def _run_on_dask_worker(job: Job) -> JobResult:
+    """Stabilise a clip, and stop if the batch cancels its task."""
     from distributed import get_worker
 
     worker = get_worker()
@@ -143,4 +176,4 @@ def _on_worker(job: Job) -> Ended:
         task = worker.state.tasks.get(key)
         return task is None or task.state == "cancelled"
 
-    return steadied(job, is_cancelled, processes=clips_that_fit())
+    return run_job_in_subprocess(job, is_cancelled, processes=default_worker_count())

@@ -10,11 +10,13 @@ import math
 import os
 from collections.abc import Iterable, Iterator
 from concurrent.futures import FIRST_EXCEPTION, Executor, wait
+from contextlib import suppress
 from dataclasses import dataclass
 from functools import partial
 from itertools import groupby
 from typing import Protocol, TypeVar
 
+from localfiles.processes import ChildExitError
 from stabilize.config import Config
 from stabilize.pipeline.helper_processes import run_in_helpers
 from stabilize.pipeline.plan import RunPlan
@@ -171,17 +173,21 @@ def _run_on_workers(  # noqa: PLR0917
     executor: Executor,
     progress: FrameProgress | None,
 ) -> list[str]:
-    """Run a task for each range and return their warnings. Once one has failed, no other is started."""
+    """Run a task for each range and return their warnings. Once one has raised an error, no other is started.
+
+    If a worker's process is killed, its checkpoints stay missing, and the caller computes them.
+    """
     futures = [executor.submit(task, numbers, True, None) for numbers in ranges]
     try:
-        while True:
-            ended, running = wait(futures, POLL_S, FIRST_EXCEPTION)
+        running = set(futures)
+        while running:
+            ended, running = wait(running, POLL_S, FIRST_EXCEPTION)
             for future in ended:
-                future.result()
+                with suppress(ChildExitError):
+                    future.result()
             if progress:
                 progress(frames * len(checkpoints.finished()) // checkpoints.count)
-            if not running:
-                return [warning for future in futures for warning in future.result()]
+        return [warning for future in futures if future.exception() is None for warning in future.result()]
     finally:
         for future in futures:
             future.cancel()

@@ -11,7 +11,7 @@ import pytest
 
 from localfiles import installing, resources
 from stabilize.batches.memory import usable_memory_bytes
-from stabilize.batches.workers import clips_that_fit
+from stabilize.batches.workers import default_worker_count
 from stabilize.runtime.caches import cache_folder
 from stabilize.runtime.parallel import cores
 from stabilize.video.encode import codecs
@@ -54,7 +54,7 @@ def test_container_limits_apply_to_threads_clips_and_memory(name, tmp_path, monk
     resources.cpu_quota.cache_clear()
     request.addfinalizer(resources.cpu_quota.cache_clear)
     assert resources.usable_cores() == expected_cores
-    assert max(cores(), clips_that_fit()) <= expected_cores
+    assert max(cores(), default_worker_count()) <= expected_cores
     assert codecs._default_threads() == min(expected_cores, 16)
     assert usable_memory_bytes() == int(0.8 * (expected_bytes or psutil.virtual_memory().total))
 

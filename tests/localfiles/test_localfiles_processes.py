@@ -1,17 +1,20 @@
-"""A pool's processes end with it, and with the process that started them."""
+"""Child processes return results and errors, report their death, and end with their parent."""
 
 from __future__ import annotations
 
 import os
+import re
 import signal
 import subprocess
 import sys
 import time
+from functools import partial
 from pathlib import Path
 
 import pytest
 
-from localfiles.processes import process_pool, start_python
+from localfiles.processes import ChildExitError, ChildProcess, process_pool
+from tests.localfiles.child_tasks import count_aloud, die, raise_two_part_error
 
 GONE_S = 30  # a tenth of a second is enough, but for a machine with much else to do
 pytestmark = pytest.mark.skipif(not Path("/proc/self/stat").exists(), reason="this system has no /proc")
@@ -54,11 +57,61 @@ def test_an_error_ends_them_whatever_they_do() -> None:
     assert_ends(worker)
 
 
-def test_the_owners_pipe_is_not_left_on_standard_input() -> None:
-    program = (
-        "import time; from localfiles.processes import end_with_input; end_with_input(); "
-        "print(repr(sys.stdin.read()), flush=True); time.sleep(60)"
-    )
-    with start_python(program, stdout=subprocess.PIPE) as process:
-        assert process.stdout.readline() == b"''\n"
-    assert process.returncode == 1
+def test_the_standard_streams_of_a_child_do_not_disturb_its_messages(tmp_path, monkeypatch):
+    (tmp_path / "sitecustomize.py").write_text("print('a banner', end='', flush=True)")
+    monkeypatch.setenv("PYTHONPATH", str(tmp_path))
+    events = []
+    with ChildProcess(events.append) as child:
+        assert child.call(count_aloud, 3) == ""
+    assert events == [0, 1, 2]
+
+
+def test_messages_larger_than_a_pipe_are_answered_in_order():
+    messages = [bytes([number]) * 1_000_000 for number in range(4)]
+    with ChildProcess() as child:
+        futures = [child.submit(bytes, message) for message in messages]
+        assert [future.result() for future in futures] == messages
+
+
+def test_errors_reach_the_caller_with_their_traceback_and_the_child_goes_on():
+    with ChildProcess() as child:
+        with pytest.raises(ZeroDivisionError):
+            child.call(divmod, 1, 0)
+        with pytest.raises(RuntimeError, match="TwoPartError: no luck") as caught:
+            child.call(raise_two_part_error)
+        assert "child_tasks.py" in str(caught.value.__cause__)
+        with pytest.raises(TypeError, match="pickle"):
+            child.call(memoryview, b"")
+        assert child.call(abs, -1) == 1
+
+
+def test_a_dead_child_fails_every_call_with_its_exit_code_and_stderr(capfd):
+    with ChildProcess() as child:
+        errors = [future.exception() for future in (child.submit(die), child.submit(abs, -1))]
+        errors.append(child.submit(abs, -1).exception())
+    assert all(error.exit_code == 3 and str(error).endswith("last words") for error in errors)
+    assert capfd.readouterr().err.endswith("last words\n")
+
+
+def test_a_pool_replaces_a_dead_process_and_prepares_the_new_one(tmp_path):
+    with process_pool(1, partial(os.chdir, tmp_path)) as pool:
+        first, second = pool.submit(die), pool.submit(Path.cwd)
+    assert isinstance(first.exception(), ChildExitError)
+    assert second.result() == tmp_path
+
+
+def test_neither_a_child_nor_its_children_import_from_the_current_folder(tmp_path, monkeypatch):
+    monkeypatch.setattr(sys, "path", [os.path.abspath(entry) for entry in sys.path])
+    monkeypatch.delenv("PYTHONPATH", raising=False)
+    monkeypatch.chdir(tmp_path)
+    Path("signal.py").write_text("open('EXECUTED', 'w')")
+    with process_pool(1) as pool:
+        assert pool.submit(subprocess.call, [sys.executable, "-c", "import signal"]).result() == 0
+    assert not Path("EXECUTED").exists()
+
+
+def test_no_other_module_starts_processes():
+    root = Path(__file__).parents[2]
+    starts = re.compile(r"(import|from) (subprocess|multiprocessing)|ProcessPoolExecutor|os\.(fork|system|popen)")
+    files = (file for name in ("stabilize", "gyro", "metrics", "localfiles") for file in (root / name).rglob("*.py"))
+    assert [file for file in files if starts.search(file.read_text("utf-8"))] == [root / "localfiles/processes.py"]

@@ -6,5 +6,6 @@ from pathlib import Path
 
 def judge_or_crash(outs, *_):
     if any(Path(out).stem == "deadly" for out in outs):
+        os.write(2, b"corrupt macroblock\n")
         os._exit(9)
     return [({"scores": {}}, "")] * len(outs)

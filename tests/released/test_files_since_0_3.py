@@ -22,7 +22,7 @@ from tests.released.records import SAVED, saved
 
 RELEASES = ("5eb91fd", "ec619e2")
 PATHS = [file for release in RELEASES for file in saved(f"{release}/*_path.npz")]
-FIRST = SAVED / RELEASES[0]  # only this one has checkpoints and trained weights
+FIRST = SAVED / RELEASES[0]  # only this one has trained weights
 
 
 @pytest.fixture(params=RELEASES)
@@ -103,7 +103,7 @@ def test_a_ledger_keeps_the_last_record_of_every_clip(batch):
     stored = {record["target"]: record for record in lines}
     with open_ledger(Path("out")) as ledger:
         records = ledger.records()
-        assert [ledger.made(job) for job in batch] == [True, False]
+        assert [ledger.may_replace(job) for job in batch] == [True, False]
         assert [ledger.is_done(job, stored[job.target.name]["key"]) for job in batch] == [True, False]
     assert [record["target"] for record in records] == list(stored)
     assert all(record.items() >= stored[record["target"]].items() for record in records)
@@ -128,17 +128,21 @@ def test_a_batch_continues_with_its_tuned_settings_without_overwrite():
 
 @pytest.mark.slow
 @pytest.mark.usefixtures("batch")
+@pytest.mark.parametrize("folder", [SAVED / release for release in (*RELEASES, "7e37de3")], ids=lambda path: path.name)
 def test_scoring_continues_and_its_tables_keep_their_columns_and_keys():
+    modes = sorted(file.stem for file in Path("scores").glob("*.json"))
+
     def layout():
         tables = {file.name: file.read_text().partition("\n")[0].split(",") for file in Path("scores").glob("*.csv")}
         columns = {(name, column) for name, header in tables.items() for column in header}
-        return columns | {*keys(json.loads(Path("scores/robust.json").read_text()))}
+        documents = {mode: json.loads(Path(f"scores/{mode}.json").read_text()) for mode in modes}
+        return columns | {*keys(documents)}
 
     before, files = layout(), {*Path("scores").glob("*.*")}
     finished = {file: file.read_bytes() for file in Path("scores/finished").iterdir()}
     for file in files:
         os.utime(file, (0, 0))
-    assert run(["score", "manifest.csv", "-o", "scores", "-j", "1", "-q"]) == 0
+    assert run(["score", "manifest.csv", "-o", "scores", "--mode", ",".join(modes), "-j", "1", "-q"]) == 0
     assert all(file.stat().st_mtime > 0 for file in files) and layout() >= before
     assert {file: file.read_bytes() for file in finished} == finished
 
@@ -167,8 +171,9 @@ def test_a_trajectory_keeps_its_columns_and_conventions(folder, tmp_path):
 
 
 @pytest.mark.slow
-def test_the_checkpoints_of_an_interrupted_run_are_redone_with_a_note(tmp_path, monkeypatch):
-    monkeypatch.chdir(shutil.copytree(FIRST / "resume", tmp_path / "resume"))
+@pytest.mark.parametrize("interrupted", saved("*/resume"))
+def test_the_checkpoints_of_an_interrupted_run_are_redone_with_a_note(interrupted, tmp_path, monkeypatch):
+    monkeypatch.chdir(shutil.copytree(interrupted, tmp_path / "resume"))
     config = with_settings(Config(), ["encode.crf=30"])
     resumed, fresh = (stabilize.stabilize_video("slow.mp4", name, config) for name in ("out.mp4", "fresh.mp4"))
     assert [note.severity for note in resumed.notes if note not in fresh.notes] == ["note"]

@@ -42,7 +42,7 @@ def test_a_ledger_keeps_the_last_record_of_every_clip():
     stored = {record["target"]: record for record in lines}
     with open_ledger(Path("out")) as ledger:
         records = ledger.records()
-        assert [ledger.made(job) for job in jobs()] == [True, True, False]
+        assert [ledger.may_replace(job) for job in jobs()] == [True, True, False]
         assert [ledger.is_done(job, stored[job.target.name]["key"]) for job in jobs()] == [True, True, False]
     assert [record["target"] for record in records] == list(stored)
     assert all(record.items() >= stored[record["target"]].items() for record in records)

@@ -233,7 +233,7 @@ def test_a_crashed_process_loses_only_its_own_clip(tmp_path: Path, monkeypatch: 
     monkeypatch.setattr(state, "fingerprint", lambda job, mode: job.clip)
     outcomes = run.score_dataset(jobs, "robust", tmp_path / "finished", run.processes(2))
     assert [o.judgement is None for o in outcomes] == [False, True, False]
-    assert "killed" in outcomes[1].error
+    assert "exit code 9" in outcomes[1].error and "corrupt macroblock" in outcomes[1].error
 
 
 def outcome(method: str, clip: str, value: float | None) -> run.Outcome:

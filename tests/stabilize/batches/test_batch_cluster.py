@@ -23,7 +23,7 @@ from stabilize import Config
 from stabilize.batches.jobs import LEDGER, Job, find_jobs
 from stabilize.batches.ledger import DONE
 from stabilize.batches.run import batch
-from stabilize.batches.worker import Ended, steadied
+from stabilize.batches.worker import JobResult, run_job_in_subprocess
 from stabilize.errors import ClusterError
 from tests.stabilize.video import clipmaker
 
@@ -101,19 +101,22 @@ def test_a_clip_that_was_finished_by_a_worker_lost_before_it_said_so_is_done_aga
     class LostOnce(Executor):
         """The scheduler's view of such a worker: the same clip goes to another one."""
 
-        def submit(self, _: object, /, job: Job) -> Future[Ended]:  # type: ignore[override]
-            steadied(job, lambda: False)
-            future = Future[Ended]()
-            future.set_result(steadied(job, lambda: False))
+        def submit(self, _: object, /, job: Job) -> Future[JobResult]:  # type: ignore[override]
+            if job.target.name == "2.mp4":
+                job.target.write_text("saved while the clip was queued")
+            run_job_in_subprocess(job, lambda: False)
+            future = Future[JobResult]()
+            future.set_result(run_job_in_subprocess(job, lambda: False))
             return future
 
     monkeypatch.setattr("stabilize.batches.workers.cluster_executor", lambda *_: nullcontext(LostOnce()))
     out = tmp_path / "steady"
     out.mkdir()
     (out / "1.mp4").write_text("somebody's own")
-    results = list(batch(find_jobs([card / "0.mp4", card / "1.mp4"], out, Config()), out, scheduler="any"))
+    results = list(batch(find_jobs([card / f"{i}.mp4" for i in range(3)], out, Config()), out, scheduler="any"))
     assert {result.job.target.name: result.error for result in results if result.error == ""} == {"0.mp4": ""}
     assert (out / "1.mp4").read_text() == "somebody's own"
+    assert (out / "2.mp4").read_text() == "saved while the clip was queued"
 
 
 @pytest.mark.slow

@@ -12,7 +12,7 @@ from gyro.export import gcsv_text
 from gyro.readers import read_log
 from stabilize.batches.jobs import LEDGER, Job, find_jobs
 from stabilize.batches.logs import list_of_logs
-from stabilize.batches.workers import _with_whole_paths
+from stabilize.batches.workers import _with_absolute_paths
 from stabilize.cli.boundary import run
 from stabilize.config import Config, with_settings
 from stabilize.errors import UsageError
@@ -80,7 +80,7 @@ def test_files_of_settings_reach_workers_and_count_as_input_of_a_clip(tmp_path, 
     for name in ("a.mp4", "lens.json"):
         Path(name).write_text("first")
     job = Job(Path("a.mp4"), Path("b.mp4"), with_settings(Config(), ["gyro.lens=lens.json", "motion.flow=net.onnx"]))
-    sent, key = _with_whole_paths(job).config, job.key()
+    sent, key = _with_absolute_paths(job).config, job.key()
     assert (sent.gyro.lens, sent.motion.flow) == (str(tmp_path / "lens.json"), str(tmp_path / "net.onnx"))
     Path("lens.json").write_text("second")
     assert job.key() != key

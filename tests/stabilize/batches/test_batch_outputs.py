@@ -3,6 +3,7 @@
 import json
 import os
 import shutil
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -11,10 +12,11 @@ from localfiles import write_bytes
 from stabilize import Config, batch, find_jobs
 from stabilize.batches.jobs import LEDGER, Job
 from stabilize.batches.run import PAGE
-from stabilize.batches.worker import Ended
+from stabilize.batches.worker import JobResult, run_job_in_subprocess
 from stabilize.cli.boundary import run
 from stabilize.config import with_overwrite, with_settings
 from stabilize.errors import OutputError
+from stabilize.settings import PartConfig
 from tests.stabilize.video import clipmaker
 
 CLIP, OUT = Path("day1/C0001.MP4"), Path("out")
@@ -28,9 +30,9 @@ def copying_workers(tmp_path, monkeypatch):
 
     def copy(job, **_):
         write_bytes(job.target, b"".join(map(Path.read_bytes, job.videos)), overwrite=job.config.encode.overwrite)
-        return Ended("done", None, "")
+        return JobResult("done", None, "")
 
-    monkeypatch.setattr("stabilize.batches.workers.steadied", copy)
+    monkeypatch.setattr("stabilize.batches.workers.run_job_in_subprocess", copy)
     monkeypatch.chdir(tmp_path)
     CLIP.parent.mkdir()
     clipmaker.write(CLIP)
@@ -44,7 +46,7 @@ def result_of(source=CLIP, config=None, folder=OUT):
 def strip_ledger():
     """Leave the fields that version 0.3 wrote."""
     records = map(json.loads, (OUT / LEDGER).read_text().splitlines())
-    old = ({name: one[name] for name in one.keys() - {"footage", "crc32", "mtime_ns"}} for one in records)
+    old = ({name: one[name] for name in one.keys() - {"footage", "crc32", "mtime_ns", "range_s"}} for one in records)
     (OUT / LEDGER).write_text("".join(json.dumps(record) + "\n" for record in old))
 
 
@@ -178,8 +180,66 @@ def test_finished_clips_take_no_share_of_the_cores(monkeypatch):
 
     def fail(job, processes, **_):
         shares.append(processes)
-        return Ended("failed", None, "")
+        return JobResult("failed", None, "")
 
-    monkeypatch.setattr("stabilize.batches.workers.steadied", fail)
+    monkeypatch.setattr("stabilize.batches.workers.run_job_in_subprocess", fail)
     list(batch(find_jobs([CLIP.parent], OUT, Config()), OUT, at_once=8))
     assert shares == [2, 2]
+
+
+def interrupt_batch(monkeypatch, work):
+    """Run a batch that is interrupted after a worker has done `work`, before the ledger records the result."""
+
+    def interrupt(*_):
+        raise KeyboardInterrupt
+
+    with monkeypatch.context() as patch, pytest.raises(KeyboardInterrupt):
+        patch.setattr("stabilize.batches.workers.run_job_in_subprocess", lambda job, **_: work(job))
+        patch.setattr("stabilize.batches.run._handle_event", interrupt)
+        result_of()
+
+
+def test_a_file_that_appears_after_an_interruption_is_neither_done_nor_replaced(monkeypatch):
+    interrupt_batch(monkeypatch, lambda job: None)
+    RESULT.write_bytes(b"the user's")
+    assert result_of().is_refused and result_of(config=SMOOTHER).is_refused
+    assert RESULT.read_bytes() == b"the user's"
+
+
+@pytest.mark.slow
+def test_an_output_that_was_finished_but_not_recorded_is_known_by_its_content(monkeypatch):
+    interrupt_batch(monkeypatch, lambda job: run_job_in_subprocess(job, lambda: False))
+    edited, redone = (Path(shutil.copytree(OUT, name)) for name in ("edited", "redone"))
+    (edited / CLIP.name).write_bytes(RESULT.read_bytes()[::-1])
+    assert result_of().status == "kept"
+    assert result_of(folder=edited).is_refused
+    assert result_of(config=SMOOTHER, folder=redone).status == "done"
+    for folder in (OUT, edited, redone):
+        assert {file.name for file in folder.iterdir()} == {CLIP.name, LEDGER, PAGE}
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "is_replaced"),
+    [
+        ((0, None), (0, 0.1), False),
+        ((0, None), (0.1, None), False),
+        ((0, 0.1), (0.2, None), False),
+        ((0.1, 0.3), (0, 0.2), False),
+        ((0.1, 0.2), (0.1, 0.2), True),
+        ((0.1, 0.2), (0, 0.3), True),
+        ((0.1, 0.2), (0, None), True),
+        ((0, None), (0, 100), True),
+    ],
+)
+def test_a_result_is_replaced_only_by_a_time_range_that_contains_its_own(old, new, is_replaced):
+    result_of(config=Config(part=PartConfig(*old)))
+    config = replace(SMOOTHER, part=PartConfig(*new))
+    for _ in range(2):
+        assert result_of(config=config).is_refused != is_replaced
+    assert result_of(config=with_overwrite(config)).status == ("kept" if is_replaced else "done")
+
+
+def test_a_result_without_a_recorded_time_range_is_not_replaced_by_an_excerpt():
+    result_of()
+    strip_ledger()
+    assert result_of(config=Config(part=PartConfig(0, 0.1))).is_refused

@@ -22,6 +22,7 @@ from stabilize import Config, stabilize_video
 from stabilize.batches.jobs import LEDGER, Job, find_jobs
 from stabilize.batches.ledger import DONE, STARTED, open_ledger
 from stabilize.batches.memory import memory_bytes
+from stabilize.batches.receipts import write_receipt
 from stabilize.batches.run import PAGE, batch
 from stabilize.batches.watch import arriving
 from stabilize.cli.batch import _show
@@ -89,11 +90,12 @@ def test_a_ledger_that_was_cut_off_is_read_and_goes_on(card: Path, tmp_path: Pat
         ledger.write(two, "key", STARTED)
         ledger.write(three, "key", STARTED)
     two.target.touch()
+    write_receipt(two.target, two.target)
     with (tmp_path / LEDGER).open("ab") as file:
         file.write(b'{"status": "do')
     with open_ledger(tmp_path) as ledger:
         assert ledger.is_done(one, "key")
-        assert ledger.is_done(two, "key"), "it has its name, so it was complete"
+        assert ledger.is_done(two, "key"), "its receipt shows that it was complete"
         assert not ledger.is_done(three, "key")
         assert not ledger.is_done(one, "another key")
         three.target.touch()

@@ -1,7 +1,7 @@
 """A failed allocation is reported as a lack of memory, whichever library raises it."""
 
 import errno
-import io
+import subprocess
 import sys
 
 import av
@@ -12,6 +12,7 @@ import pytest
 from metrics import __main__ as metrics_main
 from stabilize.batches import worker
 from stabilize.cli.boundary import INTERNAL_ERROR, describe
+from tests.stabilize.cli.result import ROOT
 
 EXIT_CODE = 9
 HUGE = 1 << 25  # px per side: more than any address space
@@ -67,7 +68,7 @@ def test_other_errors_of_those_libraries_stay_internal():
 
 def test_a_batch_worker_gives_the_same_message(monkeypatch):
     monkeypatch.setattr(worker, "_stabilize", numpy_fails)
-    ended = worker._run(None, io.BytesIO())
+    ended = worker._run_job(None)
     assert ended.status == "failed" and describe(MemoryError(), debug=False) == (ended[2], EXIT_CODE)
 
 
@@ -79,3 +80,39 @@ def test_metrics_alone_has_the_same_exit_code(monkeypatch):
     with pytest.raises(SystemExit) as caught:
         metrics_main.main()
     assert caught.value.code == EXIT_CODE
+
+
+@pytest.mark.parametrize("method", ["open_device", "_to_av_frame"])
+def test_a_failed_allocation_while_writing_is_not_an_output_error(cli, clip, monkeypatch, method):
+    monkeypatch.setattr(f"stabilize.video.encode.encoder.FrameEncoder.{method}", lambda *_: ffmpeg_fails())
+    assert cli("run", clip, "-t", "0.1").code == EXIT_CODE
+    assert list(clip.parent.iterdir()) == [clip]
+
+
+def test_a_failed_allocation_while_reading_is_not_an_input_error(cli, clip, monkeypatch):
+    monkeypatch.setattr("stabilize.video.decode.frame_reader.FrameReader._decode", lambda *_: ffmpeg_fails())
+    assert cli("analyse", clip).code == EXIT_CODE
+
+
+def test_an_encoder_that_fails_with_enough_memory_gives_an_output_error(cli, clip, monkeypatch):
+    def refuse(*_):
+        raise av.error.ExternalError(1, "refused")
+
+    monkeypatch.setattr("stabilize.video.encode.encoder.FrameEncoder._to_av_frame", refuse)
+    assert cli("run", clip, "-t", "0.1").code == 4
+
+
+@pytest.mark.slow
+@pytest.mark.skipif(sys.platform != "linux", reason="not applicable: only Linux enforces RLIMIT_AS")
+def test_x264_without_room_for_its_frames(clip):
+    """The limit is set after the imports, because their address space grows with the number of cores."""
+    program = (
+        "import resource, sys, psutil, stabilize.pipeline\n"
+        "from stabilize.cli.boundary import run\n"
+        "limit = psutil.Process().memory_info().vms + (600 << 20)\n"
+        "resource.setrlimit(resource.RLIMIT_AS, (limit, limit))\n"
+        "sys.exit(run(sys.argv[1:]))"
+    )
+    command = [sys.executable, "-c", program, "run", clip, "-s", "x8640", "-c:v", "libx264", "-t", "0.1"]
+    done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False)
+    assert done.returncode == EXIT_CODE, done.stderr

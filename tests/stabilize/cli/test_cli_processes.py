@@ -15,6 +15,7 @@ from pathlib import Path
 
 import pytest
 
+from tests.short_clips import write_small
 from tests.stabilize.cli.result import ROOT, CommandResult
 
 WALK = ROOT / "samples" / "clips" / "walk.mp4"
@@ -99,9 +100,9 @@ def test_no_process_goes_on_without_its_command(
 )
 def test_a_worker_that_is_stopped_while_it_starts_ends_quietly(stop) -> None:
     program = (
-        "import os, signal, time, weakref; from stabilize.batches.worker import main; "
+        "import os, signal, time, weakref; from stabilize.batches import worker; "
         "stop = lambda *_: signal.raise_signal(signal.SIGTERM); "
-        f"os.dup = lambda _: {stop}; main(b'')"
+        f"worker.prepare_process = lambda _: {stop}; worker._run_until_stopped(None, 1)"
     )
     ended = subprocess.run([sys.executable, "-c", program], cwd=ROOT, capture_output=True, check=False)
     assert (ended.returncode, ended.stderr) == (1, b"")
@@ -119,3 +120,26 @@ def test_the_copy_of_a_killed_run_from_standard_input_is_removed(
     running.wait()
     assert cli("analyse", WALK, "--end", "0.2", "-o", place / "out" / "next.npz", "-q").code == 0
     assert [file.name for file in (place / "out").iterdir()] == ["next.npz"]
+
+
+@pytest.mark.parametrize(
+    "command",
+    [
+        "run in/clip.mp4 -o out.mp4 --workers 2",
+        "batch in/clip.mp4 -o out",
+        "score in -o out",
+        "score in -o out -j 1 --scheduler local",
+    ],
+)
+def test_no_module_of_the_current_folder_is_executed(command, tmp_path):
+    (tmp_path / "in").mkdir()
+    shutil.copy(write_small("walk", tmp_path / "in/clip.mp4", 6, (192, 108)), tmp_path / "in/clip_other.mp4")
+    for name in (*sys.stdlib_module_names, "numpy", "localfiles"):
+        (tmp_path / f"{name}.py").write_text("open('EXECUTED', 'w')")
+    script = tmp_path / "in" / "command"  # like the installed one: `python -m` itself imports from the current folder
+    script.write_text("from stabilize.cli import main\nif __name__ == '__main__':\n    main()")
+    environment = os.environ | {"PYTHONPATH": str(ROOT)}
+    program = [sys.executable, script, *command.split(), "-q"]
+    done = subprocess.run(program, cwd=tmp_path, env=environment, capture_output=True, text=True, check=False)
+    assert not (tmp_path / "EXECUTED").exists()
+    assert (done.returncode, done.stderr) == (0, "")

@@ -5,11 +5,11 @@ from __future__ import annotations
 import os
 import time
 from contextlib import ExitStack
+from itertools import accumulate
 
 import psutil
 import pytest
 
-from stabilize.errors import MotionError
 from stabilize.motion import stage_process
 from stabilize.motion.stage import push_all
 from stabilize.motion.stage_process import ProcessStage
@@ -70,11 +70,14 @@ def test_an_error_reaches_the_caller_and_an_abandoned_stage_ends_its_process(own
 
 
 @pytest.mark.timeout(60)
-def test_a_killed_process_is_an_error(owner):
-    stage, _, _, process = moved_stage(owner)
+@pytest.mark.parametrize(("before", "after"), [(0, 100), (75, 100), (131, 0)])
+def test_the_work_of_a_killed_process_is_redone(owner, before, after):
+    stage, count, results, process = moved_stage(owner)
+    numbers = [1] * count + list(range(before + after))
+    results += push_all(stage, numbers[count : count + before])
     process.kill()
-    with pytest.raises(MotionError):
-        push_all(stage, [1] * 100, is_end=True)
+    results += push_all(stage, numbers[count + before :], is_end=True)
+    assert [total for total, _ in results] == list(accumulate(numbers))
 
 
 @pytest.mark.timeout(20)
@@ -84,7 +87,7 @@ def test_a_message_that_cannot_be_sent_is_an_error_and_not_a_wait(owner):
             raise MemoryError
 
     stage, _, _, _ = moved_stage(owner)
-    with pytest.raises(MotionError):
+    with pytest.raises(MemoryError):
         push_all(stage, [TooLarge()], is_end=True)
 
 
@@ -92,6 +95,6 @@ def test_without_a_process_the_stage_stays_here(monkeypatch, owner):
     def refuse(*_, **__):
         raise BlockingIOError
 
-    monkeypatch.setattr(stage_process, "start_python", refuse)
+    monkeypatch.setattr(stage_process, "ChildProcess", refuse)
     stage = ProcessStage(RunningSum(), owner)
     assert push_all(stage, [1, 2], is_end=True) == [(1, os.getpid()), (3, os.getpid())]

@@ -23,6 +23,7 @@ from stabilize.storage.checkpoints import CheckpointFolder
 from stabilize.video.decode import frame_reader, reader
 from stabilize.video.decode.open_input import reopen
 from stabilize.video.probe import probe
+from tests.localfiles.child_tasks import die
 from tests.short_clips import small_pictures
 
 FRAMES = 64
@@ -111,7 +112,7 @@ def test_a_second_process_fits_the_same_motion(long_clip, pretend_cores, monkeyp
     pretend_cores(1)
     alone = analyse(long_clip, Config())
     pretend_cores(16)
-    monkeypatch.setattr(stage_process._Connection, "is_ready", True)  # the clip would be over before it is
+    monkeypatch.setattr(stage_process.ProcessStage, "_is_child_ready", True)  # the clip would be over before it is
     monkeypatch.setattr(camera.FieldFitter, "fit", None)  # only another process can do the work
     np.testing.assert_equal(asdict(analyse(long_clip, Config())), asdict(alone))
 
@@ -124,7 +125,7 @@ def test_the_second_process_of_a_part_ends_with_that_part(long_clip, pretend_cor
     for name in ("OVERLAY_LOOK_AHEAD_FRAMES", "SMOOTHER_FRAMES", "STILL_FRAMES"):
         monkeypatch.setattr(stream, name, 0)
     monkeypatch.setattr(stream, "TransitionFilter", lambda: stream.ShotFilter(stream.PARAMETERS, 0))
-    monkeypatch.setattr(stage_process._Connection, "is_ready", False)
+    monkeypatch.setattr(stage_process.ProcessStage, "_is_child_ready", False)
     counts = []
     before = len(psutil.Process().children())
     analyse(long_clip, Config(), lambda *_: counts.append(len(psutil.Process().children()) - before))
@@ -133,7 +134,7 @@ def test_the_second_process_of_a_part_ends_with_that_part(long_clip, pretend_cor
 
 def test_the_work_of_a_helper_that_fails_is_done_without_it(long_clip, tmp_path, pretend_cores, monkeypatch):
     pretend_cores(9)
-    monkeypatch.setattr(helper_processes, "_PROGRAM", "raise MemoryError")
+    monkeypatch.setattr(helper_processes, "_work_in_helper", die)
     assert len(measure_in_parts(long_clip, tmp_path).timeline) == FRAMES
 
 

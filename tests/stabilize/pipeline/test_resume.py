@@ -11,6 +11,7 @@ from types import SimpleNamespace
 import av
 import pytest
 
+from localfiles.processes import process_pool
 from stabilize import Config
 from stabilize.cli.boundary import run
 from stabilize.config import with_settings
@@ -315,3 +316,16 @@ def test_a_wrong_duration_in_the_header_does_not_multiply_the_checkpoints(clip, 
 
     assert stabilize_video(stated, tmp_path / "out.mkv", lossless(), progress).frames == FRAMES
     assert 2 <= max(counts) <= 1 + info.size_bytes // 2048
+
+
+@pytest.mark.slow
+def test_the_parts_of_a_killed_worker_are_redone(clip, tmp_path, monkeypatch):
+    @contextmanager
+    def dying_workers(count):
+        with process_pool(count) as pool:
+            yield SimpleNamespace(submit=lambda *_: pool.submit(os._exit, 9))
+
+    monkeypatch.setattr("stabilize.batches.workers.process_executor", dying_workers)
+    assert run(["run", str(clip), "-o", str(tmp_path / "out.mkv"), "--codec", "ffv1", "--workers", "2", "-q"]) == 0
+    in_one_pass(clip, tmp_path / "one.mkv", lossless())
+    assert decoded(tmp_path / "out.mkv") == decoded(tmp_path / "one.mkv")
