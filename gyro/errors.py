@@ -21,6 +21,10 @@ class NoLogError(LogError):
     """The file is intact but has no gyroscope log."""
 
 
+class LogTooLongError(LogError):
+    """The log exceeds a limit on its length. Unlike damage, this ends the reading."""
+
+
 class NoMotionError(LogError):
     """The log's values cannot be camera motion: the sensor or the recorder has failed."""
 

@@ -280,6 +280,7 @@ OLD_NAMES: Mapping[str, Mapping[str, Today]] = {
         "shake_walk": Today("vibration_walk"),
         "shake_jitter": Today("vibration_tremor"),
     },
+    "gyro.readers.cameras.samples": _moved("gyro.readers.cameras.series", "derivative"),
     "gyro.lens": {"refocused": Today("refocus_lens"), "resized": Today("resize_lens")},
     "gyro.lens.calibrate.Calibration": {"views_seen": Today("views_total")},
     "gyro.estimate": {"known_settings": Today("prior_settings"), "without_shift": Today("remove_lens_shift")},

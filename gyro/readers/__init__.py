@@ -9,7 +9,7 @@ from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
 
-from gyro.errors import GyroError, InputError, LogError, NoLogError, UsageError
+from gyro.errors import GyroError, InputError, LogError, NoLogError, NoMotionError, UsageError
 from gyro.log import GyroLog, TooFewSamplesError
 from gyro.readers import archive, ardupilot, delimited, dvs, euroc, foreign, gcsv, gopro, records, telemetry, videoimu
 from gyro.readers.assemble import file_beside
@@ -113,6 +113,10 @@ def read_log(path: Path | str, options: ReadOptions | None = None) -> GyroLog:
         raise UsageError(f"unknown log format {name!r}; known: {', '.join(READERS)}")
     try:
         return READERS[name].read(path, options)
+    except NoMotionError:
+        if not options.preview:
+            raise
+        return read_log(path, replace(options, preview=False))  # the camera may start to move later
     except OSError as error:
         raise InputError(f"{path}: {error.strerror or error}") from error
     except (LogError, InputError):
@@ -174,7 +178,7 @@ def find_logs(
 
     Args:
         video: Path of the video.
-        options: Overrides for reading the logs beside the video.
+        options: Overrides for reading the logs beside the video. Only `preview` applies to the embedded one.
         has_data_track: False if the video is known to have no data track, which skips the search for one.
 
     Yields:
@@ -188,7 +192,7 @@ def find_logs(
         # A blackbox file is certainly a log, so the user is told why it cannot be read.
         if beside.suffix.lower() in BLACKBOX_SUFFIXES or _has_reader(beside):
             yield _candidate(beside, options)
-    yield from _log_inside(video, has_data_track)
+    yield from _log_inside(video, has_data_track, preview=options is not None and options.preview)
 
 
 def logs_beside(video: Path | str) -> Iterator[Path]:
@@ -231,9 +235,9 @@ def embedded_log(video: Path | str) -> GyroLog | None:
 
 
 def stated_by_camera(video: Path) -> GyroLog | None:
-    """Return what a video's own metadata states, as a log that may have no samples; None if nothing can be read."""
+    """Return what a video's own metadata states, as a preview that may have no samples; None if it is unreadable."""
     try:
-        return None if _embedded_format(video) is None else read_log(video)
+        return None if _embedded_format(video) is None else read_log(video, ReadOptions(preview=True))
     except TooFewSamplesError as error:
         return error.stated
     except GyroError:
@@ -310,7 +314,7 @@ def _candidate(path: Path, options: ReadOptions | None) -> Candidate:
         return Candidate(None, f"{path.name}, which was found for this video, was not used: {error}")
 
 
-def _log_inside(video: Path, has_data_track: bool) -> Iterator[Candidate]:
+def _log_inside(video: Path, has_data_track: bool, *, preview: bool = False) -> Iterator[Candidate]:
     """Yield the embedded log, or why the motion data that the video has cannot be used."""
     if _embedded_format(video, has_data_track) is None:
         # The rarer cameras of the optional package may keep their log elsewhere than in a track.
@@ -319,7 +323,7 @@ def _log_inside(video: Path, has_data_track: bool) -> Iterator[Candidate]:
         yield from (Candidate(log),) if log is not None else ()
         return
     try:
-        yield Candidate(replace(read_log(video), embedded=True))
+        yield Candidate(replace(read_log(video, ReadOptions(preview=preview)), embedded=True))
     except LogError as error:
         has_samples = isinstance(error, TooFewSamplesError) and error.stated and len(error.stated.time_s)
         if has_samples or not isinstance(error, NoLogError):

@@ -60,10 +60,11 @@ def sample_times(stamps: Float, values: Float) -> Float | None:
 
 def _may_catch_up(stamps: Float) -> bool:
     """Whether a short step follows a longer one."""
-    step = np.diff(stamps)
-    usual = np.median(step[:: len(step) // TRIPLES_MAX + 1])
-    short = step <= max(SHORT_STEP * usual, BUNCH_STEP * _rough_period(stamps))
-    return bool(np.any(short[1:] & ~short[:-1]))
+    stride = (len(stamps) - 1) // TRIPLES_MAX + 1
+    usual = np.median(stamps[1::stride] - stamps[:-1:stride])
+    short_max = max(SHORT_STEP * usual, BUNCH_STEP * _rough_period(stamps))
+    are_short = (np.diff(stamps[rows]) <= short_max for rows in clock.row_chunks(len(stamps), overlap=2))
+    return any(np.any(short[1:] & ~short[:-1]) for short in are_short)
 
 
 def _rough_period(stamps: Float) -> float:

@@ -9,7 +9,6 @@ from itertools import pairwise
 from pathlib import Path
 
 import numpy as np
-from numpy.typing import NDArray
 
 from gyro.errors import GyroError, LogError
 from gyro.log import Damage, Float, GyroLog
@@ -18,11 +17,12 @@ from gyro.readers.columns import Columns
 from gyro.readers.faults import are_swapped, check_motion, with_sign
 from gyro.readers.glitches import repaired
 from gyro.readers.options import ACCEL_UNITS, G_M_S2, GYRO_UNITS, TIME_UNITS, ReadOptions, unit_scale
-from gyro.readers.table import Table, TextForm, read_table
+from gyro.readers.table import Table, TextForm, keep_rows, read_table, rows_within
 
 _EPOCH_FROM_S = 1e8  # three years, longer than any camera runs: larger times are an epoch
 # Fractions of the rows that may be left out without a warning: of the gyroscope's own, and of a file with other rows
 DROPPED_MAX, UNMARKED_MAX = 0.1, 0.25
+STATISTICS_ROWS = 30_000  # evenly spaced rows on which a sensor is checked for faults
 
 
 def read_columns(
@@ -30,7 +30,8 @@ def read_columns(
 ) -> GyroLog:
     """Read the columns of a text file into a log, for every text reader. `name` is the format; `mixed` says that it is
     known to have rows of many other kinds."""
-    table = read_table(path, form, (columns.time, *columns.gyro, *(columns.accel or ())), required=4)
+    wanted = (columns.time, *columns.gyro, *(columns.accel or ()))
+    table = read_table(path, form, wanted, required=4, rows_wanted=options.samples_wanted)
     if columns.time in form.clocks:  # whatever its name says
         columns = replace(columns, time_scale=1.0)
     log = build_log(path, name, table, columns, options)
@@ -67,10 +68,11 @@ def build_log(path: Path, name: str, table: Table, columns: Columns, options: Re
     clock_std = clock.common_error(table.values[:, 0])
     all_s, origin_s, rows, time_unit, clock_note = _timeline(path, table, columns, options)
     notes = [columns.note, time_unit.note]
-    values = _mended(_keep_rows(table.values, rows), columns, notes)
+    if not isinstance(rows, slice):
+        all_s = all_s.copy()  # it is the table's first column, and the damage report needs the dropped times
+    values = _mended(keep_rows(table.values, rows), columns, notes)
     notes.append(clock_note)
-    values[:, 0] = all_s[rows]
-    accel = _accel(values, options, columns, notes)
+    accel = None if columns.accel is None else convert_accel(values[:, 4:7], options, columns.accel_scale, notes)
     gyro_unit = _unit_finding(options.gyro_unit, GYRO_UNITS, columns.gyro_scale, "gyro")
     gyro_unit = gyro_unit or units.gyro_unit(values[:, 0], values[:, 1:4], accel)
     if columns.gyro_units and options.gyro_unit is None:
@@ -79,7 +81,7 @@ def build_log(path: Path, name: str, table: Table, columns: Columns, options: Re
     values[:, 1:4] *= gyro_unit.scale
     plausible = _plausible_rates(path, values[:, 1:4])
     damage, gaps_s = _damage(table, all_s, rows, plausible)
-    values, line = _keep_rows(values, plausible), table.line[rows][plausible]
+    values, line = keep_rows(values, plausible), table.line[rows][plausible]
     time_s, rate = values[:, 0], values[:, 1:4]
     check_motion(_spaced(rate), path.name)
     dropped = _dropped_note(table, line, damage)
@@ -111,7 +113,7 @@ def build_log(path: Path, name: str, table: Table, columns: Columns, options: Re
 def _timeline(
     path: Path, table: Table, columns: Columns, options: ReadOptions
 ) -> tuple[Float, float, clock.Rows, units.UnitFinding, str]:
-    """Return the times of all rows in seconds, their origin, the rows with usable times, the unit and a note."""
+    """Convert the time column to seconds in place. Return it, its origin, the usable rows, the unit and a note."""
     stamps = table.values[:, 0]
     recovered = arrival.sample_times(stamps, table.values[:, 1:4])
     if recovered is not None:
@@ -119,9 +121,9 @@ def _timeline(
         recovered = recovered if moved_s <= arrival.CORRECTION_MAX_S else None
     counts = clock.spread_ties(stamps) if recovered is None else recovered
     note = "" if counts is stamps else "the clock is coarser than the sample rate: equal timestamps were spread evenly"
-    rows = _all_as_slice(_increasing_rows(path, counts), len(counts))
+    rows = _increasing_rows(path, counts)
     unit = time_finding(counts[rows], columns, options)
-    all_s, origin_s = _seconds(counts, unit.scale)
+    all_s, origin_s = _seconds(counts, unit.scale, out=stamps)
     rows = _usable_rows(all_s, rows)
     _check_enough(path, len(counts) if isinstance(rows, slice) else len(rows), len(counts))
     clock.check_clock(all_s[rows], path.name)
@@ -131,27 +133,17 @@ def _timeline(
 def _usable_rows(all_s: Float, rows: clock.Rows) -> clock.Rows:
     """Return those of the increasing rows that belong to one span and differ in seconds, not only in counts."""
     time_s = all_s[rows]
-    usable, span = np.zeros(len(time_s), bool), clock.plausible_rows(time_s)
+    span = clock.plausible_rows(time_s)
+    if len(time_s[span]) == len(time_s) and clock.is_increasing(time_s):
+        return rows
+    usable = np.zeros(len(time_s), bool)
     usable[span] = np.append(True, time_s[span][1:] > time_s[span][:-1])
-    return rows if usable.all() else np.arange(len(all_s))[rows][usable]
-
-
-def _all_as_slice(rows: clock.Index, total: int) -> clock.Rows:
-    return slice(None) if len(rows) == total else rows
-
-
-def _keep_rows(values: Float, rows: clock.Rows) -> Float:
-    """Move some rows to the top, in place, and return them."""
-    if isinstance(rows, slice):
-        return values
-    for column in values.T:
-        column[: len(rows)] = column[rows]
-    return values[: len(rows)]
+    return np.arange(len(all_s))[rows][usable]
 
 
 def _spaced(values: Float) -> Float:
     """Return enough evenly spaced rows for statistics."""
-    return values[:: len(values) // units.SAMPLES_MAX + 1]
+    return values[:: len(values) // STATISTICS_ROWS + 1]
 
 
 def _repair_glitches(rate_rad_s: Float) -> clock.Index:
@@ -166,12 +158,13 @@ def _repair_glitches(rate_rad_s: Float) -> clock.Index:
     return np.concatenate(found)
 
 
-def _dropped_note(table: Table, line: NDArray[np.int64], damage: tuple[Damage, ...]) -> str:
+def _dropped_note(table: Table, line: clock.Lines, damage: tuple[Damage, ...]) -> str:
     """Say how many rows are not among those at `line`, and why the first of them is not."""
     total = len(table.bad) + len(table.line)
     if total == len(line):
         return ""
-    kept = set(line[np.isin(line, [one.line for one in damage])].tolist())
+    nearest = np.searchsorted(line, np.array([one.line for one in damage], np.int32))
+    kept = set(line.take(nearest, mode="clip").tolist())
     first = next((f"; line {one.line}: {one.reason}" for one in damage if one.line and one.line not in kept), "")
     return f"{total - len(line)} of {total} rows were dropped{first}"
 
@@ -197,8 +190,10 @@ def time_finding(counts: Float, columns: Columns, options: ReadOptions) -> units
     return _unit_finding(options.time_unit, TIME_UNITS, columns.time_scale, "time") or units.time_unit(counts)
 
 
-def _increasing_rows(path: Path, counts: Float) -> clock.Index:
+def _increasing_rows(path: Path, counts: Float) -> clock.Rows:
     """Return the rows whose times increase. Raises LogError where they are fewer than half."""
+    if len(counts) > 1 and clock.is_increasing(counts):
+        return slice(None)
     rows = clock.increasing_rows(counts)
     if len(rows) < max(2, len(counts) / 2):
         raise LogError(
@@ -215,7 +210,7 @@ def _check_enough(path: Path, rows: int, total: int) -> None:
 
 def _plausible_rates(path: Path, gyro_rad_s: Float) -> clock.Rows:
     """Return the rows with plausible rates. Raises LogError where fewer than half are."""
-    plausible = _are_within(gyro_rad_s, units.RATE_MAX_RAD_S)
+    plausible = rows_within(gyro_rad_s, units.RATE_MAX_RAD_S)
     if plausible.all():
         return slice(None)
     if plausible.sum() < max(2, len(plausible) / 2):
@@ -224,14 +219,6 @@ def _plausible_rates(path: Path, gyro_rad_s: Float) -> clock.Rows:
             "--gyro-units"
         )
     return np.flatnonzero(plausible)
-
-
-def _are_within(values: Float, limit: float) -> NDArray[np.bool_]:
-    """Return for each row whether all its values are numbers up to a magnitude."""
-    within = np.ones(len(values), bool)
-    for column in values.T:
-        within &= (column >= -limit) & (column <= limit)
-    return within
 
 
 def _unit_finding(
@@ -247,21 +234,19 @@ def _unit_finding(
     )
 
 
-def _seconds(counts: Float, scale: float) -> tuple[Float, float]:
+def _seconds(counts: Float, scale: float, out: Float) -> tuple[Float, float]:
     """Return times in seconds and their origin. An epoch is subtracted before scaling, so that no digits are lost."""
     first = float(np.min(counts))
-    if abs(first * scale) < _EPOCH_FROM_S:
-        return counts * scale, 0.0
-    return (counts - first) * scale, first * scale
+    origin = 0.0 if abs(first * scale) < _EPOCH_FROM_S else first
+    np.subtract(counts, origin, out=out)
+    out *= scale
+    return out, origin * scale
 
 
-def _accel(values: Float, options: ReadOptions, columns: Columns, notes: list[str]) -> Float | None:
+def convert_accel(accel: Float, options: ReadOptions, stated_scale: float | None, notes: list[str]) -> Float | None:
     """Convert the accelerometer to m/s2 in place, interpolated where the file has it in fewer rows than the gyroscope,
     and return it; None where it is (almost) always missing."""
-    if columns.accel is None:
-        return None
-    accel = values[:, 4:7]
-    valid = _are_within(accel, 1e30)
+    valid = rows_within(accel, 1e30)
     if valid.sum() < 2 or valid.mean() < 0.01:
         notes.append("accelerometer columns are empty: not used")
         return None
@@ -273,9 +258,7 @@ def _accel(values: Float, options: ReadOptions, columns: Columns, notes: list[st
     if not np.any(accel):
         notes.append("accelerometer is zero throughout: not used")
         return None
-    unit = _unit_finding(options.accel_unit, ACCEL_UNITS, columns.accel_scale, "acceleration") or units.accel_unit(
-        accel
-    )
+    unit = _unit_finding(options.accel_unit, ACCEL_UNITS, stated_scale, "acceleration") or units.accel_unit(accel)
     notes.append(unit.note)
     accel *= unit.scale
     return accel
@@ -286,7 +269,7 @@ def _damage(table: Table, all_s: Float, ordered: clock.Rows, plausible: clock.Ro
     `plausible` those of them with plausible rates."""
     rows = ordered if isinstance(plausible, slice) else np.arange(len(all_s))[ordered][plausible]
     dropped, twice = clock.dropped_rows(all_s, rows)
-    bad_line = np.array([bad.line for bad in table.bad], np.int64)
+    bad_line = np.array([bad.line for bad in table.bad], np.int32)
     lost_line = np.sort(np.concatenate([bad_line, table.line[dropped[~twice]]]))
     gaps_s, reports = clock.lost_spans(all_s[rows], table.line[rows], lost_line)
     reports += clock.ordering_damage(all_s, table.line, ordered)
@@ -295,6 +278,6 @@ def _damage(table: Table, all_s: Float, ordered: clock.Rows, plausible: clock.Ro
             Damage(int(table.line[row]), float(all_s[row]), "the angular rate is beyond the range of any gyroscope")
         )
     for bad in table.bad[: clock.MAX_DAMAGE]:
-        before = max(int(np.searchsorted(table.line, bad.line)) - 1, 0)
+        before = max(int(np.searchsorted(table.line, np.int32(bad.line))) - 1, 0)
         reports.append(Damage(bad.line, float(all_s[before]), bad.reason or "bad line"))
     return tuple(sorted(reports, key=lambda d: d.line)), gaps_s

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from bisect import bisect_left
+from collections.abc import Iterator
 
 import numpy as np
 from numpy.typing import NDArray
@@ -11,6 +12,8 @@ from gyro.errors import LogError
 from gyro.log import Damage, Float
 
 Index = NDArray[np.intp]
+Lines = NDArray[np.int32]
+"""Line numbers of rows, starting at 1."""
 Rows = Index | slice
 """Some rows in their order; a slice stands for all of them, and selects them without a copy."""
 # Length of a gap in median steps: a regular clock shows one lost sample; phones jitter by a factor of 2 or 3.
@@ -27,6 +30,27 @@ RATE_MAX_HZ = 1e6
 SPAN_RATIO_MAX = 20.0
 SPAN_ALLOWANCE_S = 3600.0
 CLOCK_JUMP_MIN_S = 600.0
+CHUNK_ROWS = 1 << 13  # rows that are processed at once, so that a long log needs no temporary arrays of its length
+STEP_WINDOWS, WINDOW_STEPS = 400, 500  # evenly spaced runs of steps that represent the clock of a long log
+
+
+def row_chunks(count: int, overlap: int = 0) -> Iterator[slice]:
+    """Yield slices that cover `count` rows. Each also has the first `overlap` rows of the next one."""
+    for start in range(0, count - overlap, CHUNK_ROWS):
+        yield slice(start, min(start + CHUNK_ROWS + overlap, count))
+
+
+def typical_steps(time: Float) -> Float:
+    """Return the steps between times (n,) for statistics: all of them, or evenly spaced runs of a long log."""
+    if len(time) <= STEP_WINDOWS * WINDOW_STEPS:
+        return np.diff(time)
+    starts = np.linspace(0, len(time) - WINDOW_STEPS - 1, STEP_WINDOWS).astype(int)
+    return np.concatenate([np.diff(time[start : start + WINDOW_STEPS + 1]) for start in starts])
+
+
+def is_increasing(time: Float) -> bool:
+    """Return whether times (n,) increase strictly."""
+    return all(np.all(time[rows][1:] > time[rows][:-1]) for rows in row_chunks(len(time), overlap=1))
 
 
 def spread_ties(time: Float) -> Float:
@@ -36,10 +60,12 @@ def spread_ties(time: Float) -> Float:
 
     Times (n,) in any unit are returned unchanged where less than a tenth of the neighbours are equal.
     """
-    step = np.diff(time)
-    if len(step) == 0 or np.mean(step == 0) <= EQUAL_TIMES_MIN_SHARE:
+    if is_increasing(time):
         return time
-    first = np.flatnonzero(np.concatenate([[True], step != 0]))
+    is_tie = time[1:] == time[:-1]
+    if np.count_nonzero(is_tie) <= EQUAL_TIMES_MIN_SHARE * len(is_tie):
+        return time
+    first = np.flatnonzero(np.concatenate([[True], ~is_tie]))
     if len(first) < 2:
         return time
     # The last run has no next time: it continues with the step of the run before.
@@ -65,15 +91,16 @@ def common_error(time: Float) -> float:
 
 def increasing_rows(time: Float) -> Index:
     """Return the largest set of rows whose times increase strictly, so that one wrong time costs one row only."""
-    if len(time) < 2 or np.all(time[1:] > time[:-1]):
+    if is_increasing(time):
         return np.arange(len(time))
-    earlier = np.concatenate([[-np.inf], np.maximum.accumulate(time)[:-1]])
-    later = np.concatenate([np.minimum.accumulate(time[::-1])[::-1][1:], [np.inf]])
     # Rows above all earlier and below all later ones belong to every longest sequence; only the others are searched.
-    undisputed = (time > earlier) & (time < later)
-    disputed = np.flatnonzero(~undisputed)
+    is_kept = np.ones(len(time), bool)
+    is_kept[1:] &= time[1:] > np.maximum.accumulate(time)[:-1]
+    is_kept[:-1] &= time[:-1] < np.minimum.accumulate(time[::-1])[::-1][1:]
+    disputed = np.flatnonzero(~is_kept)
     chosen = disputed[_longest_increasing(time[disputed].tolist())]
-    return np.sort(np.concatenate([np.flatnonzero(undisputed), chosen]))
+    is_kept[chosen] = True
+    return np.flatnonzero(is_kept)
 
 
 def _longest_increasing(values: list[float]) -> list[int]:
@@ -129,7 +156,7 @@ def _is_plausible_span(time_s: Float) -> bool:
 
 
 def _median_step(time_s: Float) -> float:
-    return float(np.median(np.diff(time_s), overwrite_input=True)) if len(time_s) > 1 else 0.0
+    return float(np.median(typical_steps(time_s), overwrite_input=True)) if len(time_s) > 1 else 0.0
 
 
 def dropped_rows(time: Float, rows: Rows) -> tuple[Index, NDArray[np.bool_]]:
@@ -145,7 +172,7 @@ def dropped_rows(time: Float, rows: Rows) -> tuple[Index, NDArray[np.bool_]]:
     return dropped, (time[dropped] == time[earlier]) | (time[dropped] == time[later])
 
 
-def ordering_damage(time_s: Float, line: NDArray[np.int64], rows: Rows) -> list[Damage]:
+def ordering_damage(time_s: Float, line: Lines, rows: Rows) -> list[Damage]:
     """Return one entry with the first line of each run of rows that is not in `rows`."""
     if isinstance(rows, slice):
         return []
@@ -167,21 +194,24 @@ def gap_limit_s(step_s: Float) -> float:
     return float(median * np.clip(1 + 3 * (high / median - 1), GAP_MIN_STEPS, GAP_MAX_STEPS))
 
 
-def lost_spans(time_s: Float, line: NDArray[np.int64], lost_line: NDArray[np.int64]) -> tuple[Float, list[Damage]]:
+def lost_spans(time_s: Float, line: Lines, lost_line: Lines) -> tuple[Float, list[Damage]]:
     """Return the merged spans (k, 2) with lost lines or too long a step, and the damage entries of the long steps.
 
     `time_s` (n,) and `line` (n,) are of the remaining rows; `lost_line` are the numbers of lines without a row.
     """
-    step = np.diff(time_s)
-    if not len(step):
+    if len(time_s) < 2:
         return np.zeros((0, 2)), []
-    is_gap = step > gap_limit_s(step)
+    limit_s = gap_limit_s(typical_steps(time_s))
+    long_steps = np.concatenate(
+        [rows.start + np.flatnonzero(np.diff(time_s[rows]) > limit_s) for rows in row_chunks(len(time_s), overlap=1)]
+    )
     after = np.searchsorted(line, lost_line)
-    explained = np.zeros(len(step), bool)
-    explained[after[(after > 0) & (after < len(line))] - 1] = True
-    unexplained = np.flatnonzero(is_gap & ~explained)
-    damage = [Damage(int(line[i]), float(time_s[i]), f"no data for {step[i]:.3g} s") for i in unexplained[:MAX_DAMAGE]]
-    is_gap |= explained
-    starts = np.flatnonzero(is_gap & ~np.concatenate([[False], is_gap[:-1]]))
-    ends = np.flatnonzero(is_gap & ~np.concatenate([is_gap[1:], [False]])) + 1
+    explained = after[(after > 0) & (after < len(line))] - 1
+    damage = [
+        Damage(int(line[i]), float(time_s[i]), f"no data for {time_s[i + 1] - time_s[i]:.3g} s")
+        for i in np.setdiff1d(long_steps, explained)[:MAX_DAMAGE]
+    ]
+    gaps = np.union1d(long_steps, explained)
+    starts = gaps[np.diff(gaps, prepend=-2) > 1]
+    ends = gaps[np.diff(gaps, append=len(time_s)) > 1] + 1
     return np.stack([time_s[starts], time_s[ends]], axis=1), damage

@@ -6,6 +6,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from gyro.log import Float
+from gyro.readers.clock import row_chunks
 
 JUMP_MIN_RAD_S = 1.0
 JUMP_MIN_RATIO = 12.0  # over the bend that nine in ten samples stay below
@@ -17,12 +18,14 @@ def repaired(rate_rad_s: Float) -> tuple[Float, NDArray[np.intp]]:
     if len(rate_rad_s) < 3:
         return rate_rad_s, np.zeros(0, np.intp)
     before, after = rate_rad_s[:-2], rate_rad_s[2:]
-    mean = (before + after) / 2
-    jump = np.linalg.norm(rate_rad_s[1:-1] - mean, axis=1)
+    jump = np.empty(len(before))
+    for rows in row_chunks(len(jump)):
+        jump[rows] = np.linalg.norm(rate_rad_s[1:-1][rows] - (before[rows] + after[rows]) / 2, axis=1)
     least = max(JUMP_MIN_RAD_S, JUMP_MIN_RATIO * float(np.quantile(jump, 0.9)))
-    found = np.flatnonzero((jump > least) & (np.linalg.norm(after - before, axis=1) < NEIGHBOURS_APART_MAX * jump))
+    large = np.flatnonzero(jump > least)
+    found = large[np.linalg.norm(after[large] - before[large], axis=1) < NEIGHBOURS_APART_MAX * jump[large]]
     if not len(found):
         return rate_rad_s, found
     out = rate_rad_s.copy()
-    out[found + 1] = mean[found]
+    out[found + 1] = (before[found] + after[found]) / 2
     return out, found + 1

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from gyro.axis_letters import letters_to_matrix
-from gyro.errors import LogError, NoLogError
+from gyro.errors import LogError, LogTooLongError, NoLogError
 from gyro.log import Damage, Float, GyroLog, TooFewSamplesError
 from gyro.readers import gpmf
 from gyro.readers.cameras.tracks import camera_name
@@ -19,7 +19,7 @@ from gyro.readers.gopro_header import Header, read_header
 from gyro.readers.gopro_image import CameraMotion, image_log
 from gyro.readers.gopro_payloads import VideoTrack, raw_payloads, video_payloads
 from gyro.readers.options import ReadOptions
-from gyro.readers.table import MAX_ROWS
+from gyro.readers.table import check_sample_count
 from gyro.readers.text import open_log
 from gyro.readers.units import RATE_MAX_RAD_S, plausible_readout
 
@@ -96,7 +96,7 @@ def read(path: Path, options: ReadOptions) -> GyroLog:
 
     Raises NoLogError where there is no GPMF or no GYRO in it, LogError where it is damaged.
     """
-    recording = _read_recording(path)
+    recording = _read_recording(path, options.samples_wanted)
     if "GYRO" not in recording.series:
         if recording.broken:
             raise LogError(
@@ -201,7 +201,7 @@ def _camera_motion(recording: Recording) -> CameraMotion | None:
     return CameraMotion(time_s, _rotations(values.get("CORI")), _rotations(values.get("IORI")), values.get("GRAV"))
 
 
-def _read_recording(path: Path) -> Recording:
+def _read_recording(path: Path, samples_wanted: float = np.inf) -> Recording:
     """Read every payload once; a damaged one is reported and skipped."""
     with open_log(path) as file:
         bare = file.read(4) == b"DEVC"
@@ -212,12 +212,16 @@ def _read_recording(path: Path) -> Recording:
         payloads += 1
         recording.video = payload.video
         if payloads > MAX_PAYLOADS:
-            raise LogError(f"{path.name}: more than {MAX_PAYLOADS} GPMF payloads")
+            raise LogTooLongError(f"{path.name}: more than {MAX_PAYLOADS} GPMF payloads")
         try:
             for stream in gpmf.streams(payload.data):
                 _collect_stream(recording, stream, start)
         except LogError as error:
             recording.broken.append(Damage(0, start, str(error)))
+        sample_count = max((series.count for series in recording.series.values()), default=0)
+        check_sample_count(sample_count, path.name)
+        if sample_count >= samples_wanted:
+            break
     if not payloads:
         raise NoLogError(f"{path.name}: {NO_DATA}")
     return recording
@@ -230,8 +234,6 @@ def _collect_stream(recording: Recording, stream: gpmf.Stream, start_s: float) -
         if key in tags and tags[key].repeat:
             values = gpmf.scaled(stream, key)
             series = recording.series.get(key, Series())
-            if series.count + len(values) > MAX_ROWS:
-                raise LogError(f"GPMF {key}: more than {MAX_ROWS} samples")
             if series.blocks and series.blocks[0].shape[1] != values.shape[1]:
                 raise LogError(
                     f"GPMF {key}: the number of channels changes from {series.blocks[0].shape[1]} to {values.shape[1]}"

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import math
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 from gyro.errors import UsageError
 
@@ -13,6 +13,7 @@ GYRO_UNITS = {"rad/s": 1.0, "deg/s": math.pi / 180, "mrad/s": 1e-3, "mdeg/s": ma
 COUNT_UNITS = {f"counts of +-{full} deg/s": math.radians(full / 32768) for full in (125, 250, 500, 1000, 2000, 4000)}
 G_M_S2 = 9.80665
 ACCEL_UNITS = {"m/s2": 1.0, "g": G_M_S2, "mg": G_M_S2 / 1000}
+PREVIEW_SAMPLES = 100_000  # read by a preview: 50 s at 2 kHz
 
 
 @dataclass(frozen=True, slots=True)
@@ -29,6 +30,13 @@ class ReadOptions:
     """"m/s2", "g", "mg", or a number as text (m/s² per count)."""
     format: str | None = None
     """Name of the format, a key of `READERS`."""
+    preview: bool = field(default=False, kw_only=True)
+    """Whether reading may stop after about 100,000 samples, which is enough to describe the log."""
+
+    @property
+    def samples_wanted(self) -> float:
+        """Number of samples after which a reader may stop; infinite unless this is a preview."""
+        return PREVIEW_SAMPLES if self.preview else math.inf
 
     def __post_init__(self) -> None:
         if self.columns is not None and len(self.columns) not in (4, 7):

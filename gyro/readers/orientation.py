@@ -21,9 +21,8 @@ LENGTH_TOLERANCE = 0.05  # of a quaternion whose length is 1
 def read_orientation(path: Path, name: str, form: TextForm, columns: Columns, options: ReadOptions) -> GyroLog:
     """Read times and quaternions of a text file into a log. Raises LogError where they are no orientations."""
     assert columns.orientation is not None
-    return log_from_orientation(
-        path, name, read_table(path, form, (columns.time, *columns.orientation), 5), columns, options
-    )
+    table = read_table(path, form, (columns.time, *columns.orientation), 5, options.samples_wanted)
+    return log_from_orientation(path, name, table, columns, options)
 
 
 def log_from_orientation(path: Path, name: str, table: Table, columns: Columns, options: ReadOptions) -> GyroLog:

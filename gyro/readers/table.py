@@ -17,14 +17,15 @@ import msgspec
 import numpy as np
 from numpy.typing import NDArray
 
-from gyro.errors import LogError
+from gyro.errors import LogError, LogTooLongError
 from gyro.log import Float
 from gyro.readers.cells import DAY_S, moment, split_cells, value
+from gyro.readers.clock import Lines, Rows, row_chunks
 from gyro.readers.text import open_text, plain
 
 CHUNK_BYTES = 1 << 18  # fits the processor's cache
 MAX_LINE_BYTES = 1 << 16
-MAX_ROWS = 20_000_000  # eleven hours at 500 Hz; bounds the memory at about 1.5 GB
+MAX_ROWS = 20_000_000  # 2.8 hours at 2 kHz, or 11 at 500 Hz; a log of this length takes 1.1 GB
 MAX_LINES = 2 * MAX_ROWS  # with those that are blank or bad
 MAX_BYTES = 1 << 33  # of a text log
 REASONS_MAX = 1000
@@ -87,31 +88,60 @@ class Table:
 
     values: Float
     """(n, k) of the requested columns; those of a file are stored column by column."""
-    line: NDArray[np.int64]
+    line: Lines
     """(n,) line number of each row."""
     bad: tuple[BadLine, ...]
     unmarked: int = 0
     """Rows that were left out because they lack the gyroscope's mark."""
 
 
+def check_sample_count(count: int, name: str) -> None:
+    """Raise LogTooLongError if the log in the file `name` has more than MAX_ROWS samples."""
+    if count > MAX_ROWS:
+        raise LogTooLongError(
+            f"{name}: the log is too long: it has more than {MAX_ROWS} samples; split the recording into shorter parts"
+        )
+
+
+def rows_within(values: Float, limit: float) -> NDArray[np.bool_]:
+    """Return for each row whether all its values are numbers up to a magnitude. The result is read-only."""
+    if -limit <= values.min(initial=0) and values.max(initial=0) <= limit:
+        return np.broadcast_to(np.True_, len(values))  # takes no memory
+    return np.concatenate([np.all(np.abs(values[rows]) <= limit, axis=1) for rows in row_chunks(len(values))])
+
+
+def keep_rows(values: Float, rows: Rows) -> Float:
+    """Move some rows, given in increasing order, to the top in place, and return them."""
+    if isinstance(rows, slice):
+        return values
+    for chunk in row_chunks(len(rows)):
+        values[chunk] = values[rows[chunk]]
+    return values[: len(rows)]
+
+
 def table_of(values: Float, required: int, path: Path) -> Table:
     """Return the table of a file without lines, whose records (n, k) are numbered from 1. The first `required` values
-    of each must be finite. Raises LogError where most records are bad."""
-    valid = np.all(np.abs(values[:, :required]) < _VALUE_MAX, axis=1)
+    of each must be finite; other records are removed in place. Raises LogError where most records are bad."""
+    valid = rows_within(values[:, :required], math.nextafter(_VALUE_MAX, 0))
     if valid.sum() < max(len(valid) / 2, 1):
         raise LogError(f"{path.name}: {np.sum(~valid)} of its {len(valid)} records lack a time or a value")
-    bad = tuple(BadLine(int(i) + 1, "a value is missing or not a finite number") for i in np.flatnonzero(~valid))
-    return Table(values[valid], np.flatnonzero(valid) + 1, bad)
+    line = np.arange(1, len(values) + 1, dtype=np.int32)
+    if valid.all():
+        return Table(values, line, ())
+    bad = tuple(BadLine(int(number), "a value is missing or not a finite number") for number in line[~valid])
+    return Table(keep_rows(values, np.flatnonzero(valid)), line[valid], bad)
 
 
-def read_table(path: Path, form: TextForm, columns: tuple[int, ...], required: int) -> Table:
-    """Read the `columns` (from 0) of a delimited text file.
+def read_table(
+    path: Path, form: TextForm, columns: tuple[int, ...], required: int, rows_wanted: float = math.inf
+) -> Table:
+    """Read the `columns` (from 0) of a delimited text file, until there are at least `rows_wanted` rows.
 
     The first `required` of them must hold finite numbers or the line is bad; others become NaN. Blank lines are
     skipped. Raises LogError for lines over 64 KiB, more than MAX_ROWS rows, MAX_LINES lines or MAX_BYTES, and for
     more bad lines than good ones.
     """
-    values, line = np.empty((len(columns), 0)), np.empty(0, np.int64)
+    values, line = np.empty((len(columns), 0)), np.empty(0, np.int32)
     bad: list[BadLine] = []
     good = unmarked = 0
     for first, text, progress in _chunks(path, form):
@@ -125,6 +155,8 @@ def read_table(path: Path, form: TextForm, columns: tuple[int, ...], required: i
             room = min(math.ceil(1.25 * good / progress), MAX_ROWS)
             values, line = _enlarged(values[:, :start], room), _enlarged(line[:start], room)
         values[:, start:good], line[start:good] = chunk.T, numbers
+        if good >= rows_wanted:
+            break
     if not good:
         raise LogError(f"{path.name}: no line has numbers in columns {[c + 1 for c in columns]}")
     if len(bad) > good:
@@ -143,7 +175,7 @@ def _enlarged(array: NDArray[Any], length: int) -> NDArray[Any]:
 
 def _check_size(path: Path, good: int, bad: list[BadLine]) -> None:
     if good > MAX_ROWS:
-        raise LogError(f"{path.name}: more than {MAX_ROWS} rows; cut the log to the length of the video")
+        raise LogTooLongError(f"{path.name}: more than {MAX_ROWS} rows; cut the log to the length of the video")
     if len(bad) > max(REASONS_MAX, good):
         raise _mostly_bad(path, bad)
 
@@ -166,7 +198,7 @@ def _chunks(path: Path, form: TextForm) -> Iterator[tuple[int, str, float]]:
             block += file.readline(MAX_LINE_BYTES)
             read_bytes += len(block)
             if line > MAX_LINES or max(size, read_bytes) > MAX_BYTES:
-                raise LogError(f"{path.name}: too long for a gyroscope log; cut it to the length of the video")
+                raise LogTooLongError(f"{path.name}: too long for a gyroscope log; cut it to the length of the video")
             yield line, plain(block), min(file.buffer.tell() / size, 1.0)
             line += int(np.count_nonzero(np.frombuffer(block.encode(), np.uint8) == ord("\n")))  # faster than count
 

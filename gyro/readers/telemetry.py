@@ -14,7 +14,7 @@ from gyro.log import GyroLog
 from gyro.readers.assemble import build_log
 from gyro.readers.columns import Columns
 from gyro.readers.options import ReadOptions
-from gyro.readers.table import MAX_ROWS, Table
+from gyro.readers.table import Table, check_sample_count
 from localfiles import local_file
 from localfiles.installing import install_command
 
@@ -45,7 +45,8 @@ def read(path: Path, options: ReadOptions) -> GyroLog:
 
 
 def _log(path: Path, rows: list[dict[str, Any]], options: ReadOptions) -> GyroLog:
-    valid_rows = [row for row in rows[:MAX_ROWS] if len(row.get("gyro") or ()) == 3 and any(row["gyro"])]
+    check_sample_count(len(rows), path.name)
+    valid_rows = [row for row in rows if len(row.get("gyro") or ()) == 3 and any(row["gyro"])]
     if len(valid_rows) < 2:
         raise NoLogError(f"{path.name}: telemetry-parser found no gyroscope data in it")
     missing = (np.nan, np.nan, np.nan)
@@ -55,5 +56,5 @@ def _log(path: Path, rows: list[dict[str, Any]], options: ReadOptions) -> GyroLo
     )
     finite = np.all(np.isfinite(values[:, :4]), axis=1)
     columns = Columns(0, (1, 2, 3), (4, 5, 6), 1e-3, np.pi / 180, 1.0, "read by telemetry-parser")
-    table = Table(values[finite], np.zeros(int(finite.sum()), np.int64), ())
+    table = Table(values[finite], np.zeros(int(finite.sum()), np.int32), ())
     return replace(build_log(path, "telemetry", table, columns, options), axes="as normalised by telemetry-parser")

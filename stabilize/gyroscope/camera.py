@@ -24,12 +24,12 @@ class CameraFacts:
 
 
 def camera_facts(info: MediaInfo, config: GyroConfig) -> CameraFacts:
-    """Read the logs beside and inside a video, up to the first usable one. Raises like `candidate_logs`."""
+    """Preview the logs beside and inside a video, up to the first usable one. Raises like `candidate_logs`."""
     from gyro.describe import lens_text, motion_data_text
     from gyro.readers.cameras.tracks import tagged_camera
 
     log, problem = None, None
-    for candidate in candidate_logs(info.path, None, config, info.tracks) or ():
+    for candidate in candidate_logs(info.path, None, config, info.tracks, preview=True) or ():
         if (log := candidate.log) is not None:
             break
         problem = candidate.problem

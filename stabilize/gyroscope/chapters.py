@@ -33,6 +33,9 @@ def chapter_logs(video: Path, options: ReadOptions) -> Iterator[Candidate]:
         except LogError as error:
             yield Candidate(None, gyro_notes.chapter_logs_not_used(str(error)))
             continue
+        if options.preview:  # the checks below need the complete logs
+            yield Candidate(joined)
+            continue
         missing = [Path(chapter.file).name for log, chapter in zip(logs, chapters, strict=True) if log is None]
         logged_s = sum(float(log.time_s[-1] - log.time_s[0]) for log, _ in present)
         if missing and logged_s < COVERED_FRACTION_MIN * chapters[-1].end_s:

@@ -23,13 +23,13 @@ NO_TELEMETRY_TAGS = ("tmcd", "text")  # of data tracks that hold time codes and 
 
 
 def candidate_logs(
-    video: Path, log: Path | None, config: GyroConfig, tracks: tuple[Track, ...] | None = None
+    video: Path, log: Path | None, config: GyroConfig, tracks: tuple[Track, ...] | None = None, *, preview: bool = False
 ) -> Iterator[Candidate] | None:
     """Return `log`, or the logs beside and inside the video; None if there is none. `log` may be the folder of a
     recording, or of a dataset that holds the video.
 
     The first one is read now, each other one when the iterator reaches it. `tracks` of the video, if known, tell
-    whether it can contain a log and has to be opened.
+    whether it can contain a log and has to be opened. With `preview`, only the start of a long log is read.
 
     Raises GyroError if `log` or the lens profile of the settings cannot be read.
     """
@@ -43,7 +43,9 @@ def candidate_logs(
         from gyro.lens.library import check_lens
 
         check_lens(config.lens)  # to fail before any work is done
-    options = ReadOptions(columns=parse_columns(config.columns), gyro_unit=config.gyro_unit, time_unit=config.time_unit)
+    options = ReadOptions(
+        columns=parse_columns(config.columns), gyro_unit=config.gyro_unit, time_unit=config.time_unit, preview=preview
+    )
     if log is not None:
         return _with_warnings([_given(select_log(log, video) if os.path.isdir(log) else log, video, options)])
     may_contain_log = tracks is None or any(t.kind == "data" and t.tag not in NO_TELEMETRY_TAGS for t in tracks)

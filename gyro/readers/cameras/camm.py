@@ -13,12 +13,12 @@ from pathlib import Path
 
 import numpy as np
 
-from gyro.errors import LogError
 from gyro.log import Damage, Float, GyroLog
-from gyro.readers.cameras.samples import VALUE_MAX, Series, empty_log, with_damage, with_frame_times, with_samples
+from gyro.readers.cameras.samples import empty_log, with_damage, with_frame_times, with_samples
+from gyro.readers.cameras.series import VALUE_MAX, Series
 from gyro.readers.cameras.tracks import has_track, open_track
 from gyro.readers.options import ReadOptions
-from gyro.readers.table import MAX_ROWS
+from gyro.readers.table import check_sample_count
 
 _ORIENTATION, _EXPOSURE, _GYRO, _ACCEL = range(4)
 _LAYOUTS = {_ORIENTATION: "<3f", _EXPOSURE: "<2i", _GYRO: "<3f", _ACCEL: "<3f"}
@@ -40,8 +40,10 @@ def read(path: Path, options: ReadOptions) -> GyroLog:
             packets += 1
             if not _collect(records, time_s, data):
                 damage.append(Damage(0, time_s, "a record is cut off"))
-            if sum(map(len, records.values())) > 4 * MAX_ROWS:
-                raise LogError(f"{path.name}: more than {MAX_ROWS} samples")
+            sample_count = sum(map(len, records.values())) // 4
+            check_sample_count(sample_count, path.name)
+            if sample_count >= options.samples_wanted:
+                break
     orientation, gyro, accel = (_series(records[kind], 3) for kind in (_ORIENTATION, _GYRO, _ACCEL))
     exposure = _series(records[_EXPOSURE], 2)  # exposure and readout time in ns, stamped when the first line starts
     log = empty_log(
@@ -70,7 +72,7 @@ def _collect(records: dict[int, array[float]], time_s: float, data: bytes) -> bo
 
 
 def _series(rows: array[float], width: int) -> Series:
-    table = np.array(rows).reshape(-1, 1 + width)
+    table = np.asarray(rows).reshape(-1, 1 + width)
     return Series(table[:, 0], table[:, 1:])
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from dataclasses import replace
 from pathlib import Path
 
@@ -11,21 +12,24 @@ from gyro.axis_letters import letters_to_matrix
 from gyro.errors import LogError
 from gyro.lens.model import Lens
 from gyro.log import Float, GyroLog
-from gyro.readers.cameras.insta360_trailer import has_trailer, read_records
+from gyro.readers.cameras.insta360_trailer import has_trailer, locate_records, read_records
 from gyro.readers.cameras.lenses import fitted_lens
-from gyro.readers.cameras.samples import Series, empty_log, with_frame_times, with_samples
+from gyro.readers.cameras.samples import empty_log, with_frame_times, with_samples
+from gyro.readers.cameras.series import SampleStream, Series
 from gyro.readers.cameras.tracks import MAX_FRAMES, camera_name
+from gyro.readers.clock import row_chunks
 from gyro.readers.gcsv import R_CAM_BODY
 from gyro.readers.options import G_M_S2, ReadOptions
 from gyro.readers.protobuf import Message
-from gyro.readers.table import MAX_ROWS
+from gyro.readers.table import check_sample_count
+from gyro.readers.text import open_log
 
 ANGLE_MAX_RAD, ANGLES = np.radians(100), 200  # the widest lenses see 200 degrees
 _SETTINGS, _IMU, _EXPOSURES = 1, 3, 4
 # An IMU sample is a time, an acceleration and a rate: in microseconds and counts, or in milliseconds, g and rad/s.
 _COUNTS, _DOUBLES = np.dtype([("t", "<u8"), ("v", "<u2", 6)]), np.dtype([("t", "<u8"), ("v", "<f8", 6)])
 _EXPOSURE = np.dtype([("t", "<u8"), ("v", "<f8")])  # its end and its length in seconds
-_LIMITS = {_SETTINGS: 1 << 20, _IMU: MAX_ROWS * _COUNTS.itemsize, _EXPOSURES: MAX_FRAMES * _EXPOSURE.itemsize}
+_LIMITS = {_SETTINGS: 1 << 20, _EXPOSURES: MAX_FRAMES * _EXPOSURE.itemsize}
 # Fields of the settings
 _MODEL, _SIZE, _FIRST_FRAME, _READOUT_MS, _CROP, _GYRO_DELAY_MS, _HAS_GYRO_DELAY = 2, 19, 24, 25, 27, 28, 29
 _FLOWSTATE, _CALIBRATION, _IN_COUNTS, _RANGES = 42, 54, 62, 65
@@ -49,18 +53,42 @@ def read(path: Path, options: ReadOptions) -> GyroLog:
         raise LogError(f"{path.name}: the settings in its Insta360 trailer are missing or damaged") from None
     in_counts, first = bool(settings.integer(_IN_COUNTS)), float(settings.integer(_FIRST_FRAME))
     tick_s = 1e-6 if in_counts else 1e-3
-    imu, exposures = _rows(records, _IMU, _COUNTS if in_counts else _DOUBLES), _rows(records, _EXPOSURES, _EXPOSURE)
+    exposures = _rows(records, _EXPOSURES, _EXPOSURE)
     log = replace(_stated(path, settings), origin_s=first * tick_s)
     if first:  # a photo has none
         exposures = exposures[exposures["t"] >= first]
         log = with_frame_times(replace(log, first_frame_s=0.0), (exposures["t"] - first) * tick_s - exposures["v"] / 2)
+    imu = _imu_stream(path, settings, tick_s, options.samples_wanted)
+    gyro, accel = imu.map_vectors(lambda values: values[:, 3:]), imu.map_vectors(lambda values: values[:, :3] * G_M_S2)
+    return with_samples(log, gyro, accel, options)
+
+
+def _imu_stream(path: Path, settings: Message, tick_s: float, samples_wanted: float) -> SampleStream:
+    """Return the acceleration in g and the angular rate in rad/s, as six channels that are read on demand."""
+    in_counts, first_tick = bool(settings.integer(_IN_COUNTS)), float(settings.integer(_FIRST_FRAME))
+    dtype = _COUNTS if in_counts else _DOUBLES
+    offset, length = locate_records(path).get(_IMU, (0, 0))
+    check_sample_count(length // dtype.itemsize, path.name)
+    count = int(min(length // dtype.itemsize, samples_wanted))
     delay_s = settings.double(_GYRO_DELAY_MS) / 1000 if settings.integer(_HAS_GYRO_DELAY) else 0.0
-    time_s, values = (imu["t"] - first) * tick_s - delay_s, imu["v"].astype(np.float64)
-    if in_counts:
-        ranges = settings.message(_RANGES)  # in g and deg/s
-        values -= 32768
-        values *= np.repeat([float(ranges.integer(1) or 16), np.radians(float(ranges.integer(2) or 2000))], 3) / 32768
-    return with_samples(log, Series(time_s, values[:, 3:]), Series(time_s, values[:, :3] * G_M_S2), options)
+    ranges = settings.message(_RANGES)  # in g and deg/s
+    full_scale = np.repeat([float(ranges.integer(1) or 16), np.radians(float(ranges.integer(2) or 2000))], 3)
+
+    def chunks() -> Iterator[Series]:
+        with open_log(path) as file:
+            file.seek(offset)
+            for rows in row_chunks(count):
+                size = (rows.stop - rows.start) * dtype.itemsize
+                if len(data := file.read(size)) < size:
+                    raise LogError(f"{path.name}: the file was truncated while it was being read")
+                samples = np.frombuffer(data, dtype)
+                values = samples["v"].astype(np.float64, order="F")
+                if in_counts:
+                    values -= 32768
+                    values *= full_scale / 32768
+                yield Series((samples["t"] - first_tick) * tick_s - delay_s, values)
+
+    return SampleStream(count, 6, chunks)
 
 
 def _rows(records: dict[int, bytes], kind: int, dtype: np.dtype[np.void]) -> np.ndarray:

@@ -27,19 +27,28 @@ def has_trailer(path: Path) -> bool:
         return _trailer_bytes(file) is not None
 
 
-def read_records(path: Path, limits: dict[int, int]) -> dict[int, bytes]:
-    """Return the records of the types in `limits`, which gives their largest sizes in bytes.
+def locate_records(path: Path) -> dict[int, tuple[int, int]]:
+    """Return the offset and length of each record, by its type.
 
-    Raises NoLogError without a trailer, LogError where it is damaged or a record is too large.
+    Raises NoLogError without a trailer, LogError where it is damaged.
     """
     with open_log(path) as file:
         size, length = os.fstat(file.fileno()).st_size, _trailer_bytes(file)
         if length is None:
             raise NoLogError(f"{path.name}: has no Insta360 trailer")
-        places = {kind: place for kind, *place in _places(file, max(size - length, 0), size - _FOOTER.size)}
-        if not places:
-            raise LogError(f"{path.name}: its Insta360 trailer is damaged")
-        records = {}
+        records = list(_places(file, max(size - length, 0), size - _FOOTER.size))
+    if not records:
+        raise LogError(f"{path.name}: its Insta360 trailer is damaged")
+    return {kind: (offset, record_bytes) for kind, offset, record_bytes in records}
+
+
+def read_records(path: Path, limits: dict[int, int]) -> dict[int, bytes]:
+    """Return the records of the types in `limits`, which gives their largest sizes in bytes.
+
+    Raises NoLogError without a trailer, LogError where it is damaged or a record is too large.
+    """
+    places, records = locate_records(path), {}
+    with open_log(path) as file:
         for kind in places.keys() & limits:
             start, length = places[kind]
             if length > limits[kind]:

@@ -7,7 +7,7 @@ import numpy as np
 from gyro.lens.model import Lens
 from gyro.log import Float
 from gyro.readers.cameras.lenses import fitted_lens
-from gyro.readers.cameras.sony_tags import Tags
+from gyro.readers.cameras.sony_tags import TagBatch, Tags
 
 _PIXEL_PITCH_UNIT, _PIXEL_PITCH, _AREA_UNIT, _AREA_ORIGIN, _AREA_SIZE = range(0xE406, 0xE40B)
 _LENS_POSITION, _DISTORTION, _MESH = 0xE410, 0xE421, 0xE42F
@@ -15,28 +15,31 @@ _NODES = 9  # along each side of the mesh
 _PINHOLE_RADII = 10
 
 
-def capture_area(tags: Tags) -> Float:
-    """Return the centre (x, y) and the size (width, height) of the recorded part of the sensor, (2, 2) in nm; NaN if
-    they are not stated."""
-    if not all(tag in tags for tag in (_PIXEL_PITCH, _AREA_ORIGIN, _AREA_SIZE)):
-        return np.full((2, 2), np.nan)
-    origin, size = (np.array(tags.numbers(tag, "II")) for tag in (_AREA_ORIGIN, _AREA_SIZE))
-    return np.array([origin + size / 2, size]) * _pitch_nm(tags) / tags.number(_AREA_UNIT, default=1)
+def capture_area(tags: Tags | TagBatch) -> Float:
+    """Return the centre (x, y) and the size (width, height) of the recorded part of the sensor, in nm.
+
+    The shape is (2, 2) for one frame and (2, n, 2) for a batch. Values that are not stated are NaN.
+    """
+    origin, size = (tags.vector(tag, "I", 2) for tag in (_AREA_ORIGIN, _AREA_SIZE))
+    units_per_pixel = np.expand_dims(tags.number(_AREA_UNIT, default=1), -1)
+    return np.asarray(np.array([origin + size / 2, size]) * _pitch_nm(tags) / units_per_pixel)
 
 
-def _pitch_nm(tags: Tags) -> Float:
-    return np.array(tags.numbers(_PIXEL_PITCH, "HH")) * 1e9 / tags.number(_PIXEL_PITCH_UNIT, default=1e9)
+def _pitch_nm(tags: Tags | TagBatch) -> Float:
+    units_per_metre = np.expand_dims(tags.number(_PIXEL_PITCH_UNIT, default=1e9), -1)
+    return np.asarray(tags.vector(_PIXEL_PITCH, "H", 2) * 1e9 / units_per_metre)
 
 
-def focal_nm(tags: Tags) -> float:
-    """Return the focal length; 0 for a lens without electronics."""
-    stated = tags.number(_DISTORTION, "I")
-    return stated or (tags.numbers(_LENS_POSITION, "iii")[2] if _LENS_POSITION in tags else 0.0)
+def focal_nm(tags: Tags | TagBatch) -> Float:
+    """Return the focal length of a frame, or of each frame of a batch; 0 for a lens without electronics."""
+    from_table = tags.number(_DISTORTION, "I")
+    from_position = np.nan_to_num(tags.vector(_LENS_POSITION, "i", 3)[..., 2])
+    return np.where(from_table > 0, from_table, from_position)
 
 
 def stated_lens(tags: Tags, size: tuple[int, int]) -> Lens | None:
     """Return the lens for frames of this size, or None. Raises LogError where its tags are damaged."""
-    area_nm, focal = capture_area(tags)[1], focal_nm(tags)
+    area_nm, focal = capture_area(tags)[1], float(focal_nm(tags))
     if not (np.all(area_nm > 0) and focal > 0):
         return None
     angles = tags.table(_DISTORTION, "u2", start=13)[:, 0]

@@ -11,7 +11,7 @@ from typing import Any
 
 import numpy as np
 
-from gyro.errors import LogError, file_errors
+from gyro.errors import LogError, LogTooLongError, file_errors
 from gyro.log import Float
 from gyro.readers.mp4_boxes import track_ids
 from gyro.readers.table import MAX_ROWS
@@ -85,17 +85,23 @@ def open_track(path: Path, code: bytes | None, *, every: bool = False) -> Iterat
 def _packets(path: Path, packets: Any, count_max: int) -> Iterator[tuple[float, bytes]]:
     with file_errors():
         left = os.path.getsize(path)
+    time_bases: dict[int, tuple[int, int]] = {}  # by stream; PyAV would build a Fraction for every packet
     for count, packet in enumerate(packets):
         if (left := left - packet.size) < 0:  # a damaged index can list the same bytes again and again
             raise LogError(f"{path.name}: its data track is larger than the file")
-        if count > count_max or packet.size > MAX_PACKET_BYTES:
-            raise LogError(
-                f"{path.name}: its data track has more than {count_max} packets, or one of more than "
-                f"{MAX_PACKET_BYTES >> 20} MiB"
+        if packet.size > MAX_PACKET_BYTES:
+            raise LogError(f"{path.name}: its data track has a packet of more than {MAX_PACKET_BYTES >> 20} MiB")
+        if count > count_max:
+            raise LogTooLongError(
+                f"{path.name}: its data track has more than {count_max} packets; split the recording into shorter parts"
             )
         if packet.size:
+            if packet.stream_index not in time_bases:
+                time_bases[packet.stream_index] = packet.time_base.numerator, packet.time_base.denominator
+            numerator, denominator = time_bases[packet.stream_index]
             # Some versions of FFmpeg give MXF's packets no timestamps. There is one per tick of the time base.
-            yield float((count if packet.pts is None else packet.pts) * packet.time_base), bytes(packet)
+            ticks = count if packet.pts is None else packet.pts
+            yield ticks * numerator / denominator, bytes(packet)
 
 
 def tagged_camera(tags: Mapping[str, str]) -> str | None:

@@ -1,0 +1,149 @@
+"""Long camera tracks: decoding in batches, memory, previews and the limit on the length."""
+
+from __future__ import annotations
+
+import errno
+import tempfile
+import tracemalloc
+from dataclasses import replace
+
+import numpy as np
+import pytest
+from scipy.spatial.transform import Rotation
+
+import samples
+from gyro.errors import LogError, LogTooLongError, OutputError
+from gyro.readers import ReadOptions, clock, options, read_log, table, units
+from gyro.readers.cameras import blocks, dji, packed, sony
+from gyro.readers.cameras.protobuf_batch import MessageBatch
+from gyro.readers.cameras.quaternions import rotate_into_body, write_rates
+from gyro.readers.cameras.series import Series
+from gyro.readers.protobuf import Message
+from stabilize.gyroscope.camera import camera_facts
+from stabilize.settings import GyroConfig
+from stabilize.video.probe import probe
+from tests import generated
+from tests.gyro.readers import camera_writers as writers
+from tests.gyro.readers.test_readers_cameras import SPEC, VARIANTS
+from tests.gyro.readers.test_readers_gpmf import bursts
+
+CAPTURE = writers.Capture(replace(SPEC, ois=samples.Ois()))
+NAMES = ["sony with a rolling sensor", "dji with repeated samples", "dji osmo 360", "insta360", "camm"]
+
+
+@pytest.fixture(scope="module", params=[pytest.param(name, marks=pytest.mark.slow) for name in NAMES])
+def clip(request, tmp_path_factory):
+    write = VARIANTS[request.param][0]
+    return write(generated.generated_clip(SPEC), tmp_path_factory.mktemp("track") / "clip.mp4", CAPTURE)
+
+
+def use_small_batches(monkeypatch):
+    monkeypatch.setattr(clock, "CHUNK_ROWS", 37)
+    monkeypatch.setattr(packed, "BATCH_PACKETS", 5)
+    monkeypatch.setattr(blocks, "MEMORY_BYTES_MAX", 100)
+    for reader in (sony, dji):
+        monkeypatch.setattr(reader, "PROBED_FRAMES", 2)
+
+
+def test_the_batch_size_does_not_change_the_log(clip, monkeypatch):
+    whole = read_log(clip)
+    use_small_batches(monkeypatch)
+    batched = read_log(clip)
+    for name in ("time_s", "gyro_rad_s", "accel_m_s2", "gaps_s"):
+        np.testing.assert_allclose(getattr(batched, name), getattr(whole, name), rtol=0, atol=1e-10)
+    np.testing.assert_array_equal(batched.frame_time_s, whole.frame_time_s)
+    if whole.format == "rtmd":
+        np.testing.assert_allclose(batched.ois.shift, whole.ois.shift, atol=1e-10)
+
+
+def test_a_log_just_beyond_the_limit_is_too_long_and_not_damaged(clip, monkeypatch):
+    monkeypatch.setattr(table, "MAX_ROWS", len(read_log(clip).time_s) - 1)
+    with pytest.raises(LogTooLongError, match=str(table.MAX_ROWS)):
+        read_log(clip)
+
+
+def test_info_reads_only_the_start(clip, monkeypatch):
+    expected, whole = camera_facts(probe(clip), GyroConfig()), read_log(clip)
+    use_small_batches(monkeypatch)
+    monkeypatch.setattr(options, "PREVIEW_SAMPLES", 100)
+    assert len(read_log(clip, ReadOptions(preview=True)).time_s) < len(whole.time_s) / 2
+    if whole.format != "insta360":  # whose length is known without reading
+        monkeypatch.setattr(table, "MAX_ROWS", len(whole.time_s) // 2)  # so that a complete read would fail
+    assert camera_facts(probe(clip), GyroConfig()) == expected
+
+
+def test_gopro_has_the_same_limit_and_preview(tmp_path, monkeypatch):
+    (tmp_path / "log.raw").write_bytes(b"".join(bursts(10, True)))
+    monkeypatch.setattr(table, "MAX_ROWS", 1500)
+    monkeypatch.setattr(options, "PREVIEW_SAMPLES", 500)
+    assert read_log(tmp_path / "log.raw", ReadOptions(preview=True)).rate_hz == pytest.approx(200)
+    with pytest.raises(LogTooLongError):
+        read_log(tmp_path / "log.raw")
+
+
+@pytest.mark.parametrize("still_rows", [0, 300])
+def test_a_preview_of_a_table_continues_only_if_it_has_no_motion(tmp_path, monkeypatch, still_rows):
+    monkeypatch.setattr(table, "CHUNK_BYTES", 500)
+    monkeypatch.setattr(options, "PREVIEW_SAMPLES", 100)
+    rows = (f"{i / 100},{max(i - still_rows, 0) / 1000},0,0\n" for i in range(600))
+    (tmp_path / "log.csv").write_text("t,gx,gy,gz\n" + "".join(rows))
+    count = len(read_log(tmp_path / "log.csv", ReadOptions(preview=True)).time_s)
+    assert count == 600 if still_rows else count < 200
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", ["sony", "dji", "insta360"])
+def test_reading_makes_no_copy_of_the_samples(tmp_path, monkeypatch, name):
+    """The log has 56 bytes per sample. The buffers of fixed size are reduced, as the log is much shorter than usual."""
+    from benchmarks.gyro.reading import WRITERS
+
+    WRITERS[name](tmp_path / "log", 30)
+    monkeypatch.setattr(clock, "CHUNK_ROWS", 2000)
+    monkeypatch.setattr(units, "SAMPLES_MAX", 2000)
+    monkeypatch.setattr(packed, "BATCH_PACKETS", 100)
+    monkeypatch.setattr(blocks, "MEMORY_BYTES_MAX", 100)
+    read_log(tmp_path / "log")  # loads the modules
+    tracemalloc.start()
+    try:
+        log = read_log(tmp_path / "log")
+        peak_bytes = tracemalloc.get_traced_memory()[1]
+    finally:
+        tracemalloc.stop()
+    assert len(log.time_s) == 120_000 and peak_bytes < 1.8 * 56 * len(log.time_s)
+
+
+def test_a_full_temporary_folder_is_not_blamed_on_the_log(monkeypatch):
+    def fail(*_):
+        raise OSError(errno.ENOSPC, "No space left on device")
+
+    monkeypatch.setattr(tempfile.SpooledTemporaryFile, "write", fail)
+    with pytest.raises(OutputError, match="TMPDIR"):
+        blocks.ArraySpool().append(np.zeros(3))
+
+
+def test_batched_protobuf_agrees_with_the_plain_decoder_on_damaged_messages():
+    rng = np.random.default_rng(0)
+    intact = writers.proto(_1=2**40 + 5, _2=1.5, _3=[b"abc", b"", b"defg"], _20=np.float64(2), _4=7)
+    messages = [intact[:length] for length in range(len(intact) + 1)]
+    messages += [intact[:at] + rng.bytes(1) + intact[at + 1 :] for at in rng.integers(0, len(intact), 400)]
+    messages += [b"\x1a" + b"\xff" * 9 + b"\x01", b"\xff" * 30]
+    data = packed.PackedBytes(messages)
+    batch = MessageBatch(data, data.start, data.stop)
+    integers, (owner, spans) = batch.integer(1), batch.repeated(3)
+    for index, message in enumerate(messages):
+        try:
+            expected, is_damaged = Message.parse(message), False
+        except LogError:
+            expected, is_damaged = Message({}, {}), True
+        assert (batch.is_damaged[index], integers[index]) == (is_damaged, expected.integer(1))
+        assert [data.data[start:stop] for start, stop in spans.T[owner == index]] == expected.parts.get(3, [])
+
+
+def test_rates_and_gravity_do_not_depend_on_the_sign_or_length_of_quaternions():
+    time_s, true_rad_s = np.arange(500) / 1000, np.array([9.0, -20.0, 4.0])
+    R_world_body = Rotation.from_rotvec([1, 2, 0.5]) * Rotation.from_rotvec(time_s[:, None] * true_rad_s)
+    quaternions = R_world_body.as_quat(scalar_first=True) * np.random.default_rng(0).choice([-1.03, 0.97], (500, 1))
+    rate_rad_s, down = np.empty((500, 3)), np.array([0.0, 0.6, 0.8])
+    write_rates(Series(time_s, quaternions).stream(), np.empty(500), rate_rad_s)
+    np.testing.assert_allclose(rate_rad_s - true_rad_s, 0, atol=1e-9)
+    np.testing.assert_allclose(rotate_into_body(quaternions, down), R_world_body.inv().apply(down), atol=1e-12)
