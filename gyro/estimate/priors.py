@@ -73,4 +73,6 @@ def priors_with_lens(log: GyroLog, size: tuple[int, int], focal_px: float | None
     if readout_s is None:
         return settings
     is_global = lens is not None and lens.readout_s == readout_s == 0
+    if log.format == "gpmf" and readout_s == 0 and log.camera_stabilization is False and not is_global:
+        return settings  # the in-camera correction is an assumption, so keep the wide default prior around 0
     return replace(settings, readout_s=readout_s, readout_std_s=0.0 if is_global else STATED_READOUT_STD_S)

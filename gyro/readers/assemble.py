@@ -58,15 +58,19 @@ def add_from_file(log: GyroLog, path: Path, add: Callable[[GyroLog, Path], GyroL
         return replace(log, notes=(*log.notes, f"not used: {error}"))
 
 
-def build_log(path: Path, name: str, table: Table, columns: Columns, options: ReadOptions) -> GyroLog:
+def build_log(
+    path: Path, name: str, table: Table, columns: Columns, options: ReadOptions, *, is_embedded: bool = False
+) -> GyroLog:
     """Build a log from a table of t, gx, gy, gz[, ax, ay, az]; units come from `options`, else `columns`, else the
     values. The table's values are converted in place and become the log's: an hour at 1 kHz has 200 MB of them.
+    `is_embedded` marks a camera's own format, which fixes the unit of time.
 
     Raises LogError where fewer than half of the rows are in order, fewer than two are left, or the clock cannot be that
     of a gyroscope, and NoMotionError where the rates cannot be those of a camera.
     """
     clock_std = clock.common_error(table.values[:, 0])
     all_s, origin_s, rows, time_unit, clock_note = _timeline(path, table, columns, options)
+    clock.check_clock(all_s[rows], path.name, is_unit_known=is_embedded and options.time_unit is None)
     notes = [columns.note, time_unit.note]
     if not isinstance(rows, slice):
         all_s = all_s.copy()  # it is the table's first column, and the damage report needs the dropped times
@@ -126,7 +130,6 @@ def _timeline(
     all_s, origin_s = _seconds(counts, unit.scale, out=stamps)
     rows = _usable_rows(all_s, rows)
     _check_enough(path, len(counts) if isinstance(rows, slice) else len(rows), len(counts))
-    clock.check_clock(all_s[rows], path.name)
     return all_s, origin_s, rows, unit, note if recovered is None else arrival.NOTE
 
 

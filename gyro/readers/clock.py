@@ -137,13 +137,17 @@ def plausible_rows(time_s: Float) -> slice:
     return slice(int(ends[longest]), int(ends[longest + 1]))
 
 
-def check_clock(time_s: Float, name: str) -> None:
-    """Raise LogError where times (n,) cannot be those of a gyroscope: too slow, too fast, or too sparse."""
+def check_clock(time_s: Float, name: str, *, is_unit_known: bool = False) -> None:
+    """Raise LogError where times (n,) cannot be those of a gyroscope: too slow, too fast, or too sparse.
+
+    `is_unit_known` says that the format fixes the unit of time, so that the user cannot correct it.
+    """
     rate_hz = 1 / max(_median_step(time_s), 1e-300)
     if not RATE_MIN_HZ <= rate_hz <= RATE_MAX_HZ:
+        advice = "the log cannot be used" if is_unit_known else "set the unit of the timestamps with --time-unit"
         raise LogError(
-            f"{name}: the sample rate would be {rate_hz:.3g} samples per second, outside {RATE_MIN_HZ:g} to "
-            f"{RATE_MAX_HZ:g}; set the unit of the timestamps with --time-unit"
+            f"{name}: the sample rate would be {rate_hz:.7g} samples per second, outside {RATE_MIN_HZ:g} to "
+            f"{RATE_MAX_HZ:g}; {advice}"
         )
     if not _is_plausible_span(time_s):
         span_s = float(time_s[-1] - time_s[0])

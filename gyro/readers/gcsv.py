@@ -78,5 +78,7 @@ def _readout(path: Path, keys: dict[str, str]) -> float | None:
     direction = keys.get("frame_readout_direction", "0")
     if "frame_readout_time" not in keys or direction not in _DOWN + _UP:
         return None
+    if number(keys["frame_readout_time"].replace(",", ".")) == 0:  # valid here, unlike for a scale
+        return 0.0
     milliseconds = _number(path, keys, "frame_readout_time", 0.0)
     return milliseconds / 1000 * (1 if direction in _DOWN else -1)

@@ -15,6 +15,7 @@ from gyro.log import Damage, Float, GyroLog, TooFewSamplesError
 from gyro.readers import gpmf
 from gyro.readers.cameras.tracks import camera_name
 from gyro.readers.clock import MAX_DAMAGE, check_clock, gap_limit_s
+from gyro.readers.gopro_clock import CONTAINER_WINDOW, TIMESTAMP_WINDOW, sample_times
 from gyro.readers.gopro_header import Header, read_header
 from gyro.readers.gopro_image import CameraMotion, image_log
 from gyro.readers.gopro_payloads import VideoTrack, raw_payloads, video_payloads
@@ -31,6 +32,7 @@ MAX_PAYLOADS = 200_000
 EXACT_COUNT_MAX = 2.0**53  # up to which a double holds every integer
 PAYLOAD_S = 1.001  # one second of video at 29.97 fps, for files without times
 PAYLOAD_JITTER_S = 0.1  # by which the first sample of a payload may miss the payload's time
+TIME_LAPSE_INTERVAL_MIN_S = 0.4  # a time lapse has one sample per frame, and its frames are at least 0.5 s apart
 COMPLETE_FRACTION_MIN = 0.9  # of the frames, for which GRAV must have a sample
 # GoPro's labels are X left, Y backward, Z up; this maps them to camera axes (x right, y down, z forward).
 R_CAM_GOPRO = np.array([[-1.0, 0, 0], [0, 0, -1], [0, -1, 0]])
@@ -112,9 +114,14 @@ def read(path: Path, options: ReadOptions) -> GyroLog:
     time_s, gyro = time_s[valid], gyro[valid]
     if gyro.shape[1] != 3 or len(gyro) < 2:
         raise LogError(f"{path.name}: GYRO has {gyro.shape[1]} channels and {len(gyro)} samples")
-    check_clock(time_s, path.name)
+    if (interval_s := float(np.median(np.diff(time_s)))) > TIME_LAPSE_INTERVAL_MIN_S:
+        raise LogError(
+            f"{path.name}: has only one gyroscope sample every {interval_s:.2g} s, as in a time lapse, which is too "
+            "few to follow the camera's rotation"
+        )
+    check_clock(time_s, path.name, is_unit_known=True)
     header = Header() if recording.bare else read_header(path, recording.video)
-    readout_s, strange = plausible_readout(_stated_readout_s(recording, header))
+    readout_s, readout_notes = _video_readout(recording.readout_ms, header)
     readout_s = header.usual_readout_s if readout_s is None else readout_s
     gaps_s, damage = _gaps(recording, time_s)
     orin, image_rad = _orin(recording), _image_rotation_rad(recording)
@@ -138,7 +145,7 @@ def read(path: Path, options: ReadOptions) -> GyroLog:
         notes=(
             f"GPMF of {recording.texts.get('device') or 'a camera'}",
             note,
-            *strange,
+            *readout_notes,
             *header.notes,
             *_stabilization_notes(image_rad),
         ),
@@ -162,16 +169,23 @@ def read(path: Path, options: ReadOptions) -> GyroLog:
 def _header_log(path: Path, header: Header) -> GyroLog:
     """Return a log without samples that has what the header states."""
     log = GyroLog(str(path), "gpmf", np.zeros(0), np.zeros((0, 3)), camera_lens=header.lens)
-    log = replace(log, notes=(*header.lens_data, *header.notes))
-    readout_s = plausible_readout(header.readout_ms and header.readout_ms / 1000)[0]
+    readout_s, readout_notes = _video_readout([], header)
+    log = replace(log, notes=(*header.lens_data, *header.notes, *readout_notes))
     return replace(log, readout_s=readout_s, camera=camera_name("GoPro", header.model) if header.model else None)
 
 
-def _stated_readout_s(recording: Recording, header: Header) -> float | None:
-    """By the track, as HERO5 to HERO7 state it, else by the header."""
-    finite_ms = [value for value in recording.readout_ms if np.isfinite(value)]
-    readout_ms = float(np.median(finite_ms)) if finite_ms else header.readout_ms
-    return None if readout_ms is None else readout_ms / 1000
+def _video_readout(track_ms: list[float], header: Header) -> tuple[float | None, tuple[str, ...]]:
+    """Return the readout time that remains in the video, in seconds, and notes.
+
+    HERO5 to HERO7 state it in the track. Later models state the sensor's in the header, and according to Gyroflow they
+    correct rolling shutter themselves even without HyperSmooth.
+    """
+    if finite_ms := [value for value in track_ms if np.isfinite(value)]:
+        return plausible_readout(float(np.median(finite_ms)) / 1000)
+    sensor_s, notes = plausible_readout(None if header.readout_ms is None else header.readout_ms / 1000)
+    if sensor_s is None:
+        return None, notes
+    return 0.0, (f"the sensor's readout time is {sensor_s * 1000:.5g} ms, which this camera is assumed to correct",)
 
 
 def camera_motion(path: Path) -> CameraMotion | None:
@@ -270,9 +284,8 @@ def _single_value(tags: dict[str, gpmf.Element], key: str) -> float | None:
 def _times(series: Series, anchor_s: float | None) -> tuple[Float, str]:
     """Return the video time of every sample, and how it was derived.
 
-    Sensors sample at a constant rate but are read in bursts, so the number of samples per payload jitters by up to
-    15 %. One robust line from sample number to time over all payloads is more accurate than times within each payload.
-    Its slope comes from the camera's stamps where there are any, its intercept too where frames have the same clock.
+    Sensors sample regularly but are read in bursts, so the number of samples per payload jitters by up to 15 %. The
+    sample rate comes from the camera's timestamps if there are any, and so does the start if the frames have them too.
     """
     first, video = np.array(series.first, float), np.array(series.video_s)
     number, stamp = series.numbers(), np.array(series.stamp_s)
@@ -281,16 +294,12 @@ def _times(series: Series, anchor_s: float | None) -> tuple[Float, str]:
             PAYLOAD_S / len(series.blocks[0])
         ), "one payload, assumed to last 1.001 s (guess)"
     if np.all(np.isfinite(stamp)) and np.all(np.diff(stamp) > 0):
-        slope, intercept = _line(first, stamp)
+        camera_s = sample_times(number, first, stamp, TIMESTAMP_WINDOW)
         if anchor_s is not None:
-            return intercept + slope * number - anchor_s, (
-                "timing from the camera's timestamps, relative to the first frame"
-            )
-        return float(
-            np.median(video - slope * first)
-        ) + slope * number, "sample rate from the camera's timestamps, start time from the container"
-    slope, intercept = _line(first, video)
-    return intercept + slope * number, "timing from the container, by a linear fit over all payloads"
+            return camera_s - anchor_s, "timing from the camera's timestamps, relative to the first frame"
+        offset_s = float(np.median(video - np.interp(first, number, camera_s)))
+        return camera_s + offset_s, "sample rate from the camera's timestamps, start time from the container"
+    return sample_times(number, first, video, CONTAINER_WINDOW), "timing from the container, by a fit to all payloads"
 
 
 def _frame_times(recording: Recording, series: Series) -> Float:
@@ -311,14 +320,6 @@ def _frame_times(recording: Recording, series: Series) -> Float:
     start_s = start_s if np.isfinite(start_s) else series.video_s[0]
     first = np.rint((start_s - video.first_frame_s) * rate_hz)
     return np.asarray(video.first_frame_s + (first + series.numbers() - series.first[0]) / rate_hz)
-
-
-def _line(x: Float, y: Float) -> tuple[float, float]:
-    """Return slope and intercept of a line through (n,) points with outliers: median slope over half the length, median
-    intercept."""
-    half = len(x) // 2
-    slope = float(np.median((y[half:] - y[: len(y) - half]) / (x[half:] - x[: len(x) - half])))
-    return slope, float(np.median(y - slope * x))
 
 
 def _gaps(recording: Recording, time_s: Float) -> tuple[Float, tuple[Damage, ...]]:

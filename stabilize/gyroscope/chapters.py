@@ -46,7 +46,7 @@ def chapter_logs(video: Path, options: ReadOptions) -> Iterator[Candidate]:
 def _with_track_clock(log: GyroLog, video: Path, samples: int) -> GyroLog:
     """Return a GPMF log with the samples of the joined video's own track, if that holds the same ones.
 
-    GPMF timestamps come from a line through all payloads, which a short chapter alone determines badly. The rest of the
+    GPMF timestamps come from a fit to many payloads, which a short chapter alone determines badly. The rest of the
     log stays that of the first chapter, because only its header states the lens and the in-camera stabilisation.
     """
     track = embedded_log(video) if log.embedded and log.format == "gpmf" else None

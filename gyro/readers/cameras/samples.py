@@ -109,7 +109,7 @@ def _build_from_streams(
         # build_log may drop rows and correct their times. This column keeps the original time of each row.
         table[:, 4] = table[:, 0]
     columns = Columns(0, (1, 2, 3), None, 1.0, 1.0, 1.0, note)
-    log = build_log(path, stated.format, table_of(table[:, :5], 4, path), columns, options)
+    log = build_log(path, stated.format, table_of(table[:, :5], 4, path), columns, options, is_embedded=True)
     if not len(accel):
         return log
     accel_columns, notes = table[: len(log.time_s), 4:], list(log.notes)

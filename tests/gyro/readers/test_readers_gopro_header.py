@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import struct
 from collections.abc import Callable
+from dataclasses import replace
 from fractions import Fraction
 from pathlib import Path
 
@@ -87,8 +88,9 @@ def test_the_log_of_a_video_states_them(tmp_path: Path, recording: Callable[[str
     remux(recording("karma.mp4"), path, bursts(12, False))
     assert read_log(path).readout_s is None
     log = read_log(with_header(path, settings_of() + lens_of()))
-    assert log.readout_s == pytest.approx(READOUT_MS / 1000)
-    settings = prior_settings(log, (1920, 1080))
+    assert log.readout_s == 0 and any(f"{READOUT_MS} ms" in note for note in log.notes)  # corrected in the camera
+    settings = prior_settings(replace(log, camera_stabilization=False), (1920, 1080))
+    assert settings.readout_s == 0 and settings.readout_std_s > READOUT_MS / 1000  # but the video may show otherwise
     assert settings.lens is not None and settings.lens.width == 1920
     assert settings.lens.K[0, 0] == pytest.approx(1920 / WIDTH * 2542, rel=1e-2)
 
