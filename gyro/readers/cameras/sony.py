@@ -173,14 +173,16 @@ def _content(
     )
     scale = frames[:, 2] / frames[:, 5]
     zooms = bool(np.ptp(scale) > ZOOM_TOLERANCE * np.median(scale))
-    log = empty_log(path, "rtmd", camera, first.number(_READOUT) * 1e-6)
+    lens_problem = "the lens zooms" if zooms else sony_lens.focal_conflict(first)
+    sensor_readout_s = first.number(_READOUT) * 1e-6
+    log = empty_log(path, "rtmd", camera, sensor_readout_s * sony_lens.recorded_height_fraction(first))
     notes = [f"timecode {track.timecode}"] if track.timecode else []
-    notes += ["the lens data in the file was not used: the lens zooms"] * zooms
+    notes += [f"the lens data in the file was not used: {lens_problem}"] if lens_problem else []
     log = replace(
         with_frame_times(log, track.shown(frames[:, 0], frames[:, 0] * pace + frames[:, 1])),
         axes=axes,
         R_cam_gyro=R_cam_gyro,
-        camera_lens=None if zooms or not track.size else sony_lens.stated_lens(first, track.size),
+        camera_lens=None if lens_problem or not track.size else sony_lens.stated_lens(first, track.size),
         camera_stabilization=is_stabilized,
         camera_stabilization_name="Active SteadyShot",
         video_frames=track.frames,

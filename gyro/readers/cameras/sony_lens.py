@@ -9,6 +9,8 @@ from gyro.log import Float
 from gyro.readers.cameras.lenses import fitted_lens
 from gyro.readers.cameras.sony_tags import TagBatch, Tags
 
+FOCAL_RATIO_MAX = 1.5  # between the two stated focal lengths; focusing changes them much less
+_NOMINAL_FOCAL, _SENSOR_SIZE = 0x8005, 0xE405
 _PIXEL_PITCH_UNIT, _PIXEL_PITCH, _AREA_UNIT, _AREA_ORIGIN, _AREA_SIZE = range(0xE406, 0xE40B)
 _LENS_POSITION, _DISTORTION, _MESH = 0xE410, 0xE421, 0xE42F
 _NODES = 9  # along each side of the mesh
@@ -25,6 +27,13 @@ def capture_area(tags: Tags | TagBatch) -> Float:
     return np.asarray(np.array([origin + size / 2, size]) * _pitch_nm(tags) / units_per_pixel)
 
 
+def recorded_height_fraction(tags: Tags) -> float:
+    """Return the fraction of the sensor's rows that are recorded; 1 if that is not stated or is implausible."""
+    recorded_rows = tags.vector(_AREA_SIZE, "I", 2)[1] / tags.number(_AREA_UNIT, default=1)
+    sensor_rows = int.from_bytes(tags.values.get(_SENSOR_SIZE, b"")[2:4])
+    return float(recorded_rows / sensor_rows) if 0 < recorded_rows <= sensor_rows else 1.0
+
+
 def _pitch_nm(tags: Tags | TagBatch) -> Float:
     units_per_metre = np.expand_dims(tags.number(_PIXEL_PITCH_UNIT, default=1e9), -1)
     return np.asarray(tags.vector(_PIXEL_PITCH, "H", 2) * 1e9 / units_per_metre)
@@ -35,6 +44,17 @@ def focal_nm(tags: Tags | TagBatch) -> Float:
     from_table = tags.number(_DISTORTION, "I")
     from_position = np.nan_to_num(tags.vector(_LENS_POSITION, "i", 3)[..., 2])
     return np.where(from_table > 0, from_table, from_position)
+
+
+def focal_conflict(tags: Tags) -> str | None:
+    """Say how the focal length of the lens data contradicts the lens's nominal one; None if it does not."""
+    # RDD 18 stores metres as a signed 4-bit decimal exponent and a 12-bit mantissa.
+    code = int.from_bytes(tags.values.get(_NOMINAL_FOCAL, b"")[:2], signed=True)
+    exponent, mantissa = code >> 12, code & 0xFFF
+    nominal_mm, table_mm = 1000 * mantissa * 10.0**exponent, float(focal_nm(tags)) / 1e6
+    if min(nominal_mm, table_mm) <= 0 or 1 / FOCAL_RATIO_MAX <= table_mm / nominal_mm <= FOCAL_RATIO_MAX:
+        return None
+    return f"it is for a focal length of {table_mm:.3g} mm, but the lens reports {nominal_mm:.3g} mm"
 
 
 def stated_lens(tags: Tags, size: tuple[int, int]) -> Lens | None:

@@ -207,9 +207,9 @@ def sony_sets(capture: Capture, *, ibis=0.7, roll_deg=0.0, active=False, rx100=F
         shift_nm = shift_sign * capture.shift_px(shift_s) * nm_per_px
         roll = np.column_stack([shift_us, zero, zero, 1000 * roll_deg * np.sin(6 * np.pi * shift_s)])
         imager = {
-            0xE405: struct.pack(">HH", 4240, 2392),
+            0xE405: struct.pack(">HH", *SONY_AREA),
             0xE407: struct.pack(">HH", SONY_PITCH_NM, SONY_PITCH_NM),
-            0xE409: struct.pack(">II", 20 * active * (index % 3), 4),
+            0xE409: struct.pack(">II", 20 * active * (index % 3), 0),
             0xE40A: struct.pack(">II", *SONY_AREA),
             0xE40C: struct.pack(">i", round(SONY_FRAME_S * 1e6) + 1000 - readout_us // 2),
             0xE40D: struct.pack(">i", 2000),

@@ -71,19 +71,27 @@ def real(name):
         ("camm_vr180_mesh.mp4", {"samples": 149, "rate_hz": 29.97}),
         ("dji_action5pro.djmd", {"samples": 82, "rate_hz": 23.976, "accel": "yes", "eis": "on (RockSteady)"}),
         ("dji_action6_one_sample.djmd", {"samples": 1, "camera": "DJI OsmoAction6"}),
-        ("gopro_hero10_boost.LRV", {"samples": 373, "readout": "13.312 ms", "camera": "GoPro HERO10 Black"}),
-        ("gopro_hero13_header.gpmf", {"samples": 0, "readout": "15.564 ms", "camera": "GoPro HERO13 Black"}),
+        ("gopro_hero10_boost.LRV", {"samples": 373, "readout": "0 ms", "camera": "GoPro HERO10 Black"}),
+        ("gopro_hero13_header.gpmf", {"samples": 0, "readout": "0 ms", "camera": "GoPro HERO13 Black"}),
         ("profiles/hero6_wide_no_eis_16by9.json", {"format": "lens profile"}),
         ("insta360_go2_trailer.bin", {"samples": 606, "readout": "23.517 ms", "camera": "Insta360 GO 2"}),
         ("insta360_oner.insv", {"samples": 1178, "readout": "22.278 ms", "eis": "off (FlowState)"}),
         ("insta360_oners_trailer.insv", {"samples": 48432, "rate_hz": 1000, "readout": "33.323 ms"}),
-        ("sony_fx3_one_sample.mp4", {"samples": 83, "rate_hz": 2000, "readout": "8.863 ms", "ois": "8 lens positions"}),
+        (
+            "sony_fx3_one_sample.mp4",
+            {"samples": 83, "rate_hz": 2000, "readout": "8.8334 ms", "ois": "8 lens positions"},
+        ),
     ],
 )
 def test_gyro_info_reads_real_files(name, expected, capsys):
     cli.info(real(name), as_json=True)
     facts = json.loads(capsys.readouterr().out)
     assert {key: facts[key] for key in expected} == expected
+
+
+@pytest.mark.parametrize("name, sensor_ms", [("gopro_hero10_boost.LRV", 13.312), ("gopro_hero13_header.gpmf", 15.564)])
+def test_a_note_has_the_readout_time_that_a_gopro_corrects_itself(name, sensor_ms):
+    assert any(f"{sensor_ms} ms" in note for note in stated_by_camera(real(name)).notes)
 
 
 @pytest.mark.parametrize("name", ["sony_fx3_one_sample.mp4", "insta360_oners_trailer.insv"])
@@ -166,6 +174,63 @@ def test_sonys_sensor_and_lens_shifts_add_up(tmp_path, video, ibis):
 def test_electronic_stabilisation_is_recognised(tmp_path, video, write, name):
     log = read_log(write(video, tmp_path / "clip.mp4", CAPTURE))
     assert (log.camera_stabilization, log.camera_stabilization_name) == (True, name)
+
+
+def sony_with_tags(video, path, tags):
+    """Read three generated frames, with further tags that override the writer's."""
+    extra = b"".join(struct.pack(">HH", tag, len(value)) + value for tag, value in tags.items())
+    frames = zip(CAPTURE.frame_s[:3], writers.sony_sets(CAPTURE), strict=False)
+    return read_log(writers.mux(video, path, b"rtmd", [(t, b"\0\2" + sets + extra) for t, sets in frames]))
+
+
+@pytest.mark.parametrize(
+    "sensor_rows, unit, readout_s", [(3000, 1, 0.008), (3000, 16, 0.008), (0, 1, 0.012), (900, 1, 0.012)]
+)
+def test_sonys_readout_time_is_that_of_the_recorded_rows(tmp_path, video, sensor_rows, unit, readout_s):
+    tags = {
+        0xE405: struct.pack(">HH", 5000, sensor_rows),
+        0xE408: struct.pack(">i", unit),
+        0xE40A: struct.pack(">II", 3556 * unit, 2000 * unit),
+    }
+    assert sony_with_tags(video, tmp_path / "clip.mp4", tags).readout_s == pytest.approx(readout_s)
+
+
+@pytest.mark.parametrize("lens_mm, is_used", [(28, True), (35, True), (0, True), (57, False), (15, False)])
+def test_a_sony_distortion_table_for_another_focal_length_is_not_used(tmp_path, video, lens_mm, is_used):
+    """The table is for 28.9 mm."""
+    log = sony_with_tags(video, tmp_path / "clip.mp4", {0x8005: struct.pack(">H", 0xC000 + 10 * lens_mm)})
+    assert (log.camera_lens is not None) == is_used
+    assert any(f"{lens_mm} mm" in note for note in log.notes) != is_used
+
+
+@pytest.mark.parametrize("zeroed", [[0], [20], [20, 21, 22], [20, 22], [39]])
+@pytest.mark.parametrize("kind", [0, 2], ids=["orientations", "rates"])
+def test_zeroed_camm_records_are_damage(tmp_path, video, kind, zeroed):
+    records = [bytes(16) if i in zeroed else struct.pack("<HH3f", 0, kind, 0.1 + i / 100, 0, 0) for i in range(40)]
+    log = read_log(writers.mux(video, tmp_path / "clip.mp4", b"camm", [(i / 30, r) for i, r in enumerate(records)]))
+    assert np.abs(log.gyro_rad_s).max() < 0.5 and len(log.time_s) == 40 - len(zeroed)
+    assert {round(one.time_s * 30) for one in log.damage} >= set(zeroed)
+
+
+@pytest.mark.parametrize("steps", [range(40), range(-20, 20), [0] * 10 + list(range(30))])
+def test_a_camm_orientation_may_really_be_zero(tmp_path, video, steps):
+    packets = [(i / 30, struct.pack("<HH3f", 0, 0, step / 100, 0, 0)) for i, step in enumerate(steps)]
+    log = read_log(writers.mux(video, tmp_path / "clip.mp4", b"camm", packets))
+    assert len(log.time_s) == 40 and not log.damage
+
+
+def test_a_zeroed_record_does_not_change_the_peak_rate_of_a_real_camm_track(tmp_path):
+    data = bytearray(real("camm_vr180_mesh.mp4").read_bytes())
+    data[2832505 : 2832505 + 16] = bytes(16)
+    (tmp_path / "clip.mp4").write_bytes(data)
+    log = read_log(tmp_path / "clip.mp4")
+    assert log.damage and np.abs(log.gyro_rad_s).max() < 0.25
+
+
+def test_a_slow_camera_track_is_refused_without_advice_on_units(tmp_path, video):
+    packets = [(i, struct.pack("<HH3f", 0, 2, i / 100, 0, 0)) for i in range(5)]
+    (candidate,) = find_logs(writers.mux(video, tmp_path / "clip.mp4", b"camm", packets))
+    assert candidate.log is None and "--time-unit" not in candidate.problem
 
 
 def test_sony_slow_motion_keeps_real_time(tmp_path, video):
