@@ -12,6 +12,9 @@ _MOMENT = re.compile(
     r"\s*(?:Z|(?P<zone>[+-]\d\d):?(?P<zone_minute>\d\d)?|(?P<half>[AaPp])\.?[Mm]\.?)?"
 )
 _WITH_UNIT = re.compile(r"([-+]?[\d.,]+(?:[eE][-+]?\d+)?)\s*([^\d\s.,:;+-][^\d,;:]*\d?)")
+# Spreadsheets can format a negative number as (0.8) or 0.8-.
+_MAGNITUDE = r"\s*((?:\d+(?:\.\d*)?|\.\d+)(?:[eE][-+]?\d+)?)\s*"
+_ACCOUNTING_NEGATIVE = re.compile(rf"\({_MAGNITUDE}\)|{_MAGNITUDE}-")
 _EPOCH_DAY = date(1970, 1, 1).toordinal()
 DAY_S = 86400.0
 
@@ -38,7 +41,8 @@ def number(cell: str) -> float | None:
     try:
         return float(cell)
     except ValueError:
-        return None
+        negative = _ACCOUNTING_NEGATIVE.fullmatch(cell)
+        return -float(negative[1] or negative[2]) if negative else None
 
 
 def moment(cell: str) -> float | None:

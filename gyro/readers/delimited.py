@@ -13,7 +13,7 @@ from gyro.errors import LogError, NoMotionError
 from gyro.log import Float, GyroLog
 from gyro.readers.assemble import add_from_file, file_beside, read_columns
 from gyro.readers.columns import Columns, columns_by_name, columns_by_value, requested_columns
-from gyro.readers.layout import Head, inspect_head, read_head
+from gyro.readers.layout import Head, TooManyColumnsError, inspect_head, read_head
 from gyro.readers.options import ReadOptions
 from gyro.readers.orientation import read_orientation
 from gyro.readers.programs import Program, find_program
@@ -28,6 +28,8 @@ def sniff(head: bytes, path: Path, name: str = "delimited") -> bool:
         return False
     try:
         found = inspect_head(head.decode("utf-8", "replace"), path.name, len(head) < HEAD_BYTES)
+    except TooManyColumnsError:
+        return name == "delimited"  # so that `read` reports the limit
     except LogError:
         return False
     program = find_program(found, path)

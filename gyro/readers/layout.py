@@ -27,6 +27,10 @@ NUMBERS_MIN = 4  # of a row: time and three rates
 SENSORS_MAX = 3  # gyroscopes that one file numbers (gyro1, gyro2); more numbers than this count the rows
 
 
+class TooManyColumnsError(LogError):
+    """A text table has more than MAX_COLUMNS columns."""
+
+
 @dataclass(frozen=True, slots=True)
 class Head:
     """The start of a text file."""
@@ -67,7 +71,10 @@ def inspect_head(text: str, name: str, whole: bool = True) -> Head:
     cells = [split_cells(row[:MAX_LINE_BYTES], form.delimiter) for row in rows if row.strip() and form.reads(row)]
     width = max(map(len, cells))
     if width > MAX_COLUMNS:
-        raise LogError(f"too many columns for a gyroscope log ({width} columns)")
+        raise TooManyColumnsError(
+            f"{name}: too many columns: it has {width}, and the limit is {MAX_COLUMNS}; export only the time, "
+            "gyroscope and accelerometer columns"
+        )
     units = _cell_units(cells, form)
     form = replace(form, clocks=_clocks(cells), units=tuple(sorted(set(units.values()))))
     header, above = _header(lines[:first], form, cells[0])

@@ -79,3 +79,19 @@ def test_dropped_rows_are_counted_and_said(tmp_path: Path) -> None:
     (tmp_path / "log.csv").write_text("\n".join([header, *rows[:20], *["a,b,c,d"] * 21]))
     with pytest.raises(LogError, match="more bad lines than good"):
         read_log(tmp_path / "log.csv")
+
+
+@pytest.mark.parametrize("negative", ["({})", "{}-", '"({})"'])
+@pytest.mark.parametrize("delimiter, point", [(",", "."), (";", ",")])
+def test_negative_numbers_in_accounting_formats(tmp_path, negative, delimiter, point):
+    rates = np.round(np.sin(np.arange(40)[:, None] / 9 + [0, 2, 4]), 3)
+    rows = [["t", "gx", "gy", "gz"]]
+    rows += [[str(i / 100), *(negative.format(-x) if x < 0 else str(x) for x in row)] for i, row in enumerate(rates)]
+    (tmp_path / "log.csv").write_text("\n".join(map(delimiter.join, rows)).replace(".", point))
+    np.testing.assert_array_equal(read_log(tmp_path / "log.csv").gyro_rad_s, rates)
+
+
+def test_a_table_that_is_too_wide_names_its_width_and_the_limit(tmp_path):
+    (tmp_path / "log.csv").write_text("".join(f"{i}{',1' * 1024}\n" for i in range(3)))
+    with pytest.raises(LogError, match=r"1025.*1024"):
+        read_log(tmp_path / "log.csv")
