@@ -12,7 +12,17 @@ from typing import Any
 
 from gyro.errors import GyroError, InputError, LensError, file_errors
 from gyro.lens.model import Lens
-from gyro.lens.modes import Profile, VideoMode, has_shape, lens_mode, nearest, plain, profile_modes, stabilization_mode
+from gyro.lens.modes import (
+    CAMERA_ALIASES,
+    Profile,
+    VideoMode,
+    has_shape,
+    lens_mode,
+    nearest,
+    plain,
+    profile_modes,
+    stabilization_mode,
+)
 from gyro.lens.profiles import MALFORMED, MAX_BYTES, load_lens
 from gyro.log import GyroLog
 from localfiles import read_text
@@ -61,7 +71,9 @@ def video_mode(size: tuple[int, int], rate_hz: float | None, log: GyroLog | None
     if log is None:
         return VideoMode(*size, rate_hz)
     stabilization = log.stabilization_mode or ("NO-EIS" if log.camera_stabilization is False else None)
-    return VideoMode(*size, rate_hz, log.camera, log.lens_mode, stabilization, log.lens)
+    return VideoMode(
+        *size, rate_hz, log.camera, log.lens_mode, stabilization, log.lens, has_stated_lens=log.camera_lens is not None
+    )
 
 
 def choose_lens(given: Path | str | None, video: VideoMode) -> LensChoice:
@@ -96,6 +108,14 @@ def _select(folder: Path, video: VideoMode) -> Path:
     found = [(file, mode) for file in files for mode in _fitting_modes(file, video)]
     if not found:
         raise LensError(f"none is for {video}{_unreadable(files)}")
+    official = [(file, mode) for file, mode in found if mode.get("official")]
+    if video.has_stated_lens and not official:
+        raise LensError(
+            f"the lens that the video states is preferred to unofficial profiles such as {found[0][0].name}; to use "
+            "one, give its file with --lens"
+        )
+    if video.has_stated_lens or plain(video.camera) in CAMERA_ALIASES:
+        found = official or found
     kinds = sorted({(lens_mode(mode, video.camera) or "", stabilization_mode(mode)) for _, mode in found})
     lenses = sorted({lens for lens, _ in kinds})
     if len(lenses if video.stabilization else kinds) > 1:
@@ -142,10 +162,17 @@ def _fitting_modes(file: Path, video: VideoMode) -> list[Profile]:
     """Return the modes of a file that agree with all that is known of a video; none if it is not a profile."""
     profile = _read_profile(file)
     with suppress(*MALFORMED):
-        if profile and lens_mode(profile, video.camera) is not None:
+        if profile and lens_mode(profile, video.camera) is not None and not _needs_lens_mod(file, profile, video):
             modes = [mode for mode in profile_modes(profile) if _fits(mode, video)]
             return [nearest([mode], video) for mode in modes]  # which raises here if a size or a rate is no number
     return []
+
+
+def _needs_lens_mod(file: Path, profile: Profile, video: VideoMode) -> bool:
+    """Whether a profile is named for GoPro's Max Lens Mod, although the video states a mode of the standard lens."""
+    names = (file.stem, profile.get("lens_model"), profile.get("camera_setting"), profile.get("note"))
+    is_standard_lens = video.lens is not None and "max" not in plain(video.lens)
+    return is_standard_lens and any("maxlens" in plain(name) for name in names)
 
 
 def _fits(mode: Profile, video: VideoMode) -> bool:

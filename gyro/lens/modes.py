@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any
 
 import numpy as np
@@ -18,6 +18,8 @@ ASPECT_TOLERANCE = 0.015  # relative; proxies round their size, as 848x480 does 
 _IDENTIFIER = re.compile(r"(.*)-\d+x\d+@\d+(.*)")
 # By which these digital lenses widen the calibrated frame
 _DIGITAL_STRETCH = {"gopro_superview": 4 / 3, "gopro6_superview": 4 / 3, "gopro_hyperview": 14 / 9}
+# Cameras for which Gyroflow uses the official profiles of another model, by their `plain` names
+CAMERA_ALIASES = dict.fromkeys(("goprohero11blackmini", "goprohero12black", "goprohero13black"), "goprohero11black")
 
 
 @dataclass(frozen=True, slots=True)
@@ -38,6 +40,8 @@ class VideoMode:
     """Mode of the camera's stabilisation as Gyroflow names it, such as "HS Boost" or "NO-EIS"."""
     profile: str | None = None
     """Name of the profile that the gyroscope log refers to."""
+    has_stated_lens: bool = field(default=False, kw_only=True)
+    """Whether the video states its own lens model, which is preferred to the unofficial profiles of a folder."""
 
     def __str__(self) -> str:
         rate = f"{self.rate_hz:.4g} fps" if self.rate_hz else None
@@ -118,6 +122,11 @@ def _size(mode: Profile) -> tuple[float, float]:
 
 def lens_mode(mode: Profile, camera: str | None) -> str | None:
     """Return the `plain` lens or lens mode of a profile for this camera; None if it is for another camera."""
+    lens, alias = _lens_mode_of_model(mode, camera), CAMERA_ALIASES.get(plain(camera))
+    return _lens_mode_of_model(mode, alias) if lens is None and alias and mode.get("official") else lens
+
+
+def _lens_mode_of_model(mode: Profile, camera: str | None) -> str | None:
     match = _IDENTIFIER.fullmatch(str(mode.get("identifier") or ""))
     words = match[1].split("-") if match else []
     for count in range(1, len(words) + 1):

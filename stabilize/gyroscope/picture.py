@@ -90,13 +90,16 @@ def lens_of_settings(
 ) -> tuple[UnitFrameLens | None, tuple[Note, ...]]:
     """The lens of the settings, at the frame's size in square pixels, or None; and a note if a folder was searched.
 
-    The metadata of `video` helps to select the profile. Raises GyroError if that cannot be read.
+    The metadata of `video` helps to select the profile, and gives the lens if a folder has no suitable one.
+    Raises GyroError if the profile cannot be read.
     """
     geometry, choice = motion.geometry, LensChoice()
     size = _square_size(geometry)
     if config.lens is not None:
         log = None if video is None else stated_in(video)
         choice = choose_lens(config.lens, video_mode(size, 1 / motion.timeline.interval_s, log))
+        if choice.lens is None and log is not None:
+            choice = LensChoice(log.camera_lens, choice.note)
     notes = () if choice.note is None else (gyro_notes.lens_selected(choice.note),)
     if choice.lens is None:
         return None if config.focal_px is None else pinhole(geometry, config.focal_px / geometry.half_long_px), notes

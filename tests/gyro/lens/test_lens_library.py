@@ -103,6 +103,35 @@ def test_a_note_names_the_profile_or_says_why_there_is_none(changes, said):
     assert said in choice.note and (choice.lens is not None) == said.endswith("selected")
 
 
+def write_wide_profile(path: Path, model: str, **changes) -> None:
+    """Write the HERO10's official wide profile as that of another model."""
+    text = (PROFILES / "hero10_wide_16by9.json").read_text().replace("HERO10", model).replace("hero10", model.lower())
+    path.write_text(json.dumps(json.loads(text) | changes))
+
+
+@pytest.mark.parametrize("model", ["HERO11 Black Mini", "HERO12 Black", "HERO13 Black"])
+def test_later_gopros_use_only_the_official_hero11_profiles(tmp_path, model):
+    video = replace(WIDE, camera=f"GoPro {model}")
+    write_wide_profile(tmp_path / "a.json", "HERO11", official=False)
+    write_wide_profile(tmp_path / "b.json", "HERO12", official=False, note="Max Lens Mod 2.0")
+    assert choose_lens(tmp_path, video).lens is None
+    write_wide_profile(tmp_path / "c.json", "HERO12", official=False)
+    write_wide_profile(tmp_path / "official.json", "HERO11", compatible_settings=[])
+    choice = choose_lens(tmp_path, video)
+    assert choice.lens is not None and "official.json" in choice.note
+    assert choose_lens(tmp_path, WIDE).lens is None
+
+
+def test_the_stated_lens_is_preferred_to_an_unofficial_profile_unless_that_is_named(tmp_path, monkeypatch):
+    file = edited(tmp_path, "hero10_narrow_hs_boost_16by9.json", official=False, crop=0.5)
+    log = read_log(HERO10)
+    monkeypatch.setenv("STABILIZE_LENSES", str(tmp_path))
+    for given in (None, tmp_path, file):
+        focal_px = prior_settings(log, (768, 432), lens=given).lens.K[0, 0]
+        assert (focal_px == pytest.approx(log.camera_lens.K[0, 0])) == (given != file)
+    assert prior_settings(replace(log, camera_lens=None), (768, 432)).lens is not None
+
+
 def test_other_files_in_the_folder_are_passed_over(tmp_path):
     for number, changes in enumerate([{"fps": "x"}, {"calib_dimension": None}, {"compatible_settings": 3}]):
         edited(tmp_path, "hero10_wide_16by9.json", **changes).rename(tmp_path / f"{number}.json")
