@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from fractions import Fraction
 from math import floor
 
@@ -11,6 +11,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from stabilize.core.checks import require
+from stabilize.core.source import SourceVideo
 from stabilize.notes.note import describe_ranges
 
 ROUNDING_TICKS = 1e-3  # by which a time in seconds may differ from the pts that it was computed from
@@ -29,6 +30,8 @@ class Timeline:
     """(n,) strictly increasing, in units of `time_base`."""
     time_base: Fraction
     """Seconds per tick."""
+    source: SourceVideo | None = field(default=None, kw_only=True, compare=False, repr=False)
+    """Identifies the analysed video for `render`; None if it is unknown. Its content is internal."""
 
     def __post_init__(self) -> None:
         require(self.pts.ndim == 1 and self.pts.dtype == np.int64, "pts must be a 1-D int64 array")

@@ -32,6 +32,7 @@ from stabilize.pipeline.request import Request
 from stabilize.pipeline.sinks import check_files_of
 from stabilize.pipeline.solving import checked_path, refined_path, solve_with
 from stabilize.pipeline.source import Source, select_video
+from stabilize.pipeline.source_check import check_source_video, limit_to_path, with_source_video
 from stabilize.reporting.report import Report
 from stabilize.reporting.solution import Solution, timed
 from stabilize.runtime.progress import StageProgress
@@ -72,7 +73,9 @@ def analyse(
         ```
     """
     config = with_options(config, **options)
-    return measure(select_video(source, config), config, progress)[0]
+    info = select_video(source, config)
+    motion, _ = measure(info, config, progress)
+    return with_source_video(motion, info)
 
 
 analyze = analyse
@@ -186,28 +189,33 @@ def render(
     progress: StageProgress | None = None,
     *,
     mask: PathLike | None = None,
+    check_source: bool = True,
     **options: Unpack[RenderOptions],
 ) -> tuple[str, ...]:
     """Warp a video along a stabilised path and encode the result.
 
-    Audio, other tracks and metadata are copied as far as the output container supports them.
+    Audio, other tracks and metadata are copied as far as the output container supports them. If only a part of the
+    video was analysed, that part is rendered.
 
     Args:
         source: Path of the video, or the `MediaInfo` that `stabilize.video.probe.probe` returned for it.
         path: The result of `solve` for that video.
         target: Output video file, or an image sequence such as "frames/%04d.png".
-        config: Settings; None for the defaults. The sections `render` and `encode` control the output; `decode` and
-            `part` should be those of the analysis.
+        config: Settings; None for the defaults. The sections `render` and `encode` control the output; `decode` should
+            be that of the analysis, and `part` may select a range within the analysed one.
         progress: Called as `progress(stage, done, total)`, with counts of frames.
         mask: Path of a second video that shows the origin of each output pixel: white for the frame itself, grey (128)
             for neighbouring frames, and black for synthesised pixels.
+        check_source: Whether to compare the video with the analysed one. Other footage is refused, and a file that may
+            be a re-encoded or graded copy gives a warning. Pass False to apply the path to a matte or a depth map.
         **options: Options of `render --path`, such as `overwrite=True`. They override `config`; see `with_options`.
 
     Returns:
         Warnings for the user. Those that start with "note: " need no action.
 
     Raises:
-        UsageError: An output is also an input, or the settings cannot be combined.
+        UsageError: An output is also an input, the settings cannot be combined, or `start` or `end` is outside the
+            analysed range.
         InputError: The video cannot be read.
         OutputError: The target cannot be written, or it exists and `overwrite` is not set.
         MotionError: The path belongs to another video.
@@ -220,7 +228,9 @@ def render(
     """
     plan = plan_run(source, with_options(config, **options), Request(target, "render", mask=mask), path)
     check_files_of(plan)
-    return merge_notes(Clip(plan, progress).render(path)[1])
+    source_notes = check_source_video(plan.source, path) if check_source else ()
+    _, render_notes = Clip(limit_to_path(plan, path), progress).render(path)
+    return merge_notes((*source_notes, *render_notes))
 
 
 @takes_options(Options)

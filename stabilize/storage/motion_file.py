@@ -21,6 +21,7 @@ from stabilize.core import MATCH_PARTS, PAIR_FRACTIONS, Float16, FrameGeometry, 
 from stabilize.core.checks import require
 from stabilize.core.geometry import NO_BARS, Bars
 from stabilize.core.matches import COORDINATE_UNITS_MAX, Matches
+from stabilize.core.source import SourceVideo
 from stabilize.errors import InputError, file_errors
 from stabilize.fields.grid import node_positions, sample
 from stabilize.gyroscope.stretches import compared_stretches
@@ -211,8 +212,10 @@ def read_video_header(archive: Archive) -> tuple[Timeline, FrameGeometry, Finger
     header = archive.header
     pts = archive.array("pts", np.int64, (None,))
     require(len(pts) > 0, "it has no frames")
-    timeline = Timeline(pts, _parse_time_base(header["time_base"]))
-    return timeline, _parse_geometry(header["geometry"]), _parse_source(header["source"])
+    source = _parse_source(header["source"])
+    video = None if source is None else SourceVideo(source.sha256, int(pts[0]))
+    timeline = Timeline(pts, _parse_time_base(header["time_base"]), source=video)
+    return timeline, _parse_geometry(header["geometry"]), source
 
 
 def _array_specs(frames: int, mesh: tuple[int, int]) -> dict[str, tuple[type, Shape]]:

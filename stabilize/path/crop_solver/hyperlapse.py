@@ -66,7 +66,7 @@ def solve_hyperlapse(
     chosen = [frames for shot in camera.shots if len(frames := chosen_frames(camera, shot, max(stride, 1)))]
     fixed = replace(config, auto_smoothness=False)
     path = solve_path(_of_frames(camera, chosen, timeline.interval_s * stride / times), fixed, progress)
-    shown = Timeline(timeline.pts[np.concatenate(chosen)], timeline.time_base / times)
+    shown = Timeline(timeline.pts[np.concatenate(chosen)], timeline.time_base / times, source=timeline.source)
     return replace(path, camera=replace(path.camera, timeline=shown))
 
 
