@@ -6,10 +6,10 @@ import re
 from collections.abc import Mapping, Sequence
 
 from localfiles.shell import quote
+from stabilize.cli.argument_warnings import INPUT
 from stabilize.errors import UsageError
 from stabilize.options.choices import keyword_for_value, keyword_of, option_of
 
-INPUT = "-i"
 _OUTPUT = re.compile(r"-[qy]*o|--output$")  # also after other short options, as in -qo
 FFMPEG_OPTIONS = {
     "-ss": "--start",

@@ -17,6 +17,8 @@ from typing import Annotated, Any
 import typer
 from typer.core import TyperCommand, TyperGroup
 
+from localfiles.terminal import complain
+from stabilize.cli.argument_warnings import argument_warnings
 from stabilize.cli.pages import COMMANDS, OPTION_GROUPS
 
 HELP_NAMES = {"help_option_names": ["-h", "--help"]}
@@ -191,13 +193,21 @@ class Command(_PlainHelp, TyperCommand):
     """A command of `stabilize`. One that has settings also understands FFmpeg's spellings of its options."""
 
     def parse_args(self, ctx: Any, args: list[str]) -> list[str]:
+        if ctx.resilient_parsing:  # tab completion
+            return super().parse_args(ctx, args)
         options: list[Any] = [one for one in self.params if one.param_type_name == "option"]
-        takes_value = {name: not one.is_flag for one in options for name in (*one.opts, *one.secondary_opts)}
-        if "--set" in takes_value and not ctx.resilient_parsing:
-            from stabilize.cli.ffmpeg_options import translate  # not for `stabilize --help`: it loads the settings
+        by_name = {name: one for one in options for name in (*one.opts, *one.secondary_opts)}
+        typed_words = tuple(args)  # the parser consumes its list
+        if "--set" in by_name:
+            # Imported late: it loads the settings, which `stabilize --help` does not need.
+            from stabilize.cli.ffmpeg_options import FFMPEG_OPTIONS, translate
 
-            args = translate(args, takes_value)
-        return super().parse_args(ctx, args)
+            args = translate(args, {name: not one.is_flag for name, one in by_name.items()})
+            by_name = {alias: by_name[name] for alias, name in FFMPEG_OPTIONS.items() if name in by_name} | by_name
+        remaining = super().parse_args(ctx, args)
+        for warning in argument_warnings(typed_words, by_name):
+            complain(f"warning: {warning}")
+        return remaining
 
 
 class Group(_PlainHelp, TyperGroup):
