@@ -27,7 +27,7 @@ from stabilize.config import (
 )
 from stabilize.options.choices import Choices as Choices  # noqa: PLC0414
 from stabilize.options.choices import keyword_of, options, section_of
-from stabilize.settings.schema import kinds
+from stabilize.settings.schema import PLUGIN_NAME, kinds
 
 keep_old_names(__name__)
 
@@ -56,9 +56,8 @@ def _annotation(entry: Entry) -> Any:
     if literal is None:
         return _option(list[str] if extra["separator"] else str, names, text, metavar=extra["metavar"])
     values = typing.get_args(literal)
-    parser = (
-        partial(_name_or_file, values, extra) if extra["suffix"] or extra["deprecated"] or extra["aliases"] else None
-    )
+    needs_own_parser = any(extra[key] for key in ("plugins", "suffix", "deprecated", "aliases"))
+    parser = partial(_parse_choice, values, extra) if needs_own_parser else None
     metavar = extra["metavar"] or ("|".join(values) if len(values) <= MAX_INLINE_CHOICES else "NAME")
 
     def complete(incomplete: str) -> list[str]:
@@ -78,14 +77,21 @@ def _help_text(entry: Entry) -> str:
     return "\n".join(filter(None, [summary, f"{extra['details']} {unset}".strip(), *choices]))
 
 
-def _name_or_file(names: tuple[str, ...], extra: dict[str, Any], text: str) -> str:
+def _parse_choice(names: tuple[str, ...], extra: dict[str, Any], text: str) -> str:
+    """Accept a built-in name in any letter case, and a file or a plug-in if the setting allows it."""
     suffix, hidden, name = extra["suffix"], extra["deprecated"], extra["aliases"].get(text.lower(), text.lower())
     if name in names:
         return str(name)
-    if not (suffix and text.lower().endswith(suffix)):
-        shown = ", ".join(repr(name) for name in names if name not in hidden)
-        raise typer.BadParameter(f"{text!r} is not one of {shown}{f', or a FILE{suffix}' if suffix else ''}")
-    return text
+    is_file = suffix and text.lower().endswith(suffix)
+    is_plugin = extra["plugins"] and PLUGIN_NAME.fullmatch(text)
+    if is_file or is_plugin:
+        return text
+    accepted = [", ".join(repr(name) for name in names if name not in hidden)]
+    if suffix:
+        accepted.append(f"a FILE{suffix}")
+    if extra["plugins"]:
+        accepted.append("a plug-in, whose name has a dot")
+    raise typer.BadParameter(f"{text!r} is not one of {', or '.join(accepted)}")
 
 
 def _enumeration(values: Iterable[str]) -> Any:
