@@ -17,6 +17,8 @@ from stabilize.gyroscope.fields import rotation_fields
 from stabilize.gyroscope.fuse import camera_path, vertex_flow
 from stabilize.gyroscope.horizon import horizon_notes
 from stabilize.motion.objects.tracker import lost_notes
+from stabilize.notes.gyro import lens_not_used
+from stabilize.notes.note import Note
 from stabilize.notes.path import subject_ignored
 from stabilize.path.crop_solver.hyperlapse import scale_wobble_window
 from stabilize.path.diagnose import diagnose
@@ -61,7 +63,7 @@ def solve_with(
 ) -> Solution:
     """Solve the path and collect the evidence for a report. `rotation` is from `rotation_of`. Raises like `solve`."""
     seconds: dict[str, float] = {}
-    notes = horizon_notes(config.path, rotation) + ignored_settings(config.path)
+    notes = horizon_notes(config.path, rotation) + ignored_settings(config.path) + _unused_lens_notes(config, rotation)
     if config.motion.subject_point is not None:
         unused = config.path.solver in ROTATION_SOLVERS or config.render.hyperlapse is not None
         backwards = motion_look_ahead(config) is None
@@ -87,6 +89,14 @@ def solve_with(
     fraction = 0.0 if used.rotation is None else float(used.rotation.in_use.mean())
     chosen_s = path.smoothness_range_s if isinstance(path, SimilarityPath) else None
     return Solution(path, replace(facts, gyro_fraction=fraction, smoothness_range_s=chosen_s), seconds)
+
+
+def _unused_lens_notes(config: Config, rotation: CameraRotation | None) -> tuple[Note, ...]:
+    """Return a note for each lens setting that is given although the path does not depend on a lens model."""
+    if rotation is not None or config.path.lens_correction > 0 or config.path.solver in ROTATION_SOLVERS:
+        return ()
+    values = {"--lens": config.gyro.lens, "--focal": config.gyro.focal_px}
+    return tuple(lens_not_used(option) for option, value in values.items() if value is not None)
 
 
 def _unused_options(config: Config, stereo: bool) -> list[str]:

@@ -1,0 +1,28 @@
+"""A lens setting that the stabilisation does not use gives a note."""
+
+import numpy as np
+import pytest
+
+from stabilize import with_options
+from stabilize.pipeline import solve_with
+from tests.released.records import SAVED
+from tests.stabilize.path.test_path_tripod import turning_camera
+
+PROFILE = SAVED / "5eb91fd" / "lens.json"
+
+
+@pytest.mark.parametrize(
+    "options, is_unused",
+    [
+        ({}, False),
+        ({"lens": PROFILE.parent}, True),
+        ({"lens": PROFILE}, True),
+        ({"focal": 500}, True),
+        ({"lens": PROFILE, "lens_correction": 0.5}, False),
+        ({"focal": 500, "solver": "rotation"}, False),
+    ],
+)
+def test_a_clip_without_a_log(options, is_unused):
+    motion, _ = turning_camera(np.zeros(6))
+    notes = solve_with(motion, None, with_options(**options)).evidence.notes
+    assert any(note.kind == "lens_unused" for note in notes) == is_unused
