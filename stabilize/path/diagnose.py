@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator
+from dataclasses import replace
 from itertools import islice
 
 import numpy as np
@@ -14,6 +15,7 @@ from stabilize.notes import path as notes
 from stabilize.notes.note import Note
 from stabilize.notes.path import AT_LIMIT_FRAMES, MAX_CROP_MOST, larger_max_crop
 from stabilize.path.crop import half_span, output_span
+from stabilize.path.crop_solver.terms import scaled, stored_strength
 from stabilize.path.crop_solver.transitions import without_fades
 from stabilize.path.crop_solver.tripod import largest_still_view
 from stabilize.path.measure import SolvedPath, at_crop_limit, path_steps, shake
@@ -34,12 +36,11 @@ def diagnose(
 
     `available` are those of "--quality high", "--deblur" and "--subject" that this run could use and does not.
     """
-    if config.strength != AxisStrength():  # a lower strength leaves shake on purpose
+    if config.strength == AxisStrength(0.0, 0.0, 0.0):  # no stabilisation is requested
         return ()
     timeline, poor = motion.timeline, _poor_stretches(residual, motion.timeline.interval_s)
     at_limit = at_crop_limit(path, values_at(config.max_crop, timeline.time_s))
-    own = np.abs(frame_shake(_output_steps(path), timeline.interval_s).acceleration) * path.width_share
-    own[np.isnan(residual.jerk_after)] = 0
+    own = _path_acceleration(_without_intended_motion(path, config.strength), residual)
     # Other limits help only where the path itself shakes, rather than what it failed to measure.
     unsteady = [
         part for part in poor if own[part].sum() > DIAGNOSIS.own_fraction * np.nansum(residual.jerk_after[part])
@@ -68,10 +69,50 @@ def diagnose(
             return  # both of the others need the motion
         if "--deblur" in available and (blurred := _blurred_fraction(motion)) >= DIAGNOSIS.blurred_frames:
             yield notes.sharpness_flickers(blurred)
-        if "--quality high" in available and _has_fine_jitter(motion, residual, own):
+        if "--quality high" in available and _has_fine_jitter(motion, residual, _path_acceleration(path, residual)):
             yield notes.fine_jitter()
 
     return (*warnings, *islice(advice(), ADVICE_MAX))
+
+
+def _path_acceleration(path: SolvedPath, residual: Residual) -> Float:
+    """Return the acceleration (n,) of the output's path in units, or 0 where the residual motion is unknown."""
+    acceleration = np.abs(frame_shake(_output_steps(path), path.timeline.interval_s).acceleration) * path.width_share
+    return np.where(np.isnan(residual.jerk_after), 0.0, acceleration)
+
+
+def _without_intended_motion(path: SolvedPath, strength: AxisStrength) -> SolvedPath:
+    """Return a similarity path without the camera motion that a strength below 1 keeps on purpose.
+
+    This is the camera that the solver was asked to stabilise, so any motion of its output is a shortfall. Other kinds
+    of path are returned unchanged; see `_lock_tolerance`.
+    """
+    if strength == AxisStrength() or not isinstance(path, SimilarityPath):
+        return path
+    step = scaled(path.camera.step, stored_strength(strength, path.geometry), path.timeline.time_s[:-1])
+    return replace(path, camera=replace(path.camera, step=step))
+
+
+def _lock_tolerance(path: SolvedPath, strength: AxisStrength, pairs: slice) -> float:
+    """Return how far a locked view may move, in units. For a rotation path it includes the intended motion."""
+    if strength == AxisStrength() or isinstance(path, SimilarityPath):
+        return DIAGNOSIS.locked
+    time_s = path.timeline.time_s[pairs]
+    weakest = min(values_at(axis, time_s).min(initial=1) for axis in (strength.x, strength.y, strength.roll))
+    camera_travel = _largest_travel(_view_changes(path_steps(path.poses()[0])[pairs]))
+    # With keyframes, the kept motion can lie on both sides of the locked view. The crop magnifies it.
+    intended_travel = 2 * (1 - weakest) * camera_travel / path.width_share.min()
+    return float(DIAGNOSIS.locked + intended_travel)
+
+
+def _view_changes(steps: Complex) -> Complex:
+    """Convert steps (m, 2) to displacements (m, 2) in units: that by zoom and roll, and the shift."""
+    return np.column_stack([ROLL_RADIUS_UNITS * np.log(steps[:, 0]), steps[:, 1]])
+
+
+def _largest_travel(changes: Complex) -> float:
+    """Return the largest distance from the first view that the result of `_view_changes` adds up to."""
+    return float(np.linalg.norm(np.cumsum(changes, axis=0), axis=1).max(initial=0))
 
 
 def _output_steps(path: SolvedPath) -> Complex:
@@ -90,19 +131,20 @@ def _more_room(config: PathConfig) -> str:
 def _unlocked(motion: Motion, path: SolvedPath, config: PathConfig) -> Iterator[Note]:
     """Yield a warning if the view of `--tripod` moves, and one if it is locked and the scene drifts in it."""
     steps, timeline = _output_steps(path), path.timeline
-    change = np.column_stack([ROLL_RADIUS_UNITS * np.log(steps[:, 0]), steps[:, 1]])  # zoom and roll; shift
+    requested = _without_intended_motion(path, config.strength)
+    change = _view_changes(_output_steps(requested))
     moving, drifting, needed = [], [], 0.0
     for shot in path.shots:
         pairs = without_fades(shot, motion.transition, timeline.interval_s)
         drifts = scene_drift(motion, path, pairs, steps) > DIAGNOSIS.drifting
-        if np.linalg.norm(np.cumsum(change[pairs], axis=0), axis=1).max(initial=0) > DIAGNOSIS.locked:
+        if _largest_travel(change[pairs]) > _lock_tolerance(path, config.strength, pairs):
             speed = np.linalg.norm(change[pairs], axis=1)
             speed = gaussian_mean(speed, in_frames(DIAGNOSIS.window_s, timeline.interval_s))
             parts = stretches(speed >= min(DIAGNOSIS.locked * timeline.interval_s, speed.max() / 2))
             moving += [slice(pairs.start + part.start, pairs.start + part.stop + 1) for part in parts]
             zooms = np.ptp(np.cumsum(change[pairs, 0].real)) > DIAGNOSIS.locked
             can_lock = config.solver == "l1" and not drifts and not (zooms and config.zoom == "static")
-            needed = max(needed, _crop_to_lock(path, slice(shot.start, shot.stop - 1)) if can_lock else np.inf)
+            needed = max(needed, _crop_to_lock(requested, slice(shot.start, shot.stop - 1)) if can_lock else np.inf)
         elif drifts:
             drifting.append(shot)
     if moving:
