@@ -44,7 +44,7 @@ Processes = Annotated[
 ]
 TablesAsJson = Annotated[bool, typer.Option("--json", help="Print JSON instead of tables.")]
 OverwriteScores = Annotated[
-    bool, typer.Option("--overwrite", "-y", help="Also overwrite files that an earlier `score` did not write.")
+    bool, typer.Option("--overwrite", "-y", help="Also overwrite edited tables, and files of other programs.")
 ]
 
 
