@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import errno
+import mmap
 import re
 
 EXIT_CODE = 9
@@ -27,3 +28,12 @@ def memory_shortage(error: BaseException) -> str | None:
         return OUT_OF_GPU_MEMORY
     is_short = isinstance(error, MemoryError) or getattr(error, "errno", None) == errno.ENOMEM or _HOST.search(text)
     return OUT_OF_MEMORY if is_short else None
+
+
+def can_allocate(size_bytes: int) -> bool:
+    """Return whether the system grants this much more memory now. No page is touched, so the test is cheap."""
+    try:
+        mmap.mmap(-1, size_bytes).close()
+    except (OSError, MemoryError, OverflowError):
+        return False
+    return True

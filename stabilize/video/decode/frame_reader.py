@@ -14,6 +14,7 @@ from typing import Any, Generic, Self, TypeVar
 
 import av
 
+from localfiles.memory import memory_shortage
 from localfiles.reading import PathLike
 from stabilize.errors import InputError
 from stabilize.runtime.parallel import cores
@@ -78,6 +79,8 @@ class FrameReader(Generic[T]):
             with self._lock:
                 return next(self._items)
         except (av.FFmpegError, OSError) as error:
+            if memory_shortage(error):
+                raise
             reason = str(getattr(error, "strerror", None) or error).lower()
             raise InputError(f"{self._path}: cannot be read ({reason})") from error
 
@@ -170,7 +173,8 @@ class FrameReader(Generic[T]):
 
     def _decoder_threads(self, container: Any, stream: Any) -> int:
         """A truncated file gets one thread, because it would most likely end in a `_DrainError`."""
-        threads = _threads(stream.width, stream.height) if self._may_use_threads else 1
+        context = stream.codec_context
+        threads = _threads(context.width, context.height) if self._may_use_threads else 1
         return 1 if threads > 1 and is_truncated(self._path, container.format.name) else threads
 
     def _frames_with_times(self, container: Any, stream: Any, decoder: Any, seeks: bool) -> Iterator[tuple[int, Any]]:

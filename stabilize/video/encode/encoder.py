@@ -9,6 +9,7 @@ from typing import Any
 
 import av
 
+from localfiles.memory import can_allocate
 from stabilize.errors import OutputError
 from stabilize.video.buffers import convert_for_encoder, crop_frame
 from stabilize.video.encode.output_plan import OutputPlan
@@ -20,6 +21,9 @@ from stabilize.video.metadata.hdr10 import add_hdr10
 
 # x265 leaves the decoding times of such short clips undefined. Their decoding order is the display order.
 _UNORDERED_FRAMES_MAX = 2
+# The memory that must be free for an encoder's failure to have another cause. x264 allocates 5 bytes per pixel for
+# each reference frame, and holds several.
+_ENCODER_BYTES_PER_PIXEL = 32
 
 
 @contextmanager
@@ -72,12 +76,27 @@ class FrameEncoder:
                 "workers at once, give all workers the same hardware, or use --encoder software"
             ) from error
 
+    @contextmanager
+    def allocation_errors(self) -> Iterator[None]:
+        """Raise `MemoryError` if a software encoder fails while memory is short.
+
+        FFmpeg reports the failed allocations of x264, x265 and libvpx as generic errors or as invalid input.
+        """
+        try:
+            yield
+        except (av.error.ExternalError, av.error.InvalidDataError, av.error.ArgumentError) as error:
+            encoder = self._plan.encoding.encoder
+            width, height = self._plan.encoding.size
+            if encoder.is_hardware or can_allocate(_ENCODER_BYTES_PER_PIXEL * width * height):
+                raise
+            raise MemoryError(f"{encoder.library} has not enough memory for frames of {width}x{height}") from error
+
     @property
     def extradata(self) -> bytes:
         """The codec configuration that decoders need; opens the encoder."""
         context = self.stream.codec_context
         if not context.is_open:
-            with ordinary_scheduling():
+            with ordinary_scheduling(), self.allocation_errors():
                 context.open()
         return context.extradata or b""
 
@@ -91,14 +110,16 @@ class FrameEncoder:
         if frame.size != self._plan.size:
             raise ValueError(f"the frame has size {frame.size}, but the output has size {self._plan.size}")
         self._last_pts = frame.pts
-        with nullcontext() if self.frames else ordinary_scheduling():  # the first frame opens the encoder
+        scheduling = nullcontext() if self.frames else ordinary_scheduling()  # the first frame opens the encoder
+        with scheduling, self.allocation_errors():
             packets = self._set_times(self.stream.encode(self._to_av_frame(frame)))
         self.frames += 1
         return packets
 
     def finish(self) -> list[Any]:
         """Flush the encoder and return the remaining packets."""
-        return self._set_times(self.stream.encode(None))
+        with self.allocation_errors():
+            return self._set_times(self.stream.encode(None))
 
     def _to_av_frame(self, frame: Frame) -> Any:
         encoding, colour = self._plan.encoding, self._plan.info.video.colour

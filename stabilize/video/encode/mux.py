@@ -16,6 +16,7 @@ import av
 
 from localfiles import check_target, pending_file
 from localfiles.errors import DISK_FULL
+from localfiles.memory import memory_shortage
 from localfiles.recording import Recording
 from stabilize.errors import OutputError, file_errors
 from stabilize.notes import output as output_notes
@@ -104,7 +105,7 @@ class OutputFile:
             copy_tags(self._output, self.encoder.stream, source.container, info, container)
         self._copy = TrackCopy(source.container, self._output, info, container, self._plan.is_recording)
         self.encoder.open_device()
-        with ordinary_scheduling():
+        with ordinary_scheduling(), self.encoder.allocation_errors():
             self._output.start_encoding()
         return source, self._copy
 
@@ -184,10 +185,12 @@ class OutputFile:
 
 @contextmanager
 def output_errors(target: Path) -> Iterator[None]:
-    """Convert errors of FFmpeg and the system to `OutputError`."""
+    """Convert errors of FFmpeg and the system to `OutputError`, except a lack of memory."""
     try:
         yield
     except (av.FFmpegError, OSError) as error:
+        if memory_shortage(error):
+            raise
         is_full = getattr(error, "errno", None) in DISK_FULL
         reason = "the disk is full" if is_full else str(getattr(error, "strerror", None) or error).lower()
         raise OutputError(f"{target}: cannot be written ({reason})") from error
