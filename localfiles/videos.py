@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 from pathlib import Path
 from typing import Any, BinaryIO
 
@@ -39,6 +40,8 @@ def open_video(path: PathLike, more: dict[str, str] | None = None) -> Any:
     except (av.FFmpegError, ValueError) as error:
         if _is_playlist(file):
             raise ReadError(f"{path}: is a playlist, which is not supported; give the video file itself") from error
+        if size := _y4m_frame_size(file):  # FFmpeg refuses oversized frames with an unrelated error code
+            check_size(*size, path)
         cause = getattr(error, "strerror", None) or error
         raise ReadError(
             f"{path}: not a readable video file (damaged, truncated or of an unknown format: {cause})"
@@ -49,6 +52,14 @@ def _is_playlist(file: Path) -> bool:
     with file.open("rb") as stream:
         head = stream.read(512).lstrip(b"\xef\xbb\xbf \t\r\n")
     return head.startswith(_PLAYLISTS) or b"<MPD" in head
+
+
+def _y4m_frame_size(file: Path) -> tuple[int, int] | None:
+    """Return the (width, height) in the header of a Y4M file, or None for any other file."""
+    with file.open("rb") as stream:
+        header = stream.readline(512)
+    width, height = re.search(rb" W(\d+)", header), re.search(rb" H(\d+)", header)
+    return (int(width[1]), int(height[1])) if header.startswith(b"YUV4MPEG2 ") and width and height else None
 
 
 def pick_video(container: Any, path: PathLike) -> Any:

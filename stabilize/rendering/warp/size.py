@@ -126,6 +126,8 @@ def _requested_sides(config: RenderConfig) -> tuple[int, int]:
     width, height = (0, 0) if found is None else (int(found[1] or 0), int(found[2] or 0))
     if not (width or height):
         raise UsageError(f"--output-size {config.size}: give 1280x for a width, x720 for a height, or 1280x720")
+    if width and height:
+        check_output_size((width, height))
     return width, height
 
 
@@ -142,7 +144,8 @@ def _requested_frame_size(video: VideoInfo, config: RenderConfig, window: Margin
     if min(factors) < DISTORTION_MAX or max(factors) / min(factors) > 1 + max(DISTORTION_MAX, rounding):
         fitting = f"{requested[0]}x" if requested[0] else f"x{requested[1]}"
         advice = f"{fitting} keeps its aspect ratio"
-        raise UsageError(f"--output-size {config.size}: the video is {displayed[0]}x{displayed[1]}; {advice}")
+        subject = "the reframed part of the video" if any(window) else "the video"
+        raise UsageError(f"--output-size {config.size}: {subject} is {displayed[0]}x{displayed[1]}; {advice}")
     across, down = (factors[-1], factors[0]) if on_side else (factors[0], factors[-1])
     return across * video.width, down * video.height
 
