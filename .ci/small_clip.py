@@ -15,7 +15,8 @@ with av.open(source) as clip, av.open(target, "w") as out:
     graph.link_nodes(graph.add_buffer(template=video), graph.add("scale", "320:180"), fade, graph.add("buffersink"))
     graph.configure()
     stream = out.add_stream("libx264", rate=video.average_rate, options={"crf": "18", "preset": "veryfast"})
-    stream.width, stream.height, stream.pix_fmt = 320, 180, "yuv420p"
+    context = stream.codec_context
+    context.width, context.height, context.pix_fmt = 320, 180, "yuv420p"
     stream.time_base = video.time_base
     for frame in clip.decode(video):
         if frame.time >= duration_s:

@@ -115,7 +115,8 @@ def animation(before: Path, after: Path, entry: Entry) -> bytes:
         with av.open(str(file), "w", options={"loop": "0"}) as out:
             options = {"quality": str(QUALITY), "preset": "picture"}
             stream = out.add_stream("libwebp", rate=entry.rate, options=options)  # libwebp_anim leaves stale blocks
-            (stream.height, stream.width), stream.pix_fmt = images[0].shape[:2], "yuv420p"
+            context = stream.codec_context
+            (context.height, context.width), context.pix_fmt = images[0].shape[:2], "yuv420p"
             for image in images:
                 out.mux(stream.encode(av.VideoFrame.from_ndarray(image, format="rgb24")))
             out.mux(stream.encode(None))

@@ -69,7 +69,7 @@ def frames(path: Path) -> Iterator[Gray]:
     """Upright luma of every frame, scaled to a long side of 640."""
     with av.open(str(path)) as container:
         stream = container.streams.video[0]
-        stream.thread_type = "AUTO"
+        stream.codec_context.thread_type = "AUTO"
         for frame in container.decode(stream):
             yield _scaled(_upright(_luma(frame), frame.rotation))
 

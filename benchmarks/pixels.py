@@ -39,7 +39,7 @@ class Difference:
 def planes(path: Path) -> Iterator[tuple[int | None, list[np.ndarray]]]:
     """Times and planes of all frames, without the padding of lines."""
     with av.open(str(path)) as container:
-        container.streams.video[0].thread_type = "SLICE"
+        container.streams.video[0].codec_context.thread_type = "SLICE"
         for frame in container.decode(video=0):
             sample_bytes = 2 if frame.format.components[0].bits > 8 else 1
             arrays = [

@@ -43,7 +43,8 @@ class Scene:
             stream.time_base = stream.codec_context.time_base = video.time_base
             for index, (pts, image) in enumerate(self._images(source.decode(video))):
                 if index == 0:
-                    stream.height, stream.width = image.shape[:2]
+                    context = stream.codec_context
+                    context.height, context.width = image.shape[:2]
                 frame = av.VideoFrame.from_ndarray(image, "bgr24")
                 frame.pts, frame.time_base = pts, stream.codec_context.time_base
                 output.mux(stream.encode(frame))

@@ -30,5 +30,5 @@ def video_container(path: Path | str, options: dict[str, str] | None = None) -> 
 def video_stream(container: Any, path: Path | str) -> Any:
     """Return the video stream, without frame threads: they can deadlock where decoding stops early."""
     stream = pick_video(container, path)
-    stream.thread_type = "SLICE"
+    stream.codec_context.thread_type = "SLICE"
     return stream

@@ -80,7 +80,7 @@ def _opened(path: Path) -> Iterator[tuple[Any, Any]]:
                 f"{path}: frames of {width}x{height} px are too small to measure (minimum {MIN_SIDE_PX} px per side)"
             )
         # Frame threads can hang when decoding stops before the end of the file; slices cannot.
-        stream.thread_type = "SLICE"
+        stream.codec_context.thread_type = "SLICE"
         try:
             yield container, stream
         except av.FFmpegError as error:

@@ -101,7 +101,8 @@ def _encode(frames: Iterator[UInt8], file: Path) -> None:
     partial = file.with_suffix(".part")
     with av.open(str(partial), "w", format="mp4") as container:
         stream = container.add_stream("libx264", 30, options={"crf": "10", "preset": "fast", "threads": "1"})
-        stream.width, stream.height = SIZE
+        context = stream.codec_context
+        context.width, context.height = SIZE
         for frame in frames:
             container.mux(stream.encode(av.VideoFrame.from_ndarray(frame, "rgb24")))
         container.mux(stream.encode())

@@ -40,10 +40,10 @@ def write_clip(spec: ClipSpec, path: Path, crf: int = 14, preset: str = "medium"
 
 def _write_video(container: av.container.OutputContainer, spec: ClipSpec, crf: int, preset: str) -> None:
     stream = container.add_stream("libx264", rate=Fraction(spec.defects.stated_fps or spec.fps).limit_denominator(1001))
-    stream.width, stream.height, stream.pix_fmt = spec.width, spec.height, "yuv420p"
-    stream.options = {"crf": str(crf), "preset": preset, "threads": "1"}  # one thread: the same file everywhere
-    stream.time_base = stream.codec_context.time_base = TIME_BASE
     context = stream.codec_context
+    context.width, context.height, context.pix_fmt = spec.width, spec.height, "yuv420p"
+    context.options = {"crf": str(crf), "preset": preset, "threads": "1"}  # one thread: the same file everywhere
+    stream.time_base = stream.codec_context.time_base = TIME_BASE
     context.color_primaries = context.color_trc = context.colorspace = 1  # BT.709
     context.color_range = 1
     sound = container.add_stream("aac", rate=AUDIO_HZ, layout="mono") if spec.audio else None

@@ -46,7 +46,8 @@ def _write(target: Path, sharp: Path, motion: Motion) -> None:
     with av.open(str(sharp)) as container, av.open(str(target), "w", format="matroska") as out:
         video = container.streams.video[0]
         stream = out.add_stream("ffv1", rate=video.average_rate)
-        stream.width, stream.height, stream.pix_fmt = video.width, video.height, FORMAT
+        context = stream.codec_context
+        context.width, context.height, context.pix_fmt = video.width, video.height, FORMAT
         stream.time_base = video.time_base
         for index, frame in enumerate(container.decode(video)):
             shown = _blurred(frame, motion, index, lengths[index]) if index in lengths else frame

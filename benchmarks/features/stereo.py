@@ -66,7 +66,8 @@ def write_pair(target: Path, pair: Pair) -> Path:
             both: Any = np.concatenate([_seen(texture, pair.size, pose, side) for side in (-0.5, 0.5)], pair.axis)
             both = cv2.resize(both, pair.size, interpolation=cv2.INTER_AREA) if pair.half else both
             if number == 0:
-                stream.height, stream.width = both.shape
+                context = stream.codec_context
+                context.height, context.width = both.shape
             file.mux(stream.encode(av.VideoFrame.from_ndarray(both.clip(0, 255).astype(np.uint8), "gray")))
         file.mux(stream.encode(None))
     return target

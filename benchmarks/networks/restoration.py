@@ -104,7 +104,8 @@ def _degrade(frame: UInt8, H_next_prev: Float, length: float, rng: np.random.Gen
 def _encode(frames: Sequence[UInt8], target: Path) -> None:
     with av.open(str(target), "w") as container:
         stream = container.add_stream("libx264", 30, options={"crf": str(CRF), "threads": "1"})
-        stream.width, stream.height = frames[0].shape[1], len(frames[0]) * 2 // 3
+        context = stream.codec_context
+        context.width, context.height = frames[0].shape[1], len(frames[0]) * 2 // 3
         for frame in frames:
             container.mux(stream.encode(av.VideoFrame.from_ndarray(frame, "yuv420p")))
         container.mux(stream.encode())

@@ -191,8 +191,9 @@ def _solve(clip: Footage) -> Solution:
             # Without cpu-independent, x264's AVX-512 code gives other results from run to run.
             options = {"preset": "veryfast", "crf": str(clip.crf), "threads": "1", "x264-params": "cpu-independent=1"}
             stream: Any = output.add_stream("libx264", RATE, options)
-            stream.height, stream.width = clip.images[0].shape
-            chroma = np.full((stream.height // 2, stream.width), 128, np.uint8)
+            context = stream.codec_context
+            context.height, context.width = clip.images[0].shape
+            chroma = np.full((context.height // 2, context.width), 128, np.uint8)
             for image in clip.images:
                 output.mux(stream.encode(av.VideoFrame.from_ndarray(np.vstack([image, chroma]), "yuv420p")))
             output.mux(stream.encode())

@@ -59,7 +59,8 @@ def video_payloads(path: Path) -> Iterator[Payload]:
 
 def _video_track(stream: Any) -> VideoTrack:
     first_s = None if stream.start_time is None else max(float(stream.start_time * stream.time_base), 0.0)
-    return VideoTrack(first_s, (stream.width, stream.height), float(stream.average_rate or 0), stream.frames)
+    context = stream.codec_context
+    return VideoTrack(first_s, (context.width, context.height), float(stream.average_rate or 0), stream.frames)
 
 
 def _lead_s(stream: Any) -> float:

@@ -76,11 +76,12 @@ def _writer(target: io.BytesIO) -> Any:
 
 def _stream(container: Any, size: Size) -> Any:
     stream = container.add_stream("libx264", rate=30)
-    stream.width, stream.height = size
-    stream.pix_fmt = "yuv420p"
+    context = stream.codec_context
+    context.width, context.height = size
+    context.pix_fmt = "yuv420p"
     stream.time_base = stream.codec_context.time_base = TIME_BASE
     # Two key frames per second, so that the page can seek.
-    stream.options = {
+    context.options = {
         "crf": CRF,
         "preset": "veryfast",
         "g": "15",

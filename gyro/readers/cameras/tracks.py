@@ -71,10 +71,11 @@ def open_track(path: Path, code: bytes | None, *, every: bool = False) -> Iterat
             if stream not in tracks:
                 stream.discard = Discard.all  # or an hour of video would be read
         video = next((s for s in container.streams.video if not is_cover(s) and s.codec_context is not None), None)
+        frame_size = (video.codec_context.width, video.codec_context.height) if video else (0, 0)
         tags = {key: value for owner in (*tracks, container) for key, value in owner.metadata.items()}
         yield DataTrack(
             _packets(path, container.demux(tracks) if tracks else (), MAX_ROWS if every else MAX_FRAMES),
-            (video.width, video.height) if video and video.width and video.height else None,
+            frame_size if all(frame_size) else None,
             max(float(video.start_time * video.time_base), 0.0) if video and video.start_time else 0.0,
             video.frames or None if video else None,
             tagged_camera(tags),

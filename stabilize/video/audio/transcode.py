@@ -49,9 +49,9 @@ class AudioTranscoder:
         decoder = source.codec_context
         layout = _usable_layout(name, decoder)
         self.stream = output.add_stream(name, rate=_rate(name, decoder.sample_rate))
-        self.stream.layout = layout
+        self.stream.codec_context.layout = layout
         if self.stream.codec_context.codec.lossy:
-            self.stream.bit_rate = _BITS_PER_S * self.stream.codec_context.layout.nb_channels
+            self.stream.codec_context.bit_rate = _BITS_PER_S * self.stream.codec_context.layout.nb_channels
         self._rate = self.stream.codec_context.sample_rate
         self._start_s = start_s
         self._samples = self._splice_samples = 0

@@ -39,8 +39,9 @@ def _measure_bit_rate(path: Path, index: int, _mtime_ns: int) -> int | None:
     """Return the average bit rate of a stream in bit/s, or None if it has no duration."""
     with open_container(path) as container:
         stream = container.streams[index]
-        if container.format.name.startswith("mov") and stream.frames and stream.bit_rate:
-            return int(stream.bit_rate)  # from the sample table; other headers have no rate, or a nominal one
+        context = stream.codec_context
+        if container.format.name.startswith("mov") and stream.frames and context.bit_rate:
+            return int(context.bit_rate)  # from the sample table; other headers have no rate, or a nominal one
         size = packets = steps = 0
         duration_s, last_s = 0.0, None
         with suppress(av.FFmpegError):  # truncated: use the packets before
