@@ -76,7 +76,7 @@ def lens_selected(message: str) -> Note:
 def lens_not_used(option: str) -> Note:
     """`option` is --lens or --focal."""
     text = (
-        f"{option} was not used for the stabilisation, because a lens model is needed only with a gyroscope log, "
+        f"{option} was not used for the stabilisation, which needs a lens model only with a gyroscope log, "
         "--lens-correction or --solver rotation"
     )
     return Note("lens_unused", "note", text)
