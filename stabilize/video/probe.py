@@ -252,7 +252,7 @@ def describe(container: Any, stream: Any, path: PathLike, sample: Sample, size_b
         metadata=camera_date_tags(container.metadata, Path(path), demuxer, video.codec, sample.key_frame),
         origin=_origin(container, Fraction(stream.time_base), sample.tagged.pts or 0),
         slow_motion_s=slow_motion_ranges(Path(path)),
-        timecode=start_timecode(container, stream),
+        timecode=start_timecode(container, stream, Path(path)),
     )
 
 

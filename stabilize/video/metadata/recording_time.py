@@ -8,7 +8,10 @@ from collections.abc import Mapping
 from contextlib import suppress
 from datetime import UTC, datetime, timedelta
 from fractions import Fraction
+from pathlib import Path
 from typing import Any
+
+from stabilize.video.metadata.sony import with_drop_frame_flag
 
 _DATES = ("creation_time", "com.apple.quicktime.creationdate", "date_recorded", "date")
 _ISO_DATE = re.compile(r"\d{4}-\d\d-\d\d([T ])\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:?\d\d)?")
@@ -32,13 +35,19 @@ def recording_date(tags: Mapping[str, str]) -> datetime | None:
     return created and created.replace(tzinfo=created.tzinfo or UTC).astimezone(zone)
 
 
-def start_timecode(container: Any, video: Any) -> str:
+def start_timecode(container: Any, video: Any, path: Path | None = None) -> str:
     """Return the timecode of the first frame of an open container's video stream; "" if it has none.
 
     FFmpeg puts it on the video stream, on the container, or only on a data stream, such as Sony's `rtmd`.
+    Sony's drop-frame flag is read from `path`, the container's file.
     """
     owners = video, container, *container.streams
-    return next((text for one in owners for key, text in one.metadata.items() if key.lower() == "timecode"), "")
+    timecode = next((text for one in owners for key, text in one.metadata.items() if key.lower() == "timecode"), "")
+    # The timecode of a `tmcd` track, which has its own flag, is also on the video stream.
+    is_only_on_data_stream = all(key.lower() != "timecode" for key in (*video.metadata, *container.metadata))
+    if timecode and is_only_on_data_stream and path is not None:
+        return with_drop_frame_flag(timecode, Fraction(video.average_rate or 0), path)
+    return timecode
 
 
 def shift_time_tags(tags: Mapping[str, str], late_s: Fraction, rate: Fraction) -> dict[str, str]:

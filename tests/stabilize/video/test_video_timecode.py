@@ -1,5 +1,8 @@
 """The timecode that FFmpeg finds only on Sony's data track reaches outputs and timelines."""
 
+import struct
+from fractions import Fraction
+
 import av
 import pytest
 
@@ -12,11 +15,15 @@ from stabilize.video.decode.reader import read_frames
 from stabilize.video.encode.plan import plan_output
 from stabilize.video.encode.writer import VideoWriter
 from stabilize.video.probe import probe
+from tests.gyro.readers.camera_writers import mux
 from tests.stabilize.note_kinds import kinds
+from tests.stabilize.video.boxes import box
 from tests.stabilize.video.camera_files import telemetry
+from tests.stabilize.video.clipmaker import write
 from tests.stabilize.video.transcoding import transcode
 
 TIMECODE = "16:56:07:00"
+NTSC = Fraction(30000, 1001)
 
 
 @pytest.fixture
@@ -66,3 +73,44 @@ def test_the_timecode_of_a_part_is_that_of_its_first_frame(sony):
         for frame in frames:
             writer.write(frame)
     assert timecodes(target) == {f"16:56:07:{round(info.skipped_s * info.video.average_rate):02}"} != {TIMECODE}
+
+
+def xml_box(ltc):
+    """The camera's `meta` box. `ltc` has BCD frames (plus 0x40 for drop-frame), seconds, minutes and hours."""
+    table = f'<LtcChangeTable tcFps="30"><LtcChange frameCount="0" value="{ltc}" status="increment"/></LtcChangeTable>'
+    return box(b"meta", bytes(4), box(b"xml ", bytes(4), f"<NonRealTimeMeta>{table}</NonRealTimeMeta>".encode()))
+
+
+def sony_with_boxes(folder, rate, boxes):
+    """A clip whose `rtmd` track says 16:56:07:24 without the drop-frame flag, followed by more top-level boxes."""
+    sample = bytes(13) + bytes([16, 56, 7, 0, 24]) + bytes(6)
+    frames = write(folder / "frames.mp4", rate=rate, frames=3)
+    path = mux(frames, folder / "sony.mp4", b"rtmd", [(0.0, sample), (0.01, sample)])
+    path.write_bytes(path.read_bytes() + boxes)
+    return path
+
+
+@pytest.mark.parametrize(
+    ("rate", "boxes", "separator"),
+    [
+        pytest.param(NTSC, xml_box("64075616"), ";", id="drop-frame"),
+        pytest.param(2 * NTSC, xml_box("52875616"), ";", id="frame pairs and the field flag"),
+        pytest.param(NTSC, struct.pack(">I4sQ", 1, b"free", 16) + xml_box("64075616"), ";", id="64-bit box"),
+        pytest.param(NTSC, xml_box("24075616"), ":", id="non-drop"),
+        pytest.param(NTSC, xml_box("64075615"), ":", id="another timecode"),
+        pytest.param(Fraction(25), xml_box("64075616"), ":", id="25 fps"),
+        pytest.param(NTSC, xml_box("64075616")[:60], ":", id="truncated"),
+        pytest.param(NTSC, b"", ":", id="no XML"),
+    ],
+)
+def test_the_drop_frame_flag_comes_from_the_embedded_xml(tmp_path, rate, boxes, separator):
+    assert probe(sony_with_boxes(tmp_path, rate, boxes)).timecode == f"16:56:07{separator}24"
+
+
+def test_outputs_and_timelines_are_drop_frame(tmp_path):
+    otio, video = pytest.importorskip("opentimelineio"), sony_with_boxes(tmp_path, NTSC, xml_box("64075616"))
+    transcode(video, tmp_path / "out.mov")
+    assert timecodes(tmp_path / "out.mov") == {"16:56:07;24"}
+    assert run(["handover", str(video), "-o", str(tmp_path / "a.otio")]) == 0
+    (clip,) = otio.adapters.read_from_file(str(tmp_path / "a.otio")).find_clips()
+    assert clip.source_range.start_time.value == otio.opentime.from_timecode("16:56:07;24", float(NTSC)).value
