@@ -82,6 +82,7 @@ def check_wanted(wanted: Wanted, video: Path) -> None:
         raise UsageError("--trf has no effect without a .trf output: add -o FILE.trf")
     if ".otio" in suffixes:
         otio.check_library()
+        otio.check_video_name(video)
     if ".mlt" in suffixes:
         mlt.check_video_name(video)
     with file_errors():

@@ -6,6 +6,7 @@ The format defines no transform, so it is stored twice as metadata: in DaVinci R
 from __future__ import annotations
 
 from importlib.util import find_spec
+from pathlib import Path
 from typing import Any
 
 from localfiles.installing import install_command
@@ -21,13 +22,24 @@ RATE_TOLERANCE = 0.05  # by which the average of a variable frame rate may diffe
 
 
 def check_library() -> None:
-    """Raises UsageError where it is not installed."""
+    """Raise UsageError, with the command that installs it, if OpenTimelineIO is missing."""
     if find_spec("opentimelineio") is None:
-        raise UsageError(f"writing .otio needs OpenTimelineIO: {install_command('opentimelineio')}")
+        raise UsageError(
+            f"writing .otio needs OpenTimelineIO: {install_command('opentimelineio')} (on Windows and macOS with "
+            "Python 3.14 or later, this may need a C++ compiler; Python 3.13 does not)"
+        )
+
+
+def check_video_name(video: Path) -> None:
+    """Raise UsageError if a timeline cannot store the video's path."""
+    try:
+        str(video).encode()
+    except UnicodeEncodeError:
+        raise UsageError(f"{video}: an .otio file cannot store a path that is not valid UTF-8; rename it") from None
 
 
 def otio_timeline(footage: Footage) -> str:
-    """The text of an .otio file."""
+    """Return the text of an .otio file, with a video track and, if the input has audio, an audio track."""
     from opentimelineio import core, opentime, schema
 
     info, path, rate = footage.info, footage.path, float(footage.rate)
@@ -40,7 +52,8 @@ def otio_timeline(footage: Footage) -> str:
     for kind in ("Video", "Audio") if any(track.kind == "audio" for track in info.tracks) else ("Video",):
         track = schema.Track(kind=kind)
         for shot in path.shots:
-            media = schema.ExternalReference(info.path.as_uri(), frames(0, skipped + len(path.timeline)))
+            # DaVinci Resolve writes plain absolute paths, and is reported not to find media by a file:// URL.
+            media = schema.ExternalReference(str(info.path), frames(0, skipped + len(path.timeline)))
             clip = schema.Clip(name, media, frames(skipped + shot.start, shot.stop - shot.start))
             if kind == "Video":
                 clip.effects.append(schema.Effect("stabilize", "Resolve Effect", _transform(footage.placement, shot)))

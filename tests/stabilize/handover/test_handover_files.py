@@ -6,6 +6,7 @@ import csv
 import json
 import os
 import shutil
+import sys
 from fractions import Fraction
 from pathlib import Path
 from typing import Any
@@ -18,6 +19,7 @@ from scipy.integrate import cumulative_trapezoid
 
 from gyro.lens import load_lens
 from gyro.readers import read_log
+from localfiles.installing import install_command
 from stabilize.errors import UsageError
 from stabilize.handover.mlt import check_video_name, project_rate
 from stabilize.video.metadata.recording_time import timecode_frames
@@ -33,6 +35,7 @@ from tests.stabilize.handover.conftest import (
     program,
     stabilize,
 )
+from tests.stabilize.video.clipmaker import write
 
 slow = pytest.mark.slow
 SAME_PX = 0.02
@@ -257,13 +260,28 @@ def test_a_portrait_project_follows_the_conventions_of_gyroflow(cases: Cases, tm
 def test_opentimelineio_reads_the_timeline(cases: Cases, tmp_path: Path) -> None:
     otio, case = pytest.importorskip("opentimelineio"), cases("rigid")
     (clip,) = otio.adapters.read_from_file(str(case.handed(tmp_path / "a.otio"))).find_clips()
-    assert clip.media_reference.target_url == case.video.as_uri() and clip.duration().to_seconds() == FRAMES / 30
+    assert clip.media_reference.target_url == str(case.video) and clip.duration().to_seconds() == FRAMES / 30
     keys = {
         one["Parameter ID"][14:]: np.array([one["Key Frames"][str(frame)]["Value"] for frame in range(FRAMES)])
         for one in clip.effects[0].metadata["Resolve_OTIO"]["Parameters"]
     }
     moved = transformed(case, keys["Pan"] * 320, -keys["Tilt"] * 180, -keys["RotationAngle"], keys["ZoomX"])
     assert distance_px(moved, case.steady) < SAME_PX
+
+
+def test_a_missing_opentimelineio_is_named_before_any_export(tmp_path: Path, monkeypatch, capsys) -> None:
+    monkeypatch.setitem(sys.modules, "opentimelineio", None)
+    video = write(tmp_path / "clip.mp4")
+    assert exit_code("handover", video, "-o", tmp_path / "a.nk", "-o", tmp_path / "a.otio") == 2
+    assert install_command("opentimelineio") in capsys.readouterr().err
+    assert list(tmp_path.iterdir()) == [video]
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="not applicable: file names are always Unicode")
+def test_a_name_that_a_timeline_cannot_store_is_refused(tmp_path: Path) -> None:
+    video = write(tmp_path / "clip.mp4").rename(tmp_path / "a\udcff.mp4")
+    assert exit_code("handover", video, "-o", tmp_path / "a.otio") == 2
+    assert list(tmp_path.iterdir()) == [video]
 
 
 @slow
