@@ -35,7 +35,9 @@ FORMATS = {
     ".nk": Format(tracking.nuke_nodes, "corner pin", "Nuke: select the Read node, then File > Insert Comp Nodes"),
     ".jsx": Format(tracking.after_effects_script, "corner pin", "After Effects: File > Scripts > Run Script File"),
     ".py": Format(tracking.blender_script, "transform", "run it in Blender's text editor"),
-    ".mlt": Format(mlt.mlt_document, "transform", "open it in Shotcut, or add it as a clip to a Kdenlive project"),
+    ".mlt": Format(
+        mlt.mlt_document, "transform", "add it as a clip to a Shotcut (File > Open MLT XML As Clip) or Kdenlive project"
+    ),
     ".otio": Format(otio.otio_timeline, "transform", "import it as an OpenTimelineIO timeline"),
     ".trf": Format(vidstab.corrections, "transform", f"FFmpeg: vidstabtransform=input=FILE:{trf.FILTER_OPTIONS}"),
 }

@@ -2,6 +2,10 @@
 
 The transform is MLT's `affine` filter, with the properties of Shotcut's "Size, Position & Rotate". Unlike `qtblend`, it
 renders without a display.
+
+MLT parses all keyframes of a filter again for every frame, in a time that grows with the square of their number. The
+keyframes are therefore divided among consecutive filters. These are attached to one producer, so the clip has no cuts
+and its audio is decoded without interruption.
 """
 
 from __future__ import annotations
@@ -28,10 +32,14 @@ STANDARD_RATES = (
     *(Fraction(1000 * rate, 1001) for rate in (24, 30, 60, 120, 240)),
 )
 RATE_TOLERANCE = 0.05  # by which a measured average may differ from the standard rate that replaces it
+KEYFRAMES_PER_FILTER = 300  # fewer would need more filters, and MLT checks the range of every filter for every frame
 FILTER = {
     "mlt_service": "affine",
     "shotcut:filter": "affineSizePosition",
     "background": "color:#00000000",
+    # Each filter keeps its background image until the project closes: 33 MB at 4K, unless it is made small and scaled.
+    "producer.meta.media.width": 16,
+    "producer.meta.media.height": 16,
     "transition.fill": 1,
     "transition.distort": 0,
     "transition.halign": "center",
@@ -49,15 +57,16 @@ def check_video_name(video: Path) -> None:
 def mlt_document(footage: Footage) -> str:
     """Return the text of an .mlt file."""
     rate = project_rate(footage.rate)
-    first, shown = _shown_frames(footage, rate)
-    span = {"in": str(first), "out": str(first + len(shown) - 1)}
+    in_point, path_frames = _shown_frames(footage, rate)
     root = Element("mlt", LC_NUMERIC="C", title=f"{footage.info.path.name} (stabilised)")
     SubElement(root, "profile", _profile(footage, rate))
     producer = SubElement(root, "producer", id="producer0")
     _add_properties(producer, {"resource": footage.info.path, "mlt_service": "avformat"})
-    _add_properties(SubElement(producer, "filter", span, id="filter0"), FILTER | _transform(footage.placement, shown))
-    # melt ignores the in point of a bare producer. Shotcut knows its playlist by this name.
-    SubElement(SubElement(root, "playlist", id="main_bin"), "entry", span, producer="producer0")
+    _add_filters(producer, in_point, _animated_properties(footage.placement, path_frames))
+    # melt ignores the in point of a bare producer. Shotcut recognises its playlist by this name. Do not hide the
+    # filters in a tractor: Shotcut 22.12 loses a tractor's content when it saves the project.
+    playlist = SubElement(root, "playlist", id="main_bin")
+    SubElement(playlist, "entry", _frame_range(in_point, len(path_frames)), producer="producer0")
     ElementTree.indent(root)
     return f'<?xml version="1.0" encoding="utf-8"?>\n{ElementTree.tostring(root, "unicode")}\n'
 
@@ -99,24 +108,39 @@ def _profile(footage: Footage, rate: Fraction) -> dict[str, str]:
     return {name: str(value) for name, value in values.items()}
 
 
-def _transform(placement: Placement, shown: Int) -> dict[str, str]:
-    """Return the animated properties: the rectangle that the frame is scaled to, and its rotation about the centre."""
-    aspect, output = placement.pixel_aspect, _profile_size(placement)
-    scale, angle = placement.scale[shown], np.radians(placement.rotation_deg[shown])
-    angles = {"fix_rotate_x": angle}
+def _animated_properties(placement: Placement, path_frames: Int) -> dict[str, list[str]]:
+    """Return per-frame property values: the rectangle that the frame is scaled to, and its rotation."""
+    aspect, output_size = placement.pixel_aspect, _profile_size(placement)
+    scale, angle_rad = placement.scale[path_frames], np.radians(placement.rotation_deg[path_frames])
+    angles_rad = {"fix_rotate_x": angle_rad}
     if aspect != 1:  # MLT rotates the stored pixels as if they were square; two shears and a scale are exact
-        slope, scale = np.tan(angle), scale / np.cos(angle)
-        angles = {"fix_shear_x": np.arctan(-slope * aspect), "fix_shear_y": np.arctan(slope / aspect)}
-    size = scale[:, None] * placement.filmed_size * (aspect, 1)
-    corner = (output - size) / 2 + placement.shift_px[shown] * (aspect, 1)
+        slope, scale = np.tan(angle_rad), scale / np.cos(angle_rad)
+        angles_rad = {"fix_shear_x": np.arctan(-slope * aspect), "fix_shear_y": np.arctan(slope / aspect)}
+    rect_size = scale[:, None] * placement.filmed_size * (aspect, 1)
+    rect_corner = (output_size - rect_size) / 2 + placement.shift_px[path_frames] * (aspect, 1)
     # Percentages stay valid in a project of another resolution. The fifth is the opacity.
-    percentages = 100 * np.hstack([corner / output, size / output])
+    percentages = 100 * np.hstack([rect_corner / output_size, rect_size / output_size])
     animations = {"rect": ["".join(f"{value:.4f}% " for value in row) + "100%" for row in percentages]}
-    animations |= {name: [f"{value:.5f}" for value in np.degrees(values)] for name, values in angles.items()}
-    return {f"transition.{name}": _keyframes(values) for name, values in animations.items()}
+    return animations | {name: [f"{value:.5f}" for value in np.degrees(values)] for name, values in angles_rad.items()}
+
+
+def _add_filters(producer: Element, in_point: int, animations: Mapping[str, list[str]]) -> None:
+    """Attach consecutive filters that together have one keyframe for each frame from `in_point` on."""
+    frame_count = len(animations["rect"])
+    for number, start in enumerate(range(0, frame_count, KEYFRAMES_PER_FILTER)):
+        stop = min(start + KEYFRAMES_PER_FILTER, frame_count)
+        keyframes = {f"transition.{name}": _keyframes(values[start:stop]) for name, values in animations.items()}
+        element = SubElement(producer, "filter", _frame_range(in_point + start, stop - start), id=f"filter{number}")
+        _add_properties(element, FILTER | keyframes)
+
+
+def _frame_range(first: int, count: int) -> dict[str, str]:
+    """Return the `in` and `out` attributes of a range of frames. Both ends are inclusive."""
+    return {"in": str(first), "out": str(first + count - 1)}
 
 
 def _keyframes(values: Iterable[str]) -> str:
+    """Return an MLT animation string. Its frame numbers count from the filter's in point."""
     return ";".join(f"{frame}={value}" for frame, value in enumerate(values))
 
 
