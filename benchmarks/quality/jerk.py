@@ -14,7 +14,7 @@ from numpy.typing import NDArray
 from scipy.ndimage import map_coordinates
 
 from stabilize.core import StablePath
-from stabilize.handover.maps import filmed_size, inverse_map, steady_map, steady_size
+from stabilize.handover.maps import input_size, invert_map, output_size, warp_map
 
 from ..judge import LONG_SIDE, MIN_INLIERS, Float
 
@@ -38,16 +38,16 @@ def output_jerks(
     if len(tracks) + 2 != len(path_frames):
         raise ValueError(f"{len(tracks) + 2} frames were tracked, but the path has {len(path_frames)}")
     source_px, output_px = (
-        np.array(size) * LONG_SIDE / max(filmed_size(path)) for size in (filmed_size(path), steady_size(path))
+        np.array(size) * LONG_SIDE / max(input_size(path)) for size in (input_size(path), output_size(path))
     )
     zoom = np.ones(len(path_frames))
 
     @lru_cache(3)
     def inverse(frame: int) -> Float:
-        forward = steady_map(path, int(path_frames[frame]))
+        forward = warp_map(path, int(path_frames[frame]))
         corners = (forward[[0, 0, -1, -1], [0, -1, -1, 0]] * source_px).astype(np.float32)
         zoom[frame] = np.sqrt(output_px.prod() / cv2.contourArea(corners))
-        return inverse_map(forward)
+        return invert_map(forward)
 
     def in_output(points_px: Float, frame: int) -> Float:
         nodes = inverse(frame)

@@ -157,9 +157,9 @@ def render(
     request = Request(target, "inverse" if inverse else "run", gyro=gyro, mask=mask, named=choices.named)
     with open_source(source, pictures, config, request, [motion, path, video, choices.file], quiet=quiet) as opened:
         if inverse and path is not None:
-            from stabilize.cli.inverse import shake_again
+            from stabilize.cli.inverse import run_inverse
 
-            shake_again(opened[0], path, video, target, config, quiet=quiet, as_json=as_json)
+            run_inverse(opened[0], path, video, target, config, quiet=quiet, as_json=as_json)
         else:
             plan, loaded, solution = saved.plan_saved(opened[0].file, config, opened[1], motion, path, quiet or as_json)
             write_clip(plan, quiet, as_json, loaded, solution, warnings=opened[0].warnings, source=opened[0].argument)

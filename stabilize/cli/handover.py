@@ -1,4 +1,4 @@
-"""The command `handover`: the path or the motion, in the files of other programs."""
+"""The `handover` command, which exports the path or the motion to other programs."""
 
 from __future__ import annotations
 
@@ -17,11 +17,11 @@ from stabilize.errors import UsageError
 from stabilize.runtime.parallel import prepare_process
 
 if TYPE_CHECKING:
-    from stabilize.handover.formats import Written
+    from stabilize.handover.formats import ExportResult
 
 
 class TrfEncoding(StrEnum):
-    """Of vid.stab's local motions."""
+    """The encoding of local motions in a vid.stab file."""
 
     TEXT = "text"
     BINARY = "binary"
@@ -76,7 +76,7 @@ def handover(
     from stabilize.cli.progress import progress
     from stabilize.cli.summary import show_warnings
     from stabilize.handover.footage import Footage
-    from stabilize.handover.formats import Wanted, check_wanted, hand_over, whole_frame_targets
+    from stabilize.handover.formats import ExportRequest, check_export, export_files, whole_frame_targets
     from stabilize.notes.note import notes_json
     from stabilize.pipeline.source import select_video
     from stabilize.storage.input_files import run_inputs
@@ -84,24 +84,24 @@ def handover(
     if whole_frame_targets(output) and config.decode.active_area == "auto" and motion is None and path is None:
         config = replace(config, decode=replace(config.decode, active_area="off"))
     info = select_video(source, config)
-    named = [Path(file) for file in (motion, path, choices.file, *run_inputs(source, config, gyro)) if file]
-    wanted = Wanted(output, named, overwrite, inverse, trf)
-    check_wanted(wanted, info.path)
+    inputs = [Path(file) for file in (motion, path, choices.file, *run_inputs(source, config, gyro)) if file]
+    request = ExportRequest(output, inputs, overwrite, inverse, trf)
+    check_export(request, info.path)
     prepare_process()
     with progress(not (quiet or as_json)) as step:
-        loaded = None if motion is None else saved.motion_of(motion, info, config, step)
-        solved = None if path is None else saved.solution_of(path, info.path).path
-        footage = Footage(info, config, gyro, loaded, solved, step)
-        written = hand_over(footage, wanted)
+        saved_motion = None if motion is None else saved.motion_of(motion, info, config, step)
+        saved_path = None if path is None else saved.solution_of(path, info.path).path
+        footage = Footage(info, config, gyro, saved_motion, saved_path, step)
+        results = export_files(footage, request)
     if as_json:
-        say_json({"source": str(source), "written": [asdict(one) for one in written]} | notes_json(footage.notes))
+        say_json({"source": str(source), "written": [asdict(result) for result in results]} | notes_json(footage.notes))
         return
-    for one in () if quiet else written:
-        _show(one)
+    for result in () if quiet else results:
+        _show_result(result)
     show_warnings(footage.notes)
 
 
-def _show(one: Written) -> None:
-    say(f"{one.target}: {one.use}")
-    if one.fit is not None:
-        say(f"  the {one.fit} differs from the exact warp by {one.error_px:.2f} px (RMS)")
+def _show_result(result: ExportResult) -> None:
+    say(f"{result.target}: {result.use}")
+    if result.fit is not None:
+        say(f"  the {result.fit} differs from the exact warp by {result.error_px:.2f} px (RMS)")

@@ -1,9 +1,10 @@
-"""`render --inverse`: the shake is put back."""
+"""`render --inverse`, which restores the original camera motion in an edited video."""
 
 from __future__ import annotations
 
 from pathlib import Path
 
+from localfiles.old_names import keep_old_names
 from localfiles.terminal import say, say_json
 from stabilize.cli.inputs import Input
 from stabilize.cli.progress import progress
@@ -19,19 +20,19 @@ from stabilize.video.decode.interlace_detection import with_interlacing
 from stabilize.video.probe import probe
 
 
-def shake_again(
+def run_inverse(
     edited: Input, file: Path, video: Path | None, target: Path, config: Config, *, quiet: bool, as_json: bool
 ) -> None:
-    """Write the edited video with the shake that the path in `file` has removed from `video`."""
+    """Undo the path saved in `file` on the edited video, and print the result. `video` is the original, if given."""
     path, _, origin = load_path(file)
-    info, filmed = probe(edited.file), None
+    info, original = probe(edited.file), None
     if origin == fingerprint(info.path):
         raise UsageError(f"{edited.name}: is the original; give --inverse the stabilised video, and this as --video")
     if video is not None:
-        filmed = with_interlacing(probe(video), config.decode)
+        original = with_interlacing(probe(video), config.decode)
         check_origin(video, origin, file)
     with progress(not (quiet or as_json)) as step:
-        frames, warnings = render_inverse(info, path, target, config, filmed=filmed, progress=step)
+        frames, warnings = render_inverse(info, path, target, config, original=original, progress=step)
     warnings = (*edited.warnings, *warnings)
     if as_json:
         source = edited.argument or edited.name
@@ -40,3 +41,6 @@ def shake_again(
     if not quiet:
         say(f"{target}: restored the original camera motion in {frames} frames")
     show_warnings(warnings)
+
+
+keep_old_names(__name__)

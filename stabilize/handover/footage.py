@@ -1,4 +1,4 @@
-"""A clip as the files for editors need it."""
+"""The input of every exporter: a video whose motion and path are computed on demand."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from pathlib import Path
 
 from stabilize.config import Config
 from stabilize.core import Motion, Timeline
-from stabilize.handover.placement import Placement, place
+from stabilize.handover.placement import Placement, fit_placement
 from stabilize.notes import handover as handover_notes
 from stabilize.path.measure import SolvedPath
 from stabilize.pipeline.clip import Clip, lazy
@@ -22,7 +22,16 @@ from stabilize.video.decode.active_area import area_text, check_area
 
 
 class Footage(Clip):
-    """A video and its settings, with an optional gyro log, saved motion or saved path. `notes` collects warnings."""
+    """A video to export, with its settings. Warnings accumulate in `notes`.
+
+    Args:
+        info: The input video.
+        config: The settings for the analysis and the path.
+        gyro: A gyroscope log, instead of the one that is found automatically.
+        saved_motion: A motion to use instead of analysing the video.
+        saved_path: A path to use instead of solving one.
+        progress: Called with the stage, the number of finished frames and their total.
+    """
 
     def __init__(  # noqa: PLR0917
         self,
@@ -37,33 +46,35 @@ class Footage(Clip):
         super().__init__(plan, progress, motion=saved_motion)
         self.saved_path = saved_path
         self.geometry = (saved_path or saved_motion or self.info.video).geometry
-        """Of the active area; a saved file has its own."""
+        """The geometry of the active area. That of a saved path or motion takes precedence."""
         check_area(self.info, self.geometry, config.decode)
         if self.geometry.bars:
             self.notes += (handover_notes.active_area_only(area_text(self.geometry)),)
 
     @lazy
     def path(self) -> SolvedPath:
+        """The stabilised path, saved or newly solved. Raises MotionError if it does not fit the video."""
         path = self.saved_path or self.solution.path
         if self.saved_path is None:
             self.notes = self.solution.without_notes("black_bars", "overlay", "sharpness_flickers").evidence.notes
-        check_video(self.info, path)  # a saved motion may be of one eye, or of fields
+        check_video(self.info, path)  # a saved motion may describe one stereo view, or deinterlaced fields
         return path
 
     @lazy
     def placement(self) -> Placement:
-        return place(self.path, self.progress)
+        """The transform and the corner pin that approximate each frame's warp."""
+        return fit_placement(self.path, self.progress)
 
     @lazy
     def trajectory(self) -> Trajectory:
-        """The pose of the input camera in each frame of the motion, which may be a saved one of another part."""
+        """The 3-D pose of the input camera in each frame of the motion."""
         return video_trajectory(self.info, self.motion, self.rotation, self.config.motion, self.progress)
 
     @property
     def rate(self) -> Fraction:
-        """Frames per second."""
+        """The input's average frame rate, in frames per second."""
         return self.info.video.average_rate
 
     def skipped_frames(self, timeline: Timeline) -> int:
-        """How many frames of the file lie before it, at a constant rate."""
+        """Return the number of frames in the file before the timeline's first, assuming a constant frame rate."""
         return round(self.start_s(timeline) * self.rate)

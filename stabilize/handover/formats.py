@@ -1,4 +1,4 @@
-"""Which file is written for which name."""
+"""Select an exporter by file extension, check the targets, and write the files."""
 
 from __future__ import annotations
 
@@ -9,6 +9,7 @@ from typing import Literal
 
 from gyro.readers import SIDE_FILES
 from localfiles import check_distinct, check_target, write_bytes
+from localfiles.old_names import keep_old_names, takes_old_keywords
 from stabilize.errors import UsageError, file_errors
 from stabilize.handover import mlt, otio, stmap, tables, tracking, trf, tum, vidstab
 from stabilize.handover.footage import Footage
@@ -20,13 +21,14 @@ from stabilize.video.image_sequence import PLACEHOLDER, sequence_outputs
 
 @dataclass(frozen=True, slots=True)
 class Format:
-    """A file of text that says where each frame goes as a whole."""
+    """A text format that stores one transform or corner pin per frame."""
 
     text: Callable[[Footage], str]
+    """Returns the contents of the file."""
     fit: Literal["transform", "corner pin"]
-    """The best that it has."""
+    """The most accurate approximation of the warp that the format supports."""
     use: str
-    """For the user."""
+    """Tells the user how to open or apply the file."""
 
 
 FORMATS = {
@@ -47,40 +49,47 @@ SUFFIXES = (*FORMATS, *stmap.ENCODERS, *GYROFLOW, ".tum")
 
 
 @dataclass(frozen=True, slots=True)
-class Wanted:
-    """What is to be written."""
+class ExportRequest:
+    """The files to export, and the options for writing them."""
 
     targets: Sequence[Path]
     inputs: Sequence[Path] = ()
     """Files that are never replaced."""
     overwrite: bool = False
     inverse: bool = False
-    """Whether STmaps put the shake back."""
+    """Whether STmaps restore the original motion instead of removing it."""
     trf: str | None = None
-    """A name in LOCAL_MOTIONS: a .trf has the motion, and not the path."""
+    """A key of LOCAL_MOTIONS, to write the measured motion to a .trf file; None writes the corrections."""
 
 
 @dataclass(frozen=True, slots=True)
-class Written:
-    """One of the targets."""
+class ExportResult:
+    """The outcome for one target. The field names are keys in the output of `handover --json`."""
 
     target: str
     files: int
+    """The number of files written for the target."""
     use: str
-    """For the user."""
+    """Tells the user how to open or apply the file."""
     fit: str | None = None
-    """What stands for the warp; None where nothing has to."""
+    """How the warp was approximated, as in `Format.fit`; None if the file contains no approximation."""
     error_px: float | None = None
-    """RMS distance between the two."""
+    """RMS distance between the approximation and the exact warp, in input pixels."""
 
 
-def check_wanted(wanted: Wanted, video: Path) -> None:
-    """Refuse before any work is done what cannot be written. Raises UsageError, OutputError."""
-    suffixes = {target.suffix.lower() for target in wanted.targets}
-    names = [name for target in wanted.targets for name in _first_names(target)]
-    if wanted.inverse and not suffixes <= stmap.ENCODERS.keys():
+@takes_old_keywords
+def check_export(request: ExportRequest, video: Path) -> None:
+    """Check an export of `video` before any analysis, so that a mistake costs no time and writes no file.
+
+    Raises:
+        UsageError: An extension is unknown, options or names conflict, or a required package is missing.
+        OutputError: A target cannot be written, or exists and `request.overwrite` is false.
+    """
+    suffixes = {target.suffix.lower() for target in request.targets}
+    names = [name for target in request.targets for name in _known_files(target)]
+    if request.inverse and not suffixes <= stmap.ENCODERS.keys():
         raise UsageError("--inverse is only for STmaps (.exr, .png): export the other formats in a separate command")
-    if wanted.trf is not None and ".trf" not in suffixes:
+    if request.trf is not None and ".trf" not in suffixes:
         raise UsageError("--trf has no effect without a .trf output: add -o FILE.trf")
     if ".otio" in suffixes:
         otio.check_library()
@@ -88,15 +97,15 @@ def check_wanted(wanted: Wanted, video: Path) -> None:
     if ".mlt" in suffixes:
         mlt.check_video_name(video)
     with file_errors():
-        check_distinct(wanted.inputs, names)
-    logs = {f"{video.stem}{ending}".lower() for ending in SIDE_FILES}
+        check_distinct(request.inputs, names)
+    log_names = {f"{video.stem}{ending}".lower() for ending in SIDE_FILES}
     for name in names:
-        if name.name.lower() in logs and name.parent.resolve() == video.parent.resolve():
-            other = f"{video.stem}_export{name.suffix}"
-            raise UsageError(f"{name}: would be mistaken for the video's gyroscope log; use a name like {other}")
-    # Which later STmaps are written, and so must not exist, is known only with the frames.
-    later = {name for target in wanted.targets if _is_stmap(target) for name in _first_names(target)[1:]}
-    _check((name for name in names if name not in later), wanted)
+        if name.name.lower() in log_names and name.parent.resolve() == video.parent.resolve():
+            suggestion = f"{video.stem}_export{name.suffix}"
+            raise UsageError(f"{name}: would be mistaken for the video's gyroscope log; use a name like {suggestion}")
+    # STmaps after the first are checked when the number of frames is known.
+    later_stmaps = {name for target in request.targets if _is_stmap(target) for name in _known_files(target)[1:]}
+    _check_writable((name for name in names if name not in later_stmaps), request)
 
 
 def _is_stmap(target: Path) -> bool:
@@ -104,26 +113,40 @@ def _is_stmap(target: Path) -> bool:
 
 
 def whole_frame_targets(targets: Sequence[Path]) -> list[Path]:
-    """The targets for programs that move whole frames, black bars included."""
+    """Return the targets for programs that move whole frames, black bars included."""
     return [target for target in targets if target.suffix.lower() in (".trf", *GYROFLOW)]
 
 
-def hand_over(footage: Footage, wanted: Wanted) -> list[Written]:
-    """Write what `check_wanted` has passed. Raises like it, and like the stages."""
-    whole_frames = whole_frame_targets(wanted.targets)
+@takes_old_keywords
+def export_files(footage: Footage, request: ExportRequest) -> list[ExportResult]:
+    """Write the requested files, running the analysis and the solver if they are needed.
+
+    Args:
+        footage: The video. Warnings are added to its `notes`.
+        request: A request that has passed `check_export`.
+
+    Returns:
+        One result per target, in the order of the request.
+
+    Raises:
+        UsageError: A format cannot represent this video or path.
+        OutputError: A file cannot be written.
+        StabilizeError: The analysis or the solver fails.
+    """
+    whole_frames = whole_frame_targets(request.targets)
     if whole_frames and footage.geometry.bars:
         raise UsageError(
             f"{whole_frames[0]}: the video has black bars, which vid.stab and Gyroflow would move with the image; "
             "crop them first, or analyse with --active-area off"
         )
-    has_frame_numbers = any(target.suffix.lower() != ".tum" for target in wanted.targets)
+    has_frame_numbers = any(target.suffix.lower() != ".tum" for target in request.targets)
     if footage.info.video.variable_rate and has_frame_numbers:
         footage.notes += (handover_notes.variable_frame_rate(),)
-    return [_write_target(footage, target, wanted) for target in wanted.targets]
+    return [_write_target(footage, target, request) for target in request.targets]
 
 
-def _first_names(target: Path) -> list[Path]:
-    """The files that a target may create or replace, as far as they are known before the video is read."""
+def _known_files(target: Path) -> list[Path]:
+    """Return the files that a target may create or replace, as far as they are known before the video is read."""
     suffix = target.suffix.lower()
     if suffix not in SUFFIXES:
         raise UsageError(f"{target}: unknown file extension; use one of {', '.join(SUFFIXES)}")
@@ -134,45 +157,52 @@ def _first_names(target: Path) -> list[Path]:
     return sequence_outputs(target)
 
 
-def _write_target(footage: Footage, target: Path, wanted: Wanted) -> Written:
-    suffix, names = target.suffix.lower(), _first_names(target)
+def _write_target(footage: Footage, target: Path, request: ExportRequest) -> ExportResult:
+    suffix, names = target.suffix.lower(), _known_files(target)
     if suffix in stmap.ENCODERS:
-        return _write_stmaps(footage, target, wanted)
+        return _write_stmaps(footage, target, request)
     if suffix in GYROFLOW:
         for name, text in zip(names, gyroflow_files(footage, names[0]), strict=False):
-            _write(name, text.encode(), wanted)
+            _write(name, text.encode(), request)
         use = f"open it in Gyroflow; it needs {names[0].name}" if names[1:] else "load it in Gyroflow as motion data"
-        return Written(str(target), len(names), use)
+        return ExportResult(str(target), len(names), use)
     if suffix == ".tum":
-        _write(target, tum.tum_poses(footage).encode(), wanted)
-        return Written(str(target), 1, "the original camera's trajectory in TUM format; its scale is arbitrary")
-    if suffix == ".trf" and wanted.trf is not None:
-        _write(target, LOCAL_MOTIONS[wanted.trf](vidstab.local_motions(footage)), wanted)
-        return Written(str(target), 1, "FFmpeg: vidstabtransform=input=FILE, which does its own smoothing")
-    form, placement = FORMATS[suffix], footage.placement
-    _write(target, form.text(footage).encode(), wanted)
-    error_px = placement.transform_error_px if form.fit == "transform" else placement.pin_error_px
-    use = f"{form.use} of {float(mlt.project_rate(footage.rate)):.5g} fps" if suffix == ".mlt" else form.use
-    return Written(str(target), 1, use, form.fit, error_px)
+        _write(target, tum.tum_poses(footage).encode(), request)
+        return ExportResult(str(target), 1, "the original camera's trajectory in TUM format; its scale is arbitrary")
+    if suffix == ".trf" and request.trf is not None:
+        _write(target, LOCAL_MOTIONS[request.trf](vidstab.local_motions(footage)), request)
+        return ExportResult(str(target), 1, "FFmpeg: vidstabtransform=input=FILE, which does its own smoothing")
+    text_format, placement = FORMATS[suffix], footage.placement
+    _write(target, text_format.text(footage).encode(), request)
+    error_px = placement.transform_error_px if text_format.fit == "transform" else placement.pin_error_px
+    use = (
+        f"{text_format.use} of {float(mlt.project_rate(footage.rate)):.5g} fps" if suffix == ".mlt" else text_format.use
+    )
+    return ExportResult(str(target), 1, use, text_format.fit, error_px)
 
 
-def _write_stmaps(footage: Footage, pattern: Path, wanted: Wanted) -> Written:
+def _write_stmaps(footage: Footage, pattern: Path, request: ExportRequest) -> ExportResult:
     names = stmap.stmap_names(footage, pattern)
-    _check(names, wanted)
-    for index, data in enumerate(stmap.stmaps(footage, pattern.suffix.lower(), wanted.inverse)):
-        _write(names[index], data, wanted)
+    _check_writable(names, request)
+    for index, data in enumerate(stmap.stmaps(footage, pattern.suffix.lower(), request.inverse)):
+        _write(names[index], data, request)
         if footage.progress:
             footage.progress("stmap", index + 1, len(names))
     footage.notes += stale_image_warnings(pattern, set(names))
-    return Written(str(pattern), len(names), f"{len(names)} STmaps; read them as raw data, without colour conversion")
+    return ExportResult(
+        str(pattern), len(names), f"{len(names)} STmaps; read them as raw data, without colour conversion"
+    )
 
 
-def _check(names: Iterable[Path], wanted: Wanted) -> None:
+def _check_writable(names: Iterable[Path], request: ExportRequest) -> None:
     with file_errors():
         for name in names:
-            check_target(name, wanted.inputs, wanted.overwrite)
+            check_target(name, request.inputs, request.overwrite)
 
 
-def _write(name: Path, data: bytes, wanted: Wanted) -> None:
+def _write(name: Path, data: bytes, request: ExportRequest) -> None:
     with file_errors():
-        write_bytes(name, data, wanted.inputs, wanted.overwrite)
+        write_bytes(name, data, request.inputs, request.overwrite)
+
+
+keep_old_names(__name__)

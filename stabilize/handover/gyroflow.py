@@ -14,21 +14,24 @@ from gyro.export import gcsv_text
 from gyro.lens import Lens
 from gyro.lens.profiles import gyroflow_profile
 from gyro.log import GyroLog
+from localfiles.old_names import keep_old_names
 from stabilize.errors import MotionError, UsageError
 from stabilize.handover.footage import Footage
 from stabilize.handover.image_rates import image_motion_log
-from stabilize.handover.maps import turned_size
+from stabilize.handover.maps import rotated_size
 
 PROJECT_VERSION = 2
 VQF, GYROSCOPE_ALONE = 2, 3  # Gyroflow's numbers of its integration methods
 ZOOM_WINDOW_S = 4.0  # Gyroflow's default for dynamic zoom; without the key it selects "No zooming"
-BITS_PER_PIXEL = 0.2  # of the render: 13 Mbit/s at 1080p30
+BITS_PER_PIXEL = 0.2  # sets the bit rate of Gyroflow's render: 13 Mbit/s at 1080p30
 
 
 def gyroflow_files(footage: Footage, log_file: Path) -> tuple[str, str]:
-    """The text of the .gcsv, and of a project that finds it at `log_file`.
+    """Return the text of a .gcsv log, and that of a Gyroflow project that expects the log at `log_file`.
 
-    Raises UsageError for a part that begins later than the video, MotionError for a single frame.
+    Raises:
+        UsageError: The motion does not start at the first frame of the video.
+        MotionError: The video has only one frame.
     """
     timeline = footage.motion.timeline
     if footage.skipped_frames(timeline):
@@ -40,6 +43,7 @@ def gyroflow_files(footage: Footage, log_file: Path) -> tuple[str, str]:
 
 
 def _project(footage: Footage, log: GyroLog, lens: Lens, log_file: Path) -> str:
+    """Return the JSON text of a .gyroflow project."""
     video, duration_ms = footage.info.video, 1000 * float(log.time_s[-1])
     project = {
         "title": "Gyroflow data file",
@@ -58,7 +62,8 @@ def _project(footage: Footage, log: GyroLog, lens: Lens, log_file: Path) -> str:
             "filepath": str(log_file.absolute()),
             "integration_method": GYROSCOPE_ALONE if log.accel_m_s2 is None else VQF,
         },
-        "offsets": {str(round(1000 * duration_ms / 2)): 0.0},  # microseconds: one point says that it is synchronised
+        # One sync point, keyed by its time in microseconds, marks the log as synchronised.
+        "offsets": {str(round(1000 * duration_ms / 2)): 0.0},
         "stabilization": {
             "frame_readout_time": 1000 * (log.readout_s or 0.0),
             "lens_correction_amount": footage.config.path.lens_correction,
@@ -72,7 +77,7 @@ def _project(footage: Footage, log: GyroLog, lens: Lens, log_file: Path) -> str:
 def _render_options(footage: Footage, folder: Path) -> dict[str, object]:
     """Return the project's `output`. Gyroflow's render queue ignores a project without it, and has no defaults."""
     video = footage.info.video
-    width, height = turned_size((video.width, video.height), video.rotation)
+    width, height = rotated_size((video.width, video.height), video.rotation)
     return {
         "codec": "H.265/HEVC" if video.layout.bits > 8 else "H.264/AVC",
         "bitrate": math.ceil(BITS_PER_PIXEL * width * height * footage.rate / 1e6),  # Mbit/s
@@ -85,3 +90,6 @@ def _render_options(footage: Footage, folder: Path) -> dict[str, object]:
         "output_folder": folder.as_uri().removesuffix("/") + "/",
         "output_filename": f"{footage.info.path.stem}_gyroflow.mp4",
     }
+
+
+keep_old_names(__name__)

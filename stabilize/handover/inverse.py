@@ -1,4 +1,4 @@
-"""Put the shake that a path has removed back into a steady video, after it was edited."""
+"""Restore the original camera motion in a stabilised video that has been edited (`render --inverse`)."""
 
 from __future__ import annotations
 
@@ -10,6 +10,7 @@ from pathlib import Path
 import numpy as np
 
 from localfiles import check_distinct
+from localfiles.old_names import takes_old_keywords
 from stabilize.config import Config
 from stabilize.core import StablePath, WarpField
 from stabilize.core.geometry import NO_BARS, Bars, FrameGeometry, turned_sides
@@ -35,90 +36,110 @@ from stabilize.video.metadata.colour import FULL_RANGE, LIMITED_RANGE
 from stabilize.video.probe import MediaInfo, VideoInfo
 from stabilize.video.span import Span
 
-MATRICES = {1: "ITU709", 5: "ITU601", 6: "ITU601"}  # by AVColorSpace: those that editors convert between
-FEATHER_PX = 4  # over which the edited picture fades into the filmed one: as far as its edge disturbs interpolation
+MATRICES = {1: "ITU709", 5: "ITU601", 6: "ITU601"}  # swscale's names of the common matrices, by AVColorSpace
+FEATHER_PX = 4  # width of the fade from the edit to the original; it hides interpolation artefacts at the edge
 
 
+@takes_old_keywords
 def render_inverse(
     edited: MediaInfo,
     path: StablePath,
     target: Path,
     config: Config,
     *,
-    filmed: MediaInfo | None = None,
+    original: MediaInfo | None = None,
     progress: StageProgress | None = None,
 ) -> tuple[int, tuple[str, ...]]:
-    """Write the edited video in the size and with the motion of the filmed one. Returns its frames, and warnings.
+    """Write the edited video with the size and the camera motion of the original.
 
-    Frames are counted, for editors give them times of their own. What the crop has cut off is taken from `filmed`, or
-    is black. Raises MotionError for a video of another shape than the steady one, or with more frames.
+    Frames are matched to the path by their index, because editors assign new timestamps.
+
+    Args:
+        edited: The stabilised video after editing, at any resolution.
+        path: The path with which it was stabilised.
+        target: The output file.
+        config: The settings for rendering and encoding.
+        original: The unstabilised video, which fills the area that the crop removed. Without it, that area is black.
+        progress: Called with the stage, the number of finished frames and their total.
+
+    Returns:
+        The number of frames written, and the warnings.
+
+    Raises:
+        MotionError: The edit has more frames than the path, or another aspect ratio than its output.
+        InputError: The original has fewer frames than the path.
     """
     edited = plan_run(edited, config, Request(target, "inverse")).info
     with file_errors():
-        check_distinct([edited.path, None if filmed is None else filmed.path], [target])
+        check_distinct([edited.path, None if original is None else original.path], [target])
     bars = _bars_of_edit(edited, path)
     if not bars:
-        _check_shape(edited, path)
+        _check_aspect_ratio(edited, path)
     video, total = edited.video, len(path.timeline)
-    size = maps.turned_size(maps.filmed_size(path), video.rotation)
+    size = maps.rotated_size(maps.input_size(path), video.rotation)
     warp = open_backend(config.render, video.colour.chroma_location)
 
-    def shaken(numbered: tuple[int, Frame, Frame | None]) -> Frame:
-        index, frame, below = numbered
+    def restore_motion(item: tuple[int, Frame, Frame | None]) -> Frame:
+        index, frame, background = item
         frame = active_part(frame, bars)
-        back = maps.inverse_map(maps.steady_map(path, index))
-        field = maps.stored_field(back, frame.size, video.rotation, video.rotation)
+        inverse_map = maps.invert_map(maps.warp_map(path, index))
+        field = maps.map_to_warp_field(inverse_map, frame.size, video.rotation, video.rotation)
         out = new_frame(frame.layout, *size, frame.pts, frame.duration)
-        if below is None or filmed is None:
+        if background is None or original is None:
             warp(*pad_for_field(frame, field, pad_black), out)
             return out
-        above = new_frame(frame.layout, *size, frame.pts)
-        warp(frame, field, above)
-        warp(below, maps.stored_field(maps.identity_map(2, 2), below.size, filmed.video.rotation, video.rotation), out)
-        _lay_over(above, out, field, frame.size)
+        foreground = new_frame(frame.layout, *size, frame.pts)
+        warp(frame, field, foreground)
+        identity = maps.identity_map(2, 2)
+        reorientation = maps.map_to_warp_field(identity, background.size, original.video.rotation, video.rotation)
+        warp(background, reorientation, out)
+        _composite(foreground, out, field, frame.size)
         return out
 
     with ExitStack() as stack:
         source = stack.enter_context(reopen(edited))
         writer = stack.enter_context(VideoWriter(source, target, config.encode, size))
-        reading = stack.enter_context(read_frames(source))
-        below = repeat(None) if filmed is None else stack.enter_context(closing(_filmed_frames(filmed, edited, path)))
-        frames = ((index, frame, next(below)) for index, frame in _counted(reading, total, edited))
-        for frame in map_in_order(shaken, frames, min(cores(), MAX_WORKERS)):
+        reader = stack.enter_context(read_frames(source))
+        backgrounds: Iterator[Frame | None] = repeat(None)
+        if original is not None:
+            backgrounds = stack.enter_context(closing(_original_frames(original, edited, path)))
+        frames = ((index, frame, next(backgrounds)) for index, frame in _enumerate_frames(reader, total, edited))
+        for frame in map_in_order(restore_motion, frames, min(cores(), MAX_WORKERS)):
             writer.write(frame)
             if progress:
                 progress("render", writer.frames, total)
-    fewer = [handover_notes.short_edit(writer.frames, total)] if writer.frames < total else []
-    return writer.frames, (*reading.report.warnings, *writer.warnings, *fewer)
+    length_warnings = [handover_notes.short_edit(writer.frames, total)] if writer.frames < total else []
+    return writer.frames, (*reader.report.warnings, *writer.warnings, *length_warnings)
 
 
 def _bars_of_edit(edited: MediaInfo, path: StablePath) -> Bars:
-    """Return the bars of the path's video in the edit, if that has the shape of its whole frames."""
+    """Return the original's black bars at the size of the edit, if the edit's aspect ratio shows that it has them."""
     video, geometry, size = edited.video, path.geometry, (edited.video.width, edited.video.height)
     if not (geometry.bars and geometry.bars.kept):
         return NO_BARS
-    width, height = maps.turned_size(size, video.rotation)
-    shapes = maps.filmed_size(path), maps.steady_size(path)
-    with_bars, without = (abs(width * down / (height * across) - 1) for across, down in shapes)
-    if with_bars > min(without, DISTORTION_MAX):
+    width, height = maps.rotated_size(size, video.rotation)
+    sizes = maps.input_size(path), maps.output_size(path)
+    error_with_bars, error_without_bars = (abs(width * h / (height * w) - 1) for w, h in sizes)
+    if error_with_bars > min(error_without_bars, DISTORTION_MAX):
         return NO_BARS
-    turn_deg = (geometry.rotation or 0) - video.rotation
-    bars = Bars(turned_sides(geometry.bars.sides, turn_deg))
-    stored = FrameGeometry(*maps.turned_size(maps.filmed_size(path), video.rotation)).inside(bars)
+    rotation_deg = (geometry.rotation or 0) - video.rotation
+    bars = Bars(turned_sides(geometry.bars.sides, rotation_deg))
+    stored = FrameGeometry(*maps.rotated_size(maps.input_size(path), video.rotation)).inside(bars)
     return align_bars(scaled_bars(stored, size, video.layout), size, video.layout)
 
 
-def _check_shape(edited: MediaInfo, path: StablePath) -> None:
-    video, (steady_width, steady_height) = edited.video, maps.steady_size(path)
-    width, height = maps.turned_size((video.width, video.height), video.rotation)
-    if abs(width * steady_height / (height * steady_width) - 1) > DISTORTION_MAX:
+def _check_aspect_ratio(edited: MediaInfo, path: StablePath) -> None:
+    video, (output_width, output_height) = edited.video, maps.output_size(path)
+    width, height = maps.rotated_size((video.width, video.height), video.rotation)
+    if abs(width * output_height / (height * output_width) - 1) > DISTORTION_MAX:
         raise MotionError(
-            f"{edited.path}: is {width}x{height}, but this path's output is {steady_width}x{steady_height}; "
+            f"{edited.path}: is {width}x{height}, but this path's output is {output_width}x{output_height}; "
             "export the edit with that aspect ratio"
         )
 
 
-def _counted(frames: Iterable[Frame], total: int, edited: MediaInfo) -> Iterator[tuple[int, Frame]]:
+def _enumerate_frames(frames: Iterable[Frame], total: int, edited: MediaInfo) -> Iterator[tuple[int, Frame]]:
+    """Yield (index, frame), and raise MotionError if there are more than `total` frames."""
     for index, frame in enumerate(frames):
         if index == total:
             raise MotionError(
@@ -128,36 +149,36 @@ def _counted(frames: Iterable[Frame], total: int, edited: MediaInfo) -> Iterator
         yield index, frame
 
 
-def _filmed_frames(filmed: MediaInfo, edited: MediaInfo, path: StablePath) -> Generator[Frame, None, None]:
+def _original_frames(original: MediaInfo, edited: MediaInfo, path: StablePath) -> Generator[Frame, None, None]:
     """Yield the original frames of the path, in the pixel format and the colours of the edit."""
-    own, wanted = filmed.video, edited.video
-    with read_frames(filmed, Span(int(path.timeline.pts[0]), None)) as frames:
-        is_hyperlapse = path.timeline.time_base != own.time_base
+    source, target = original.video, edited.video
+    with read_frames(original, Span(int(path.timeline.pts[0]), None)) as frames:
+        is_hyperlapse = path.timeline.time_base != source.time_base
         for frame in chosen_frames(frames, path.timeline) if is_hyperlapse else frames:
-            yield _recoloured(frame, own, wanted)
-    raise InputError(f"{filmed.path}: has fewer frames than the path; remove --video")
+            yield _convert_colours(frame, source, target)
+    raise InputError(f"{original.path}: has fewer frames than the path; remove --video")
 
 
-def _recoloured(frame: Frame, own: VideoInfo, wanted: VideoInfo) -> Frame:
-    """Editors write other pixel formats and ranges; a matrix that is not stated is taken to have stayed."""
-    ranges = [FULL_RANGE if video.colour.range == FULL_RANGE else LIMITED_RANGE for video in (own, wanted)]
-    matrices = [MATRICES.get(video.colour.matrix) for video in (own, wanted)]
+def _convert_colours(frame: Frame, source: VideoInfo, target: VideoInfo) -> Frame:
+    """Convert a frame to the pixel format and range of `target`, and to its matrix if both videos state one."""
+    ranges = [FULL_RANGE if video.colour.range == FULL_RANGE else LIMITED_RANGE for video in (source, target)]
+    matrices = [MATRICES.get(video.colour.matrix) for video in (source, target)]
     converted = frame.buffer.reformat(
-        format=wanted.layout.name,
+        format=target.layout.name,
         src_colorspace=matrices[0] if all(matrices) else None,
         dst_colorspace=matrices[1] if all(matrices) else None,
         src_color_range=ranges[0],
         dst_color_range=ranges[1],
         interpolation="BICUBIC",
     )
-    return Frame(frame.pts, wanted.layout, plane_views(converted, wanted.layout), buffer=converted)
+    return Frame(frame.pts, target.layout, plane_views(converted, target.layout), buffer=converted)
 
 
-def _lay_over(above: Frame, out: Frame, field: WarpField, source_size: maps.Size) -> None:
-    """Blend `above` into `out`, as far as the field that made it has read inside its source."""
+def _composite(foreground: Frame, out: Frame, field: WarpField, source_size: maps.Size) -> None:
+    """Blend the warped `foreground` into `out` wherever `field` samples inside its source, with a feathered edge."""
     from_centre = field.source_px + 0.5 - np.array(source_size) / 2
-    for upper, lower in zip(above.planes, out.planes, strict=True):
-        x, y = np.abs(maps.at_pixels(from_centre, (lower.shape[1], lower.shape[0])))
-        share = (np.minimum(source_size[0] / 2 - x, source_size[1] / 2 - y) / FEATHER_PX).clip(0, 1)
-        share = share[..., None] if lower.ndim == 3 else share
-        lower[:] = np.rint(share * upper + (1 - share) * lower)
+    for foreground_plane, out_plane in zip(foreground.planes, out.planes, strict=True):
+        x, y = np.abs(maps.upsample_map(from_centre, (out_plane.shape[1], out_plane.shape[0])))
+        alpha = (np.minimum(source_size[0] / 2 - x, source_size[1] / 2 - y) / FEATHER_PX).clip(0, 1)
+        alpha = alpha[..., None] if out_plane.ndim == 3 else alpha
+        out_plane[:] = np.rint(alpha * foreground_plane + (1 - alpha) * out_plane)

@@ -1,84 +1,112 @@
-"""The warp of a frame as editors have it: of the picture as a player shows it, and for every size.
+"""Warp maps: a frame's warp in display orientation, independent of the resolution.
 
-A map (rows, cols, 2) says at nodes, edge to edge over one picture, where they are in another: shares of its width and
-height from the upper left corner. It is bilinear between the nodes.
+A map is an array (rows, cols, 2) on a grid of nodes that spans the output image from edge to edge. Each node holds its
+position (x, y) in the source image, as fractions of the width and height from the upper left corner. Between the
+nodes, the map is bilinear.
 """
 
 from __future__ import annotations
 
 import numpy as np
 
+from localfiles.old_names import keep_old_names
 from stabilize.core import Float, Float32, StablePath, WarpField
 from stabilize.fields.grid import node_positions, sample
 from stabilize.rendering.warp.siting import node_intervals
 
 Size = tuple[int, int]  # (width, height) in px
-HALF = (0.5, 0.5)
-INVERSE_NODES = (65, 65)  # at least; several to a cell of a path's field, whose bends lie between them
-INVERSE_ROUNDS_MAX, INVERSE_ERROR_SHARE = 50, 1e-6
+MAP_HALF_EXTENT = (0.5, 0.5)  # half the width and height of an image in map coordinates
+INVERSE_NODES = (65, 65)  # minimum grid of an inverse map; it must resolve the kinks between the forward map's cells
+INVERSE_ITERATIONS_MAX = 50
+INVERSE_TOLERANCE = 1e-6  # the iteration stops below this step, as a fraction of the image size
 
 
-def turned_size(size: Size, rotation_deg: int | None) -> Size:
-    """Of a picture that is turned by a multiple of 90 degrees."""
+def rotated_size(size: Size, rotation_deg: int | None) -> Size:
+    """Return the size of an image after a rotation by a multiple of 90 degrees."""
     return size[::-1] if (rotation_deg or 0) % 180 else size
 
 
-def filmed_size(path: StablePath) -> Size:
-    """Of the input as a player shows it, in stored pixels, with its black bars."""
+def input_size(path: StablePath) -> Size:
+    """Return the input's size in display orientation, in stored pixels and including black bars."""
     whole = path.geometry.whole
-    return turned_size((whole.width, whole.height), whole.rotation)
+    return rotated_size((whole.width, whole.height), whole.rotation)
 
 
-def steady_size(path: StablePath) -> Size:
-    """The same of the output, which has no bars: no map of a whole picture can hold them still."""
+def output_size(path: StablePath) -> Size:
+    """Return the output's size in display orientation. It excludes black bars, which a map could not hold still."""
     geometry, (x, y) = path.geometry, path.margin
-    return turned_size((geometry.width + 2 * x, geometry.height + 2 * y), geometry.rotation)
+    return rotated_size((geometry.width + 2 * x, geometry.height + 2 * y), geometry.rotation)
 
 
 def identity_map(rows: int, cols: int) -> Float:
-    """The places of the nodes themselves."""
-    return node_positions(rows, cols, HALF) + 0.5
+    """Return the map (rows, cols, 2) that leaves an image unchanged."""
+    return node_positions(rows, cols, MAP_HALF_EXTENT) + 0.5
 
 
-def steady_map(path: StablePath, frame: int) -> Float:
-    """Where the steady picture is in the filmed one."""
+def warp_map(path: StablePath, frame: int) -> Float:
+    """Return the map from stabilised to input positions for the path's frame with this index."""
     geometry, rotation_deg = path.geometry.whole, path.geometry.rotation or 0
     source_px = path.field(frame, path.timeline.time_at(frame)).source_px.astype(np.float64)
     source_px += path.geometry.bars.sides[:2]
-    return _turned((source_px + 0.5) / (geometry.width, geometry.height), rotation_deg, rotation_deg)
+    return _rotate_map((source_px + 0.5) / (geometry.width, geometry.height), rotation_deg, rotation_deg)
 
 
-def inverse_map(forward: Float) -> Float:
-    """The way back. Beyond the picture that `forward` spans, it goes on as the nearest affine map does."""
+def invert_map(forward: Float) -> Float:
+    """Invert a warp map by fixed-point iteration.
+
+    The map is split into an affine part and a small residual, y = x A + b + r(x), and x = (y - b - r(x)) A^-1 is
+    iterated. Outside the area that the map covers, the affine part extrapolates it.
+
+    Args:
+        forward: The map (rows, cols, 2).
+
+    Returns:
+        The inverse map, on a finer grid.
+    """
     nodes = identity_map(*forward.shape[:2]).reshape(-1, 2)
     affine = np.linalg.lstsq(np.column_stack([nodes, np.ones(len(nodes))]), forward.reshape(-1, 2), rcond=None)[0]
-    bend = forward - (nodes @ affine[:2] + affine[2]).reshape(forward.shape)
+    linear, offset = affine[:2], affine[2]
+    residual = forward - (nodes @ linear + offset).reshape(forward.shape)
     rows, cols = np.maximum(INVERSE_NODES, 2 * np.array(forward.shape[:2]) - 1).tolist()
-    wanted, back = identity_map(rows, cols).reshape(-1, 2) - affine[2], np.linalg.pinv(affine[:2])
-    found = wanted @ back
-    for _ in range(INVERSE_ROUNDS_MAX):
-        before, found = found, (wanted - sample(bend[None], found[None] - 0.5, HALF)[0]) @ back
-        if np.abs(found - before).max() < INVERSE_ERROR_SHARE:
+    targets = identity_map(rows, cols).reshape(-1, 2) - offset
+    linear_inverse = np.linalg.pinv(linear)
+    estimate = targets @ linear_inverse
+    for _ in range(INVERSE_ITERATIONS_MAX):
+        previous = estimate
+        local_residual = sample(residual[None], previous[None] - 0.5, MAP_HALF_EXTENT)[0]
+        estimate = (targets - local_residual) @ linear_inverse
+        if np.abs(estimate - previous).max() < INVERSE_TOLERANCE:
             break
-    return np.asarray(found.reshape(rows, cols, 2))
+    return np.asarray(estimate.reshape(rows, cols, 2))
 
 
-def at_pixels(nodes: Float | Float32, size: Size) -> Float32:
-    """A map's values (2, height, width) at the centres of the pixels of a picture."""
+def upsample_map(nodes: Float | Float32, size: Size) -> Float32:
+    """Interpolate a map at the pixel centres of an image of this size. Returns an array (2, height, width)."""
     values = np.moveaxis(nodes, 2, 0).astype(np.float32)
-    left, across = node_intervals(nodes.shape[1], size[0], 0, 0)
-    top, down = node_intervals(nodes.shape[0], size[1], 0, 0)
-    wide = values[..., left] + across * np.diff(values, axis=2)[..., left]
-    return np.asarray(wide[:, top] + down[:, None] * np.diff(wide, axis=1)[:, top])
+    left, x_weight = node_intervals(nodes.shape[1], size[0], 0, 0)
+    top, y_weight = node_intervals(nodes.shape[0], size[1], 0, 0)
+    full_rows = values[..., left] + x_weight * np.diff(values, axis=2)[..., left]
+    return np.asarray(full_rows[:, top] + y_weight[:, None] * np.diff(full_rows, axis=1)[:, top])
 
 
-def stored_field(nodes: Float, source: Size, source_rotation_deg: int, output_rotation_deg: int) -> WarpField:
-    """A map for the renderer, whose pictures are not turned. `source` is the stored size."""
-    return WarpField((_turned(nodes, -output_rotation_deg, -source_rotation_deg) * source - 0.5).astype(np.float32))
+def map_to_warp_field(nodes: Float, source: Size, source_rotation_deg: int, output_rotation_deg: int) -> WarpField:
+    """Convert a map to the renderer's warp field, which uses the pixels and the orientation of stored frames.
+
+    Args:
+        nodes: The map (rows, cols, 2), in display orientation.
+        source: The stored size of the source frame.
+        source_rotation_deg: The clockwise display rotation of the source.
+        output_rotation_deg: The clockwise display rotation of the output.
+    """
+    stored_map = _rotate_map(nodes, -output_rotation_deg, -source_rotation_deg)
+    return WarpField((stored_map * source - 0.5).astype(np.float32))
 
 
-def _turned(nodes: Float, own_deg: int, other_deg: int) -> Float:
-    """The map between both pictures, each turned clockwise."""
-    for _ in range(other_deg // 90 % 4):
+def _rotate_map(nodes: Float, output_deg: int, source_deg: int) -> Float:
+    """Return the equivalent map after rotating its output and source images clockwise by multiples of 90 degrees."""
+    for _ in range(source_deg // 90 % 4):
         nodes = np.stack([1 - nodes[..., 1], nodes[..., 0]], axis=-1)
-    return np.rot90(nodes, -own_deg // 90)
+    return np.rot90(nodes, -output_deg // 90)
+
+
+keep_old_names(__name__)

@@ -31,7 +31,7 @@ STANDARD_RATES = (
     *map(Fraction, (24, 25, 30, 48, 50, 60, 100, 120, 240)),
     *(Fraction(1000 * rate, 1001) for rate in (24, 30, 60, 120, 240)),
 )
-RATE_TOLERANCE = 0.05  # by which a measured average may differ from the standard rate that replaces it
+RATE_TOLERANCE = 0.05  # largest relative difference at which a standard rate replaces the measured average
 KEYFRAMES_PER_FILTER = 300  # fewer would need more filters, and MLT checks the range of every filter for every frame
 FILTER = {
     "mlt_service": "affine",
@@ -57,7 +57,7 @@ def check_video_name(video: Path) -> None:
 def mlt_document(footage: Footage) -> str:
     """Return the text of an .mlt file."""
     rate = project_rate(footage.rate)
-    in_point, path_frames = _shown_frames(footage, rate)
+    in_point, path_frames = _frame_mapping(footage, rate)
     root = Element("mlt", LC_NUMERIC="C", title=f"{footage.info.path.name} (stabilised)")
     SubElement(root, "profile", _profile(footage, rate))
     producer = SubElement(root, "producer", id="producer0")
@@ -77,7 +77,7 @@ def project_rate(average: Fraction) -> Fraction:
     return nearest if average.denominator > 1 and abs(nearest / average - 1) < RATE_TOLERANCE else average
 
 
-def _shown_frames(footage: Footage, rate: Fraction) -> tuple[int, Int]:
+def _frame_mapping(footage: Footage, rate: Fraction) -> tuple[int, Int]:
     """Return the clip's in point, and for each of MLT's frames from there the index of the path's frame that it shows.
 
     MLT rounds all times to ticks of the file's average rate, and shows the first frame at or after the tick it needs.
@@ -93,11 +93,12 @@ def _shown_frames(footage: Footage, rate: Fraction) -> tuple[int, Int]:
 
 def _profile_size(placement: Placement) -> tuple[int, int]:
     """Return the output size in square pixels, as editors' projects have them."""
-    width, height = placement.steady_size
+    width, height = placement.output_size
     return 2 * round(width * placement.pixel_aspect / 2), height  # MLT needs an even width
 
 
 def _profile(footage: Footage, rate: Fraction) -> dict[str, str]:
+    """Return the attributes of the document's profile: size, aspect ratios, frame rate and colour space."""
     video, (width, height) = footage.info.video, _profile_size(footage.placement)
     untagged = 601 if video.width * video.height <= SD_PIXELS_MAX else 709
     values: dict[str, object] = {"description": "stabilize", "width": width, "height": height, "progressive": 1}
@@ -116,7 +117,7 @@ def _animated_properties(placement: Placement, path_frames: Int) -> dict[str, li
     if aspect != 1:  # MLT rotates the stored pixels as if they were square; two shears and a scale are exact
         slope, scale = np.tan(angle_rad), scale / np.cos(angle_rad)
         angles_rad = {"fix_shear_x": np.arctan(-slope * aspect), "fix_shear_y": np.arctan(slope / aspect)}
-    rect_size = scale[:, None] * placement.filmed_size * (aspect, 1)
+    rect_size = scale[:, None] * placement.input_size * (aspect, 1)
     rect_corner = (output_size - rect_size) / 2 + placement.shift_px[path_frames] * (aspect, 1)
     # Percentages stay valid in a project of another resolution. The fifth is the opacity.
     percentages = 100 * np.hstack([rect_corner / output_size, rect_size / output_size])

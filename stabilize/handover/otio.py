@@ -14,11 +14,11 @@ from localfiles.text import clean
 from stabilize.errors import UsageError
 from stabilize.handover.footage import Footage
 from stabilize.handover.placement import Placement
-from stabilize.handover.tables import listed
+from stabilize.handover.tables import rounded_list
 from stabilize.video.metadata.recording_time import timecode_frames
 from stabilize.video.probe import MediaInfo
 
-RATE_TOLERANCE = 0.05  # by which the average of a variable frame rate may differ from the nominal rate
+RATE_TOLERANCE = 0.05  # largest relative difference between an average frame rate and its nominal rate
 
 
 def check_library() -> None:
@@ -45,7 +45,7 @@ def otio_timeline(footage: Footage) -> str:
     info, path, rate = footage.info, footage.path, float(footage.rate)
     name, start, skipped = clean(info.path.name), _first_timecode(info), footage.skipped_frames(path.timeline)
 
-    def frames(first: int, count: int) -> Any:
+    def time_range(first: int, count: int) -> Any:
         return opentime.TimeRange(opentime.RationalTime(start + first, rate), opentime.RationalTime(count, rate))
 
     timeline = schema.Timeline(f"{name} (stabilised)")
@@ -53,10 +53,12 @@ def otio_timeline(footage: Footage) -> str:
         track = schema.Track(kind=kind)
         for shot in path.shots:
             # DaVinci Resolve writes plain absolute paths, and is reported not to find media by a file:// URL.
-            media = schema.ExternalReference(str(info.path), frames(0, skipped + len(path.timeline)))
-            clip = schema.Clip(name, media, frames(skipped + shot.start, shot.stop - shot.start))
+            media = schema.ExternalReference(str(info.path), time_range(0, skipped + len(path.timeline)))
+            clip = schema.Clip(name, media, time_range(skipped + shot.start, shot.stop - shot.start))
             if kind == "Video":
-                clip.effects.append(schema.Effect("stabilize", "Resolve Effect", _transform(footage.placement, shot)))
+                clip.effects.append(
+                    schema.Effect("stabilize", "Resolve Effect", _effect_metadata(footage.placement, shot))
+                )
             track.append(clip)
         timeline.tracks.append(track)
     return str(core.serialize_json_to_string(timeline, indent=1))
@@ -72,19 +74,22 @@ def _first_timecode(info: MediaInfo) -> int:
     return timecode_frames(info.timecode, round(smpte if abs(smpte / rate - 1) < RATE_TOLERANCE else rate))
 
 
-def _transform(placement: Placement, shot: slice) -> dict[str, Any]:
+def _effect_metadata(placement: Placement, shot: slice) -> dict[str, Any]:
+    """Return a shot's transform keyframes. In Resolve's form, y points up and angles are anticlockwise."""
     (x, y), rotation_deg, scale = placement.shift_px[shot].T, placement.rotation_deg[shot], placement.scale[shot]
-    width, height = placement.filmed_size
-    own = {"shift_x_px": x, "shift_y_px": y, "rotation_deg": rotation_deg, "scale": scale}
+    width, height = placement.input_size
+    columns = {"shift_x_px": x, "shift_y_px": y, "rotation_deg": rotation_deg, "scale": scale}
     resolve = {"ZoomX": scale, "ZoomY": scale, "Pan": x / width, "Tilt": -y / height, "RotationAngle": -rotation_deg}
     effect = {"Effect Name": "Transform", "Name": "Transform", "Enabled": True, "Type": 2}
+    parameters = [_resolve_parameter(name, rounded_list(values)) for name, values in resolve.items()]
     return {
-        "Resolve_OTIO": effect | {"Parameters": [_parameter(name, listed(values)) for name, values in resolve.items()]},
-        "stabilize": {name: listed(values) for name, values in own.items()},
+        "Resolve_OTIO": effect | {"Parameters": parameters},
+        "stabilize": {name: rounded_list(values) for name, values in columns.items()},
     }
 
 
-def _parameter(name: str, values: list[float]) -> dict[str, Any]:
+def _resolve_parameter(name: str, values: list[float]) -> dict[str, Any]:
+    """Return a parameter of Resolve's Transform effect, with one keyframe per frame."""
     return {
         "Parameter ID": f"transformation{name}",
         "Variant Type": "Double",

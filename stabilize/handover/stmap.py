@@ -1,4 +1,8 @@
-"""STmaps: for each pixel, where it is read. Red is the share of the width, green that of the height from below."""
+"""Export the exact warp as STmaps: images in which each pixel holds its source position.
+
+Red is x as a fraction of the width, and green is y as a fraction of the height, from the bottom. Blue is 1 where the
+position is inside the source frame and 0 elsewhere, because PNG clamps positions to the frame.
+"""
 
 from __future__ import annotations
 
@@ -14,38 +18,47 @@ import numpy as np
 from stabilize.core import Float32
 from stabilize.errors import OutputError
 from stabilize.handover.footage import Footage
-from stabilize.handover.maps import at_pixels, filmed_size, inverse_map, steady_map, steady_size
+from stabilize.handover.maps import input_size, invert_map, output_size, upsample_map, warp_map
 from stabilize.runtime.parallel import cores, map_in_order
 from stabilize.video.image_sequence import numbered
 
-WORKERS_MAX = 4  # each holds several pictures of floats
+WORKERS_MAX = 4  # limits memory: each thread holds several floating-point images
 PNG_MAX = 0xFFFF
 
 
 def stmap_names(footage: Footage, pattern: Path) -> list[Path]:
-    """One for each frame, by its number in the file from 1."""
+    """Return each frame's file name for a pattern like stmap.%04d.exr. The video's first frame is number 1."""
     timeline = footage.path.timeline
     first = 1 + footage.skipped_frames(timeline)
     return [numbered(pattern, first + frame) for frame in range(len(timeline))]
 
 
 def stmaps(footage: Footage, suffix: str, inverse: bool) -> Iterator[bytes]:
-    """The files that make the steady frames of the filmed ones; `inverse`: the filmed ones of the steady.
+    """Yield the contents of one STmap file per frame.
 
-    Blue is 1 where the place is inside the picture, and else 0: a PNG cannot say how far outside.
+    Args:
+        footage: The video and its path.
+        suffix: The image format, ".exr" or ".png".
+        inverse: Whether the maps restore the original motion instead of removing it.
+
+    Raises:
+        OutputError: The frame is too large for PNG.
     """
     path = footage.path
 
-    def encoded(frame: int) -> bytes:
-        nodes = steady_map(path, frame)
-        shares = at_pixels(inverse_map(nodes), filmed_size(path)) if inverse else at_pixels(nodes, steady_size(path))
-        inside = (np.abs(shares - 0.5) <= 0.5).all(axis=0)
-        return ENCODERS[suffix](np.dstack([shares[0], 1 - shares[1], inside]))
+    def encode_frame(frame: int) -> bytes:
+        nodes = warp_map(path, frame)
+        if inverse:
+            positions = upsample_map(invert_map(nodes), input_size(path))
+        else:
+            positions = upsample_map(nodes, output_size(path))
+        inside = (np.abs(positions - 0.5) <= 0.5).all(axis=0)
+        return ENCODERS[suffix](np.dstack([positions[0], 1 - positions[1], inside]))
 
-    return map_in_order(encoded, range(len(path.timeline)), min(cores(), WORKERS_MAX))
+    return map_in_order(encode_frame, range(len(path.timeline)), min(cores(), WORKERS_MAX))
 
 
-def _exr(rgb: Float32) -> bytes:
+def _encode_exr(rgb: Float32) -> bytes:
     encoder: Any = av.CodecContext.create("exr", "w")
     encoder.height, encoder.width = rgb.shape[:2]
     encoder.pix_fmt, encoder.time_base, encoder.thread_count = "gbrpf32le", Fraction(1), 1
@@ -54,11 +67,11 @@ def _exr(rgb: Float32) -> bytes:
     return bytes(packets[0])
 
 
-def _png(rgb: Float32) -> bytes:
-    done, data = cv2.imencode(".png", np.rint(rgb[..., ::-1].clip(0, 1) * PNG_MAX).astype(np.uint16))
-    if not done:
+def _encode_png(rgb: Float32) -> bytes:
+    succeeded, data = cv2.imencode(".png", np.rint(rgb[..., ::-1].clip(0, 1) * PNG_MAX).astype(np.uint16))
+    if not succeeded:
         raise OutputError("an STmap of this size cannot be written as PNG; use .exr")
     return data.tobytes()
 
 
-ENCODERS = {".exr": _exr, ".png": _png}
+ENCODERS = {".exr": _encode_exr, ".png": _encode_png}

@@ -1,8 +1,11 @@
-"""vid.stab's .trf files, in pixels of the picture as a player shows it: FFmpeg turns it before any filter.
+"""Read and write vid.stab's .trf files. Pixels are in display orientation, as FFmpeg rotates frames before filtering.
 
-Local motions, as text or binary, are what `vidstabdetect` measures: fields of a frame, and the whole pixels from there
-to where they were in the frame before. The third kind has a transform for each frame, which reads the pixel at p from
-the centre at (1 - zoom / 100) e^(i alpha) p - (x + iy).
+A file has one of two kinds of content:
+
+- Local motions, as text or binary, are the output of `vidstabdetect`. For each measurement field (a square block of the
+  frame), they give its position and the displacement in whole pixels to its position in the previous frame.
+- Transforms have one line (x, y, alpha, zoom) per frame. With positions as complex numbers relative to the centre, the
+  output pixel p is sampled at (1 - zoom / 100) e^(i alpha) p - (x + iy).
 """
 
 from __future__ import annotations
@@ -21,6 +24,7 @@ from numpy.lib.recfunctions import structured_to_unstructured
 
 from localfiles import local_file, text_encoding
 from localfiles.errors import reason
+from localfiles.old_names import keep_old_names
 from localfiles.reading import open_regular
 from stabilize.core import Float, Int
 from stabilize.errors import InputError, MotionError, file_errors
@@ -30,64 +34,68 @@ from stabilize.handover.maps import Size
 BYTES_MAX = 1 << 30
 LINE_CHARACTERS_MAX = 1 << 22  # a line holds all fields of a frame, some 45 characters each
 HEAD_BYTES = 1 << 12  # enough to tell the encoding
-FILTER_OPTIONS = "relative=0:smoothing=0:optzoom=0"  # with which vidstabtransform applies transforms as they are
+FILTER_OPTIONS = "relative=0:smoothing=0:optzoom=0"  # make vidstabtransform apply the transforms unchanged
 CORRECTIONS = "# corrections by stabilize"
 TEXT_MAGIC, BINARY_MAGIC = "VID.STAB 1", b"TRF1"
 HEADER = BINARY_MAGIC + struct.pack("<3id", 15, 5, 6, 0.25)  # the default settings of vidstabdetect; nothing uses them
-FRAME = struct.Struct("<2i")  # its number from 1, and how many fields follow
+FRAME = struct.Struct("<2i")  # frame header: the frame number from 1, and the number of fields
 FIELD = np.dtype([*((name, "<i2") for name in ("dx", "dy", "x", "y", "size")), ("contrast", "<f8"), ("match", "<f8")])
-FIELD_FACTS = (32, 0.5, 1.0)  # size, contrast and error of the match: the same for all, so that all count alike
+FIELD_ATTRIBUTES = (32, 0.5, 1.0)  # size, contrast and match error; constant, so that all fields have equal weight
 TEXT_FRAME = re.compile(r"Frame (\d{1,9}) \(List (\d{1,9}) \[(.*)\]\)", re.ASCII)
 TEXT_FIELD = re.compile(r"\(LM" + r" (-?\d{1,5})" * 4 + " ", re.ASCII)
-AGAIN = "run vidstabdetect again"
+RERUN_ADVICE = "run vidstabdetect again"
 LocalMotions = dict[int, Int]
-"""By the number of the frame: (k, 4) dx, dy, x, y."""
+"""Maps a frame number, from 1, to an array (k, 4) with dx, dy, x and y of each field."""
 
 
 def corrections_text(crop_pose: Complex, size: Size) -> str:
-    """Transforms of similarities (n, 2) from the output to the input, px about the centre."""
-    z, w = crop_pose.T
-    shift = (1 - z) * _centre(size) - w
-    rows = np.column_stack([shift.real, shift.imag, np.angle(z), 100 * (1 - np.abs(z))])
+    """Return a transform file for similarities (n, 2) from the output to the input, in pixels about the centre."""
+    scale_rotation, translation = crop_pose.T
+    shift = (1 - scale_rotation) * _pivot_offset(size) - translation
+    rows = np.column_stack([shift.real, shift.imag, np.angle(scale_rotation), 100 * (1 - np.abs(scale_rotation))])
     lines = (f"{frame} {x:.5f} {y:.5f} {alpha:.8f} {zoom:.6f} 0" for frame, (x, y, alpha, zoom) in enumerate(rows))
     return "\n".join([f"{CORRECTIONS}, for vidstabtransform={FILTER_OPTIONS}", *lines]) + "\n"
 
 
 def similarities(transforms: Float, size: Size) -> Complex:
-    """Of transforms (n, 4) x, y, alpha, zoom: (n, 2), px about the centre."""
+    """Convert transforms (n, 4) of x, y, alpha and zoom to similarities (n, 2), in pixels about the centre."""
     x, y, alpha, zoom = transforms.T
-    z = (1 - zoom / 100) * np.exp(1j * alpha)
-    return np.column_stack([z, (1 - z) * _centre(size) - (x + 1j * y)])
+    scale_rotation = (1 - zoom / 100) * np.exp(1j * alpha)
+    return np.column_stack([scale_rotation, (1 - scale_rotation) * _pivot_offset(size) - (x + 1j * y)])
 
 
-def _centre(size: Size) -> complex:
-    """vid.stab turns about a whole pixel: from the centre to there."""
+def _pivot_offset(size: Size) -> complex:
+    """Return the offset from the frame's centre to the whole pixel about which vid.stab rotates."""
     return complex(*(side // 2 - (side - 1) / 2 for side in size))
 
 
 def motions_text(frames: Iterable[Int]) -> bytes:
-    """The local motions (k, 4) of all frames."""
+    """Encode each frame's local motions, an array (k, 4) of dx, dy, x and y, in the text format."""
     lines = [TEXT_MAGIC]
     for number, fields in enumerate(frames, start=1):
-        listed = ",".join(f"(LM {' '.join(map(str, (*field, *FIELD_FACTS)))})" for field in fields.tolist())
-        lines.append(f"Frame {number} (List {len(fields)} [{listed}])")
+        field_list = ",".join(f"(LM {' '.join(map(str, (*field, *FIELD_ATTRIBUTES)))})" for field in fields.tolist())
+        lines.append(f"Frame {number} (List {len(fields)} [{field_list}])")
     return "\n".join([*lines, ""]).encode()
 
 
 def motions_binary(frames: Iterable[Int]) -> bytes:
-    """The same for vid.stab 1.1.1 and later."""
+    """Encode each frame's local motions (k, 4) in the binary format of vid.stab 1.1.1 and later."""
     parts = [HEADER]
     for number, fields in enumerate(frames, start=1):
-        records = np.array([(*field, *FIELD_FACTS) for field in fields.tolist()], FIELD)
+        records = np.array([(*field, *FIELD_ATTRIBUTES) for field in fields.tolist()], FIELD)
         parts += [FRAME.pack(number, len(fields)), records.tobytes()]
     return b"".join(parts)
 
 
 def read_trf(file: Path) -> LocalMotions | Float:
-    """Read local motions, or transforms (n, 4) from frame to frame.
+    """Read a .trf file. It is parsed as it is read, so an invalid one is refused at its first bad record.
 
-    The file is parsed as it is read, so an invalid one is refused at its first bad record. Raises InputError, and
-    MotionError for its content.
+    Returns:
+        Local motions, or frame-to-frame transforms (n, 4) of x, y, alpha and zoom.
+
+    Raises:
+        InputError: The file cannot be read or is too large.
+        MotionError: It is damaged, or contains corrections instead of motion.
     """
     try:
         with file_errors(), open_regular(local_file(file), str(file)) as stream:
@@ -106,12 +114,12 @@ def read_trf(file: Path) -> LocalMotions | Float:
 
 def _lines(text: TextIO, file: Path) -> Iterator[tuple[str, str]]:
     """Yield (location for messages, line) of each line that is neither blank nor a comment."""
-    for number, whole in enumerate(iter(lambda: text.readline(LINE_CHARACTERS_MAX + 1), ""), start=1):
-        if len(whole) > LINE_CHARACTERS_MAX and not whole.endswith("\n"):
-            raise MotionError(f"{file}, line {number}: has more than {LINE_CHARACTERS_MAX} characters; {AGAIN}")
-        if CORRECTIONS in whole:
+    for number, raw_line in enumerate(iter(lambda: text.readline(LINE_CHARACTERS_MAX + 1), ""), start=1):
+        if len(raw_line) > LINE_CHARACTERS_MAX and not raw_line.endswith("\n"):
+            raise MotionError(f"{file}, line {number}: has more than {LINE_CHARACTERS_MAX} characters; {RERUN_ADVICE}")
+        if CORRECTIONS in raw_line:
             raise MotionError(f"{file}: contains corrections and no motion; export it again with --trf text")
-        if (line := whole.strip()) and not line.startswith("#"):
+        if (line := raw_line.strip()) and not line.startswith("#"):
             yield f"{file}, line {number}", line
 
 
@@ -120,33 +128,38 @@ def _parse_lines(lines: Iterator[tuple[str, str]]) -> LocalMotions | Float:
     if first is None:
         return np.zeros((0, 4))
     if first[1] == TEXT_MAGIC:
-        return dict(_text_frame(*line) for line in lines)
-    return np.fromiter((_transform(*line) for line in chain([first], lines)), np.dtype((np.float64, 4)))
+        return dict(_parse_text_frame(*line) for line in lines)
+    return np.fromiter((_parse_transform(*line) for line in chain([first], lines)), np.dtype((np.float64, 4)))
 
 
 def _binary_frames(stream: BinaryIO, size: int, file: Path) -> Iterator[tuple[int, Int]]:
+    """Yield (frame number, local motions) from a binary file of `size` bytes."""
     stream.seek(len(HEADER))
     last = 0
     while header := stream.read(FRAME.size):
         number, count = FRAME.unpack(header) if len(header) == FRAME.size else (0, 0)
         if number <= last or not 0 <= count * FIELD.itemsize <= size - stream.tell():
-            raise MotionError(f"{file}: is damaged or truncated after frame {last}; {AGAIN}")
+            raise MotionError(f"{file}: is damaged or truncated after frame {last}; {RERUN_ADVICE}")
         records, last = np.frombuffer(stream.read(count * FIELD.itemsize), FIELD), number
         yield number, structured_to_unstructured(records[["dx", "dy", "x", "y"]]).astype(np.int64)
 
 
-def _text_frame(where: str, line: str) -> tuple[int, Int]:
+def _parse_text_frame(location: str, line: str) -> tuple[int, Int]:
     frame = TEXT_FRAME.fullmatch(line)
     if frame is None or len(fields := TEXT_FIELD.findall(frame[3])) != int(frame[2]):
-        raise MotionError(f"{where}: is damaged or truncated; {AGAIN}")
+        raise MotionError(f"{location}: is damaged or truncated; {RERUN_ADVICE}")
     return int(frame[1]), np.array(fields, np.int64).reshape(-1, 4)
 
 
-def _transform(where: str, line: str) -> list[float]:
+def _parse_transform(location: str, line: str) -> list[float]:
+    """Return x, y, alpha and zoom of a line. The zoom column is optional."""
     try:
         values = [float(word) for word in line.split(maxsplit=6)]
     except ValueError:
         values = []
     if len(values) not in (5, 6) or not all(abs(value) < 1e9 for value in values):
-        raise MotionError(f"{where}: is neither `{TEXT_MAGIC}` nor `frame x y alpha zoom 0`; {AGAIN}")
+        raise MotionError(f"{location}: is neither `{TEXT_MAGIC}` nor `frame x y alpha zoom 0`; {RERUN_ADVICE}")
     return [*values[1:-1], 0.0][:4]
+
+
+keep_old_names(__name__)

@@ -26,15 +26,15 @@ def tum_poses(footage: Footage) -> str:
     R_world_cam, position = trajectory.R_world_cam @ R_stored_displayed, trajectory.position.copy()
     is_upright = footage.rotation is not None and footage.rotation.gravity
     for shot in () if is_upright else motion.shots:
-        first = R_world_cam[shot.start].copy()
-        R_world_cam[shot], position[shot] = first.T @ R_world_cam[shot], position[shot] @ first
+        R_world_first = R_world_cam[shot.start].copy()
+        R_world_cam[shot], position[shot] = R_world_first.T @ R_world_cam[shot], position[shot] @ R_world_first
     time_s = footage.start_s(motion.timeline) + motion.timeline.time_s
     poses = np.column_stack([position, Rotation.from_matrix(R_world_cam).as_quat()]) + 0.0  # no negative zeros
     footage.notes += tracking_warnings(motion, None if footage.rotation is None else footage.rotation.known)
     footage.notes += trajectory_warnings(trajectory, motion)
     lines = [
         "# camera to world; camera axes x right, y down, z forward; the scale is arbitrary",
-        f"# world: {'z points up' if is_upright else 'the camera in the first frame of each shot'}",
+        f"# world: {'z points up' if is_upright else 'the camera in the R_world_first frame of each shot'}",
         f"# focal length: {trajectory.focal * motion.geometry.half_long_px:.1f} px",
         "# timestamp tx ty tz qx qy qz qw",
         *(f"{t:.6f} " + " ".join(f"{value:.9f}" for value in pose) for t, pose in zip(time_s, poses, strict=True)),
@@ -43,7 +43,7 @@ def tum_poses(footage: Footage) -> str:
 
 
 def tracking_warnings(motion: Motion, logged: NDArray[np.bool_] | None) -> tuple[Note, ...]:
-    """Name the times at which the rotation is unreliable. `logged` (n,) marks the frames that a gyro log covers."""
+    """Return a warning for times with an unreliable rotation. `logged` (n,) marks the frames that a log covers."""
     is_visual = motion.status != PairStatus.CUT
     if logged is not None:
         is_visual &= ~(logged[:-1] & logged[1:])
@@ -55,7 +55,7 @@ def tracking_warnings(motion: Motion, logged: NDArray[np.bool_] | None) -> tuple
 
 
 def trajectory_warnings(trajectory: Trajectory, motion: Motion) -> tuple[Note, ...]:
-    """Name the times at which the translation is unknown, and those that share a scale."""
+    """Return warnings for times with an unknown translation, and for parts that have separate scales."""
     if len(motion.timeline) == 1:
         return (handover_notes.single_pose(),)
     timeline, unobserved, warnings = motion.timeline, [], []

@@ -21,7 +21,7 @@ def test_no_filter_has_more_than_a_few_hundred_keyframes(tmp_path):
     video, project = tmp_path / "long.mp4", tmp_path / "a.mlt"
     program("ffmpeg", "-f", "lavfi", "-i", "color=gray:s=64x36:r=30", "-frames", 401, video)
     stabilize("handover", video, "-o", project)
-    rectangles = ElementTree.parse(project).findall(".//filter/property[@name='transition.rect']")  # noqa: S314
+    rectangles = ElementTree.parse(project).findall(".//filter/property[@name='transition.rect']")
     keyframes = [rectangle.text.count("=") for rectangle in rectangles]
     assert sum(keyframes) == 401 and max(keyframes) <= 400
 

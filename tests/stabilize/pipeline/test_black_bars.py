@@ -15,9 +15,9 @@ from stabilize.config import Config, with_settings
 from stabilize.core.geometry import Bars
 from stabilize.errors import UsageError
 from stabilize.handover.footage import Footage
-from stabilize.handover.formats import Wanted, hand_over
+from stabilize.handover.formats import ExportRequest, export_files
 from stabilize.handover.inverse import render_inverse
-from stabilize.handover.maps import steady_map
+from stabilize.handover.maps import warp_map
 from stabilize.motion.layers.regions import excluded_blocks
 from stabilize.notes.note import as_notes
 from stabilize.rendering.renderer import FrameRenderer
@@ -199,11 +199,11 @@ def test_live_arrays_with_an_area_by_hand():
 
 
 def test_handover_refers_to_the_whole_input_frame(clips, motions, tmp_path):
-    plain, barred = (steady_map(pipeline.solve(motion), 3) for motion in motions)
+    plain, barred = (warp_map(pipeline.solve(motion), 3) for motion in motions)
     np.testing.assert_allclose(barred * (224, 144), plain * (WIDTH, HEIGHT) + SIDES[:2], atol=1e-6)
     footage = Footage(pipeline.select_video(clips[1], Config()), Config(), saved_motion=motions[1])
     with pytest.raises(UsageError, match="--active-area off"):
-        hand_over(footage, Wanted([tmp_path / "out.trf"], [], False, False, None))
+        export_files(footage, ExportRequest([tmp_path / "out.trf"], [], False, False, None))
 
 
 @pytest.mark.parametrize("remove_bars", [False, True])
@@ -211,7 +211,7 @@ def test_the_inverse_restores_the_input(clips, motions, tmp_path, remove_bars):
     config, path = configured(), pipeline.solve(motions[1])
     config = replace(config, render=replace(config.render, remove_bars=remove_bars))
     pipeline.render(clips[1], path, tmp_path / "out.mp4", config)
-    render_inverse(probe(tmp_path / "out.mp4"), path, tmp_path / "back.mp4", config, filmed=probe(clips[1]))
+    render_inverse(probe(tmp_path / "out.mp4"), path, tmp_path / "back.mp4", config, original=probe(clips[1]))
     back, given = (lumas(read_frames(file)).astype(int) for file in (tmp_path / "back.mp4", clips[1]))
     assert np.abs(back - given).mean() < 1
 
