@@ -11,7 +11,6 @@ import pickle
 from collections import deque
 from concurrent.futures import Future
 from contextlib import ExitStack, suppress
-from importlib import import_module
 from typing import Any, Generic, TypeVar
 
 from localfiles.processes import ChildProcess
@@ -48,7 +47,7 @@ class ProcessStage(Generic[In, Out]):
         self._child: ChildProcess | None = None
         with suppress(OSError):  # no more processes can be started
             self._child = owner.enter_context(ChildProcess())
-            self._loading = self._child.submit(_prepare_child, type(stage).__module__)
+            self._loading = self._child.submit(_prepare_child, type(stage))
 
     @property
     def _is_child_ready(self) -> bool:
@@ -108,8 +107,8 @@ class ProcessStage(Generic[In, Out]):
         return results[self._returned :]
 
 
-def _prepare_child(module: str) -> None:
-    import_module(module)
+def _prepare_child(stage_class: type) -> None:
+    """Configure the child. Unpickling the argument has already imported the modules of the stage."""
     prepare_process()
 
 
