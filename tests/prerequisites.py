@@ -43,12 +43,13 @@ REQUIRED = (
     Prerequisite("FFmpeg", r"\bff(mpeg|probe)\b|vid\.stab", "apt-get install ffmpeg"),
     Prerequisite("Chromium", r"Chromium", "apt-get install chromium"),
     Prerequisite("MLT", r"^needs melt$", "apt-get install --no-install-recommends melt"),
+    Prerequisite("OpenTimelineIO", r"could not import 'opentimelineio'", "pip install opentimelineio"),
     Prerequisite("Node.js", r"^needs node$", "apt-get install nodejs"),
     Prerequisite("compiled kernels", r"kernels are not built", "install gcc, then make clean install"),
     Prerequisite("an encoder in PyAV", r"has no encoder", "install PyAV from its wheel"),
     Prerequisite(
         "development environment",
-        r"could not import '(mkdocs|opentimelineio|distributed|starlette|uvicorn)'|extra \[ui\]|Dask"
+        r"could not import '(mkdocs|distributed|starlette|uvicorn)'|extra \[ui\]|Dask"
         r"|not installed beside|virtual environment",
         "make install",
     ),
