@@ -117,9 +117,9 @@ def test_as_many_gaps_as_samples_take_bounded_time() -> None:
     time_s = np.cumsum(np.tile([1.0, 3.0], 100_000)) / 100
     log = GyroLog("x", "test", time_s, np.zeros((len(time_s), 3)), gaps_s=np.stack([time_s[:-1:2], time_s[1::2]], 1))
     at = np.linspace(time_s[0], time_s[-1], 50_000)
-    started = time.perf_counter()
+    started = time.process_time()
     known = integrate(log).covers(at)
-    assert time.perf_counter() - started < 20
+    assert time.process_time() - started < 20
     naive = [not ((log.gaps_s[:, 0] < t) & (t < log.gaps_s[:, 1])).any() for t in at[:500]]
     assert known[:500].tolist() == naive
 

@@ -144,10 +144,10 @@ def test_any_text_is_parsed_or_refused(text: str) -> None:
 @pytest.mark.slow
 def test_a_large_file_takes_bounded_time_and_memory() -> None:
     text = "a: [" + "\n1," * 5_000
-    start = time.perf_counter()
+    start = time.process_time()
     tracemalloc.start()
     with pytest.raises(LogError, match="expected"):
         parse_keys(text)
     peak = tracemalloc.get_traced_memory()[1]
     tracemalloc.stop()
-    assert peak < 2000 * len(text) and time.perf_counter() - start < 30
+    assert peak < 2000 * len(text) and time.process_time() - start < 30

@@ -14,6 +14,7 @@ _PRIMARIES = _COMMON_NAMES | {
     11: "smpte431",
     12: "smpte432",
     22: "ebu3213",
+    256: "vgamut",
 }
 _TRANSFERS = _COMMON_NAMES | {
     8: "linear",
@@ -27,6 +28,7 @@ _TRANSFERS = _COMMON_NAMES | {
     16: "smpte2084",
     17: "smpte428",
     18: "arib-std-b67",
+    256: "vlog",
 }
 _MATRICES = _COMMON_NAMES | {
     0: "gbr",

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import _thread
 import shutil
 import subprocess
 import sys
@@ -170,10 +169,11 @@ def test_leaving_prefetch_early_closes_the_source() -> None:
 
 def test_prefetch_interrupted_at_thread_start_stops_the_thread(monkeypatch: pytest.MonkeyPatch) -> None:
     """After a signal inside `Thread.start`, the thread must not go on reading the source."""
-    original_start = _thread.start_new_thread
+    starter = "_start_joinable_thread" if sys.version_info >= (3, 13) else "_start_new_thread"
+    original_start = getattr(threading, starter)
 
-    def interrupted(*args: Any) -> None:
-        original_start(*args)
+    def interrupted(*args: Any, **keywords: Any) -> None:
+        original_start(*args, **keywords)
         raise KeyboardInterrupt
 
     read_times = []
@@ -184,7 +184,7 @@ def test_prefetch_interrupted_at_thread_start_stops_the_thread(monkeypatch: pyte
             time.sleep(0.01)
             yield 0
 
-    monkeypatch.setattr(threading, "_start_new_thread", interrupted)
+    monkeypatch.setattr(threading, starter, interrupted)
     with pytest.raises(KeyboardInterrupt), prefetch(source(), 2):
         raise AssertionError("context entered")
     stopped = time.monotonic()

@@ -146,17 +146,18 @@ def test_a_pause_and_another_size_begin_anew() -> None:
 
 
 def test_a_source_that_does_not_wait_loses_its_oldest_frames_only() -> None:
-    taken = threading.Event()
+    taken, sent = threading.Event(), threading.Event()
 
     def burst() -> Iterator[int]:
         yield 0
-        taken.wait(10)
+        taken.wait()
         yield from range(1, 100)
+        sent.set()
 
     newest = Newest(burst(), waiting_max=2)
     assert next(newest) == 0
     taken.set()
-    time.sleep(0.3)
+    sent.wait()
     assert [next(newest), next(newest)] == [98, 99] and newest.dropped == 97
     with pytest.raises(StopIteration):
         next(newest)

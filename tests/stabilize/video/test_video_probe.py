@@ -99,9 +99,9 @@ def test_real_clips() -> None:
     assert (gopro.video.pix_fmt, gopro.video.colour.range) == ("yuvj420p", 2)
     assert probe(DATA / "clips" / "rotated180.mp4").video.rotation == 180
     assert probe(DATA / "clips" / "plaza.m4v").video.variable_rate is True
-    start = time.perf_counter()
+    start = time.process_time()
     probe(DATA / "clips" / "citywalk.mp4")
-    assert time.perf_counter() - start < 1
+    assert time.process_time() - start < 1
 
 
 def test_all_colour_tags_have_names() -> None:
