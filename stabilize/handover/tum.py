@@ -34,7 +34,7 @@ def tum_poses(footage: Footage) -> str:
     footage.notes += trajectory_warnings(trajectory, motion)
     lines = [
         "# camera to world; camera axes x right, y down, z forward; the scale is arbitrary",
-        f"# world: {'z points up' if is_upright else 'the camera in the R_world_first frame of each shot'}",
+        f"# world: {'z points up' if is_upright else 'the camera in the first frame of each shot'}",
         f"# focal length: {trajectory.focal * motion.geometry.half_long_px:.1f} px",
         "# timestamp tx ty tz qx qy qz qw",
         *(f"{t:.6f} " + " ".join(f"{value:.9f}" for value in pose) for t, pose in zip(time_s, poses, strict=True)),
