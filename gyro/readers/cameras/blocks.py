@@ -16,7 +16,7 @@ from numpy.typing import NDArray
 from gyro.errors import OutputError
 from gyro.log import Float
 from gyro.readers.cameras.packed import positions_in_blocks
-from gyro.readers.cameras.series import SampleStream, Series, mapped_array
+from gyro.readers.cameras.series import SampleStream, Series
 from gyro.readers.clock import Index
 from gyro.readers.table import check_sample_count
 
@@ -53,12 +53,7 @@ class ArraySpool:
 
     def concatenate(self) -> Float:
         """Return the rows of all groups, each of which must be one array (k, columns)."""
-        shapes = [rows.shape for (rows,) in self]
-        joined, start = mapped_array((sum(count for count, _ in shapes), shapes[0][1])), 0
-        for (rows,) in self:
-            joined[start : start + len(rows)] = rows
-            start += len(rows)
-        return joined
+        return np.concatenate([rows for (rows,) in self])
 
 
 def _discard(file: IO[bytes]) -> None:

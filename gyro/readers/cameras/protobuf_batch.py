@@ -31,7 +31,7 @@ class MessageBatch:
         while len(active) and len(found) <= FIELDS_MAX:
             key, value, offset, is_valid = _read_fields(packed, offset, stop[active])
             self.is_damaged[active[~is_valid]] = True
-            found.append(np.stack([active, key, value, offset]))
+            found.append(np.array([active, key, value, offset]))
             has_more = is_valid & (offset < stop[active])
             active, offset = active[has_more], offset[has_more]
         fields = np.concatenate(found, axis=1)
@@ -61,10 +61,10 @@ class MessageBatch:
 
     def span(self, number: int) -> Index:
         """Return the start and stop offsets (2, n) of the first occurrence of a field; zeros where it is absent."""
-        owner, spans = self.repeated(number)
-        is_first = np.diff(owner, prepend=-1) > 0
+        rows = np.flatnonzero((self._number == number) & ~self._is_integer)[::-1]  # the last assignment remains
+        owner, stop = self._owner[rows], self._stop[rows]
         first = np.zeros((2, len(self)), np.intp)
-        first[:, owner[is_first]] = spans[:, is_first]
+        first[0][owner], first[1][owner] = stop - self._value[rows], stop
         return first
 
     def repeated(self, number: int) -> tuple[Index, Index]:

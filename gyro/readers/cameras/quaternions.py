@@ -22,8 +22,7 @@ def write_rates(orientation: SampleStream, time_s: Float, rate_rad_s: Float) -> 
         steps_rad[:, 0] += total_rad
         time_s[rows], angle_rad[rows] = chunk.time_s, np.cumsum(steps_rad, axis=1).T
         previous, total_rad = current[:, -1:], angle_rad[rows.stop - 1]
-    for axis in range(3):
-        rate_rad_s[:, axis] = derivative(Series(time_s, angle_rad[:, axis, None]))[:, 0]
+    derivative(Series(time_s, angle_rad), out=rate_rad_s)
 
 
 def rotate_into_body(quaternions: Float, world_vector: Float) -> Float:

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import ctypes
+import sys
 from dataclasses import replace
 from pathlib import Path
 
@@ -22,6 +24,8 @@ from gyro.readers.units import plausible_readout
 from localfiles.old_names import keep_old_names
 
 keep_old_names(__name__)
+
+LARGE_LOG_BYTES = 1 << 26  # size above which freed memory is released before the log is completed
 
 
 def empty_log(path: Path, name: str, camera: str | None, readout_s: float | None = None) -> GyroLog:
@@ -113,9 +117,17 @@ def _build_from_streams(
     if not len(accel):
         return log
     accel_columns, notes = table[: len(log.time_s), 4:], list(log.notes)
+    if table.nbytes > LARGE_LOG_BYTES:
+        _release_freed_memory()
     accel.interpolate(accel_columns[:, 0], out=accel_columns)
     accel_m_s2 = convert_accel(accel_columns, options, 1.0, notes)
     return replace(log, accel_m_s2=accel_m_s2, notes=tuple(notes))
+
+
+def _release_freed_memory() -> None:
+    """Return freed heap memory to the system. glibc would keep about 50 MB after decoding an hour of packets."""
+    if sys.platform == "linux" and (malloc_trim := getattr(ctypes.CDLL(None), "malloc_trim", None)):
+        malloc_trim(0)
 
 
 def _has_unit_length(quaternions: Series) -> NDArray[np.bool_]:

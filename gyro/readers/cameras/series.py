@@ -2,38 +2,18 @@
 
 from __future__ import annotations
 
-import math
-import mmap
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
-from typing import Any
 
 import numpy as np
-from numpy.typing import DTypeLike, NDArray
+from numpy.typing import NDArray
 
 from gyro.log import Float
 from gyro.readers import clock
 
-HEAP_BYTES_MAX = 1 << 25  # the allocator itself maps larger blocks
 VALUE_MAX = 1e8  # of a time in seconds or a sensor's value; anything larger is damage
 SPLINE_RATE_MAX_HZ, SPLINE_ORDER = 150.0, 5  # below this rate, differences would flatten the shake
 SPLINE_STEP_MIN = 0.5  # median steps: a spline through closer samples swings far out
-
-
-def mapped_array(shape: tuple[int, ...], dtype: DTypeLike = np.float64) -> NDArray[Any]:
-    """Return zeros in column-major order, whose memory returns to the system as soon as they are deleted.
-
-    glibc keeps freed blocks of up to 32 MB for reuse. With ordinary arrays, the per-frame data of an hour would
-    still occupy about 50 MB when the log itself is complete.
-    """
-    count = math.prod(shape)
-    if count * np.dtype(dtype).itemsize > HEAP_BYTES_MAX:
-        return np.zeros(shape, dtype, order="F")
-    try:
-        memory = mmap.mmap(-1, np.dtype(dtype).itemsize * max(count, 1))
-    except OSError as error:
-        raise MemoryError(f"cannot allocate an array of shape {shape}") from error
-    return np.frombuffer(memory, dtype, count).reshape(shape, order="F")
 
 
 @dataclass(frozen=True, slots=True)
@@ -90,7 +70,7 @@ class SampleStream:
     def collect(self, out: Series | None = None) -> Series:
         """Return all samples in one series, which is `out` if that is given."""
         if out is None:
-            out = Series(mapped_array((self.count,)), mapped_array((self.count, self.channels)))
+            out = Series(np.empty(self.count), np.empty((self.count, self.channels), order="F"))
         for rows, chunk in self.indexed_chunks():
             out.time_s[rows], out.values[rows] = chunk.time_s, chunk.values
         return out
@@ -111,14 +91,14 @@ class SampleStream:
 
     def where(self, condition: Callable[[Series], NDArray[np.bool_]]) -> SampleStream:
         """Return the samples that meet a condition, which is evaluated once for each chunk."""
-        keep = mapped_array((self.count,), bool)
+        keep = np.empty(self.count, bool)
         for rows, chunk in self.indexed_chunks():
             keep[rows] = condition(chunk)
         return self.select(keep)
 
     def usable(self) -> SampleStream:
         """Return the samples that have plausible numbers and increasing times."""
-        time_s, is_plausible = mapped_array((self.count,)), mapped_array((self.count,), bool)
+        time_s, is_plausible = np.empty(self.count), np.empty(self.count, bool)
         for rows, chunk in self.indexed_chunks():
             time_s[rows] = chunk.time_s
             is_plausible[rows] = (np.abs(chunk.time_s) < VALUE_MAX) & np.all(np.abs(chunk.values) < VALUE_MAX, axis=1)
@@ -151,18 +131,25 @@ class SampleStream:
         out[done:] = last.values
 
 
-def derivative(series: Series) -> Float:
-    """Return the rate of change (n, c) of at least two samples with increasing times, at those times."""
+def derivative(series: Series, out: Float | None = None) -> Float:
+    """Return the rate of change (n, c) of at least two samples with increasing times, at those times.
+
+    It is written to `out` if that is given, which may be `series.values` itself.
+    """
+    rate = np.empty_like(series.values) if out is None else out
     usual_s = float(np.median(clock.typical_steps(series.time_s)))
     if 1 / SPLINE_RATE_MAX_HZ < usual_s < 1 / clock.RATE_MIN_HZ:
         knots = series.select(np.append(True, np.diff(series.time_s) > SPLINE_STEP_MIN * usual_s))
         if len(knots) > SPLINE_ORDER:
             from scipy.interpolate import make_interp_spline
 
-            return np.asarray(make_interp_spline(knots.time_s, knots.values, SPLINE_ORDER)(series.time_s, 1))
-    rate = mapped_array(series.values.shape)
+            rate[:] = make_interp_spline(knots.time_s, knots.values, SPLINE_ORDER)(series.time_s, 1)
+            return rate
+    previous = series.values[:0]  # central differences need the row before a chunk, which may be overwritten by then
     for rows in clock.row_chunks(len(series)):
-        padded = slice(max(rows.start - 1, 0), rows.stop + 1)  # central differences need both neighbours
-        gradient = np.asarray(np.gradient(series.values[padded], series.time_s[padded], axis=0))
-        rate[rows] = gradient[rows.start - padded.start : rows.stop - padded.start]
+        lead = len(previous)
+        values = np.concatenate([previous, series.values[rows.start : rows.stop + 1]])
+        gradient = np.asarray(np.gradient(values, series.time_s[rows.start - lead : rows.stop + 1], axis=0))
+        previous = series.values[rows.stop - 1 : rows.stop].copy()
+        rate[rows] = gradient[lead : lead + rows.stop - rows.start]
     return rate

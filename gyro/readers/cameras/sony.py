@@ -21,7 +21,7 @@ from gyro.readers.cameras import sony_lens
 from gyro.readers.cameras.blocks import ArraySpool, SampleBlocks
 from gyro.readers.cameras.packed import packet_batches
 from gyro.readers.cameras.samples import empty_log, with_damage, with_frame_times, with_samples
-from gyro.readers.cameras.series import SampleStream, Series, derivative, mapped_array
+from gyro.readers.cameras.series import SampleStream, Series, derivative
 from gyro.readers.cameras.sony_tags import TagBatch, Tags, mp4_sets, mxf_sets
 from gyro.readers.cameras.tracks import DataTrack, camera_name, has_track, open_track
 from gyro.readers.clock import row_chunks
@@ -266,7 +266,7 @@ def _image_shift(recording: _Recording, pace: float, area_nm: Float) -> OisLog |
     if not parts:
         return None
     time_s = max((series.time_s for _, series in parts), key=len)
-    counts = mapped_array((len(time_s), 2))
+    counts = np.empty((len(time_s), 2))
     for rows in row_chunks(len(time_s)):
         shift = np.sum([sign * series.at(time_s[rows]) for sign, series in parts], axis=0) / area_nm
         if not np.all(np.abs(shift) < SHIFT_MAX):
