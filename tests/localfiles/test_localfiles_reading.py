@@ -58,7 +58,7 @@ REFUSED = {
     "empty": (empty, "empty"),
     "missing": (lambda f: f / "nowhere.csv", "no such file.*check the path"),
     "name too long": (lambda f: f / ("n" * 300), "name too long"),
-    "name that ends in the middle": (lambda _: "a\0b", "null byte"),
+    "name that ends in the middle": (lambda _: "a\0b", "null (byte|character)"),
     "no name": (lambda _: "", "^'': "),
     "link to nothing": (link_to(Path("/nowhere")), "no such file"),
     "address": (lambda _: "http://example.org/a.mp4", r"^http://example.org/a.mp4: .*only local files are read"),

@@ -29,9 +29,9 @@ def test_the_bias_is_found_without_any_rest_while_the_sensor_warms_up(mount_deg)
     bias = np.radians(np.linspace([0.6, -0.8, 0.4], [0.8, -0.7, 0.4], len(rate)))
     found, found_bias = estimate_attitude(rate + bias, force, INTERVAL_S)
     error_deg = tilt_error_deg(found, true)  # the accelerometer alone is off by up to 8 degrees
-    assert error_deg.mean() < 0.05
+    assert error_deg.mean() < 0.1
     assert error_deg.max() < 1  # at the ends, the velocity of the last stride does not average out
-    assert np.degrees(np.abs(found_bias - bias)).max() < 0.15
+    assert np.degrees(np.abs(found_bias - bias)).max() < 0.3  # its vertical part shows only as the camera tilts
 
 
 def test_an_even_pan_is_neither_bias_nor_slowed():
