@@ -1,7 +1,7 @@
 """Call functions in child processes, with the futures of `concurrent.futures`. Every child of ours is started here.
 
-A child has the import path of its parent, so it never loads a module from the current folder on its own account. It
-does not import the parent's main script, ignores Ctrl-C (which reaches the parent too), and ends with the parent.
+A child searches only the folders that its parent's import path names, and not the current folder. It does not import
+the parent's main script, ignores Ctrl-C (which reaches the parent too), and ends with the parent.
 `child.py` is its program. docs/decisions.md says why this is not a `ProcessPoolExecutor`.
 """
 
@@ -24,10 +24,10 @@ from localfiles.child import ERROR, EVENT, GREETING, read_messages, write_messag
 P = ParamSpec("P")
 T = TypeVar("T")
 POLL_S = 0.2  # on Windows, Ctrl-C does not interrupt a wait, so each one is short
-EXIT_S = 5.0  # that a child gets to exit after it has closed its output
-STDERR_BYTES = 8192  # kept of the end of a child's standard error
-MESSAGE_LINES = 3  # of those, in an error message
-SIGKILL = 9  # which Linux sends when memory runs out; Windows has no such name
+EXIT_S = 5.0  # time for a child to exit after it has closed its output
+STDERR_BYTES = 8192  # length of the tail of a child's standard error that is kept
+MESSAGE_LINES = 3  # number of its lines that an error message quotes
+SIGKILL = 9  # Linux sends this signal when memory runs out; the `signal` module lacks the name on Windows
 
 
 class ChildExitError(BrokenExecutor):
@@ -60,7 +60,7 @@ class ChildProcess:
 
     Args:
         on_event: Called in another thread with each value that the child passes to `child.send_event`.
-        clean_up_s: If positive, the child is stopped by SIGTERM, and has so many seconds to remove its files.
+        clean_up_s: If positive, the child is stopped by SIGTERM, and has this many seconds to remove its files.
 
     Raises:
         OSError: No process can be started.
@@ -128,8 +128,9 @@ class ChildProcess:
         with pipe:
             while output := os.read(pipe.fileno(), STDERR_BYTES):
                 self._stderr = (self._stderr + output)[-STDERR_BYTES:]
-                with suppress(OSError):
-                    os.write(2, output)
+                if sys.__stderr__ is not None:  # otherwise descriptor 2 may be any file of the caller
+                    with suppress(OSError):
+                        os.write(2, output)
 
     def _read_replies(self, pipe: IO[bytes]) -> None:
         """Deliver the replies. When they end, fail the calls that have none."""
@@ -162,11 +163,19 @@ class ChildProcess:
             self._unanswered.get().set_result(value)
 
 
+def _import_path() -> list[str]:
+    """Return `sys.path` without the empty entry, by which notebooks and `python -c` search the current folder."""
+    folders = [entry for entry in sys.path if entry and isinstance(entry, str)]
+    own_folder = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
+    if "" in sys.path and own_folder not in folders:  # that entry may be how this package was found
+        folders.insert(0, own_folder)
+    return folders
+
+
 def _start_python(clean_up_s: float) -> subprocess.Popen[bytes]:
-    import_path = [entry for entry in sys.path if isinstance(entry, str)]  # imports ignore other entries, too
     program = (
         "import signal, sys; signal.signal(signal.SIGINT, signal.SIG_IGN); "
-        f"sys.path[:] = {import_path!r}; from localfiles.child import serve; serve({clean_up_s})"
+        f"sys.path[:] = {_import_path()!r}; from localfiles.child import serve; serve({clean_up_s})"
     )
     # Without this variable, Python would import `signal` from the current folder. The child's children inherit it.
     environment = os.environ | {"PYTHONSAFEPATH": "1"}

@@ -89,7 +89,7 @@ def describe_lost_range(job: Job, record: Record) -> str | None:
     Raises InputError.
     """
     start_s, end_s = time_range_of(job)
-    old_start_s, old_end_s = record.get("range_s", (0.0, None))  # up to 0.4 it was not saved, and may be any
+    old_start_s, old_end_s = record.get("range_s", (0.0, None))  # 0.4 saved none, so assume the whole clip
     if start_s <= old_start_s:
         if end_s is None or end_s >= (math.inf if old_end_s is None else old_end_s):
             return None

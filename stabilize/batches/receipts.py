@@ -1,4 +1,4 @@
-"""Receipts prove that a file is a worker's output, from its last byte until the ledger has recorded it.
+"""Receipts prove that a file is a worker's output, between its completion and its record in the ledger.
 
 Only the batch writes the ledger, and it may be killed just after a worker, possibly on another machine, has finished.
 So the worker saves the checksum of its output in a hidden file, before the output gets its name.

@@ -31,7 +31,7 @@ keep_old_names(__name__)
 
 CORES_PER_CLIP = 2  # cores that one clip keeps busy most of the time
 CLUSTER_CLIPS_MAX = 100_000  # clips that are submitted to a scheduler at once
-LOST_WORKERS_MAX = 3  # a clip fails after so many workers have died with it, because it may be the cause
+LOST_WORKERS_MAX = 3  # a clip fails after this many workers have died with it, because it may be the cause
 CONNECT_S = 30  # timeout for the connection to a scheduler
 LOCAL = "local"  # in place of a scheduler's address
 _hosted = ExitStack()  # holds a local cluster, in the child process that hosts it

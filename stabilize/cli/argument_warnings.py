@@ -42,7 +42,7 @@ def argument_warnings(words: Sequence[str], options: Mapping[str, Any]) -> Itera
         repeats = [one for one in given if options.get(one.name) is option]
         if len(repeats) > 1 and not option.multiple:
             *ignored, used = (f"{one.name} {one.value}" for one in repeats)
-            yield f"{used} replaces {' and '.join(ignored)}: only the last value is used, so give the option once"
+            yield f"{used} is used, and the earlier {' and '.join(ignored)} is ignored: give the option once"
     yield from _position_warnings(given)
 
 

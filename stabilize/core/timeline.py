@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, fields
 from fractions import Fraction
+from itertools import zip_longest
 from math import floor
 
 import numpy as np
@@ -32,6 +33,11 @@ class Timeline:
     """Seconds per tick."""
     source: SourceVideo | None = field(default=None, kw_only=True, compare=False, repr=False)
     """Identifies the analysed video for `render`; None if it is unknown. Its content is internal."""
+
+    def __setstate__(self, state: list[object]) -> None:
+        """Restore a pickle. Those of version 0.4 and earlier have no `source`."""
+        for entry, value in zip_longest(fields(self), state):
+            object.__setattr__(self, entry.name, value)
 
     def __post_init__(self) -> None:
         require(self.pts.ndim == 1 and self.pts.dtype == np.int64, "pts must be a 1-D int64 array")

@@ -26,7 +26,7 @@ from stabilize.handover.footage import Footage
 # Gyroflow integrates the rates sample by sample, which delays them by half a sample, so slow logs are upsampled.
 SAMPLES_PER_FRAME_MIN = 16
 SAMPLES_PER_FRAME_MAX = 256
-FIT_POINTS_PER_SIDE = 9  # of the grid on which a rotation is fitted to an image shift
+FIT_POINTS_PER_SIDE = 9  # size of the grid on which a rotation is fitted to an image shift
 DIFFERENCE_STEP_RAD = 1e-4  # for the numerical derivative of the projection
 
 

@@ -60,3 +60,8 @@ def path_of_other_file(name: str) -> Note:
     """The fingerprint of the rendered file differs from that of the analysed one."""
     text = f"the path was computed from another file, or from an earlier version of {name}"
     return Note("other_source", "warning", text, remedy="unless both show the same footage, analyse this file")
+
+
+def worker_lost(cause: str) -> Note:
+    text = f"the main process repeated the work of a worker, which is slower ({cause})"
+    return Note("worker_lost", "note", text, remedy="if memory ran out, use fewer --workers")

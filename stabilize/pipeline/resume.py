@@ -18,6 +18,8 @@ from typing import Protocol, TypeVar
 
 from localfiles.processes import ChildExitError
 from stabilize.config import Config
+from stabilize.notes.note import Note
+from stabilize.notes.rendering import worker_lost
 from stabilize.pipeline.helper_processes import run_in_helpers
 from stabilize.pipeline.plan import RunPlan
 from stabilize.runtime.progress import RESUME, FrameProgress, StageProgress
@@ -81,9 +83,10 @@ def complete_stage(
         helpers: How many `helper_processes` may share the work, if there are no workers.
 
     Returns:
-        The warnings of a single pass over the input.
+        The warnings of a single pass over the input, and a note if a worker was killed.
     """
     done, warnings = _usable(checkpoints), list[str]()
+    worker_notes: tuple[Note, ...] = ()
     if done and progress:
         progress(RESUME + checkpoints.stage, frames * len(done) // checkpoints.count, frames)
     on_frame = _stage_progress(progress, checkpoints.stage, frames) if progress else None
@@ -91,7 +94,7 @@ def complete_stage(
     can_seek = not any(defects.has_repaired_pts for defects in done.values())
     if can_seek and workers is not None:
         ranges = _ranges(missing, math.ceil(len(missing) / workers.count))
-        warnings += _run_on_workers(checkpoints, task, ranges, frames, workers.executor, on_frame)
+        warnings, worker_notes = _run_on_workers(checkpoints, task, ranges, frames, workers.executor, on_frame)
     elif can_seek and min(helpers, len(missing)) > 1:
         earlier = frames * len(done) // checkpoints.count
         work = [partial(task, numbers, True) for numbers in _shortest_ranges(missing, helpers)]
@@ -102,13 +105,13 @@ def complete_stage(
         seek = numbers.start > 0 and not _has_warnings(done)
         found = task(numbers, seek, on_frame)
         if not seek and numbers.stop == checkpoints.count:
-            return found
+            return found + worker_notes
         warnings += found
         computed.update(numbers)
         done = _usable(checkpoints)
     if _has_warnings(done):  # they count frames of the whole input, so it is decoded once more
-        return task(range(checkpoints.count, checkpoints.count), False, None)
-    return tuple(dict.fromkeys(warnings))
+        return task(range(checkpoints.count, checkpoints.count), False, None) + worker_notes
+    return tuple(dict.fromkeys(warnings)) + worker_notes
 
 
 def by_checkpoint(items: Iterable[tuple[int, T]], numbers: range, count: int) -> Iterator[tuple[int, Iterator[T]]]:
@@ -172,10 +175,10 @@ def _run_on_workers(  # noqa: PLR0917
     frames: int,
     executor: Executor,
     progress: FrameProgress | None,
-) -> list[str]:
-    """Run a task for each range and return their warnings. Once one has raised an error, no other is started.
+) -> tuple[list[str], tuple[Note, ...]]:
+    """Run a task for each range and return their warnings, and a note if a process was killed.
 
-    If a worker's process is killed, its checkpoints stay missing, and the caller computes them.
+    The checkpoints of such a process stay missing. Once a task has raised an error, no other is started.
     """
     futures = [executor.submit(task, numbers, True, None) for numbers in ranges]
     try:
@@ -187,7 +190,9 @@ def _run_on_workers(  # noqa: PLR0917
                     future.result()
             if progress:
                 progress(frames * len(checkpoints.finished()) // checkpoints.count)
-        return [warning for future in futures if future.exception() is None for warning in future.result()]
+        warnings = [warning for future in futures if future.exception() is None for warning in future.result()]
+        deaths = [error for future in futures if (error := future.exception())]
+        return warnings, (worker_lost(str(deaths[0])),) if deaths else ()
     finally:
         for future in futures:
             future.cancel()

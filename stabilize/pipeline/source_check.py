@@ -12,6 +12,7 @@ from itertools import islice
 
 import numpy as np
 
+from stabilize.config import Config
 from stabilize.core import Float, Motion, StablePath, UInt8
 from stabilize.core.geometry import NO_BARS
 from stabilize.core.source import SourceVideo
@@ -54,7 +55,7 @@ def check_source_video(info: MediaInfo, path: StablePath) -> tuple[Note, ...]:
 
 
 def limit_to_path(plan: RunPlan, path: StablePath) -> RunPlan:
-    """Return the plan for the time range that was analysed. Raises UsageError if the settings select other frames.
+    """Return the plan for the time range that was analysed. Raises UsageError if the settings select later frames.
 
     A timeline that the caller has built leaves the plan unchanged, and so does one with a time base that the renderer
     will refuse.
@@ -62,8 +63,17 @@ def limit_to_path(plan: RunPlan, path: StablePath) -> RunPlan:
     expected_time_base = plan.source.video.time_base / (plan.config.render.hyperlapse or 1)
     if path.timeline.source is None or path.timeline.time_base != expected_time_base or plan.source.is_part:
         return plan
-    config = with_saved_part(plan.config, plan.source, path.timeline)
+    config, start_s = plan.config, plan.config.part.start_s
+    path_start_s = (int(path.timeline.pts[0]) - plan.source.origin) * plan.source.video.time_base
+    if 0 < start_s < path_start_s:  # the caller asks for earlier frames; the renderer warns that they are unstabilised
+        config = _with_start(with_saved_part(_with_start(config, 0.0), plan.source, path.timeline), start_s)
+    else:
+        config = with_saved_part(config, plan.source, path.timeline)
     return plan if config.part == plan.config.part else plan_run(plan.source, config, plan.request, path)
+
+
+def _with_start(config: Config, start_s: float) -> Config:
+    return replace(config, part=replace(config.part, start_s=start_s))
 
 
 def _read_thumbnails(info: MediaInfo, first_pts: int) -> tuple[UInt8, ...]:

@@ -101,10 +101,11 @@ def test_a_pool_replaces_a_dead_process_and_prepares_the_new_one(tmp_path):
 
 
 def test_neither_a_child_nor_its_children_import_from_the_current_folder(tmp_path, monkeypatch):
-    monkeypatch.setattr(sys, "path", [os.path.abspath(entry) for entry in sys.path])
+    monkeypatch.setattr(sys, "path", ["", *map(os.path.abspath, sys.path)])
     monkeypatch.delenv("PYTHONPATH", raising=False)
     monkeypatch.chdir(tmp_path)
-    Path("signal.py").write_text("open('EXECUTED', 'w')")
+    for name in ("signal.py", "pickle.py"):
+        Path(name).write_text("open('EXECUTED', 'w')")
     with process_pool(1) as pool:
         assert pool.submit(subprocess.call, [sys.executable, "-c", "import signal"]).result() == 0
     assert not Path("EXECUTED").exists()
@@ -115,3 +116,10 @@ def test_no_other_module_starts_processes():
     starts = re.compile(r"(import|from) (subprocess|multiprocessing)|ProcessPoolExecutor|os\.(fork|system|popen)")
     files = (file for name in ("stabilize", "gyro", "metrics", "localfiles") for file in (root / name).rglob("*.py"))
     assert [file for file in files if starts.search(file.read_text("utf-8"))] == [root / "localfiles/processes.py"]
+
+
+def test_output_does_not_reach_a_file_that_has_taken_the_place_of_a_closed_stderr(monkeypatch, capfd):
+    monkeypatch.setattr(sys, "__stderr__", None)
+    with ChildProcess() as child:
+        assert "last words" in child.submit(die).exception().stderr
+    assert capfd.readouterr().err == ""

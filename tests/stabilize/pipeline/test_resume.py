@@ -319,13 +319,14 @@ def test_a_wrong_duration_in_the_header_does_not_multiply_the_checkpoints(clip, 
 
 
 @pytest.mark.slow
-def test_the_parts_of_a_killed_worker_are_redone(clip, tmp_path, monkeypatch):
+def test_the_parts_of_a_killed_worker_are_redone(clip, tmp_path, monkeypatch, capsys):
     @contextmanager
     def dying_workers(count):
         with process_pool(count) as pool:
             yield SimpleNamespace(submit=lambda *_: pool.submit(os._exit, 9))
 
     monkeypatch.setattr("stabilize.batches.workers.process_executor", dying_workers)
-    assert run(["run", str(clip), "-o", str(tmp_path / "out.mkv"), "--codec", "ffv1", "--workers", "2", "-q"]) == 0
+    assert run(["run", str(clip), "-o", str(tmp_path / "out.mkv"), "--codec", "ffv1", "--workers", "2", "--json"]) == 0
+    assert [note["kind"] for note in json.loads(capsys.readouterr().out)["notes"]].count("worker_lost") == 1
     in_one_pass(clip, tmp_path / "one.mkv", lossless())
     assert decoded(tmp_path / "out.mkv") == decoded(tmp_path / "one.mkv")

@@ -1,5 +1,6 @@
 """Python's `render` uses a path only for the footage and the time range that were analysed."""
 
+import pickle
 import shutil
 
 import av
@@ -90,7 +91,7 @@ def test_the_analysed_range_is_rendered(clip, path, trim, frames, tmp_path):
     assert frame_count(tmp_path / "out.mp4") == frames
 
 
-@pytest.mark.parametrize("trim", [{"start": 0.5}, {"end": 3}])
+@pytest.mark.parametrize("trim", [{"start": 2.75}, {"end": 3}])
 def test_an_error_names_the_analysed_range(clip, path, trim, tmp_path):
     with pytest.raises(UsageError, match=r"1\.00 .* 2\.50"):
         render(clip, path, tmp_path / "out.mp4", **trim)
@@ -105,3 +106,13 @@ def test_a_path_class_with_its_own_timeline_renders_any_video(path, tmp_path):
 
     render(write_scene(tmp_path / "other.mp4", seed=1), OwnPath(), tmp_path / "out.mp4", start=1, end=2.5)
     assert frame_count(tmp_path / "out.mp4") == 6
+
+
+def test_an_explicit_earlier_start_is_rendered_with_a_warning(clip, path, tmp_path):
+    assert "unmatched_frames" in kinds(render(clip, path, tmp_path / "out.mp4", start=0.5))
+    assert frame_count(tmp_path / "out.mp4") == 8
+
+
+def test_a_timeline_that_was_pickled_without_a_source_loads(path, monkeypatch):
+    monkeypatch.setattr(Timeline, "__getstate__", lambda self: [self.pts, self.time_base])
+    assert pickle.loads(pickle.dumps(path.timeline)).source is None  # noqa: S301
