@@ -176,7 +176,7 @@ def _content(
     lens_problem = "the lens zooms" if zooms else sony_lens.focal_conflict(first)
     sensor_readout_s = first.number(_READOUT) * 1e-6
     log = empty_log(path, "rtmd", camera, sensor_readout_s * sony_lens.recorded_height_fraction(first))
-    notes = [f"timecode {track.timecode}"] if track.timecode else []
+    notes = [_timecode_note(track.timecode)] if track.timecode else []
     notes += [f"the lens data in the file was not used: {lens_problem}"] if lens_problem else []
     log = replace(
         with_frame_times(log, track.shown(frames[:, 0], frames[:, 0] * pace + frames[:, 1])),
@@ -192,6 +192,11 @@ def _content(
         return log, gyro, accel
     log, gyro = _with_sensor_roll(log, gyro, _table_stream(recording, _IBIS_ANGLES, pace, slice(2, 3)), first)
     return replace(log, ois=_image_shift(recording, pace, frames[0, 5:7])), gyro, accel
+
+
+def _timecode_note(timecode: str) -> str:
+    """Give only the digits: the flag from which FFmpeg chooses the last separator is unreliable in `rtmd`."""
+    return f"timecode {timecode.replace(';', ':')} (without its drop-frame flag)"
 
 
 def _real_seconds_per_second(recording: _Recording, packet_s: Float) -> float:
