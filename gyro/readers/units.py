@@ -9,6 +9,7 @@ import numpy as np
 
 from gyro.errors import LogError
 from gyro.log import Float
+from gyro.readers.clock import row_chunks
 from gyro.readers.options import ACCEL_UNITS, COUNT_UNITS, G_M_S2, GYRO_UNITS, TIME_UNITS
 
 SAMPLES_MAX = 200_000
@@ -64,7 +65,7 @@ def time_unit(time: Float) -> UnitFinding:
 
 def accel_unit(accel: Float) -> UnitFinding:
     """Detect the unit of accelerations (n, 3), in which their median length is gravity; raw counts are scaled to it."""
-    length = float(np.nanmedian(np.linalg.norm(accel[:SAMPLES_MAX], axis=1)))
+    length = float(np.nanmedian(_lengths(accel[:SAMPLES_MAX])))
     if not length > 0:
         raise LogError("the accelerometer is always zero; ignore it with --gyro-columns t,gx,gy,gz")
     for name, scale in ACCEL_UNITS.items():
@@ -100,33 +101,50 @@ def gravity_slope(time_s: Float, gyro: Float, accel: Float) -> tuple[float, floa
     sensors share their axes. Steps and hand shake mask it, a rotation at rest shows it.
     """
     valid = np.all(np.isfinite(accel), axis=1)
-    time_s, gyro, accel = time_s[valid], gyro[valid], accel[valid]
+    if not valid.all():
+        time_s, gyro, accel = time_s[valid], gyro[valid], accel[valid]
     if len(time_s) < 8:
         return 0.0, 0.0
-    rate = -np.cross(gyro, accel)
-    steps = 0.5 * (rate[1:] + rate[:-1]) * np.diff(time_s)[:, None]
-    total = np.concatenate([np.zeros((1, 3)), np.cumsum(steps, axis=0)])
+    step_s = float(np.median(np.diff(time_s)))
+    predicted = np.zeros((len(time_s), 3))
+    for rows in row_chunks(len(time_s), overlap=1):
+        rate = -np.cross(gyro[rows], accel[rows])
+        steps = 0.5 * (rate[1:] + rate[:-1]) * np.diff(time_s[rows])[:, None]
+        predicted[rows][1:] = predicted[rows.start] + np.cumsum(steps, axis=0)
     best = (0.0, 0.0, 0.0)
     for span_s in (0.1, 0.2, 0.4, 0.8, 1.6):
-        lag = max(round(span_s / float(np.median(np.diff(time_s)))), 1)
+        lag = max(round(span_s / step_s), 1)
         independent = 3 * len(time_s) / lag
         if independent >= 24:
-            slope, correlation = _regress(total[lag:] - total[:-lag], accel[lag:] - accel[:-lag])
+            slope, correlation = _regress_changes(predicted, accel, lag)
             best = max(best, (correlation * math.sqrt(independent), slope, correlation))
     significance, slope, correlation = best
     return (slope, correlation) if significance > 5 and correlation > 0.4 else (0.0, 0.0)
 
 
-def _regress(predicted: Float, measured: Float) -> tuple[float, float]:
-    """Return the slope through the origin and the correlation of two (n, 3)."""
-    cross, power = float(np.sum(predicted * measured)), float(np.sum(predicted**2))
-    norm = math.sqrt(power) * math.sqrt(float(np.sum(measured**2)))
+def _lengths(vectors: Float) -> Float:
+    """Return the lengths (n,) of vectors (n, 3), without temporary arrays of their size."""
+    lengths = np.empty(len(vectors))
+    for rows in row_chunks(len(vectors)):
+        lengths[rows] = np.linalg.norm(vectors[rows], axis=1)
+    return lengths
+
+
+def _regress_changes(predicted: Float, measured: Float, lag: int) -> tuple[float, float]:
+    """Return the slope through the origin and the correlation of the changes of two (n, 3) over `lag` rows."""
+    cross = power = measured_power = 0.0
+    for rows in row_chunks(len(predicted) - lag):
+        predicted_change, measured_change = (values[lag:][rows] - values[rows] for values in (predicted, measured))
+        cross += float(np.sum(predicted_change * measured_change))
+        power += float(np.sum(predicted_change**2))
+        measured_power += float(np.sum(measured_change**2))
+    norm = math.sqrt(power) * math.sqrt(measured_power)
     return (cross / power, cross / norm) if norm > 0 else (0.0, 0.0)
 
 
 def _gyro_unit_by_size(gyro: Float, counts: bool) -> UnitFinding:
     """Guess from the fastest motion: a handheld camera rotates at about 1 rad/s, which is 60 deg/s."""
-    fast = float(np.percentile(np.linalg.norm(gyro, axis=1), 95))
+    fast = float(np.percentile(_lengths(gyro), 95))
     possible = tuple({**GYRO_UNITS, **(COUNT_UNITS | _ST_UNITS | _DECIMAL_UNITS if counts else {})}.items())
     if counts and float(np.max(np.abs(gyro))) > 4000:
         return UnitFinding(
