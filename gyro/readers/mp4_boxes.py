@@ -13,6 +13,7 @@ from gyro.readers.text import open_log
 
 MAX_BOXES = 10_000  # that are looked at on one level
 MAX_TRACKS = 32
+SAMPLE_TABLE = (b"mdia", b"minf", b"stbl")  # the route from a track to its sample table
 
 
 @dataclass(frozen=True, slots=True)
@@ -29,40 +30,52 @@ def read_box(path: Path, route: tuple[bytes, ...], limit: int) -> bytes:
     than `limit` bytes. Raises InputError where the file cannot be read.
     """
     with open_log(path) as file:
-        box = _find(file, _whole(file), route)
-        return _start(file, box, limit) if box.stop - box.start <= limit else b""
+        box = find_box(file, _whole(file), route)
+        return read_start(file, box, limit) if box.stop - box.start <= limit else b""
 
 
 def track_ids(path: Path, code: bytes) -> list[int]:
     """The IDs of the tracks whose first sample description has this format. Raises as `read_box`."""
     ids = []
     with open_log(path) as file:
-        movie = _find(file, _whole(file), (b"moov",))
-        for track in islice((box for box in _boxes(file, movie.start, movie.stop) if box.type == b"trak"), MAX_TRACKS):
-            if _start(file, _find(file, track, (b"mdia", b"minf", b"stbl", b"stsd")), 16)[12:] == code:
-                header = _start(file, _find(file, track, (b"tkhd",)), 24)
-                ids.append(int.from_bytes(header[20:] if header[:1] == b"\1" else header[12:16]))  # by its version
+        for track in track_boxes(file, code):
+            header = read_start(file, find_box(file, track, (b"tkhd",)), 24)
+            ids.append(int.from_bytes(header[20:] if header[:1] == b"\1" else header[12:16]))  # by its version
     return ids
+
+
+def track_boxes(file: BinaryIO, code: bytes) -> list[Box]:
+    """Return the tracks whose first sample description has this format."""
+    tracks = islice((box for box in child_boxes(file, movie_box(file)) if box.type == b"trak"), MAX_TRACKS)
+    description = (*SAMPLE_TABLE, b"stsd")
+    return [track for track in tracks if read_start(file, find_box(file, track, description), 16)[12:] == code]
+
+
+def movie_box(file: BinaryIO) -> Box:
+    """Return the `moov` box, which is empty if the file has none."""
+    return find_box(file, _whole(file), (b"moov",))
 
 
 def _whole(file: BinaryIO) -> Box:
     return Box(b"", 0, os.fstat(file.fileno()).st_size)
 
 
-def _find(file: BinaryIO, box: Box, route: tuple[bytes, ...]) -> Box:
+def find_box(file: BinaryIO, box: Box, route: tuple[bytes, ...]) -> Box:
     """The first box on a route of types within a box; an empty one where there is none."""
     for kind in route:
-        box = next((one for one in _boxes(file, box.start, box.stop) if one.type == kind), Box(kind, 0, 0))
+        box = next((one for one in child_boxes(file, box) if one.type == kind), Box(kind, 0, 0))
     return box
 
 
-def _start(file: BinaryIO, box: Box, limit: int) -> bytes:
+def read_start(file: BinaryIO, box: Box, limit: int) -> bytes:
+    """Return up to `limit` bytes from the start of a box's content."""
     file.seek(box.start)
     return file.read(min(box.stop - box.start, limit))
 
 
-def _boxes(file: BinaryIO, start: int, stop: int) -> Iterator[Box]:
-    """The boxes between two places in a file, up to one that does not fit there."""
+def child_boxes(file: BinaryIO, parent: Box) -> Iterator[Box]:
+    """Yield the boxes within a box, up to the first one that does not fit into it."""
+    start, stop = parent.start, parent.stop
     for _ in range(MAX_BOXES):
         file.seek(start)
         head = file.read(min(16, stop - start))

@@ -37,11 +37,13 @@ def positions_in_blocks(counts: Index) -> Index:
     return np.asarray(np.arange(counts.sum()) - np.repeat(block_starts, counts))
 
 
-def packet_batches(packets: Iterable[tuple[float, bytes]], first_count: int) -> Iterator[tuple[Float, list[bytes]]]:
+def packet_batches(
+    packets: Iterable[tuple[float, bytes]], first_count: int | None = None
+) -> Iterator[tuple[Float, list[bytes]]]:
     """Group (time, content) pairs into batches of times and contents. The first has at most `first_count` packets."""
     times_s: list[float] = []
     contents: list[bytes] = []
-    size, count_max = 0, first_count
+    size, count_max = 0, first_count or BATCH_PACKETS
     for time_s, content in packets:
         times_s.append(time_s)
         contents.append(content)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Iterator, Mapping
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -13,8 +13,10 @@ import numpy as np
 
 from gyro.errors import LogError, LogTooLongError, file_errors
 from gyro.log import Float
+from gyro.readers.cameras.sample_table import container_without_index, read_sample_table
 from gyro.readers.mp4_boxes import track_ids
 from gyro.readers.table import MAX_ROWS
+from gyro.readers.text import open_log
 
 MAX_FRAMES = 2_000_000  # with a packet each: nine hours at 60 fps
 MAX_PACKET_BYTES = 1 << 22  # cameras write some kilobytes
@@ -64,7 +66,13 @@ def open_track(path: Path, code: bytes | None, *, every: bool = False) -> Iterat
     from localfiles.videos import is_cover
 
     ids = None if code is None else track_ids(path, code)
-    with video_container(path) as container:
+    count_max = MAX_ROWS if every else MAX_FRAMES
+    with open_log(path) as file, ExitStack() as stack:
+        table = None if code is None else read_sample_table(file, code, count_max, MAX_PACKET_BYTES)
+        if table and len(table.sizes) > MAX_FRAMES:  # FFmpeg's index of them would be larger than the log
+            container = stack.enter_context(container_without_index(path, table))
+        else:
+            container = stack.enter_context(video_container(path))
         tracks = [s for s in container.streams if s.type == "data" and (ids is None or s.id in ids)]
         tracks = tracks if every else tracks[:1]
         for stream in container.streams:
@@ -73,8 +81,12 @@ def open_track(path: Path, code: bytes | None, *, every: bool = False) -> Iterat
         video = next((s for s in container.streams.video if not is_cover(s) and s.codec_context is not None), None)
         frame_size = (video.codec_context.width, video.codec_context.height) if video else (0, 0)
         tags = {key: value for owner in (*tracks, container) for key, value in owner.metadata.items()}
+        if table and tracks:
+            packets = table.packets(file)
+        else:
+            packets = _packets(path, container.demux(tracks) if tracks else (), count_max)
         yield DataTrack(
-            _packets(path, container.demux(tracks) if tracks else (), MAX_ROWS if every else MAX_FRAMES),
+            packets,
             frame_size if all(frame_size) else None,
             max(float(video.start_time * video.time_base), 0.0) if video and video.start_time else 0.0,
             video.frames or None if video else None,
