@@ -6,50 +6,65 @@ import os
 import weakref
 from collections.abc import Callable, Iterator
 from contextlib import suppress
+from io import BytesIO
 from itertools import chain, pairwise
-from tempfile import SpooledTemporaryFile
+from tempfile import TemporaryFile
 from typing import IO, Any
 
 import numpy as np
 from numpy.typing import NDArray
 
-from gyro.errors import OutputError
 from gyro.log import Float
 from gyro.readers.cameras.packed import positions_in_blocks
 from gyro.readers.cameras.series import SampleStream, Series
 from gyro.readers.clock import Index
 from gyro.readers.table import check_sample_count
 
-MEMORY_BYTES_MAX = 1 << 20  # a larger spool moves to a temporary file
+MEMORY_BYTES_MAX = 1 << 20  # a spool writes whatever exceeds this to a temporary file
 BLOCK_STEP_TOLERANCE = 0.2  # largest relative change of the sample interval that makes a block meet the next one
+_Layouts = list[tuple[np.dtype[Any], tuple[int, ...], int]]
 
 
 class ArraySpool:
-    """A list of groups of arrays in a temporary file, which is deleted with this object."""
+    """A list of groups of arrays in a temporary file, which is deleted with this object.
+
+    If that file cannot be written, as on a full disk, the groups stay in memory. They are smaller than the log.
+    """
 
     def __init__(self) -> None:
-        self._file = SpooledTemporaryFile(MEMORY_BYTES_MAX)  # noqa: SIM115
-        self._groups: list[tuple[int, list[tuple[np.dtype[Any], tuple[int, ...], int]]]] = []
-        weakref.finalize(self, _discard, self._file)
+        self._file: IO[bytes] | None = None
+        self._total_bytes = 0
+        # For each group: its bytes or their offset in the file, and the type, shape and size of each array
+        self._groups: list[tuple[bytes | int, _Layouts]] = []
 
     def append(self, *arrays: NDArray[Any]) -> None:
-        """Store a group. Raises OutputError if the temporary file cannot be written."""
-        try:
+        """Store a group."""
+        data = b"".join(array.tobytes() for array in arrays)
+        self._total_bytes += len(data)
+        offset = self._write(data) if self._total_bytes > MEMORY_BYTES_MAX else None
+        layouts: _Layouts = [(array.dtype, array.shape, array.nbytes) for array in arrays]
+        if self._groups and layouts == self._groups[-1][1]:
+            layouts = self._groups[-1][1]  # shared, because a long log has thousands of equal ones
+        self._groups.append((data if offset is None else offset, layouts))
+
+    def _write(self, data: bytes) -> int | None:
+        """Append to the file and return the offset; None if that fails."""
+        with suppress(OSError):
+            if self._file is None:
+                # A buffer would repeat a failed write at every later seek.
+                self._file = TemporaryFile(buffering=0)  # noqa: SIM115
+                weakref.finalize(self, _discard, self._file)
             offset = self._file.seek(0, os.SEEK_END)
-            for array in arrays:
-                self._file.write(array.tobytes())
-            self._file.flush()
-        except OSError as error:
-            raise OutputError(
-                f"cannot write a temporary file for the gyroscope log ({error.strerror or error}); free some space, "
-                "or set TMPDIR to another folder"
-            ) from error
-        self._groups.append((offset, [(array.dtype, array.shape, array.nbytes) for array in arrays]))
+            if self._file.write(data) == len(data):
+                return offset
+        return None
 
     def __iter__(self) -> Iterator[list[NDArray[Any]]]:
-        for offset, layouts in self._groups:
-            self._file.seek(offset)
-            yield [np.frombuffer(self._file.read(size), dtype).reshape(shape) for dtype, shape, size in layouts]
+        for stored, layouts in self._groups:
+            source, offset = (BytesIO(stored), 0) if isinstance(stored, bytes) else (self._file, stored)
+            assert source is not None
+            source.seek(offset)
+            yield [np.frombuffer(source.read(size), dtype).reshape(shape) for dtype, shape, size in layouts]
 
     def concatenate(self) -> Float:
         """Return the rows of all groups, each of which must be one array (k, columns)."""
@@ -57,7 +72,7 @@ class ArraySpool:
 
 
 def _discard(file: IO[bytes]) -> None:
-    with suppress(OSError):  # on a full disk, closing repeats the failed write
+    with suppress(OSError):  # a network drive may report a failed write only now
         file.close()
 
 

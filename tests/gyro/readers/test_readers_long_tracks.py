@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import errno
-import tempfile
+import io
 import tracemalloc
 from dataclasses import replace
 
@@ -12,7 +12,7 @@ import pytest
 from scipy.spatial.transform import Rotation
 
 import samples
-from gyro.errors import LogError, LogTooLongError, OutputError
+from gyro.errors import LogError, LogTooLongError
 from gyro.readers import ReadOptions, clock, options, read_log, table, units
 from gyro.readers.cameras import blocks, dji, packed, sony
 from gyro.readers.cameras.protobuf_batch import MessageBatch
@@ -92,7 +92,7 @@ def test_a_preview_of_a_table_continues_only_if_it_has_no_motion(tmp_path, monke
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", ["sony", "dji", "insta360"])
+@pytest.mark.parametrize("name", ["sony", "dji", "insta360", "camm"])
 def test_reading_makes_no_copy_of_the_samples(tmp_path, monkeypatch, name):
     """The log has 56 bytes per sample. The buffers of fixed size are reduced, as the log is much shorter than usual."""
     from benchmarks.gyro.reading import WRITERS
@@ -112,13 +112,36 @@ def test_reading_makes_no_copy_of_the_samples(tmp_path, monkeypatch, name):
     assert len(log.time_s) == 120_000 and peak_bytes < 1.8 * 56 * len(log.time_s)
 
 
-def test_a_full_temporary_folder_is_not_blamed_on_the_log(monkeypatch):
-    def fail(*_):
-        raise OSError(errno.ENOSPC, "No space left on device")
+def test_detecting_units_copies_at_most_one_sensor():
+    table = np.random.default_rng(0).normal(size=(7, 100_000)).T
+    table[:, 0] = np.arange(len(table)) / 2000
+    units.gyro_unit(table[:100, 0], table[:100, 1:4], table[:100, 4:])  # loads the modules
+    tracemalloc.start()
+    try:
+        units.gyro_unit(table[:, 0], table[:, 1:4], table[:, 4:])
+        assert tracemalloc.get_traced_memory()[1] < 2 * table[:, 1:4].nbytes
+    finally:
+        tracemalloc.stop()
 
-    monkeypatch.setattr(tempfile.SpooledTemporaryFile, "write", fail)
-    with pytest.raises(OutputError, match="TMPDIR"):
-        blocks.ArraySpool().append(np.zeros(3))
+
+@pytest.mark.parametrize("free_bytes", [None, 0, 1000])
+def test_samples_survive_a_full_or_missing_temporary_folder(monkeypatch, free_bytes):
+    class SmallDisk(io.BytesIO):
+        def __init__(self, **_):
+            if free_bytes is None:
+                raise FileNotFoundError(errno.ENOENT, "No usable temporary directory")
+
+        def write(self, data):
+            if self.tell() >= free_bytes:
+                raise OSError(errno.ENOSPC, "No space left on device")
+            return super().write(data[: free_bytes - self.tell()])
+
+    monkeypatch.setattr(blocks, "TemporaryFile", SmallDisk)
+    monkeypatch.setattr(blocks, "MEMORY_BYTES_MAX", 300)
+    spool, rows = blocks.ArraySpool(), np.arange(300.0).reshape(100, 3)
+    for group in np.split(rows, 10):
+        spool.append(group)
+    np.testing.assert_array_equal(spool.concatenate(), rows)
 
 
 def test_batched_protobuf_agrees_with_the_plain_decoder_on_damaged_messages():
