@@ -20,7 +20,7 @@ from gyro.readers.cameras.series import SampleStream, Series
 from gyro.readers.clock import Index
 from gyro.readers.table import check_sample_count
 
-MEMORY_BYTES_MAX = 1 << 20  # a spool writes whatever exceeds this to a temporary file
+MEMORY_BYTES_MAX = 1 << 16  # a spool writes whatever exceeds this to a temporary file
 BLOCK_STEP_TOLERANCE = 0.2  # largest relative change of the sample interval that makes a block meet the next one
 _Layouts = list[tuple[np.dtype[Any], tuple[int, ...], int]]
 
