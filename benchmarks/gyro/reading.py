@@ -6,6 +6,7 @@ includes the interpreter and its libraries. Needs Linux and FFmpeg.
 
 from __future__ import annotations
 
+import json
 import struct
 import subprocess
 import sys
@@ -23,6 +24,7 @@ from gyro.readers.protobuf import Message
 from tests.gyro.readers import camera_writers as writers
 
 from ..peers import ROOT
+from ..study import TEXT, Results, Study, table
 
 RATE_HZ, FPS, PERIOD_S = 2000, 50, 2
 SPEC = samples.ClipSpec(
@@ -39,13 +41,13 @@ CAPTURE = writers.Capture(SPEC)
 SAMPLE_TIMES_S = np.arange(PERIOD_S * RATE_HZ) / RATE_HZ
 # Unlike getrusage, VmHWM does not include the memory of the parent process.
 READER = r"""
-import re, sys, time
+import json, re, sys, time
 from gyro.readers import read_log
 start_s = time.process_time()
 log = read_log(sys.argv[1])
 cpu_s = time.process_time() - start_s
 peak_kib = int(re.search(r"VmHWM:\s*(\d+)", open("/proc/self/status").read())[1])
-print(f"{len(log.time_s)} samples, {cpu_s:.2f} CPU s, {peak_kib * 1024 / 1e6:.0f} MB")
+print(json.dumps({"samples": len(log.time_s), "cpu_s": cpu_s, "peak_mb": peak_kib * 1024 / 1e6}))
 """
 
 
@@ -80,7 +82,25 @@ def write_camm(path: Path, periods: int) -> None:
     """Write a packet with a rate and an acceleration for each sample."""
     sensors = zip(CAPTURE.rate(SAMPLE_TIMES_S), CAPTURE.force(SAMPLE_TIMES_S), strict=True)
     packets = [struct.pack("<HH3fHH3f", 0, 2, *rate, 0, 3, *force) for rate, force in sensors]
-    write_video(path, periods, b"camm", [(index / RATE_HZ, packet) for index, packet in enumerate(packets * periods)])
+    # Muxing millions of packets takes minutes, so those of each frame are muxed as one and split afterwards.
+    per_frame = RATE_HZ // FPS
+    frames = [b"".join(packets[start : start + per_frame]) for start in range(0, len(packets), per_frame)]
+    write_video(path, periods, b"camm", [(index / FPS, frame) for index, frame in enumerate(frames * periods)])
+    _split_packets(path, per_frame)
+
+
+def _split_packets(path: Path, parts: int) -> None:
+    """Rewrite the sample table of the last track, whose packets have one size and duration, to split each of them."""
+    data = bytearray(path.read_bytes())
+    table_start = data.rindex(b"camm")
+    stts, stsc, stsz = (data.index(kind, table_start) + 8 for kind in (b"stts", b"stsc", b"stsz"))
+    _, count, duration = struct.unpack_from(">3I", data, stts)
+    (size,), (runs,) = struct.unpack_from(">I", data, stsz), struct.unpack_from(">I", data, stsc)
+    struct.pack_into(">3I", data, stts, 1, count * parts, duration // parts)
+    struct.pack_into(">2I", data, stsz, size // parts, count * parts)
+    packets_per_chunk = np.frombuffer(data, ">u4", 3 * runs, stsc + 4)[1::3]
+    packets_per_chunk *= parts
+    path.write_bytes(data)
 
 
 def write_insta360(path: Path, periods: int) -> None:
@@ -112,6 +132,34 @@ WRITERS: dict[str, Callable[[Path, int], None]] = {
     "csv": partial(write_text, "t,gx,gy,gz,ax,ay,az\n"),
     "gcsv": partial(write_text, "GYROFLOW IMU LOG\ntscale,0.000001\nt,gx,gy,gz,ax,ay,az\n"),
 }
+TITLES = {
+    "sony": "Sony, with IBIS and OIS",
+    "dji": "DJI",
+    "insta360": "Insta360",
+    "camm": "CAMM, with a packet for each sample",
+    "csv": "CSV without stated units",
+    "gcsv": "gcsv",
+}
+
+
+def measure_reading(path: Path, checkout: Path = ROOT) -> dict[str, float]:
+    """Read a log with the code of a checkout, and return its samples, the CPU time and the peak memory."""
+    return dict(json.loads(subprocess.check_output([sys.executable, "-c", READER, path], cwd=checkout)))
+
+
+def measure(case: str, folder: Path) -> dict[str, float]:
+    """Write and read an hour of one format."""
+    WRITERS[case](folder / "log", 3600 // PERIOD_S)
+    return measure_reading(folder / "log")
+
+
+def reading_table(results: Results) -> str:
+    """Write the time and memory of each format."""
+    rows = ([TITLES[name], one["cpu_s"], one["peak_mb"]] for name, one in results.items())
+    return table({"format": TEXT, "CPU time (s)": 0, "peak memory (MB)": 0}, rows)
+
+
+STUDY = Study(list(WRITERS), measure, {"gyro-reading": reading_table}, timed=True)
 
 
 def main() -> None:
@@ -129,8 +177,9 @@ def main() -> None:
                 path.parent.mkdir(parents=True, exist_ok=True)
                 WRITERS[name](path, args.minutes * 60 // PERIOD_S)
             for checkout in filter(None, (args.before, ROOT)):
-                result = subprocess.check_output([sys.executable, "-c", READER, path], cwd=checkout, text=True)
-                print(f"{name}, {checkout}: {result.strip()}", flush=True)
+                result = measure_reading(path, checkout)
+                summary = f"{result['samples']} samples, {result['cpu_s']:.2f} CPU s, {result['peak_mb']:.0f} MB"
+                print(f"{name}, {checkout}: {summary}", flush=True)
 
 
 if __name__ == "__main__":
