@@ -123,6 +123,7 @@ def test_stabilize_depends_downwards_only(file: Path) -> None:
     assert [fault for name, _ in _imports_of(file) if (fault := _fault(own, name))] == []
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("package", ["stabilize", "gyro", "metrics", "localfiles", "samples", "pretraining"])
 def test_no_modules_import_each_other_in_a_cycle(package: str) -> None:
     """Imports inside functions and for type checkers count too. The error lists the modules of the cycle."""
@@ -225,6 +226,7 @@ def test_this_test_knows_which_arrows_are_wrong(own: str, name: str, wrong: bool
     assert (_fault(own, name) is not None) == wrong
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize(
     "source, at_import",
     [

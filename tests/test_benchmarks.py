@@ -105,6 +105,7 @@ def test_the_code_digest_covers_sources_and_weights_but_not_results(tmp_path):
     assert not any(map(changes_digest, ["benchmarks/results/a.json", "benchmarks/work/b", "gyro/__pycache__/c.pyc"]))
 
 
+@pytest.mark.slow
 def test_a_run_repeats_only_unfinished_cases_and_keeps_nothing_of_changed_code(tmp_path, monkeypatch):
     def run(program, cases):
         monkeypatch.setattr(runner, "WORKER", f"import sys, pathlib; _, _, case, folder = sys.argv; {program}")

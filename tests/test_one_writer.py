@@ -96,6 +96,7 @@ def writers(source: str) -> Iterator[tuple[int, str]]:
             yield node.lineno, _name(node)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("package", PACKAGES)
 def test_nothing_else_writes_to_a_path(package: str) -> None:
     found = [

@@ -50,6 +50,7 @@ def test_everything_in_the_readme_can_be_pasted(clone: Path) -> None:
     assert files() == before  # everything is written to out/, which git ignores
 
 
+@pytest.mark.slow
 def test_the_three_calls_know_how_the_video_is_turned(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """As a run does: of a clip held upright, x is the other axis of the stored picture."""
     upright(tmp_path / "walk.mp4")

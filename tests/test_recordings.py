@@ -18,6 +18,7 @@ def test_every_file_has_one_origin():
     assert all({"repository", "licence"} <= source.keys() or "made" in source for source in SOURCES)
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("files", [source["files"] for source in SOURCES], ids=min)
 def test_the_files_that_are_present_have_their_checksums(files):
     present = [name for name in files if (DATA / name).is_file()]

@@ -21,6 +21,7 @@ def disturbed(name, seed=0):
     return DISTURBANCES[name](clean, np.random.default_rng(seed))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["bump", "row_vibration"])
 def test_warped_tracks_are_those_of_the_warped_frames(name):
     clip, [still] = disturbed(name), three_frame_tracks([WORLD] * 3)
@@ -30,6 +31,7 @@ def test_warped_tracks_are_those_of_the_warped_frames(name):
     assert measured == pytest.approx(expected, rel=0.25, abs=0.05, nan_ok=True)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", DISTURBANCES)
 def test_a_disturbance_is_seeded_and_changes_the_clip(name):
     clip, again = disturbed(name), disturbed(name)
@@ -44,6 +46,7 @@ def test_frames_of_the_other_shot_are_not_judged():
     assert [np.array_equal(image, WORLD) for image in clip.images] == (~clip.hidden).tolist()
 
 
+@pytest.mark.slow
 def test_cases_cover_each_disturbance_alone_and_in_pairs_on_separate_clips():
     cases = draw_cases(CLIPS["tuning"], 4 * len(DISTURBANCES), 0)
     assert Counter(one.disturbances for one in cases if len(one.disturbances) == 1) == {(n,): 2 for n in DISTURBANCES}

@@ -17,6 +17,7 @@ from gyro.readers import ReadOptions, find_logs, read_log
 from tests.gyro.commandline import CLIPS, LOG_TEXT, Command, process
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.usefixtures("no_work")
 @pytest.mark.parametrize(
     "what, way",
@@ -107,6 +108,7 @@ def test_playlists_and_images_are_not_videos(
 LONG_NAMES = ["x" * 300, "/".join(["y" * 200] * 30)]
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("name", [*LONG_NAMES, ".", "/"])
 def test_an_impossible_file_name_is_an_input_error(
     tmp_path: Path, log: Path, command: Command, monkeypatch: pytest.MonkeyPatch, name: str

@@ -23,6 +23,7 @@ def _focal(value: float) -> list[list[float]]:
     return [[value, 0, 320], [0, 500, 240], [0, 0, 1]]
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize(
     "text",
     [
@@ -55,6 +56,7 @@ def test_a_vanishing_coefficient_divides_nothing() -> None:
     np.testing.assert_allclose(unproject(lens, px), unproject(same, px), atol=1e-12)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("focal", ["nan", "0", "-500", "1e300", "inf"])
 @pytest.mark.usefixtures("no_work")
 def test_an_absurd_focal_length_is_a_usage_error(log: Path, command: Command, focal: str) -> None:
@@ -112,6 +114,7 @@ def test_a_log_of_days_is_refused_before_it_fills_the_memory() -> None:
         tracemalloc.stop()
 
 
+@pytest.mark.slow
 def test_as_many_gaps_as_samples_take_bounded_time() -> None:
     """A hundred thousand gaps: one by one they would take minutes."""
     time_s = np.cumsum(np.tile([1.0, 3.0], 100_000)) / 100

@@ -90,6 +90,7 @@ def test_scalars_and_collections_of_yaml(text: str, value: object) -> None:
     assert found == value and type(found) is type(value)
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize(
     "text, message",
     [
@@ -125,6 +126,7 @@ def test_what_is_refused(text: str, message: str) -> None:
         parse_keys(text)
 
 
+@pytest.mark.slow
 @settings(max_examples=100, deadline=None)
 @given(
     st.one_of(

@@ -36,6 +36,7 @@ def assert_ends(process: int) -> None:
         time.sleep(0.02)
 
 
+@pytest.mark.slow
 def test_the_processes_of_a_killed_process_end(tmp_path: Path) -> None:
     (tmp_path / "program.py").write_text(PROGRAM)
     environment = os.environ | {"PYTHONPATH": str(Path(__file__).parents[2])}
@@ -47,6 +48,7 @@ def test_the_processes_of_a_killed_process_end(tmp_path: Path) -> None:
     assert_ends(worker)
 
 
+@pytest.mark.slow
 def test_an_error_ends_them_whatever_they_do() -> None:
     start_s = time.monotonic()
     with pytest.raises(KeyboardInterrupt), process_pool(1) as pool:
@@ -57,6 +59,7 @@ def test_an_error_ends_them_whatever_they_do() -> None:
     assert_ends(worker)
 
 
+@pytest.mark.slow
 def test_the_standard_streams_of_a_child_do_not_disturb_its_messages(tmp_path, monkeypatch):
     (tmp_path / "sitecustomize.py").write_text("print('a banner', end='', flush=True)")
     monkeypatch.setenv("PYTHONPATH", str(tmp_path))
@@ -66,6 +69,7 @@ def test_the_standard_streams_of_a_child_do_not_disturb_its_messages(tmp_path, m
     assert events == [0, 1, 2]
 
 
+@pytest.mark.slow
 def test_messages_larger_than_a_pipe_are_answered_in_order():
     messages = [bytes([number]) * 1_000_000 for number in range(4)]
     with ChildProcess() as child:
@@ -73,6 +77,7 @@ def test_messages_larger_than_a_pipe_are_answered_in_order():
         assert [future.result() for future in futures] == messages
 
 
+@pytest.mark.slow
 def test_errors_reach_the_caller_with_their_traceback_and_the_child_goes_on():
     with ChildProcess() as child:
         with pytest.raises(ZeroDivisionError):
@@ -85,6 +90,7 @@ def test_errors_reach_the_caller_with_their_traceback_and_the_child_goes_on():
         assert child.call(abs, -1) == 1
 
 
+@pytest.mark.slow
 def test_a_dead_child_fails_every_call_with_its_exit_code_and_stderr(capfd):
     with ChildProcess() as child:
         errors = [future.exception() for future in (child.submit(die), child.submit(abs, -1))]
@@ -93,6 +99,7 @@ def test_a_dead_child_fails_every_call_with_its_exit_code_and_stderr(capfd):
     assert capfd.readouterr().err.endswith("last words\n")
 
 
+@pytest.mark.slow
 def test_a_pool_replaces_a_dead_process_and_prepares_the_new_one(tmp_path):
     with process_pool(1, partial(os.chdir, tmp_path)) as pool:
         first, second = pool.submit(die), pool.submit(Path.cwd)
@@ -111,6 +118,7 @@ def test_neither_a_child_nor_its_children_import_from_the_current_folder(tmp_pat
     assert not Path("EXECUTED").exists()
 
 
+@pytest.mark.slow
 def test_no_other_module_starts_processes():
     root = Path(__file__).parents[2]
     starts = re.compile(r"(import|from) (subprocess|multiprocessing)|ProcessPoolExecutor|os\.(fork|system|popen)")

@@ -176,6 +176,7 @@ def test_no_file_stays_open(tmp_path):
         assert len(os.listdir("/proc/self/fd")) == before
 
 
+@pytest.mark.slow
 @settings(deadline=None)
 @given(st.binary(max_size=40), st.integers(0, 40))
 def test_a_file_is_read_completely_or_not_at_all(tmp_path_factory, data, limit):

@@ -6,6 +6,8 @@ import os
 import subprocess
 import sys
 
+import pytest
+
 GUARDED = "from localfiles import streams; outlet = streams.guard(); print('1 px \u2191\u0416', flush=True); "
 
 
@@ -15,6 +17,7 @@ def test_characters_that_the_stream_cannot_encode_are_escaped() -> None:
     assert done.stdout == b"1 px ^\\u0416\n" and done.stderr == b""
 
 
+@pytest.mark.slow
 def test_a_full_disk_is_reported_and_a_broken_pipe_is_not() -> None:
     program = GUARDED + "import sys; sys.stderr.write(str(streams.lost(outlet)))"
     with open("/dev/full", "wb") as full:

@@ -28,6 +28,7 @@ HARMFUL = {
 }  # Unicode's control, format, surrogate, private, unassigned, breaks
 
 
+@pytest.mark.slow
 @given(strings)
 def test_a_clean_string_has_no_control_characters(text):
     shown = clean(text)
@@ -35,6 +36,7 @@ def test_a_clean_string_has_no_control_characters(text):
     shown.encode()
 
 
+@pytest.mark.slow
 @given(st.text(st.characters(whitelist_categories=("L", "N", "P", "S", "Mn"), max_codepoint=0xFFFF)))
 def test_printable_text_is_unchanged(text):
     assert clean(text) == text and clean(clean(text)) == text
@@ -44,6 +46,7 @@ def test_values_that_are_not_strings_are_converted():
     assert clean(ValueError("a\nb")) == "a\\nb"
 
 
+@pytest.mark.slow
 @given(st.lists(strings, min_size=1, max_size=4))
 def test_csv_cells_survive_and_are_not_formulas(texts):
     line = ",".join(map(csv_text, texts))
@@ -74,6 +77,7 @@ def table(texts: list[str]) -> list[str]:
     return cells
 
 
+@pytest.mark.slow
 @given(st.lists(strings, min_size=1, max_size=3))
 def test_markdown_cells_contain_only_text(texts):
     cells = table(texts)

@@ -205,6 +205,7 @@ def test_an_exception_in_the_body_leaves_no_files(stop, tmp_path):
     assert target.read_text() == "old" and os.listdir(tmp_path) == ["out.txt"]
 
 
+@pytest.mark.slow
 def test_a_full_disk_leaves_no_files(tmp_path):
     code = (
         "import resource, sys; from localfiles import WriteError, write_bytes\n"

@@ -67,6 +67,7 @@ def test_csv_has_one_row_per_frame(walk_before: Path, tmp_path: Path) -> None:
 USAGE, INPUT, OUTPUT = 2, 3, 4
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize(
     "arguments, message, code",
     [
@@ -114,6 +115,7 @@ def test_the_same_call_gives_the_same_result(walk_before: Path) -> None:
     assert RUNNER.invoke(app(), call).stdout == RUNNER.invoke(app(), call).stdout
 
 
+@pytest.mark.slow
 def test_the_public_names_of_metrics() -> None:
     code = "import metrics.judging; from metrics import *; assert callable(judge); print(sorted(MODES))"
     done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=True)

@@ -65,6 +65,7 @@ def no_work(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("metrics.dataset.run.score_dataset", lambda *_: pytest.fail("worked"))
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("option", ["--csv", "--report"])
 @pytest.mark.parametrize("which", [0, 1])
 @pytest.mark.parametrize("name", ["itself", "symbolic link", "hard link"])
@@ -83,6 +84,7 @@ def test_a_judged_video_is_never_replaced(option: str, which: int, name: str, pa
     assert content(video.parent) == before
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("option", ["--csv", "--report"])
 def test_an_existing_file_is_replaced_only_with_overwrite(option: str, pair: tuple[Path, Path]) -> None:
     target = pair[0].with_name("result")

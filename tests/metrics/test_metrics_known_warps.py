@@ -65,6 +65,7 @@ def covered(H_in_out: scenes.Map) -> float:
     return float(inside.mean())
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize(
     "row",
     [pytest.param(row, marks=[] if row.name in USUAL else pytest.mark.slow, id=row.name) for row in ROWS],
@@ -130,6 +131,7 @@ def _box(frame: scenes.Frame) -> scenes.Frame:
     return np.asarray(np.mean(shifted, axis=0).round(), np.uint8)
 
 
+@pytest.mark.slow
 def test_videos_of_other_size_rate_and_length_are_matched_by_time_with_a_note(walk_before: Path, clips: Path) -> None:
     half_rate = [scenes.view(camera, scale=0.75) for camera in walk_cameras()[:16:2]]
     found = judge(scenes.write(clips / "other.mkv", half_rate, fps=15), walk_before)

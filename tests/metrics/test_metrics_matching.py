@@ -84,6 +84,7 @@ def test_unrelated_changes_prove_nothing_in_a_degraded_or_noise_free_video():
         assert not are_unrelated([replace(other_take, **undecided)] * 3)
 
 
+@pytest.mark.slow
 def test_a_dark_blurred_and_reframed_output_matches(before, tmp_path):
     frames = (cv2.resize(cv2.GaussianBlur(frame[:, 40:120], (0, 0), 1.5), (120, 180)) // 8 for frame in AFTER)
     assert timing(scenes.write(tmp_path / "hard.mkv", frames, FPS), before) == Timing()

@@ -229,6 +229,7 @@ def test_memory_does_not_grow_with_length(clips: Path) -> None:
     assert peaks[1] - peaks[0] < 4, peaks  # MB; the further frames themselves would be 12 MB each way
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("mode", "name"),
     [
@@ -247,6 +248,7 @@ def test_two_frames_with_one_timestamp_are_both_judged(mode: str, name: str, tmp
     assert found[0] == found[1]
 
 
+@pytest.mark.slow
 def test_frames_are_counted_where_the_container_states_no_number(tmp_path: Path) -> None:
     clip = scenes.write(tmp_path / "a.mkv", [scenes.small_view(scenes.similarity(i)) for i in range(3)], codec="ffv1")
     facts = judge(clip, clip, "dvs").as_dict()

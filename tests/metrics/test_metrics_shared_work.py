@@ -121,6 +121,7 @@ def test_only_frames_at_analysis_size_are_searched(videos, monkeypatch):
         assert video.small.scene.samples[0].gray.shape == (48, 64) and next(video.frames()).gray.shape == (96, 128)
 
 
+@pytest.mark.slow
 def test_spooled_frames_take_no_memory(videos, monkeypatch):
     frames = (GrayFrame(i, i / 30, np.full((360, 640), i % 256, np.uint8)) for i in range(300))
     monkeypatch.setattr(footage, "read_gray", lambda *_: frames)

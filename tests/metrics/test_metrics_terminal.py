@@ -64,6 +64,7 @@ def test_the_summary_of_nus_is_one_table_of_80_columns(
     assert "Clips scored: method0 17/18, method1 18/18." in lines
 
 
+@pytest.mark.slow
 def test_released_csv_columns_keep_their_positions() -> None:
     texts = result_texts(outcomes(), "robust")
     for kind in ("clips", "categories", "methods", "wins"):
@@ -73,6 +74,7 @@ def test_released_csv_columns_keep_their_positions() -> None:
     assert "| **0.2500** | 3/240 |\n" in texts["robust.md"]
 
 
+@pytest.mark.slow
 def test_a_single_category_is_not_repeated() -> None:
     two = [*outcomes(), Outcome(Job("method0", "run", "x", Path("i"), Path("o")), None, "broken")]
     assert [t.title.split(" · ")[0] for t in informative_tables(summary_tables(outcomes(), "robust"))] == [

@@ -39,6 +39,7 @@ def as_json(value):
     return json.loads(json.dumps(value))
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("file", [*PATHS, *(file for release in RELEASES for file in saved(f"{release}/path_*.npz"))])
 def test_a_path_keeps_every_stored_value(file):
     path, evidence, source = load_path(file)
@@ -62,6 +63,7 @@ def test_a_path_keeps_every_stored_value(file):
     assert (path.correction and path.correction.focal) == (facts["correction"] and facts["correction"]["focal"])
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("file", PATHS)
 def test_a_path_renders_its_video(file, tmp_path):
     video = file.parent / ("bars.mp4" if file.stem == "bars_path" else "small.mp4")
@@ -71,6 +73,7 @@ def test_a_path_renders_its_video(file, tmp_path):
         assert len(list(read_frames(tmp_path / "out.mp4"))) == len(stored["pts"])
 
 
+@pytest.mark.slow
 def test_a_motion_with_bars_is_solved_and_rendered_inside_them(folder, tmp_path):
     motion, _ = load_motion(folder / "bars_analysis.npz")
     assert motion.geometry.bars.sides == (0, 20, 0, 24) and motion.geometry.bars.rim == (0, 0, 0, 4)
@@ -82,6 +85,7 @@ def test_a_motion_with_bars_is_solved_and_rendered_inside_them(folder, tmp_path)
     assert luma.shape == (24, 130, 160) and luma[:, :16].max() < 32 < luma[:, 24:100].mean()
 
 
+@pytest.mark.slow
 def test_a_lens_profile_gives_the_lens_of_its_path(folder, tmp_path):
     target = tmp_path / "path.npz"
     facts = header_of(folder / "lens_path.npz")["similarity"]["correction"]
@@ -147,6 +151,7 @@ def test_scoring_continues_and_its_tables_keep_their_columns_and_keys():
     assert {file: file.read_bytes() for file in finished} == finished
 
 
+@pytest.mark.slow_after_first
 def test_the_json_for_editors_keeps_its_keys_and_conventions(folder, tmp_path):
     target = ["-o", str(tmp_path / "handover.json")]
     assert run(["handover", str(folder / "small.mp4"), "--end", "0.2", *target, "-q"]) == 0

@@ -104,6 +104,7 @@ def test_every_released_alias_remains():
     assert {alias for alias in ALIASES if not is_removed(".".join(alias)) and not has_row(*alias)} == set(), REMEDY
 
 
+@pytest.mark.slow
 def test_an_old_path_is_the_same_module_and_warns_at_the_importing_line():
     program = (
         "import stabilize.verdict as old\n"

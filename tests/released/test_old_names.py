@@ -100,6 +100,7 @@ def sideways(rotation: int | None) -> Motion:
 UPRIGHT_ONLY = Config(path=PathConfig(strength=AxisStrength(x=0.0)))  # nothing of the displayed picture's x is removed
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "call",
     [

@@ -40,6 +40,7 @@ def kinds(warned):
     return [warning.message.args[0].kind for warning in warned]
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize(
     "settings", [*([one] for one in IGNORED_LIVE), ["render.slow=2", "path.horizon_deg=0"]], ids=str
 )
@@ -54,6 +55,7 @@ def test_live_warns_of_a_setting_that_it_cannot_follow_and_ignores_it(settings):
     np.testing.assert_array_equal(result, list(stabilize.live(frames, plain)))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("setting", ["render.between=rife", "render.fill_net=ovs"])
 def test_steady_frames_warns_of_a_network_that_has_nothing_to_do_and_ignores_it(setting):
     clip, plain = FOLDER / "small.mp4", with_settings(Config(), ["part.end_s=0.1"])
@@ -88,6 +90,7 @@ def test_the_field_of_a_clip_with_bars_warns_once(name, warned):
     assert [warning.filename for warning in warned] == [__file__]
 
 
+@pytest.mark.slow
 def test_the_package_itself_never_warns_of_the_active_area(warned, tmp_path):
     clip = str(FOLDER / "bars.mp4")
     assert run(["run", clip, "-o", str(tmp_path / "out.mp4"), "--end", "0.3", "--full-frame", "-q"]) == 0
@@ -106,6 +109,7 @@ def at_pixels(field, width, height):
     return np.stack([map_coordinates(field.source_px[..., axis], at, order=1) for axis in (0, 1)], axis=-1)
 
 
+@pytest.mark.slow
 def test_warping_whole_frames_by_the_whole_frame_field_gives_the_rendered_image(tmp_path):
     path, lossless = (
         stored_path("bars"),

@@ -30,6 +30,7 @@ def test_every_command_and_option_remains():
     assert lost("options", dict(record.options())) == {}
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("version", VERSIONS)
 def test_every_setting_and_preset_remains(version):
     names = recorded(version, "settings")
@@ -54,6 +55,7 @@ def test_every_public_name_remains(version):
                 assert hasattr(found, member) or member in members(found), f"{module}.{name}"
 
 
+@pytest.mark.slow
 def test_public_names_are_those_that_are_documented_or_exported():
     names = public_names()
     assert {"live", "Report.frames"} <= names["stabilize"]  # exported

@@ -114,6 +114,7 @@ def test_a_training_resumes(file, tmp_path):
     assert after[: len(before)] == before and len(after) > len(before)
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("file", MOTIONS)
 def test_a_motion_keeps_every_stored_array(file):
     motion, source = load_motion(file)

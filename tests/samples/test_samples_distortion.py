@@ -71,6 +71,7 @@ def test_warps_follow_the_display_rotation() -> None:
     assert warps.size == (36, 64)
 
 
+@pytest.mark.slow
 def test_bob_is_that_of_the_camera_and_vanishes_with_it(score) -> None:
     true = truth(WALK)
     depth_m = WALL_M - true.position_m[:, 2]
@@ -83,6 +84,7 @@ def test_bob_is_that_of_the_camera_and_vanishes_with_it(score) -> None:
     assert max(steady.pinhole, steady.bend) < 0.01
 
 
+@pytest.mark.slow
 def test_a_turning_camera_passes_and_a_bent_image_fails(score) -> None:
     good, bad = score(warps_of(turned)), score(warps_of(bent))
     assert max(good.pinhole_p95, good.projective, good.bend_p95) < 0.01

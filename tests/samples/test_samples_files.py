@@ -16,6 +16,7 @@ from samples import CLIPS, MOTIONS, ClipSpec, Gyro, Ois, generate, sample_log, t
 COMMITTED = Path(__file__).parents[2] / "samples" / "clips"
 
 
+@pytest.mark.slow
 def test_gyro_log_integrates_to_the_rotation(small: ClipSpec) -> None:
     spec = replace(small, duration_s=3.0, motion=MOTIONS["action"], gyro=Gyro(rate_hz=500))
     log, R = sample_log(spec), truth(spec).rotation_world_cam
@@ -43,6 +44,7 @@ def test_a_coarse_clock_repeats_its_times(small: ClipSpec) -> None:
     np.testing.assert_array_equal(coarse.gyro_rad_s, fine.gyro_rad_s)
 
 
+@pytest.mark.slow
 def test_white_noise_has_the_stated_density(small: ClipSpec) -> None:
     spec = replace(small, duration_s=30, motion=MOTIONS["tripod"])
     log = sample_log(replace(spec, gyro=Gyro(rate_hz=400, noise_deg_s_rthz=0.01)))

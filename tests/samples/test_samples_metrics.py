@@ -18,6 +18,7 @@ def grays(spec: ClipSpec) -> list[np.ndarray]:
     return [cv2.cvtColor(picture, cv2.COLOR_RGB2GRAY) for _, picture in generated_frames(spec)]
 
 
+@pytest.mark.slow
 def test_homography_is_the_true_one_to_a_tenth_of_a_pixel(small: ClipSpec) -> None:
     spec = replace(small, duration_s=0.1)
     pictures, corners = grays(spec), np.array([[[0, 0], [319, 0], [319, 180], [0, 180]]], float)
@@ -34,6 +35,7 @@ def test_images_of_different_places_have_no_homography(small: ClipSpec) -> None:
     assert judge.homography(first, other) is None
 
 
+@pytest.mark.slow
 def test_a_crop_is_registered_to_its_image(small: ClipSpec) -> None:
     picture = grays(replace(small, duration_s=0.04))[0][:180]
     crop = cv2.resize(picture[18:162, 48:304], (320, 180), interpolation=cv2.INTER_CUBIC)

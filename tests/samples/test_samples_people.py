@@ -15,6 +15,7 @@ from tests.generated import generated_frames
 WALKING = CameraMotion(bob_m=0.1, sway_m=0.1, roll_deg=8, drift_deg=20)
 
 
+@pytest.mark.slow
 def test_an_object_moves_by_its_own_homography(small: ClipSpec) -> None:
     card = MovingCard("box", (0, 0, 3.0), (6, 4), velocity_m_s=(1, 0, 0.5), motion=WALKING)
     spec = replace(small, world="sky", duration_s=0.1, motion=MOTIONS["strong"], objects=(card,))

@@ -39,6 +39,7 @@ def test_homography_is_the_textbook_one(small: ClipSpec, world: str) -> None:
         np.testing.assert_allclose(H, expected / expected[2, 2], atol=1e-9)
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("world, motion", [("far", "turning"), ("wall", "walk")])
 def test_next_frame_is_the_previous_one_moved_by_the_homography(small: ClipSpec, world: str, motion: str) -> None:
     spec = replace(small, world=world, motion=MOTIONS[motion], duration_s=0.1)
@@ -67,6 +68,7 @@ def test_tracked_corners_land_within_a_twentieth_of_a_pixel(small: ClipSpec) -> 
     assert np.abs(np.median(error, axis=0)).max() < 0.02
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("readout_s", [0.02, -0.02])
 @pytest.mark.parametrize("lines", ["rows", "columns"])
 def test_each_line_is_that_of_a_snapshot_at_its_time(small: ClipSpec, readout_s: float, lines: str) -> None:
@@ -123,6 +125,7 @@ def test_lens_shift_moves_the_picture(small: ClipSpec) -> None:
     assert np.hypot(*(shift[5] - shift[0])) > 0.5
 
 
+@pytest.mark.slow
 def test_a_zooming_lens_enlarges_the_picture_about_its_middle(small: ClipSpec) -> None:
     spec = replace(small, motion=MOTIONS["tripod"], duration_s=1.0, lens=Lens(200, zoom=1.6))
     pictures = gray_frames(spec)
@@ -137,6 +140,7 @@ def test_a_zooming_lens_enlarges_the_picture_about_its_middle(small: ClipSpec) -
     np.testing.assert_allclose(truth(spec).H_next_prev[:15][::-1].prod(axis=0)[0, 0], factor)
 
 
+@pytest.mark.slow
 def test_ois_works_against_the_tremor(small: ClipSpec) -> None:
     spec = replace(small, duration_s=2, motion=CameraMotion(tremor_deg=0.5))
     far = np.array([[0.0, 0.0, 1e6]])
@@ -169,6 +173,7 @@ def test_every_named_clip_renders(name: str) -> None:
     np.testing.assert_allclose(np.linalg.det(true.R_world_cam), 1)
 
 
+@pytest.mark.slow
 def test_cuts_and_exposure_changes_are_at_the_specified_times(small: ClipSpec) -> None:
     keys = ((0.0, 1.0), (0.1, 0.5))
     spec = replace(small, motion=MOTIONS["tripod"], cuts=((0.15, "plain"),), gain_keys=keys)

@@ -6,6 +6,8 @@ import subprocess
 import sys
 from pathlib import Path
 
+import pytest
+
 import stabilize
 
 ROOT = Path(__file__).parents[2]
@@ -34,6 +36,7 @@ def test_dir_lists_the_public_names_and_loads_nothing() -> None:
     assert not loaded.strip()
 
 
+@pytest.mark.slow
 def test_help_describes_the_public_functions() -> None:
     text = said("import stabilize; help(stabilize)")
     functions = text.split("\nFUNCTIONS\n")[1]
@@ -42,6 +45,7 @@ def test_help_describes_the_public_functions() -> None:
     assert stabilize.__version__ in text.split("\nVERSION\n")[1]
 
 
+@pytest.mark.slow
 def test_the_command_and_the_package_name_one_version() -> None:
     done = subprocess.run([sys.executable, "-m", "stabilize", "--version"], capture_output=True, text=True, check=True)
     assert done.stdout.splitlines()[0] == f"stabilize {stabilize.__version__}"

@@ -23,6 +23,7 @@ def tilt_error_deg(found, true):
     return np.degrees(np.linalg.norm(found.inv().apply(UP) - true.inv().apply(UP), axis=-1))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("mount_deg", [(0, 0), (90, 30), (180, 0)])
 def test_the_bias_is_found_without_any_rest_while_the_sensor_warms_up(mount_deg):
     true, rate, force = walk(300, Rotation.from_euler("xy", mount_deg, degrees=True))

@@ -93,6 +93,7 @@ def seen() -> tuple[Observations, Turning]:
     return observe(tracks, points.flat, np.arange(len(tracks.pair)), 520.0), turning(log.time_s, log.gyro_rad_s)
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("name", PARAMETERS)
 def test_derivatives_by_every_parameter(seen: tuple[Observations, Turning], name: str) -> None:
     obs, log = seen

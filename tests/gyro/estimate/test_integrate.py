@@ -24,6 +24,7 @@ def angle(a: Rotation, b: Rotation) -> np.ndarray:
     return np.asarray((a.inv() * b).magnitude())
 
 
+@pytest.mark.slow
 @given(st.integers(1, 90), st.integers(0, 99))
 @settings(max_examples=25, deadline=None)
 def test_accumulate_is_the_plain_product(n: int, seed: int) -> None:

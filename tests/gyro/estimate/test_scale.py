@@ -28,6 +28,7 @@ def possible(guess: float) -> tuple[tuple[str, float], ...]:
     return tuple((name, scale / guess) for name, scale in UNITS.items())
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("unit", ["70 mdeg/s", pytest.param("rad/s", marks=pytest.mark.slow)])
 def test_the_unit_is_found_among_those_that_are_possible(unit: str) -> None:
     """Two of them differ by 15 %, less than the focal length is known."""

@@ -217,6 +217,7 @@ def test_without_the_logged_lens_shift_the_camera_only_rotates() -> None:
     assert abs(again.offset_s) < 2e-4 and abs(again.focal_px / 520 - 1) < 0.005
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "motion, refusal", [("jello", None), pytest.param("sinus", "ambiguous", marks=pytest.mark.slow)]
 )

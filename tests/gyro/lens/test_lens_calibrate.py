@@ -74,6 +74,7 @@ def test_a_known_lens_is_found_within_its_errors(tmp_path, model, coefficients):
         assert 0 < found.standard_errors[name] < 2
 
 
+@pytest.mark.slow
 def test_opencvs_chessboard_images(pictures):
     """OpenCV's tutorial finds a focal length of 532 to 536 in these thirteen images."""
     found = calibrate(pictures)
@@ -83,6 +84,7 @@ def test_opencvs_chessboard_images(pictures):
     assert found.standard_errors["fx"] < 1
 
 
+@pytest.mark.slow
 def test_both_models_agree_on_rays(pictures):
     """Both models of one lens give equal rays where boards were, up to a rotation that their poses absorb."""
     one, two = (calibrate(pictures, model=m).lens for m in ("polynomial", "opencv_fisheye"))

@@ -82,6 +82,7 @@ def test_a_real_recording_selects_its_profile():
     assert choice.lens.K[0, 0] / choice.lens.width == pytest.approx(log.camera_lens.K[0, 0] / 768, rel=0.005)
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize(
     ("changes", "said"),
     [

@@ -32,6 +32,7 @@ def test_undistort_inverts_distort(lens, xy):
     np.testing.assert_allclose(undistort(lens, distort(lens, xy)), xy, atol=1e-8)
 
 
+@pytest.mark.slow
 @each_lens
 @settings(max_examples=60, deadline=None)
 @given(xy=points)

@@ -64,6 +64,7 @@ def real(name):
     return path
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize(
     "name, expected",
     [
@@ -123,6 +124,7 @@ def test_a_real_insta360_lens_sees_200_degrees_in_its_circle():
     assert (edge[0] - lens.K[0, 2]) * 3200 / 3072 == pytest.approx(1632, rel=0.03)
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("name", VARIANTS)
 def test_generated_files_give_the_true_motion(tmp_path, video, name):
     write, log_format, zero_s = VARIANTS[name]
@@ -145,6 +147,7 @@ def test_generated_files_give_the_true_motion(tmp_path, video, name):
         assert log.camera_stabilization is False and log.camera.split()[0] in ("DJI", "Sony", "Insta360")
 
 
+@pytest.mark.slow
 def test_one_orientation_per_frame_integrates_to_the_same_orientations(tmp_path, video):
     log = read_log(writers.write_dji(video, tmp_path / "clip.mp4", CAPTURE, product="ac204"))
     found = integrate(with_more_samples(log), use_accel=False).evaluate(log.time_s[3:-3])
@@ -153,6 +156,7 @@ def test_one_orientation_per_frame_integrates_to_the_same_orientations(tmp_path,
     assert np.std(steps[0] @ log.R_cam_gyro.T - steps[1]) < 0.04 * np.std(steps[1])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("ibis", [0.0, 0.7, 1.0])
 def test_sonys_sensor_and_lens_shifts_add_up(tmp_path, video, ibis):
     capture = Capture(replace(SPEC, ois=samples.Ois()))
@@ -162,6 +166,7 @@ def test_sonys_sensor_and_lens_shifts_add_up(tmp_path, video, ibis):
     assert np.abs(true).max() > 0.5
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "write, name",
     [
@@ -183,6 +188,7 @@ def sony_with_tags(video, path, tags):
     return read_log(writers.mux(video, path, b"rtmd", [(t, b"\0\2" + sets + extra) for t, sets in frames]))
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize(
     "sensor_rows, unit, readout_s", [(3000, 1, 0.008), (3000, 16, 0.008), (0, 1, 0.012), (900, 1, 0.012)]
 )
@@ -195,6 +201,7 @@ def test_sonys_readout_time_is_that_of_the_recorded_rows(tmp_path, video, sensor
     assert sony_with_tags(video, tmp_path / "clip.mp4", tags).readout_s == pytest.approx(readout_s)
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("lens_mm, is_used", [(28, True), (35, True), (0, True), (57, False), (15, False)])
 def test_a_sony_distortion_table_for_another_focal_length_is_not_used(tmp_path, video, lens_mm, is_used):
     """The table is for 28.9 mm."""
@@ -203,6 +210,7 @@ def test_a_sony_distortion_table_for_another_focal_length_is_not_used(tmp_path, 
     assert any(f"{lens_mm} mm" in note for note in log.notes) != is_used
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("zeroed", [[0], [20], [20, 21, 22], [20, 22], [39]])
 @pytest.mark.parametrize("kind", [0, 2], ids=["orientations", "rates"])
 def test_zeroed_camm_records_are_damage(tmp_path, video, kind, zeroed):
@@ -233,6 +241,7 @@ def test_a_slow_camera_track_is_refused_without_advice_on_units(tmp_path, video)
     assert candidate.log is None and "--time-unit" not in candidate.problem
 
 
+@pytest.mark.slow
 def test_sony_slow_motion_keeps_real_time(tmp_path, video):
     sets = [bytes([0, 28]) + bytes(26) + one for one in writers.sony_sets(CAPTURE)]
     log = read_log(
@@ -275,6 +284,7 @@ def test_metadata_without_motion_names_the_camera_and_is_no_candidate(tmp_path, 
     assert not list(find_logs(path)) and (stated.camera, stated.camera_stabilization) == (camera, None)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("code", [b"djmd", b"rtmd", b"camm"])
 def test_a_damaged_packet_is_a_gap_and_many_are_an_error(tmp_path, video, code):
     sony = [bytes([0, 28]) + bytes(26) + one for one in writers.sony_sets(CAPTURE)]

@@ -31,6 +31,7 @@ def test_an_intact_log_has_no_damage(tmp_path):
     assert (len(log.time_s), log.damage, len(log.gaps_s)) == (N, (), 0)
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("cell", ["abc", "", "nan", "inf", "1e999", "0x10", "1_000", "--3"])
 def test_a_bad_cell_costs_its_row_and_says_where(tmp_path, cell):
     lines = sound_lines()
@@ -137,6 +138,7 @@ def test_an_accelerometer_with_fewer_rows_causes_a_note(tmp_path):
     assert any("50% of the rows" in note for note in log.notes)
 
 
+@pytest.mark.slow
 @settings(max_examples=200, deadline=None)
 @given(st.lists(st.integers(0, 12), min_size=1, max_size=9))
 def test_kept_rows_are_a_longest_increasing_sequence(values):

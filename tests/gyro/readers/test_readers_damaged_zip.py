@@ -23,6 +23,7 @@ def packed(method):
     return data.getvalue()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("method", [zipfile.ZIP_DEFLATED, zipfile.ZIP_BZIP2, zipfile.ZIP_LZMA])
 def test_damage_is_a_log_error(tmp_path, method):
     whole, path = packed(method), tmp_path / "log.zip"

@@ -50,6 +50,7 @@ def test_any_order_and_unit_is_detected(tmp_path, truth, order, named, time_unit
     assert_is(read_log(write(tmp_path / "log.csv", rows, header, delimiter)), truth)
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize(
     "header",
     [
@@ -76,6 +77,7 @@ def test_other_columns_do_not_confuse(tmp_path, truth):
     assert_is(read_log(write(tmp_path / "log.csv", rows, header)), truth)
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("column", [0, 1, 4])
 @pytest.mark.parametrize("header", [None, ["sensor", "time", "x", "y", "z"]])
 def test_rows_of_two_sensors_in_turns(tmp_path, truth, column, header):
@@ -135,6 +137,7 @@ def test_an_epoch_keeps_its_digits(tmp_path, truth, per_s, atol):
     np.testing.assert_allclose(log.time_s, truth.time_s, atol=atol)
 
 
+@pytest.mark.slow
 def test_decimal_commas_and_byte_order_mark(tmp_path, truth):
     text = "\r\n".join(";".join(cell.replace(".", ",") for cell in row) for row in [NAMES, *truth.rows()])
     (tmp_path / "log.csv").write_bytes(b"\xef\xbb\xbf" + text.encode())

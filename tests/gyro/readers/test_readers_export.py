@@ -37,6 +37,7 @@ def run(*args: object, code: int = 0) -> str:
     return result.output
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("name", ["karma.mp4", "hero7_eis.mp4", "hero11.raw"])
 def test_gcsv_preserves_the_camera_motion(tmp_path, recording, name):
     """Rates, acceleration and read-out in camera axes are those of the GoPro file, through the orientation string."""
@@ -97,6 +98,7 @@ def test_invalid_exports_are_refused(tmp_path, truth):
         write_path(np.zeros(1), Rotation.identity(1), tmp_path / "no" / "a.csv")
 
 
+@pytest.mark.slow
 def test_info_shows_content_and_damage(tmp_path):
     lines = [f"{i * 5},0.1,{i % 3},0.2" for i in range(400)]
     lines[100] = "500,oops,0,0"
@@ -187,6 +189,7 @@ def test_the_plots_rates_are_those_of_the_camera():
     assert np.max(np.abs(found - rates)) < 0.05
 
 
+@pytest.mark.slow
 def test_calibrate_writes_a_profile(tmp_path, capsys):
     pictures = ROOT.parent / "shared" / "data" / "calibration"
     if not pictures.exists():
@@ -199,6 +202,7 @@ def test_calibrate_writes_a_profile(tmp_path, capsys):
         calibrate([pictures], tmp_path / "lens.json", "9by6")
 
 
+@pytest.mark.slow
 def test_help_is_fast():
     """No heavy library is imported before a command runs."""
     code = "import gyro.cli, sys; print(sorted({'numpy', 'cv2', 'scipy', 'av', 'torch'} & set(sys.modules)))"

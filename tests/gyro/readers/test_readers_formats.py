@@ -138,6 +138,7 @@ def test_sensor_logger_with_its_gravity_beside(tmp_path, truth):
     np.testing.assert_allclose(log.accel_m_s2[:-1], truth.accel[:-1], atol=1e-3)  # interpolated from 100 Hz
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize(
     "name, header, row",
     [

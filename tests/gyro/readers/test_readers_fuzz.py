@@ -142,6 +142,7 @@ def test_rows_shorter_than_their_names(tmp_path):
     survive(tmp_path / "x_gyro.txt", seed.replace(names, longer), ReadOptions(format="ardupilot"))
 
 
+@pytest.mark.slow
 @FUZZ
 @given(data=st.one_of(st.binary(max_size=400), st.text(alphabet='0123456789.,-+eE \n\t;"tgxyzan', max_size=400)))
 def test_any_bytes_without_a_hint(tmp_path, data):
@@ -162,6 +163,7 @@ def test_dvs_companions(tmp_path, data):
     assert log.ois is None or (len(log.ois.time_s) > 1 and np.abs(log.ois.shift).max() < 1000)
 
 
+@pytest.mark.slow
 @FUZZ
 @given(data=st.data())
 def test_mutated_videos(tmp_path, recording, data):

@@ -27,6 +27,7 @@ def write_payloads(path, stamps_s, per_payload, key="STMP"):
     return path
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("key, error_max_s", [("STMP", 0.0003), ("TICK", 0.001)])
 def test_the_clock_follows_a_warming_sensor_but_not_a_wrong_timestamp(tmp_path, key, error_max_s):
     true_s = warming_times(600, 20)

@@ -178,6 +178,7 @@ def test_the_wide_lens_of_a_hero7_is_known(video, size, changes, half_field_deg)
         assert edge[0] == pytest.approx(header.lens.width, rel=0.005)
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("shift_s", [-2.5, 1.5])
 def test_the_first_frame_follows_edit_lists(tmp_path, recording, shift_s):
     """An edit list hides what precedes time 0, or delays the tracks; the first frame shown keeps its sample."""

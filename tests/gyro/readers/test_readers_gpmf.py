@@ -197,6 +197,7 @@ def test_stabilisation_in_the_camera_is_noted(recording):
     assert len(motion.cori) == len(motion.iori) == len(motion.time_s)
 
 
+@pytest.mark.slow
 def test_a_cameras_own_orientation_turns_as_its_gyroscope(recording):
     """CORI is the camera's integral of the same gyroscope: rotation angles over each second agree."""
     path = recording("hero11.raw")

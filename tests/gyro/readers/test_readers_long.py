@@ -40,6 +40,7 @@ def test_a_glitch_at_the_border_of_two_parts_is_repaired_once(tmp_path, monkeypa
     assert [one.line for one in log.damage] == [row + 2]
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("offset_s", [-2.0, 11.3, 25.0])
 def test_the_search_in_blocks_finds_the_same_seeds(monkeypatch, offset_s):
     time_s, video_s = np.arange(6000) / 200, np.arange(240) / 30

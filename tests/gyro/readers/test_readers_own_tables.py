@@ -38,6 +38,7 @@ def test_a_log_beside_a_clip_is_found(clip: Path) -> None:
     assert [one.problem for one in find_logs(clip, has_data_track=False)] == [""]
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize(
     "mode", [pytest.param(mode, marks=[pytest.mark.slow] if mode == "dvs" else []) for mode in MODES]
 )

@@ -85,6 +85,7 @@ PROGRAMS = {
 }  # fmt: skip
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("rms_rad_s", [0.03, 4.0])
 @pytest.mark.parametrize("program", PROGRAMS)
 def test_units_come_from_the_header_or_the_program(tmp_path: Path, program: str, rms_rad_s: float) -> None:
@@ -133,6 +134,7 @@ def test_counts_of_runcam(tmp_path: Path) -> None:
     assert_reads(tmp_path / "Thumb0001.csv", text, time_s, rate * 2)
 
 
+@pytest.mark.slow
 def test_ardupilot_reads_one_sensor_of_two(tmp_path: Path) -> None:
     time_s, rate, accel = motion()
     lines = [
@@ -194,6 +196,7 @@ def test_what_cannot_be_motion_is_not_used(tmp_path: Path, rates: Array, message
     assert candidate.log is None and "was not used" in candidate.problem
 
 
+@pytest.mark.slow
 def test_rates_from_an_orientation(tmp_path: Path) -> None:
     time_s, rate, _ = motion(1.0)
     turns = [Rotation.identity()]
@@ -207,6 +210,7 @@ def test_rates_from_an_orientation(tmp_path: Path) -> None:
     assert_reads(tmp_path / "dji.json", json.dumps(records), time_s[:-1], rate[:-1])
 
 
+@pytest.mark.slow
 def test_sensor_logger_as_folder_zip_and_json(tmp_path: Path) -> None:
     time_s, rate, accel = motion()
     names, line = "time,seconds_elapsed,z,y,x", "%d,%.3f" + NUMBERS

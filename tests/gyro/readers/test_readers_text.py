@@ -57,6 +57,7 @@ SAVED: dict[str, Callable[[str], bytes]] = {
 }
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("way", SAVED)
 def test_the_same_log_reads_the_same(tmp_path: Path, way: str) -> None:
     (tmp_path / "plain.csv").write_text(text())

@@ -11,6 +11,7 @@ def write(folder, mode="difrint", ending="", overwrite=False):
     results.write_results(folder, texts, [], overwrite)
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("name", ["difrint.tex", "difrint_summary.md", "difrint_clips.csv", "difrint.json"])
 def test_an_edited_table_needs_overwrite(name, tmp_path):
     write(tmp_path)

@@ -194,6 +194,7 @@ def test_clips_that_are_not_files_are_rows_with_the_reason(tmp_path: Path) -> No
     assert all(o.error for o in outcomes)
 
 
+@pytest.mark.slow
 def test_the_result_of_a_clip_that_changes_during_the_run_is_discarded(
     dataset: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -211,6 +212,7 @@ def test_the_result_of_a_clip_that_changes_during_the_run_is_discarded(
     assert not (tmp_path / "finished").exists()
 
 
+@pytest.mark.slow
 def test_the_key_depends_only_on_content_and_mode(dataset: Path, tmp_path: Path) -> None:
     job = next(j for j in find_jobs(dataset) if j.method == "half")
     copy = tmp_path / "elsewhere.mkv"
@@ -269,6 +271,7 @@ def test_every_format_escapes() -> None:
     assert rows == [["m", SHOWN], [SHOWN, "-0.25 [-0.5, 0.1]"], ["'=1+1", "-0.5"]]  # a figure is no formula
 
 
+@pytest.mark.slow
 def test_bootstrap_intervals_have_about_their_nominal_coverage() -> None:
     rng = np.random.default_rng(3)
     intervals = [bootstrap(list(rng.normal(5, 2, 30))) for _ in range(200)]
@@ -324,6 +327,7 @@ def test_tables_and_json_say_why_an_interval_is_missing() -> None:
     assert means["few"]["stability"]["note"] == "fewer than 3 clips"
 
 
+@pytest.mark.slow
 @settings(deadline=None)  # other work shares the machine
 @given(st.lists(st.one_of(st.none(), st.floats(-100, 100)), max_size=12))
 def test_bootstrap_is_seeded_and_leaves_out_what_is_not_there(values: list[float | None]) -> None:
@@ -334,6 +338,7 @@ def test_bootstrap_is_seeded_and_leaves_out_what_is_not_there(values: list[float
         assert min(known) - 1e-9 <= first.low <= first.high <= max(known) + 1e-9
 
 
+@pytest.mark.slow
 @given(st.lists(st.tuples(st.floats(0, 1), st.floats(0, 1)), min_size=1, max_size=10))
 def test_win_rates_of_two_methods_add_up_to_one(pairs: list[tuple[float | None, float | None]]) -> None:
     one = duel("a", "b", pairs, "higher")

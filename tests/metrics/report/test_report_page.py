@@ -54,6 +54,7 @@ def browser() -> Iterator[Chromium]:
     started.close()
 
 
+@pytest.mark.slow
 def test_the_report_contains_no_external_addresses(page: Path) -> None:
     text = page.read_text(encoding="utf-8")
     assert "default-src 'none'" in text
@@ -69,6 +70,7 @@ def test_text_from_files_is_escaped(judged: Judgement) -> None:
     assert text.count("</script>") == 2
 
 
+@pytest.mark.slow
 def test_only_robust_has_a_report(judged: Judgement) -> None:
     with pytest.raises(MetricsError, match="robust"):
         report_page(replace(judged, mode="dvs"))
@@ -172,6 +174,7 @@ def test_hostile_text_is_not_executed(judged: Judgement, browser: Chromium, clip
     assert browser.errors() == []
 
 
+@pytest.mark.slow
 @pytest.mark.browser
 @pytest.mark.skipif(EXECUTABLE is None, reason="needs headless Chromium")
 def test_a_video_judged_alone_has_a_report_too(browser: Chromium, clips: Path) -> None:

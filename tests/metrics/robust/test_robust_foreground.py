@@ -41,6 +41,7 @@ def groups_of(person: Float, left: int = 240, right: int = 400, top: int = 120) 
     return grouped(T_S, np.array(moves), SIZE)
 
 
+@pytest.mark.slow
 def test_a_person_and_the_background_have_paths_of_their_own() -> None:
     found = groups_of(PERSON)
     np.testing.assert_allclose(640 * found.background[:, :2], np.diff(CAMERA, axis=0), atol=0.15)
@@ -49,6 +50,7 @@ def test_a_person_and_the_background_have_paths_of_their_own() -> None:
     assert in_view(found) == ((0.0, T_S[-1]),)
 
 
+@pytest.mark.slow
 def test_where_all_moves_alike_nobody_is_in_front() -> None:
     assert in_view(groups_of(CAMERA)) == ()
 

@@ -32,6 +32,7 @@ def whole(shaken: Path) -> Judgement:
     return judge(shaken)
 
 
+@pytest.mark.slow
 def test_vibration_is_the_known_rms(whole: Judgement) -> None:
     rms_px = 2.0 * np.sqrt(len(SHAKE_HZ) / 2) * np.sqrt(2)  # both axes
     assert whole["vibration"].value == pytest.approx(rms_px * PX, rel=0.03)
@@ -40,6 +41,7 @@ def test_vibration_is_the_known_rms(whole: Judgement) -> None:
     assert whole["vibration"].failures == 0
 
 
+@pytest.mark.slow
 def test_shake_is_the_known_rms_about_a_gaussian_of_half_a_second(whole: Judgement) -> None:
     rms_px = 2.0 * np.sqrt(len(SHAKE_HZ) / 2) * np.sqrt(2)  # of which such a Gaussian keeps nothing
     # At the ends, mirrored through a last point that is off the middle, the smooth path is a little off too.
@@ -47,6 +49,7 @@ def test_shake_is_the_known_rms_about_a_gaussian_of_half_a_second(whole: Judgeme
     assert whole["shake"].failures == 0
 
 
+@pytest.mark.slow
 def test_acceleration_is_the_known_rms(whole: Judgement) -> None:
     squares = sum((2 * np.pi * f) ** 4 / 2 for f in SHAKE_HZ)
     assert whole["acceleration"].value == pytest.approx(2.0 * np.sqrt(2 * squares) * PX, rel=0.08)

@@ -139,6 +139,7 @@ def test_a_scheduler_that_disappears_ends_the_batch_which_can_go_on(
     assert times_done(out) == [1] * CLIPS
 
 
+@pytest.mark.slow
 def test_an_address_without_a_scheduler_is_said(card: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("stabilize.batches.workers.CONNECT_S", 1)
     jobs = find_jobs([card], tmp_path / "steady", Config())

@@ -50,6 +50,7 @@ def strip_ledger():
     (OUT / LEDGER).write_text("".join(json.dumps(record) + "\n" for record in old))
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("is_old", [False, True], ids=["today's ledger", "old ledger"])
 @pytest.mark.parametrize("folder", ["day1", "day2"])
 def test_the_result_of_other_footage_is_replaced_only_with_overwrite(folder, is_old):
@@ -67,6 +68,7 @@ def test_the_result_of_other_footage_is_replaced_only_with_overwrite(folder, is_
     assert RESULT.read_bytes() == other.read_bytes()
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("has_ledger", [True, False])
 def test_a_retry_is_suggested_only_for_clips_that_were_not_refused(capsys, has_ledger):
     result_of()
@@ -125,6 +127,7 @@ def test_moved_folders_and_other_settings_need_no_overwrite():
     assert [result_of(card, config, folder).status for config in (None, SMOOTHER, SMOOTHER)] == ["kept", "done", "kept"]
 
 
+@pytest.mark.slow
 def test_more_of_the_same_footage_needs_no_overwrite_but_less_does():
     whole, second = os.urandom(3 << 20), clipmaker.write(CLIP.with_stem("C0002"))
     statuses = []
@@ -134,6 +137,7 @@ def test_more_of_the_same_footage_needs_no_overwrite_but_less_does():
     assert statuses == ["done", "done", "done", "failed", "done", "failed"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_truncated", [True, False])
 def test_a_changed_output_is_not_called_done(is_truncated):
     whole = os.urandom(3 << 20)
@@ -218,6 +222,7 @@ def test_an_output_that_was_finished_but_not_recorded_is_known_by_its_content(mo
         assert {file.name for file in folder.iterdir()} == {CLIP.name, LEDGER, PAGE}
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize(
     ("old", "new", "is_replaced"),
     [

@@ -203,6 +203,7 @@ def test_a_killed_batch_goes_on_where_it_was(card: Path, tmp_path: Path) -> None
     assert max(Counter(line["target"] for line in lines if line["status"] == DONE).values()) == 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("delay_s", [2.0, pytest.param(1.2, marks=pytest.mark.slow)])
 def test_ctrl_c_leaves_nothing_behind(card: Path, tmp_path: Path, delay_s: float) -> None:
     """It reaches the clips twice: from the terminal, and from their batch."""

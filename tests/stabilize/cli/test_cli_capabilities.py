@@ -32,6 +32,7 @@ def without_kernels(monkeypatch):
     return pretend
 
 
+@pytest.mark.slow
 def test_version_and_info_name_kernels_and_encoders(cli, clip):
     first, *rest = cli("--version").out.splitlines()
     facts, table = json.loads(cli("info", clip, "--json").out), cli("info", clip).out
@@ -64,6 +65,7 @@ def test_missing_kernels_have_a_reason_and_a_remedy_if_there_is_one(without_kern
     assert status.remedy is None if remedy is None else remedy in status.remedy
 
 
+@pytest.mark.slow
 def test_an_installation_without_the_module_is_recognised(tmp_path):
     (tmp_path / "stabilize").mkdir()
     (tmp_path / "stabilize/__init__.py").touch()
@@ -74,6 +76,7 @@ def test_an_installation_without_the_module_is_recognised(tmp_path):
     assert done.stdout.split() == ["False", "ModuleNotFoundError"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("words", "wanted", "count"),
     [

@@ -143,6 +143,7 @@ def test_a_changed_profile_of_a_folder_invalidates_a_finished_clip(home):
     assert job.key() != before
 
 
+@pytest.mark.slow
 @pytest.mark.timeout(60)  # `tune` would serve its page for ever
 @pytest.mark.parametrize("command", WRITERS)
 def test_no_output_may_be_an_input(command, home, cli, content):
@@ -158,6 +159,7 @@ def test_no_output_may_be_an_input(command, home, cli, content):
             assert content(home) == before
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize(
     "line",
     [
@@ -215,6 +217,7 @@ def test_the_library_keeps_its_inputs(home, content):
     assert content(home) == before
 
 
+@pytest.mark.slow
 def test_a_preview_is_replaced_only_by_a_complete_one(clip, cli, monkeypatch):
     preview, words = clip.with_name("clip_preview.mp4"), ["run", clip, "--preview", "0.3@0", *QUICK]
     assert cli(*words, "--crf", "40").code == 0
@@ -231,6 +234,7 @@ def test_a_preview_is_replaced_only_by_a_complete_one(clip, cli, monkeypatch):
     assert preview.read_bytes() != first and len(clipmaker.decoded(preview)) > 1
 
 
+@pytest.mark.slow
 def test_a_preview_replaces_no_other_video_of_its_name(clip, cli):
     preview, words = clip.with_name("clip_preview.mp4"), ["run", clip, "--preview", "0.3@0", *QUICK]
     shutil.copy(clip, preview)
@@ -264,6 +268,7 @@ def test_resuming_replaces_only_the_logs_of_that_training(tmp_path, cli, monkeyp
         assert cli(*resume, option, name, "-y").code == 0
 
 
+@pytest.mark.slow
 def test_a_cache_folder_that_cannot_be_read_is_not_used(clip, cli, monkeypatch):
     unreadable = clip.parent / ("x" * 300)  # fails like a folder without permissions, also for root
     for name in ("STABILIZE_MOTIONS", "STABILIZE_WEIGHTS"):

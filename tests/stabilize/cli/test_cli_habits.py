@@ -21,6 +21,7 @@ SAME = [
 ]
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("theirs, ours", SAME)
 def test_ffmpegs_spellings_give_the_same_settings(theirs, ours, cli):
     result = cli("run", "--print-config", *theirs.split())
@@ -51,6 +52,7 @@ def test_help_is_a_command(words, cli):
     assert cli("help", *words.split()) == cli(*words.split(), "--help")
 
 
+@pytest.mark.slow
 def test_a_run_without_audio_into_a_new_folder(cli, clip, tmp_path):
     result = cli("run", "-i", clip, "-an", "-o", f"{tmp_path / 'new'}/", "--json")
     assert result.code == 0, result.err
@@ -59,6 +61,7 @@ def test_a_run_without_audio_into_a_new_folder(cli, clip, tmp_path):
         assert [stream.type for stream in output.streams] == ["video"]
 
 
+@pytest.mark.slow
 def test_the_stages_write_into_an_existing_folder(cli, clip, tmp_path):
     assert cli("analyze", clip, "-o", tmp_path).code == 0
     assert cli("solve", tmp_path / "clip_motion.npz", "-o", clip.parent).code == 0
@@ -73,6 +76,7 @@ def test_info_plans_a_folder_and_no_audio_without_writing(cli, clip, tmp_path):
     assert not (tmp_path / "new").exists()
 
 
+@pytest.mark.slow
 def test_exporting_a_video_writes_the_editors_file(cli, clip, tmp_path):
     assert cli("export", clip, "-o", tmp_path / "clip.mlt").code == 0
     assert "<mlt" in (tmp_path / "clip.mlt").read_text()

@@ -12,6 +12,7 @@ def source(tmp_path_factory):
     return write_clip(tmp_path_factory.mktemp("hardware") / "in.mp4", range(8))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("command", ["run", "live"])
 def test_auto_names_the_devices_that_it_uses(cli, source, tmp_path, monkeypatch, command):
     devices = Devices().install(monkeypatch)

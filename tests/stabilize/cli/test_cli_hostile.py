@@ -23,6 +23,7 @@ def is_one_line(text: str) -> bool:
     return text.count("\n") == 1 and text.startswith("stabilize: ") and "Traceback" not in text
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("name", hostile.UNREADABLE)
 @pytest.mark.parametrize("command", ["run", "info", "analyse"])
 def test_an_unreadable_input_is_refused_in_one_line(command, name, tmp_path, cli, content):
@@ -69,12 +70,14 @@ def _count_decodable(container) -> int:
             continue
 
 
+@pytest.mark.slow
 def test_damage_is_counted_in_a_warning(tmp_path, cli):
     result = cli("run", hostile.corrupt_middle(tmp_path), "--quiet")
     assert result.code == 0
     assert re.search(r"warning: damaged frames .* missing: 2", result.err)
 
 
+@pytest.mark.slow
 def test_an_existing_output_is_replaced_only_with_overwrite(clip, cli):
     target = clip.with_name("clip_stabilized.mp4")
     target.write_text("precious")
@@ -126,6 +129,7 @@ def test_an_invalid_target_is_refused_before_any_work(target, code, clip, cli, c
     assert content(clip.parent) == before
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize(
     "words",
     [
@@ -152,6 +156,7 @@ def test_invalid_settings_are_refused_before_any_work(words, tmp_path, cli):
     assert os.listdir(tmp_path) == ["clip.mov"]
 
 
+@pytest.mark.slow
 def test_a_folder_without_write_permission(clip, cli):
     result = cli("run", clip, "-o", "/proc/out.mp4")
     assert result.code == OUTPUT and is_one_line(result.err) and "cannot be written" in result.err

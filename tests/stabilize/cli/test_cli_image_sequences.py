@@ -33,6 +33,7 @@ def shown(path: Path) -> list[int]:
     return [number_of(np.asarray(frame.planes[0])) for frame in read_frames(path)]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "pattern, numbers, deep",
     [
@@ -65,6 +66,7 @@ def test_a_folder_with_two_sequences_names_them(tmp_path, cli):
     assert shown(tmp_path / "r.mkv") == [0, 1, 2, 3]
 
 
+@pytest.mark.slow
 def test_what_is_read_is_said_and_the_result_lies_beside_the_pictures(tmp_path, cli):
     write(tmp_path / "shot", "s_%04d.png", [1, 2, 3, 7, 8])
     result = cli("run", tmp_path / "shot")
@@ -80,6 +82,7 @@ def test_messages(words, message, tmp_path, monkeypatch, cli):
     assert result.code in {2, 3} and message in result.err and result.err.count("\n") == 1
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("suffix, deep", [("png", False), ("png", True), ("tif", True), ("jpg", False)])
 def test_pictures_are_written_with_the_numbers_of_the_input(suffix, deep, tmp_path, cli):
     write(tmp_path / "in", "a%03d.png", [5, 6, 9], deep)
@@ -98,6 +101,7 @@ def test_pictures_are_written_with_the_numbers_of_the_input(suffix, deep, tmp_pa
     assert again.code == 4 and "already exists" in again.err
 
 
+@pytest.mark.slow
 def test_pictures_of_a_video_begin_at_one(clip: Path, tmp_path: Path, cli: Callable[..., object]) -> None:
     result = cli("run", clip, "-o", tmp_path / "v%d.png", *STILL, "--codec", "hevc", "--bitrate", "1M")
     assert result.code == 0 and "no effect on an image sequence: remove --codec, --bitrate" in result.out + result.err
@@ -110,6 +114,7 @@ def test_rates_of_television_are_fractions():
     assert exact_rate(25) == 25 and exact_rate(12.5) == Fraction(25, 2)
 
 
+@pytest.mark.slow
 def test_the_other_commands_read_pictures_too(tmp_path, monkeypatch, cli):
     write(tmp_path / "in", "a%03d.png", range(4))
     monkeypatch.chdir(tmp_path)
@@ -123,6 +128,7 @@ def test_a_name_longer_than_any_file_has_is_no_picture() -> None:
     assert find_images([Path("n" * 300 + ".png")]) is None
 
 
+@pytest.mark.slow
 def test_images_that_a_shorter_sequence_leaves_are_named(cli, clip, tmp_path):
     def stale(*words):
         report = json.loads(cli("run", clip, "-o", tmp_path / "f%03d.png", "-y", "--json", *words).out)
@@ -134,6 +140,7 @@ def test_images_that_a_shorter_sequence_leaves_are_named(cli, clip, tmp_path):
     assert len(list(tmp_path.glob("*.png"))) == 12
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("command", ["run", "analyse", "render"])
 def test_skipped_numbers_are_in_the_report(tmp_path, cli, command):
     write(tmp_path / "shot", "s_%04d.png", [1, 2, 5])

@@ -23,6 +23,7 @@ def card(tmp_path):
     return [clipmaker.write(tmp_path / "card" / name, audio=[{}]) for name in names]
 
 
+@pytest.mark.slow
 def test_run_writes_one_output_and_leaves_nothing_else(cli, card):
     result = cli("run", card[1], card[0], "--join", "--json")
     report, output = json.loads(result.out), card[0].with_stem("GX010001_stabilized")
@@ -32,6 +33,7 @@ def test_run_writes_one_output_and_leaves_nothing_else(cli, card):
     assert set(output.parent.iterdir()) == {*card, output}
 
 
+@pytest.mark.slow
 def test_run_suggests_it_only_for_a_chapter(cli, card):
     assert cli("run", card[0]).err.count("--join") == 1
     assert "--join" not in cli("run", card[2]).err
@@ -86,6 +88,7 @@ def write_recording(folder, names, step_s=None):
     return [clipmaker.write(folder / f"{name}.MP4", setup=setup(name)) for name in names.split()]
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize(
     "names, missing",
     [
@@ -103,6 +106,7 @@ def test_a_gap_among_listed_chapters_is_named(tmp_path, names, missing):
     assert all((one.kind, one.ranges_s) == ("chapter_gap", ((0.96, 0.96),)) for one in warnings)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_damaged", [False, True], ids=["missing", "damaged"])
 def test_a_search_that_ends_before_the_last_chapter_names_the_gap(cli, tmp_path, is_damaged):
     files = write_recording(tmp_path, "GX010123 GX020123 GX040123")

@@ -22,6 +22,7 @@ def test_several_videos_are_not_written_to_the_name_of_one(command, tmp_path, mo
     assert content(tmp_path) == before
 
 
+@pytest.mark.slow
 def test_each_preview_takes_the_place_of_the_one_before(clip: Path, cli):
     preview = clip.with_name("clip_preview.mp4")
     first = cli("run", clip, "--preview", "5", "--quiet")
@@ -52,6 +53,7 @@ def test_no_combs_are_burnt_into_the_output(tmp_path, cli):
     assert combs(tmp_path / "off.mkv") > 10
 
 
+@pytest.mark.slow
 def test_live_makes_whole_pictures_too(tmp_path, cli):
     clip = interlaced.write(tmp_path / "in.mp4")
     result = cli("live", clip, "-o", tmp_path / "out.mkv", "--codec", "ffv1")

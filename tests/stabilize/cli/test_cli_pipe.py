@@ -35,6 +35,7 @@ def piped(cli: Callable[..., CommandResult], tmp_path: Path) -> Callable[..., tu
     return call
 
 
+@pytest.mark.slow
 def test_uneven_frames_are_shown_when_they_are_due(tmp_path, piped):
     pts = [512 * i for i in (0, 1, 2, 3, 7, 8, 9, 10, 11, 12)]
     result, container = piped(clipmaker.write(tmp_path / "in.mp4", frames=10, pts=pts), "--crf", "20")

@@ -60,6 +60,7 @@ def test_a_full_frame_is_reported_with_what_was_filled(clip, cli):
     assert "no crop, 0.0 % filled" in lines[0][1]
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("blank")
 def test_masks_are_written_beside_a_larger_output(clip, cli):
     mask = clip.with_name("mask.mkv")
@@ -95,6 +96,7 @@ def test_quiet_prints_nothing(shaky, forked, tmp_path):
     assert (result.code, result.out, result.err) == (0, "", "")
 
 
+@pytest.mark.slow
 def test_figures_that_are_not_those_of_the_output_say_so(shaky, cli, tmp_path):
     motion = tmp_path / "m.npz"
     assert cli("analyse", shaky, "-o", motion).code == 0
@@ -106,6 +108,7 @@ def test_figures_that_are_not_those_of_the_output_say_so(shaky, cli, tmp_path):
     assert (scope_notes(), scope_notes("--end", "0.3"), scope_notes("--speed", "4")) == (0, 1, 1)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("command", ["run", "analyse"])
 @pytest.mark.usefixtures("blank")
 def test_quiet_still_warns_that_nothing_was_tracked(clip, cli, command):
@@ -142,6 +145,7 @@ def test_analyse_and_render_give_the_output_of_run(clip, cli):
         assert all((a.to_ndarray() == b.to_ndarray()).all() and a.pts == b.pts for a, b in pairs)
 
 
+@pytest.mark.slow
 def test_the_default_output_of_analyse_is_not_replaced(clip, cli):
     assert cli("analyse", clip).code == 0
     assert clip.with_name("clip_motion.npz").exists()
@@ -149,6 +153,7 @@ def test_the_default_output_of_analyse_is_not_replaced(clip, cli):
     assert cli("analyse", clip, "--overwrite", "-q").code == 0
 
 
+@pytest.mark.slow
 def test_analyse_warns_of_damage(clip, cli):
     data = bytearray(clip.read_bytes())
     middle = data.index(b"mdat") + 4 + (len(data) - data.index(b"mdat")) // 3
@@ -177,6 +182,7 @@ def test_files_that_are_not_motions_are_refused(data, clip, cli):
     assert result.code == 5 and result.err.count("\n") == 1
 
 
+@pytest.mark.slow
 def test_info_shows_which_tracks_are_kept(tmp_path, cli):
     path = clipmaker.write(
         tmp_path / "clip.mkv", audio=[{"language": "deu"}], time_base=Fraction(1, 1000), subtitle="subrip"
@@ -191,6 +197,7 @@ def test_info_shows_which_tracks_are_kept(tmp_path, cli):
     assert os.listdir(tmp_path) == ["clip.mkv"]
 
 
+@pytest.mark.slow
 def test_output_is_printable_ascii(tmp_path, cli):
     def set_chapter(out, _):
         out.set_chapters(
@@ -211,6 +218,7 @@ def test_info_shows_metadata_that_is_not_utf_8(tmp_path, cli):
     assert any(key.lower() == "title" for key in report["metadata"])
 
 
+@pytest.mark.slow
 def test_an_unexpected_exception_is_an_internal_error(clip, cli, monkeypatch):
     def broken(*_, **__):
         raise RuntimeError("a\nb")

@@ -55,6 +55,7 @@ def as_toml(resolved: config.Config) -> dict[str, Any]:
     return dict(without_none(asdict(resolved)))
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("words, changes", OPTIONS, ids=[words for words, _ in OPTIONS])
 def test_each_option_changes_its_setting_and_no_other(words, changes, cli):
     assert printed(cli("run", "--print-config", *words.split())) == as_toml(config.updated(config.Config(), changes))
@@ -122,6 +123,7 @@ def test_commands_take_the_options_of_their_stages(cli):
     assert printed(cli("analyse", "--print-config", "--tripod"))["motion"]["reference"] is True
 
 
+@pytest.mark.slow
 def test_the_log_is_passed_to_the_pipeline(clip, cli, monkeypatch):
     logs = []
     monkeypatch.setattr("stabilize.pipeline.clip.candidate_logs", lambda video, log, *_: logs.append(log))

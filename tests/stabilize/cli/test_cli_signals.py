@@ -52,6 +52,7 @@ def stop_after(delay_s: float, number: signal.Signals, folder: Path, words: list
     return running.returncode, err
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("delay_s", DELAYS_S)
 @pytest.mark.parametrize(
     "words",
@@ -70,6 +71,7 @@ def test_a_signal_at_any_time_prints_one_line(words, delay_s, tmp_path):
     assert [name for name in os.listdir(tmp_path) if "out" in name] == []
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("delay_s", [0.0, 0.02, 0.05, 0.1, 0.2])
 def test_a_signal_near_the_end_does_no_harm(delay_s, tmp_path):
     """The command is either stopped or complete."""
@@ -77,6 +79,7 @@ def test_a_signal_near_the_end_does_no_harm(delay_s, tmp_path):
     assert (code, err) in ((0, ""), (130, "stabilize: stopped by SIGINT; no incomplete files are left\n"))
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("discard", ["Interrupting()", "optional_import()"])
 def test_a_signal_that_is_discarded_is_raised_again(discard):
     code = f"""
@@ -202,6 +205,7 @@ finally:
     assert subprocess.run([sys.executable, "-c", code], check=False).returncode == 42
 
 
+@pytest.mark.slow
 def test_a_file_that_no_with_block_owns_yet_is_removed(tmp_path):
     code = f"""
 import signal

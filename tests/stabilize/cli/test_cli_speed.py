@@ -47,6 +47,7 @@ def test_fps_is_the_rate_of_a_videos_output_and_doubled_frames_do_not_stop_it(tm
     assert np.diff(spot[:31]) == pytest.approx(2, abs=0.7)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("option", ["--fps", "--output-fps"])
 def test_a_rate_may_be_a_ratio(option, tmp_path, cli):
     source, target = write(tmp_path / "in.mp4", frames=4), tmp_path / "out.mp4"
@@ -56,6 +57,7 @@ def test_a_rate_may_be_a_ratio(option, tmp_path, cli):
     assert list(_shown(target))[1] == Fraction(1001, 60000)
 
 
+@pytest.mark.slow
 def test_at_a_variable_rate_each_frame_has_its_own_time(tmp_path, cli):
     pts, unit = (0, 3000, 9100, 11900, 15000, 21000), Fraction(1, 90000)
     source = write(tmp_path / "in.mp4", frames=len(pts), pts=pts, time_base=unit)
@@ -65,6 +67,7 @@ def test_at_a_variable_rate_each_frame_has_its_own_time(tmp_path, cli):
     assert np.diff(np.array(times, float)) == pytest.approx(1 / 30, rel=0.1)
 
 
+@pytest.mark.slow
 def test_a_hyperlapse_keeps_its_cuts():
     """The shot in the middle lies between two steps."""
     timeline, shots = Timeline(np.arange(80), Fraction(1, 30)), (slice(0, 34), slice(34, 39), slice(39, 80))

@@ -42,10 +42,12 @@ def _check_stages_equal_run(clip, cli, *options: object, log: tuple[object, ...]
     assert _planes(run) == _planes(stages) != []
 
 
+@pytest.mark.slow
 def test_a_short_clip(tmp_path, cli):
     _check_stages_equal_run(clipmaker.write(tmp_path / "clip.mp4", frames=12), cli)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "name, rotation", [("corridor.mp4", 90), pytest.param("rotated180.mp4", 180, marks=pytest.mark.slow)]
 )
@@ -101,6 +103,7 @@ def test_the_report_of_solve(solved, cli):
     assert cli("solve", solved / "m.npz", "-o", solved / "q.npz", "-q", "-y").out == ""
 
 
+@pytest.mark.slow
 def test_the_report_of_render_agrees_with_that_of_solve(solved, cli):
     solve_report = json.loads(cli("solve", solved / "m.npz", "--json").out)
     words = ("--path", solved / "m_path.npz", "-o", solved / "out.mkv", "--json")
@@ -130,6 +133,7 @@ REFUSED = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("line, expected", REFUSED.items())
 def test_invalid_inputs_are_refused_with_the_reason(line, expected, solved, cli, monkeypatch):
     code, message = expected

@@ -105,6 +105,7 @@ def installed(program: str) -> list[str]:
 STARTS = [*product(("script", "stabilize"), ("gyro", "metrics", "calibrate", "run")), ("metrics", "judge")]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("program, word", every_value_once(STARTS))
 def test_files_in_the_current_folder_are_never_run(program, word, tmp_path):
     """A folder of clips may contain an unrelated gyro.py. (`-m metrics` beside a metrics.py does run that one.)"""
@@ -117,6 +118,7 @@ def test_files_in_the_current_folder_are_never_run(program, word, tmp_path):
     assert "run from the current folder" not in done.stderr
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("program", ["stabilize", "metrics"])
 def test_a_clone_runs_its_own_code(program, tmp_path):
     """`python -m` in another clone than the installed one."""

@@ -26,6 +26,7 @@ def _marked(path: Path, mode: str) -> Path:
     return write(path, frames=3, setup=lambda _, stream: stream.metadata.update(stereo_mode=mode))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "kind, half", [("sbs", False), pytest.param("tab", False, marks=slow), pytest.param("sbs", True, marks=slow)]
 )
@@ -39,6 +40,7 @@ def test_both_eyes_are_steady_and_see_things_in_the_same_row(tmp_path, cli, kind
     assert across < 0.05 and down < 0.03  # the same warp for both leaves 0.07 down
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("covered", [0, 1])
 def test_one_eye_tells_the_motion_where_the_other_is_covered(tmp_path, covered):
     pair = Pair(size=SIZE, frames=1)
@@ -49,6 +51,7 @@ def test_one_eye_tells_the_motion_where_the_other_is_covered(tmp_path, covered):
     assert 100 * motion.H_next_prev[:, 0, 2] == pytest.approx(-3, abs=0.05)
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("mode", ["left_right", "right_left", "top_bottom", "bottom_top"])
 def test_the_stereo_mode_of_matroska_is_kept(tmp_path, cli, mode):
     result = cli("run", _marked(tmp_path / "in.mkv", mode), "--stereo", "mkv3d", "-o", tmp_path / "out.mkv")
@@ -56,6 +59,7 @@ def test_the_stereo_mode_of_matroska_is_kept(tmp_path, cli, mode):
         assert file.streams.video[0].metadata["stereo_mode"] == mode and "3-D" not in result.out
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize(
     "mode, name, options, mark",
     [
@@ -82,6 +86,7 @@ def test_what_has_no_two_eyes_is_refused(tmp_path, cli, options, message):
     assert result.code == 2 and message in result.err
 
 
+@pytest.mark.slow
 def test_a_narrow_window_is_cut_from_each_eye_of_a_clip_that_is_searched_for_a_subject(tmp_path, cli):
     source = write(tmp_path / "in.mkv", frames=12, rate=Fraction(4), size=(320, 90))
     result = cli("run", source, "--stereo", "sbs", "--aspect", "2:3", "-o", tmp_path / "out.mkv")

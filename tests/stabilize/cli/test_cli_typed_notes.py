@@ -4,6 +4,8 @@ import json
 import subprocess
 import sys
 
+import pytest
+
 import stabilize
 from stabilize.cli.boundary import run
 from stabilize.storage.path_file import load_path
@@ -26,6 +28,7 @@ def test_an_export_of_the_active_area(tmp_path, capfd):
     assert kinds(capfd, "handover", FOLDER / "bars.mp4", *saved, "-o", tmp_path / "a.csv") == ["export_active_area"]
 
 
+@pytest.mark.slow
 def test_an_edit_that_is_shorter_than_its_path(tmp_path, capfd):
     path = FOLDER / "online_path.npz"
     write_clip(str(tmp_path / "edit.mp4"), len(load_path(path)[0].timeline) - 4, (160, 90))
@@ -33,6 +36,7 @@ def test_an_edit_that_is_shorter_than_its_path(tmp_path, capfd):
     assert found == ["short_edit"]
 
 
+@pytest.mark.slow
 def test_a_stream_that_ends_within_a_frame(tmp_path):
     frame = b"FRAME\n" + bytes(range(96)) * 64
     stream = b"YUV4MPEG2 W96 H64 F30:1 Ip A1:1 Cmono\n" + 3 * frame + frame[:100]

@@ -20,6 +20,7 @@ def _timeline(first: int, gaps: list[int], base: Fraction) -> Timeline:
 BASES = st.builds(Fraction, st.integers(1, 1001), st.sampled_from([24, 25, 1000, 1001, 15360, 90000, 10**9]))
 
 
+@pytest.mark.slow
 @given(st.integers(-(10**12), 10**12), st.lists(st.integers(1, 10**6), max_size=30), BASES)
 def test_the_time_of_a_frame_locates_that_frame(first: int, gaps: list[int], base: Fraction) -> None:
     timeline = _timeline(first, gaps, base)
@@ -29,6 +30,7 @@ def test_the_time_of_a_frame_locates_that_frame(first: int, gaps: list[int], bas
         assert timeline.nearest(int(timeline.pts[index])) == index
 
 
+@pytest.mark.slow
 @given(st.lists(st.integers(2, 10**4), min_size=1, max_size=20), st.floats(0.01, 0.99), st.data())
 def test_a_time_between_frames_has_the_share_of_the_interval(
     gaps: list[int], share: float, data: st.DataObject

@@ -69,6 +69,7 @@ def _focal(H: np.ndarray) -> FocalEstimate:
     return estimate_focal(H, np.ones(len(H)))
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("focal", [0.8, 1.6, 3.0])
 @pytest.mark.parametrize("seed", range(4))
 def test_a_turning_camera_shows_its_focal_length(focal: float, seed: int) -> None:
@@ -97,6 +98,7 @@ def test_wrong_pairs_and_foreground_motion_hardly_count() -> None:
     assert estimate.basis == "measured" and estimate.focal == pytest.approx(1.6, rel=0.03)
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("normal", [(0.0, 0.0, 1.0), (0.5, 0.0, 1.0), (0.0, 1.0, 0.3)])
 @pytest.mark.parametrize("seed", [0, 1, 2, 3, 37, 61, 157, 174])  # the last four are the most deceptive of 300
 def test_a_translating_camera_shows_none(normal: tuple[float, float, float], seed: int) -> None:
@@ -139,6 +141,7 @@ def _errors_deg(orientation: np.ndarray, truth: Rotation) -> np.ndarray:
     return np.asarray(np.degrees((truth.inv() * Rotation.from_rotvec(orientation)).magnitude()))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(3))
 def test_orientations_are_those_of_the_camera(seed: int) -> None:
     R = _orientations(seed)
@@ -168,6 +171,7 @@ def test_a_lens_that_bends_lines_is_taken_into_account() -> None:
     assert _errors_deg(rotation.orientation, R).max() < 0.5
 
 
+@pytest.mark.slow
 def test_unmeasured_pairs_are_bridged_and_shots_start_anew() -> None:
     """A camera that turns at a constant rate, seen in four pairs of five; then a cut."""
     R = Rotation.from_rotvec(np.arange(FRAMES)[:, None] * np.radians([0.1, 0.2, 0.05]))
@@ -196,6 +200,7 @@ def test_a_single_frame_has_an_orientation() -> None:
     assert rotation.orientation.shape == (1, 3)
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("wobble_s, least, most", [(0.3, 0.0, 0.2), (0.0, 0.8, 1.2)])
 def test_what_no_rotation_explains_is_wobble_where_it_is_fast(wobble_s: float, least: float, most: float) -> None:
     """A lens whose focal length flickers by 1 % six times a second: where the world's points are in each frame."""

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import numpy as np
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -21,6 +22,7 @@ def _matrix(pose: np.ndarray) -> np.ndarray:
     return np.array([[a, -b, x], [b, a, y], [0, 0, 1.0]])
 
 
+@pytest.mark.slow
 @given(_SIMILARITY, _SIMILARITY)
 def test_composition_is_that_of_matrices(outer: tuple[float, ...], inner: tuple[float, ...]) -> None:
     a, b = _real(outer), _real(inner)  # type: ignore[arg-type]
@@ -28,6 +30,7 @@ def test_composition_is_that_of_matrices(outer: tuple[float, ...], inner: tuple[
     np.testing.assert_allclose(_matrix(product), _matrix(a) @ _matrix(b), atol=1e-12)
 
 
+@pytest.mark.slow
 @given(_SIMILARITY)
 def test_the_inverse_is_that_of_the_matrix(parts: tuple[float, ...]) -> None:
     pose = _real(parts)  # type: ignore[arg-type]

@@ -79,6 +79,7 @@ def test_the_rotation_solver_follows_the_image_through_a_spike_and_a_gap() -> No
     np.testing.assert_allclose(found.orientation, log(TURNED).orientation, atol=0.1 / 320 / FarLens.FOCAL)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("solver", ["l1", "rotation"])
 def test_no_solver_turns_by_a_log_that_the_picture_contradicts(solver: SolverName) -> None:
     """A camera that steadies the picture from the second shot on: the log still has all of its body's shake."""

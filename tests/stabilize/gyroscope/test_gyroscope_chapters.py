@@ -35,6 +35,7 @@ def candidates(chapters):
         return list(candidate_logs(video, None, GyroConfig()))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("margin_s", [0.0, 0.2])
 @pytest.mark.parametrize("clocks_s", [(3, 3, 3), (50, 51, 52), (1.7e9, 1.7e9 + 1, 1.7e9 + 2), (900, 20, 400)])
 def test_logs_beside_the_chapters_are_continuous(chapters, clocks_s, margin_s):

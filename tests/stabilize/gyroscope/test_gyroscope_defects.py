@@ -138,6 +138,7 @@ def test_a_defect_of_the_log_costs_only_its_own_frames(defect, used, tmp_path):
         assert_bridges_the_dark(motion, dark, confirmed(dark, rotation)[0])
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("stabilised", [False, None, True])
 def test_a_dark_clip_is_stabilised_by_the_stated_timing_if_the_camera_did_not(stabilised, tmp_path):
     spec = replace(CLIP, duration_s=2, lens=samples.Lens(300), gyro=replace(GYRO, axes="XYZ"))
@@ -165,6 +166,7 @@ def test_the_stated_timing_is_used_for_the_videos_own_log_only(start_s, embedded
     assert match.sync.offset_s == pytest.approx(start_s, abs=0.02) if embedded else match is None
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("stabilised", [False, None])
 def test_a_short_clip_refines_the_stated_timing(stabilised, tmp_path):
     """The log is in the original file, of which the clip is a copy."""

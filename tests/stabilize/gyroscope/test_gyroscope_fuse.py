@@ -197,6 +197,7 @@ def test_the_log_of_a_lens_without_rays_in_its_corners_is_used_all_the_same() ->
     np.testing.assert_allclose(path.wobble, expected.wobble, atol=5e-3)
 
 
+@pytest.mark.slow
 def test_a_long_video_is_fused_in_parts_as_if_in_one(monkeypatch: pytest.MonkeyPatch) -> None:
     """Chunks leave no seams: whatever depends on neighbouring frames reaches across them."""
     rng = np.random.default_rng(7)
@@ -219,6 +220,7 @@ def _with_local_motion(rng: np.random.Generator) -> Motion:
     return picture
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("time_base", [Fraction(1, 2**31), Fraction(1, 10**9), Fraction(2**31)], ids=str)
 @pytest.mark.parametrize("widest", [1, 10**9])
 def test_any_valid_clock_has_a_camera_path(time_base: Fraction, widest: int) -> None:

@@ -44,6 +44,7 @@ def corrections_deg(rotation):
     return -np.degrees([level_roll(rotation), before - after])
 
 
+@pytest.mark.slow
 def test_walking_around_a_corner_does_not_tilt_a_level_clip():
     rotation = camera(0.0, speed_m_s=1.7, turn_rad_s=1.2)
     assert abs(np.degrees(level_roll(replace(rotation, horizon_error=None))).mean()) > 4
@@ -55,6 +56,7 @@ def test_walking_around_a_corner_does_not_tilt_a_level_clip():
     assert f"within {np.degrees(rotation.horizon_error.std_rad.mean()):.1f} degrees" in note
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("motion", [{}, {"turn_rad_s": 1.2}, {"speed_m_s": 1.4, "pad_s": 5.0}], ids=str)
 @pytest.mark.parametrize("tilt_deg", [1.0, -6.0])
 def test_a_well_determined_tilt_is_levelled_fully(tilt_deg, motion):

@@ -34,6 +34,7 @@ def walked() -> Motion:
     return analyse(CLIPS / "walk.mp4")
 
 
+@pytest.mark.slow
 def test_matches_are_where_the_camera_saw_the_points_again(motion: Motion) -> None:
     """Against the clip's truth, by points at the depth that explains each match best: what is off the epipolar line
     cannot be explained by any depth."""
@@ -51,6 +52,7 @@ def test_matches_are_where_the_camera_saw_the_points_again(motion: Motion) -> No
     assert np.median(np.abs(across)) < 0.1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("aspect", [1.0, 4 / 3, 0.7])
 def test_tracks_are_in_full_square_pixels(motion: Motion, aspect: float) -> None:
     """The corners of the picture are the corners of the tracks, whatever the shape of a pixel."""
@@ -64,6 +66,7 @@ def test_tracks_are_in_full_square_pixels(motion: Motion, aspect: float) -> None
     np.testing.assert_allclose(tracks.next_px, [[width - 0.5, 1079.5]], atol=1e-3)
 
 
+@pytest.mark.slow
 def test_matches_of_low_weight_are_left_out(motion: Motion) -> None:
     weight = motion.matches.weight.copy()
     weight[::2] = 0.3
@@ -78,6 +81,7 @@ def test_nothing_is_decoded_to_match_a_log(walked: Motion, monkeypatch: pytest.M
     assert fields is not None and notes == ()
 
 
+@pytest.mark.slow
 def test_a_motion_without_matches_says_why_its_log_is_not_used(motion: Motion) -> None:
     fields, notes = rotation_of(CLIPS / "handheld.mp4", replace(motion, matches=no_matches()))
     assert fields is None and "matches" in notes[0]
@@ -121,6 +125,7 @@ def test_the_beginning_of_a_video_of_unknown_duration_is_compared() -> None:
     assert keep(0.0) and keep(199.0) and not keep(1000.0)
 
 
+@pytest.mark.slow
 def test_gaps_between_stretches_are_detected(motion: Motion) -> None:
     tracks = motion_tracks(motion)
     assert covers_video(tracks)

@@ -66,6 +66,7 @@ def known_gyro(spec: samples.ClipSpec) -> SyncedGyro:
     return SyncedGyro(track, sync, Lens(spec.width, spec.height, K, model, k), shift)
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("name", CAMERAS)
 def test_fields_map_points_at_infinity_like_the_true_camera(name: str) -> None:
     """From an ideal point to the real picture, into the world, and back by the next frame."""
@@ -89,6 +90,7 @@ def test_fields_map_points_at_infinity_like_the_true_camera(name: str) -> None:
     assert np.sqrt(np.mean(np.square(errors))) < (0.1 if spec.ois else 0.05)
 
 
+@pytest.mark.slow
 def test_rows_are_straight_under_strong_shake() -> None:
     """33 ms of readout at 5 Hz: where an ideal frame's points look is what a pinhole without shutter would see."""
     spec = replace(CAMERAS["down"], lens=samples.Lens(520))

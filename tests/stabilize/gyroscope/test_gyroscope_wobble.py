@@ -26,6 +26,7 @@ def stretched(wide: np.ndarray, high: np.ndarray) -> Motion:
     return filmed
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("across", [0, 1], ids=["rolling shutter", "focus"])
 def test_a_picture_that_pumps_keeps_its_size(across: int) -> None:
     ripple = 0.015 * np.sin(2 * np.pi * 7 * TIME_S)

@@ -75,6 +75,7 @@ def transformed(case: Case, *columns: Any) -> list[np.ndarray]:
     return made
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("suffix", ["exr", "png"])
 @pytest.mark.parametrize("kind", ["mesh", *(pytest.param(k, marks=slow) for k in ("square", "rotation", "expanded"))])
 def test_stmaps_make_the_rendered_frames(cases: Cases, tmp_path: Path, kind: str, suffix: str) -> None:
@@ -86,6 +87,7 @@ def test_stmaps_make_the_rendered_frames(cases: Cases, tmp_path: Path, kind: str
         assert np.abs(made.astype(int) - steady)[inside].max() <= 1
 
 
+@pytest.mark.slow
 def test_older_stmaps_beyond_the_last_frame_are_named(cases: Cases, tmp_path: Path, capsys) -> None:
     case = cases("mesh")
     (tmp_path / "999.png").write_bytes(b"older")
@@ -94,6 +96,7 @@ def test_older_stmaps_beyond_the_last_frame_are_named(cases: Cases, tmp_path: Pa
     assert "stale_images" in [note["kind"] for note in json.loads(capsys.readouterr().out)["notes"]]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", ["mesh", pytest.param("rotation", marks=slow)])
 def test_inverse_stmaps_lead_each_pixel_back(cases: Cases, tmp_path: Path, kind: str) -> None:
     case = cases(kind)
@@ -102,6 +105,7 @@ def test_inverse_stmaps_lead_each_pixel_back(cases: Cases, tmp_path: Path, kind:
     assert distance_px(np.array(made)[:, 20:-20, 35:-35], case.filmed[:, 20:-20, 35:-35]) < 0.05
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("kind", SHAPES)
 def test_tables_have_the_correction_and_the_cameras_path(cases: Cases, tmp_path: Path, kind: str) -> None:
     case = cases(kind)
@@ -119,6 +123,7 @@ def test_tables_have_the_correction_and_the_cameras_path(cases: Cases, tmp_path:
     assert np.linalg.norm(camera + scene) < 0.3 * np.linalg.norm(scene), "the camera moves against the scene"
 
 
+@pytest.mark.slow
 def test_a_part_has_the_numbers_of_its_frames_in_the_file(cases: Cases, tmp_path: Path) -> None:
     stabilize("handover", cases("mesh").video, "--start", 0.6, "-o", tmp_path / "%d.png", "-o", tmp_path / "a.json")
     first = json.loads((tmp_path / "a.json").read_text())["frames"][0]
@@ -126,6 +131,7 @@ def test_a_part_has_the_numbers_of_its_frames_in_the_file(cases: Cases, tmp_path
     assert sorted(int(file.stem) for file in tmp_path.glob("*.png")) == list(range(19, FRAMES + 1))
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("kind", SHAPES)
 def test_tcl_reads_the_nodes_for_nuke(cases: Cases, tmp_path: Path, kind: str) -> None:
     case = cases(kind)
@@ -143,6 +149,7 @@ def test_tcl_reads_the_nodes_for_nuke(cases: Cases, tmp_path: Path, kind: str) -
     assert distance_px(pinned(case, corners, sources), case.steady) < SAME_PX
 
 
+@pytest.mark.slow
 def test_the_script_for_after_effects_runs_against_a_stand_in(cases: Cases, tmp_path: Path) -> None:
     case = cases("square")
     stand_in = """const seen = {}, nothing = () => {};
@@ -189,6 +196,7 @@ def melt(project: Path) -> np.ndarray:
     return luma(video)
 
 
+@pytest.mark.slow
 def test_melt_renders_the_same(cases: Cases, tmp_path: Path) -> None:
     case = cases("square")  # a rotation tag, and another aspect ratio
     assert distance_px(melt(case.handed(tmp_path / "a.mlt")), case.steady) < MELT_PX
@@ -238,6 +246,7 @@ def test_timecodes_are_counted_at_the_rate_of_the_video(timecode: str, rate: int
     assert timecode_frames(timecode, rate) == frames
 
 
+@pytest.mark.slow
 def test_a_timeline_at_a_high_frame_rate_starts_at_its_timecode(cases: Cases, tmp_path: Path) -> None:
     otio, video = pytest.importorskip("opentimelineio"), tmp_path / "fast.mov"
     program("ffmpeg", "-r", 120, "-i", cases("rigid").video, "-frames", 3, "-timecode", "01:00:00:60", video)
@@ -315,6 +324,7 @@ def test_the_log_for_gyroflow_turns_as_the_picture_does(handheld: Path, tmp_path
     assert left < 0.1
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize(
     ("words", "code", "said"),
     [

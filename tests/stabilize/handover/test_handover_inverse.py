@@ -15,6 +15,7 @@ slow = pytest.mark.slow
 LOSSLESS = ("--crf", 0, "--set", "encode.preset=ultrafast")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", ["mesh", *(pytest.param(k, marks=slow) for k in ("turned", "rotation", "expanded"))])
 def test_the_shake_comes_back(cases: Cases, tmp_path: Path, kind: str) -> None:
     case, middle = cases(kind), np.s_[:, 35:-35, 35:-35]
@@ -43,6 +44,7 @@ def test_an_edit_in_another_size_clock_and_format_lies_over_the_video(
     assert painted.min() > 200 and painted.max() < 500
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("frames", "size", "code", "said"),
     [(FRAMES + 1, (64, 36), 5, "more than the 24"), (2, (64, 64), 5, "aspect ratio"), (2, SIZE, 0, "only 2 of")],

@@ -63,6 +63,7 @@ def test_motions_go_both_ways(cases: Cases, tmp_path: Path, kind: str) -> None:
     assert len(luma(tmp_path / "out.mp4")) == FRAMES - 6
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("saved_as", ["binary", "ascii", "utf-8-sig", "utf-16"])
 def test_whole_pixels_keep_the_fractions_of_a_motion(cases: Cases, tmp_path: Path, saved_as: str) -> None:
     case, file, encoding = cases("square"), tmp_path / "a.trf", "binary" if saved_as == "binary" else "text"
@@ -72,6 +73,7 @@ def test_whole_pixels_keep_the_fractions_of_a_motion(cases: Cases, tmp_path: Pat
     assert motion_error_px(case, file) < 0.15
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize(
     ("content", "said"),
     [

@@ -88,6 +88,7 @@ def test_unlike_pictures_share_no_motion() -> None:
     assert not measure(pictures).measured.any()
 
 
+@pytest.mark.slow
 def test_a_fallback_is_asked_once_and_only_where_tracking_fails(monkeypatch: pytest.MonkeyPatch) -> None:
     asked = []
 

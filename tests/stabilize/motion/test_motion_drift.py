@@ -39,6 +39,7 @@ def hides_only(hidden, layer):
     return hidden is not None and hidden[layer].all() and not hidden[~near].any()
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("drift_px", [0.05, 0.5, 8, 1j])
 @pytest.mark.parametrize("layer", [ROW < 5, ROW < 14, ROW > 4, COLUMN > 9], ids=["strip", "sky", "water", "side"])
 def test_the_drifting_layer_is_hidden(layer, drift_px):
@@ -83,6 +84,7 @@ def ground_error_px(drift_px, frames, look_ahead_max=None):
     return measured + [2 * (timelapse_shake(index) - timelapse_shake(0)) for index in range(frames)]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("drift_px", [2.0, pytest.param(0.2, marks=pytest.mark.slow)])
 def test_the_ground_is_measured_from_the_first_frame(drift_px):
     assert np.abs(ground_error_px(drift_px, 30)).max() < 0.3

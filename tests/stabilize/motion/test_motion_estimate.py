@@ -71,6 +71,7 @@ def _corner_errors_px(motion: Motion, name: str, duration_s: float) -> np.ndarra
     return np.array(errors)
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize(
     "name",
     [
@@ -96,6 +97,7 @@ def test_a_faint_picture_is_measured_where_noise_would_stand_still(flow: str) ->
     assert _corner_errors_px(motion, "plain", 0.5).mean() < 0.6
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("flow", [pytest.param(f, marks=pytest.mark.slow if f in NETWORKS else ()) for f in SOURCES])
 def test_every_flow_measures_a_hand_held_camera(flow: str, weights: None) -> None:
     duration_s = 0.07 if flow in NETWORKS else 0.5

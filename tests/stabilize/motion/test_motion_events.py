@@ -35,6 +35,7 @@ def measure(frames):
     return motion, -motion.H_next_prev[:, :2, 2] * WIDTH / 2
 
 
+@pytest.mark.slow
 def test_the_shake_is_measured_on_a_vehicle_that_hides_the_scene():
     offsets, frames = shake(80), []
     for index, offset in enumerate(offsets):
@@ -47,6 +48,7 @@ def test_the_shake_is_measured_on_a_vehicle_that_hides_the_scene():
     assert np.abs(steps_px - np.diff(offsets, axis=0)).max() < 0.5
 
 
+@pytest.mark.slow
 def test_a_duplicate_is_shown_like_its_original():
     offsets = shake(40)
     source = np.repeat(np.arange(40), np.where(np.arange(40) % 5 == 2, 2, 1))
@@ -59,6 +61,7 @@ def test_a_duplicate_is_shown_like_its_original():
     assert np.abs(np.diff(path.crop_pose - plain.crop_pose[source], 2, axis=0)).max() * WIDTH / 2 < 0.3
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_wipe", [False, True])
 @pytest.mark.parametrize("order", [1, -1], ids=["still first", "still last"])
 def test_a_still_shot_stays_still_beside_a_transition(is_wipe, order):
@@ -81,6 +84,7 @@ def test_a_still_shot_stays_still_beside_a_transition(is_wipe, order):
     assert "view_not_locked" not in [note.kind for note in locked.evidence.notes]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_wipe", [False, True])
 def test_a_transition_between_shaky_shots_adds_no_jerk_to_the_one_that_shows_more(is_wipe):
     offsets = 2 * shake(70), -shake(110)[40:, ::-1] / 2
@@ -95,6 +99,7 @@ def test_a_transition_between_shaky_shots_adds_no_jerk_to_the_one_that_shows_mor
         assert np.median(after) < 0.1 * np.median(before)
 
 
+@pytest.mark.slow
 def test_a_camera_that_stops_does_not_follow_a_slow_object():
     offsets, frames = 1.5 * shake(30)[np.minimum(np.arange(60), 29)], []
     for index, offset in enumerate(offsets):
@@ -104,6 +109,7 @@ def test_a_camera_that_stops_does_not_follow_a_slow_object():
     assert np.abs(measure(frames)[1][29:].sum(axis=0)).max() < 2
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("noise", [2, 12])
 def test_the_error_estimate_has_the_size_of_the_error(noise):
     offsets, rng = shake(20), np.random.default_rng(1)
@@ -114,6 +120,7 @@ def test_the_error_estimate_has_the_size_of_the_error(noise):
     assert 1 / 3 < np.sqrt(np.mean(np.sum(missed**2, axis=1)) / np.mean(motion.error**2)) < 3
 
 
+@pytest.mark.slow
 def test_faint_blocks_that_an_encoder_leaves_in_place_are_no_still_background():
     offsets, frames = 1.5 * shake(30), []
     pattern = cv2.resize(np.random.default_rng(3).normal(120, 2, (28, 50)), (WIDTH, HEIGHT), interpolation=0)
@@ -128,6 +135,7 @@ def test_faint_blocks_that_an_encoder_leaves_in_place_are_no_still_background():
     assert np.median(np.abs(motion.H_next_prev[:, :2, 2] * WIDTH / 2 + np.diff(offsets, axis=0))) < 0.3
 
 
+@pytest.mark.slow
 def test_a_still_camera_does_not_follow_an_object_in_front_of_a_faint_wall():
     wall, frames = 120 + 11 * cv2.GaussianBlur(np.random.default_rng(3).normal(size=(HEIGHT, WIDTH)), (0, 0), 2), []
     thing = 128 + 280 * cv2.GaussianBlur(np.random.default_rng(4).normal(size=(125, 100)), (0, 0), 2)
@@ -137,6 +145,7 @@ def test_a_still_camera_does_not_follow_an_object_in_front_of_a_faint_wall():
     assert np.ptp(measure(frames)[1].cumsum(axis=0)) < 1
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize(("copies", "are_duplicates"), [(2, True), (3, True), (4, False), (5, False)])
 def test_all_copies_of_a_frame_are_treated_alike(copies, are_duplicates):
     source = np.repeat(np.arange(8), copies)[copies - 1 : 1 - copies]
@@ -144,6 +153,7 @@ def test_all_copies_of_a_frame_are_treated_alike(copies, are_duplicates):
     np.testing.assert_array_equal(motion.duplicate, (np.diff(source) == 0) & are_duplicates)
 
 
+@pytest.mark.slow
 def test_a_cut_between_shots_with_the_same_light_is_found():
     light = np.linspace(0.2, 1, WIDTH) ** 2
     frames = [light * seen(WORLD if index < 30 else OTHER, offset) for index, offset in enumerate(shake(60))]

@@ -21,6 +21,7 @@ def spotlight(index):
     return 0.2 + 0.8 * (index % 3 < 2) * np.exp(-(((X - 128 - 80 * np.sin(index)) / 70) ** 2))
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("light", [flicker, spotlight])
 def test_the_camera_is_tracked_through_changing_light(light):
     offsets = shaking(12)

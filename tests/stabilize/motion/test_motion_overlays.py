@@ -59,6 +59,7 @@ def errors_px(motions, offsets):
     return np.abs(motions[:, :2, 2] * WIDTH / 2 + np.diff(offsets, axis=0)).max(axis=1)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("opacity", [1.0, 0.5])
 def test_text_is_no_subject_and_does_not_bend_the_mesh(opacity):
     motion = measured(with_text(opacity))
@@ -67,6 +68,7 @@ def test_text_is_no_subject_and_does_not_bend_the_mesh(opacity):
     assert np.abs(motion.mesh).max(axis=(1, 2, 3)).mean() * WIDTH / 2 < 0.3
 
 
+@pytest.mark.slow
 def test_a_dashboard_is_not_the_background_in_tripod_mode():
     assert errors_px(measured(layered(SHAKY, STILL, np.s_[130:]), reference=True).H_next_prev, SHAKY).max() < 0.2
 
@@ -80,6 +82,7 @@ def test_a_dashboard_is_not_the_background_from_the_first_frame_on():
     assert np.median(errors_px(measured(frames, overlays="off").H_next_prev, SHAKY)) > 2
 
 
+@pytest.mark.slow
 def test_live_video_learns_a_dashboard_without_waiting():
     """That takes 12 frames, and 12 more until the camera no longer counts as standing."""
     stream = MotionStream(GEOMETRY, TIME_BASE, MotionConfig(), look_ahead_max=0)
@@ -106,6 +109,7 @@ def test_the_horizon_ahead_of_a_steady_camera_is_no_overlay():
     assert overlay_boxes([list(enumerate(frames))], GEOMETRY) == []
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize(("rotation", "box"), [(0, (40, 134, 150, 18)), (90, (48, 40, 18, 150))])
 def test_overlays_are_reported_in_the_displayed_frame(rotation, box):
     """The box is that of the text without its running digits."""
@@ -114,6 +118,7 @@ def test_overlays_are_reported_in_the_displayed_frame(rotation, box):
     assert -8 <= np.min(margins) <= np.max(margins) <= 24
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize(
     ("settings", "offsets"),
     [
@@ -193,6 +198,7 @@ def test_a_dashboard_in_one_shot_does_not_hide_the_ground_of_another(dashboard_f
     assert abs(ours[:, 0, 2].sum()) * WIDTH / 2 < abs(alone) * WIDTH / 2 + 3
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("settings", [{"track_region": "0,65%,100%,35%"}, {"ignore": "0,0,100%,65%"}])
 def test_what_the_user_selects_is_no_overlay(settings):
     motion = measured(layered(SHAKY, STILL, np.s_[130:]), **settings)
@@ -215,6 +221,7 @@ def test_a_region_without_detail_is_named_as_the_cause():
     assert note.kind == "regions_too_small"
 
 
+@pytest.mark.slow
 def test_the_motion_records_an_overlay_and_the_texture():
     clean = layered(SHAKY, STILL, np.s_[:0])
     assert measured(with_text(1.0)).overlay[:8].min() > 0.02

@@ -19,6 +19,7 @@ def sway_px(line_px, frame, waves):
     return 2 * np.sin(2 * np.pi * waves * line_px / 360 + 2.4 * frame)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("waves", "is_upright"), [(1, False), (3, False), (2, True)])
 def test_a_vibrating_sensor_is_measured_line_by_line(waves, is_upright):
     y, x = np.indices((360, 640), np.float32)
@@ -36,6 +37,7 @@ def test_a_vibrating_sensor_is_measured_line_by_line(waves, is_upright):
     assert motion.subject is None
 
 
+@pytest.mark.slow
 def test_a_train_that_fills_some_rows_is_no_vibration():
     world, frames = scene(0).astype(np.uint8), []
     for frame in range(20):

@@ -41,6 +41,7 @@ def measured(frames):
     return motion, -motion.H_next_prev[:, :2, 2] * WIDTH / 2
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("frames", "amplitude_px"), [(6, 5), (30, 5), (20, 1)])
 def test_a_bump_is_measured_although_the_camera_returns_to_its_place(frames, amplitude_px):
     offsets = np.vstack([at_rest(14), shaking(frames, amplitude_px), at_rest(14)])
@@ -49,6 +50,7 @@ def test_a_bump_is_measured_although_the_camera_returns_to_its_place(frames, amp
     assert not steps_px[:12].any() and not steps_px[-12:].any()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("amplitude_deg", [0.7, 1.5])
 def test_a_bump_in_roll_is_measured(amplitude_deg):
     roll_deg = np.r_[np.zeros(14), shaking(10, amplitude_deg)[:, 0], np.zeros(14)]
@@ -58,6 +60,7 @@ def test_a_bump_in_roll_is_measured(amplitude_deg):
     assert np.degrees(np.arctan2(H[:, 1, 0], H[:, 0, 0])) == pytest.approx(np.diff(roll_deg), abs=0.07)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("fps", [24, 60, 120])
 def test_a_tripod_is_still_from_its_first_frame_at_any_frame_rate(fps):
     motion = estimate_motion(enumerate(filmed(at_rest(50))), GEOMETRY, Fraction(1, fps), MotionConfig())
@@ -70,6 +73,7 @@ def test_a_tripod_shot_after_another_is_still_from_its_first_frame():
     assert not steps_px.any()
 
 
+@pytest.mark.slow
 def test_a_shaky_insert_between_two_tripod_shots_is_measured():
     offsets, brighter = shaking(16), 0.4 * OTHER + 150
     motion, steps_px = measured(filmed(at_rest(14)) + filmed(offsets, brighter) + filmed(at_rest(14)))
@@ -77,6 +81,7 @@ def test_a_shaky_insert_between_two_tripod_shots_is_measured():
     assert np.abs(steps_px[14:29] - np.diff(offsets, axis=0)).max() < 0.2
 
 
+@pytest.mark.slow
 def test_a_vehicle_that_covers_the_view_does_not_move_a_tripod():
     frames = filmed(at_rest(60))
     for index, frame in enumerate(frames):
@@ -86,6 +91,7 @@ def test_a_vehicle_that_covers_the_view_does_not_move_a_tripod():
     assert not measured(frames)[1].any()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("look_ahead_max", [None, 0, 5])
 def test_frames_come_in_order_and_within_the_declared_look_ahead(look_ahead_max):
     frames = filmed(at_rest(14)) + filmed(shaking(6), OTHER) + filmed(at_rest(14))

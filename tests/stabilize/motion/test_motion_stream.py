@@ -69,6 +69,7 @@ def test_frame_by_frame_is_the_same_as_all_at_once(name: str) -> None:
     same_as_whole(frames, motion)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("most", [None, 7, *(pytest.param(most, marks=pytest.mark.slow) for most in (0, 1, 60))])
 def test_no_frame_lags_more_than_is_declared(most: int | None) -> None:
     stream = MotionStream(GEOMETRY, TIME_BASE, MotionConfig(mesh=False), look_ahead_max=most)
@@ -89,6 +90,7 @@ def test_the_mesh_has_more_nodes_along_the_longer_side() -> None:
     np.testing.assert_allclose(upright.mesh[..., ::-1].swapaxes(1, 2), across.mesh, atol=2e-3)
 
 
+@pytest.mark.slow
 def test_matches_are_few_well_spread_and_only_where_they_are_wanted() -> None:
     motion = estimate_motion(clip(), GEOMETRY, TIME_BASE, MotionConfig(), keep=lambda time_s: 0.2 < time_s < 0.4)
     assert set(motion.matches.pair.tolist()) == set(range(6, 11))  # the pairs that end in frames 7 to 11

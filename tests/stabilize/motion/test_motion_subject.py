@@ -71,6 +71,7 @@ def subject(motion: Motion) -> Subject:
     return motion.subject
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed, share", [(0, 0.2), (1, 0.45), (2, 0.7)])
 def test_who_holds_the_camera_is_followed_from_the_first_frame(seed: int, share: float) -> None:
     radius = float(np.sqrt(share * 4 * HALF.prod() / np.pi))
@@ -110,11 +111,13 @@ def test_of_several_people_the_one_who_moves_as_the_subject_is_cut_out_whole() -
     np.testing.assert_array_equal(cover_of_people(people, bush), bush)
 
 
+@pytest.mark.slow
 def test_who_talks_before_a_still_camera_is_followed() -> None:
     found = subject(filmed(lambda _: np.zeros(3), shaken(3, 0.04), 0.4))
     assert found.share[RATE:].min() > 0.1
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("seconds_in_view", [0.7, 2.0])
 def test_what_passes_is_no_subject(seconds_in_view: float) -> None:
     speed = 2 * (1 + 0.3) / seconds_in_view
@@ -162,6 +165,7 @@ def test_a_subject_is_confirmed_after_a_second_and_may_then_pause_but_not_stream
     assert watched((2, CLEAR), (3, replace(CLEAR, shift=0.03j))).rejected
 
 
+@pytest.mark.slow
 def test_without_anything_in_front_there_is_none() -> None:
     assert filmed(shaken(1, 0.2), shaken(2, 0.1), 0.0).subject is None
 
@@ -178,6 +182,7 @@ def test_matches_that_agree_on_nothing_show_none(spread: float) -> None:
     assert collect(frames, GEOMETRY, TIME_BASE).subject is None
 
 
+@pytest.mark.slow
 def test_a_subject_fades_out_smoothly() -> None:
     """It leaves the picture after two seconds."""
 
@@ -189,6 +194,7 @@ def test_a_subject_fades_out_smoothly() -> None:
     assert np.abs(np.diff(share)).max() < 0.2 * share.max()
 
 
+@pytest.mark.slow
 def test_a_cut_ends_what_was_followed() -> None:
     def front(t: float) -> np.ndarray:
         return np.asarray(shaken(5, 0.03)(t) + np.array([0, 0 if t < 2 else 9, 0]))

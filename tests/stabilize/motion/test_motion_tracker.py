@@ -64,6 +64,7 @@ def off_px(one: Followed, frame: int) -> float:
     return float(np.linalg.norm(GEOMETRY.to_px(one.centre) - place(frame)))
 
 
+@pytest.mark.slow
 def test_it_is_followed_to_a_fraction_of_a_pixel() -> None:
     found = followed(60)
     assert all(one.weight > 0.7 for one in found[1:])
@@ -73,6 +74,7 @@ def test_it_is_followed_to_a_fraction_of_a_pixel() -> None:
         assert np.linalg.norm(moved - (place(i) - place(i - 1))) < 0.3
 
 
+@pytest.mark.slow
 def test_hidden_for_a_second_it_is_lost_and_found_again() -> None:
     found = followed(75, range(30, 60))
     assert not any(one.share or one.weight for one in found[30:60])
@@ -105,6 +107,7 @@ def measured(config: MotionConfig, frames: int, hidden: range = range(0)) -> Mot
     return estimate_motion(pictures, GEOMETRY, Fraction(1, RATE), config)
 
 
+@pytest.mark.slow
 def test_it_is_the_subject_of_the_motion_and_a_note_says_when_it_was_lost() -> None:
     config = MotionConfig(mesh=False, subject="70,64")
     point = config.subject_point
@@ -127,6 +130,7 @@ def step_errors_px(motion: Motion) -> np.ndarray:
     return np.linalg.norm(motion.subject.step[:, 2:] * GEOMETRY.half_long_px - true, axis=1)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("frame", [12, 19])
 def test_it_is_tracked_backwards_too(frame: int) -> None:
     motion = measured(clicked(frame), 20)

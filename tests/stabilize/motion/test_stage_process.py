@@ -50,6 +50,7 @@ def moved_stage(owner):
     return stage, count, results, psutil.Process(results[-1][1])
 
 
+@pytest.mark.slow
 @pytest.mark.timeout(60)
 def test_the_state_moves_to_the_other_process_and_back(owner):
     stage, count, results, process = moved_stage(owner)
@@ -60,6 +61,7 @@ def test_the_state_moves_to_the_other_process_and_back(owner):
     assert results[0][1] == results[-1][1] == os.getpid()
 
 
+@pytest.mark.slow
 @pytest.mark.timeout(60)
 def test_an_error_reaches_the_caller_and_an_abandoned_stage_ends_its_process(owner):
     stage, _, _, process = moved_stage(owner)
@@ -69,6 +71,7 @@ def test_an_error_reaches_the_caller_and_an_abandoned_stage_ends_its_process(own
     assert not process.is_running()
 
 
+@pytest.mark.slow
 @pytest.mark.timeout(60)
 @pytest.mark.parametrize(("before", "after"), [(0, 100), (75, 100), (131, 0)])
 def test_the_work_of_a_killed_process_is_redone(owner, before, after):
@@ -80,6 +83,7 @@ def test_the_work_of_a_killed_process_is_redone(owner, before, after):
     assert [total for total, _ in results] == list(accumulate(numbers))
 
 
+@pytest.mark.slow
 @pytest.mark.timeout(20)
 def test_a_message_that_cannot_be_sent_is_an_error_and_not_a_wait(owner):
     class TooLarge:

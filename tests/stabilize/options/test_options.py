@@ -106,6 +106,7 @@ def test_config_must_be_a_config(config):
         stabilize.stabilize_video("a.mp4", "b.mp4", config)
 
 
+@pytest.mark.slow
 def test_a_second_call_advises_the_keyword_that_works(clip):
     target = clip.with_name("my --crf 21.mp4")
     report = stabilize.stabilize_video(clip, target, preset="walk", max_crop=0.1)
@@ -115,6 +116,7 @@ def test_a_second_call_advises_the_keyword_that_works(clip):
     stabilize.stabilize_video(clip, target, overwrite=True)
 
 
+@pytest.mark.slow
 def test_generators_take_keywords_and_advise_them(clip):
     assert {frame.image.shape[1] for frame in stabilize.stabilize_frames(clip, output_size="32x")} == {32}
     with pytest.raises(UsageError, match="start=90"):

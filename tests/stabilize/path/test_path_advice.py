@@ -21,23 +21,27 @@ def kinds(motion, *settings):
     return [note.kind for note in notes if note.severity == "note"]
 
 
+@pytest.mark.slow
 def test_fine_jitter_of_a_shaking_camera_suggests_high_quality():
     assert kinds(motion_of(match_residual=JITTER)) == ["fine_jitter"]
     assert kinds(motion_of(match_residual=JITTER / 4)) == []
     assert kinds(motion_of(0 * SHIFT, match_residual=JITTER)) == []  # leaves before a tripod
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("setting", ["path.solver=online", "fuse.wobble_limit=0"])
 def test_high_quality_is_not_suggested_where_it_would_be_refused(setting):
     assert kinds(motion_of(match_residual=JITTER), setting) == []
 
 
+@pytest.mark.slow
 def test_flickering_sharpness_suggests_deblurring_and_a_change_of_focus_does_not():
     assert kinds(motion_of(sharpness=FLICKER)) == ["sharpness_flickers"]
     assert kinds(motion_of(sharpness=FLICKER), "render.deblur=true") == []
     assert kinds(motion_of(sharpness=np.geomspace(10, 1, FRAMES, dtype=np.float32))) == []
 
 
+@pytest.mark.slow
 def test_a_binding_crop_limit_suggests_the_full_frame_which_is_steadier():
     assert kinds(motion_of(SWAY)) == ["crop_limit_binds"]
     assert kinds(motion_of(SWAY), "path.solver=online") == []
@@ -48,6 +52,7 @@ def test_a_binding_crop_limit_suggests_the_full_frame_which_is_steadier():
     assert filled.shake_after.shift_percent < 0.75 * cropped.shake_after.shift_percent and not filled.notes
 
 
+@pytest.mark.slow
 def test_one_object_in_an_empty_frame_suggests_a_subject():
     residual = np.full(CELLS, np.nan, np.float16)
     residual[:, 2:4, 3:5] = 0
@@ -57,6 +62,7 @@ def test_one_object_in_an_empty_frame_suggests_a_subject():
     assert kinds(motion_of(match_residual=residual, texture=little, coverage=little)) == []
 
 
+@pytest.mark.slow
 def test_at_most_two_options_are_suggested():
     everything = motion_of(2 * SHIFT + SWAY, match_residual=2 * JITTER, sharpness=FLICKER)
     assert kinds(everything) == ["crop_limit_binds", "sharpness_flickers"]

@@ -46,6 +46,7 @@ def two_odd(frames: int) -> np.ndarray:
     return np.concatenate([[0], np.cumsum(intervals)])
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("seed", range(5))
 @pytest.mark.parametrize("pan", [0.3, 0.5, 1.0], ids=lambda units: f"{units} units per second")
 def test_two_odd_stamps_over_an_even_pan_are_not_believed(pan: float, seed: int) -> None:
@@ -73,6 +74,7 @@ def test_no_stamp_of_a_jittering_clock_is_believed(seed: int) -> None:
     assert np.abs(np.diff(found)).mean() < 0.03
 
 
+@pytest.mark.slow
 def test_most_frames_dropped_by_a_hand_held_camera_are_recognised_and_odd_stamps_too() -> None:
     """Without any pan: at some moments its tremor cannot tell, and then the interval lies between."""
     dropped = np.delete(even(180), [40, 90, 91, 140])
@@ -86,6 +88,7 @@ def test_most_frames_dropped_by_a_hand_held_camera_are_recognised_and_odd_stamps
     assert np.mean(np.abs(np.log(stamps)) < np.log(1.25)) > 0.95
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("seed", range(5))
 @pytest.mark.parametrize("drops", [[60], [40, 90, 140], [40, 41, 100, 101]], ids=str)
 def test_where_frames_were_dropped_the_intervals_are_true(drops: list[int], seed: int) -> None:

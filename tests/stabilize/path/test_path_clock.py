@@ -23,6 +23,7 @@ UNEVEN = {
 }
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("time_base", [Fraction(1, 2**31), Fraction(1, 30), Fraction(2**31)], ids=str)
 @pytest.mark.parametrize("steps", UNEVEN.values(), ids=UNEVEN.keys())
 def test_any_valid_clock_has_a_path(steps: np.ndarray, time_base: Fraction) -> None:
@@ -34,6 +35,7 @@ def test_any_valid_clock_has_a_path(steps: np.ndarray, time_base: Fraction) -> N
     assert all(np.isfinite([s.shift_percent, s.roll_deg]).all() for s in shake(path))
 
 
+@pytest.mark.slow
 def test_a_clock_that_runs_too_fast_is_read_as_30_frames_per_second() -> None:
     """Frames a few nanoseconds apart are no film of a billion a second: they are smoothed as 30 a second are."""
     camera = camera_of(shaky_steps(60, 5), 0.003)

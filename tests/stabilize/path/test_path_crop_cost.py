@@ -15,6 +15,7 @@ def swinging(amplitude, hz, frames=300):
     return camera_of(step)
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("hz", [0.3, 0.5])
 @pytest.mark.parametrize("amplitude", [0.05, 0.15, 0.3, 0.5])
 def test_more_than_a_tenth_is_cropped_only_if_a_quarter_of_the_shake_goes(amplitude, hz):
@@ -25,6 +26,7 @@ def test_more_than_a_tenth_is_cropped_only_if_a_quarter_of_the_shake_goes(amplit
     assert amplitude > 0.05 or after.shift_percent < 0.5 * before.shift_percent
 
 
+@pytest.mark.slow
 def test_a_crop_that_removes_the_acceleration_pays_although_the_sway_stays():
     step = swinging(0.4, 0.3).step + shaky_steps(300, 2, 0.02, 0.0) - (1, 0, 0, 0)
     path = solve_path(camera_of(step), PathConfig(), jitter=np.full(299, 0.001))
@@ -32,6 +34,7 @@ def test_a_crop_that_removes_the_acceleration_pays_although_the_sway_stays():
     assert after < 0.1 * before
 
 
+@pytest.mark.slow
 def test_the_zoom_is_constant_unless_that_costs_much():
     even = shaky_steps(300, 3, 0.004, 0.001)
     path = solve_path(camera_of(even, 0.002), PathConfig())

@@ -32,6 +32,7 @@ def cuts(path: SimilarityPath) -> float:
     return deepest
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("wobble", [0.0, 0.01])
 def test_all_frames_are_seen_whole_in_the_smallest_output(wobble: float) -> None:
     path = SOLVERS["l1"](camera_of(shaky_steps(80, 4, 0.05, 0.02), wobble), None, None, EXPAND, None)

@@ -61,6 +61,7 @@ def test_of_two_people_the_larger_is_framed() -> None:
     )
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize(
     "background, head",
     [(SWING + HAND, 0.5 * WALK + (0.3, -0.15)), (STILL, np.outer(np.sin(TIME_S), (0.5, 0)) - (0, 0.15))],
@@ -81,6 +82,7 @@ def test_without_a_subject_the_window_stays_near_the_centre() -> None:
     assert np.abs(pose[:, 2]).max() < 0.26
 
 
+@pytest.mark.slow
 def test_a_live_window_reaches_a_new_subject_without_a_jerk() -> None:
     camera, count = portrait(STILL, STILL + np.array([0.5, -0.15])), 25
     shown = np.tile([1.0, 0, 0, 0], (10, 1))
@@ -91,12 +93,14 @@ def test_a_live_window_reaches_a_new_subject_without_a_jerk() -> None:
     assert shown[-1, 2] == pytest.approx(0.5, abs=0.1)
 
 
+@pytest.mark.slow
 def test_center_reaches_a_subject_that_the_crop_has_room_for() -> None:
     camera, config = filmed(0.2 * HAND, 0.2 * HAND + np.array([0.02, 0]), 0.1), PathConfig(center=True)
     assert solve_path(camera, config).crop_pose[:, 2:].mean(axis=0) == pytest.approx((0.12, 0.05), abs=0.015)
     assert center_notes(solve_path(camera, config), config) == ()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("x, option", [(0.25, "--max-crop"), (0.6, "--max-fill")])
 def test_center_names_an_option_that_gives_it_room(x: float, option: str) -> None:
     camera, config = filmed(0.2 * HAND, 0.2 * HAND + np.array([x, 0]), 0.1), PathConfig(center=True)

@@ -37,6 +37,7 @@ def acceleration(step: np.ndarray, crop_pose: np.ndarray) -> float:
     return float(np.sqrt(np.mean(np.abs(np.diff(world, 2)) ** 2)))
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("changes", [{}, {"zoom": "static"}, {"tripod": True}, {"max_crop": 0.0}], ids=str)
 @pytest.mark.parametrize("max_fill", [0.05, 0.2])
 def test_the_output_keeps_its_scale_and_the_limit(changes: dict[str, object], max_fill: float) -> None:
@@ -47,6 +48,7 @@ def test_the_output_keeps_its_scale_and_the_limit(changes: dict[str, object], ma
     assert beyond(path.crop_pose).max() <= max_fill + 1e-9
 
 
+@pytest.mark.slow
 def test_a_larger_limit_makes_strong_shake_steadier() -> None:
     step = shaky_steps(150, 2, **STRONG)
     as_filmed = acceleration(step, np.tile([1.0, 0, 0, 0], (150, 1)))

@@ -29,6 +29,7 @@ def _lean_deg(path: SimilarityPath, roll_deg: float) -> np.ndarray:
     return np.asarray(np.degrees(np.arctan2(path.crop_pose[:, 1], path.crop_pose[:, 0]) + truth))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("limit", [0.0, 2.0])
 def test_the_lean_of_the_horizon_keeps_its_limit(limit: float) -> None:
     camera = _rolling_camera(6.0)
@@ -61,6 +62,7 @@ def _swinging_camera(hz: float, wobble: float = 0.002) -> CameraPath:
     return replace(camera_of(np.stack([turn.real, turn.imag, 0 * roll[1:], 0 * roll[1:]], axis=1), wobble), level=-roll)
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("hz, max_crop", [(0.15, 0.4), (0.7, 0.4), (1.0, 0.2)])
 def test_a_static_crop_has_one_scale_however_it_turns(hz: float, max_crop: float) -> None:
     """Held level, the window turns by up to 15 degrees in the frame: its real part alone would breathe by 3 %."""

@@ -19,6 +19,7 @@ def _dense(term: ip.Term, n: int) -> np.ndarray:
     return np.array(columns).reshape(8 * n, -1).T
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("seed", range(3))
 @pytest.mark.parametrize("squared", [ABSOLUTE, SQUARED, (False, True, False, True, True)])
 def test_the_optimum_is_that_of_an_independent_solver(seed: int, squared: tuple[bool, ...]) -> None:

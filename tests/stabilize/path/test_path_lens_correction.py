@@ -52,6 +52,7 @@ def _straight(lens: UnitFrameLens, points: np.ndarray) -> np.ndarray:
     return np.asarray(cv2.undistortPoints(pixels, K, d, criteria=stop)).reshape(-1, 2)
 
 
+@pytest.mark.slow_after_first
 @lenses
 def test_straight_lines_of_the_picture_are_straight_in_the_world(lens: UnitFrameLens) -> None:
     correction = correct_lens(lens, HD, 1.0)
@@ -62,6 +63,7 @@ def test_straight_lines_of_the_picture_are_straight_in_the_world(lens: UnitFrame
         assert np.abs(off).max() < 1e-4
 
 
+@pytest.mark.slow_after_first
 @lenses
 @pytest.mark.parametrize("share", [0.0, 0.4, 1.0])
 def test_the_picture_fills_the_frame_and_no_more(lens: UnitFrameLens, share: float) -> None:
@@ -70,6 +72,7 @@ def test_the_picture_fills_the_frame_and_no_more(lens: UnitFrameLens, share: flo
     assert reach.max() > 0.99 or lens is LENSES["fisheye of 170 degrees"]  # which would be stretched too far
 
 
+@pytest.mark.slow_after_first
 @lenses
 def test_points_of_the_frame_are_found_in_the_picture(lens: UnitFrameLens) -> None:
     correction, points = correct_lens(lens, HD, 0.7), border_points(half_span(HD)) * 0.9
@@ -82,6 +85,7 @@ def test_a_lens_whose_picture_is_folded_is_refused() -> None:
         correct_lens(_lens(400, -500.0, 0, 0, 0), HD, 1.0)
 
 
+@pytest.mark.slow_after_first
 @lenses
 def test_a_path_of_similarities_stays_inside_the_frame(lens: UnitFrameLens) -> None:
     path = solve_path(camera_of(shaky_steps(50, 2, 0.03), 0.004), PathConfig())

@@ -71,6 +71,7 @@ def test_the_steps_still_connect_the_rectified_frames() -> None:
     assert np.abs(borrowed - field_of_frame(path, 10))[2:-2, 2:-2].max() < 0.2
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "shape, size, settings",
     [
@@ -122,6 +123,7 @@ def test_a_mesh_that_is_not_finite_is_an_error() -> None:
         solved(np.where(np.arange(FRAMES)[:, None, None, None] == 2, np.nan, BENT))
 
 
+@pytest.mark.slow
 def test_a_path_with_a_finer_mesh_survives_saving(tmp_path: Path) -> None:
     path = solved(np.random.default_rng(0).normal(0, 0.003, (FRAMES, 23, 40, 2)))
     save_path(path, evidence(path, np.full(FRAMES, 0.2), 0, False, ()), tmp_path / "path.npz")

@@ -67,6 +67,7 @@ def tremor(frames, size=0.004):
     return np.random.default_rng(0).normal(0, size, (frames, 3)) * (1, 1, 0.3)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("look_ahead", [0, pytest.param(10, marks=slow), pytest.param(30, marks=slow)])
 @pytest.mark.parametrize("hz", [*(pytest.param(hz, marks=slow) for hz in (0.03, 0.06, 0.12, 0.25, 1, 4)), 0.5])
 def test_no_frequency_is_amplified_while_the_crop_is_free(hz, look_ahead):
@@ -78,6 +79,7 @@ def test_no_frequency_is_amplified_while_the_crop_is_free(hz, look_ahead):
     assert gain.max() <= (1 if hz < 0.5 else 0.3)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("look_ahead", [0, 10])
 def test_a_pan_is_followed_without_a_jolt_and_without_swinging_back(look_ahead):
     pan = 0.8 * (1 - np.cos(np.pi * ((np.arange(180) - 45) / 75).clip(0, 1))) / 2
@@ -88,6 +90,7 @@ def test_a_pan_is_followed_without_a_jolt_and_without_swinging_back(look_ahead):
     assert np.abs(np.diff(output, 2)).max() < 0.25 * np.abs(np.diff(position[:, 0], 2)).max()
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("fps", [1, 30, 240])
 @pytest.mark.parametrize("max_crop", [0, 0.05, 0.4])
 def test_the_crop_limit_and_the_frame_bound_any_motion(max_crop, fps):
@@ -98,6 +101,7 @@ def test_the_crop_limit_and_the_frame_bound_any_motion(max_crop, fps):
     assert path.crop.max() <= max_crop + 1e-12
 
 
+@pytest.mark.slow
 def test_the_zoom_follows_the_need_slowly():
     position = np.vstack([np.zeros((60, 3)), sway(180, 1, (0.1, 0.05, 0)), np.zeros((60, 3))])
     crop = solved(position, 30)[0].crop
@@ -105,6 +109,7 @@ def test_the_zoom_follows_the_need_slowly():
     assert np.diff(crop).min() >= 0 and np.diff(np.log(1 - crop)).min() * FPS > -0.036
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("look_ahead", [0, pytest.param(30, marks=slow)])
 def test_after_a_pan_the_hold_is_steady_and_a_tripod_stands_still(look_ahead):
     pan = 1.25 * (1 - np.cos(np.pi * ((np.arange(210) - 30) / 60).clip(0, 1))) / 2
@@ -115,15 +120,18 @@ def test_after_a_pan_the_hold_is_steady_and_a_tripod_stands_still(look_ahead):
     assert np.ptp(path.crop[150:]) < 0.002, "the zoom does not go on once the pan is over"
 
 
+@pytest.mark.slow
 def test_a_narrow_window_without_a_subject_stays_near_the_centre_in_a_fast_pan():
     position = along_x(np.cumsum(np.linspace(0, 0.2, 60))) + tremor(60)
     assert np.abs(solved(position, 0, aspect="9:16")[0].crop_pose[:, 2]).max() < 0.35
 
 
+@pytest.mark.slow
 def test_without_look_ahead_the_whole_budget_is_there_from_the_start():
     np.testing.assert_allclose(solved(tremor(30), 0, max_crop=0.1)[0].crop, 0.1)
 
 
+@pytest.mark.slow
 def test_an_axis_without_strength_keeps_its_motion():
     position = sway(60, 2, (0.02, 0.02, 0))
     output = solved(position, 3, strength=AxisStrength(x=0))[1]
@@ -131,6 +139,7 @@ def test_an_axis_without_strength_keeps_its_motion():
     assert output[:, 1].std() < 0.1 * position[:, 1].std()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("look_ahead", [0, 10])
 def test_the_horizon_is_levelled(look_ahead):
     position = sway(90, 0.7, (0, 0, 0.01))
@@ -201,6 +210,7 @@ def test_a_subject_is_not_known_before_it_has_been_seen():
     np.testing.assert_array_equal(longer.camera.wobble[:20], shorter.camera.wobble)
 
 
+@pytest.mark.slow
 def test_a_pan_keeps_its_speed_when_the_frame_rate_changes():
     """From the moment at which the new rate is the window's usual one; before, its timestamps are in doubt."""
     pts = np.concatenate([2 * np.arange(90), 180 + np.arange(60)])
@@ -208,6 +218,7 @@ def test_a_pan_keeps_its_speed_when_the_frame_rate_changes():
     np.testing.assert_allclose((np.diff(output) / np.diff(pts / 120))[104:], 1, atol=0.1)
 
 
+@pytest.mark.slow
 def test_a_lower_crop_limit_is_approached_slowly():
     crop = solved(tremor(240), 0, max_crop=((0, 0.2), (7, 0.2), (7.2, 0.02)))[0].crop
     assert crop[0] == pytest.approx(0.2) and crop[-1] <= 0.02 + 1e-12 and np.abs(np.diff(crop)).max() * FPS < 0.03
@@ -221,6 +232,7 @@ def test_wobble_beside_the_edge_changes_only_by_its_excess():
         assert np.abs(fitting - wobble).max() == pytest.approx(max(0.01 - gap, 0), abs=0.001)
 
 
+@pytest.mark.slow
 def test_the_released_function_continues_a_path_smoothly():
     position = along_x(0.01 * np.arange(70)) + tremor(70)
     camera, shown = solved(position, 0)[0].camera, np.zeros((0, 4))
@@ -236,6 +248,7 @@ def test_the_released_function_continues_a_path_smoothly():
     assert np.diff(output_steps(camera.step, shown)[:, 1].real).std() < 0.2 * np.diff(position[:, 0], 2).std()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("look_ahead", [pytest.param(0, marks=slow), 10, pytest.param(30, marks=slow)])
 def test_frames_beyond_the_look_ahead_cannot_change_an_output_frame(look_ahead, tmp_path):
     """Both videos have the same first frames. One of them goes on with another scene."""
@@ -257,6 +270,7 @@ def test_frames_beyond_the_look_ahead_cannot_change_an_output_frame(look_ahead, 
         assert look_ahead == 0 or not np.array_equal(first[:same], second[:same]), "the look-ahead is not used"
 
 
+@pytest.mark.slow
 def test_a_gyroscope_is_used_up_to_the_newest_frame():
     """Only the last rotation differs, of a frame whose image motion is not final when the first frame is due."""
     frames = list(small_pictures("walk", 10, (160, 96)))

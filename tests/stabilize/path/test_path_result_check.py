@@ -71,6 +71,7 @@ def wrong_gyro():
     return motion_of(sharpness=sharpness), rotation
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("fault", "name"), [(wrong_mesh, "the mesh correction"), (wrong_gyro, "the gyro log")])
 def test_a_source_that_causes_a_jerk_is_left_out_there(fault, name):
     motion, rotation = fault()
@@ -91,12 +92,14 @@ def test_a_jump_of_the_subject_does_not_reach_the_output():
     assert true_jerk_px(path) <= np.linalg.norm(np.diff(SHIFT, axis=0), axis=1).max() / PX + 1
 
 
+@pytest.mark.slow
 def test_a_good_path_is_left_as_it_is():
     path = solve(motion_of())
     assert not path.notes
     assert np.array_equal(path.crop_pose, solved_path(motion_of(), None, Config()).crop_pose)
 
 
+@pytest.mark.slow
 def test_the_residual_is_that_of_the_warp_fields():
     """For any kind of path."""
     motion, _ = wrong_mesh()
@@ -111,6 +114,7 @@ def test_the_residual_is_that_of_the_warp_fields():
     assert by_fields.jerk_after == pytest.approx(direct.jerk_after, abs=0.01 * PX, nan_ok=True)
 
 
+@pytest.mark.slow
 def test_the_summary_is_of_the_image_motion_and_not_of_the_solver():
     """A log that shakes while the image stands still: the solver removes a shake that is not there."""
     _, rotation = wrong_gyro()
@@ -124,6 +128,7 @@ def test_the_summary_is_of_the_image_motion_and_not_of_the_solver():
     assert evidence.shake_after.shift_percent > 0.1
 
 
+@pytest.mark.slow
 def test_advice_names_the_time_and_an_option_that_helps():
     shift = SHIFT / 4
     shift[30:60, 0] += 28 * PX * np.cos(0.9 * np.arange(30))

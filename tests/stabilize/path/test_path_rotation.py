@@ -133,6 +133,7 @@ def test_the_world_stands_still_where_horizon_and_crop_suffice(name: str) -> Non
     assert _motion_px(camera, solve_rotation(_shots(), camera.rotation(), long)) < 0.2
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["shutter", "barrel"])
 def test_every_frame_shows_the_same_world_at_any_time(name: str) -> None:
     camera = CAMERAS[name]
@@ -142,6 +143,7 @@ def test_every_frame_shows_the_same_world_at_any_time(name: str) -> None:
         assert F_PX * np.ptp(shown, axis=0).max() < 0.1
 
 
+@pytest.mark.slow
 def test_with_the_lens_corrected_the_output_is_that_of_a_pinhole_camera() -> None:
     """Straight lines of the world are straight in the output, whatever the lens does to them."""
     camera = CAMERAS["barrel"]
@@ -152,6 +154,7 @@ def test_with_the_lens_corrected_the_output_is_that_of_a_pinhole_camera() -> Non
         assert F_PX * residual < 0.2
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "amplitude_deg, k1, zoom",
     every_value_once(every_pair_once(product([1.0, 8.0, 40.0], [0.0, -0.15, 0.1], ["dynamic", "static"]))),
@@ -173,6 +176,7 @@ def test_what_straightening_a_lens_takes_is_no_crop() -> None:
     assert path.width_share.max() < 0.99
 
 
+@pytest.mark.slow
 def test_the_path_approaches_the_real_camera_smoothly_at_the_edge_of_the_crop() -> None:
     camera = Camera(_sway(0, 12, 0, hz=0.5))
     path = solve_rotation(_shots(), camera.rotation(), PathConfig(smoothness_s=60, max_crop=0.1))
@@ -183,6 +187,7 @@ def test_the_path_approaches_the_real_camera_smoothly_at_the_edge_of_the_crop() 
     assert _stays_inside(path)
 
 
+@pytest.mark.slow
 def test_shake_is_removed_where_the_crop_is_too_small_for_the_pan() -> None:
     """A pan of 50 degrees to and fro, with a tremor upon it: only the pan is too large for the crop."""
     pan, tremor = _sway(4, 25, 5, hz=0.4), _sway(0.3, 0.3, 0.3, hz=5.0)
@@ -198,6 +203,7 @@ def test_shake_is_removed_where_the_crop_is_too_small_for_the_pan() -> None:
     assert _stays_inside(path)
 
 
+@pytest.mark.slow
 def test_the_zoom_changes_slowly() -> None:
     """A camera that jerks once: the output zooms in before and out after it at 5 % a second at most."""
     camera = Camera(lambda t: np.radians([0, 6, 0]) * np.exp(-(((t[:, None] - 1) / 0.15) ** 2)))
@@ -232,6 +238,7 @@ def test_perspective_of_a_large_rotation_is_removed() -> None:
     assert _motion_px(camera, similarity) > 2
 
 
+@pytest.mark.slow
 def test_a_long_horizon_is_smoother_than_a_short_one_and_both_than_the_input() -> None:
     camera = Camera(_sway(1, 1, 1, hz=4.0))
     before, short = shake(solve_rotation(_shots(), camera.rotation(), PathConfig(smoothness_s=0.05)))
@@ -240,6 +247,7 @@ def test_a_long_horizon_is_smoother_than_a_short_one_and_both_than_the_input() -
     assert long.roll_deg < 0.3 * short.roll_deg < 0.3 * before.roll_deg
 
 
+@pytest.mark.slow
 def test_a_crop_enlarges_the_shake_that_is_left() -> None:
     path = solve_rotation(_shots(), Camera(_sway(1, 1, 1, hz=4.0)).rotation(), PathConfig())
     before, after = shake(replace(path, virtual=path.camera.orientation, zoom=np.full(FRAMES, 1.25)))
@@ -247,6 +255,7 @@ def test_a_crop_enlarges_the_shake_that_is_left() -> None:
     assert after.roll_deg == pytest.approx(before.roll_deg)
 
 
+@pytest.mark.slow
 def test_the_smoothing_horizon_may_vary() -> None:
     camera = Camera(_sway(1, 1, 1, hz=4.0))
     varied = solve_rotation(
@@ -273,6 +282,7 @@ def test_strengths_refer_to_the_displayed_axes() -> None:
         assert (_motion_px(camera, stable) < 0.5) == removed
 
 
+@pytest.mark.slow
 def test_the_horizon_is_levelled() -> None:
     """Gravity along the z axis of the world, and a camera that looks at the horizon and rolls."""
     upright = Rotation.from_matrix(np.array([[1.0, 0, 0], [0, 0, 1], [0, -1, 0]]))  # x right, y down, z forward
@@ -300,6 +310,7 @@ def test_shots_are_solved_independently() -> None:
         path.field(25, 0.1)
 
 
+@pytest.mark.slow
 def test_a_video_that_no_log_covers_is_refused() -> None:
     with pytest.raises(UsageError, match="needs the camera's rotation"):
         SOLVERS["rotation"](_shots(), None, None, PathConfig(), None)
@@ -311,6 +322,7 @@ def test_a_video_that_no_log_covers_is_refused() -> None:
     assert (covered.notes[0].kind, covered.notes[0].ranges_s) == ("rotation_extrapolated", ((0, 0),))
 
 
+@pytest.mark.slow
 def test_memory_does_not_grow_with_the_number_of_different_zooms() -> None:
     """Whether the crop lies inside is asked of all frames of a shot, and each may have a zoom of its own."""
 

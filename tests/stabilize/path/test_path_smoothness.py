@@ -32,6 +32,7 @@ def solved(intended, swaying, config):
     return path, filmed + 320 * path.crop_pose[:, 2:] - intended
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("speed", [0, 60], ids=["standing", "steady pan"])
 def test_light_sway_is_removed_for_little_crop(speed):
     time_s = times(10)
@@ -42,12 +43,14 @@ def test_light_sway_is_removed_for_little_crop(speed):
     assert auto.smoothness_range_s[0] > 1.5 and fixed.smoothness_range_s is None
 
 
+@pytest.mark.slow
 def test_sway_that_would_take_much_of_the_view_stays():
     time_s = times(10)
     auto, fixed = (solved(np.zeros((300, 2)), sway(time_s / 2, 40), one)[0] for one in (PathConfig(), FIXED))
     assert np.mean(fixed.width_share**2 - auto.width_share**2) < 0.01
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("hold_s", [1.5, 4])
 @pytest.mark.parametrize(("distance", "duration_s"), [(60, 1), (150, 3), (400, 2), (400, 7)])
 def test_a_pan_between_holds_keeps_its_timing(hold_s, distance, duration_s):
@@ -57,6 +60,7 @@ def test_a_pan_between_holds_keeps_its_timing(hold_s, distance, duration_s):
     assert auto < fixed + 0.5
 
 
+@pytest.mark.slow
 def test_a_long_shot_is_smoothed_beside_its_pan():
     time_s = times(30)
     intended = np.outer(((time_s - 20) / 2).clip(0, 1), (300, 0))
@@ -93,6 +97,7 @@ def test_the_page_applies_both_settings_in_any_order():
     assert changed(walk, {"path.smoothness_s": 3, "path.auto_smoothness": True}).path.smoothness_s == 3
 
 
+@pytest.mark.slow
 def test_the_crop_limit_does_not_change_an_uncropped_output():
     swaying = sway(times(6), 5)
     paths = [solved(0 * swaying, swaying, PathConfig(border="fill", max_crop=limit))[0] for limit in (0, 0.2)]

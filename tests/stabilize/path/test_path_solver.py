@@ -24,6 +24,7 @@ def test_a_still_camera_keeps_the_whole_picture() -> None:
     assert np.ptp(pose, axis=0).max() < 1e-3
 
 
+@pytest.mark.slow
 def test_less_is_cropped_where_the_steps_are_uncertain() -> None:
     step = np.tile([1.0, 0, 0, 0], (599, 1))
     step[:, 2] = 0.004 * np.sin(np.arange(599) / 8)  # a sway of 10 px at 0.6 Hz
@@ -51,12 +52,14 @@ def test_shake_is_removed_where_the_crop_allows() -> None:
     assert np.sqrt(np.mean(np.abs(after[:, 1]) ** 2)) < 0.05 * np.sqrt(np.mean(np.abs(before.offset[:, 1]) ** 2))
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("frames", [1, 2, 3, 4, 5])
 def test_the_shortest_clips_have_a_path(frames: int) -> None:
     camera = camera_of(shaky_steps(max(frames, 2), 1)[: frames - 1])
     assert np.isfinite(solve_path(camera, PathConfig()).crop_pose).all()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("frames", [3, 4, 5, 6])
 def test_short_shots_are_no_shakier_than_filmed(frames: int) -> None:
     """By what a report says, and by their distance from a straight line."""
@@ -70,6 +73,7 @@ def test_short_shots_are_no_shakier_than_filmed(frames: int) -> None:
         assert bends[1] <= bends[0] * (1 + 1e-6)
 
 
+@pytest.mark.slow
 def test_shots_are_solved_independently() -> None:
     step = shaky_steps(100, 6)
     parts = camera_of(step, shots=(slice(0, 50), slice(50, 100)))
@@ -98,6 +102,7 @@ def _with_bent_shot(shots: tuple[slice, ...], bent: slice) -> CameraPath:
     return camera
 
 
+@pytest.mark.slow
 def test_a_shot_without_a_solution_is_left_as_filmed() -> None:
     shots = slice(0, 30), slice(30, 60), slice(60, 90)
     camera = _with_bent_shot(shots, shots[1])
@@ -118,6 +123,7 @@ def test_no_solution_in_any_shot_is_an_error() -> None:
         solve_path(_with_bent_shot((slice(0, 1), slice(1, 90)), slice(1, 90)), PathConfig())
 
 
+@pytest.mark.slow
 def test_a_single_frame_is_left_as_filmed() -> None:
     """It has no path, and so no crop that its wobble could use up."""
     shots = slice(0, 45), slice(45, 46), slice(46, 90)
@@ -128,6 +134,7 @@ def test_a_single_frame_is_left_as_filmed() -> None:
     assert path.camera.wobble[44].any() and path.notes == ()
 
 
+@pytest.mark.slow
 def test_strengths_refer_to_the_displayed_picture() -> None:
     """A picture that players turn by a quarter has its rows shown as columns."""
     camera = camera_of(shaky_steps(90, 5))

@@ -54,6 +54,7 @@ HAND, WALK = sway(0.05, 1.1), sway(0.04, 1.7, 1.0)
 STROLL = sway(0.04, 0.8, 1.0)  # calm enough to be followed without a jerk that HAND lacks
 
 
+@pytest.mark.slow
 def test_without_a_share_the_path_is_that_of_the_background_alone() -> None:
     camera = filmed(HAND, WALK, 0.0)
     alone = solve_path(replace(camera, subject=None), PathConfig())
@@ -63,12 +64,14 @@ def test_without_a_share_the_path_is_that_of_the_background_alone() -> None:
     )
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("share", [0.2, 0.45, 0.7])
 def test_both_are_steadier_than_filmed(share: float) -> None:
     background, person = left(filmed(HAND, WALK, share))
     assert background < 0.95 and person < 0.95
 
 
+@pytest.mark.slow
 def test_the_larger_the_person_the_steadier_he_is() -> None:
     of_person = [left(filmed(HAND, WALK, share))[1] for share in (0.2, 0.45, 0.7)]
     assert of_person == sorted(of_person, reverse=True) and of_person[-1] < 0.85 * of_person[0]
@@ -95,12 +98,14 @@ def test_a_small_calm_subject_does_not_keep_the_shake_in() -> None:
     assert left(filmed(HAND, 0.02 * WALK, 0.03))[0] < 0.1
 
 
+@pytest.mark.slow
 def test_the_bounce_of_a_walking_person_stays_out_of_the_background() -> None:
     camera = filmed(0.2 * HAND, 0.2 * HAND + 0.5 * WALK, 0.06)
     auto, alone = (solve_path(camera, PathConfig(steady=steady)).crop_pose for steady in ("auto", "background"))
     assert np.std(auto[:, 2:] - alone[:, 2:], axis=0).max() < 0.1 * np.std(0.5 * WALK, axis=0).max()
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("settings", [{}, {"aspect": "9:16"}, {"center": True}])
 @pytest.mark.parametrize("shake", [0.0, 0.5])
 def test_a_jump_of_the_subject_is_no_jerk_of_the_background(settings: dict, shake: float) -> None:
@@ -128,6 +133,7 @@ def test_an_upright_window_is_drawn_to_the_subject() -> None:
     assert 0.25 < path.crop_pose[:, 2].mean() < 0.55
 
 
+@pytest.mark.slow
 def test_a_path_that_is_still_arriving_follows_as_well() -> None:
     camera = filmed(HAND, WALK, 0.5)
     expected = np.tile([1.0, 0, 0, 0], (1, 2, 1))
@@ -136,6 +142,7 @@ def test_a_path_that_is_still_arriving_follows_as_well() -> None:
     assert np.abs(with_person - without).max() > 0.005
 
 
+@pytest.mark.slow
 def test_a_subject_is_drawn_to_the_middle_if_that_is_asked_for() -> None:
     camera = filmed(0.2 * HAND, 0.2 * HAND + np.array([0.2, 0]), 0.1)
     poses = [solve_path(camera, PathConfig(center=center)).crop_pose for center in (False, True)]

@@ -49,6 +49,7 @@ def steadiness(down: np.ndarray, around: np.ndarray) -> tuple[float, float]:
     return float(np.sqrt(np.mean(accelerations**2))), float(np.sqrt(np.mean(slow**2)))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", SWEEPS)
 def test_a_sweep_costs_nothing_half_a_second_away(name):
     first, down = SWEEPS[name]
@@ -59,6 +60,7 @@ def test_a_sweep_costs_nothing_half_a_second_away(name):
     assert after[1] < before[1] + UNSEEN[1]
 
 
+@pytest.mark.slow
 def test_a_report_does_not_take_a_sweep_for_shake():
     """Or a run would call a clip hardly steadier because the phone was lowered at its end."""
 
@@ -90,6 +92,7 @@ def steps_of(place: np.ndarray) -> np.ndarray:
     return np.column_stack([np.ones(len(place) - 1), np.zeros(len(place) - 1), place[:-1] - place[1:]])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("way", "power", "order"), [(0.6, 2, 1), (1.5, 1, 1), (0.75, 1, -1)])
 def test_a_run_out_leaves_the_crop_as_if_the_shot_ended_before_it(monkeypatch, way, power, order):
     """At speeds below those of a sweep, and between them; in reverse order, the camera is raised at the start."""

@@ -46,6 +46,7 @@ def lock_warnings(solution):
     return [note for note in solution.evidence.notes if note.kind == "view_not_locked"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("setting", ["path.max_crop=0.35", "path.border=black"])
 def test_every_point_stays_within_a_pixel_if_the_motion_fits(setting):
     """The camera drifts by 60 px, which also changes the perspective by several px at the corners."""
@@ -59,6 +60,7 @@ def test_every_point_stays_within_a_pixel_if_the_motion_fits(setting):
         assert solution.evidence.crop_kept > 0.65  # the limit would allow 0.42
 
 
+@pytest.mark.slow
 def test_a_lock_spans_the_windows_of_a_long_shot(monkeypatch):
     monkeypatch.setattr(loop, "WINDOW_FRAMES", 60)
     monkeypatch.setattr(loop, "OVERLAP_FRAMES", 20)
@@ -66,11 +68,13 @@ def test_a_lock_spans_the_windows_of_a_long_shot(monkeypatch):
     assert drift_px(solved(filmed).path, to_world, range(0, 240, 6)) < 1
 
 
+@pytest.mark.slow
 def test_a_bump_at_the_end_is_locked_too():
     filmed, to_world = turning_camera(np.interp(np.arange(120), (110, 119), (0, 0.13)))
     assert drift_px(solved(filmed, "path.max_crop=0.3").path, to_world, range(120)) < 1
 
 
+@pytest.mark.slow
 def test_the_holds_of_a_pan_are_locked_and_a_warning_names_the_pan():
     creep = np.linspace(0, 0.04, 360)
     filmed, to_world = turning_camera(np.interp(np.arange(360), (150, 210), (0, 0.8)) + creep)
@@ -85,6 +89,7 @@ def test_the_holds_of_a_pan_are_locked_and_a_warning_names_the_pan():
     assert "--max-crop" not in warning
 
 
+@pytest.mark.slow
 def test_the_crop_limit_that_a_warning_names_locks_the_view():
     filmed, to_world = turning_camera(np.linspace(0, 0.25, 150))
     [warning] = lock_warnings(solved(filmed, "path.max_crop=0.1"))
@@ -98,6 +103,7 @@ def test_the_perspective_is_left_alone_without_wobble_correction():
     assert not solved(filmed, "fuse.wobble_limit=0").path.camera.wobble.any()
 
 
+@pytest.mark.slow
 def test_a_zoom_that_cannot_be_locked_gets_a_warning():
     filmed, _ = turning_camera(np.zeros(150))
     filmed = replace(filmed, H_next_prev=np.diag([1.003, 1.003, 1]) @ filmed.H_next_prev)
@@ -115,12 +121,14 @@ def test_parallax_gets_a_warning_although_the_mean_of_the_scene_is_locked():
     assert "--max-crop" not in warning
 
 
+@pytest.mark.slow
 def test_the_summary_names_no_other_crop_limit_than_the_warning():
     solution = solved(turning_camera(np.zeros(150), sway=0.08)[0], "path.max_crop=0.1")
     assert solution.evidence.at_crop_limit > 0.5 and lock_warnings(solution)
     assert "--max-crop" not in verdict(solution.evidence)
 
 
+@pytest.mark.slow
 def test_the_online_solver_holds_the_view_more_but_is_promised_no_lock():
     filmed, to_world = turning_camera(np.zeros(120), sway=0.01)
     held, free = (solved(filmed, "path.solver=online", f"path.tripod={tripod}") for tripod in ("true", "false"))

@@ -18,6 +18,7 @@ from stabilize.settings import PathConfig
 from tests.stabilize.path.shaking_camera import HD, camera_of, field_of_frame, over_pixels, shaky_steps, stays_inside
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("zoom", ["dynamic", "static"])
 @pytest.mark.parametrize("shake, wobble", [(0.005, 0.0), (0.05, 0.004), (0.4, 0.006)])
 def test_no_pixel_ever_comes_from_outside_the_frame(zoom: str, shake: float, wobble: float) -> None:
@@ -90,6 +91,7 @@ def test_the_crop_zooms_slowly_into_a_shaky_stretch() -> None:
     assert 30 * np.abs(np.diff(np.log(width))).max() < 0.04
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("seed", range(3))
 def test_a_crop_that_turns_keeps_to_the_limit(seed: int) -> None:
     path = solve_path(camera_of(shaky_steps(90, seed, 0.04, 0.05), 0.002), PathConfig(max_crop=0.15))

@@ -85,6 +85,7 @@ def rendered(clip, motion, config):
     return lumas(FrameRenderer(info, path, config.render).frames())
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "settings", [(), ("path.border=black",), ("path.solver=online",), slow("path.border=fill"), slow("render.slow=2")]
 )
@@ -97,6 +98,7 @@ def test_the_area_is_as_without_bars_and_the_bars_are_as_in_the_input(clips, mot
     np.testing.assert_array_equal(barred, given)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "settings",
     [
@@ -112,6 +114,7 @@ def test_without_its_bars_the_output_is_that_of_the_plain_clip(clips, motions, s
     np.testing.assert_array_equal(barred, plain)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("settings", "size", "black_columns"),
     [
@@ -131,6 +134,7 @@ def test_scaling_leaks_no_black(clips, motions, settings, size, black_columns):
     assert is_black[0, 0].sum() == black_columns
 
 
+@pytest.mark.slow
 def test_an_odd_edge_stays_where_it_is_and_nothing_shakes_beside_it(tmp_path):
     clip = write(tmp_path / "odd.mp4", [padded(luma, (21, 0, 19, 0)) for luma in shaky()])
     motion = pipeline.analyse(clip)
@@ -141,6 +145,7 @@ def test_an_odd_edge_stays_where_it_is_and_nothing_shakes_beside_it(tmp_path):
     np.testing.assert_array_equal(frames[..., [21, -20]], frames[..., [22, -21]])
 
 
+@pytest.mark.slow
 def test_saved_files_do_not_depend_on_the_detector(clips, motions, tmp_path):
     info, config = pipeline.select_video(clips[1], Config()), configured("path.aspect=4:3")
     save_motion(motions[1], tmp_path / "motion.npz")
@@ -163,6 +168,7 @@ def test_the_area_by_hand(clips):
         pipeline.select_video(clips[0], configured("decode.active_area=100,0,100,80"))
 
 
+@pytest.mark.slow
 def test_info_and_the_report_name_the_area_and_the_mask_covers_the_bars(clips, tmp_path):
     planned = plan.plan(probe(clips[1]), tmp_path / "out.mp4", Config())
     assert json.loads(json.dumps(plan.as_dict(planned)))["active_area"] == {
@@ -181,6 +187,7 @@ def test_info_and_the_report_name_the_area_and_the_mask_covers_the_bars(clips, t
     assert (masks == 255).all()
 
 
+@pytest.mark.slow
 def test_an_image_in_the_bars_between_the_samples_is_reported(tmp_path):
     frames = [padded(luma) for luma in shaky()]
     for frame in frames[5:8]:
@@ -198,6 +205,7 @@ def test_live_arrays_with_an_area_by_hand():
     np.testing.assert_array_equal(barred, [padded(frame) for frame in plain])
 
 
+@pytest.mark.slow
 def test_handover_refers_to_the_whole_input_frame(clips, motions, tmp_path):
     plain, barred = (warp_map(pipeline.solve(motion), 3) for motion in motions)
     np.testing.assert_allclose(barred * (224, 144), plain * (WIDTH, HEIGHT) + SIDES[:2], atol=1e-6)
@@ -206,6 +214,7 @@ def test_handover_refers_to_the_whole_input_frame(clips, motions, tmp_path):
         export_files(footage, ExportRequest([tmp_path / "out.trf"], [], False, False, None))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("remove_bars", [False, True])
 def test_the_inverse_restores_the_input(clips, motions, tmp_path, remove_bars):
     config, path = configured(), pipeline.solve(motions[1])
@@ -225,6 +234,7 @@ def test_ignored_regions_refer_to_the_whole_frame(motions):
     np.testing.assert_array_equal(barred, plain)
 
 
+@pytest.mark.slow
 def test_bars_are_not_removed_by_a_path_of_whole_frames(clips, tmp_path):
     path = pipeline.solve(pipeline.analyse(clips[1], configured("decode.active_area=off")))
     with pytest.raises(UsageError, match="measured on the full frame"):
@@ -236,6 +246,7 @@ def test_a_lens_profile_is_of_the_whole_frame(clips):
     assert not pipeline.select_video(clips[1], configured("gyro.lens=lens.json")).video.geometry.bars
 
 
+@pytest.mark.slow
 def test_text_across_the_edge_of_a_bar_gives_a_warning(clips, motions, tmp_path):
     path, lumas = pipeline.solve(motions[1]), [padded(frame) for frame in shaky()]
     for luma in lumas:

@@ -63,7 +63,6 @@ def steady_clip(handheld: Path, config: Config, tmp_path_factory: pytest.TempPat
     return target
 
 
-@pytest.mark.slow
 def test_stabilize_video_steadies_a_shaky_clip(handheld: Path, steady_clip: Path) -> None:
     assert _acceleration(_gray_frames(steady_clip)) < 0.6 * _acceleration(_gray_frames(handheld))
 
@@ -128,6 +127,7 @@ def test_existing_target_is_refused_before_any_work(tmp_path: Path) -> None:
     assert target.read_bytes() == b"precious" and not called
 
 
+@pytest.mark.slow
 def test_unsupported_output_is_refused_before_any_work(tmp_path: Path) -> None:
     stages: list[str] = []
     encode = Config().encode
@@ -228,6 +228,7 @@ def _clip(path: Path) -> Path:
     return path
 
 
+@pytest.mark.slow
 def test_memory_warning_is_given_once(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     clip = _clip(tmp_path / "clip.mp4")
     without_warning = stabilize_video(clip, tmp_path / "a.mp4").warnings
@@ -238,6 +239,7 @@ def test_memory_warning_is_given_once(tmp_path: Path, monkeypatch: pytest.Monkey
     assert ["TMPDIR" in warning for warning in with_warning].count(True) == 1
 
 
+@pytest.mark.slow
 def test_temporary_files_may_be_in_the_folder_of_the_output(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     clip, out = _clip(tmp_path / "clip.mp4"), tmp_path / "results"
     out.mkdir()
@@ -262,6 +264,7 @@ def test_notes_of_the_path_are_in_the_report_once(tmp_path: Path, monkeypatch: p
     assert stabilize_video(CLIP, tmp_path / "a.mp4", BRIEF).warnings.count("left as filmed") == 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("stage", ["analyse", "solve"])
 def test_video_replaced_during_a_run_is_an_input_error(tmp_path: Path, stage: str) -> None:
     source, other = tmp_path / "in.mp4", tmp_path / "other.mp4"

@@ -102,6 +102,7 @@ def entry_points(tmp_path, capfdbinary, monkeypatch):
     }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "settings, shape",
     [
@@ -121,6 +122,7 @@ def test_same_result(entry_points, clip, settings, shape):
         assert result.count in (None, shape[0]), name
 
 
+@pytest.mark.slow
 def test_same_warnings_of_a_damaged_input(entry_points, cut_clip):
     del entry_points["arrays"]
     warnings = {name: call(cut_clip, [LOSSLESS]).warnings for name, call in entry_points.items()}
@@ -128,6 +130,7 @@ def test_same_warnings_of_a_damaged_input(entry_points, cut_clip):
     assert warnings == dict.fromkeys(entry_points, warnings["video"])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "settings, named",
     [
@@ -152,6 +155,7 @@ def test_same_error_before_any_work(entry_points, clip, settings, named, monkeyp
     assert errors == {name: in_python if name in ("python", "arrays") else errors["video"] for name in entry_points}
 
 
+@pytest.mark.slow
 def test_printed_settings_give_the_same_frame_rate_in_python(clip, tmp_path, capsys):
     assert run(["run", "--fps", "60", "--print-config"]) == 0
     (tmp_path / "run.toml").write_text(capsys.readouterr().out)
@@ -161,6 +165,7 @@ def test_printed_settings_give_the_same_frame_rate_in_python(clip, tmp_path, cap
         assert output.streams.video[0].average_rate == 60
 
 
+@pytest.mark.slow
 def test_live_arrays_have_the_size_and_pixels_of_the_command(tmp_path, capfdbinary):
     settings = ["path.aspect=1:1", "render.scale=0.5", "render.interpolation=bilinear", "path.look_ahead=3"]
     frames = [cv2.cvtColor(frame, cv2.COLOR_RGB2GRAY) for frame in small_pictures("walk", 8, SIZE)]
@@ -174,6 +179,7 @@ def test_live_arrays_have_the_size_and_pixels_of_the_command(tmp_path, capfdbina
     np.testing.assert_array_equal(result, expected)
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("setting", ["render.slow=2", "render.fps=60", "render.deblur=true"])
 def test_live_arrays_warn_of_what_the_command_refuses(clip, setting):
     assert run(["live", str(clip), "--set", setting]) == 2
@@ -187,6 +193,7 @@ def test_live_arrays_ignore_the_settings_for_reading_files():
     assert len([*stabilize.live(small_pictures("walk", 2, SIZE), config)]) == 2
 
 
+@pytest.mark.slow
 def test_a_broken_pipe_of_the_progress_is_an_error_for_a_file(clip, tmp_path):
     def progress(stage, done, total):
         if stage == "render":

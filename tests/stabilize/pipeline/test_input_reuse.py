@@ -60,6 +60,7 @@ def opened_files(monkeypatch: pytest.MonkeyPatch) -> list[str]:
     return paths
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("suffix", [".mp4", ".mkv"])
 def test_a_run_opens_its_input_four_times(tmp_path: Path, opened_files: list[str], suffix: str) -> None:
     """To probe it, to look for black bars, to analyse and to render."""
@@ -73,6 +74,7 @@ def test_a_run_opens_its_input_four_times(tmp_path: Path, opened_files: list[str
     assert [track.kind for track in probe(target).tracks] == ["video", "audio"]
 
 
+@pytest.mark.slow
 def test_stabilize_video_opens_a_probed_input_three_times(tmp_path: Path, opened_files: list[str]) -> None:
     info = probe(write_shaky_clip(tmp_path / "in.mp4", 1))
     opened_files.clear()

@@ -18,6 +18,7 @@ from stabilize.motion import stage_process, stream
 from stabilize.motion.fitting import camera
 from stabilize.pipeline import analyse, helper_processes, parts, stabilize_video
 from stabilize.pipeline.source import select_video
+from stabilize.pipeline.source_check import with_source_video
 from stabilize.runtime import parallel
 from stabilize.storage.checkpoints import CheckpointFolder
 from stabilize.video.decode import frame_reader, reader
@@ -62,6 +63,7 @@ def measure_in_parts(clip, folder, progress=None):
         return parts.measure_in_parts(select_video(clip, Config()), Config(), progress, True, folder=checkpoints)[0]
 
 
+@pytest.mark.slow
 def test_the_output_does_not_depend_on_the_cores(tmp_path, pretend_cores):
     clip, config = write_walk(tmp_path / "walk.mp4", Fraction(30)), with_settings(Config(), ["encode.codec=ffv1"])
     outputs = []
@@ -73,6 +75,7 @@ def test_the_output_does_not_depend_on_the_cores(tmp_path, pretend_cores):
     assert len(outputs[0]) == 3 * FRAMES and outputs[0] == outputs[1]
 
 
+@pytest.mark.slow
 @pytest.mark.timeout(60)
 def test_a_decoder_with_many_threads_can_stop_at_any_frame(long_clip, pretend_cores):
     pretend_cores(16)
@@ -81,6 +84,7 @@ def test_a_decoder_with_many_threads_can_stop_at_any_frame(long_clip, pretend_co
             assert len(list(islice(frames, wanted))) == wanted
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("from_end", [1, 2, 3, 5, 8, 20])
 @pytest.mark.parametrize("is_shared", [False, True])
 def test_a_bad_packet_costs_the_same_frames_with_many_threads(long_clip, tmp_path, pretend_cores, from_end, is_shared):
@@ -97,6 +101,7 @@ def test_a_bad_packet_costs_the_same_frames_with_many_threads(long_clip, tmp_pat
     assert results[0] == results[1] and 0 < results[0][1] == FRAMES - len(results[0][0])
 
 
+@pytest.mark.slow
 def test_helpers_measure_the_motion_of_one_process(long_clip, tmp_path, pretend_cores, monkeypatch):
     pretend_cores(1)
     alone = analyse(long_clip, Config())
@@ -104,10 +109,11 @@ def test_helpers_measure_the_motion_of_one_process(long_clip, tmp_path, pretend_
     monkeypatch.setattr(parts.Analyser, "estimate", None)  # only the helpers can do the work
     counts = []
     found = measure_in_parts(long_clip, tmp_path, lambda stage, done, total: counts.append(done))
-    np.testing.assert_equal(asdict(found), asdict(alone))
+    np.testing.assert_equal(asdict(with_source_video(found, select_video(long_clip, Config()))), asdict(alone))
     assert counts == sorted(counts) and counts[-1] == FRAMES
 
 
+@pytest.mark.slow
 def test_a_second_process_fits_the_same_motion(long_clip, pretend_cores, monkeypatch):
     pretend_cores(1)
     alone = analyse(long_clip, Config())
@@ -117,6 +123,7 @@ def test_a_second_process_fits_the_same_motion(long_clip, pretend_cores, monkeyp
     np.testing.assert_equal(asdict(analyse(long_clip, Config())), asdict(alone))
 
 
+@pytest.mark.slow
 def test_the_second_process_of_a_part_ends_with_that_part(long_clip, pretend_cores, monkeypatch):
     """At a high frame rate, a part's last frames are final before the time at which it would be cut off."""
     pretend_cores(16)
@@ -132,12 +139,14 @@ def test_the_second_process_of_a_part_ends_with_that_part(long_clip, pretend_cor
     assert max(counts) == 2
 
 
+@pytest.mark.slow
 def test_the_work_of_a_helper_that_fails_is_done_without_it(long_clip, tmp_path, pretend_cores, monkeypatch):
     pretend_cores(9)
     monkeypatch.setattr(helper_processes, "_work_in_helper", die)
     assert len(measure_in_parts(long_clip, tmp_path).timeline) == FRAMES
 
 
+@pytest.mark.slow
 def test_helpers_end_with_an_interrupted_run(long_clip, tmp_path, pretend_cores):
     before, helpers = set(psutil.Process().children()), set()
 

@@ -29,6 +29,7 @@ def clip(tmp_path: Path) -> Path:
     return tmp_path / "clip.mp4"
 
 
+@pytest.mark.slow
 def test_a_kept_motion_is_of_the_code_that_would_measure_it(
     clip: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -58,6 +59,7 @@ def appears_meanwhile(target: Path, function: Callable[..., Any]) -> Callable[..
     return call
 
 
+@pytest.mark.slow
 def test_saved_files_say_the_packages_that_are_installed(clip: Path, tmp_path: Path) -> None:
     motion = tmp_path / "motion.npz"
     assert run(["analyse", str(clip), "-o", str(motion), "-q"]) == 0
@@ -68,6 +70,7 @@ def test_saved_files_say_the_packages_that_are_installed(clip: Path, tmp_path: P
     assert {"numpy", "av"} < versions.keys() and any(name.startswith("opencv") for name in versions)
 
 
+@pytest.mark.slow
 def test_a_file_that_appears_meanwhile_is_not_replaced(
     clip: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:

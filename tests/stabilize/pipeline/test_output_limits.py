@@ -37,6 +37,7 @@ def lasting(seconds):
     return replace(info, duration_s=seconds, video=replace(info.video, average_rate=Fraction(30), frames=30 * seconds))
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.usefixtures("no_analysis")
 @pytest.mark.parametrize(
     "options, message",

@@ -20,6 +20,7 @@ from stabilize.motion.estimate import estimate_motion
 from stabilize.pipeline import analyse, parts, stabilize_in_parts, stabilize_video
 from stabilize.pipeline.resume import Workers
 from stabilize.pipeline.source import select_video
+from stabilize.pipeline.source_check import with_source_video
 from stabilize.storage.checkpoints import CheckpointFolder
 from stabilize.video.decode.reader import read_frames
 from stabilize.video.probe import probe
@@ -93,7 +94,7 @@ def test_parts_have_the_motion_of_the_whole_though_states_differ(
         )
     assert executor.tasks == 3
     whole = analyse(clip, config)
-    np.testing.assert_equal(asdict(found), asdict(whole))
+    np.testing.assert_equal(asdict(with_source_video(found, probe(clip))), asdict(whole))
     monkeypatch.setattr(motion.parts, "PART_S", 100.0)
     assert not np.array_equal(analyse(clip, config).H_next_prev, whole.H_next_prev), "the test could not fail"
 

@@ -79,6 +79,7 @@ def walk(tmp_path_factory):
     return clip, analyse(clip)
 
 
+@pytest.mark.slow
 def test_the_window_holds_a_small_mover_also_while_it_rests(walk):
     clip, motion = walk
     truth = {frame: walker(frame / FPS)[0][0] for frame in range(len(motion.timeline))}
@@ -110,6 +111,7 @@ def test_of_a_tall_region_the_displayed_top_is_framed(rotation):
     assert box[20:80, 120:180].all() and not box[120:].any() and not box[:, :120].any()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "settings",
     [[], ["path.aspect=3:2"], *(["path.aspect=9:16", one] for one in ("path.tripod=true", "path.solver=online"))],
@@ -119,6 +121,7 @@ def test_other_runs_do_not_read_the_video_again(walk, settings, tmp_path):
     assert with_focus(walk[1], with_settings(Config(), settings), missing) is walk[1]
 
 
+@pytest.mark.slow
 def test_an_ignored_region_is_not_followed(walk):
     config = with_settings(VERTICAL, ["motion.ignore=30,50,120,100"])
     assert np.isnan(with_focus(walk[1], config, probe(walk[0])).focus).all()

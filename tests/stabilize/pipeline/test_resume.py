@@ -113,6 +113,7 @@ def test_segments_of_another_device_or_driver_are_rendered_again(clip, tmp_path,
     assert ("encoded in software" if "families" in change else "encoded with h264_nvenc") in report.warnings[-1]
 
 
+@pytest.mark.slow
 def test_the_analysis_continues_at_the_warm_up_of_its_next_part(clip, tmp_path):
     _, steps = check_resumed(clip, tmp_path, lossless("part.start_s=0.1"), [("analyse", 1)])
     assert [done for stage, done, _ in steps if stage == "analyse"] == list(range(18 - 3 + 1, FRAMES - 3 + 1))
@@ -214,6 +215,7 @@ def checkpoint_kinds(report):
     return [note["kind"] for note in report["notes"] if note["kind"].startswith("checkpoints")]
 
 
+@pytest.mark.slow
 def test_a_preview_keeps_the_checkpoints_of_its_output_and_a_short_run_reports_their_loss(clip, tmp_path, capfd):
     target = tmp_path / "out.mkv"
     with interrupted("analyse", 1):
@@ -227,6 +229,7 @@ def test_a_preview_keeps_the_checkpoints_of_its_output_and_a_short_run_reports_t
     assert list(tmp_path.iterdir()) == [target]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "words",
     ["--end 0.3", *(pytest.param(one, marks=pytest.mark.slow) for one in ("", "--end 0.2 --full-frame --mask m.mkv"))],
@@ -252,6 +255,7 @@ def test_an_interrupted_comparison_is_all_that_is_repeated(clip, tmp_path, capfd
     assert resumed | {"seconds": 0} == run_json(capfd, clip, target, *words, "-y")[1] | {"seconds": 0}
 
 
+@pytest.mark.slow
 def test_workers_of_another_user_can_read_their_files_and_write_checkpoints(clip, tmp_path):
     modes = []
 
@@ -271,6 +275,7 @@ def test_workers_of_another_user_can_read_their_files_and_write_checkpoints(clip
     assert modes == [0o070, 0o070]
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("words, mode", [([], 0o755), (["--scheduler", "local"], 0o1777)], ids=["local", "cluster"])
 def test_only_a_cluster_opens_the_checkpoints_to_other_users(clip, tmp_path, monkeypatch, words, mode):
     modes = []
@@ -291,6 +296,7 @@ def test_only_a_cluster_opens_the_checkpoints_to_other_users(clip, tmp_path, mon
     assert modes == [mode]
 
 
+@pytest.mark.slow
 def test_a_disk_that_cannot_hold_the_output_twice_loses_each_segment_once_it_is_copied(clip, tmp_path, monkeypatch):
     target, left = tmp_path / "out.mkv", []
 
@@ -307,6 +313,7 @@ def test_a_disk_that_cannot_hold_the_output_twice_loses_each_segment_once_it_is_
     assert len(decoded(target)) == FRAMES and not resume_folder(target).exists()
 
 
+@pytest.mark.slow
 def test_a_wrong_duration_in_the_header_does_not_multiply_the_checkpoints(clip, tmp_path):
     info, counts = probe(clip), []
     stated = replace(info, duration_s=3e6, video=replace(info.video, frames=90_000_000))

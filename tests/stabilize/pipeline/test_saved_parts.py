@@ -41,6 +41,7 @@ def part(clip):
     return {"--motion": motion, "--path": path}
 
 
+@pytest.mark.slow
 def test_render_shows_the_part_that_was_analysed(clip, part, tmp_path):
     assert stabilize("run", clip, "--start", 0.5, "--end", 1, "-o", tmp_path / "run.mp4", "-q") == 0
     expected = lumas(tmp_path / "run.mp4")
@@ -50,18 +51,21 @@ def test_render_shows_the_part_that_was_analysed(clip, part, tmp_path):
         np.testing.assert_array_equal(lumas(tmp_path / "out.mp4"), expected)
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("words, frames", [(["--start", 0.7], 9), (["--end", 0.8], 9), (["--start", 0.49], 15)])
 def test_render_takes_less_than_the_saved_part(clip, part, tmp_path, capsys, *, words, frames):
     assert stabilize("render", clip, "--path", part["--path"], *words, "-o", tmp_path / "out.mp4", "--json") == 0
     assert json.loads(capsys.readouterr().out)["frames"] == len(lumas(tmp_path / "out.mp4")) == frames
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("words", [["--start", 0.2], ["--end", 1.5], ["--start", 1.2], ["--end", 0.3]])
 def test_render_refuses_more_than_the_saved_part(clip, part, tmp_path, capsys, words):
     assert stabilize("render", clip, "--path", part["--path"], *words, "-o", tmp_path / "out.mp4") == 2
     assert "covers 0.50 to 1.00 s" in capsys.readouterr().err
 
 
+@pytest.mark.slow
 def test_inverse_of_a_hyperlapse_lies_over_the_chosen_frames(clip, tmp_path):
     motion, path, fast, back = (tmp_path / name for name in ("motion.npz", "path.npz", "fast.mkv", "back.mkv"))
     assert stabilize("analyse", clip, "-o", motion, "-q") == 0
@@ -74,6 +78,7 @@ def test_inverse_of_a_hyperlapse_lies_over_the_chosen_frames(clip, tmp_path):
     assert len(edges[0]) == 10 and np.median(np.abs(edges[0] - edges[1])) == 0
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("fps, frames", [(15, 10), (60, 40), (24, 16)])
 def test_a_hyperlapse_keeps_its_duration_at_another_frame_rate(clip, tmp_path, capsys, fps, frames):
     assert stabilize("run", clip, "--hyperlapse", 3, "--fps", fps, "-o", tmp_path / "out.mp4", "--json") == 0
@@ -87,6 +92,7 @@ def test_a_hyperlapse_cannot_show_more_frames_than_there_are(clip, tmp_path, cap
     assert "at most 60 fps" in capsys.readouterr().err
 
 
+@pytest.mark.slow
 def test_the_comparison_shows_a_stereo_input_at_full_size(tmp_path):
     source = clipmaker.write(tmp_path / "in.mp4", frames=3, size=(256, 96))
     words = ["--stereo", "sbs", "--output-size", "64x", "-o", tmp_path / "out.mp4", "--compare", tmp_path / "both.mp4"]

@@ -56,6 +56,7 @@ def test_a_part_has_the_frames_that_a_player_shows_in_it(tagged: Path) -> None:
     assert info.video.frames == pytest.approx(len(shown), abs=1)
 
 
+@pytest.mark.slow
 def test_a_part_begins_at_zero_with_its_own_sound(tagged: Path, tmp_path: Path) -> None:
     target = tmp_path / "part.mp4"
     config = with_settings(Config(), ["part.start_s=0.48", "part.end_s=1.48", "path.max_crop=0.01"])
@@ -75,6 +76,7 @@ def _sound(path: Path) -> list[np.ndarray]:
         return [frame.to_ndarray() for frame in container.decode(audio=0)]
 
 
+@pytest.mark.slow
 def test_a_part_keeps_texts_on_screen_and_the_cover(tmp_path: Path) -> None:
     """Texts are shown from 0 to .15 and from .2 to .35 s."""
     clip = clipmaker.write(tmp_path / "clip.mkv", frames=25, subtitle="subrip")
@@ -118,6 +120,7 @@ def test_a_size_is_as_a_player_shows_it() -> None:
             scaled_size(video, with_settings(Config(), [f"render.size={wrong}"]).render)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "settings, apart_px",
     [
@@ -151,6 +154,7 @@ def test_input_and_output_stand_side_by_side(tmp_path: Path) -> None:
         assert np.abs(shown[:, :width] - shown[:, width:]).mean() > 4
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("settings", [["path.frame=expand"], ["path.frame=expand", "render.scale=0.5"], []])
 def test_the_input_keeps_its_shape_beside_a_larger_or_odd_output(tmp_path: Path, settings: list[str]) -> None:
     clip, steady, both = (tmp_path / name for name in ("clip.mkv", "steady.mkv", "both.mkv"))
@@ -209,6 +213,7 @@ def test_an_analysis_is_kept_for_the_next_run(tmp_path: Path, monkeypatch: pytes
     assert len(calls) == 4
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize(("value", "is_cached"), [("", False), ("off", False), ("OFF ", False), ("./off", True)])
 def test_the_cache_can_be_disabled(
     value: str, is_cached: bool, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
@@ -220,6 +225,7 @@ def test_the_cache_can_be_disabled(
     assert os.listdir(tmp_path) == ["off"] * is_cached
 
 
+@pytest.mark.slow
 def test_another_file_with_the_same_ends_has_a_motion_of_its_own(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -254,6 +260,7 @@ def test_the_command_takes_times_as_players_show_them(tmp_path: Path) -> None:
     assert run_process([*words, "--preview", "5", "-y"]) == 2
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("clip, preset", [("handheld", "handheld"), ("shutter", "action")])
 def test_the_preset_that_suits_a_committed_clip_is_proposed(clip: str, preset: str) -> None:
     assert proposed_preset(part_of(probe(CLIP.with_name(f"{clip}.mp4")), PartConfig(0, 0.5)))[0] == preset

@@ -11,6 +11,7 @@ from tests.stabilize.path.test_path_tripod import turning_camera
 PROFILE = SAVED / "5eb91fd" / "lens.json"
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize(
     "options, is_unused",
     [

@@ -115,6 +115,7 @@ def test_the_output_stands_still_and_differs_from_the_input_by_rotations(clip, m
     assert moved_by > 2 * turned_by  # the measure tells similarities apart
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("scale", [1.0, 2.0])
 def test_a_known_focal_length_is_used_as_it_is(handheld_motion: Motion, scale: float) -> None:
     path = _solved(handheld_motion, _config(focal_px=scale * F_PX))

@@ -70,12 +70,14 @@ def walk(bob, forward=0.01):
     return Trajectory(R_world_cam, position, FOCAL, (slice(0, len(bob)),), ones, ones)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("line", [X, Y], ids=["columns", "rows"])
 def test_the_vibration_of_a_rolling_shutter_is_removed(line):
     jello = 3 * PX * (1 + 0.5j) * (wave(6, phase=1) * line + wave(7) * line**2 / 2)
     assert rms((correction_px(jello) - jello / PX)[INNER]) < 0.12 * rms(jello / PX)
 
 
+@pytest.mark.slow
 def test_the_jitter_of_the_cameras_zoom_is_removed():
     size, path = 0.004 * wave(6), camera()
     path.step[:, 0] = np.exp(np.diff(size.ravel()))
@@ -83,6 +85,7 @@ def test_the_jitter_of_the_cameras_zoom_is_removed():
     assert rms((correction_px(0 * size, path=path) - expected)[INNER]) < 0.12 * rms(expected)
 
 
+@pytest.mark.slow
 def test_the_steady_acceleration_of_an_approaching_wall_is_kept():
     approach = 0.05 * PX * X * (np.arange(FRAMES)[:, None, None] - FRAMES / 2) ** 2
     assert np.abs(correction_px(approach)).max() < 0.3
@@ -99,6 +102,7 @@ def test_an_object_that_shakes_by_itself_does_not_drag_the_background():
     assert np.abs(correction_px(4 * PX * wave(6) * BOARD)[INNER]).max() < 0.1
 
 
+@pytest.mark.slow
 def test_frames_whose_tracks_are_noise_are_not_warped():
     noise = np.zeros((20, 37, 65), complex)  # the real grid, whose neighbouring nodes cannot move apart
     noise[7:13] = 3 * PX * np.random.default_rng(0).normal(size=(6, 37, 65, 2)) @ (1, 1j)
@@ -118,6 +122,7 @@ def test_each_depth_layer_loses_its_own_bob_and_keeps_its_shape():
     assert np.ptp(left[:, ON_BOARD].imag, axis=1).max() < 0.25
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize(
     "trajectory",
     [
@@ -132,6 +137,7 @@ def test_an_object_that_bobs_is_left_alone_unless_the_camera_explains_it(traject
     assert rms(correction_px(bobbing, trajectory, dense=False)[12:-12, ON_BOARD]) < 0.1 * rms(2 * wave(2.2))
 
 
+@pytest.mark.slow
 def test_a_subject_is_not_bent_with_the_background():
     jello = 3 * PX * wave(6) * np.cos(3 * Y)
     cover = np.zeros((FRAMES, 4, 7), np.uint8)

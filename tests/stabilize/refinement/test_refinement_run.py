@@ -84,6 +84,7 @@ def test_what_high_quality_cannot_do_is_refused(motion, setting, reason):
         stabilize.solve(motion, with_settings(HIGH, [setting]))
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("flow", ["klt", "dis"])
 def test_the_flow_is_what_the_step_leaves_and_ignores_what_is_not_the_scene(flow):
     """The scene moves by 6 px a frame, of which the steps know 5; a logo stays, and the right quarter is excluded."""

@@ -55,6 +55,7 @@ def _truth(path: ShiftPath, time_s: float) -> Frame:
     return picture(path.place(time_s))
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("composer", [*COMPOSERS.values(), Composer(_blend, after=1)], ids=[*COMPOSERS, "blend"])
 @pytest.mark.parametrize("schedule", [source_schedule, _twice])
 def test_every_way_shows_the_world_where_the_path_says(composer: Composer, schedule: Schedule) -> None:

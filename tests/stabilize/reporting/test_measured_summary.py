@@ -39,6 +39,7 @@ def kinds(evidence):
     return [note.kind for note in evidence.notes]
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize(
     ("motion", "cause", "warnings"),
     [
@@ -58,6 +59,7 @@ def test_an_unknown_shake_has_its_cause_and_no_figures(motion, cause, warnings):
     assert not any(label.startswith("residual") for label, _ in _evidence_rows(evidence, "", FRAMES, 1))
 
 
+@pytest.mark.slow
 def test_untracked_frames_do_not_dilute_the_shake():
     shift = np.diff(6 * PX * np.exp(1j * np.arange(FRAMES)))[:, None].view(np.float64)  # a circle of radius 6 px
     evidence = evidence_of(losing(PAIRS >= 55, shift=shift))
@@ -73,6 +75,7 @@ def test_a_gyro_log_measures_what_the_frames_do_not():
     assert evidence.shake_unknown is None and "untracked" not in kinds(evidence)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("setting", ["path.solver=online", "path.strength.x=0.5", "render.hyperlapse=2"])
 def test_untracked_frames_are_named_with_every_solver(setting):
     notes = evidence_of(losing((PAIRS >= 30) & (PAIRS < 60)), setting).notes
@@ -80,12 +83,14 @@ def test_untracked_frames_are_named_with_every_solver(setting):
     assert note.ranges_s[0] == pytest.approx((1.0, 2.0), abs=0.05) and "--gyro" in note.remedy
 
 
+@pytest.mark.slow
 def test_a_hyperlapse_is_measured_over_its_own_frames():
     slow = motion_of(timeline=Timeline(4 * np.arange(FRAMES), motion_of().timeline.time_base))
     assert evidence_of(slow, "render.hyperlapse=3").shake_fraction == 1
     assert evidence_of(motion_of(), "render.hyperlapse=6").shake_unknown == "short"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("zoom", ["static", "dynamic"])
 def test_the_zoom_is_constant_only_if_the_warp_has_one_scale(zoom):
     shift = SHIFT * np.linspace(0.1, 8, FRAMES - 1)[:, None]
@@ -96,11 +101,13 @@ def test_the_zoom_is_constant_only_if_the_warp_has_one_scale(zoom):
     assert ("constant zoom" in verdict(solution.evidence)) == (zoom == "static")
 
 
+@pytest.mark.slow
 def test_an_overlay_is_mentioned_if_it_lasts():
     assert kinds(evidence_of(motion_of(overlay=fractions(0.02)))) == ["overlay"]
     assert not evidence_of(motion_of(overlay=fractions(0.02) * (PAIRS < 10))).notes
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize(
     "setting", ["path.max_crop=0.1", "path.aspect=1:1", "path.frame=expand", "render.slow=2", "render.fill_net=ovs"]
 )
@@ -109,6 +116,7 @@ def test_pinning_is_recommended_only_where_it_would_be_accepted(setting):
     assert [note.remedy is not None for note in notes if note.kind == "overlay"] == [setting == "path.max_crop=0.1"]
 
 
+@pytest.mark.slow
 def test_saved_files_keep_what_the_summary_needs(tmp_path):
     motion = replace(losing(PAIRS >= 40), overlay=fractions(0.02), texture=fractions(0.7))
     save_motion(motion, tmp_path / "motion.npz")

@@ -152,6 +152,7 @@ HOSTILE_FILES = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.timeout(10)
 @pytest.mark.parametrize("text", HOSTILE_FILES.values(), ids=HOSTILE_FILES.keys())
 def test_hostile_files_are_refused_fast_with_a_short_message(text: str, tmp_path: Path) -> None:

@@ -228,6 +228,7 @@ CHANGES = {
 }
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.timeout(10)
 @pytest.mark.parametrize("change, message", CHANGES.values(), ids=CHANGES.keys())
 def test_valid_archive_with_invalid_motion_is_refused(change: Any, message: str, tmp_path: Path) -> None:
@@ -241,6 +242,7 @@ def test_rewritten_motion_without_changes_is_loaded(tmp_path: Path) -> None:
     assert len(load_motion(_rewrite(_save(tmp_path), lambda *_: None))[0].timeline) == 5
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize(
     "header", [b"[" * 50_000, b"[]", b"{}", b"nothing", b"\xff", b'{"schema": ' + b"9" * 5_000 + b"}"]
 )
@@ -331,6 +333,7 @@ BOMBS = {
 }
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.timeout(60)
 @pytest.mark.parametrize("member, data", BOMBS.values(), ids=BOMBS.keys())
 def test_claimed_sizes_are_not_allocated(member: str, data: bytes, tmp_path: Path) -> None:
@@ -341,6 +344,7 @@ def test_claimed_sizes_are_not_allocated(member: str, data: bytes, tmp_path: Pat
     assert _peak_mb(out) < 20
 
 
+@pytest.mark.slow
 def test_huge_zip_directory_is_not_read(tmp_path: Path) -> None:
     """Each entry of 46 bytes would become an object of 500 bytes."""
     file = _save(tmp_path)

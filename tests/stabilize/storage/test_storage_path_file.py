@@ -94,6 +94,7 @@ def _save(kind: str, folder: Path) -> Path:
     return folder / "path.npz"
 
 
+@pytest.mark.slow_after_first
 @kinds
 def test_saved_path_gives_the_same_fields(kind: str, tmp_path: Path) -> None:
     path = PATHS[kind]()
@@ -214,6 +215,7 @@ CHANGES: dict[str, tuple[str, Change, str]] = {
 }
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.timeout(10)
 @pytest.mark.parametrize("kind, change, message", CHANGES.values(), ids=CHANGES.keys())
 def test_valid_archive_with_invalid_path_is_refused(kind: str, change: Change, message: str, tmp_path: Path) -> None:
@@ -221,12 +223,14 @@ def test_valid_archive_with_invalid_path_is_refused(kind: str, change: Change, m
         load_path(_rewrite(_save(kind, tmp_path), change))
 
 
+@pytest.mark.slow_after_first
 @kinds
 def test_rewritten_path_without_changes_is_loaded(kind: str, tmp_path: Path) -> None:
     """Otherwise the test above would not prove anything."""
     assert load_path(_rewrite(_save(kind, tmp_path), lambda *_: None))[1] == EVIDENCE
 
 
+@pytest.mark.slow
 @kinds
 def test_damaged_byte_is_detected_or_harmless(kind: str, tmp_path: Path) -> None:
     whole, rng = _save(kind, tmp_path).read_bytes(), np.random.default_rng(0)
@@ -265,6 +269,7 @@ def test_damaged_value_is_refused_or_gives_finite_fields(kind: str, tmp_path: Pa
             assert np.isfinite(path.field(frame, path.timeline.time_at(frame)).source_px).all()
 
 
+@pytest.mark.slow
 def test_files_that_are_not_paths_are_refused(tmp_path: Path) -> None:
     from tests.stabilize.storage.test_storage_motion_file import make_motion
 

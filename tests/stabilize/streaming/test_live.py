@@ -51,6 +51,7 @@ def _frames(count: int = FRAMES) -> Iterator[Frame]:
         yield Frame(i, LAYOUTS["gray"], (np.ascontiguousarray(pictures()[i % FRAMES][..., 1]),))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("look_ahead", [10, pytest.param(0, marks=pytest.mark.slow)])
 def test_a_frame_comes_before_one_more_is_sent_than_it_may_wait_for(look_ahead: int) -> None:
     """The source withholds frame k + L + 1 until frame k has come out of the whole program."""

@@ -62,6 +62,7 @@ def _written(clip: Path, folder: Path) -> tuple[Path, Path]:
     return steady, live
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.timeout(120)
 @pytest.mark.parametrize("kind", CLIPS)
 def test_live_writes_what_run_writes(kind: str, tmp_path: Path) -> None:
@@ -84,6 +85,7 @@ def test_live_keeps_what_run_keeps_of_a_camera(thing: Thing, tmp_path: Path) -> 
     assert _packets(live) == _packets(steady)
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize(
     ("pix_fmt", "shown"),
     [("yuv420p", "yuv420p"), ("nv12", "yuv420p"), ("yuva420p", "yuv420p"), ("yuv440p", "yuv444p"), ("gray", "gray")],
@@ -100,6 +102,7 @@ def test_a_pipe_gets_a_format_that_it_has(
     assert [frame.format.name for frame in frames] == [shown] * 4
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("command", ["live", "run"])
 def test_a_pipe_is_told_of_full_range(command: str, tmp_path: Path, capfdbinary: pytest.CaptureFixture[bytes]) -> None:
     """The picture would come out dark otherwise."""
@@ -113,6 +116,7 @@ def test_formats_of_cameras_become_planes_of_the_same_depth() -> None:
     assert found == {"p010le": "yuv420p10le", "p210le": "yuv422p10le", "nv16": "yuv422p", "yuvj422p": "yuv422p"}
 
 
+@pytest.mark.slow
 def test_a_recording_is_complete_before_the_disk_is_full(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     clip, left = clipmaker.write(tmp_path / "in.mp4"), iter([*[1 << 30] * 8, *[1 << 20] * 99])
     monkeypatch.setattr(relay, "_room", lambda _: next(left))

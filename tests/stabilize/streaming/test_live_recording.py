@@ -46,6 +46,7 @@ def test_a_full_disk_keeps_the_recording(suffix, tmp_path):
     assert target.stat().st_size > limit / 2 and _frames(target) >= 12
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("suffix", [".mkv", ".mp4"])
 def test_a_recording_whose_index_does_not_fit_stays_playable(suffix, tmp_path, monkeypatch):
     def cut_index(self):
@@ -123,6 +124,7 @@ def test_a_recording_is_playable_and_in_sync_with_audio_that_begins_late(codec, 
         assert _starts_s(file) == pytest.approx([0, audio_s - video_s], abs=0.002)
 
 
+@pytest.mark.slow
 def test_the_aac_of_a_transport_stream_is_recorded_to_mp4(tmp_path):
     clip, target = clipmaker.write(tmp_path / "in.ts", audio=[{}]), tmp_path / "rec.mp4"
     assert run(["live", str(clip), "-o", str(target), *QUICK]) == 0

@@ -58,6 +58,7 @@ def _frames(file: Path) -> int:
         return sum(1 for _ in container.decode(video=0))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("defect", [hostile.corrupt_middle, hostile.scratched, hostile.changing_size])
 def test_damage_is_passed_over_and_said(defect: Callable[[Path], Path], tmp_path: Path, live: Live) -> None:
     clip = defect(tmp_path)
@@ -66,6 +67,7 @@ def test_damage_is_passed_over_and_said(defect: Callable[[Path], Path], tmp_path
     assert _frames(tmp_path / "out.mkv") >= len(clipmaker.demuxed(clip)) - 2
 
 
+@pytest.mark.slow
 def test_damage_in_a_pipe_is_passed_over(tmp_path: Path, live: Live, stdin: Callable[[Path], None]) -> None:
     """A pipe is read once, and what was looked at first is not lost."""
     clip = hostile.corrupt_middle(tmp_path)
@@ -238,6 +240,7 @@ def test_standard_output_is_not_encoded(live: Live) -> None:
     assert code == 2 and "--json" in said
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("words", [["--scale", "0.5"], ["--output-size", "48x"]])
 def test_the_size_can_be_chosen(words: list[str], live: Live, tmp_path: Path) -> None:
     clip = clipmaker.write(tmp_path / "clip.mp4")

@@ -58,6 +58,7 @@ def test_pixels_can_be_chosen(written: list[np.ndarray]) -> None:
     assert [plane.shape for plane in native] == [(360, 640), (180, 320), (180, 320)]
 
 
+@pytest.mark.slow
 def test_pictures_come_upright(tmp_path: Path) -> None:
     def turned(_: object, stream: object) -> None:
         stream.set_display_matrix((0, 1 << 16, 0, -(1 << 16), 0, 0, 0, 0, 1 << 30))  # type: ignore[attr-defined]
@@ -70,6 +71,7 @@ def test_pictures_come_upright(tmp_path: Path) -> None:
     assert upright.shape[:2] == native.shape[::-1]
 
 
+@pytest.mark.slow
 def test_an_iterator_of_pictures_is_steadied_too() -> None:
     world = np.random.default_rng(0).integers(0, 255, (200, 260, 3), dtype=np.uint8)
     pictures = [world[20 + i % 3 : 180 + i % 3, 30:220] for i in range(12)]
@@ -78,6 +80,7 @@ def test_an_iterator_of_pictures_is_steadied_too() -> None:
     assert steady[0].picture.shape == pictures[0].shape
 
 
+@pytest.mark.slow
 def test_a_camera_may_reuse_its_memory() -> None:
     world = np.random.default_rng(0).integers(0, 255, (200, 260, 3), dtype=np.uint8)
     pictures = [world[20 + i % 3 : 180 + i % 3, 30:220].copy() for i in range(12)]

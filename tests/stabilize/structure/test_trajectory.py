@@ -79,6 +79,7 @@ def rotation_error_deg(found: Trajectory, true: Truth) -> float:
     return float(np.degrees((ours.inv() * real).magnitude()).max())
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "spec, moving",
     [
@@ -99,6 +100,7 @@ def test_a_walk_is_recovered_without_a_lens(spec: ClipSpec, moving: int) -> None
     assert found.readout == pytest.approx(readout, abs=0.06)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "spec, depth_m",
     [
@@ -148,6 +150,7 @@ def test_the_scale_restarts_after_lost_tracks_and_cuts(cut: bool) -> None:
     assert found.position[30] == pytest.approx(np.zeros(3) if cut else found.position[29])
 
 
+@pytest.mark.slow
 def test_random_matches_give_no_translation() -> None:
     tracks = projected(truth(replace(WALK, duration_s=0.7)))
     tracks.points[:, 2:] += np.random.default_rng(1).normal(0, 0.2, tracks.points[:, 2:].shape)
@@ -155,6 +158,7 @@ def test_random_matches_give_no_translation() -> None:
     assert not found.confidence.any() and np.isfinite(found.R_world_cam).all()
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("frames, contrast", [(1, 255), (2, 255), (12, 255), (12, 1)])
 def test_still_and_blank_videos_give_a_fixed_camera(frames: int, contrast: int) -> None:
     image = np.random.default_rng(0).integers(0, contrast, (90, 160), np.uint8)

@@ -27,6 +27,7 @@ def write_shots(target: Path, *lengths: int) -> Path:
     return target
 
 
+@pytest.mark.slow
 def test_clips_are_cut_where_the_scene_changes_and_one_is_held_out(tmp_path: Path) -> None:
     write_shots(tmp_path / "a.MP4", 9, 4, 12)
     write_shots(tmp_path / "b.mp4", 7)
@@ -38,6 +39,7 @@ def test_clips_are_cut_where_the_scene_changes_and_one_is_held_out(tmp_path: Pat
     assert len(warnings) == 1 and "c.mp4" in warnings[0]
 
 
+@pytest.mark.slow
 def test_of_one_clip_the_end_is_held_out(tmp_path: Path) -> None:
     clip = write_shots(tmp_path / "a.mp4", 50)
     footage = read_footage([clip], 2, 40, 80, warn=pytest.fail)

@@ -37,6 +37,7 @@ def whole(served: Served) -> None:
     assert served.session.clip.analysis.ended.wait(60)
 
 
+@pytest.mark.slow
 def test_the_page_and_its_files_are_served_to_itself(served: Served) -> None:
     status, body, headers = ask(served, "")
     assert status == 200 and b"stabilize tune" in body
@@ -68,6 +69,7 @@ def test_only_the_pages_own_files_are_served(served: Served, path: str) -> None:
     assert ask(served, path)[0] == 404
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("name", ["../x.mp4", "/tmp/x.mp4", "a/b.mp4", "..", ".hidden.mp4", 3, ["x"]])
 @pytest.mark.parametrize("question", ["render", "save", "solve"])
 def test_files_are_written_beside_the_output_alone(served: Served, question: str, name: Any) -> None:
@@ -104,6 +106,7 @@ def test_a_request_that_is_no_small_table_is_refused(served: Served, body: bytes
     assert ask(served, "ask/state", body, "POST")[0] == 400
 
 
+@pytest.mark.slow
 def test_a_path_is_solved_and_its_fields_are_those_of_the_renderer(served: Served) -> None:
     whole(served)
     status, facts = told(served, "solve", settings={"path.max_crop": 0.1})
@@ -116,6 +119,7 @@ def test_a_path_is_solved_and_its_fields_are_those_of_the_renderer(served: Serve
     assert np.allclose(fields[2] * (320, 180) - 0.5, source_px, atol=1e-3)
 
 
+@pytest.mark.slow
 def test_a_path_of_one_frame_has_a_still_of_the_output_size(served: Served) -> None:
     whole(served)
     pts = told(served, "solve")[1]["pts"]
@@ -165,6 +169,7 @@ def test_the_video_is_written_with_progress(served: Served, clip: Path) -> None:
     assert told(served, "render", name=clip.name, replace=True)[0] == 400, "the input is never replaced"
 
 
+@pytest.mark.slow
 def test_a_stopped_video_leaves_nothing(served: Served, clip: Path) -> None:
     before = sorted(clip.parent.iterdir())
     told(served, "render", name="stopped.mp4", settings={"path.border": "fill"})

@@ -19,6 +19,7 @@ VISIBLE = ["Recording at 9.41.00\u202fAM", "旅行\u3000一", "\U0001f468\u200d\
 ESCAPED = ["two\nlines it's", os.fsdecode(b"caf\xe9")]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("stem", [*VISIBLE, *ESCAPED], ids=ascii)
 def test_the_names_on_the_page_lead_to_the_real_files(clip, tmp_path, stem):
     source, target = shutil.copy(clip, tmp_path / f"{stem}.mp4"), tmp_path / f"{stem} steady.mp4"

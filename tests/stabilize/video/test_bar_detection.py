@@ -28,6 +28,7 @@ def detected(frames):
     return detect_bars(np.rint(frame).clip(0, 255).astype(np.uint8) for frame in frames)
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("sides", [(0, 22, 0, 22), (40, 0, 40, 0), (109, 0, 110, 0), (120, 50, 121, 51), (5, 1, 9, 3)])
 @pytest.mark.parametrize(("black", "noise"), [(0, 0), (16, 0), (16, 5), (30, 2)])
 def test_bars_are_found_to_the_pixel(sides, black, noise):
@@ -92,6 +93,7 @@ def black(_):
     return np.full((HEIGHT, WIDTH), 16.0)
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("frame", [skyline, moving_wall, shadow, fade, bars_at_first, dark_monitor, black])
 def test_darkness_is_not_a_bar(frame):
     assert not detected(map(frame, range(6)))

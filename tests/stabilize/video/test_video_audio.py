@@ -41,6 +41,7 @@ def write_pcm(path: Path, pieces: dict[float, np.ndarray], layout: str = "mono")
     return path
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("suffix", [".avi", ".webm"])
 def test_a_gap_in_the_sound_stays(tmp_path: Path, suffix: str) -> None:
     tone = sweep(0.5)[None]
@@ -53,6 +54,7 @@ def test_a_gap_in_the_sound_stays(tmp_path: Path, suffix: str) -> None:
     assert max(heard_s) < 0.01 and loud[round(1.32 * RATE_HZ) : round(1.78 * RATE_HZ)].mean() > 0.8
 
 
+@pytest.mark.slow
 def test_a_part_of_the_sound_begins_at_its_sample(tmp_path: Path) -> None:
     """AVI stores no times, so packets that reach over the start would shift all that follows."""
     source = write_in_step(tmp_path / "in.mp4")
@@ -67,6 +69,7 @@ def test_a_part_of_the_sound_begins_at_its_sample(tmp_path: Path) -> None:
     assert min(late, (1 << 17) - late) < RATE_HZ / 1000
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("layout, channels", [("stereo", 2), ("5.1", 6)])
 def test_channels_stay_apart(tmp_path: Path, layout: str, channels: int) -> None:
     loudness = np.linspace(0.1, 0.6, channels)[:, None]

@@ -73,6 +73,7 @@ def test_unsupported_combinations_are_refused(clip, settings, message):
         plan_output(probe(clip), "out.mkv", EncodeConfig(**settings))
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("suffix, tick", [(".mp4", 12800), (".mkv", 1000), (".ts", 90000), (".avi", RATE)])
 def test_input_is_the_rate_of_the_video_track_alone_at_any_output_size(tmp_path, suffix, tick):
     audio = {"audio": [{}], "audio_codec": "pcm_s16le" if suffix == ".avi" else "aac"}  # priming makes a gap in AVI
@@ -88,6 +89,7 @@ def test_input_is_refused_where_it_cannot_be_measured(tmp_path):
         plan_output(probe(source), "out.mp4", EncodeConfig(bitrate="input"))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "codec, preset",
     [
@@ -106,6 +108,7 @@ def test_the_other_encoders_get_the_rate_instead_of_a_quality(clip, codec):
     assert options["b"] == "2000000" and "crf" not in options
 
 
+@pytest.mark.slow
 def test_segments_have_the_requested_rate(noise, tmp_path):
     info, target = probe(noise), tmp_path / "out.mp4"
     config = EncodeConfig(codec="h264", preset="ultrafast", bitrate="400k", threads=1)

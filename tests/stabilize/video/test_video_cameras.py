@@ -138,6 +138,7 @@ def test_the_date_of_dv(tmp_path):
     assert "creation_time" not in probe(write_dv(tmp_path / "unset.dv")).metadata
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.usefixtures("far_from_greenwich")
 @pytest.mark.parametrize("suffix", [".mts", ".avi", ".mp4", ".mkv"])
 def test_a_part_of_avchd_has_its_own_start_time_and_the_zone(tmp_path, suffix):

@@ -75,6 +75,7 @@ def audio_lag_s(sound, frame):
     return (int(scores.argmax()) - reach) / RATE_HZ
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "suffix, audio, extra_samples",
     [
@@ -97,6 +98,7 @@ def test_separately_encoded_audio_stays_in_sync(tmp_path, suffix, audio, extra_s
     assert sorted(tmp_path.iterdir()) == files
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("suffix, restart", [(".mp4", True), (".mp4", False), (".ts", False)])
 def test_a_split_recording_is_restored_packet_for_packet(tmp_path, suffix, restart):
     whole = write_chapter(tmp_path / "whole.mp4", 0, 30)
@@ -113,6 +115,7 @@ def test_a_split_recording_is_restored_packet_for_packet(tmp_path, suffix, resta
         assert abs(audio_lag_s(heard(video), 25)) < 0.001
 
 
+@pytest.mark.slow
 def test_frames_that_two_chapters_share_are_used_once(tmp_path):
     whole = write_chapter(tmp_path / "whole.mp4", 0, 30)
     first = copy_part(whole, tmp_path / "1.mp4", 0, Fraction(4, 5), True)
@@ -122,6 +125,7 @@ def test_frames_that_two_chapters_share_are_used_once(tmp_path):
         assert abs(audio_lag_s(heard(video), 25)) < 0.001
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize(
     "codec, first, second",
     [
@@ -147,6 +151,7 @@ def test_variable_frame_intervals_are_kept(tmp_path):
         assert [frame.pts for frame in read_frames(video)] == times
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("suffix", [".mp4", ".mkv"])
 def test_the_joined_file_is_the_same_in_every_run(tmp_path, suffix):
     files = [write_chapter(tmp_path / f"{n}{suffix}", n * FRAMES) for n in range(2)]
@@ -214,6 +219,7 @@ def at(time):
     return {"creation_time": f"2024-05-01T10:{time}Z"}
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize(
     "names, tags, are_chapters",
     [

@@ -45,6 +45,7 @@ def length_s(path: Path) -> float:
     return float(max(ends))
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("suffix", [".mp4", ".mov", ".mkv", ".ts", ".nut", ".flv"])
 def test_the_output_is_as_long_as_the_recording_and_in_step(tmp_path: Path, recording: Path, suffix: str) -> None:
     target = tmp_path / f"out{suffix}"
@@ -53,6 +54,7 @@ def test_the_output_is_as_long_as_the_recording_and_in_step(tmp_path: Path, reco
     assert abs(late_by_s(target) - late_by_s(recording)) < 0.001
 
 
+@pytest.mark.slow
 def test_recordings_of_broadcasts(tmp_path: Path) -> None:
     source = write_in_step(tmp_path / "in.ts", "mp2", START_S, options={"mpegts_copyts": "1"})
     assert exact_times(source)[0] >= START_S
@@ -81,6 +83,7 @@ def test_a_part_is_counted_from_the_start_of_the_recording(tmp_path: Path, recor
     assert exact_times(target)[0] == 0 and 0.5 < length_s(target) < 0.62
 
 
+@pytest.mark.slow
 def test_segments_join_to_what_one_pass_writes(tmp_path: Path, recording: Path) -> None:
     info, target, config = probe(recording), tmp_path / "joined.mp4", EncodeConfig()
     plan, files = plan_output(info, target, config), [tmp_path / "0.segment", tmp_path / "1.segment"]

@@ -67,6 +67,7 @@ def time_base_of(suffix: str, codec: str) -> Fraction:
     return Fraction(1, 90000) if suffix == ".ts" else Fraction(1, 1000)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("suffix, codec, options", DAMAGED)
 @pytest.mark.parametrize("damage", [pytest.param(d, marks=() if "some" in d else pytest.mark.slow) for d in DAMAGE])
 def test_frames_in_a_hole_are_counted(
@@ -89,6 +90,7 @@ def test_frames_in_a_hole_are_counted(
     assert undetected <= len(holes) / 8
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("suffix, codec, options", DAMAGED)
 def test_no_frames_are_missing_with_a_variable_rate(
     tmp_path: Path, suffix: str, codec: str, options: dict[str, str]
@@ -161,6 +163,7 @@ def test_malformed_tags_are_ignored(tmp_path: Path, tag: str) -> None:
     assert read_report(path).warnings == ()
 
 
+@pytest.mark.slow
 @pytest.mark.skipif(shutil.which("ffmpeg") is None, reason="ffmpeg is not installed")
 def test_frames_hidden_by_a_cut_between_key_frames_are_not_missing(tmp_path: Path) -> None:
     """An edit list hides the frames between the key frame and the cut, which was intended."""

@@ -55,6 +55,7 @@ def test_setting_lists_every_encoder():
     assert set(get_args(EncoderName)) == {"software", "auto", *FAMILIES, *ALL}
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("library", built_in_encoders())
 def test_options_and_pixel_formats_are_in_the_tables_of_ffmpeg(clip, library):
     (codec, family), info = library.split("_"), probe(clip)
@@ -164,6 +165,7 @@ def test_trial_notices_what_a_driver_changes_silently(hdr10, devices, fault, rea
         plan_output(probe(hdr10), "out.ts", EncodeConfig(encoder="h264_nvenc"))
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize(
     "codec, suffix", [("hevc", ".mp4"), ("hevc", ".ts"), ("h264", ".mkv"), ("av1", ".mp4"), ("av1", ".webm")]
 )
@@ -179,6 +181,7 @@ def test_hdr10_and_bit_depth_are_kept(hdr10, devices, tmp_path, codec, suffix):
     assert (b"hvc1" in target.read_bytes()) == ((codec, suffix) == ("hevc", ".mp4"))
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("pix_fmt", ["yuv420p", "yuvj420p", "yuv420p10le", "yuv422p10le", "gray", "gray10le"])
 def test_samples_reach_the_device_unchanged(devices, tmp_path, pix_fmt):
     devices.faults = {"options": {"preset": "ultrafast", "qp": "0"}}
@@ -189,6 +192,7 @@ def test_samples_reach_the_device_unchanged(devices, tmp_path, pix_fmt):
         assert all((plane == 1 << after.layout.bits - 1).all() for plane in after.planes[len(before.planes) :])
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("suffix", [".mov", ".avi", ".nut", ".flv", ".3gp"])
 def test_other_containers_and_odd_sizes(devices, tmp_path, suffix):
     source = raw(tmp_path / "in.nut", "yuv420p", size=(49, 33))
@@ -218,6 +222,7 @@ def write_segment(file, plan, frames):
     return writer
 
 
+@pytest.mark.slow
 def test_segments_are_joined_and_release_their_sessions(clip, devices, tmp_path):
     info, config, frames = probe(clip), EncodeConfig(encoder="auto"), list(read_frames(clip))
     plan, files = plan_output(info, tmp_path / "out.mp4", config), [tmp_path / "0", tmp_path / "1"]

@@ -81,6 +81,7 @@ def test_other_codecs_are_decoded_in_software(tmp_path):
         with_hwaccel(info, "cuda")
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize(
     "name, clip",
     [

@@ -50,6 +50,7 @@ def moment_of(luma: np.ndarray) -> int:
     return int(np.argmin(errors)) if min(errors) < 3 else -1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", KINDS)
 @pytest.mark.parametrize("config", [FRAME, FIELD], ids=["frame", "field"])
 def test_pictures_are_of_one_moment_and_a_part_has_those_of_the_whole(name, config, tmp_path):
@@ -72,6 +73,7 @@ def test_fields_are_shown_halfway_between_frames(tmp_path):
     assert np.allclose(np.diff(seconds), 1 / 50) and info.video.average_rate == 50
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("size", [interlaced.SIZE, SD])
 def test_whole_pictures_that_are_flagged_as_interlaced_stay_as_they_are(size, tmp_path):
     path = interlaced.write(tmp_path / "x.mp4", shown="prog", flagged="tff", size=size)
@@ -82,6 +84,7 @@ def test_whole_pictures_that_are_flagged_as_interlaced_stay_as_they_are(size, tm
         assert all((p == q).all() for p, q in zip(a.planes, b.planes, strict=True))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("order", ["tff", "bff"])
 def test_interlaced_pictures_without_a_flag_are_found(order, tmp_path):
     info = opened(interlaced.write(tmp_path / "x.mp4", shown=order, flagged="prog", size=SD), FIELD)

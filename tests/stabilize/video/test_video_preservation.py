@@ -66,6 +66,7 @@ def table(sources: dict[Thing, Path]) -> str:
     return "\n".join(lines)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "thing, suffix", every_value_once(product(THINGS, SUFFIXES)), ids=lambda value: getattr(value, "name", value)
 )
@@ -81,6 +82,7 @@ def test_a_file_holds_what_the_product_says(
     assert outcome == "kept" or any("left out" in note or "written as" in note for note in writer.warnings)
 
 
+@pytest.mark.slow
 def test_the_documents_say_the_same(sources: dict[Thing, Path]) -> None:
     found = TABLE.search(PAGE.read_text(encoding="utf-8"))
     assert found is not None and set(table(sources).split("\n")) <= set(found[0].split("\n"))

@@ -55,6 +55,7 @@ def test_milliseconds_of_matroska_are_not_variable_rate(tmp_path: Path) -> None:
     assert probe(path).video.variable_rate is False
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("name", hostile.UNREADABLE)
 def test_unreadable_files(tmp_path: Path, name: str) -> None:
     builder, message = hostile.UNREADABLE[name]
@@ -64,6 +65,7 @@ def test_unreadable_files(tmp_path: Path, name: str) -> None:
     assert str(path) in str(caught.value) and "\n" not in str(caught.value)
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("name", hostile.READABLE)
 def test_unusual_files_are_readable(tmp_path: Path, name: str) -> None:
     assert probe(hostile.READABLE[name](tmp_path)).video.width > 0
@@ -114,6 +116,7 @@ def test_all_colour_tags_have_names() -> None:
     assert Colour(1, 1, 99).matrix_name == "number 99"
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.skipif(shutil.which("ffprobe") is None, reason="ffprobe is not installed")
 @pytest.mark.parametrize("tags", [(1, 1, 1), (9, 18, 9), (9, 16, 9), (6, 6, 6), (5, 4, 5), (7, 7, 7), (12, 13, 8)])
 def test_colour_names_agree_with_ffprobe(tmp_path: Path, tags: tuple[int, int, int]) -> None:

@@ -40,6 +40,7 @@ def write_lossless(folder: Path, name: str, size: tuple[int, int]) -> Path:
     return write(path, frames=3, size=size, codec=codec, pix_fmt=name, time_base=Fraction(1, 25), format=muxer)
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("size", [(96, 64), (161, 91)])
 @pytest.mark.parametrize("name", [*FFV1_FORMATS, *RAW_FORMATS])
 def test_lossless_files_are_read_bit_for_bit(tmp_path: Path, name: str, size: tuple[int, int]) -> None:
@@ -101,6 +102,7 @@ def test_reads_that_stop_early_or_never_start_leave_no_file_open(tmp_path: Path)
     assert os.listdir("/proc/self/fd") == open_before
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("name", hostile.READABLE)
 def test_both_readers_return_the_same_frames_and_times(tmp_path: Path, name: str) -> None:
     path = hostile.READABLE[name](tmp_path)
@@ -228,6 +230,7 @@ def test_gif(tmp_path: Path, transparent: bool) -> None:
     ]
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("name", hostile.UNREADABLE)
 def test_unreadable_files_raise_an_error_with_their_name(tmp_path: Path, name: str) -> None:
     builder, message = hostile.UNREADABLE[name]
@@ -259,6 +262,7 @@ def test_file_without_read_permission(tmp_path: Path) -> None:
         next(read_frames(path))
 
 
+@pytest.mark.slow
 @pytest.mark.skipif(not DATA.is_dir(), reason="../shared/data is not there")
 @pytest.mark.parametrize(
     "clip",

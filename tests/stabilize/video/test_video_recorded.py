@@ -30,6 +30,7 @@ def labels(rate: int, dropped: int) -> Any:
                 yield f"{second // 3600:02}:{second // 60 % 60:02}:{second % 60:02}{';' if dropped else ':'}{number:02}"
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("rate, dropped", [(25, 0), (24, 0), (30, 0), (30, 2), (60, 4)])
 def test_timecodes_are_counted_as_defined(rate: int, dropped: int) -> None:
     names = list(islice(labels(rate, dropped), 36_000))
@@ -71,6 +72,7 @@ def test_a_part_has_its_own_date_and_timecode(tmp_path: Path) -> None:
         assert track.metadata["reel_name"] == "A001"
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("suffix", [".mp4", ".mov"])
 @pytest.mark.parametrize("more", [{}, {"com.android.version": "14"}])
 def test_the_position_stays_in_the_box_that_phones_read(tmp_path: Path, suffix: str, more: dict[str, str]) -> None:

@@ -52,6 +52,7 @@ def _times(path: Path) -> list[Fraction]:
         return [Fraction(frame.pts or 0) * Fraction(frame.time_base or 0) for frame in container.decode(video=0)]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "slow, fps, rate",
     [(4, None, Fraction(25)), (1, 60, Fraction(60)), (2.5, 29.97, Fraction(30000, 1001)), (1, 10, Fraction(10))],
@@ -72,6 +73,7 @@ def _loud_s(sound: np.ndarray, frequency_hz: float) -> float:
     return (float(np.argmax(np.abs(np.convolve(blocks, np.hanning(20), "same")))) + 0.5) * BLOCK / RATE_HZ
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("slow", [1.5, 4])
 def test_slow_sound_keeps_its_pitch_and_its_place(tmp_path: Path, slow: float) -> None:
     """Each pitch of a sweep is heard when the picture of that moment is shown."""
@@ -100,6 +102,7 @@ def _heard_at(pace: TimeMap, pitch: Pitch, claps_s: np.ndarray, length_s: int, r
 EVEN, RAMP = TimeMap(((Fraction(0), Fraction(4)),)), TimeMap(((Fraction(0), Fraction(1)), (Fraction(2), Fraction(4))))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("pitch, off_s", [("keep", 0.03), ("follow", 0.0005)])
 @pytest.mark.parametrize("pace", [EVEN, RAMP, TimeMap(((Fraction(0), Fraction(1, 3)),))])
 def test_claps_are_heard_when_hands_meet(pace: TimeMap, pitch: Pitch, off_s: float) -> None:
@@ -117,6 +120,7 @@ def test_sound_as_filmed_passes_unchanged() -> None:
         assert heard_again.shape == sound.shape and np.abs(heard_again - sound).max() < 1e-3
 
 
+@pytest.mark.slow
 def test_a_speed_changes_smoothly_and_back() -> None:
     pace = build_time_map(RenderConfig(speed=((0.0, 1.0), (2.5, 0.25), (4.0, 1.0))), Fraction(0))
     times_s = [Fraction(k, 50) for k in range(300)]
@@ -139,6 +143,7 @@ def test_pictures_and_sound_follow_a_ramp(tmp_path: Path) -> None:
         assert _loud_s(sound, frequency_hz) == pytest.approx(expected_s, abs=0.04)
 
 
+@pytest.mark.slow
 def test_sound_is_copied_at_another_frame_rate(tmp_path: Path) -> None:
     source, target = write_in_step(tmp_path / "in.mp4"), tmp_path / "out.mp4"
     _write(source, target, RenderConfig(fps=50))
@@ -175,6 +180,7 @@ def test_subtitles_and_chapters_are_stretched(tmp_path: Path, suffix: str) -> No
     assert shown == [(0.0, 0.45), (0.6, 0.45)]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("suffix", [".mkv", ".avi", ".mov", ".ts"])
 def test_any_container_holds_the_times(tmp_path: Path, suffix: str) -> None:
     times = _write(write_in_step(tmp_path / "in.mp4"), tmp_path / f"out{suffix}", RenderConfig(slow=2, fps=30))

@@ -23,6 +23,7 @@ def flat_clip(path, pix_fmt="yuv420p"):
     return path
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize(
     ("pix_fmt", "suffix", "tolerance"),
     [

@@ -84,6 +84,7 @@ def assert_decodes_cleanly(path: Path) -> None:
     assert run.returncode == 0 and not run.stderr, run.stderr
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("suffix", [".mkv", ".nut", ".avi"])
 def test_lossless_segments_equal_one_pass(tmp_path: Path, suffix: str) -> None:
     info, config = make_source(tmp_path), EncodeConfig(codec="ffv1")
@@ -96,6 +97,7 @@ def test_lossless_segments_equal_one_pass(tmp_path: Path, suffix: str) -> None:
         assert all(np.array_equal(p, q) for p, q in zip(a.planes, b.planes, strict=True))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "suffix, codec, uneven",
     every_value_once(every_pair_once(product((".mp4", ".mov", ".mkv", ".ts"), ("h264", "hevc"), (True, False)))),
@@ -142,6 +144,7 @@ def test_segments_of_every_codec_in_every_container(
     assert [number_of(frame.planes[0]) for frame in read_frames(target)] == list(range(FRAMES))
 
 
+@pytest.mark.slow
 def test_frames_that_share_a_tick_of_the_output_are_delayed_as_in_one_pass(tmp_path: Path) -> None:
     info = make_source(tmp_path, pts=[50 * i if i < 20 else 1000 * i for i in range(FRAMES)])
     config, target = EncodeConfig(codec="ffv1"), tmp_path / "joined.avi"
@@ -154,6 +157,7 @@ def test_frames_that_share_a_tick_of_the_output_are_delayed_as_in_one_pass(tmp_p
     assert [number_of(frame.planes[0]) for frame in read_frames(target)] == list(range(FRAMES))
 
 
+@pytest.mark.slow
 def test_reordering_with_one_tick_per_frame(tmp_path: Path) -> None:
     """The decoding times of a segment's own encoder would overlap with those of the previous segment."""
     info = probe(
@@ -167,6 +171,7 @@ def test_reordering_with_one_tick_per_frame(tmp_path: Path) -> None:
     assert_decodes_cleanly(target)
 
 
+@pytest.mark.slow
 def test_separate_transparency_is_kept(tmp_path: Path) -> None:
     path = write(tmp_path / "in.mkv", frames=FRAMES, codec="ffv1", pix_fmt="yuva420p", time_base=Fraction(1, 1000))
     info, config = probe(path), EncodeConfig(codec="vp9", preset="8")
@@ -176,6 +181,7 @@ def test_separate_transparency_is_kept(tmp_path: Path) -> None:
         assert frame.layout.has_alpha and np.abs(frame.planes[3].astype(int) - source.planes[3]).max() < 24
 
 
+@pytest.mark.slow
 def test_mismatched_segments_are_refused(tmp_path: Path) -> None:
     info, config = make_source(tmp_path), EncodeConfig(codec="h264", preset="ultrafast")
     target = tmp_path / "joined.mp4"
@@ -193,6 +199,7 @@ def test_mismatched_segments_are_refused(tmp_path: Path) -> None:
     assert sorted(path.name for path in tmp_path.iterdir()) == ["0.segment", "1.segment", "2.segment", "in.mp4"]
 
 
+@pytest.mark.slow
 def test_damaged_segments_are_refused(tmp_path: Path) -> None:
     info, config = make_source(tmp_path), EncodeConfig(codec="h264", preset="ultrafast")
     target = tmp_path / "joined.mp4"

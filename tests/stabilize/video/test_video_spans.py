@@ -124,6 +124,7 @@ def sent_pts(monkeypatch: pytest.MonkeyPatch) -> list[Any]:
     return sent_pts
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("name", FILE_TYPES)
 def test_span_equals_that_part_of_a_full_read(name: str, tmp_path: Path, sent_pts: list[Any]) -> None:
     file_type = FILE_TYPES[name]
@@ -140,6 +141,7 @@ def test_span_equals_that_part_of_a_full_read(name: str, tmp_path: Path, sent_pt
     assert (len(sent_pts) < FRAMES / 2) == file_type.seeks
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("name", ["open groups", "leading pictures", "transport stream", "hidden pictures", "AVI"])
 def test_consecutive_spans_return_every_frame_once(name: str, tmp_path: Path) -> None:
     info = probe(make_file(FILE_TYPES[name], tmp_path))
@@ -149,6 +151,7 @@ def test_consecutive_spans_return_every_frame_once(name: str, tmp_path: Path) ->
     assert parts == whole
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("name", hostile.READABLE)
 def test_spans_of_hostile_files(name: str, tmp_path: Path) -> None:
     """Whatever is repaired in a full read is repaired in the same way in a part."""
@@ -174,6 +177,7 @@ def test_bad_time_in_a_span_is_repaired_as_in_a_full_read(tmp_path: Path, sent_p
     assert len(sent_pts) > FRAMES  # read again, from the beginning
 
 
+@pytest.mark.slow
 def test_restarted_time_is_known_from_a_full_read(tmp_path: Path) -> None:
     """After the restart, the file has every time twice."""
     info = probe(hostile.with_times(tmp_path / "x.mkv", 240, {n: 40 * (n - 110) for n in range(115, 240)}))
@@ -186,6 +190,7 @@ def test_restarted_time_is_known_from_a_full_read(tmp_path: Path) -> None:
     assert part != whole[120:125]  # the restart lies before the span
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("builder", [hostile.corrupt_middle, hostile.scratched, hostile.truncated])
 def test_damage_is_reported_for_its_span(builder: Callable[[Path], Path], tmp_path: Path) -> None:
     info = probe(builder(tmp_path))

@@ -63,6 +63,7 @@ def write_as(info: MediaInfo, target: Path, codec: Codec) -> tuple[MediaInfo, st
     return probe(target), kinds(writer.warnings)
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("suffix, codec, colours", every_value_once(product(PAIRS, COLOURS)))
 def test_colour_tags_are_kept_or_reported(
     tmp_path: Path, plain: MediaInfo, suffix: str, codec: Codec, colours: str
@@ -77,6 +78,7 @@ def test_colour_tags_are_kept_or_reported(
     assert after.range in {0, 1}  # unspecified means limited
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("suffix, codec, name", every_value_once(product(PAIRS, ["yuv420p", "yuv422p10le", "gray"])))
 def test_full_range_is_tagged_or_converted(
     tmp_path: Path, plain: MediaInfo, suffix: str, codec: Codec, name: str
@@ -92,6 +94,7 @@ def test_full_range_is_tagged_or_converted(
     assert_allclose((luma - black).mean() / (white - black), expected.mean(), atol=0.006)
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize(
     "suffix, codec, siting", every_value_once(product(PAIRS, ["left", "center", "topleft", "bottom"]))
 )
@@ -106,6 +109,7 @@ def test_chroma_siting_is_kept_or_reported(
     assert not (after == siting and is_named)
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize(
     "suffix, codec, aspect", every_value_once(product(PAIRS, [Fraction(4, 3), Fraction(16, 15), Fraction(40, 33)]))
 )
@@ -129,6 +133,7 @@ def ffprobe_entries(path: Path, *entries: str) -> dict[str, Any]:
     return dict(json.loads(run.stdout)["streams"][0])
 
 
+@pytest.mark.slow_after_first
 @ffprobe_needed
 @pytest.mark.parametrize(
     "suffix, codec, aspect",
@@ -148,6 +153,7 @@ def test_ffprobe_reads_the_pixel_aspect_without_errors(
     assert not {"pixel_aspect_lost", "metadata_not_written"} & set(warnings)
 
 
+@pytest.mark.slow
 @ffprobe_needed
 def test_ffprobe_reads_the_pixel_aspect_in_a_file_with_all_tracks(tmp_path: Path) -> None:
     """Audio, chapters and attachments are in the header as well."""
@@ -178,6 +184,7 @@ def test_display_size_has_the_display_aspect_ratio(size: tuple[int, int], aspect
     assert width / height == pytest.approx(size[0] / size[1] * float(aspect), rel=1e-3)
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize(
     "suffix, codec, name",
     every_value_once(every_pair_once(product(PAIRS, [name for name, layout in LAYOUTS.items() if layout.has_alpha]))),
@@ -196,6 +203,7 @@ def test_transparency_is_kept_or_reported(
         assert np.abs(alphas[0] - alphas[-1]).mean() < 0.006
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("suffix, codec, count", every_value_once(product(PAIRS, [1, 2, 3])))
 def test_the_shortest_clips(tmp_path: Path, plain: MediaInfo, suffix: str, codec: Codec, count: int) -> None:
     """Repeated, as the undefined decoding time of x265 for a single frame makes a muxer fail only sometimes."""

@@ -55,6 +55,7 @@ def test_joined_chapters_have_the_timecode_of_the_first(sony):
         assert timecodes(joined) == {TIMECODE}
 
 
+@pytest.mark.slow
 def test_a_timeline_starts_at_the_timecode(sony):
     otio, target = pytest.importorskip("opentimelineio"), sony.with_name("a.otio")
     assert run(["handover", str(sony), "-o", str(target)]) == 0

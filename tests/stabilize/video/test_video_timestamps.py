@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import itertools
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -19,12 +20,14 @@ def repair(pts: list[int | None], step: int = 40) -> tuple[list[int], int]:
     return [t for t, _ in result], len(calls)
 
 
+@pytest.mark.slow
 @given(time_stamps, st.integers(1, 3003))
 def test_any_times_become_strictly_increasing_and_no_frame_is_lost(pts: list[int | None], step: int) -> None:
     times, _ = repair(pts, step)
     assert all(a < b for a, b in itertools.pairwise(times))
 
 
+@pytest.mark.slow
 @given(st.lists(st.integers(0, 10**6), unique=True, max_size=50).map(sorted))
 def test_valid_times_are_unchanged(pts: list[int]) -> None:
     assert repair(list(pts)) == (pts, 0)

@@ -23,6 +23,7 @@ def write_two_audio_tracks(folder: Path) -> Path:
     return write(folder / "in.mkv", audio=audio_tags, subtitle="subrip", time_base=Fraction(1, 1000))
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("suffix", CONTAINERS)
 def test_unsupported_tracks_are_reported_before_any_work(tmp_path: Path, suffix: str) -> None:
     source, target = write_two_audio_tracks(tmp_path), tmp_path / f"out{suffix}"
@@ -59,6 +60,7 @@ def cover_bytes(path: Path) -> list[bytes]:
         return [next(bytes(p) for p in container.demux(cover) if p.size) for cover in covers]
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("source_name", ["in.mp4", "in.mkv"])
 @pytest.mark.parametrize("suffix", CONTAINERS)
 def test_cover_images_are_kept_or_reported(tmp_path: Path, suffix: str, source_name: str) -> None:

@@ -44,6 +44,7 @@ def packet_positions(path):
         return [packet.pos for packet in container.demux(video=0) if packet.size]
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("kind", CONTAINERS)
 def test_a_cut_in_the_last_frames_is_reported(tmp_path, kind):
     path = clip(tmp_path, kind)
@@ -102,6 +103,7 @@ def test_a_cut_in_the_matroska_index_loses_nothing(tmp_path):
     assert (report(path).frames, report(path).warnings) == (FRAMES, ())
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("kind", ["mkv", "avi", "fragmented mp4", "ogg"])
 def test_a_trailer_is_no_truncation(tmp_path, kind):
     path = clip(tmp_path, kind)

@@ -89,12 +89,14 @@ def check_round_trip(info: MediaInfo, name: str, target: Path, config: EncodeCon
                 assert np.abs(a - b).mean() < TOLERANCE
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("codec, name", every_value_once(product(ENCODERS, LAYOUTS)))
 def test_every_layout_through_every_codec(tmp_path: Path, plain: MediaInfo, codec: Codec, name: str) -> None:
     config = EncodeConfig(codec=codec, preset=FAST.get(codec))
     check_round_trip(plain, name, tmp_path / f"x{SUFFIX_OF.get(codec, '.mkv')}", config)
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize(
     "suffix, name",
     every_value_once(product(CONTAINERS, ["yuv420p", "yuvj420p", "nv12", "yuv422p10le", "p010le", "gray"])),
@@ -103,6 +105,7 @@ def test_every_layout_in_every_container(tmp_path: Path, plain: MediaInfo, suffi
     check_round_trip(plain, name, tmp_path / f"x{suffix}", EncodeConfig())
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize(
     "suffix, codec", [(suffix, codec) for suffix, c in CONTAINERS.items() for codec in sorted(c.video)]
 )
@@ -110,6 +113,7 @@ def test_every_codec_in_every_container(tmp_path: Path, plain: MediaInfo, suffix
     check_round_trip(plain, "yuv420p", tmp_path / f"x{suffix}", EncodeConfig(codec=codec, preset=FAST.get(codec)))
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("name", [n for n in LAYOUTS if n.startswith(("yuv4", "yuva", "gray"))])
 def test_ffv1_is_lossless(tmp_path: Path, plain: MediaInfo, name: str) -> None:
     with VideoWriter(with_layout(plain, name), tmp_path / "x.mkv", EncodeConfig(codec="ffv1")) as writer:
@@ -121,6 +125,7 @@ def test_ffv1_is_lossless(tmp_path: Path, plain: MediaInfo, name: str) -> None:
             np.testing.assert_array_equal(a, b)
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("codec, width, height", every_value_once(product(ENCODERS, [(161, 91), (16, 16), (17, 33)])))
 def test_odd_and_tiny_sizes(tmp_path: Path, codec: Codec, width: int, height: int) -> None:
     size = width, height

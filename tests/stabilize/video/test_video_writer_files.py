@@ -49,6 +49,7 @@ def copy_video(
             writer.write(frame)
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("error", [KeyboardInterrupt(), RuntimeError("boom"), MemoryError(), SystemExit(1)])
 @pytest.mark.parametrize("stop_at", [0, 7])
 def test_interrupted_write_leaves_no_file(clip: Path, error: BaseException, stop_at: int) -> None:
@@ -246,6 +247,7 @@ def test_invalid_settings_are_refused(config: dict[str, Any]) -> None:
     assert len(str(caught.value)) < 200 and str(caught.value).isprintable()
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("codec, suffix", [("h264", ".mp4"), ("hevc", ".mp4"), ("av1", ".mp4"), ("vp9", ".webm")])
 def test_every_encoder_accepts_its_crf_range(clip: Path, codec: str, suffix: str) -> None:
     sizes = []
@@ -272,6 +274,7 @@ def test_codec_without_encoder_is_replaced_and_reported(tmp_path: Path, suffix: 
     assert any(note.kind == "codec_changed" and codec in note for note in writer.warnings)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "suffix, scale",
     every_value_once(
@@ -314,6 +317,7 @@ def test_times_of_a_damaged_source_are_kept(tmp_path: Path) -> None:
     assert [time for time, _ in decoded(tmp_path / "out.mp4")] == [512 * n for n in range(12) if n not in (5, 6)]
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("name", hostile.READABLE)
 def test_every_readable_clip_can_be_written(tmp_path: Path, name: str) -> None:
     source = hostile.READABLE[name](tmp_path)

@@ -23,6 +23,7 @@ from tests.stabilize.video.transcoding import transcode
 DATA = Path(__file__).parents[4] / "shared" / "data"
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("degrees", [90, 180, 270])
 @pytest.mark.parametrize("suffix", [".mp4", ".mov", ".mkv"])
 def test_rotation_is_kept(tmp_path: Path, suffix: str, degrees: int) -> None:
@@ -39,6 +40,7 @@ def test_mirroring_is_kept_in_mp4(tmp_path: Path) -> None:
     assert probe(source).video.display_matrix == probe(tmp_path / "out.mp4").video.display_matrix is not None
 
 
+@pytest.mark.slow
 @pytest.mark.skipif(shutil.which("ffprobe") is None, reason="ffprobe is not installed")
 @pytest.mark.skipif(not DATA.is_dir(), reason="../shared/data is not there")
 def test_rotation_of_a_phone_clip_is_kept_according_to_ffprobe(tmp_path: Path) -> None:
@@ -78,6 +80,7 @@ def set_colour_tags(_: Any, stream: Any) -> None:
     context.options = dict(context.options) | {"chroma_sample_location": "topleft"}
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("suffix", [".mp4", ".mov", ".mkv"])
 @pytest.mark.parametrize("codec", ["libx264", "libx265"])
 def test_colour_tags_siting_and_pixel_aspect_are_kept(tmp_path: Path, codec: str, suffix: str) -> None:
@@ -105,6 +108,7 @@ def write_hdr10(path: Path) -> Path:
     )
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("codec", ["hevc", "av1", "h264"])
 def test_hdr10_is_kept_by_encoders_that_support_it(tmp_path: Path, codec: str) -> None:
     source = write_hdr10(tmp_path / "in.mp4")

@@ -55,6 +55,7 @@ def test_rounded_times_are_named_where_a_tenth_of_a_frame_may_be_seen(
     assert ("timestamps_rounded" in kinds(plan_output(info, tmp_path / f"out{suffix}").warnings)) == warns
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("codec", ["hevc", "av1", "vp9", "prores", "ffv1"])
 def test_variable_frame_times_are_kept_by_every_encoder(tmp_path: Path, codec: str) -> None:
     source = write(tmp_path / "in.mov", frames=40, pts=[200 * i * i + 512 * i for i in range(40)])
@@ -65,6 +66,7 @@ def test_variable_frame_times_are_kept_by_every_encoder(tmp_path: Path, codec: s
     assert [number for _, number in decoded(target)] == list(range(40))
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("base", [Fraction(1, 600), Fraction(1, 90000), Fraction(1001, 30000), Fraction(1, 10**6)])
 def test_unusual_time_bases_are_kept(tmp_path: Path, base: Fraction) -> None:
     source = write(tmp_path / "in.mov", rate=Fraction(30000, 1001), time_base=base)
@@ -100,6 +102,7 @@ def test_audio_that_starts_before_zero_stays_in_sync(tmp_path: Path) -> None:
         assert next((p.pts, bytes(p)) for p in b.demux(audio=0)) == (0, first)
 
 
+@pytest.mark.slow
 def test_packets_are_interleaved_within_one_second(tmp_path: Path) -> None:
     """Consecutive packets in the file are at most one second apart, so that players need not seek."""
     source = write(tmp_path / "in.mp4", frames=250, audio=[{}])
@@ -113,6 +116,7 @@ def test_packets_are_interleaved_within_one_second(tmp_path: Path) -> None:
     assert max(abs(a - b) for a, b in itertools.pairwise(times)) < 1
 
 
+@pytest.mark.slow
 def test_order_of_frames_is_kept_with_b_frames(tmp_path: Path) -> None:
     source = write(tmp_path / "in.mp4", frames=40, options={"bf": "3"})
     transcode(source, tmp_path / "out.mp4", preset="slow")

@@ -50,6 +50,7 @@ def read_chapters(container: av.container.InputContainer) -> list[tuple[Fraction
     return chapters
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("suffix", [".mp4", ".mov", ".mkv"])
 def test_metadata_chapters_and_tracks_are_kept(tmp_path: Path, suffix: str) -> None:
     source, target = write_all_tracks(tmp_path / f"in{suffix}"), tmp_path / f"out{suffix}"
@@ -68,6 +69,7 @@ def test_metadata_chapters_and_tracks_are_kept(tmp_path: Path, suffix: str) -> N
         assert b.streams.video[0].language == "fra"
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("suffix", [".mp4", ".mov", ".mkv"])
 @pytest.mark.parametrize("kind", ["audio", "subtitle"])
 def test_packets_are_copied_unchanged(tmp_path: Path, suffix: str, kind: str) -> None:
@@ -90,6 +92,7 @@ def test_dropped_tracks_are_reported(tmp_path: Path) -> None:
     assert sorted(kinds(to_flv)) == ["chapters_lost", *["track_left_out"] * 3]  # subtitles, chapters, second audio
 
 
+@pytest.mark.slow
 @pytest.mark.skipif(not DATA.is_dir(), reason="../shared/data is not there")
 @pytest.mark.parametrize("suffix", [".mp4", ".mov", ".mkv"])
 @pytest.mark.parametrize("clip", ["karma.mp4", "hero7_eis.mp4"])
@@ -147,6 +150,7 @@ def _encoder_of(codec: str) -> str | None:
 AUDIO_CODECS = [(suffix, codec) for suffix, c in CONTAINERS.items() for codec in sorted(c.audio) if _encoder_of(codec)]
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("suffix, codec", every_value_once(AUDIO_CODECS))
 def test_every_audio_codec_of_every_container(tmp_path: Path, suffix: str, codec: str) -> None:
     suffix_in = next(s for s in (".mkv", ".mov") if codec in CONTAINERS[s].audio)

@@ -115,6 +115,7 @@ def test_servers_that_cannot_go_on_send_all_again(server: FileServer, home: Path
     assert weights.read(NAME) == CONTENT
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("states_length", [True, False])
 def test_no_more_is_read_than_the_file_may_have(server: FileServer, home: Path, states_length: bool) -> None:
     server.content, server.states_length = CONTENT + bytes(1 << 26), states_length

@@ -56,6 +56,7 @@ def _levels(frame: Frame, index: int) -> np.ndarray:
     return plane if plane.ndim == 2 else plane[..., 0]
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("border", BORDERS)
 @pytest.mark.parametrize("name", LAYOUTS)
 def test_the_frame_itself_is_shown_as_without_a_border(name: str, border: Border) -> None:

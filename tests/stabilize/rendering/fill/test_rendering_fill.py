@@ -54,6 +54,7 @@ def _filled(path: ShiftPath, name: str = "yuv420p", count: int | None = None) ->
     return list(islice(output_frames(sources, path, warp, COMPOSERS["fill"]), count))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "name", [pytest.param(name, marks=[] if name == "yuv420p" else pytest.mark.slow, id=name) for name in LAYOUTS]
 )

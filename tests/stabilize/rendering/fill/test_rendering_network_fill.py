@@ -65,6 +65,7 @@ def _outputs(complete: Callable[[NetworkView], Float32] | None, monkeypatch: pyt
     return list(output_frames(sources, path, open_backend(RenderConfig(), "left"), composer))
 
 
+@pytest.mark.slow
 def test_the_network_is_seen_around_the_frame_only(monkeypatch: pytest.MonkeyPatch) -> None:
     usual = _outputs(None, monkeypatch)
     filled = _outputs(lambda view: np.ones_like(view.picture), monkeypatch)
@@ -75,6 +76,7 @@ def test_the_network_is_seen_around_the_frame_only(monkeypatch: pytest.MonkeyPat
         assert np.abs(after.planes[0][changed].max().astype(int) - 235) <= 1  # white
 
 
+@pytest.mark.slow
 def test_a_network_sees_frames_where_the_output_shows_them(monkeypatch: pytest.MonkeyPatch) -> None:
     off = []
 
@@ -105,6 +107,7 @@ def test_without_weights_the_command_that_gets_them_is_named(
         require_networks(RenderConfig(fill_net=name))  # type: ignore[arg-type]
 
 
+@pytest.mark.slow
 def test_the_neighbours_that_a_small_network_gets_show_what_is_missing(monkeypatch: pytest.MonkeyPatch) -> None:
     def mean_of_all(layers: Float32) -> Float32:
         seen = layers[..., 3:4]

@@ -29,6 +29,7 @@ def _shots(lengths: list[int]) -> list[slice]:
     return [slice(a, b) for a, b in pairwise(edges)]
 
 
+@pytest.mark.slow
 @given(st.lists(st.integers(1, 6), min_size=1, max_size=4), st.integers(0, 3), st.integers(0, 3))
 def test_a_window_is_the_frames_around_within_the_shot(lengths: list[int], before: int, after: int) -> None:
     shots, count = _shots(lengths), sum(lengths)

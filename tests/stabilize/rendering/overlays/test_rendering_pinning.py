@@ -102,6 +102,7 @@ def assert_pinned(path, overlay, error_left=0.25, **options):
     assert np.array_equal(out[20:70, 20:-20], clean[20:70, 20:-20]) and warnings == ()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", OVERLAYS)
 def test_the_overlay_keeps_its_place_and_its_copy_shows_the_scene(name):
     path = shaking()
@@ -109,17 +110,20 @@ def test_the_overlay_keeps_its_place_and_its_copy_shows_the_scene(name):
     assert_pinned(path, OVERLAYS[name])
 
 
+@pytest.mark.slow
 def test_ten_bits_and_a_filled_border():
     path = shaking(border="fill")
     path.camera[SHOWN] = (5, -9)
     assert_pinned(path, OVERLAYS["running digits"], layout="yuv420p10le")
 
 
+@pytest.mark.slow
 def test_a_pause_longer_than_the_window_keeps_the_text():
     # No neighbour shows the scene behind the text, so it is interpolated and has no texture.
     assert_pinned(shaking(70, moves_until=20), OVERLAYS["running digits"], error_left=0.4, shown=69)
 
 
+@pytest.mark.slow
 def test_neighbours_offer_a_filled_border_only_their_scene(monkeypatch):
     offered = []
 
@@ -150,6 +154,7 @@ def test_a_scaled_file_keeps_its_text_in_place(tmp_path):
     assert len(errors) == FRAMES and np.mean(errors, axis=1).max() < 20
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize(
     ("path", "overlay", "kind"),
     [

@@ -72,6 +72,7 @@ def _errors(frame: Frame) -> list[float]:
     return [float(np.sqrt(np.mean((a - b) ** 2))) / frame.layout.max_value for a, b in pairs]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("border", "name"),
     [
@@ -88,6 +89,7 @@ def test_a_blurred_frame_comes_close_to_the_truth_and_sharp_ones_stay(border: Bo
             np.testing.assert_array_equal(a, b)
 
 
+@pytest.mark.slow
 def test_what_only_one_neighbour_shows_does_not_appear() -> None:
     """A ball 100 levels brighter than what is behind it; half of that would be its ghost."""
     outputs = _outputs(before=with_ball)

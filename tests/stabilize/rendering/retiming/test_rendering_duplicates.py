@@ -20,6 +20,7 @@ def _pan(numbers: Sequence[int]) -> list[SourceFrame]:
     return [SourceFrame(i, float(i), frame) for i, frame in enumerate(frames)]
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("filmed, stored", [(24, 30), (25, 30), (15, 30), (24, 60), (15, 60), (30, 30)])
 def test_frames_are_as_far_apart_as_they_were_filmed(filmed: int, stored: int) -> None:
     numbers = [i * filmed // stored for i in range(45)]

@@ -56,6 +56,7 @@ def _error(one: np.ndarray, other: np.ndarray) -> float:
     return float(np.sqrt(np.mean(difference**2)))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("border", COMPOSERS)
 def test_a_moment_between_two_frames_is_as_it_was(border: Border) -> None:
     """The ball is where it was then, not twice and half transparent."""
@@ -74,6 +75,7 @@ def test_nothing_passes_over_a_cut() -> None:
     assert not np.array_equal(frames[8].planes[0], last)
 
 
+@pytest.mark.slow
 def test_frames_as_filmed_stay_as_they_are() -> None:
     path, sources, frames = _made("crop", (slice(0, FRAMES),), 4)
     warp = open_backend(RenderConfig(), "left")

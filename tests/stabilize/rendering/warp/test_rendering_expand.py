@@ -72,6 +72,7 @@ def errors(index: int, shown: Frame) -> np.ndarray:
     return worst
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("name", LAYOUTS)
 def test_the_mask_is_white_exactly_where_the_frame_is(name: str) -> None:
     for index, (shown, mask) in enumerate(rendered("black", name)):
@@ -83,6 +84,7 @@ def test_the_mask_is_white_exactly_where_the_frame_is(name: str) -> None:
         assert errors(index, shown)[mask == 255].max() < 0.01
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "name",
     [

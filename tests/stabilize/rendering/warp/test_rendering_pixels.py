@@ -195,6 +195,7 @@ def test_a_device_that_is_not_there_is_refused(monkeypatch: pytest.MonkeyPatch) 
         open_backend(RenderConfig(backend="torch", device="cuda"), "left")
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("size", [(1920, 1080), (854, 480), (641, 363), (97, 33), (16, 16), (2, 2)])
 def test_the_map_over_the_pixels_is_bilinear_between_the_nodes(size: tuple[int, int]) -> None:
     rng = np.random.default_rng(0)
