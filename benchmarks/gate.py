@@ -2,6 +2,9 @@
 
 It runs `stabilize run` on short cuts of real clips, measures the output pixels, and fails if a result is worse than
 gate_baseline.json by more than its tolerance. Without `--cases`, a few cases of the robustness benchmark must pass too.
+
+Rounding differs between processors, and can change a result as much as encoding the input again does. So a baseline
+is the median over several encodings of the input, and a case fails only if that median is worse.
 """
 
 from __future__ import annotations
@@ -31,16 +34,20 @@ from .tracks import track_acceleration
 
 Results = dict[str, float]
 """By metric."""
-Baseline = dict[str, dict[str, list[float]]]
-"""By case and metric: the value and its tolerance."""
+CaseBaseline = dict[str, list[float]]
+"""By metric: the median over the encodings, its tolerance, and the result of the first encoding."""
+Baseline = dict[str, CaseBaseline]
 
 BASELINE = Path(__file__).with_name("gate_baseline.json")
 ENCODER = Encoder("ultrafast", 0)  # lossless, so that the same code always gives the same result
-INPUT_CRF, NOISE_CRFS = 16, (15, 17)
-NOISE_FACTOR = 2.0  # times the largest change that re-encoding the input causes
+INPUT_CRFS = (16, 14, 15, 17, 18)  # an odd number of encodings, so that there is always a majority
+SENSITIVE_CRFS = (*INPUT_CRFS, 14.5, 15.5, 16.5, 17.5)
+# A tolerance is this multiple of the median absolute deviation: two standard deviations of normal noise. Unlike the
+# range, that measure ignores the encodings on which the stabiliser goes wrong.
+NOISE_FACTOR = 3.0
 VIEW_EVERY = 15  # frames
 HIGHER_IS_BETTER = {"view", "tracked"}
-# Two re-encodings can agree by chance, so a tolerance is at least (fraction of the value, absolute value).
+# A few encodings can agree by chance, so a tolerance is at least (fraction of the value, absolute value).
 TOLERANCES_MIN = {
     "acceleration": (0.05, 0.02),
     "worst_jerk": (0.10, 0.3),
@@ -61,7 +68,7 @@ def _stabilise(source: Path, output: Path, options: Sequence[str]) -> None:
         raise PeerError(f"stabilize run ended with {code}: {messages.getvalue()}")
 
 
-def measure(name: str, crf: int = INPUT_CRF) -> Results:
+def measure(name: str, crf: float) -> Results:
     """Build the input of a case, stabilise it and measure the output."""
     case = CASES[name]
     with tempfile.TemporaryDirectory() as folder:
@@ -80,37 +87,85 @@ def measure(name: str, crf: int = INPUT_CRF) -> Results:
         }
 
 
-def regressions(results: Results, baseline: dict[str, list[float]]) -> Iterator[str]:
+def _is_worse(metric: str, result: float, value: float, tolerance: float) -> bool:
+    """Return whether a result is beyond the tolerance of a baseline value, or is NaN."""
+    loss = value - result if metric in HIGHER_IS_BETTER else result - value
+    return not loss <= tolerance
+
+
+def regressions(results: Results, baseline: CaseBaseline) -> Iterator[str]:
     """A line for each metric that is worse than its baseline allows, or could not be measured."""
-    for metric, (value, tolerance) in baseline.items():
-        loss = value - results[metric] if metric in HIGHER_IS_BETTER else results[metric] - value
-        if not loss <= tolerance:
+    for metric, (value, tolerance, _) in baseline.items():
+        if _is_worse(metric, results[metric], value, tolerance):
             yield f"{metric} is {results[metric]:.3f}; the baseline is {value:.3f} with a tolerance of {tolerance:.3f}"
 
 
-def tolerances(results: Results, reencoded: Sequence[Results]) -> Results:
-    """From the results for the same input, encoded differently."""
-    return {
-        metric: max(
-            fraction * results[metric],
-            least,
-            *(NOISE_FACTOR * abs(other[metric] - results[metric]) for other in reencoded),
+def measure_encodings(name: str, baseline: CaseBaseline | None) -> list[Results]:
+    """Measure encodings of a case until a majority of all agree on its verdict; without a baseline, measure all.
+
+    To save time, a case that is not sensitive stops after its first encoding if that is within the tolerance of its
+    own recorded result.
+    """
+    is_sensitive = CASES[name].is_sensitive
+    crfs = SENSITIVE_CRFS if is_sensitive else INPUT_CRFS
+    majority = len(crfs) // 2 + 1
+    encodings: list[Results] = []
+    for crf in crfs:
+        encodings.append(measure(name, crf))
+        if baseline is None:
+            continue
+        failures = max(
+            sum(_is_worse(metric, results[metric], value, tolerance) for results in encodings)
+            for metric, (value, tolerance, _) in baseline.items()
         )
-        for metric, (fraction, least) in TOLERANCES_MIN.items()
+        passes = len(encodings) - failures
+        is_first_worse = any(
+            _is_worse(metric, encodings[0][metric], first, tolerance)
+            for metric, (_, tolerance, first) in baseline.items()
+        )
+        is_in_doubt = is_sensitive or is_first_worse
+        if max(passes, failures) >= majority or not is_in_doubt:
+            break
+    return encodings
+
+
+def case_regressions(encodings: Sequence[Results], baseline: CaseBaseline) -> list[str]:
+    """Return the `regressions` of the result of `measure_encodings`, which is a single encoding only if that passed."""
+    return list(regressions(medians(encodings), baseline)) if len(encodings) > 1 else []
+
+
+def medians(encodings: Sequence[Results]) -> Results:
+    """Return the median of each metric. A result that could not be measured counts as infinitely bad."""
+    found = {}
+    for metric in encodings[0]:
+        values = np.array([results[metric] for results in encodings])
+        worst = -np.inf if metric in HIGHER_IS_BETTER else np.inf
+        found[metric] = float(np.median(np.where(np.isnan(values), worst, values)))
+    return found
+
+
+def tolerances(encodings: Sequence[Results]) -> Results:
+    """Derive the tolerance of each metric from its spread over the encodings."""
+    allowed = {}
+    for metric, median in medians(encodings).items():
+        noise = np.nanmedian([abs(results[metric] - median) for results in encodings])
+        fraction, least = TOLERANCES_MIN[metric]
+        allowed[metric] = max(NOISE_FACTOR * float(noise), fraction * median, least)
+    return allowed
+
+
+def _new_baseline(encodings: Sequence[Results], old: CaseBaseline | None) -> CaseBaseline:
+    """Return the baseline of a case, with the `old` tolerances if there are any."""
+    allowed = tolerances(encodings) if old is None else {metric: entry[1] for metric, entry in old.items()}
+    return {
+        metric: [round(value, 3) for value in (median, allowed[metric], encodings[0][metric])]
+        for metric, median in medians(encodings).items()
     }
 
 
-def _updated(name: str, results: Results, old: dict[str, list[float]] | None) -> dict[str, list[float]]:
-    """The baseline of a case; its noise is measured unless it has `old` tolerances."""
-    if old is None:
-        allowed = tolerances(results, [measure(name, crf) for crf in NOISE_CRFS])
-    else:
-        allowed = {metric: tolerance for metric, (_, tolerance) in old.items()}
-    return {metric: [round(value, 3), round(allowed[metric], 3)] for metric, value in results.items()}
-
-
 def _save(baseline: Baseline) -> None:
-    lines = (f" {json.dumps(name)}: {json.dumps(baseline[name])}" for name in CASES if name in baseline)
+    names = (name for name in CASES if name in baseline)
+    lines = (f" {json.dumps(name)}: {json.dumps(baseline[name], allow_nan=False)}" for name in names)
     BASELINE.write_text("{\n" + ",\n".join(lines) + "\n}\n")
 
 
@@ -136,18 +191,21 @@ def main(arguments: Sequence[str]) -> int:
         print(f"{CLIPS} is missing: the quality gate needs the real clips")
         return 2
     baseline: Baseline = json.loads(BASELINE.read_text())
-    failed, measured = [], []
-    print(f"{'case':22}" + "".join(f"{metric:>13}" for metric in TOLERANCES_MIN))
+    failed: list[str] = []
+    expected = [None if args.update else baseline.get(name) for name in args.cases]
+    print(f"{'case':22}" + "".join(f"{metric:>13}" for metric in (*TOLERANCES_MIN, "encodings")))
     # Not forked: the scenes have started OpenCV's threads, and a forked child may wait for them forever.
     with ProcessPoolExecutor(args.jobs, get_context("spawn"), prepare_process) as pool:
-        for name, results in zip(args.cases, pool.map(measure, args.cases), strict=True):
-            print(f"{name:22}" + "".join(f"{value:13.3f}" for value in results.values()), flush=True)
-            worse = list(regressions(results, baseline[name])) if name in baseline else ["has no baseline"]
+        for name, encodings in zip(args.cases, pool.map(measure_encodings, args.cases, expected), strict=True):
+            results = medians(encodings)
+            columns = "".join(f"{value:13.3f}" for value in results.values())
+            print(f"{name:22}{columns}{len(encodings):13}", flush=True)
+            worse = case_regressions(encodings, baseline[name]) if name in baseline else ["has no baseline"]
             failed += [f"{name}: {line}" for line in worse]
-            measured.append(results)
-        if args.update:
-            old = [None if args.noise else baseline.get(name) for name in args.cases]
-            _save(baseline | dict(zip(args.cases, pool.map(_updated, args.cases, measured, old), strict=True)))
+            if args.update:
+                baseline[name] = _new_baseline(encodings, None if args.noise else baseline.get(name))
+    if args.update:
+        _save(baseline)
     if failed:
         print("\n".join(failed))
         advice = "" if args.update else "If this is intended, run again with --update. "

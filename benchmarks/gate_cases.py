@@ -21,6 +21,8 @@ class Case:
     """The part of the output that is measured: where it shows the scene."""
     measured_from: int = 0
     """The first frame that is measured."""
+    is_sensitive: bool = False
+    """Whether the results vary so much between encodings of the input that a single one proves little."""
 
 
 def _with_log(name: str, first: int = 0, frames: int = 90) -> Case:
@@ -30,8 +32,9 @@ def _with_log(name: str, first: int = 0, frames: int = 90) -> Case:
 
 # Clean plaza and hippo give the same results as their cases with an overlay.
 CLEAN = "citywalk corridor courtyard cup dog dusk fpv plain_wall rover selfie snowboard"
+SENSITIVE = {"cup", "fpv"}
 CASES: dict[str, Case] = {
-    **{clip: Case(Scene(clip)) for clip in CLEAN.split()},
+    **{clip: Case(Scene(clip), is_sensitive=clip in SENSITIVE) for clip in CLEAN.split()},
     "static_box": Case(Scene("static_box", 30)),
     "timestamp": Case(Scene("plaza", edit=OVERLAYS["timestamp"])),
     "subtitles": Case(Scene("hippo", edit=OVERLAYS["subtitles"])),

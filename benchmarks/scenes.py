@@ -33,7 +33,7 @@ class Scene:
     frames: int = 90
     edit: Edit | None = None
 
-    def write(self, target: Path, crf: int = 16) -> Path:
+    def write(self, target: Path, crf: float = 16) -> Path:
         """Encode the scene, upright and with the clip's own timestamps."""
         with av.open(str(clip_file(self.clip))) as source, av.open(str(target), "w") as output:
             video = source.streams.video[0]

@@ -1,12 +1,13 @@
 """The quality gate's metrics on frames with a known motion, and its verdicts."""
 
+import itertools
 import json
 
 import cv2
 import numpy as np
 import pytest
 
-from benchmarks import tracks
+from benchmarks import gate, tracks
 from benchmarks.gate import BASELINE, TOLERANCES_MIN, regressions, tolerances
 from benchmarks.gate_cases import CASES
 
@@ -34,14 +35,32 @@ def test_a_jump_of_20_px_in_one_frame_is_a_jerk_of_40(monkeypatch):
     [(2.05, 0.795, []), (1.0, 0.9, []), (2.2, 0.8, ["jitter"]), (2.0, 0.78, ["view"]), (np.nan, 0.8, ["jitter"])],
 )
 def test_only_what_is_worse_or_unmeasured_fails(jitter, view, worse):
-    lines = regressions({"jitter": jitter, "view": view}, {"jitter": [2.0, 0.1], "view": [0.8, 0.01]})
+    lines = regressions({"jitter": jitter, "view": view}, {"jitter": [2.0, 0.1, 2.0], "view": [0.8, 0.01, 0.8]})
     assert [line.split()[0] for line in lines] == worse
 
 
-def test_a_tolerance_is_twice_the_noise_or_its_minimum():
-    results = dict.fromkeys(TOLERANCES_MIN, 1.0)
-    allowed = tolerances(results, [results | {"jitter": 0.7}, results | {"jitter": 1.1}])
+def test_a_tolerance_follows_the_noise_or_its_minimum_and_ignores_faults():
+    allowed = tolerances([{"acceleration": 1.0, "jitter": jitter} for jitter in (1.0, 0.8, 0.9, 40.0, 50.0)])
     assert (allowed["jitter"], allowed["acceleration"]) == pytest.approx((0.6, 0.05))
+
+
+@pytest.mark.parametrize(("case", "count", "bad"), [("cup", 9, 0.64), ("dog", 5, 0.64), ("dog", 5, np.nan)])
+def test_stopping_early_gives_the_verdict_of_the_majority(case, count, bad, monkeypatch):
+    baseline, good = {"view": [0.92, 0.01, 0.92]}, 0.92
+    for views in itertools.product((good, bad), repeat=count):
+        waiting = list(views)
+        monkeypatch.setattr(gate, "measure", lambda *_, waiting=waiting: {"view": waiting.pop(0)})
+        passes = not gate.case_regressions(gate.measure_encodings(case, baseline), baseline)
+        if case == "dog" and views[0] == good:
+            assert passes and len(waiting) == count - 1
+        else:
+            assert passes == (views.count(good) > count / 2)
+
+
+def test_a_first_encoding_that_is_better_than_the_others_hides_no_regression(monkeypatch):
+    baseline, views = {"view": [0.70, 0.01, 0.75]}, iter([0.75, 0.70, 0.70, 0.70, 0.70])
+    monkeypatch.setattr(gate, "measure", lambda *_: {"view": next(views) - 0.03})
+    assert gate.case_regressions(gate.measure_encodings("dog", baseline), baseline)
 
 
 def test_every_case_has_a_baseline_of_every_metric():
