@@ -226,7 +226,7 @@ def test_this_test_knows_which_arrows_are_wrong(own: str, name: str, wrong: bool
     assert (_fault(own, name) is not None) == wrong
 
 
-@pytest.mark.slow_after_first
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "source, at_import",
     [

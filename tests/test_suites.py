@@ -1,5 +1,7 @@
 """Every case of a test runs in exactly one of the two suites."""
 
+from pathlib import Path
+
 import pytest
 
 TESTS = """
@@ -14,10 +16,12 @@ def test_quick(case): ...
 """
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("suite", "cases"), [("not slow", "bde"), ("slow", "ac")])
 def test_the_first_quick_case_stays_in_the_default_suite(suite, cases, pytester, monkeypatch):
     monkeypatch.setenv("PYTEST_DISABLE_PLUGIN_AUTOLOAD", "1")
     pytester.makeini("[pytest]\nmarkers =\n slow\n slow_after_first")
     pytester.makepyfile(TESTS)
-    passed, _, _ = pytester.inline_run("-p", "tests.suites", "-m", suite).listoutcomes()
-    assert "".join(report.nodeid[-2] for report in passed) == cases
+    monkeypatch.setenv("PYTHONPATH", str(Path(__file__).parents[1]))
+    lines = pytester.runpytest_subprocess("-p", "tests.suites", "-m", suite, "--collect-only", "-q").outlines
+    assert "".join(line[-2] for line in lines if "::" in line) == cases
