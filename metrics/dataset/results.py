@@ -13,7 +13,7 @@ import re
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
-from localfiles import ReadError, check_files, local_file, read_bytes, write_bytes, write_text
+from localfiles import ReadError, WriteError, check_files, local_file, read_bytes, write_bytes, write_text
 from localfiles.errors import reason
 from metrics.dataset.formats import as_csv, as_latex, as_markdown
 from metrics.dataset.run import Outcome
@@ -76,8 +76,12 @@ def _check_targets(folder: Path, texts: Mapping[str, str], inputs: Sequence[Path
         unedited = [file for file in checksums if _has_same_heading(file, texts[file.name])]
     else:
         unedited = [file for file in checksums if checksums[file] in recorded]
+    edited = [file for file in checksums if file not in unedited] if recorded and not overwrite else []
     with file_errors():
-        check_files(inputs, [*files, checksum_file], overwrite, [*unedited, checksum_file])
+        check_files(inputs, [*files, checksum_file], overwrite, [*unedited, *edited, checksum_file])
+        if edited:
+            remedy = "use --overwrite to discard the changes, or choose another output folder"
+            raise WriteError(f"{', '.join(map(str, edited))}: changed after `score` wrote the tables; {remedy}")
     return {file: checksums[file] for file in unedited}
 
 

@@ -97,7 +97,7 @@ def describe_lost_range(job: Job, record: Record) -> str | None:
         if all(durations_s) and end_s >= sum(durations_s):
             return None
     old = _describe_range(old_start_s, old_end_s) if "range_s" in record else "a time range that was not recorded"
-    return f"is the result of {old}, and would be replaced by that of {_describe_range(start_s, end_s)}"
+    return f"covers {old}, but this run covers only {_describe_range(start_s, end_s)}"
 
 
 def _describe_range(start_s: float, end_s: float | None) -> str:

@@ -140,7 +140,9 @@ def _start_cluster(count: int, dask_config: dict[str, Any]) -> str:
     _silence_dask()
     dask.config.update(dask.config.config, dask_config)
     dask.config.set({"distributed.scheduler.allowed-failures": LOST_WORKERS_MAX})
-    cluster = _hosted.enter_context(LocalCluster(n_workers=count, threads_per_worker=1, dashboard_address=None))
+    # Dask logs a warning for each task that Ctrl-C cancels.
+    cluster = LocalCluster(n_workers=count, threads_per_worker=1, dashboard_address=None, silence_logs=logging.ERROR)
+    _hosted.enter_context(cluster)
     return str(cluster.scheduler_address)
 
 

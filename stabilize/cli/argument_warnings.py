@@ -42,7 +42,7 @@ def argument_warnings(words: Sequence[str], options: Mapping[str, Any]) -> Itera
         repeats = [one for one in given if options.get(one.name) is option]
         if len(repeats) > 1 and not option.multiple:
             *ignored, used = (f"{one.name} {one.value}" for one in repeats)
-            yield f"{used} is used, and the earlier {' and '.join(ignored)} is ignored: give the option once"
+            yield f"{used} is used, and is not combined with the earlier {' and '.join(ignored)}: give the option once"
     yield from _position_warnings(given)
 
 
@@ -85,11 +85,11 @@ def _position_warnings(given: Sequence[_Occurrence]) -> Iterator[str]:
     if _has_late_start(before) and "-to" in after:
         yield "-to is a time of the input, whereas FFmpeg counts it from an -ss before -i; for a length, use -t"
     if _has_late_start(after) and "-t" in before:
-        yield "-t counts from -ss, whereas FFmpeg counts a -t before -i from the input's start; for that, use -to"
+        yield "-t counts from -ss, whereas FFmpeg counts a -t before -i from 0; for FFmpeg's result, use -to"
     source = given[inputs[-1]].value
     is_sequence = _SEQUENCE_PATTERN.search(source) is not None and not os.path.isfile(source)
     if "-r" in before and (os.path.isfile(source) or source == "-"):  # for images and cameras it means the same
-        yield "-r keeps the speed of a video, whereas FFmpeg's -r before -i changes it; for that, use --speed"
+        yield "-r keeps the speed of a video, whereas FFmpeg's -r before -i changes it; to change it, use --speed"
     if "-r" in after and is_sequence:
         yield "-r sets the rate of the images, whereas FFmpeg's -r after -i converts it; use --output-fps for that"
     for name in FORMAT_OPTIONS:

@@ -214,7 +214,7 @@ def render(
         Warnings for the user. Those that start with "note: " need no action.
 
     Raises:
-        UsageError: An output is also an input, the settings cannot be combined, or `start` or `end` is beyond the
+        UsageError: An output is also an input, the settings cannot be combined, or `start` or `end` is after the
             analysed range.
         InputError: The video cannot be read.
         OutputError: The target cannot be written, or it exists and `overwrite` is not set.

@@ -48,8 +48,8 @@ def check_source_video(info: MediaInfo, path: StablePath) -> tuple[Note, ...]:
         return ()
     if source.thumbnails and _is_other_footage(source.thumbnails, _read_thumbnails(info, source.first_pts)):
         raise MotionError(
-            f"{info.path}: the path belongs to another video; analyse it again, or pass check_source=False to `render` "
-            "if this is a matte or another layer of the analysed footage"
+            f"{info.path}: the camera path belongs to another video; analyse it again from this file, or pass "
+            "check_source=False to `render` if this is a matte or another layer of the analysed footage"
         )
     return (path_of_other_file(info.path.name),)
 

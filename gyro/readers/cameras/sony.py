@@ -196,7 +196,7 @@ def _content(
 
 def _timecode_note(timecode: str) -> str:
     """Give only the digits: the flag from which FFmpeg chooses the last separator is unreliable in `rtmd`."""
-    return f"timecode {timecode.replace(';', ':')} (without its drop-frame flag)"
+    return f"timecode {timecode.replace(';', ':')} (drop-frame flag not shown)"
 
 
 def _real_seconds_per_second(recording: _Recording, packet_s: Float) -> float:

@@ -111,7 +111,7 @@ def test_real_dji_accelerations_stay_vertical_when_turned_by_the_rates():
 def test_a_real_sony_lens_is_rectilinear_after_the_cameras_correction():
     """The lens alone has a pincushion distortion of 3.6 %; the mesh enlarges the middle to remove it."""
     log = read_log(real("sony_fx3_one_sample.mp4"))
-    assert log.camera == "Sony ILME-FX3" and "timecode 16:56:07:00 (without its drop-frame flag)" in log.notes
+    assert log.camera == "Sony ILME-FX3" and "timecode 16:56:07:00 (drop-frame flag not shown)" in log.notes
     tangent = np.linspace(0.02, 0.33, 9)
     x_px = project(log.camera_lens, np.column_stack([tangent, 0 * tangent, 1 + 0 * tangent]))[:, 0] - 1919.5
     np.testing.assert_allclose(x_px / tangent, 1.04 * 57.9 / 35.616 * 3840, rtol=0.006)
