@@ -34,11 +34,6 @@ class Timeline:
     source: SourceVideo | None = field(default=None, kw_only=True, compare=False, repr=False)
     """Identifies the analysed video for `render`; None if it is unknown. Its content is internal."""
 
-    def __setstate__(self, state: list[object]) -> None:
-        """Restore a pickle. Those of version 0.4 and earlier have no `source`."""
-        for entry, value in zip_longest(fields(self), state):
-            object.__setattr__(self, entry.name, value)
-
     def __post_init__(self) -> None:
         require(self.pts.ndim == 1 and self.pts.dtype == np.int64, "pts must be a 1-D int64 array")
         require(self.time_base > 0, "time_base must be positive")
@@ -101,3 +96,13 @@ class Timeline:
     @property
     def _median_s(self) -> float:
         return float(np.median(np.diff(self.pts)) * float(self.time_base)) if len(self.pts) > 1 else DEFAULT_INTERVAL_S
+
+
+def _restore_pickle(timeline: Timeline, state: list[object]) -> None:
+    """Set the fields of an unpickled timeline. One of version 0.4 or earlier has no `source`."""
+    for entry, value in zip_longest(fields(timeline), state):
+        object.__setattr__(timeline, entry.name, value)
+
+
+# In early releases of Python 3.11, `dataclass` would replace a method of this name in the class itself.
+Timeline.__setstate__ = _restore_pickle  # type: ignore[attr-defined]
