@@ -11,6 +11,8 @@ once, as a banded least-squares problem, which needs no compiled loop.
 
 from __future__ import annotations
 
+import math
+
 import numpy as np
 from numpy.typing import NDArray
 from scipy.linalg import solveh_banded
@@ -20,16 +22,16 @@ from gyro.estimate.quaternions import accumulate
 from gyro.log import Float
 
 GRAVITY_TIME_S = 3.0  # time constant of the low-pass filter that separates gravity from acceleration
-BIAS_MAX_RAD_S = np.radians(2.0)  # faster rotation is never taken for bias
-BIAS_STD_RAD_S = np.radians(0.5)  # prior standard deviation of the bias
-BIAS_WALK = np.radians(0.01)  # random walk of the bias in rad/s per square root of a second: 0.1 deg/s in 100 s
+BIAS_MAX_RAD_S = math.radians(2.0)  # faster rotation is never taken for bias
+BIAS_STD_RAD_S = math.radians(0.5)  # prior standard deviation of the bias
+BIAS_WALK = math.radians(0.01)  # random walk of the bias in rad/s per square root of a second: 0.1 deg/s in 100 s
 # Noise densities of the measurements of the bias, in rad/s times the square root of a second.
-DRIFT_NOISE = np.radians(1.0)
-REST_NOISE = np.radians(0.09)
+DRIFT_NOISE = math.radians(1.0)
+REST_NOISE = math.radians(0.09)
 REST_FILTER_TIME_S = 0.5
 REST_MIN_S = 1.5
 # At rest, both signals stay within these distances of their low-passed values.
-REST_RATE_DEVIATION_RAD_S = np.radians(2.0)
+REST_RATE_DEVIATION_RAD_S = math.radians(2.0)
 REST_FORCE_DEVIATION_M_S2 = 0.5
 BIAS_INTERVAL_S = 1.0  # the bias has one unknown per axis in each such interval
 ITERATIONS = 2  # Gauss-Newton steps; the drift is almost linear in the bias

@@ -38,10 +38,10 @@ class Capture:
     def _mount(self):
         return Rotation.from_rotvec(self.mount, degrees=True)
 
-    def rate(self, t_s):
+    def rate(self, t_s: np.ndarray) -> np.ndarray:
         return self._mount.inv().apply(samples.truth(self.spec).track.rate_cam_rad_s(t_s - self.late_s))
 
-    def force(self, t_s):
+    def force(self, t_s: np.ndarray) -> np.ndarray:
         return self._mount.inv().apply(samples.truth(self.spec).track.specific_force_cam_m_s2(t_s - self.late_s))
 
     def orientation(self, t_s):
