@@ -19,7 +19,7 @@ plugins:
   - mkdocstrings:
       handlers:
         python:
-          paths: [.]
+          paths: [., gyro, metrics]
           options:
             docstring_options: {returns_named_value: true, warn_missing_types: false}
             docstring_section_style: list

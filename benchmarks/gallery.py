@@ -16,11 +16,11 @@ import av
 import cv2
 import numpy as np
 
-from localfiles.writing import write_bytes, write_text
 from samples import CLIPS as GENERATED
 from samples import write_clip
 from stabilize import analyse, solve
 from stabilize.reporting.path_plot import plot
+from stabilize_system.writing import write_bytes, write_text
 
 from .arguments import make_parser
 

@@ -26,7 +26,7 @@ from .peers import CLIPS, ROOT, WORK, PeerError, ffmpeg_version, machine, unfini
 from .records import to_json
 from .study import load_study
 
-PACKAGES = ("stabilize", "gyro", "metrics", "localfiles", "samples", "benchmarks", "tests/stabilize/nets")
+PACKAGES = ("stabilize", "gyro", "metrics", "stabilize_system", "samples", "benchmarks", "tests/stabilize/nets")
 WORKER = "import sys; from benchmarks.runner import measure_case; measure_case(*sys.argv[1:])"
 RESULT = "result.json"
 

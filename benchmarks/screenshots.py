@@ -12,7 +12,7 @@ from contextlib import closing
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
-from localfiles.writing import write_bytes
+from stabilize_system.writing import write_bytes
 from tests.metrics.chromium import Chromium
 
 from .arguments import make_parser

@@ -3,29 +3,31 @@
 `stabilize_video` stabilises a file. Its three stages are also available separately: `analyse` estimates the motion,
 `solve` computes the stabilised camera path, and `render` writes the video. `stabilize_frames` and `live` yield NumPy
 arrays instead of writing a file, and `batch` processes many clips. They take the command's options as keywords, or a
-`Config`, which holds all settings.
+`Config`, which holds all settings. `stabilize.gyro` reads and synchronises gyro logs, and `stabilize.metrics` rates
+stabilised video.
 
 The package is loaded lazily, when one of these names is first used.
 """
 
 from __future__ import annotations
 
-import sys
+import stabilize_aliases  # noqa: F401  # installs the finder of `stabilize.gyro.*` and of released import paths
 
 TYPE_CHECKING = False  # `typing` itself is slow to load, and until the program catches signals every moment counts
 if TYPE_CHECKING:
-    from importlib.machinery import ModuleSpec
     from typing import Any
 
+    from stabilize import gyro as gyro
+    from stabilize import metrics as metrics
     from stabilize.batches.jobs import Job, find_jobs
     from stabilize.batches.run import batch
-    from stabilize.config import Config
     from stabilize.notes.note import Note
-    from stabilize.options.calls import with_options
     from stabilize.path.measure import cropping_ratio, kept, shake
     from stabilize.path.whole_frame import ActiveAreaWarning, whole_frame_field
     from stabilize.pipeline import analyse, analyze, gyro_rotation, render, rotation_of, solve, stabilize_video
     from stabilize.reporting.report import Report
+    from stabilize.settings.config import Config
+    from stabilize.settings.options.calls import with_options
     from stabilize.streaming.arrays import live, stabilize_frames, steady_frames
     from stabilize.video.chapters.joining import join
 
@@ -58,7 +60,7 @@ __all__ = [
 ]
 _WHERE = {
     "ActiveAreaWarning": "stabilize.path.whole_frame",
-    "Config": "stabilize.config",
+    "Config": "stabilize.settings.config",
     "Job": "stabilize.batches.jobs",
     "Note": "stabilize.notes.note",
     "Report": "stabilize.reporting.report",
@@ -79,34 +81,21 @@ _WHERE = {
     "stabilize_video": "stabilize.pipeline",
     "steady_frames": "stabilize.streaming.arrays",
     "whole_frame_field": "stabilize.path.whole_frame",
-    "with_options": "stabilize.options.calls",
+    "with_options": "stabilize.settings.options.calls",
 }
 
 
 def __getattr__(name: str) -> Any:
     """Load the library when something of it is asked for: `stabilize --help` needs none of it."""
-    if name not in _WHERE:
-        raise AttributeError(f"module 'stabilize' has no attribute {name!r}")
     from importlib import import_module
 
+    if name in ("config", "gyro", "metrics"):
+        return import_module(f"stabilize.{name}")
+    if name not in _WHERE:
+        raise AttributeError(f"module 'stabilize' has no attribute {name!r}")
     return getattr(import_module(_WHERE[name]), name)
 
 
 def __dir__() -> list[str]:
     """What is public, loaded or not: `help` shows it."""
     return sorted(__all__)
-
-
-class _MovedModules:
-    """Find released modules that have moved. It runs first, or a moved package would load its modules twice."""
-
-    @staticmethod
-    def find_spec(name: str, path: object = None, target: object = None) -> ModuleSpec | None:
-        if not name.startswith("stabilize.") or name.endswith(".__main__"):  # the current folder is still in sys.path
-            return None
-        from localfiles.old_names import moved_module_spec
-
-        return moved_module_spec(name)
-
-
-sys.meta_path.insert(0, _MovedModules())

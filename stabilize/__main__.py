@@ -3,14 +3,15 @@
 import os
 import sys
 
+from stabilize_aliases.packages import ROOT
+
 
 def _leave_current_folder() -> None:
-    """`python -m` looks for modules in the current folder first: a `gyro.py` that lies there would be run for ours.
+    """`python -m` looks for modules in the current folder first: a `numpy.py` there would be run instead of NumPy.
 
     The folder stays where it is the one that this package was found in: a clone.
     """
-    home = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
-    if not sys.flags.safe_path and os.path.realpath(sys.path[0]) != os.path.realpath(home):
+    if not sys.flags.safe_path and os.path.realpath(sys.path[0]) != os.path.realpath(ROOT):
         del sys.path[0]
 
 

@@ -1,14 +1,14 @@
 """The exceptions of `stabilize`.
 
 The command line prints each as one line and exits with its `exit_code`. An unreadable gyroscope log or lens profile
-raises `gyro.errors.GyroError`, which is not a `StabilizeError`.
+raises `stabilize_gyro.errors.GyroError`, which is not a `StabilizeError`.
 """
 
 from __future__ import annotations
 
 from functools import partial
 
-from localfiles import raise_as
+from stabilize_system import raise_as
 
 
 class StabilizeError(Exception):
@@ -54,4 +54,4 @@ class ClusterError(StabilizeError):
 
 
 file_errors = partial(raise_as, read=InputError, same_file=UsageError, write=OutputError)
-"""Context manager and decorator: errors of `localfiles` become errors of this package."""
+"""Context manager and decorator: errors of `stabilize_system` become errors of this package."""

@@ -11,22 +11,25 @@ from pathlib import Path
 import pytest
 
 import stabilize
+from stabilize_aliases.packages import PACKAGES
+from tests.source_tree import module_name, source_files
 
 ROOT = Path(__file__).parents[1]
 LAYERS = [
     {"errors", "notes", "core", "settings", "runtime", "kernels"},
-    {"fields", "video", "nets"},
-    {"motion", "path", "rendering", "gyroscope", "structure", "refinement"},
-    {"config", "options", "storage", "reporting"},
+    {"geometry", "video", "nets"},
+    {"motion", "path", "rendering", "fusion"},
+    {"storage", "reporting"},
     {"pipeline"},
     {"batches", "streaming", "tuning", "handover", "training"},
-    {"cli", "__main__"},
+    {"cli"},
+    {"__main__", "config", "gyro", "metrics"},  # entry points, which our own code does not import
 ]
 RANK = {name: rank for rank, layer in enumerate(LAYERS) for name in layer}
 APART = {"motion", "path", "rendering"}
 IMPORTERS = {"import_module", "__import__"}  # functions that import by name
 COMPUTED = "?"  # a module whose name is not written where it is imported
-MAY_COMPUTE = {"__init__", "cli", "old_names"}  # they load late, from tables of their own
+MAY_COMPUTE = {"__init__", "cli", "old_names", "importing", "generic_names"}  # they import by tables of names
 Package = tuple[str, ...]
 
 
@@ -93,11 +96,8 @@ def _absolute(name: str, package: Package) -> str:
 
 @cache
 def _imports_of(file: Path) -> tuple[tuple[str, bool], ...]:
-    return tuple(_imports(file.read_text(), file.relative_to(ROOT).parts[:-1]))
-
-
-def _files(package: str) -> list[Path]:
-    return sorted((ROOT / package).rglob("*.py"))
+    package = module_name(file.with_name("__init__.py"))
+    return tuple(_imports(file.read_text("utf-8"), tuple(package.split("."))))
 
 
 def _fault(own: str, name: str) -> str | None:
@@ -117,18 +117,17 @@ def _fault(own: str, name: str) -> str | None:
     return f"{own} and {target} must not know each other" if target != own and {own, target} <= APART else None
 
 
-@pytest.mark.parametrize("file", _files("stabilize"), ids=lambda f: str(f.relative_to(ROOT)))
+@pytest.mark.parametrize("file", source_files("stabilize"), ids=lambda f: str(f.relative_to(ROOT)))
 def test_stabilize_depends_downwards_only(file: Path) -> None:
     own = file.relative_to(ROOT / "stabilize").with_suffix("").parts[0]
     assert [fault for name, _ in _imports_of(file) if (fault := _fault(own, name))] == []
 
 
 @pytest.mark.slow_after_first
-@pytest.mark.parametrize("package", ["stabilize", "gyro", "metrics", "localfiles", "samples", "pretraining"])
+@pytest.mark.parametrize("package", [*PACKAGES, "samples", "pretraining"])
 def test_no_modules_import_each_other_in_a_cycle(package: str) -> None:
     """Imports inside functions and for type checkers count too. The error lists the modules of the cycle."""
-    names = (".".join(file.relative_to(ROOT).with_suffix("").parts) for file in _files(package))
-    files = dict(zip((name.removesuffix(".__init__") for name in names), _files(package), strict=True))
+    files = {module_name(file): file for file in source_files(package)}
 
     def module_of(name: str) -> str:
         return name if name in files or not name else module_of(name.rpartition(".")[0])
@@ -149,22 +148,30 @@ def test_no_module_hides_a_public_name(name: str) -> None:
 @pytest.mark.parametrize(
     "package, forbidden",
     [
-        ("gyro", ("stabilize", "metrics")),
-        ("metrics", ("stabilize", "gyro")),
-        ("samples", ("stabilize", "metrics")),
-        ("localfiles", ("stabilize", "metrics", "gyro")),
+        ("stabilize_gyro", ("stabilize", "stabilize_metrics")),
+        ("stabilize_metrics", ("stabilize", "stabilize_gyro")),
+        ("samples", ("stabilize", "stabilize_metrics")),
+        ("stabilize_system", ("stabilize", "stabilize_metrics", "stabilize_gyro")),
+        ("stabilize_aliases", ("stabilize", "stabilize_metrics", "stabilize_gyro", "stabilize_system")),
     ],
 )
 def test_packages_stand_alone(package: str, forbidden: tuple[str, ...]) -> None:
-    for file in _files(package):
+    for file in source_files(package):
         for name, _ in _imports_of(file):
             assert name.split(".")[0] not in forbidden, f"{file.relative_to(ROOT)} imports {name}"
             assert name != COMPUTED or file.stem in MAY_COMPUTE, f"{file.relative_to(ROOT)} hides what it imports"
 
 
-@pytest.mark.parametrize("package", ["stabilize", "gyro", "metrics"])
+@pytest.mark.parametrize("package", PACKAGES)
+def test_no_module_imports_a_name_that_users_may_have_taken(package: str) -> None:
+    for file in source_files(package):
+        imported = {name.split(".")[0] for name, _ in _imports_of(file)}
+        assert not imported & {"gyro", "metrics", "localfiles", "samples", "benchmarks", "pretraining", "tests"}, file
+
+
+@pytest.mark.parametrize("package", PACKAGES)
 def test_torch_is_never_imported_at_the_top_of_a_module(package: str) -> None:
-    for file in _files(package):
+    for file in source_files(package):
         if {"nets", "training"} & {*file.parts}:
             continue
         eager = {name.split(".")[0] for name, at_import in _imports_of(file) if at_import}
@@ -217,7 +224,7 @@ def test_this_test_sees_every_form_of_import(source: str, found: str) -> None:
         ("path", COMPUTED, True),
         ("path", "stabilize.core.Motion", False),
         ("path", "stabilize.path.crop", False),
-        ("path", "localfiles", False),
+        ("path", "stabilize_system", False),
         ("cli", COMPUTED, False),
         ("cli", "stabilize.pipeline", False),
     ],

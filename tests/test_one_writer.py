@@ -1,4 +1,4 @@
-"""Only `localfiles` writes to a path: it refuses the inputs, leaves nothing half written and replaces nothing unasked.
+"""Only `stabilize_system` writes to a path: it refuses inputs, writes atomically and replaces nothing unasked.
 
 Looked for in the source itself, so that a new writer is noticed on the day it is written.
 """
@@ -14,11 +14,11 @@ import pytest
 ROOT = Path(__file__).parents[1]
 PACKAGES = ("stabilize", "gyro", "metrics")
 ALLOWED = {  # (file, what it calls): why that reaches no path of a user
-    ("gyro/readers/archive.py", "archive.open"): "a member of a zip, to be read",
-    ("gyro/readers/archive.py", "target.open"): "the same in a temporary folder",
-    ("metrics/report/media.py", "av.open"): "an MP4 in memory, to be embedded in the page",
+    ("gyro/stabilize_gyro/readers/archive.py", "archive.open"): "a member of a zip, to be read",
+    ("gyro/stabilize_gyro/readers/archive.py", "target.open"): "the same in a temporary folder",
+    ("metrics/stabilize_metrics/report/media.py", "av.open"): "an MP4 in memory, to be embedded in the page",
     ("stabilize/storage/archive.py", "self._archive.open"): "a member of an archive, to be read",
-    ("stabilize/storage/archive.py", "pending.open"): "the temporary file of localfiles.pending_file",
+    ("stabilize/storage/archive.py", "pending.open"): "the temporary file of stabilize_system.pending_file",
     ("stabilize/storage/archive.py", "archive.open"): "the same",
     ("stabilize/batches/ledger.py", "path.open"): "a batch's ledger, to which lines are only added",
     ("stabilize/video/encode/y4m_writer.py", "os.fdopen"): "standard output",
@@ -85,7 +85,7 @@ def _writes(call: ast.Call) -> bool:
         if any(keyword.arg == "tzinfo" for keyword in call.keywords):  # of a datetime
             return False
         return is_method and (_name(call) == "os.replace" or len(call.args) + len(call.keywords) == 1)
-    ours = {"write_text", "write_bytes"}  # as plain names, those of localfiles
+    ours = {"write_text", "write_bytes"}  # as plain names, those of stabilize_system
     return last in WRITERS and (is_method or last not in ours)
 
 
@@ -105,7 +105,7 @@ def test_nothing_else_writes_to_a_path(package: str) -> None:
         for line, name in writers(file.read_text())
         if (file.relative_to(ROOT).as_posix(), name) not in ALLOWED
     ]
-    assert found == [], "write through localfiles.write_text, write_bytes or pending_file"
+    assert found == [], "write through stabilize_system.write_text, write_bytes or pending_file"
 
 
 @pytest.mark.parametrize(
@@ -148,7 +148,7 @@ def test_every_way_to_write_is_noticed(source: str) -> None:
         "p.open('rb')",
         "av.open(p)",
         "write_text(p, t, inputs)",
-        "localfiles",
+        "stabilize_system",
         "text.replace('a', 'b')",
         "replace(config, crf=20)",
         "stream.write(t)",

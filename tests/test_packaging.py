@@ -66,7 +66,7 @@ def test_the_source_archive_is_the_project(built: Built) -> None:
 
 @pytest.mark.slow
 def test_the_wheel_has_every_package_and_nothing_else(built: Built) -> None:
-    packages = ("stabilize/", "gyro/", "metrics/", "localfiles/")
+    packages = ("stabilize/", "gyro/", "metrics/", "stabilize_system/")
     wanted = {name for name in committed() if name.startswith(packages)}
     assert wanted == {name for name in built.wheel if ".dist-info/" not in name} - {KERNELS}
     assert KERNELS in built.wheel or not kernels.USED

@@ -19,8 +19,8 @@ from tempfile import TemporaryDirectory
 import numpy as np
 
 import samples
-from gyro.readers.cameras.insta360_trailer import SIGNATURE
-from gyro.readers.protobuf import Message
+from stabilize_gyro.readers.cameras.insta360_trailer import SIGNATURE
+from stabilize_gyro.readers.protobuf import Message
 from tests.gyro.readers import camera_writers as writers
 
 from ..peers import ROOT
@@ -42,7 +42,7 @@ SAMPLE_TIMES_S = np.arange(PERIOD_S * RATE_HZ) / RATE_HZ
 # Unlike getrusage, VmHWM does not include the memory of the parent process.
 READER = r"""
 import json, re, sys, time
-from gyro.readers import read_log
+from stabilize_gyro.readers import read_log
 start_s = time.process_time()
 log = read_log(sys.argv[1])
 cpu_s = time.process_time() - start_s

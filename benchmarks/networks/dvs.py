@@ -16,7 +16,7 @@ import numpy as np
 from stabilize import pipeline
 from stabilize.config import Config, with_settings
 from stabilize.core import Motion
-from stabilize.fields.rotation import CameraRotation
+from stabilize.geometry.rotation import CameraRotation
 from stabilize.path.measure import SolvedPath
 from stabilize.path.residual import residual_motion
 

@@ -5,8 +5,7 @@ from __future__ import annotations
 from contextlib import nullcontext
 from pathlib import Path
 
-import metrics
-from stabilize import Config, analyse, render, solve
+from stabilize import Config, analyse, metrics, render, solve
 from stabilize.config import with_settings
 from stabilize.video.probe import probe
 

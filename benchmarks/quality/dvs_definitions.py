@@ -6,7 +6,7 @@ import math
 from pathlib import Path
 from statistics import fmean
 
-import metrics
+from stabilize import metrics
 
 from ..peers import REAL_CLIPS, cut_clip
 from ..scenes import clip_file

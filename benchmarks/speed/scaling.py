@@ -40,7 +40,7 @@ SAMPLES_PER_S = 50
 # The command line, on a machine with more cores. It announces each phase and waits for an answer.
 PROGRAM = """
 import contextlib, os, sys
-import localfiles.resources as resources
+import stabilize_system.resources as resources
 cores = int(sys.argv.pop(1))
 resources.scheduled_cores, resources.cpu_quota = lambda: cores + 1, lambda: cores  # a quota reaches the encoder, too
 from stabilize.cli import main

@@ -8,10 +8,10 @@ import re
 from collections.abc import Iterable
 from pathlib import Path
 
-from localfiles.lists import Row
-from stabilize.config import MAX_NAME_CHARACTERS, Config, entries, with_settings
 from stabilize.errors import UsageError
+from stabilize.settings.config import MAX_NAME_CHARACTERS, Config, entries, with_settings
 from stabilize.settings.regions import regions_in
+from stabilize_system.lists import Row
 
 SOURCE, OUTPUT, GYRO = "source", "output", "gyro"  # the columns that name files
 # A column of this form is meant as a setting, so a typing error in it is refused and not ignored.

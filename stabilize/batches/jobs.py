@@ -13,24 +13,24 @@ from itertools import groupby
 from pathlib import Path
 from typing import Any, Self, Unpack
 
-from gyro.lens.library import folder_state
-from gyro.readers import logs_beside
-from localfiles.datasets import recognise_dataset
-from localfiles.lists import Row, read_list
-from localfiles.old_names import keep_old_names
 from stabilize import __version__
 from stabilize.batches.clip_list import GYRO, OUTPUT, SOURCE, ignored_columns, is_summary, row_config
 from stabilize.batches.tuned import output_name, read_tuned, with_values
-from stabilize.config import Config, to_toml, with_overwrite
 from stabilize.errors import InputError, UsageError, file_errors
 from stabilize.notes import files as notes
 from stabilize.notes.note import Note
-from stabilize.options.calls import with_options
-from stabilize.options.keywords import Options
+from stabilize.settings.config import Config, to_toml, with_overwrite
+from stabilize.settings.options.calls import with_options
+from stabilize.settings.options.keywords import Options
 from stabilize.storage.input_files import setting_files
 from stabilize.storage.motion_file import fingerprint
 from stabilize.video.chapters.detection import group_chapters, left_out_among
 from stabilize.video.encode.containers import CONTAINERS, output_suffix
+from stabilize_aliases.old_names import keep_old_names
+from stabilize_gyro.lens.library import folder_state
+from stabilize_gyro.readers import logs_beside
+from stabilize_system.datasets import recognise_dataset
+from stabilize_system.lists import Row, read_list
 
 keep_old_names(__name__)
 

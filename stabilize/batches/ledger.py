@@ -17,10 +17,6 @@ from typing import Annotated, Any, BinaryIO
 
 import msgspec
 
-from localfiles.errors import DISK_FULL
-from localfiles.leftovers import LOCK_SUFFIX
-from localfiles.locks import try_lock
-from localfiles.old_names import takes_old_names
 from stabilize.batches.jobs import LEDGER, Job
 from stabilize.batches.provenance import (
     TimeRange,
@@ -35,6 +31,10 @@ from stabilize.batches.provenance import (
 from stabilize.batches.receipts import matches_receipt, read_receipt, remove_receipt
 from stabilize.batches.tuned import output_name
 from stabilize.errors import OutputError
+from stabilize_aliases.old_names import takes_old_names
+from stabilize_system.errors import DISK_FULL
+from stabilize_system.leftovers import LOCK_SUFFIX
+from stabilize_system.locks import try_lock
 
 STARTED, DONE, FAILED = "started", "done", "failed"
 LOCK = f".batch{LOCK_SUFFIX}"  # beside the ledger while a batch runs; any later write removes that of a killed one

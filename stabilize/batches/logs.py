@@ -6,12 +6,12 @@ from collections.abc import Sequence
 from dataclasses import replace
 from pathlib import Path
 
-from localfiles.lists import relative_name
-from localfiles.text import csv_path
 from stabilize.batches.clip_list import GYRO, SOURCE
 from stabilize.batches.jobs import Job
-from stabilize.gyroscope.folder import FoundLog, find_folder_logs
+from stabilize.fusion.gyro.folder import FoundLog, find_folder_logs
 from stabilize.runtime.progress import FrameProgress
+from stabilize_system.lists import relative_name
+from stabilize_system.text import csv_path
 
 
 def with_logs(jobs: Sequence[Job], logs: Path, progress: FrameProgress | None = None) -> list[Job]:

@@ -6,11 +6,11 @@ It does not grow with the length.
 
 from __future__ import annotations
 
-from localfiles.resources import total_memory_bytes
 from stabilize.batches.jobs import Job
 from stabilize.errors import StabilizeError
 from stabilize.motion.sources import CLASSICAL_SOURCES
 from stabilize.video.probe import probe
+from stabilize_system.resources import total_memory_bytes
 
 BASE_BYTES = 100 << 20
 BYTES_PER_PX, BYTES_PER_PX_FILLED = 300, 400

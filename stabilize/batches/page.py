@@ -17,12 +17,12 @@ from urllib.parse import quote
 import av
 import cv2
 
-from localfiles import local_file
-from localfiles.errors import LocalFileError
-from localfiles.text import clean
-from localfiles.videos import open_video
 from stabilize.batches.ledger import DONE
 from stabilize.batches.tuned import read_tuned
+from stabilize_system import local_file
+from stabilize_system.errors import LocalFileError
+from stabilize_system.text import clean
+from stabilize_system.videos import open_video
 
 PICTURE_PX = 320  # width
 QUALITY = 70  # of the JPEG pictures, 0 to 100

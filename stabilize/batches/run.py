@@ -10,8 +10,6 @@ from pathlib import Path
 from queue import SimpleQueue
 from typing import Literal
 
-from localfiles.collisions import File, check_distinct
-from localfiles.writing import check_target, write_text
 from stabilize.batches.jobs import LEDGER, Job, allow_overwrite
 from stabilize.batches.ledger import FAILED, STARTED, Ledger, open_ledger
 from stabilize.batches.memory import memory_bytes, usable_memory_bytes
@@ -25,6 +23,8 @@ from stabilize.notes.note import Note, as_notes, merge_notes
 from stabilize.reporting.report import Report
 from stabilize.reporting.summary import verdict
 from stabilize.storage.input_files import clip_files, shared_files
+from stabilize_system.collisions import File, check_distinct
+from stabilize_system.writing import check_target, write_text
 
 PAGE = "stabilize-batch.html"
 ClipProgress = Callable[[Job, str, int, int], None]
@@ -73,7 +73,7 @@ def check_jobs(jobs: Sequence[Job], folder: Path, inputs: Iterable[File] = (), l
     read += (file for job in jobs for video in job.videos for file in clip_files(video, job.config, job.gyro))
     written = [*(job.target for job in jobs), *(folder / name for name in (LEDGER, PAGE, TUNED))]
     if logs is not None:
-        from stabilize.gyroscope.folder import logs_at_risk
+        from stabilize.fusion.gyro.folder import logs_at_risk
 
         read += logs_at_risk(logs, written)
     with file_errors():

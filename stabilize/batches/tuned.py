@@ -8,10 +8,10 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
-from localfiles import read_text, write_text
-from localfiles.lists import relative_name
-from stabilize.config import Config
 from stabilize.errors import UsageError, file_errors
+from stabilize.settings.config import Config
+from stabilize_system import read_text, write_text
+from stabilize_system.lists import relative_name
 
 TUNED = "stabilize-tuned.json"
 BYTES_MAX = 1 << 24

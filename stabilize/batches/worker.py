@@ -10,13 +10,6 @@ from functools import partial
 from pathlib import Path
 from typing import Literal, NamedTuple
 
-from localfiles import check_target
-from localfiles.child import send_event
-from localfiles.leftovers import remove_abandoned, remove_own
-from localfiles.memory import memory_shortage
-from localfiles.old_names import keep_old_names
-from localfiles.processes import POLL_S, ChildExitError, ChildProcess
-from localfiles.writing import before_rename
 from stabilize.batches.jobs import Job, allow_overwrite
 from stabilize.batches.receipts import matches_receipt, write_receipt
 from stabilize.errors import StabilizeError, file_errors
@@ -24,6 +17,13 @@ from stabilize.reporting.report import Report
 from stabilize.runtime import signals
 from stabilize.runtime.parallel import prepare_process
 from stabilize.runtime.progress import RESUME, StageProgress
+from stabilize_aliases.old_names import keep_old_names
+from stabilize_system import check_target
+from stabilize_system.child import send_event
+from stabilize_system.leftovers import remove_abandoned, remove_own
+from stabilize_system.memory import memory_shortage
+from stabilize_system.processes import POLL_S, ChildExitError, ChildProcess
+from stabilize_system.writing import before_rename
 
 keep_old_names(__name__)
 
@@ -89,7 +89,7 @@ def _run_until_stopped(job: Job, processes: int) -> JobResult:
 
 def _run_job(job: Job) -> JobResult:
     """Stabilise a clip, send its progress to the parent, and turn any error into a result."""
-    from gyro.errors import GyroError
+    from stabilize_gyro.errors import GyroError
 
     last_sent_s = 0.0
 

@@ -18,14 +18,14 @@ from itertools import islice
 from pathlib import Path
 from typing import Any
 
-from localfiles.installing import install_command
-from localfiles.old_names import keep_old_names
-from localfiles.processes import ChildExitError, ChildProcess, process_pool
 from stabilize.batches.jobs import Job
 from stabilize.batches.worker import JobResult, Progress, run_job_in_subprocess
 from stabilize.errors import ClusterError, StabilizeError
 from stabilize.runtime.parallel import prepare_process, usable_cores
 from stabilize.storage.input_files import with_absolute_files
+from stabilize_aliases.old_names import keep_old_names
+from stabilize_system.installing import install_command
+from stabilize_system.processes import ChildExitError, ChildProcess, process_pool
 
 keep_old_names(__name__)
 

@@ -22,7 +22,7 @@ def main(arguments: "list[str] | None" = None) -> None:
     except signals.Interrupted as interrupt:
         code = signals.report(interrupt)
         signals.ignore()
-        from localfiles.leftovers import remove_own
+        from stabilize_system.leftovers import remove_own
 
         remove_own()
         # A thread that had just started may still be inside FFmpeg and would crash during the interpreter's shutdown.

@@ -12,8 +12,6 @@ from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
-from localfiles.terminal import complain, say, say_json
-from localfiles.text import clean
 from stabilize.cli.arguments import Json, Overwrite, Quiet, Scheduler
 from stabilize.cli.capabilities import suggest_kernels
 from stabilize.cli.options import Choices, with_settings_options
@@ -23,6 +21,8 @@ from stabilize.errors import StabilizeError, UsageError
 from stabilize.notes import files as notes
 from stabilize.runtime.progress import RESUME
 from stabilize.runtime.signals import Interrupted
+from stabilize_system.terminal import complain, say, say_json
+from stabilize_system.text import clean
 
 # The library is imported inside the functions, so that --help is fast.
 if TYPE_CHECKING:
@@ -30,7 +30,7 @@ if TYPE_CHECKING:
 
     from stabilize.batches.jobs import Job
     from stabilize.batches.run import ClipProgress, Result
-    from stabilize.config import Config
+    from stabilize.settings.config import Config
 
 DEFAULT_FOLDER = "stabilized"
 Sources = Annotated[

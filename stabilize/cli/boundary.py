@@ -11,15 +11,16 @@ from collections.abc import Sequence
 
 import typer
 
-from localfiles import memory, old_names, streams
-from localfiles.shell import command_arguments
-from localfiles.terminal import complain
 from stabilize.errors import InputError, OutputError, StabilizeError, UsageError
 from stabilize.runtime import signals
+from stabilize_aliases import old_names
+from stabilize_system import memory, streams
+from stabilize_system.shell import command_arguments
+from stabilize_system.terminal import complain
 
 INTERNAL_ERROR = 70  # EX_SOFTWARE
 PACKAGE_ERROR = 1  # of gyro and metrics, unless the error has its own exit code
-_PACKAGE_ERRORS = (("gyro.errors", "GyroError"), ("metrics.errors", "MetricsError"))
+_PACKAGE_ERRORS = (("stabilize_gyro.errors", "GyroError"), ("stabilize_metrics.errors", "MetricsError"))
 _BOUNDS = {"greater": "least", "less": "most"}
 # What the option parser says of a wrong value, and how a person would say it.
 _PARSER_TEXTS = (

@@ -5,8 +5,8 @@ from __future__ import annotations
 from dataclasses import asdict
 from typing import Any
 
-from localfiles.terminal import complain
 from stabilize.notes import rendering as rendering_notes
+from stabilize_system.terminal import complain
 
 
 def capabilities() -> dict[str, Any]:

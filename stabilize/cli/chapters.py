@@ -11,13 +11,13 @@ from typing import Annotated
 
 import typer
 
-from localfiles.shell import quote
-from localfiles.terminal import complain
 from stabilize.cli.inputs import PIPE, Input, scratch_parent
 from stabilize.cli.progress import progress
 from stabilize.errors import InputError, UsageError
 from stabilize.notes import files as notes
 from stabilize.notes.note import Note
+from stabilize_system.shell import quote
+from stabilize_system.terminal import complain
 
 Join = Annotated[
     bool,

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import typer
 
-from localfiles import check_files
 from stabilize.cli import saved
 from stabilize.cli.arguments import (
     Filmed,
@@ -30,6 +29,7 @@ from stabilize.cli.inputs import base_name, find_sequence, source_files, video_f
 from stabilize.cli.options import Choices, with_settings_options
 from stabilize.errors import UsageError, file_errors
 from stabilize.runtime.parallel import prepare_process
+from stabilize_system import check_files
 
 # The library is imported inside the functions, so that --help is fast.
 
@@ -174,10 +174,10 @@ def info(
     It lists the tracks that would be copied, converted or left out. No file is written.
     """
     source, config = require_video(source), choices.resolve()
-    from localfiles.terminal import say_json
     from stabilize.cli.info import as_dict, plan, rows
     from stabilize.cli.text import say_table
     from stabilize.video.encode.containers import default_output
+    from stabilize_system.terminal import say_json
 
     prepare_process()
     pictures = find_sequence([source])

@@ -5,10 +5,10 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping, Sequence
 
-from localfiles.shell import quote
 from stabilize.cli.argument_warnings import INPUT
 from stabilize.errors import UsageError
-from stabilize.options.choices import keyword_for_value, keyword_of, option_of
+from stabilize.settings.options.choices import keyword_for_value, keyword_of, option_of
+from stabilize_system.shell import quote
 
 _OUTPUT = re.compile(r"-[qy]*o|--output$")  # also after other short options, as in -qo
 FFMPEG_OPTIONS = {

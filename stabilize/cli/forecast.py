@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from localfiles.terminal import complain
 from stabilize.cli.progress import duration
+from stabilize_system.terminal import complain
 
 if TYPE_CHECKING:
     from stabilize.pipeline.plan import RunPlan

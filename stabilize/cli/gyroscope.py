@@ -1,4 +1,4 @@
-"""`stabilize gyro ...`: the commands that need both a log and a video, and `info` of `gyro.cli`, which needs a log."""
+"""`stabilize gyro ...`: the commands that need both a log and a video, and `info`, which needs only a log."""
 
 from __future__ import annotations
 
@@ -10,19 +10,19 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from gyro import cli as logs
-from gyro.cli import AccelOpt, ColumnsOpt, FormatOpt, LogArg, OverwriteOpt, TimeOpt, UnitOpt
-from localfiles.shell import quote
+from stabilize_gyro import cli as logs
+from stabilize_gyro.cli import AccelOpt, ColumnsOpt, FormatOpt, LogArg, OverwriteOpt, TimeOpt, UnitOpt
+from stabilize_system.shell import quote
 
 # The library is imported inside the functions, so that --help is fast.
 if TYPE_CHECKING:
     from scipy.spatial.transform import Rotation
 
-    from gyro.estimate import Match, Tracks
-    from gyro.log import Float, GyroLog
-    from gyro.readers import Candidate
-    from stabilize.gyroscope.folder import FoundLog
+    from stabilize.fusion.gyro.folder import FoundLog
     from stabilize.video.probe import MediaInfo
+    from stabilize_gyro.estimate import Match, Tracks
+    from stabilize_gyro.log import Float, GyroLog
+    from stabilize_gyro.readers import Candidate
 
 app = typer.Typer(no_args_is_help=True, help="Inspect, synchronise and export gyroscope logs.")
 app.command()(logs.info)
@@ -55,15 +55,15 @@ def sync(  # noqa: PLR0917
     Prints the time offset, clock drift, axes, rolling-shutter readout time and focal length, with standard errors.
     The exit code is 1 if the log does not match the video.
     """
-    from gyro.lens.library import folder_profiles
-    from gyro.readers import Candidate, find_logs, read_log, side_files
-    from gyro.readers.companions import log_files
+    from stabilize_gyro.lens.library import folder_profiles
+    from stabilize_gyro.readers import Candidate, find_logs, read_log, side_files
+    from stabilize_gyro.readers.companions import log_files
 
     options = logs.read_options(columns, gyro_units, accel_units, time_unit, log_format)
     inputs = [video, *([lens] if lens else []), *folder_profiles(lens)]
     inputs += [file for one in (log, *side_files(video)) if one is not None for file in log_files(one)]
     if plot is not None:
-        from gyro.plot import check_ending, plot_sync
+        from stabilize_gyro.plot import check_ending, plot_sync
 
         check_ending(plot)
         logs.check_output(plot, inputs, overwrite)
@@ -102,11 +102,11 @@ def export(  # noqa: PLR0917
 
     Orientations are written as CSV or JSON, with the fields t_s, qw, qx, qy and qz.
     """
-    from gyro.errors import UsageError
-    from gyro.export import write_gcsv, write_path
-    from gyro.lens.library import folder_profiles
-    from gyro.readers import read_log
-    from gyro.readers.companions import log_files
+    from stabilize_gyro.errors import UsageError
+    from stabilize_gyro.export import write_gcsv, write_path
+    from stabilize_gyro.lens.library import folder_profiles
+    from stabilize_gyro.readers import read_log
+    from stabilize_gyro.readers.companions import log_files
 
     if output.suffix.lower() not in (".gcsv", ".csv", ".json"):
         raise UsageError(f"{output}: unsupported output format; use .gcsv, .csv or .json")
@@ -138,13 +138,13 @@ def match(
 
     The motion at the start and end of each video is compared with every log, so the clocks need not agree.
     """
-    from gyro.errors import file_errors
-    from localfiles import write_bytes
     from stabilize.batches.jobs import clips
     from stabilize.batches.logs import list_of_logs
     from stabilize.cli.progress import progress
-    from stabilize.config import Config
-    from stabilize.gyroscope.folder import find_folder_logs, logs_at_risk
+    from stabilize.fusion.gyro.folder import find_folder_logs, logs_at_risk
+    from stabilize.settings.config import Config
+    from stabilize_gyro.errors import file_errors
+    from stabilize_system import write_bytes
 
     videos = [job.source for job in clips(sources, Path(), Config())]
     if output is not None:
@@ -172,9 +172,9 @@ def _found(one: FoundLog | None) -> str:
 
 def _video_path(log: GyroLog, video: Path) -> tuple[Float, Rotation]:
     """Times and orientations of the frames of a video. Raises SyncError if the log does not agree with it."""
-    from gyro.errors import SyncError
-    from gyro.estimate import camera_orientation
-    from gyro.readers import Candidate
+    from stabilize_gyro.errors import SyncError
+    from stabilize_gyro.estimate import camera_orientation
+    from stabilize_gyro.readers import Candidate
 
     match, _ = _match_video(video, [Candidate(log)])
     if not match.sync.accepted:
@@ -190,9 +190,9 @@ def _match_video(
 
     Raises LogError if there is none, InputError if the video cannot be read.
     """
-    from gyro.errors import LogError
-    from gyro.estimate import check_priors, match_logs
     from stabilize.video.probe import probe
+    from stabilize_gyro.errors import LogError
+    from stabilize_gyro.estimate import check_priors, match_logs
 
     info = probe(video)  # first, because it refuses files that are not videos
     check_priors(focal_px, lens)
@@ -207,10 +207,10 @@ def _match_video(
 
 def measure_tracks(info: MediaInfo) -> Tracks:
     """Matches between the frames of a video, from the same analysis that `run` uses."""
-    from stabilize.config import Config
-    from stabilize.gyroscope.match import motion_tracks
+    from stabilize.fusion.gyro.match import motion_tracks
     from stabilize.pipeline.analysis import measure
     from stabilize.settings import MotionConfig
+    from stabilize.settings.config import Config
 
     motion, _ = measure(info, Config(motion=MotionConfig(mesh=False)))
     return motion_tracks(motion)

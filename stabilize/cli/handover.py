@@ -9,12 +9,12 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from localfiles.terminal import say, say_json
 from stabilize.cli import saved
 from stabilize.cli.arguments import Gyro, Input, Json, MotionInput, Overwrite, PathInput, Quiet, require_video
 from stabilize.cli.options import Choices, with_settings_options
 from stabilize.errors import UsageError
 from stabilize.runtime.parallel import prepare_process
+from stabilize_system.terminal import say, say_json
 
 if TYPE_CHECKING:
     from stabilize.handover.formats import ExportResult

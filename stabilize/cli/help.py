@@ -17,9 +17,9 @@ from typing import Annotated, Any
 import typer
 from typer.core import TyperCommand, TyperGroup
 
-from localfiles.terminal import complain
 from stabilize.cli.argument_warnings import argument_warnings
 from stabilize.cli.pages import COMMANDS, OPTION_GROUPS
+from stabilize_system.terminal import complain
 
 HELP_NAMES = {"help_option_names": ["-h", "--help"]}
 HELP_ALL = "--help-all"

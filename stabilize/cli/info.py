@@ -9,15 +9,15 @@ from pathlib import Path
 from typing import Any
 
 from stabilize.cli.capabilities import capabilities, capability_rows
-from stabilize.config import Config
 from stabilize.core.geometry import turned_sides
-from stabilize.gyroscope.camera import CameraFacts, camera_facts
+from stabilize.fusion.gyro.camera_info import CameraFacts, camera_facts
 from stabilize.notes import output as output_notes
 from stabilize.notes.note import Note, notes_json
 from stabilize.pipeline.plan import plan_run
 from stabilize.pipeline.preview import detected_overlays, proposed_preset
 from stabilize.pipeline.request import Request
 from stabilize.pipeline.source import Source
+from stabilize.settings.config import Config
 from stabilize.video.decode.active_area import area_text
 from stabilize.video.encode.codecs import Encoding
 from stabilize.video.encode.containers import TrackPlan, check_tracks, is_regenerated

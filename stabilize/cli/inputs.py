@@ -9,14 +9,14 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from localfiles import local_file
-from localfiles.collisions import STDIN, File
-from localfiles.leftovers import temporary_folder
 from stabilize.errors import file_errors
 from stabilize.notes import input as input_notes
+from stabilize_system import local_file
+from stabilize_system.collisions import STDIN, File
+from stabilize_system.leftovers import temporary_folder
 
 if TYPE_CHECKING:
-    from stabilize.config import Config
+    from stabilize.settings.config import Config
     from stabilize.video.image_sequence import ImageSequence
 
 PIPE = "-"  # standard input or output

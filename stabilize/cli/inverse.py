@@ -4,20 +4,20 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from localfiles.old_names import keep_old_names
-from localfiles.terminal import say, say_json
 from stabilize.cli.inputs import Input
 from stabilize.cli.progress import progress
 from stabilize.cli.saved import check_origin
 from stabilize.cli.summary import show_warnings
-from stabilize.config import Config
 from stabilize.errors import UsageError
 from stabilize.handover.inverse import render_inverse
 from stabilize.notes.note import notes_json
+from stabilize.settings.config import Config
 from stabilize.storage.motion_file import fingerprint
 from stabilize.storage.path_file import load_path
 from stabilize.video.decode.interlace_detection import with_interlacing
 from stabilize.video.probe import probe
+from stabilize_aliases.old_names import keep_old_names
+from stabilize_system.terminal import say, say_json
 
 
 def run_inverse(

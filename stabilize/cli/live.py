@@ -10,8 +10,6 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from localfiles.collisions import STDIN
-from localfiles.terminal import complain, say_json
 from stabilize.cli.arguments import Json, Overwrite, Quiet
 from stabilize.cli.capabilities import suggest_kernels
 from stabilize.cli.options import Choices, with_settings_options
@@ -20,6 +18,8 @@ from stabilize.errors import UsageError
 from stabilize.notes.note import notes_json
 from stabilize.runtime.signals import Interrupted, asking
 from stabilize.settings.live import LIVE_SETTINGS
+from stabilize_system.collisions import STDIN
+from stabilize_system.terminal import complain, say_json
 
 if TYPE_CHECKING:
     from stabilize.streaming.relay import Passed

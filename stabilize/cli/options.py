@@ -13,9 +13,8 @@ from typing import Annotated, Any
 
 import typer
 
-from localfiles.old_names import keep_old_names
 from stabilize.cli.help import HelpAll, with_default
-from stabilize.config import (
+from stabilize.settings.config import (
     PRESETS,
     Config,
     Entry,
@@ -25,9 +24,10 @@ from stabilize.config import (
     to_toml,
     with_settings,
 )
-from stabilize.options.choices import Choices as Choices  # noqa: PLC0414
-from stabilize.options.choices import keyword_of, options, section_of
+from stabilize.settings.options.choices import Choices as Choices  # noqa: PLC0414
+from stabilize.settings.options.choices import keyword_of, options, section_of
 from stabilize.settings.schema import PLUGIN_NAME, kinds
+from stabilize_aliases.old_names import keep_old_names
 
 keep_old_names(__name__)
 
@@ -191,7 +191,7 @@ def _parameters(annotations: dict[str, Any]) -> list[inspect.Parameter]:
 
 
 def _print(text: str) -> None:
-    from localfiles.terminal import say
+    from stabilize_system.terminal import say
 
     for line in text.splitlines():
         say(line)

@@ -7,9 +7,9 @@ from typing import Annotated
 
 import typer
 
-from localfiles.terminal import say
 from stabilize.cli.arguments import Overwrite
 from stabilize.errors import file_errors
+from stabilize_system.terminal import say
 
 Paths = Annotated[
     list[Path],
@@ -29,9 +29,9 @@ Page = Annotated[
 
 def plot(paths: Paths, output: Page = None, overwrite: Overwrite = False) -> None:
     """Plot saved camera paths on an HTML page: the motion before and after, and the crop at each edge."""
-    from localfiles.writing import check_files, write_text
     from stabilize.reporting.path_plot import path_page
     from stabilize.storage.path_file import load_path
+    from stabilize_system.writing import check_files, write_text
 
     target = output or paths[0].with_suffix(".html")
     with file_errors():

@@ -9,8 +9,8 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
-from localfiles.terminal import complain
 from stabilize.runtime.progress import RESUME
+from stabilize_system.terminal import complain
 
 if TYPE_CHECKING:
     from rich.progress import TaskID

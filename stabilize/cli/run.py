@@ -13,10 +13,6 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from localfiles.collisions import File
-from localfiles.leftovers import temporary_folder
-from localfiles.shell import quote
-from localfiles.terminal import complain
 from stabilize.cli.arguments import (
     Gyro,
     Json,
@@ -38,15 +34,19 @@ from stabilize.cli.progress import duration
 from stabilize.errors import InputError, UsageError, file_errors
 from stabilize.runtime.parallel import prepare_process
 from stabilize.settings.parsing import parse_clock
+from stabilize_system.collisions import File
+from stabilize_system.leftovers import temporary_folder
+from stabilize_system.shell import quote
+from stabilize_system.terminal import complain
 
 if TYPE_CHECKING:
     from concurrent.futures import Executor
 
-    from stabilize.config import Config
     from stabilize.core import Motion
     from stabilize.pipeline.plan import RunPlan
     from stabilize.pipeline.request import Request
     from stabilize.reporting.solution import Solution
+    from stabilize.settings.config import Config
     from stabilize.video.image_sequence import ImageSequence
 
 PREVIEW_S_MAX = 600

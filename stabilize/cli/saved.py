@@ -10,12 +10,12 @@ from stabilize.errors import MotionError, UsageError
 # The library is imported inside the functions, so that --help is fast.
 if TYPE_CHECKING:
     from stabilize.cli.options import Choices
-    from stabilize.config import Config
     from stabilize.core import Motion
     from stabilize.pipeline.plan import RunPlan
     from stabilize.pipeline.request import Request
     from stabilize.reporting.solution import Solution
     from stabilize.runtime.progress import StageProgress
+    from stabilize.settings.config import Config
     from stabilize.storage.motion_file import Fingerprint
     from stabilize.video.probe import MediaInfo
 

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from metrics.cli import Mode, Quiet
-from metrics.dataset import cli as scoring
-from metrics.dataset.cli import Dataset, OverwriteScores, Processes, Results, ScoresFolder, TablesAsJson
 from stabilize.cli.arguments import Scheduler
+from stabilize_metrics.cli import Mode, Quiet
+from stabilize_metrics.dataset import cli as scoring
+from stabilize_metrics.dataset.cli import Dataset, OverwriteScores, Processes, Results, ScoresFolder, TablesAsJson
 
 
 def score(
@@ -28,9 +28,9 @@ def score(
     tables as Markdown, LaTeX and CSV. Results inside the dataset are included: NUS's 0stb.avi is the method "stb". An
     interrupted run resumes where it stopped.
     """
-    from metrics.dataset.run import processes
     from stabilize.batches.workers import cluster_executor
     from stabilize.runtime.parallel import usable_cores
+    from stabilize_metrics.dataset.run import processes
 
     count, modes = jobs or usable_cores(), mode or ()
     workers = processes(count) if scheduler is None else lambda _: cluster_executor(scheduler, count)

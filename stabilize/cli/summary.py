@@ -9,11 +9,11 @@ from dataclasses import asdict
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from localfiles.terminal import complain, say, say_json
 from stabilize.cli.inputs import PIPE
 from stabilize.cli.text import say_table
 from stabilize.notes.note import as_notes, merge_notes, notes_json
 from stabilize.reporting.summary import smoothing_text, verdict
+from stabilize_system.terminal import complain, say, say_json
 
 if TYPE_CHECKING:
     from stabilize.core import Motion

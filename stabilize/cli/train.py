@@ -12,8 +12,6 @@ from typing import Annotated, Any, Literal, get_args
 
 import typer
 
-from localfiles.shell import quote
-from localfiles.terminal import complain, say, say_json
 from stabilize.cli.arguments import Json, Overwrite, Quiet
 from stabilize.cli.help import HELP_NAMES, Command, Group, examples
 from stabilize.cli.progress import duration, progress
@@ -22,6 +20,8 @@ from stabilize.nets.devices import launched_as, require_torch
 from stabilize.settings import Device
 from stabilize.settings.deprecated import DEPRECATED_NETWORKS
 from stabilize.training.job import DEFAULT_STEPS, TrainingJob
+from stabilize_system.shell import quote
+from stabilize_system.terminal import complain, say, say_json
 
 FRAME_COMMANDS = {
     "fill": ("fills in missing frame borders", ("ovs", "fusta-small", "difrint-small"), "--border fill --fill-net"),

@@ -10,7 +10,6 @@ from typing import Annotated
 
 import typer
 
-from localfiles.terminal import complain, say, say_json
 from stabilize.cli.arguments import Quiet
 from stabilize.cli.help import HELP_NAMES, Command, Group, examples
 from stabilize.cli.progress import progress
@@ -21,6 +20,7 @@ from stabilize.nets.weights.checkpoints import BUNDLED, CHECKPOINTS, checkpoint
 from stabilize.nets.weights.entries import Bundled, Checkpoint, Package
 from stabilize.nets.weights.importing import import_file
 from stabilize.settings.deprecated import DEPRECATED_NETWORKS, deprecation_warnings
+from stabilize_system.terminal import complain, say, say_json
 
 KB = 1000
 Name = Annotated[

@@ -5,8 +5,9 @@ from __future__ import annotations
 from fractions import Fraction
 from pathlib import Path
 
-from stabilize.config import Config
 from stabilize.core import Motion, Timeline
+from stabilize.fusion.depth.structure.trajectory import Trajectory
+from stabilize.fusion.depth.structure.video import video_trajectory
 from stabilize.handover.placement import Placement, fit_placement
 from stabilize.notes import handover as handover_notes
 from stabilize.path.measure import SolvedPath
@@ -16,8 +17,7 @@ from stabilize.pipeline.request import Request
 from stabilize.pipeline.source import Source
 from stabilize.rendering.frames.matching import check_video
 from stabilize.runtime.progress import StageProgress
-from stabilize.structure.trajectory import Trajectory
-from stabilize.structure.video import video_trajectory
+from stabilize.settings.config import Config
 from stabilize.video.decode.active_area import area_text, check_area
 
 

@@ -7,9 +7,6 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Literal
 
-from gyro.readers import SIDE_FILES
-from localfiles import check_distinct, check_target, write_bytes
-from localfiles.old_names import keep_old_names, takes_old_keywords
 from stabilize.errors import UsageError, file_errors
 from stabilize.handover import mlt, otio, stmap, tables, tracking, trf, tum, vidstab
 from stabilize.handover.footage import Footage
@@ -17,6 +14,9 @@ from stabilize.handover.gyroflow import gyroflow_files
 from stabilize.notes import handover as handover_notes
 from stabilize.video.encode.sequence_writer import stale_image_warnings
 from stabilize.video.image_sequence import PLACEHOLDER, sequence_outputs
+from stabilize_aliases.old_names import keep_old_names, takes_old_keywords
+from stabilize_gyro.readers import SIDE_FILES
+from stabilize_system import check_distinct, check_target, write_bytes
 
 
 @dataclass(frozen=True, slots=True)

@@ -10,15 +10,15 @@ import math
 from dataclasses import replace
 from pathlib import Path
 
-from gyro.export import gcsv_text
-from gyro.lens import Lens
-from gyro.lens.profiles import gyroflow_profile
-from gyro.log import GyroLog
-from localfiles.old_names import keep_old_names
 from stabilize.errors import MotionError, UsageError
 from stabilize.handover.footage import Footage
 from stabilize.handover.image_rates import image_motion_log
 from stabilize.handover.maps import rotated_size
+from stabilize_aliases.old_names import keep_old_names
+from stabilize_gyro.export import gcsv_text
+from stabilize_gyro.lens import Lens
+from stabilize_gyro.lens.profiles import gyroflow_profile
+from stabilize_gyro.log import GyroLog
 
 PROJECT_VERSION = 2
 VQF, GYROSCOPE_ALONE = 2, 3  # Gyroflow's numbers of its integration methods

@@ -12,16 +12,16 @@ from dataclasses import replace
 import numpy as np
 from scipy.spatial.transform import Rotation, RotationSpline
 
-from gyro.estimate import Match
-from gyro.lens import Lens, project, unproject
-from gyro.log import GyroLog
 from stabilize.core import Float, Motion, Timeline
-from stabilize.fields.picture_rotation import picture_rotation
-from stabilize.fields.rotation import CameraRotation
-from stabilize.gyroscope.lens import lens_from_facts
-from stabilize.gyroscope.match import SyncedGyro, synced_gyro
-from stabilize.gyroscope.picture import rotation_from_picture
+from stabilize.fusion.gyro.lens import lens_from_facts
+from stabilize.fusion.gyro.match import SyncedGyro, synced_gyro
+from stabilize.fusion.rotation_from_motion import rotation_from_picture
+from stabilize.geometry.rotation import CameraRotation
+from stabilize.geometry.visual_rotation import picture_rotation
 from stabilize.handover.footage import Footage
+from stabilize_gyro.estimate import Match
+from stabilize_gyro.lens import Lens, project, unproject
+from stabilize_gyro.log import GyroLog
 
 # Gyroflow integrates the rates sample by sample, which delays them by half a sample, so slow logs are upsampled.
 SAMPLES_PER_FRAME_MIN = 16

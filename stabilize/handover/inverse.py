@@ -9,9 +9,6 @@ from pathlib import Path
 
 import numpy as np
 
-from localfiles import check_distinct
-from localfiles.old_names import takes_old_keywords
-from stabilize.config import Config
 from stabilize.core import StablePath, WarpField
 from stabilize.core.geometry import NO_BARS, Bars, FrameGeometry, turned_sides
 from stabilize.errors import InputError, MotionError, file_errors
@@ -26,6 +23,7 @@ from stabilize.rendering.warp.backends import open_backend
 from stabilize.rendering.warp.size import DISTORTION_MAX
 from stabilize.runtime.parallel import cores, map_in_order
 from stabilize.runtime.progress import StageProgress
+from stabilize.settings.config import Config
 from stabilize.video.buffers import new_frame, plane_views
 from stabilize.video.decode.active_area import active_part, align_bars
 from stabilize.video.decode.open_input import reopen
@@ -35,6 +33,8 @@ from stabilize.video.frame import Frame
 from stabilize.video.metadata.colour import FULL_RANGE, LIMITED_RANGE
 from stabilize.video.probe import MediaInfo, VideoInfo
 from stabilize.video.span import Span
+from stabilize_aliases.old_names import takes_old_keywords
+from stabilize_system import check_distinct
 
 MATRICES = {1: "ITU709", 5: "ITU601", 6: "ITU601"}  # swscale's names of the common matrices, by AVColorSpace
 FEATHER_PX = 4  # width of the fade from the edit to the original; it hides interpolation artefacts at the edge

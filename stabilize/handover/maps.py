@@ -9,10 +9,10 @@ from __future__ import annotations
 
 import numpy as np
 
-from localfiles.old_names import keep_old_names
 from stabilize.core import Float, Float32, StablePath, WarpField
-from stabilize.fields.grid import node_positions, sample
+from stabilize.geometry.grid import node_positions, sample
 from stabilize.rendering.warp.siting import node_intervals
+from stabilize_aliases.old_names import keep_old_names
 
 Size = tuple[int, int]  # (width, height) in px
 MAP_HALF_EXTENT = (0.5, 0.5)  # half the width and height of an image in map coordinates

@@ -9,14 +9,14 @@ from importlib.util import find_spec
 from pathlib import Path
 from typing import Any
 
-from localfiles.installing import install_command
-from localfiles.text import clean
 from stabilize.errors import UsageError
 from stabilize.handover.footage import Footage
 from stabilize.handover.placement import Placement
 from stabilize.handover.tables import rounded_list
 from stabilize.video.metadata.recording_time import timecode_frames
 from stabilize.video.probe import MediaInfo
+from stabilize_system.installing import install_command
+from stabilize_system.text import clean
 
 RATE_TOLERANCE = 0.05  # largest relative difference between an average frame rate and its nominal rate
 

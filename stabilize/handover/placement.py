@@ -10,12 +10,12 @@ from dataclasses import dataclass
 
 import numpy as np
 
-from localfiles.old_names import keep_old_names, takes_old_names
 from stabilize.core import Float, StablePath
-from stabilize.fields.similarity import Complex, inverse, nearest_similarity
+from stabilize.geometry.similarity import Complex, inverse, nearest_similarity
 from stabilize.handover.maps import Size, identity_map, input_size, output_size, warp_map
 from stabilize.motion.fitting.models import homography, transfer
 from stabilize.runtime.progress import StageProgress
+from stabilize_aliases.old_names import keep_old_names, takes_old_names
 
 CORNER_NAMES = ("upper_left", "upper_right", "lower_left", "lower_right")
 CORNERS = np.array([[0.0, 0], [1, 0], [0, 1], [1, 1]])

@@ -8,10 +8,10 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from localfiles.old_names import keep_old_names
 from stabilize.handover.footage import Footage
 from stabilize.handover.placement import CORNER_NAMES
 from stabilize.reporting.path_plot import scene_motion
+from stabilize_aliases.old_names import keep_old_names
 
 VERSION = 1  # of the JSON format
 DIGITS = 6  # decimal places of exported numbers

@@ -22,14 +22,14 @@ from typing import BinaryIO, TextIO
 import numpy as np
 from numpy.lib.recfunctions import structured_to_unstructured
 
-from localfiles import local_file, text_encoding
-from localfiles.errors import reason
-from localfiles.old_names import keep_old_names
-from localfiles.reading import open_regular
 from stabilize.core import Float, Int
 from stabilize.errors import InputError, MotionError, file_errors
-from stabilize.fields.similarity import Complex
+from stabilize.geometry.similarity import Complex
 from stabilize.handover.maps import Size
+from stabilize_aliases.old_names import keep_old_names
+from stabilize_system import local_file, text_encoding
+from stabilize_system.errors import reason
+from stabilize_system.reading import open_regular
 
 BYTES_MAX = 1 << 30
 LINE_CHARACTERS_MAX = 1 << 22  # a line holds all fields of a frame, some 45 characters each

@@ -6,10 +6,10 @@ import numpy as np
 from numpy.typing import NDArray
 
 from stabilize.core import Motion, PairStatus
+from stabilize.fusion.depth.structure.trajectory import Trajectory
 from stabilize.handover.footage import Footage
 from stabilize.notes import handover as handover_notes
 from stabilize.notes.note import Note
-from stabilize.structure.trajectory import Trajectory
 
 CONFIDENCE_MIN = 0.5  # below it, the user is told that the translation was not observed
 REPORTED_S = 0.5  # shortest such range that is reported, unless it is a whole shot

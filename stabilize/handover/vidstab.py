@@ -10,11 +10,10 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
-from localfiles.old_names import keep_old_names
 from stabilize.core import Float, FrameGeometry, Int, Motion, MotionModel, PairMotion, PairStatus, possible
 from stabilize.errors import MotionError, UsageError
-from stabilize.fields.grid import node_positions, sample
-from stabilize.fields.similarity import Complex, inverse
+from stabilize.geometry.grid import node_positions, sample
+from stabilize.geometry.similarity import Complex, inverse
 from stabilize.handover import trf
 from stabilize.handover.footage import Footage
 from stabilize.handover.maps import Size, rotated_size
@@ -29,6 +28,7 @@ from stabilize.runtime.progress import StageProgress
 from stabilize.video.decode.reader import read_frames
 from stabilize.video.probe import MediaInfo
 from stabilize.video.span import WHOLE
+from stabilize_aliases.old_names import keep_old_names
 
 FIELD_GRID = (9, 16)  # rows and columns of the exported measurement fields
 FIELD_GRID_FRACTION = 0.85  # fraction of the frame's width and height that the grid spans

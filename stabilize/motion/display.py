@@ -7,8 +7,8 @@ from dataclasses import replace
 from functools import wraps
 from typing import Any, ParamSpec, TypeVar, cast
 
-from localfiles.old_names import name_today
 from stabilize.core import Motion
+from stabilize_aliases.old_names import name_today
 
 P = ParamSpec("P")
 T = TypeVar("T")

@@ -13,9 +13,9 @@ from concurrent.futures import Future
 from contextlib import ExitStack, suppress
 from typing import Any, Generic, TypeVar
 
-from localfiles.processes import ChildProcess
 from stabilize.motion.stage import Stage, push_all
 from stabilize.runtime.parallel import cores, is_own_process, prepare_process
+from stabilize_system.processes import ChildProcess
 
 In = TypeVar("In")
 Out = TypeVar("Out")

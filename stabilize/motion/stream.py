@@ -8,7 +8,6 @@ from contextlib import ExitStack
 from dataclasses import replace
 from fractions import Fraction
 
-from localfiles.old_names import keep_old_names
 from stabilize.core import FrameGeometry, UInt8
 from stabilize.motion.fitting.camera import SMOOTHER_FRAMES, CameraEstimator
 from stabilize.motion.fitting.still import STILL_FRAMES, StillFilter
@@ -30,6 +29,7 @@ from stabilize.motion.tracking.view import Shown, View, prepare_view, without_pi
 from stabilize.motion.transitions import TransitionFilter
 from stabilize.nets.person_segmentation import people_net
 from stabilize.settings import MotionConfig
+from stabilize_aliases.old_names import keep_old_names
 
 LIVE_SMOOTHER_FRAMES = 4  # of a limited look-ahead; the rest is left to the path
 Keep = Callable[[float], bool]  # whether to store the matches of a pair, given its end time in seconds

@@ -11,9 +11,9 @@ from importlib.util import find_spec
 from threading import RLock
 from typing import Any
 
-from localfiles.installing import install_command
 from stabilize.errors import UsageError
 from stabilize.settings import Device
+from stabilize_system.installing import install_command
 
 WINDOWS_CUDA_ADVICE = (
     "PyPI's PyTorch for Windows has no CUDA: uninstall it, and install a CUDA build with the command from "

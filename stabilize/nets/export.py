@@ -18,13 +18,13 @@ import torch
 from onnxruntime import quantization
 from torch import Tensor, nn
 
-from localfiles.leftovers import temporary_folder
 from stabilize.core import Float32
 from stabilize.errors import OutputError
 from stabilize.nets.flow.estimator import FlowNetwork, flow_network
 from stabilize.nets.frame_network import KINDS, LAYER, load_frame_network
 from stabilize.nets.onnx_runtime import OnnxModel, padded_side
 from stabilize.nets.quantisation import HEAD_CHANNELS_MAX
+from stabilize_system.leftovers import temporary_folder
 
 OPSET = 20  # the first that samples volumes
 TRACED_PX, TRIED_PX = (128, 192), (192, 320)  # height, width

@@ -9,12 +9,12 @@ from itertools import islice
 import numpy as np
 
 from stabilize.core import Float, Motion
-from stabilize.fields.similarity import Complex, to_complex
-from stabilize.fields.smoothing import gaussian_mean, in_frames, running_maximum, stretches
+from stabilize.geometry.crop import half_span, output_span
+from stabilize.geometry.similarity import Complex, to_complex
+from stabilize.geometry.smoothing import gaussian_mean, in_frames, running_maximum, stretches
 from stabilize.notes import path as notes
 from stabilize.notes.note import Note
 from stabilize.notes.path import AT_LIMIT_FRAMES, MAX_CROP_MOST, larger_max_crop
-from stabilize.path.crop import half_span, output_span
 from stabilize.path.crop_solver.terms import scaled, stored_strength
 from stabilize.path.crop_solver.transitions import without_fades
 from stabilize.path.crop_solver.tripod import largest_still_view

@@ -10,10 +10,10 @@ from dataclasses import replace
 import numpy as np
 
 from stabilize.core import Float
-from stabilize.fields.grid import sample
-from stabilize.fields.similarity import inverse, to_complex
-from stabilize.fields.warp import ALIGNED_PX, nodes_for
-from stabilize.path.crop import CHUNK_FRAMES, border_points
+from stabilize.geometry.crop import CHUNK_FRAMES, border_points
+from stabilize.geometry.grid import sample
+from stabilize.geometry.similarity import inverse, to_complex
+from stabilize.geometry.warp import ALIGNED_PX, nodes_for
 from stabilize.path.similarity import SimilarityPath, largest_margin
 from stabilize.runtime import spool
 

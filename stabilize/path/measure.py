@@ -9,12 +9,12 @@ from typing import Protocol
 import numpy as np
 from numpy.typing import NDArray
 
-from localfiles.old_names import keep_old_names
 from stabilize.core import Float, StablePath
-from stabilize.fields.similarity import Complex, compose, inverse
+from stabilize.geometry.similarity import Complex, compose, inverse
 from stabilize.path.prepare.sweeps import between_sweeps
 from stabilize.path.residual import Residual
 from stabilize.path.shake import frame_shake, rms
+from stabilize_aliases.old_names import keep_old_names
 
 AT_LIMIT_SHARE = 0.98  # of the crop limit: a crop that is turned by 5 degrees keeps some 0.4 % more of the width
 

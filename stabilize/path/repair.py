@@ -14,7 +14,7 @@ from numpy.typing import NDArray
 
 from stabilize.core import Motion
 from stabilize.errors import SolveError
-from stabilize.fields.rotation import CameraRotation
+from stabilize.geometry.rotation import CameraRotation
 from stabilize.notes.path import source_left_out
 from stabilize.path.measure import SolvedPath
 from stabilize.path.residual import excess_jerk, jerky_stretches, residual_motion

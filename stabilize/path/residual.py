@@ -11,10 +11,10 @@ from dataclasses import dataclass
 import numpy as np
 
 from stabilize.core import Float, Motion, PairStatus, StablePath
-from stabilize.fields.grid import node_positions, sample
-from stabilize.fields.picture_motion import moved_points, transferred
-from stabilize.fields.similarity import Complex, nearest_similarity
-from stabilize.fields.smoothing import in_frames, running_maximum, stretches
+from stabilize.geometry.grid import node_positions, sample
+from stabilize.geometry.similarity import Complex, nearest_similarity
+from stabilize.geometry.smoothing import in_frames, running_maximum, stretches
+from stabilize.geometry.visual_motion import moved_points, transferred
 from stabilize.path.similarity import SimilarityPath
 from stabilize.runtime import spool
 

@@ -11,8 +11,8 @@ from dataclasses import dataclass
 import numpy as np
 
 from stabilize.core import Float
-from stabilize.fields.similarity import Complex, compose, inverse, to_complex
-from stabilize.fields.smoothing import Signal, from_smooth, gaussian_mean, in_frames, running_sum
+from stabilize.geometry.similarity import Complex, compose, inverse, to_complex
+from stabilize.geometry.smoothing import Signal, from_smooth, gaussian_mean, in_frames, running_sum
 
 SHAKE_SIGMA_S = 0.5  # standard deviation of that Gaussian, as in the package `metrics`
 ROLL_RADIUS_UNITS = 0.65  # RMS distance of a frame's points from its centre

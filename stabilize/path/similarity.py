@@ -9,11 +9,11 @@ import numpy as np
 
 from stabilize.core import SHIFT_UNITS_MAX, CameraPath, Float, FrameGeometry, Timeline, WarpField
 from stabilize.core.checks import check_array
-from stabilize.fields.grid import sample
-from stabilize.fields.similarity import Complex, compose, inverse, to_complex, to_real
-from stabilize.fields.warp import nodes_for, on_frame, output_nodes, warp_field
-from stabilize.path.crop import beyond_share, edge_crop, edge_middles, place
-from stabilize.path.lens_correction import LensCorrection
+from stabilize.geometry.crop import beyond_share, edge_crop, edge_middles, place
+from stabilize.geometry.grid import sample
+from stabilize.geometry.lens_correction import LensCorrection
+from stabilize.geometry.similarity import Complex, compose, inverse, to_complex, to_real
+from stabilize.geometry.warp import nodes_for, on_frame, output_nodes, warp_field
 from stabilize.path.neighbours import frames_around
 from stabilize.path.whole_frame import warn_of_active_area
 from stabilize.runtime import spool

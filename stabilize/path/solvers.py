@@ -9,13 +9,13 @@ import numpy as np
 
 from stabilize.core import CameraPath, Float, Float32
 from stabilize.errors import UsageError
-from stabilize.fields.rotation import CameraRotation
+from stabilize.geometry.lens_correction import LensCorrection
+from stabilize.geometry.rotation import CameraRotation
 from stabilize.notes.path import ignored_by_network
 from stabilize.path.crop_solver.hyperlapse import solve_hyperlapse
 from stabilize.path.crop_solver.solve import solve_path
 from stabilize.path.crop_solver.transitions import join_transitions
 from stabilize.path.expand import expanded
-from stabilize.path.lens_correction import LensCorrection
 from stabilize.path.measure import SolvedPath
 from stabilize.path.online.horizon import WindowCamera, solve_causally
 from stabilize.path.similarity import SimilarityPath

@@ -12,17 +12,12 @@ from concurrent.futures import Executor
 from pathlib import Path
 from typing import Unpack
 
-from localfiles.old_names import keep_old_names
-from localfiles.reading import PathLike
-from stabilize.config import Config
 from stabilize.core import Motion, StablePath
-from stabilize.fields.rotation import CameraRotation
-from stabilize.gyroscope.find import candidate_logs, switched_off_notes
-from stabilize.gyroscope.horizon import horizon_notes
+from stabilize.fusion.gyro.find import candidate_logs, switched_off_notes
+from stabilize.fusion.gyro.horizon import horizon_notes
+from stabilize.geometry.rotation import CameraRotation
 from stabilize.motion.display import displayed, takes_rotation
 from stabilize.notes.note import merge_notes
-from stabilize.options.calls import takes_options, with_options
-from stabilize.options.keywords import AnalyseOptions, GyroOptions, Options, RenderOptions, SolveOptions
 from stabilize.path.measure import SolvedPath
 from stabilize.pipeline.analysis import measure
 from stabilize.pipeline.clip import Analysis, Clip, Rendering
@@ -36,7 +31,12 @@ from stabilize.pipeline.source_check import check_source_video, limit_to_path, w
 from stabilize.reporting.report import Report
 from stabilize.reporting.solution import Solution, timed
 from stabilize.runtime.progress import StageProgress
+from stabilize.settings.config import Config
+from stabilize.settings.options.calls import takes_options, with_options
+from stabilize.settings.options.keywords import AnalyseOptions, GyroOptions, Options, RenderOptions, SolveOptions
 from stabilize.video.probe import MediaInfo
+from stabilize_aliases.old_names import keep_old_names
+from stabilize_system.reading import PathLike
 
 keep_old_names(__name__)
 
@@ -175,7 +175,7 @@ def _synchronise(
     logs = candidate_logs(Path(video), None if log is None else Path(log), config.gyro)
     if logs is None:
         return None, switched_off_notes(Path(video), config.gyro)
-    from stabilize.gyroscope.synchronised import synchronised_rotation  # imported late: most videos have no log
+    from stabilize.fusion.gyro.synchronised import synchronised_rotation  # imported late: most videos have no log
 
     return synchronised_rotation(motion, logs, config.gyro, progress)
 

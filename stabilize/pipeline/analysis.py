@@ -6,9 +6,8 @@ from collections.abc import Generator, Iterable
 from contextlib import closing
 from dataclasses import dataclass
 
-from stabilize.config import Config
 from stabilize.core import FrameGeometry, Motion
-from stabilize.gyroscope.stretches import compared_stretches
+from stabilize.fusion.gyro.sync_ranges import compared_stretches
 from stabilize.motion.estimate import estimate_frames
 from stabilize.motion.observation import FrameMotion
 from stabilize.motion.records import Heard, collect
@@ -19,6 +18,7 @@ from stabilize.path.online.budget import split_look_ahead
 from stabilize.runtime import spool
 from stabilize.runtime.parallel import prefetch
 from stabilize.runtime.progress import FrameProgress, StageProgress
+from stabilize.settings.config import Config
 from stabilize.storage.input_files import setting_files
 from stabilize.storage.keys import result_key
 from stabilize.storage.motion_file import fingerprint

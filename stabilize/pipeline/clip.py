@@ -9,12 +9,10 @@ from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Generic, TypeVar, cast
 
-from localfiles.reading import PathLike
-from stabilize.config import Config
 from stabilize.core import Motion, StablePath, Timeline
 from stabilize.errors import UsageError
-from stabilize.fields.rotation import CameraRotation
-from stabilize.gyroscope.find import candidate_logs, switched_off_notes
+from stabilize.fusion.gyro.find import candidate_logs, switched_off_notes
+from stabilize.geometry.rotation import CameraRotation
 from stabilize.motion.records import Heard
 from stabilize.notes.path import summary_at_input_speed, summary_of_whole_path
 from stabilize.pipeline import networks, sinks
@@ -31,13 +29,15 @@ from stabilize.reporting.report import Report
 from stabilize.reporting.solution import Solution, timed
 from stabilize.runtime import heap, spool
 from stabilize.runtime.progress import RESUME, StageProgress
+from stabilize.settings.config import Config
 from stabilize.storage.checkpoints import CheckpointFolder
 from stabilize.video.decode.open_input import OpenInput, reopen
 from stabilize.video.probe import MediaInfo
+from stabilize_system.reading import PathLike
 
 if TYPE_CHECKING:
-    from gyro.readers import Candidate
-    from stabilize.gyroscope.match import Comparison
+    from stabilize.fusion.gyro.match import Comparison
+    from stabilize_gyro.readers import Candidate
 
 T = TypeVar("T")
 Analysis = Callable[[MediaInfo | OpenInput, Config, StageProgress | None, bool], tuple[Motion, tuple[str, ...]]]
@@ -120,7 +120,7 @@ class Clip:
     @lazy
     def comparison(self) -> Comparison:
         """The result of synchronising the logs with the motion."""
-        from stabilize.gyroscope.match import Comparison, compare_logs  # imported late: most videos have no log
+        from stabilize.fusion.gyro.match import Comparison, compare_logs  # imported late: most videos have no log
 
         found = Comparison() if self.logs is None else compare_logs(self.motion, self.logs, self.config.gyro)
         self.notes += found.notes
@@ -134,7 +134,7 @@ class Clip:
             if self.logs is None:
                 self.notes += switched_off_notes(self.info.path, self.config.gyro)
                 return None
-            from stabilize.gyroscope.synchronised import rotation_by
+            from stabilize.fusion.gyro.synchronised import rotation_by
 
             report("gyro", 0, len(motion.timeline))
             rotation, notes = rotation_by(motion, self.comparison, self.config.gyro.nudge_ms)
@@ -154,7 +154,7 @@ class Clip:
 
     def _solve(self) -> Solution:
         if self.config.path.lens_correction > 0 and self.config.gyro.lens is None and self.logs is None:
-            from stabilize.gyroscope.corrected import NO_LENS
+            from stabilize.fusion.corrected_frames import NO_LENS
 
             raise UsageError(NO_LENS)  # before the analysis
         solution = solve_with(self.motion, self.rotation, self.config, self.progress, self.info)

@@ -8,9 +8,8 @@ from dataclasses import replace
 import cv2
 import numpy as np
 
-from stabilize.config import Config
 from stabilize.core import Float, Motion, UInt8
-from stabilize.fields.warp import window_margin
+from stabilize.geometry.warp import window_margin
 from stabilize.motion.layers.focus import find_focus, sample_frames, searched_parts
 from stabilize.motion.layers.regions import excluded_blocks
 from stabilize.motion.layers.saliency import LONG_SIDE_PX, SHORT_SIDE_MIN_PX
@@ -21,6 +20,7 @@ from stabilize.path.prepare.framing import is_narrow
 from stabilize.rendering.warp.size import with_output_aspect
 from stabilize.runtime.progress import StageProgress
 from stabilize.settings import MotionConfig
+from stabilize.settings.config import Config
 from stabilize.video.decode.frame_reader import FrameReader
 from stabilize.video.decode.reader import read_rgb
 from stabilize.video.probe import MediaInfo
@@ -63,7 +63,10 @@ def focus_remedies(motion: Motion, config: Config) -> tuple[str, ...]:
 
 
 def _search(motion: Motion, config: MotionConfig, video: MediaInfo, progress: StageProgress | None) -> Float:
-    from stabilize.structure.video import analysis_images, is_of_whole_frames  # imported late: it loads SciPy
+    from stabilize.fusion.depth.structure.video import (  # imported late: it loads SciPy
+        analysis_images,
+        is_of_whole_frames,
+    )
 
     small, frames = MotionConfig(long_side=LONG_SIDE_PX), len(motion.timeline)
     stereo = None if is_of_whole_frames(motion, video) else video.video.stereo

@@ -1,6 +1,6 @@
 """Released functions that the package no longer calls, expressed through today's pipeline.
 
-Only the alias table (`localfiles.aliases`) refers to this module.
+Only the alias table (`stabilize_aliases.names`) refers to this module.
 """
 
 from __future__ import annotations
@@ -12,14 +12,11 @@ from functools import partial
 
 import numpy as np
 
-from localfiles import collisions
-from localfiles.reading import PathLike
-from stabilize.config import Config
 from stabilize.core import CameraPath, Float, Float32, Motion, StablePath
-from stabilize.fields.similarity import to_complex
-from stabilize.fields.warp import window_margin
-from stabilize.gyroscope.fields import RotationFields
-from stabilize.gyroscope.fuse import camera_path
+from stabilize.fusion.camera_path import camera_path
+from stabilize.fusion.gyro.rotation_fields import RotationFields
+from stabilize.geometry.similarity import to_complex
+from stabilize.geometry.warp import window_margin
 from stabilize.path.crop_solver.shrink import shrink_into_frame
 from stabilize.path.learned.flow_networks import solve_by_flow
 from stabilize.path.measure import SolvedPath
@@ -37,12 +34,15 @@ from stabilize.rendering.fill.mask import mask_writer
 from stabilize.rendering.renderer import FrameRenderer
 from stabilize.runtime.progress import FrameProgress, SolverProgress
 from stabilize.settings import Border, EncodeConfig, PathConfig, RenderConfig
+from stabilize.settings.config import Config
 from stabilize.settings.keyframes import settings_at
 from stabilize.video.decode.open_input import OpenInput
 from stabilize.video.encode.output_plan import OutputPlan
 from stabilize.video.encode.segments import SegmentWriter
 from stabilize.video.frame import Frame
 from stabilize.video.probe import MediaInfo, VideoInfo
+from stabilize_system import collisions
+from stabilize_system.reading import PathLike
 
 
 def render_video(

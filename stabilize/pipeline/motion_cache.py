@@ -8,17 +8,17 @@ from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
 
-from localfiles.old_names import keep_old_names
-from stabilize.config import Config
 from stabilize.core import Motion
 from stabilize.errors import InputError, MotionError, OutputError
 from stabilize.motion.records import Heard
 from stabilize.pipeline.analysis import analysis_key, measure
 from stabilize.runtime.caches import cache_folder
 from stabilize.runtime.progress import StageProgress
+from stabilize.settings.config import Config
 from stabilize.storage.motion_file import load_motion, save_motion
 from stabilize.video.decode.open_input import OpenInput
 from stabilize.video.probe import MediaInfo
+from stabilize_aliases.old_names import keep_old_names
 
 FOLDER_VARIABLE = "STABILIZE_MOTIONS"
 DISABLING_VALUES = ("", "off")  # the shells of Windows cannot set an empty value

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from stabilize.config import Config
 from stabilize.errors import UsageError
 from stabilize.motion.sources import NETWORKS as FLOW_NETWORKS
 from stabilize.motion.sources import further_sources
 from stabilize.nets.weights import find, path_of, weights_for
 from stabilize.nets.weights.checkpoints import checkpoint, parts_of
 from stabilize.path.solvers import NETWORKS as SOLVER_NETWORKS
+from stabilize.settings.config import Config
 
 
 def motion_weights(config: Config) -> tuple[str, ...]:

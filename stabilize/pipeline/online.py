@@ -10,8 +10,6 @@ from itertools import islice
 
 import numpy as np
 
-from localfiles.old_names import keep_old_names
-from stabilize.config import Config
 from stabilize.core import (
     CameraPath,
     FrameGeometry,
@@ -22,8 +20,8 @@ from stabilize.core import (
     Subject,
     Timeline,
 )
-from stabilize.gyroscope.fields import RotationFields
-from stabilize.gyroscope.fuse import camera_path
+from stabilize.fusion.camera_path import camera_path
+from stabilize.fusion.gyro.rotation_fields import RotationFields
 from stabilize.motion.fitting.mesh import mesh_shape
 from stabilize.motion.observation import NOTHING as NOTHING_FOLLOWED
 from stabilize.motion.observation import Followed, FrameMotion, unmeasured
@@ -31,6 +29,8 @@ from stabilize.motion.records import subject_among
 from stabilize.path.online.budget import split_look_ahead
 from stabilize.path.online.horizon import RecedingHorizon, SteadyFrame
 from stabilize.settings import FuseConfig
+from stabilize.settings.config import Config
+from stabilize_aliases.old_names import keep_old_names
 
 RotationOf = Callable[[int, int], RotationFields]
 """Returns the gyro log's rotation for a first frame and a number of frames."""

@@ -12,16 +12,16 @@ from dataclasses import replace
 
 import msgspec
 
-from localfiles import read_bytes, write_text
-from localfiles.errors import LocalFileError
-from stabilize.config import with_overwrite
 from stabilize.errors import InputError, file_errors
 from stabilize.notes.note import Note, merge_notes
 from stabilize.pipeline.plan import RunPlan
 from stabilize.pipeline.resume import run_key
 from stabilize.reporting.report import Report
+from stabilize.settings.config import with_overwrite
 from stabilize.storage.checkpoints import OUTPUT_STAGE, CheckpointFolder, Checkpoints, Defects, resume_folder
 from stabilize.storage.keys import file_state
+from stabilize_system import read_bytes, write_text
+from stabilize_system.errors import LocalFileError
 
 REPORT_BYTES_MAX = 1 << 24
 

@@ -7,8 +7,6 @@ from contextlib import closing
 from dataclasses import dataclass, replace
 from itertools import dropwhile
 
-from localfiles.old_names import keep_old_names
-from stabilize.config import Config
 from stabilize.core import Motion
 from stabilize.motion.parts import part_count, warm_up_pts
 from stabilize.motion.sources import CLASSICAL_SOURCES
@@ -17,6 +15,7 @@ from stabilize.pipeline.helper_processes import helper_count
 from stabilize.pipeline.resume import Workers, by_checkpoint, complete_stage
 from stabilize.runtime.parallel import prefetch
 from stabilize.runtime.progress import FrameProgress, StageProgress
+from stabilize.settings.config import Config
 from stabilize.storage.checkpoints import CheckpointFolder, Checkpoints, Defects
 from stabilize.storage.input_files import with_absolute_files
 from stabilize.storage.keys import weights_state
@@ -24,6 +23,7 @@ from stabilize.storage.motion_file import load_motion, save_motion
 from stabilize.storage.motion_part import load_motion_part, save_motion_part
 from stabilize.video.probe import MediaInfo
 from stabilize.video.span import WHOLE
+from stabilize_aliases.old_names import keep_old_names
 
 # A damaged header can state any duration, and parts beyond the real end would each get an empty checkpoint.
 CHECKPOINTS_MAX, INPUT_BYTES_PER_CHECKPOINT = 1440, 2048

@@ -7,8 +7,6 @@ from collections.abc import Iterable
 from dataclasses import dataclass, replace
 from pathlib import Path
 
-from localfiles import check_files, collisions
-from stabilize.config import Config, with_overwrite
 from stabilize.core import StablePath
 from stabilize.errors import UsageError, file_errors
 from stabilize.motion.layers.regions import excluded_blocks
@@ -19,6 +17,7 @@ from stabilize.pipeline.rules import check_rules
 from stabilize.pipeline.source import Source, inspect_video
 from stabilize.rendering.warp.size import planned_size, planned_source_region, planned_window
 from stabilize.settings import Border
+from stabilize.settings.config import Config, with_overwrite
 from stabilize.storage.checkpoints import OUTPUT_STAGE, saved_stages
 from stabilize.video.decode.active_area import check_area
 from stabilize.video.decode.trim import part_of
@@ -28,6 +27,7 @@ from stabilize.video.image_sequence import sequence_outputs
 from stabilize.video.metadata.stereo import one_eye
 from stabilize.video.probe import MediaInfo
 from stabilize.video.retiming import retimed
+from stabilize_system import check_files, collisions
 
 
 @dataclass(frozen=True, slots=True)

@@ -9,23 +9,23 @@ from dataclasses import replace
 
 import numpy as np
 
-from localfiles.reading import PathLike
-from stabilize.config import Config
 from stabilize.core import Motion
 from stabilize.errors import MotionError, StabilizeError, UsageError
-from stabilize.fields.smoothing import from_smooth, in_frames
+from stabilize.geometry.smoothing import from_smooth, in_frames
 from stabilize.motion.estimate import estimate_motion
 from stabilize.motion.layers.overlay_boxes import EXCERPT_FRAMES, Box, overlay_boxes
 from stabilize.motion.stream import picture_size
 from stabilize.pipeline.analysis import duration_s
 from stabilize.runtime.parallel import prefetch
 from stabilize.settings import MotionConfig, PartConfig
+from stabilize.settings.config import Config
 from stabilize.settings.keyframes import counted_from
 from stabilize.settings.regions import SEPARATOR
 from stabilize.video.decode.trim import sample_frames
 from stabilize.video.encode.containers import container_of
 from stabilize.video.encode.streams import PREVIEW_KEY
 from stabilize.video.probe import MediaInfo, probe
+from stabilize_system.reading import PathLike
 
 PLACES = 20  # where a long video is looked at
 PLACE_FRAMES = 5

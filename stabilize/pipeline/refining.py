@@ -5,21 +5,21 @@ from __future__ import annotations
 from collections.abc import Callable
 from functools import partial
 
-from stabilize.config import Config
 from stabilize.core import CameraPath, Motion
-from stabilize.fields.rotation import CameraRotation
+from stabilize.fusion.depth.refinement.flow import FlowMeter
+from stabilize.fusion.depth.refinement.refine import refine
+from stabilize.fusion.depth.structure.linking import has_tracks, linked_trajectory
+from stabilize.fusion.depth.structure.trajectory import Trajectory
+from stabilize.fusion.depth.structure.video import analysis_images, video_trajectory
+from stabilize.geometry.lens_correction import LensCorrection
+from stabilize.geometry.rotation import CameraRotation
 from stabilize.motion.layers.regions import excluded_blocks
 from stabilize.motion.sources import PARALLEL_SOURCES, SOURCES
 from stabilize.motion.stream import picture_size
-from stabilize.path.lens_correction import LensCorrection
 from stabilize.pipeline.analysis import READERS
-from stabilize.refinement.flow import FlowMeter
-from stabilize.refinement.refine import refine
 from stabilize.runtime.parallel import cores
 from stabilize.runtime.progress import StageProgress
-from stabilize.structure.linking import has_tracks, linked_trajectory
-from stabilize.structure.trajectory import Trajectory
-from stabilize.structure.video import analysis_images, video_trajectory
+from stabilize.settings.config import Config
 from stabilize.video.probe import MediaInfo
 
 

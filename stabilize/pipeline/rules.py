@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator
 
-from stabilize.config import Config, entries
 from stabilize.errors import UsageError
 from stabilize.path.solvers import FRAME_SOLVERS
 from stabilize.pipeline.request import Purpose, Request
 from stabilize.settings import Border, RenderConfig
+from stabilize.settings.config import Config, entries
 from stabilize.settings.entry import Entry
 from stabilize.settings.live import LIVE_SETTINGS
 from stabilize.settings.schema import brief

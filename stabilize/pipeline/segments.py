@@ -16,7 +16,6 @@ from pathlib import Path
 
 import numpy as np
 
-from localfiles.leftovers import temporary_folder
 from stabilize.core import StablePath
 from stabilize.errors import file_errors
 from stabilize.pipeline.plan import RunPlan
@@ -32,6 +31,7 @@ from stabilize.video.encode.output_plan import OutputPlan
 from stabilize.video.encode.plan import plan_output
 from stabilize.video.encode.segments import SegmentFile, SegmentWriter, join_segments
 from stabilize.video.probe import MediaInfo
+from stabilize_system.leftovers import temporary_folder
 
 ONE_PASS_S = 60.0  # of output, up to which one process writes it directly
 SEGMENT_S = 30.0  # of output, at most; the last segment may be half as long again

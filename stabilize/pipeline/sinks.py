@@ -10,7 +10,6 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Protocol
 
-from localfiles.reading import PathLike
 from stabilize.core.geometry import NO_BARS
 from stabilize.nets.weights import require_network
 from stabilize.path.solvers import check_solver
@@ -35,6 +34,7 @@ from stabilize.video.encode.y4m_writer import Y4mOutput
 from stabilize.video.frame import Frame
 from stabilize.video.stereo_packing import packed_size
 from stabilize.video.y4m import Y4mHeader
+from stabilize_system.reading import PathLike
 
 
 class Sink(Protocol):

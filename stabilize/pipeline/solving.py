@@ -9,20 +9,19 @@ from pathlib import Path
 
 import numpy as np
 
-from stabilize.config import Config
 from stabilize.core import CameraPath, Float, Motion
-from stabilize.fields.duplicates import distinct_frames, originals, select_frames, without_duplicates
-from stabilize.fields.rotation import CameraRotation
-from stabilize.gyroscope.fields import rotation_fields
-from stabilize.gyroscope.fuse import camera_path, vertex_flow
-from stabilize.gyroscope.horizon import horizon_notes
+from stabilize.fusion.camera_path import camera_path, vertex_flow
+from stabilize.fusion.duplicates import distinct_frames, originals, select_frames, without_duplicates
+from stabilize.fusion.gyro.horizon import horizon_notes
+from stabilize.fusion.gyro.rotation_fields import rotation_fields
+from stabilize.geometry.lens_correction import LensCorrection
+from stabilize.geometry.rotation import CameraRotation
 from stabilize.motion.objects.tracker import lost_notes
 from stabilize.notes.gyro import lens_not_used
 from stabilize.notes.note import Note
 from stabilize.notes.path import subject_ignored
 from stabilize.path.crop_solver.hyperlapse import scale_wobble_window
 from stabilize.path.diagnose import diagnose
-from stabilize.path.lens_correction import LensCorrection
 from stabilize.path.measure import SolvedPath
 from stabilize.path.prepare.framing import center_notes
 from stabilize.path.repair import Sources, repaired_path, with_notes
@@ -45,6 +44,7 @@ from stabilize.reporting.evidence import evidence, subject_shake
 from stabilize.reporting.solution import Solution, timed
 from stabilize.reporting.tracking import tracking_of
 from stabilize.runtime.progress import StageProgress
+from stabilize.settings.config import Config
 from stabilize.settings.keyframes import values_at
 from stabilize.video.decode.active_area import area_notes
 from stabilize.video.probe import MediaInfo
@@ -167,7 +167,7 @@ def solved_path(
     rotation, correction = _camera_rotation(motion, config, gyro, file), None
     fields = None if gyro is None else rotation_fields(gyro, motion.mesh_shape)
     if config.path.lens_correction > 0:
-        from stabilize.gyroscope.corrected import correct_frames  # imported late: most runs do not need it
+        from stabilize.fusion.corrected_frames import correct_frames  # imported late: most runs do not need it
 
         motion, fields, correction = correct_frames(motion, fields, config.gyro, config.path.lens_correction, file)
     times, timeline = config.render.hyperlapse, motion.timeline
@@ -214,7 +214,7 @@ def _camera_rotation(
     """Return the rotation for a solver that needs one: from the log, and from the visual motion where it has gaps."""
     if config.path.solver not in ROTATION_SOLVERS:
         return gyro
-    from stabilize.gyroscope.picture import rotation_from_picture, with_picture  # imported late: like above
+    from stabilize.fusion.rotation_from_motion import rotation_from_picture, with_picture  # imported late: like above
 
     if gyro is None:
         return rotation_from_picture(motion, config.gyro, config.fuse, video)

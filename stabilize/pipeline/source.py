@@ -6,11 +6,10 @@ import math
 from contextlib import suppress
 from dataclasses import replace
 
-from localfiles.reading import PathLike
-from stabilize.config import Config
 from stabilize.core import Timeline
 from stabilize.errors import InputError, UsageError
 from stabilize.settings import PartConfig
+from stabilize.settings.config import Config
 from stabilize.video.decode.active_area import with_bars
 from stabilize.video.decode.hwaccel import with_hwaccel
 from stabilize.video.decode.interlace_detection import with_interlacing
@@ -19,6 +18,7 @@ from stabilize.video.decode.trim import part_of
 from stabilize.video.metadata.stereo import with_stereo
 from stabilize.video.probe import MediaInfo, probe
 from stabilize.video.span import Span
+from stabilize_system.reading import PathLike
 
 Source = PathLike | MediaInfo
 

@@ -12,7 +12,6 @@ from itertools import islice
 
 import numpy as np
 
-from stabilize.config import Config
 from stabilize.core import Float, Motion, StablePath, UInt8
 from stabilize.core.geometry import NO_BARS
 from stabilize.core.source import SourceVideo
@@ -21,6 +20,7 @@ from stabilize.notes.note import Note
 from stabilize.notes.rendering import path_of_other_file
 from stabilize.pipeline.plan import RunPlan, plan_run
 from stabilize.pipeline.source import with_saved_part
+from stabilize.settings.config import Config
 from stabilize.storage.motion_file import fingerprint
 from stabilize.video.decode.reader import read_luma
 from stabilize.video.probe import MediaInfo

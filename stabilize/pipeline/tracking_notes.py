@@ -6,8 +6,8 @@ import numpy as np
 from numpy.typing import NDArray
 
 from stabilize.core import Motion, PairStatus
-from stabilize.fields.rotation import CameraRotation
-from stabilize.fields.smoothing import gaussian_mean, in_frames, stretches
+from stabilize.geometry.rotation import CameraRotation
+from stabilize.geometry.smoothing import gaussian_mean, in_frames, stretches
 from stabilize.notes.motion import blank, mostly_untracked, overlay_moves, regions_too_small, untracked
 from stabilize.notes.note import Note
 from stabilize.reporting.tracking import UNTRACKED_MAX, known_pairs

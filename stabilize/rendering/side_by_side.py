@@ -6,7 +6,6 @@ from dataclasses import replace
 
 import numpy as np
 
-from localfiles.reading import PathLike
 from stabilize.core.geometry import NO_BARS
 from stabilize.rendering.warp.size import resize_frame
 from stabilize.runtime.parallel import prefetch
@@ -21,6 +20,7 @@ from stabilize.video.encode.writer import VideoWriter
 from stabilize.video.frame import Frame
 from stabilize.video.metadata.colour import FULL_RANGE
 from stabilize.video.probe import MediaInfo, probe
+from stabilize_system.reading import PathLike
 
 FRAMES_AHEAD = 4  # frames of each video that are decoded in advance
 INPUT_FIRST = (0, 270)  # display rotations at which the first stored half appears on the left

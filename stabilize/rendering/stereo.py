@@ -15,9 +15,8 @@ from threading import Lock
 
 import numpy as np
 
-from localfiles.old_names import keep_old_names
 from stabilize.core import Float32, StablePath, WarpField
-from stabilize.fields.flow import dense_flow, forward_backward_error
+from stabilize.geometry.flow import dense_flow, forward_backward_error
 from stabilize.rendering.compose import Composer, with_fields
 from stabilize.rendering.fill.layers import node_grid, resample_nodes
 from stabilize.rendering.fill.push_pull import push_pull
@@ -33,6 +32,7 @@ from stabilize.runtime.parallel import THREADS_MAX, Shared
 from stabilize.settings import Device
 from stabilize.video.frame import Frame
 from stabilize.video.stereo_packing import Packing
+from stabilize_aliases.old_names import keep_old_names
 
 DISPARITY_PX = 320  # the limit of the long side of the images in which disparity is measured
 CONSISTENCY_PX = 1.0  # a pixel of those images with a larger left-right consistency error is occluded in the other eye

@@ -11,8 +11,8 @@ from dataclasses import dataclass
 import numpy as np
 
 from stabilize.core import Float
-from stabilize.fields.similarity import inverse, to_complex
-from stabilize.fields.smoothing import from_smooth, in_frames
+from stabilize.geometry.similarity import inverse, to_complex
+from stabilize.geometry.smoothing import from_smooth, in_frames
 from stabilize.notes.motion import Unmeasurable, tracking_unreliable
 from stabilize.path.measure import (
     Shake,

@@ -8,8 +8,8 @@ from html import escape
 import numpy as np
 
 from stabilize.core import Float
-from stabilize.fields.similarity import Complex, compose, inverse
-from stabilize.fields.smoothing import running_sum
+from stabilize.geometry.similarity import Complex, compose, inverse
+from stabilize.geometry.smoothing import running_sum
 from stabilize.path.measure import SolvedPath, shake
 from stabilize.reporting.evidence import crop_breathing
 

@@ -8,13 +8,13 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, fields, replace
 
-from localfiles.reading import PathLike
 from stabilize.notes.note import as_notes, merge_notes
 from stabilize.path.measure import SolvedPath
 from stabilize.reporting.evidence import Evidence
 from stabilize.reporting.report import Report
 from stabilize.video.chapters.manifest import read_manifest
 from stabilize.video.probe import MediaInfo
+from stabilize_system.reading import PathLike
 
 
 @dataclass(frozen=True, slots=True)

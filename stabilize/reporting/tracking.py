@@ -9,8 +9,8 @@ import numpy as np
 from numpy.typing import NDArray
 
 from stabilize.core import Motion, PairStatus, Timeline
-from stabilize.fields.rotation import CameraRotation
-from stabilize.fields.smoothing import stretches
+from stabilize.geometry.rotation import CameraRotation
+from stabilize.geometry.smoothing import stretches
 from stabilize.notes.motion import Unmeasurable
 
 Mask = NDArray[np.bool_]

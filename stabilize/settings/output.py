@@ -8,7 +8,6 @@ from typing import Annotated, cast
 
 from msgspec import Meta
 
-from localfiles.old_names import positional_fields
 from stabilize.settings.deprecated import DEPRECATED_NETWORKS
 from stabilize.settings.schema import SettingError, Settings, about, brief
 from stabilize.settings.values import (
@@ -27,6 +26,7 @@ from stabilize.settings.values import (
     RestoreNet,
     Text,
 )
+from stabilize_aliases.old_names import positional_fields
 
 BIT_RATE_MIN, BIT_RATE_MAX = 10_000, 800_000_000  # bit/s; the maximum is that of the highest H.264 and HEVC level
 _BIT_RATE = r"([0-9]{1,12}(?:\.[0-9]{1,6})?) ?([kKmMgG]?)(?:bps|b/s|bit/s)?"

@@ -9,7 +9,6 @@ from typing import Annotated, Any, Literal, TypeVar
 
 from msgspec import Meta
 
-from localfiles.old_names import positional_fields, takes_old_names
 from stabilize.errors import UsageError
 from stabilize.settings.schema import Settings, about
 from stabilize.settings.values import (
@@ -25,6 +24,7 @@ from stabilize.settings.values import (
     SolverName,
     Zoom,
 )
+from stabilize_aliases.old_names import positional_fields, takes_old_names
 
 SMOOTHNESS_S = 1.0
 Section = TypeVar("Section", bound=Settings)

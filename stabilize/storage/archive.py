@@ -22,10 +22,10 @@ import msgspec
 import numpy as np
 from numpy.typing import NDArray
 
-from localfiles import ReadError, local_file, pending_file
 from stabilize.core.checks import require
 from stabilize.errors import MotionError, OutputError, file_errors
 from stabilize.runtime import spool
+from stabilize_system import ReadError, local_file, pending_file
 
 FRAMES_MAX = 1 << 23  # 77 hours at 30 frames/s: 6 GB of meshes, in a temporary file
 HEADER_BYTES_MAX = 1 << 16

@@ -17,14 +17,14 @@ from pathlib import Path
 
 import msgspec
 
-from localfiles import write_bytes
-from localfiles.leftovers import remove_abandoned, temporary_folder
-from localfiles.locks import Lock, try_lock
-from localfiles.reading import PathLike
 from stabilize.errors import ClusterError, OutputError, file_errors
 from stabilize.notes import files as notes
 from stabilize.notes.note import Note
 from stabilize.video.encode.mux import output_errors
+from stabilize_system import write_bytes
+from stabilize_system.leftovers import remove_abandoned, temporary_folder
+from stabilize_system.locks import Lock, try_lock
+from stabilize_system.reading import PathLike
 
 SUFFIX = ".stabilize-resume"
 LOCK_NAME = "stabilize-resume.txt"

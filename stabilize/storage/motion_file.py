@@ -14,8 +14,6 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from localfiles import local_file
-from localfiles.reading import PathLike
 from stabilize import __version__
 from stabilize.core import MATCH_PARTS, PAIR_FRACTIONS, Float16, FrameGeometry, Motion, PairStatus, Subject, Timeline
 from stabilize.core.checks import require
@@ -23,11 +21,13 @@ from stabilize.core.geometry import NO_BARS, Bars
 from stabilize.core.matches import COORDINATE_UNITS_MAX, Matches
 from stabilize.core.source import SourceVideo
 from stabilize.errors import InputError, file_errors
-from stabilize.fields.grid import node_positions, sample
-from stabilize.gyroscope.stretches import compared_stretches
+from stabilize.fusion.gyro.sync_ranges import compared_stretches
+from stabilize.geometry.grid import node_positions, sample
 from stabilize.motion.fitting.mesh import mesh_shape
 from stabilize.runtime import spool
 from stabilize.storage.archive import Archive, FileKind, Shape, read_archive, write_archive
+from stabilize_system import local_file
+from stabilize_system.reading import PathLike
 
 SAMPLE_BYTES = 1 << 20
 MATCHES_MAX = 1 << 24  # 240 per pair in 200 s at 340 frames/s

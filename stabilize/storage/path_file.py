@@ -16,10 +16,10 @@ from numpy.typing import NDArray
 
 from stabilize.core import MESH_NODES_MAX, CameraPath, FrameGeometry, StablePath, Timeline
 from stabilize.core.checks import require
-from stabilize.fields.rotation import BANDS, CameraRotation
+from stabilize.geometry.lens_correction import LensCorrection
+from stabilize.geometry.rotation import BANDS, CameraRotation
 from stabilize.motion.fitting.mesh import mesh_shape
 from stabilize.notes.note import Note, NoteRecord, as_notes
-from stabilize.path.lens_correction import LensCorrection
 from stabilize.path.measure import SolvedPath, window_cropping_ratio
 from stabilize.path.rotation.path import RotationPath
 from stabilize.path.similarity import SimilarityPath
@@ -190,7 +190,7 @@ def _correction_facts(correction: LensCorrection) -> dict[str, Any]:
 
 
 def _read_correction(facts: Any, geometry: FrameGeometry) -> LensCorrection:
-    from stabilize.gyroscope.lens import lens_from_facts  # most paths need nothing of `gyro`
+    from stabilize.fusion.gyro.lens import lens_from_facts  # most paths need nothing of `gyro`
 
     share, focal = (msgspec.convert(facts[name], float) for name in ("share", "focal"))
     return LensCorrection(lens_from_facts(facts["lens"], geometry), share, focal)

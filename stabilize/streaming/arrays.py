@@ -12,17 +12,15 @@ from typing import Any, Literal, NamedTuple, Unpack
 import cv2
 import numpy as np
 
-from localfiles.old_names import keep_old_names, takes_old_keywords
-from localfiles.reading import PathLike
-from stabilize.config import Config, with_settings
 from stabilize.core import Float, FrameGeometry, UInt8
 from stabilize.errors import UsageError
-from stabilize.options.calls import takes_options, with_options
-from stabilize.options.keywords import FrameOptions, LiveOptions
 from stabilize.pipeline.clip import Clip
 from stabilize.pipeline.plan import plan_run
 from stabilize.pipeline.request import Request
 from stabilize.rendering.renderer import FrameRenderer
+from stabilize.settings.config import Config, with_settings
+from stabilize.settings.options.calls import takes_options, with_options
+from stabilize.settings.options.keywords import FrameOptions, LiveOptions
 from stabilize.streaming.frames import planned_frames
 from stabilize.streaming.ignored import array_settings, without_idle_networks, without_offline_settings
 from stabilize.streaming.sources import raw_info
@@ -31,6 +29,8 @@ from stabilize.video.decode.active_area import given_bars, within
 from stabilize.video.frame import Frame, PixelLayout, PlaneLayout
 from stabilize.video.probe import MediaInfo
 from stabilize.video.y4m import Y4mHeader
+from stabilize_aliases.old_names import keep_old_names, takes_old_keywords
+from stabilize_system.reading import PathLike
 
 LAYOUTS = {channels: PixelLayout(f"array{channels}", 8, (PlaneLayout(0, 0, channels),)) for channels in (1, 3)}
 FORMATS = {"rgb": "rgb24", "bgr": "bgr24", "gray": "gray"}

@@ -16,7 +16,6 @@ from typing import NamedTuple
 
 import numpy as np
 
-from stabilize.config import Config
 from stabilize.core import Float, FrameGeometry, Timeline, UInt8
 from stabilize.core.geometry import Bars
 from stabilize.errors import UsageError
@@ -41,6 +40,7 @@ from stabilize.rendering.warp.size import (
     with_output_aspect,
 )
 from stabilize.runtime.parallel import prefetch
+from stabilize.settings.config import Config
 from stabilize.streaming.turns import Turns
 from stabilize.video.decode.active_area import active_part, given_bars
 from stabilize.video.decode.reader import to_gray8

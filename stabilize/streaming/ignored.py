@@ -10,11 +10,11 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any
 
-from localfiles.old_names import level_of_caller
-from stabilize.config import Config
 from stabilize.notes import live as live_notes
 from stabilize.notes.note import Note
 from stabilize.pipeline.rules import unsupported_live_settings
+from stabilize.settings.config import Config
+from stabilize_aliases.old_names import level_of_caller
 
 # Those that `live` accepted before 0.3.0. It refuses the other unsupported settings, as every release has.
 IGNORED_LIVE = {

@@ -10,16 +10,16 @@ from contextlib import closing, suppress
 from dataclasses import dataclass, replace
 from pathlib import Path
 
-from localfiles.reading import PathLike
-from stabilize.config import Config
 from stabilize.errors import OutputError, UsageError
 from stabilize.pipeline.plan import plan_run
 from stabilize.pipeline.request import PIPE, Request
 from stabilize.pipeline.sinks import open_live_sink
+from stabilize.settings.config import Config
 from stabilize.streaming.feed import Feed
 from stabilize.streaming.frames import planned_frames
 from stabilize.video.decode.active_area import area_notes, with_bars
 from stabilize.video.metadata.side_data import check_flat
+from stabilize_system.reading import PathLike
 
 LAST_BYTES = 32 << 20  # of the disk, which the last frames and the index of a long recording need
 

@@ -13,9 +13,8 @@ from typing import Any
 
 import av
 
-from localfiles.videos import DEMUXERS, MAX_PIXELS, METADATA_OPTIONS, open_video
 from stabilize.errors import InputError, UsageError, file_errors
-from stabilize.gyroscope.find import unread_data_notes
+from stabilize.fusion.gyro.find import unread_data_notes
 from stabilize.notes import live as live_notes
 from stabilize.settings import DecodeConfig
 from stabilize.settings.values import HwAccel
@@ -31,6 +30,7 @@ from stabilize.video.metadata.colour import Colour
 from stabilize.video.probe import MediaInfo, VideoInfo, describe, probe
 from stabilize.video.tracks import PassedTracks
 from stabilize.video.y4m import MAGIC, Y4mHeader, read_header, read_y4m
+from stabilize_system.videos import DEMUXERS, MAX_PIXELS, METADATA_OPTIONS, open_video
 
 AUDIO_WAIT_PACKETS = 60  # one or two seconds of video; audio that has not begun by then is late
 STDIN = "-"

@@ -8,9 +8,9 @@ from itertools import islice
 import numpy as np
 
 from stabilize.core import Float, FrameGeometry
-from stabilize.fields.picture_rotation import accumulated
-from stabilize.fields.rotation import BANDS, CameraRotation
-from stabilize.gyroscope.fields import RotationFields
+from stabilize.fusion.gyro.rotation_fields import RotationFields
+from stabilize.geometry.rotation import BANDS, CameraRotation
+from stabilize.geometry.visual_rotation import accumulated
 from stabilize.motion.fitting.mesh import mesh_shape
 
 
@@ -18,7 +18,7 @@ class Turns:
     """What a gyroscope says of the frames so far. Without it for a frame, the picture alone tells."""
 
     def __init__(self, geometry: FrameGeometry, focal_px: float) -> None:
-        from stabilize.gyroscope.picture import pinhole  # loaded on demand: most cameras have no gyroscope
+        from stabilize.fusion.rotation_from_motion import pinhole  # loaded on demand: most cameras have no gyroscope
 
         self._half_extent, self._lens = geometry.half_extent, pinhole(geometry, focal_px / geometry.half_long_px)
         self._turns: deque[Float | None] = deque()  # of the frames from `_first` on

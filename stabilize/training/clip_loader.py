@@ -11,7 +11,6 @@ import cv2
 import numpy as np
 
 from stabilize.batches.jobs import LIST_SUFFIX, VIDEO_SUFFIXES, clips
-from stabilize.config import Config
 from stabilize.core import UInt8
 from stabilize.errors import InputError
 from stabilize.motion.shots import FLASH_FRAMES, is_cut
@@ -23,6 +22,7 @@ from stabilize.motion.tracking.view import thumbnail
 from stabilize.pipeline.source import select_video
 from stabilize.runtime import spool
 from stabilize.runtime.progress import StageProgress
+from stabilize.settings.config import Config
 from stabilize.training.shots import Footage
 from stabilize.video.decode.reader import read_rgb
 from stabilize.video.image_sequence import SUFFIXES

@@ -11,12 +11,12 @@ from pathlib import Path
 import av
 import numpy as np
 
-from localfiles import read_bytes, read_text
-from localfiles.old_names import takes_old_names
-from localfiles.videos import MAX_PIXELS
 from stabilize.core import UInt8
 from stabilize.errors import InputError, file_errors
 from stabilize.video.image_sequence import DEMUXERS, PICTURE_BYTES_MAX, SUFFIXES
+from stabilize_aliases.old_names import takes_old_names
+from stabilize_system import read_bytes, read_text
+from stabilize_system.videos import MAX_PIXELS
 
 LIST_BYTES_MAX = 1 << 24
 HELD_OUT_EVERY = 5  # every fifth scene, in a dataset without a test split

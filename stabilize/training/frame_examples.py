@@ -9,12 +9,12 @@ import cv2
 import numpy as np
 from numpy.random import Generator
 
-from localfiles.old_names import keep_old_names
 from stabilize.core import Float, Float32, UInt8
 from stabilize.errors import InputError
 from stabilize.training.datasets import Scene
 from stabilize.training.degradations import degrade, to_uint8
 from stabilize.training.patches import Example, estimate_motions, random_corner, random_window, sample_patches
+from stabilize_aliases.old_names import keep_old_names
 
 SPEED_FRACTIONS = 0.002, 0.06  # log-uniform range of the added motion per frame, relative to the patch size
 CUT_OUTS_MAX = 2

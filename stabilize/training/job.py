@@ -7,9 +7,9 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from localfiles.old_names import takes_old_names
 from stabilize.errors import UsageError
 from stabilize.settings import Device
+from stabilize_aliases.old_names import takes_old_names
 
 DEFAULT_STEPS = 1700
 Say = Callable[[str], None]

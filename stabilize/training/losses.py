@@ -12,9 +12,9 @@ from dataclasses import dataclass
 import torch
 from torch import Tensor
 
-from localfiles.old_names import takes_old_keywords
 from stabilize.training.cameras import FOCAL
 from stabilize.training.quaternions import conjugate, product, rotate
+from stabilize_aliases.old_names import takes_old_keywords
 
 HALF_HEIGHT = 9 / 16
 CROP = 0.2  # fraction of the width that may be cropped: the default of `stabilize run`

@@ -13,7 +13,7 @@ import torch
 from torch import Tensor
 
 from stabilize.core import Float
-from stabilize.fields.smoothing import gaussian_mean
+from stabilize.geometry.smoothing import gaussian_mean
 from stabilize.training.cameras import log_uniform
 
 FRAME_RATE_HZ = 30.0

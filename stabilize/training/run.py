@@ -9,10 +9,8 @@ from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 
-from localfiles import ReadError, check_files, read_text, write_text
-from localfiles.reading import PathLike
 from stabilize.errors import InputError, file_errors
-from stabilize.gyroscope.folder import logs_at_risk
+from stabilize.fusion.gyro.folder import logs_at_risk
 from stabilize.nets.devices import launched_as, require_torch
 from stabilize.nets.weights import stored_files, weights_name
 from stabilize.runtime.progress import StageProgress
@@ -22,6 +20,8 @@ from stabilize.training.history import history_csv, history_html, is_history_of
 from stabilize.training.job import DEFAULT_STEPS, Say, TrainingJob
 from stabilize.training.stored_options import options_of, with_stored_options
 from stabilize.training.task import Plan, Snapshot, Task
+from stabilize_system import ReadError, check_files, read_text, write_text
+from stabilize_system.reading import PathLike
 
 HISTORY_BYTES_MAX = 1 << 26
 

@@ -7,8 +7,8 @@ from dataclasses import dataclass
 
 import numpy as np
 
-from localfiles.old_names import takes_old_names
 from stabilize.core import UInt8
+from stabilize_aliases.old_names import takes_old_names
 
 Shots = Sequence[UInt8]
 """RGB arrays (frames, h, w, 3) of varying size, each without a cut."""

@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
-from localfiles.old_names import takes_old_keywords, takes_old_names
 from stabilize.settings import Device
+from stabilize_aliases.old_names import takes_old_keywords, takes_old_names
 
 if TYPE_CHECKING:
     from torch import Tensor, nn

@@ -17,7 +17,7 @@ from torch import Tensor
 from torch.nn import functional
 
 from stabilize.core import Float, UInt8
-from stabilize.fields.flow import dense_flow
+from stabilize.geometry.flow import dense_flow
 from stabilize.nets.path.yu2020 import NODES, WINDOW, Yu2020
 from stabilize.training.mesh_motion import mesh_flows, residual_shake
 from stabilize.training.shots import Footage

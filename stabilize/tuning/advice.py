@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from functools import cache
 
-from stabilize.config import Entry, entries
+from stabilize.settings.config import Entry, entries
 from stabilize.tuning.labels import FULL_FRAME, LABELS, choices_of
 from stabilize.tuning.text import page_text
 

@@ -9,19 +9,19 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from gyro.errors import GyroError
-from localfiles.memory import memory_shortage
-from stabilize.config import Config
 from stabilize.core import Motion
 from stabilize.errors import StabilizeError
-from stabilize.fields.rotation import CameraRotation
+from stabilize.geometry.rotation import CameraRotation
 from stabilize.motion.records import Records
 from stabilize.pipeline.analysis import measure
 from stabilize.pipeline.clip import Clip
 from stabilize.pipeline.plan import plan_run
 from stabilize.pipeline.request import Request
 from stabilize.settings import RenderConfig
+from stabilize.settings.config import Config
 from stabilize.video.probe import MediaInfo
+from stabilize_gyro.errors import GyroError
+from stabilize_system.memory import memory_shortage
 
 if TYPE_CHECKING:
     from stabilize.tuning.log import Log

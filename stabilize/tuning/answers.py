@@ -6,10 +6,8 @@ from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
-from localfiles import check_target, write_text
-from localfiles.reading import PathLike
-from stabilize.config import Config, to_toml, with_overwrite
 from stabilize.errors import UsageError, file_errors
+from stabilize.settings.config import Config, to_toml, with_overwrite
 from stabilize.settings.schema import brief
 from stabilize.storage.input_files import run_inputs
 from stabilize.tuning import form, shown
@@ -24,6 +22,8 @@ from stabilize.tuning.text import page_text
 from stabilize.tuning.trim import parse_trim
 from stabilize.video.metadata.stereo import one_eye
 from stabilize.video.span import WHOLE, Span
+from stabilize_system import check_target, write_text
+from stabilize_system.reading import PathLike
 
 PutBack = Callable[[Mapping[str, Any]], None]
 """Gives changed settings, by their full names, to the batch that a clip is of."""

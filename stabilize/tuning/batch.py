@@ -13,7 +13,6 @@ from starlette.requests import Request
 from starlette.responses import HTMLResponse, Response
 from starlette.routing import Route
 
-from localfiles.reading import PathLike
 from stabilize.batches.jobs import Job, with_tuned
 from stabilize.batches.ledger import open_ledger
 from stabilize.batches.page import STYLE, page
@@ -23,6 +22,7 @@ from stabilize.pipeline.source import select_video
 from stabilize.tuning.answers import Session
 from stabilize.tuning.app import application, asset, clip_routes
 from stabilize.tuning.clip import Clip
+from stabilize_system.reading import PathLike
 
 OPEN_MAX = 2  # clips, besides those that are being written: each has an analysis, and pictures in memory
 

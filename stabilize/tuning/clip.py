@@ -9,7 +9,6 @@ from dataclasses import dataclass, replace
 from itertools import count
 from pathlib import Path
 
-from stabilize.config import Config
 from stabilize.core import Motion
 from stabilize.errors import MotionError, UsageError
 from stabilize.motion.layers.focus import find_focus
@@ -20,6 +19,7 @@ from stabilize.pipeline.plan import plan_run
 from stabilize.pipeline.request import Request
 from stabilize.pipeline.solving import solve_with
 from stabilize.reporting.solution import Solution
+from stabilize.settings.config import Config
 from stabilize.tuning.analysis import Analysis, Known
 from stabilize.tuning.excerpt import frames_around, slice_motion, solve_excerpt
 from stabilize.tuning.trim import trim_config, trim_frames, trim_video

@@ -7,12 +7,12 @@ from typing import Any
 
 import numpy as np
 
-from stabilize.config import Config, entries, nested, updated
 from stabilize.core import Motion, Timeline
 from stabilize.core.matches import no_matches
-from stabilize.fields.rotation import CameraRotation
+from stabilize.geometry.rotation import CameraRotation
 from stabilize.path.measure import SolvedPath
 from stabilize.pipeline.solving import checked_path, refined_path
+from stabilize.settings.config import Config, entries, nested, updated
 from stabilize.settings.keyframes import values_at
 
 SHOWN_S = 3.0

@@ -11,7 +11,8 @@ from functools import cache
 from pathlib import Path
 from typing import Any, cast
 
-from stabilize.config import (
+from stabilize.errors import UsageError
+from stabilize.settings.config import (
     PRESETS,
     Config,
     Entry,
@@ -23,7 +24,6 @@ from stabilize.config import (
     with_overwrite,
     with_preset,
 )
-from stabilize.errors import UsageError
 from stabilize.settings.regions import IMAGE_SUFFIXES, SEPARATOR, split_regions
 from stabilize.settings.schema import brief
 from stabilize.tuning.advice import advice_text

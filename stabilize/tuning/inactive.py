@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from stabilize.config import Config
-from stabilize.fields.rotation import CameraRotation
-from stabilize.gyroscope.horizon import level_roll
+from stabilize.fusion.gyro.horizon import level_roll
+from stabilize.geometry.rotation import CameraRotation
 from stabilize.path.solvers import NETWORKS, ROTATION_SOLVERS
+from stabilize.settings.config import Config
 from stabilize.tuning.analysis import Analysis
 
 HORIZON, NUDGE, LENS_CORRECTION = "path.horizon_deg", "gyro.nudge_ms", "path.lens_correction"

@@ -8,11 +8,11 @@ from typing import Any
 
 import numpy as np
 
-from gyro.plot import log_rates, video_rates
-from stabilize.gyroscope.match import nudged
-from stabilize.gyroscope.synchronised import rotation_by
+from stabilize.fusion.gyro.match import nudged
+from stabilize.fusion.gyro.synchronised import rotation_by
 from stabilize.pipeline.clip import Clip
 from stabilize.tuning.text import page_text
+from stabilize_gyro.plot import log_rates, video_rates
 
 DIGITS = 2  # after the point, of degrees per second
 

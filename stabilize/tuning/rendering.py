@@ -5,18 +5,18 @@ from __future__ import annotations
 import threading
 from pathlib import Path
 
-from gyro.errors import GyroError
-from localfiles import LocalFileError
-from localfiles.memory import memory_shortage
-from stabilize.config import Config
 from stabilize.errors import MotionError, StabilizeError
 from stabilize.pipeline import stabilize_path
 from stabilize.reporting.summary import verdict
+from stabilize.settings.config import Config
 from stabilize.tuning.analysis import INTERNAL_ERROR, Stage, Stopped
 from stabilize.tuning.clip import Clip
 from stabilize.tuning.text import page_text
 from stabilize.tuning.trim import trim_video
 from stabilize.video.span import WHOLE, Span
+from stabilize_gyro.errors import GyroError
+from stabilize_system import LocalFileError
+from stabilize_system.memory import memory_shortage
 
 
 class Rendering:

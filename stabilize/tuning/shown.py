@@ -7,7 +7,7 @@ from typing import Any
 import numpy as np
 
 from stabilize.core import Float, Motion, PairStatus, StablePath
-from stabilize.fields.smoothing import stretches
+from stabilize.geometry.smoothing import stretches
 from stabilize.path.measure import SolvedPath, kept, shake_along, steadied_parts
 from stabilize.reporting.path_plot import scene_motion
 from stabilize.reporting.solution import Solution

@@ -12,10 +12,10 @@ from fractions import Fraction
 
 import numpy as np
 
-from stabilize.config import Config
 from stabilize.core import Timeline
 from stabilize.errors import UsageError
 from stabilize.settings import PartConfig
+from stabilize.settings.config import Config
 from stabilize.settings.schema import brief
 from stabilize.tuning.excerpt import shift_keyframes
 from stabilize.video.decode.trim import part_of

@@ -9,9 +9,9 @@ import av
 import numpy as np
 from av.video.reformatter import Interpolation
 
-from localfiles.old_names import keep_old_names
 from stabilize.video.frame import Frame, PixelLayout, Plane
 from stabilize.video.pixel_formats import LAYOUTS, native_layout
+from stabilize_aliases.old_names import keep_old_names
 
 BT709 = 1  # AVColorSpace
 # Without these flags, swscale converts subsampled YUV to 8-bit RGB by tables that truncate: up to 3 levels too dark.

@@ -17,11 +17,11 @@ from typing import Any
 
 import av
 
-from localfiles.reading import PathLike, read_bytes
-from localfiles.videos import MAX_PIXELS
-from localfiles.writing import copy_newest_time
 from stabilize.errors import InputError, UsageError, file_errors
 from stabilize.video.encode.mux import output_errors
+from stabilize_system.reading import PathLike, read_bytes
+from stabilize_system.videos import MAX_PIXELS
+from stabilize_system.writing import copy_newest_time
 
 SUFFIXES = frozenset({".png", ".jpg", ".jpeg", ".tif", ".tiff", ".dpx", ".jp2"})
 DEMUXERS = "png_pipe,jpeg_pipe,tiff_pipe,dpx_pipe,j2k_pipe"

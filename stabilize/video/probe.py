@@ -18,7 +18,6 @@ import numpy as np
 from av.sidedata.sidedata import Type as SideData
 from av.stream import Disposition
 
-from localfiles.reading import PathLike
 from stabilize.core import FrameGeometry
 from stabilize.core.geometry import Bars
 from stabilize.errors import InputError
@@ -44,6 +43,7 @@ from stabilize.video.metadata.side_data import EMPTY, Hdr, SideDataInfo, frame_s
 from stabilize.video.span import WHOLE, Span
 from stabilize.video.speed import NORMAL_SPEED, TimeMap
 from stabilize.video.stereo_packing import Packing
+from stabilize_system.reading import PathLike
 
 _SAMPLE_PACKETS = 240  # enough to tell whether the frame rate varies
 _SAMPLE_BYTES_MAX = 32 << 20

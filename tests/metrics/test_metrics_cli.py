@@ -15,8 +15,8 @@ import numpy as np
 import pytest
 from typer.testing import CliRunner
 
-from metrics.__main__ import app
-from metrics.errors import MetricsError
+from stabilize_metrics.__main__ import app
+from stabilize_metrics.errors import MetricsError
 from tests.metrics import scenes
 
 RUNNER = CliRunner()
@@ -102,7 +102,7 @@ def test_the_program_exits_with_the_code_of_the_error_and_no_traceback() -> None
 
 
 def test_help_loads_no_heavy_library() -> None:
-    code = "import sys, metrics, metrics.cli; print([m for m in ('cv2', 'scipy', 'av', 'numpy') if m in sys.modules])"
+    code = "import sys, stabilize.metrics.cli; print([m for m in ('cv2', 'scipy', 'av', 'numpy') if m in sys.modules])"
     started = time.monotonic()
     done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=True)
     assert done.stdout.strip() == "[]"

@@ -16,14 +16,14 @@ import cv2
 import numpy as np
 import pytest
 
-from metrics import footage, progress, spool
-from metrics.compat import alignment, nndvs, sift
-from metrics.dataset import run
-from metrics.dataset.frame_counts import FrameCounts, reporter
-from metrics.dataset.layout import Job
-from metrics.errors import MismatchError, VideoReadError
-from metrics.judging import Session, judge
-from metrics.video import GrayFrame, probe
+from stabilize_metrics import footage, progress, spool
+from stabilize_metrics.compat import alignment, nndvs, sift
+from stabilize_metrics.dataset import run
+from stabilize_metrics.dataset.frame_counts import FrameCounts, reporter
+from stabilize_metrics.dataset.layout import Job
+from stabilize_metrics.errors import MismatchError, VideoReadError
+from stabilize_metrics.judging import Session, judge
+from stabilize_metrics.video import GrayFrame, probe
 from tests.metrics import scenes
 
 FRAMES, FPS = 36, 10

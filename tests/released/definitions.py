@@ -15,6 +15,7 @@ import tarfile
 
 from tests.released.public_names import PACKAGES, ROOT
 from tests.released.records import SAVED, Names, released_definitions
+from tests.source_tree import module_name
 
 
 def defined_names(source: bytes) -> set[str]:
@@ -30,7 +31,7 @@ def definitions_at(commit: str) -> Names:
     definitions = {}
     with tarfile.open(fileobj=io.BytesIO(tree)) as archive:
         for file in archive:
-            module = file.name.removesuffix(".py").removesuffix("/__init__").replace("/", ".")
+            module = module_name(ROOT / file.name)
             if file.isfile() and module.partition(".")[0] in PACKAGES:
                 definitions[module] = defined_names(archive.extractfile(file).read())
     return definitions

@@ -1,6 +1,6 @@
 """Find the public Python names of a version: those that its documentation shows or its packages export.
 
-`docs/compatibility.md` states the rule. This module runs in the tree of any version since 5eb91fd.
+`docs/compatibility.md` states the rule.
 """
 
 from __future__ import annotations
@@ -15,10 +15,13 @@ from typing import Any
 
 import yaml
 
+from stabilize_aliases.packages import PACKAGES, own_name
+from tests.source_tree import module_name, source_files
+
 ROOT = Path(__file__).parents[2]
-PACKAGES = ("stabilize", "gyro", "metrics", "localfiles")
 DOTTED = rf"(?:{'|'.join(PACKAGES)})(?:\.\w+)*"
-WHOLE_MODULES = ("stabilize.config",)  # the first release offered all its names
+# The first release offered all names of this module, which are now defined in the other.
+WHOLE_MODULES = {"stabilize.config": "stabilize.settings.config"}
 # Examples in the documentation use these members without naming their classes.
 IN_EXAMPLES = {
     "stabilize.training.task": "Entry Entry.held_out Task Task.val_metric_name",
@@ -39,8 +42,7 @@ def public_names() -> dict[str, set[str]]:
 
 def module_paths() -> set[str]:
     """Return the import path of every module, public or not."""
-    files = (file.relative_to(ROOT) for package in PACKAGES for file in (ROOT / package).rglob("*.py"))
-    return {".".join(file.with_suffix("").parts).removesuffix(".__init__") for file in files}
+    return set(map(module_name, source_files(*PACKAGES)))
 
 
 def members(kind: Any) -> set[str]:
@@ -50,8 +52,8 @@ def members(kind: Any) -> set[str]:
 
 
 def _exported() -> Found:
-    files = (file for package in PACKAGES for file in (ROOT / package).rglob("__init__.py"))
-    packages = [".".join(file.parent.relative_to(ROOT).parts) for file in files if "\n__all__ =" in _text(file)]
+    files = (file for file in source_files(*PACKAGES) if file.name == "__init__.py")
+    packages = [module_name(file) for file in files if "\n__all__ =" in _text(file)]
     for module in (*packages, *WHOLE_MODULES):
         yield from _of_module(module)
 
@@ -72,7 +74,7 @@ def _in_pages() -> Found:
     for path in (paths | set(re.findall(rf"(?<![\w./]){DOTTED}", text))) - modules:
         module, _, name = path.rpartition(".")
         # Settings (`gyro.use`) and files (`metrics.md`) look like Python names; `hasattr` tells them apart.
-        if module in modules and hasattr(importlib.import_module(module), name):
+        if own_name(module) in modules and hasattr(importlib.import_module(module), name):
             yield from _of_object(path, {}) if path in paths else [(module, name)]
 
 
@@ -82,7 +84,8 @@ def _of_module(path: str) -> Found:
     own = (
         name
         for name, value in vars(module).items()
-        if name[0] != "_" and (getattr(value, "__module__", "") == path or name.endswith("Config"))
+        if name[0] != "_"
+        and (getattr(value, "__module__", "") == WHOLE_MODULES.get(path, path) or name.endswith("Config"))
     )
     for name in getattr(module, "__all__", None) or list(own):
         yield path, name

@@ -8,7 +8,9 @@ import sys
 
 import pytest
 
-from localfiles.aliases import OLD_MODULES, OLD_NAMES
+from stabilize_aliases.modules import OLD_MODULES, OLD_PACKAGES
+from stabilize_aliases.names import OLD_NAMES
+from stabilize_aliases.packages import own_name
 from tests.released.public_names import module_paths
 from tests.released.records import (
     REMOVED,
@@ -29,9 +31,9 @@ MODULES = {*INTERNAL, *(path for version in VERSIONS for path in recorded(versio
 ALIASES = {
     (owner, name) for version in VERSIONS for owner, names in recorded(version, "aliases").items() for name in names
 }
-SCORES = "metrics.model.Judgement.scores"  # a group of keys, not of attributes: test_old_names.py uses them
-REMEDY = "add a row to localfiles/aliases.py if it moved, or to tests/released/removed.toml if its mechanism is gone"
-uses_old_names = pytest.mark.filterwarnings("ignore::localfiles.old_names.OldNameWarning")
+SCORES = "stabilize_metrics.model.Judgement.scores"  # a group of keys, not of attributes: test_old_names.py uses them
+REMEDY = "add a row to stabilize_aliases/ if it moved, or to tests/released/removed.toml if its mechanism is gone"
+uses_old_names = pytest.mark.filterwarnings("ignore::stabilize_aliases.old_names.OldNameWarning")
 
 
 def package_of(path):
@@ -41,11 +43,12 @@ def package_of(path):
 def current_path(path):
     """Return a dotted path with the current name of its module."""
     old = max((old for old in OLD_MODULES if is_within(path, old)), key=len, default=None)
-    return path if old is None else OLD_MODULES[old] + path.removeprefix(old)
+    return own_name(path) if old is None else OLD_MODULES[old] + path.removeprefix(old)
 
 
 def test_every_released_module_is_accounted_for():
-    assert {path for path in MODULES - module_paths() - set(OLD_MODULES) if not is_removed(path)} == set(), REMEDY
+    current, without_row = module_paths(), MODULES - set(OLD_MODULES) - OLD_PACKAGES
+    assert {path for path in without_row if own_name(path) not in current and not is_removed(path)} == set(), REMEDY
 
 
 @uses_old_names
@@ -72,7 +75,7 @@ def test_only_internal_code_that_is_gone_is_listed_as_removed():
 
 
 def test_the_table_leads_from_released_modules_that_have_moved_to_current_ones():
-    assert set(OLD_MODULES) <= MODULES - module_paths()
+    assert {*OLD_MODULES, *OLD_PACKAGES} <= MODULES - module_paths()
     assert set(OLD_MODULES.values()) <= module_paths()
 
 

@@ -14,12 +14,12 @@ import numpy as np
 import pytest
 
 import stabilize
-from metrics.model import Judgement, Score
-from metrics.video import VideoInfo
 from stabilize.cli.boundary import run
 from stabilize.config import Config, to_toml, with_settings
 from stabilize.core import FrameGeometry, Motion, Timeline
 from stabilize.settings import AxisStrength, FuseConfig, PathConfig, RenderConfig
+from stabilize_metrics.model import Judgement, Score
+from stabilize_metrics.video import VideoInfo
 
 
 @contextmanager

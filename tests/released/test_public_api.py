@@ -6,13 +6,13 @@ import re
 
 import pytest
 
-from localfiles.aliases import OLD_NAMES
 from stabilize.config import PRESETS, Config, with_settings
+from stabilize_aliases.names import OLD_NAMES
 from tests.released import record
 from tests.released.public_names import members, public_names
 from tests.released.records import GONE, VERSIONS, Names, recorded
 
-pytestmark = pytest.mark.filterwarnings("ignore::localfiles.old_names.OldNameWarning")
+pytestmark = pytest.mark.filterwarnings("ignore::stabilize_aliases.old_names.OldNameWarning")
 
 
 def lost(kind: str, today: Names, normalise=lambda name: name) -> dict[str, set[str]]:
@@ -63,7 +63,7 @@ def test_public_names_are_those_that_are_documented_or_exported():
     assert names["stabilize.path.solvers"] == {"SOLVERS"}  # imported by an example
     assert "SimilarityPath.crop_pose" in names["stabilize.path.similarity"]
     assert "SimilarityPath.poses" not in names["stabilize.path.similarity"]  # the reference lists its members
-    assert "CameraRotation.project" not in names["stabilize.fields.rotation"]  # the reference filters it out
+    assert "CameraRotation.project" not in names["stabilize.geometry.rotation"]  # the reference filters it out
     assert "stabilize.pipeline.clip" not in names
 
 

@@ -8,12 +8,12 @@ import numpy as np
 import pytest
 
 import stabilize
-from metrics.dataset import state
 from stabilize.batches.ledger import open_ledger
 from stabilize.batches.page import page
 from stabilize.cli.boundary import run
 from stabilize.config import Config
 from stabilize.storage.motion_file import load_motion
+from stabilize_metrics.dataset import state
 from tests.released.records import SAVED, saved
 
 WEIGHTS = saved("*/pwc-small.pth")

@@ -14,7 +14,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from stabilize.core import Float, FrameGeometry, MotionModel, PairMotion, PairStatus, possible
-from stabilize.fields.similarity import Complex
+from stabilize.geometry.similarity import Complex
 from stabilize.motion.fitting.field import Field, FieldFitter
 from stabilize.motion.fitting.homography import SIGMAS, WeightedMatches
 from stabilize.motion.fitting.key_frames import KeyFrames

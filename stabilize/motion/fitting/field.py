@@ -7,8 +7,8 @@ from dataclasses import dataclass
 import numpy as np
 
 from stabilize.core import Float, possible
-from stabilize.fields.grid import sample
-from stabilize.fields.similarity import Complex
+from stabilize.geometry.grid import sample
+from stabilize.geometry.similarity import Complex
 from stabilize.motion.fitting.homography import Hypotheses, RobustFit, WeightedMatches, fit_homography
 from stabilize.motion.fitting.mesh import fit_mesh, mesh_shape
 from stabilize.motion.fitting.models import as_complex, as_points, transfer

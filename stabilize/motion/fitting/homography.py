@@ -14,7 +14,7 @@ import numpy as np
 
 from stabilize import kernels
 from stabilize.core import Float
-from stabilize.fields.similarity import Complex
+from stabilize.geometry.similarity import Complex
 from stabilize.motion.fitting.models import as_points, median
 from stabilize.motion.parameters import MotionParameters
 

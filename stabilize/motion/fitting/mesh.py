@@ -12,8 +12,8 @@ from numpy.typing import NDArray
 
 from stabilize import kernels
 from stabilize.core import Float, Float16
-from stabilize.fields import banded
-from stabilize.fields.grid import node_positions
+from stabilize.geometry import banded
+from stabilize.geometry.grid import node_positions
 from stabilize.motion.fitting.models import packed, robust_weight
 
 Index = NDArray[np.intp]

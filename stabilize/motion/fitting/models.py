@@ -11,7 +11,7 @@ from numpy.typing import ArrayLike
 
 from stabilize import kernels
 from stabilize.core import Float, Float32
-from stabilize.fields.similarity import Complex
+from stabilize.geometry.similarity import Complex
 
 RIDGE = 1e-9  # keeps the equations of points on a line solvable
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import numpy as np
 
 from stabilize.core import Float
-from stabilize.fields.similarity import Complex
+from stabilize.geometry.similarity import Complex
 from stabilize.motion.fitting.homography import RobustFit, WeightedMatches, fit_homography, squared
 from stabilize.motion.fitting.mesh import mesh_shape
 from stabilize.motion.fitting.models import as_points

@@ -8,8 +8,8 @@ from dataclasses import replace
 import numpy as np
 
 from stabilize.core import MotionModel, PairMotion
-from stabilize.fields.grid import node_positions
-from stabilize.fields.similarity import Complex
+from stabilize.geometry.grid import node_positions
+from stabilize.geometry.similarity import Complex
 from stabilize.motion.fitting.mesh import flat_mesh
 from stabilize.motion.fitting.models import as_complex, median, transfer
 from stabilize.motion.observation import FrameMotion

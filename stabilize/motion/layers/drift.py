@@ -17,8 +17,8 @@ import cv2
 import numpy as np
 
 from stabilize.core import Float, Float32
-from stabilize.fields.similarity import Complex
-from stabilize.fields.smoothing import gaussian_mean
+from stabilize.geometry.similarity import Complex
+from stabilize.geometry.smoothing import gaussian_mean
 from stabilize.motion.fitting.models import errors, robust_weight
 from stabilize.motion.layers.model import Index
 from stabilize.motion.layers.overlays import Mask

@@ -17,7 +17,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from stabilize.core import Float, Motion, UInt8
-from stabilize.fields.smoothing import stretches
+from stabilize.geometry.smoothing import stretches
 from stabilize.motion.fitting.models import transfer
 from stabilize.motion.layers.candidate import DRIFT_MAX
 from stabilize.motion.layers.saliency import moving_pixels, person_pixels, salient_regions

@@ -10,7 +10,7 @@ import cv2
 import numpy as np
 
 from stabilize.core import FrameGeometry
-from stabilize.fields.coherence import BLOCK_PX
+from stabilize.geometry.coherence import BLOCK_PX
 from stabilize.motion.layers.overlays import MASKS_MIN, Mask, OverlayDetector, overlay_regions
 from stabilize.motion.layers.regions import excluded_blocks
 from stabilize.motion.parameters import PARAMETERS

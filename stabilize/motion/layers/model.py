@@ -13,7 +13,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from stabilize.core import Float, FrameGeometry
-from stabilize.fields.similarity import Complex
+from stabilize.geometry.similarity import Complex
 from stabilize.motion.parameters import MotionParameters
 
 Index = NDArray[np.intp]

@@ -7,7 +7,7 @@ from collections.abc import Iterable
 import numpy as np
 
 from stabilize.core import FrameGeometry
-from stabilize.fields.coherence import BLOCK_PX
+from stabilize.geometry.coherence import BLOCK_PX
 from stabilize.motion.layers.overlays import MASKS_MIN, TEST_FRAMES, Mask, OverlayDetector, overlay_regions
 from stabilize.motion.layers.regions import displayed_px
 from stabilize.motion.sources import SOURCES

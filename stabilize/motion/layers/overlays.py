@@ -18,7 +18,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from stabilize.core import Float32, UInt8
-from stabilize.fields.coherence import Gradients, block_grid, coherence
+from stabilize.geometry.coherence import Gradients, block_grid, coherence
 from stabilize.motion.fitting.models import as_complex
 from stabilize.motion.sources import PointMatches
 from stabilize.motion.tracking.corners import Corners

@@ -9,7 +9,7 @@ import numpy as np
 
 from stabilize.core import Float, FrameGeometry, UInt8
 from stabilize.errors import UsageError
-from stabilize.fields.coherence import BLOCK_PX, block_grid
+from stabilize.geometry.coherence import BLOCK_PX, block_grid
 from stabilize.motion.layers.overlays import Mask
 from stabilize.settings import MotionConfig
 from stabilize.settings.regions import Rectangle, parse_regions

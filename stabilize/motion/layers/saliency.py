@@ -12,7 +12,7 @@ import cv2
 import numpy as np
 
 from stabilize.core import Float, Float32, UInt8
-from stabilize.fields.flow import dense_flow
+from stabilize.geometry.flow import dense_flow
 from stabilize.nets.person_segmentation import PeopleNet
 
 LONG_SIDE_PX, SHORT_SIDE_MIN_PX = 320, 40  # of the images; with fewer rows, a region has no surroundings

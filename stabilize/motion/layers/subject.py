@@ -17,9 +17,9 @@ from numpy.typing import NDArray
 
 from stabilize import kernels
 from stabilize.core import Float, Float32, PairMotion, PairStatus, Subject, Timeline, UInt8
-from stabilize.fields.grid import sample
-from stabilize.fields.smoothing import gaussian_mean, in_frames, running_maximum, stretch_maximum
-from stabilize.fields.subject import moved_by
+from stabilize.geometry.grid import sample
+from stabilize.geometry.smoothing import gaussian_mean, in_frames, running_maximum, stretch_maximum
+from stabilize.geometry.subject import moved_by
 from stabilize.motion.fitting.mesh import mesh_shape
 from stabilize.motion.fitting.models import errors, packed, robust_weight, similarity
 from stabilize.motion.layers.candidate import Candidate, Sighting

@@ -8,7 +8,7 @@ import cv2
 import numpy as np
 
 from stabilize.core import UInt8
-from stabilize.fields.flow import dense_flow, forward_backward_error
+from stabilize.geometry.flow import dense_flow, forward_backward_error
 from stabilize.motion.sources.contract import DenseField, MotionSource, PicturePair, PointMatches
 from stabilize.motion.sources.klt import klt
 from stabilize.motion.sources.picture import FLAT_LEVELS

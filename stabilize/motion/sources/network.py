@@ -9,7 +9,7 @@ import cv2
 import numpy as np
 
 from stabilize.core import Float32, UInt8
-from stabilize.fields.flow import forward_backward_error
+from stabilize.geometry.flow import forward_backward_error
 from stabilize.motion.sources.contract import DenseField, Follow, MotionSource, PicturePair
 from stabilize.motion.sources.dis import DENSE_ROUND_TRIP_MAX_PX
 from stabilize.nets.devices import device_of, require_torch

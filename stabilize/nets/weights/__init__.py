@@ -13,7 +13,6 @@ import zipfile
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from localfiles import check_files, read_bytes, read_text, write_bytes, write_text
 from stabilize.errors import InputError, OutputError, UsageError, file_errors
 from stabilize.nets.devices import device_of, require_torch
 from stabilize.nets.weights.checkpoints import BUNDLED, CHECKPOINTS, checkpoint, parts_of
@@ -25,6 +24,7 @@ from stabilize.nets.weights.reader import tensors_of as tensors_of
 from stabilize.nets.weights.safetensors_file import is_safetensors
 from stabilize.runtime.caches import cache_folder
 from stabilize.settings import Device
+from stabilize_system import check_files, read_bytes, read_text, write_bytes, write_text
 
 if TYPE_CHECKING:
     from torch import Tensor

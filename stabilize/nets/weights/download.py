@@ -16,14 +16,14 @@ from urllib.error import HTTPError
 from urllib.parse import urlsplit
 from urllib.request import HTTPRedirectHandler, Request, build_opener
 
-from localfiles.leftovers import temporary_folder
-from localfiles.locks import Lock, wait_for_lock
-from localfiles.processes import ChildExitError, ChildProcess
 from stabilize.errors import InputError, OutputError, UsageError
 from stabilize.nets.weights import MAX_BYTES, by_hand, is_here, make_folder, store
 from stabilize.nets.weights.entries import Address, Bundled, Checkpoint, Package, Page, Trained
 from stabilize.nets.weights.importing import import_file
 from stabilize.nets.weights.package_index import project_url, wheel_url
+from stabilize_system.leftovers import temporary_folder
+from stabilize_system.locks import Lock, wait_for_lock
+from stabilize_system.processes import ChildExitError, ChildProcess
 
 ByteProgress = Callable[[int, int], None]
 """progress(done, total): bytes; `total` is 0 if the server does not state it."""

@@ -8,9 +8,9 @@ from fnmatch import fnmatchcase
 from html.parser import HTMLParser
 from urllib.parse import unquote, urldefrag, urljoin, urlsplit
 
-from localfiles.installing import install_command
 from stabilize.errors import UsageError
 from stabilize.nets.weights.checkpoints import Package
+from stabilize_system.installing import install_command
 
 INDEX_VARIABLES = ("UV_DEFAULT_INDEX", "UV_INDEX_URL", "PIP_INDEX_URL")  # the first that is set applies
 DEFAULT_INDEX = "https://pypi.org/simple"

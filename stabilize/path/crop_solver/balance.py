@@ -11,8 +11,8 @@ from dataclasses import dataclass, replace
 import numpy as np
 
 from stabilize.core import CameraPath, Float
-from stabilize.fields.similarity import to_complex
-from stabilize.fields.smoothing import from_smooth, gaussian_mean, in_frames, local_mean, running_maximum
+from stabilize.geometry.similarity import to_complex
+from stabilize.geometry.smoothing import from_smooth, gaussian_mean, in_frames, local_mean, running_maximum
 from stabilize.path.crop_solver.terms import SolverInput
 from stabilize.path.parameters import BALANCE
 from stabilize.path.shake import SHAKE_SIGMA_S, FrameShake, frame_shake, local_rms, output_steps

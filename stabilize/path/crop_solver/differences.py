@@ -14,7 +14,7 @@ import numpy as np
 from numpy.typing import ArrayLike
 
 from stabilize.core import Float
-from stabilize.fields.similarity import Complex, inverse, to_complex
+from stabilize.geometry.similarity import Complex, inverse, to_complex
 
 
 @dataclass(frozen=True, slots=True)

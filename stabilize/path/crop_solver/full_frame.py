@@ -8,7 +8,7 @@ from __future__ import annotations
 import numpy as np
 
 from stabilize.core import Float
-from stabilize.path.crop import half_size, half_span, output_span
+from stabilize.geometry.crop import half_size, half_span, output_span
 from stabilize.path.crop_solver.interior_point import Term
 from stabilize.path.crop_solver.terms import SolverInput, towards
 from stabilize.path.parameters import OBJECTIVE

@@ -19,8 +19,8 @@ import numpy as np
 from stabilize.core import CameraPath, Float, Int, Timeline
 from stabilize.core.timeline import TIME_BASE_MAX
 from stabilize.errors import SolveError, UsageError
-from stabilize.fields.similarity import compose, to_complex, to_real
-from stabilize.fields.smoothing import from_smooth, in_frames, running_sum
+from stabilize.geometry.similarity import compose, to_complex, to_real
+from stabilize.geometry.smoothing import from_smooth, in_frames, running_sum
 from stabilize.path.crop_solver.solve import solve_path
 from stabilize.path.similarity import SimilarityPath
 from stabilize.runtime import spool

@@ -21,8 +21,8 @@ import numpy as np
 from stabilize import kernels
 from stabilize.core import Float
 from stabilize.errors import SolveError
-from stabilize.fields import banded
-from stabilize.fields.similarity import to_complex, to_real
+from stabilize.geometry import banded
+from stabilize.geometry.similarity import to_complex, to_real
 from stabilize.path.crop_solver.differences import Difference
 
 ITERATIONS_MAX = 60

@@ -16,8 +16,8 @@ import numpy as np
 from numpy.typing import NDArray
 
 from stabilize.core import Float
-from stabilize.fields.smoothing import smoothstep
-from stabilize.path.crop import half_span, margins
+from stabilize.geometry.crop import half_span, margins
+from stabilize.geometry.smoothing import smoothstep
 from stabilize.path.crop_solver.balance import Balance, after_solution, first_balance, with_calm
 from stabilize.path.crop_solver.full_frame import at_full_scale, fill_room, reach_term
 from stabilize.path.crop_solver.interior_point import solve

@@ -10,7 +10,7 @@ import numpy as np
 
 from stabilize.core import Float
 from stabilize.errors import SolveError
-from stabilize.path.crop import IDENTITY, corner_rows, output_span
+from stabilize.geometry.crop import IDENTITY, corner_rows, output_span
 from stabilize.path.crop_solver.balance import Balance
 from stabilize.path.crop_solver.interior_point import Problem, Term
 from stabilize.path.crop_solver.shrink import LESS_WOBBLE

@@ -9,8 +9,8 @@ from numpy.typing import NDArray
 
 from stabilize.core import CameraPath, Float
 from stabilize.errors import SolveError
-from stabilize.fields.warp import Margin
-from stabilize.path.crop import margins
+from stabilize.geometry.crop import margins
+from stabilize.geometry.warp import Margin
 
 SHRINK_FACTORS = (0.999, 0.995, 0.99, 0.98, 0.95, 0.9, 0.8)  # applied in turn; few frames need a second
 FADE_FRAMES = 30  # on each side of a frame that shrinks

@@ -14,7 +14,8 @@ import numpy as np
 
 from stabilize.core import Float
 from stabilize.errors import SolveError
-from stabilize.fields.smoothing import (
+from stabilize.geometry.crop import half_span
+from stabilize.geometry.smoothing import (
     from_smooth,
     gaussian_mean,
     in_frames,
@@ -23,7 +24,6 @@ from stabilize.fields.smoothing import (
     running_median,
     running_sum,
 )
-from stabilize.path.crop import half_span
 from stabilize.path.crop_solver.balance import certainty, first_balance
 from stabilize.path.crop_solver.interior_point import solve
 from stabilize.path.crop_solver.loop import cross_fade, map_windows, shot_windows

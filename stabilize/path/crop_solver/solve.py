@@ -8,8 +8,8 @@ import numpy as np
 
 from stabilize.core import CameraPath, Float, Float16
 from stabilize.errors import SolveError
+from stabilize.geometry.crop import IDENTITY, with_yielding_edges
 from stabilize.notes import path as path_notes
-from stabilize.path.crop import IDENTITY, with_yielding_edges
 from stabilize.path.crop_solver.loop import solve_shot
 from stabilize.path.crop_solver.smoothness import choose_smoothness, chooses_smoothness
 from stabilize.path.crop_solver.terms import SolverInput, solver_input

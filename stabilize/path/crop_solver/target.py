@@ -8,8 +8,8 @@ from dataclasses import replace
 import numpy as np
 
 from stabilize.core import CameraPath, Float
-from stabilize.fields.similarity import compose, inverse, to_complex, to_real
-from stabilize.path.crop import IDENTITY, with_yielding_edges
+from stabilize.geometry.crop import IDENTITY, with_yielding_edges
+from stabilize.geometry.similarity import compose, inverse, to_complex, to_real
 from stabilize.path.crop_solver.loop import solve_shot
 from stabilize.path.crop_solver.shrink import shrink_into_frame
 from stabilize.path.crop_solver.terms import scaled, solver_input, stored_strength

@@ -15,13 +15,13 @@ import numpy as np
 from numpy.typing import NDArray
 
 from stabilize.core import CameraPath, Float, FrameGeometry
-from stabilize.fields.similarity import Complex, to_complex, to_real
-from stabilize.fields.warp import Margin, window_margin
-from stabilize.path.crop import half_span
+from stabilize.geometry.capture_time import capture_intervals
+from stabilize.geometry.crop import half_span
+from stabilize.geometry.similarity import Complex, to_complex, to_real
+from stabilize.geometry.warp import Margin, window_margin
 from stabilize.path.crop_solver.differences import Difference, Tap, between_paths, differences, distance_from
 from stabilize.path.crop_solver.interior_point import Term
 from stabilize.path.parameters import OBJECTIVE
-from stabilize.path.prepare.capture_time import capture_intervals
 from stabilize.path.prepare.framing import Framing, framing_of
 from stabilize.path.prepare.subject import with_subject
 from stabilize.path.prepare.sweeps import without_sweeps

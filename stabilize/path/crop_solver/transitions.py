@@ -8,7 +8,7 @@ from itertools import pairwise
 import numpy as np
 
 from stabilize.core import Float, Float32
-from stabilize.fields.smoothing import in_frames
+from stabilize.geometry.smoothing import in_frames
 from stabilize.path.similarity import SimilarityPath
 from stabilize.runtime import spool
 

@@ -5,9 +5,9 @@ from __future__ import annotations
 import numpy as np
 
 from stabilize.core import Float
-from stabilize.fields.similarity import Complex, to_real
-from stabilize.fields.smoothing import gaussian_mean, in_frames, running_sum
-from stabilize.path.crop import half_size, output_span
+from stabilize.geometry.crop import half_size, output_span
+from stabilize.geometry.similarity import Complex, to_real
+from stabilize.geometry.smoothing import gaussian_mean, in_frames, running_sum
 from stabilize.path.crop_solver.differences import differences
 from stabilize.path.crop_solver.interior_point import Term
 from stabilize.path.crop_solver.terms import SolverInput, wanted_steps

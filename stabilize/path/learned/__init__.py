@@ -1,5 +1,5 @@
 """The solvers in which a neural network chooses the path."""
 
-from localfiles.old_names import keep_old_names
+from stabilize_aliases.old_names import keep_old_names
 
 keep_old_names(__name__)

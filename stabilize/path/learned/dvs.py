@@ -18,10 +18,10 @@ from scipy.spatial.transform import Rotation, RotationSpline, Slerp
 
 from stabilize.core import CameraPath, Float
 from stabilize.errors import UsageError
-from stabilize.fields.grid import node_positions
-from stabilize.fields.rotation import CameraRotation
-from stabilize.fields.similarity import inverse, to_complex, to_real
-from stabilize.path.crop import place
+from stabilize.geometry.crop import place
+from stabilize.geometry.grid import node_positions
+from stabilize.geometry.rotation import CameraRotation
+from stabilize.geometry.similarity import inverse, to_complex, to_real
 from stabilize.path.learned.dvs_compat import REACH_STEPS, STEP_S, turns_by_frame
 from stabilize.path.learned.dvs_narrow import residual_flow, steer_camera
 from stabilize.path.rotation.path import RotationPath

@@ -13,12 +13,12 @@ import numpy as np
 from scipy.spatial.transform import Rotation, Slerp
 
 from stabilize.core import CameraPath, Float
-from stabilize.fields.grid import node_positions, sample
-from stabilize.fields.picture_rotation import accumulated
-from stabilize.fields.rotation import CameraRotation, UnitLens, rotate_rays
-from stabilize.path.crop import half_span, place
+from stabilize.geometry.crop import half_span, place
+from stabilize.geometry.grid import node_positions, sample
+from stabilize.geometry.lens_correction import correct_lens
+from stabilize.geometry.rotation import CameraRotation, UnitLens, rotate_rays
+from stabilize.geometry.visual_rotation import accumulated
 from stabilize.path.learned.dvs_compat import STEP_S
-from stabilize.path.lens_correction import correct_lens
 from stabilize.path.rotation.solver import CHUNK_FRAMES, SAFETY_UNITS
 from stabilize.runtime import spool
 from stabilize.settings import PathConfig

@@ -13,10 +13,10 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from stabilize.core import CameraPath, Float, Float32
-from stabilize.fields.grid import node_positions, sample
-from stabilize.fields.similarity import nearest_similarity, to_real
+from stabilize.geometry.crop import place
+from stabilize.geometry.grid import node_positions, sample
+from stabilize.geometry.similarity import nearest_similarity, to_real
 from stabilize.nets.devices import require_torch
-from stabilize.path.crop import place
 from stabilize.path.learned.mesh_warp import OFFSET_UNITS_MAX, solve_meshes
 from stabilize.path.similarity import SimilarityPath
 from stabilize.runtime import spool

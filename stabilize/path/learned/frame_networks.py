@@ -12,7 +12,7 @@ import numpy as np
 
 from stabilize.core import CameraPath, Float, Timeline, UInt8
 from stabilize.errors import UsageError
-from stabilize.fields.grid import node_positions
+from stabilize.geometry.grid import node_positions
 from stabilize.nets.devices import require_torch
 from stabilize.path.learned.mesh_warp import solve_meshes
 from stabilize.path.similarity import SimilarityPath

@@ -16,12 +16,12 @@ from numpy.typing import NDArray
 
 from stabilize.core import CameraPath, Float, Float16, WarpField
 from stabilize.errors import SolveError
-from stabilize.fields.grid import node_positions, sample
-from stabilize.fields.similarity import Complex, inverse, nearest_similarity, to_real
-from stabilize.fields.smoothing import gaussian_mean, in_frames
-from stabilize.fields.subject import spare_subject
-from stabilize.fields.wobble import limit_strain, limit_wobble
-from stabilize.path.crop import place
+from stabilize.geometry.crop import place
+from stabilize.geometry.grid import node_positions, sample
+from stabilize.geometry.similarity import Complex, inverse, nearest_similarity, to_real
+from stabilize.geometry.smoothing import gaussian_mean, in_frames
+from stabilize.geometry.subject import spare_subject
+from stabilize.geometry.wobble import limit_strain, limit_wobble
 from stabilize.path.crop_solver.shrink import shrink_until_inside
 from stabilize.path.crop_solver.target import solve_towards
 from stabilize.path.similarity import SimilarityPath

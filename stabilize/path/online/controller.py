@@ -13,7 +13,7 @@ from dataclasses import dataclass
 import numpy as np
 
 from stabilize.core import Float
-from stabilize.fields import banded
+from stabilize.geometry import banded
 
 ITERATIONS_MAX = 25
 TOLERANCE = 0.01  # of a Newton step, as a fraction of the narrowest band

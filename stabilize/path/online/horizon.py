@@ -11,9 +11,9 @@ import numpy as np
 
 from stabilize.core import CameraPath, Float, Float16, FrameGeometry, Timeline
 from stabilize.errors import UsageError
-from stabilize.fields.smoothing import in_frames
-from stabilize.fields.warp import window_margin
-from stabilize.path.crop import IDENTITY, with_yielding_edges
+from stabilize.geometry.crop import IDENTITY, with_yielding_edges
+from stabilize.geometry.smoothing import in_frames
+from stabilize.geometry.warp import window_margin
 from stabilize.path.online.budget import split_look_ahead
 from stabilize.path.online.planner import Planner
 from stabilize.path.online.window import Window

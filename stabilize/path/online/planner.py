@@ -11,9 +11,9 @@ from dataclasses import replace
 import numpy as np
 
 from stabilize.core import Float, Float16
-from stabilize.fields.similarity import to_complex
-from stabilize.fields.subject import moved_by
-from stabilize.path.crop import half_span
+from stabilize.geometry.crop import half_span
+from stabilize.geometry.similarity import to_complex
+from stabilize.geometry.subject import moved_by
 from stabilize.path.crop_solver.terms import scaled, stored_strength
 from stabilize.path.online.controller import AxisProblem, plan_axis
 from stabilize.path.online.forecast import forecast_motion, in_samples

@@ -5,9 +5,9 @@ from __future__ import annotations
 import numpy as np
 
 from stabilize.core import Float, Float16, FrameGeometry
-from stabilize.fields.grid import node_positions, sample
-from stabilize.fields.warp import nodes_for
-from stabilize.path.crop import border_points, half_size, half_span, place
+from stabilize.geometry.crop import border_points, half_size, half_span, place
+from stabilize.geometry.grid import node_positions, sample
+from stabilize.geometry.warp import nodes_for
 from stabilize.path.crop_solver.problem import SAFETY_UNITS
 
 RESERVE_MAX = 0.3  # fraction of the room that is kept free for the wobble, at most

@@ -7,10 +7,10 @@ from dataclasses import dataclass
 import numpy as np
 
 from stabilize.core import CameraPath, Float
-from stabilize.fields.warp import window_margin
-from stabilize.path.crop import output_span
+from stabilize.geometry.capture_time import capture_intervals
+from stabilize.geometry.crop import output_span
+from stabilize.geometry.warp import window_margin
 from stabilize.path.online.room import wobble_reach
-from stabilize.path.prepare.capture_time import capture_intervals
 from stabilize.path.prepare.framing import Framing, framing_of
 from stabilize.path.prepare.subject import with_subject
 from stabilize.settings import PathConfig

@@ -10,7 +10,7 @@ from collections import deque
 import numpy as np
 
 from stabilize.core import Float
-from stabilize.fields.smoothing import in_frames, local_mean
+from stabilize.geometry.smoothing import in_frames, local_mean
 from stabilize.path.online.parameters import ZOOM
 from stabilize.path.shake import SHAKE_SIGMA_S
 from stabilize.settings.keyframes import values_at

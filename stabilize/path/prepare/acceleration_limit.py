@@ -9,9 +9,9 @@ from __future__ import annotations
 import numpy as np
 
 from stabilize.core import Float
-from stabilize.fields import banded
-from stabilize.fields.similarity import Complex
-from stabilize.fields.smoothing import in_frames, running_maximum
+from stabilize.geometry import banded
+from stabilize.geometry.similarity import Complex
+from stabilize.geometry.smoothing import in_frames, running_maximum
 
 AROUND_S = 0.5  # before and after a frame, in which the input's largest acceleration is looked for
 OF_INPUT = 0.8  # fraction of it that may be added: the rest is left for shake that the crop cannot remove

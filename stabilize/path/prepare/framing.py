@@ -14,12 +14,12 @@ import numpy as np
 from numpy.typing import NDArray
 
 from stabilize.core import CameraPath, Float, FrameGeometry
-from stabilize.fields.similarity import to_complex
-from stabilize.fields.smoothing import gaussian_mean, in_frames, local_mean, running_maximum, running_sum
-from stabilize.fields.subject import moved_by
-from stabilize.fields.warp import Margin
+from stabilize.geometry.crop import half_span, output_span
+from stabilize.geometry.similarity import to_complex
+from stabilize.geometry.smoothing import gaussian_mean, in_frames, local_mean, running_maximum, running_sum
+from stabilize.geometry.subject import moved_by
+from stabilize.geometry.warp import Margin
 from stabilize.notes.path import center_ignored, no_subject_to_center, no_subject_to_frame, subject_off_centre
-from stabilize.path.crop import half_span, output_span
 from stabilize.path.crop_solver.differences import distance_from
 from stabilize.path.crop_solver.interior_point import Term
 from stabilize.path.measure import SolvedPath

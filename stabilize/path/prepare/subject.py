@@ -13,9 +13,9 @@ from dataclasses import replace
 import numpy as np
 
 from stabilize.core import CameraPath, Float, Subject
-from stabilize.fields.similarity import Complex, to_complex, to_real
-from stabilize.fields.smoothing import in_frames, running_maximum
-from stabilize.fields.subject import moved_by
+from stabilize.geometry.similarity import Complex, to_complex, to_real
+from stabilize.geometry.smoothing import in_frames, running_maximum
+from stabilize.geometry.subject import moved_by
 from stabilize.path.prepare.acceleration_limit import allowed_acceleration, limit_acceleration
 from stabilize.path.shake import frame_shake, local_rms
 from stabilize.settings import PathConfig

@@ -15,8 +15,15 @@ from dataclasses import replace
 import numpy as np
 
 from stabilize.core import CameraPath, Float, Timeline
-from stabilize.fields.similarity import Complex, to_complex, to_real
-from stabilize.fields.smoothing import gaussian_mean, in_frames, running_maximum, smoothstep, stretch_maximum, stretches
+from stabilize.geometry.similarity import Complex, to_complex, to_real
+from stabilize.geometry.smoothing import (
+    gaussian_mean,
+    in_frames,
+    running_maximum,
+    smoothstep,
+    stretch_maximum,
+    stretches,
+)
 
 # Speeds of the frame's centre and of its roll, in units (half the long side) or radians a second.
 QUICK = 1.5  # a sweep lasts for as long as the camera is quicker

@@ -9,11 +9,11 @@ from scipy.spatial.transform import Rotation
 
 from stabilize.core import Float, FrameGeometry, Timeline, WarpField
 from stabilize.core.checks import check_array, check_shots
-from stabilize.fields.rotation import ROTVEC_RAD_MAX, CameraRotation, rotate_rays
-from stabilize.fields.similarity import Complex
-from stabilize.fields.warp import on_frame, output_nodes, warp_field
-from stabilize.path.crop import edge_crop, edge_middles
-from stabilize.path.lens_correction import LensCorrection
+from stabilize.geometry.crop import edge_crop, edge_middles
+from stabilize.geometry.lens_correction import LensCorrection
+from stabilize.geometry.rotation import ROTVEC_RAD_MAX, CameraRotation, rotate_rays
+from stabilize.geometry.similarity import Complex
+from stabilize.geometry.warp import on_frame, output_nodes, warp_field
 from stabilize.path.neighbours import frames_around
 from stabilize.path.similarity import poses_along
 from stabilize.path.whole_frame import warn_of_active_area

@@ -18,11 +18,11 @@ from scipy.spatial.transform import Rotation
 
 from stabilize.core import CameraPath, Float, FrameGeometry
 from stabilize.errors import SolveError, UsageError
-from stabilize.fields.rotation import CameraRotation, nearest_rotations, rotate_rays
-from stabilize.fields.smoothing import gaussian_mean, in_frames, running_maximum, stretches
+from stabilize.geometry.crop import border_points, half_span
+from stabilize.geometry.lens_correction import LensCorrection, correct_lens
+from stabilize.geometry.rotation import CameraRotation, nearest_rotations, rotate_rays
+from stabilize.geometry.smoothing import gaussian_mean, in_frames, running_maximum, stretches
 from stabilize.notes.path import rotation_extrapolated
-from stabilize.path.crop import border_points, half_span
-from stabilize.path.lens_correction import LensCorrection, correct_lens
 from stabilize.path.rotation.path import RotationPath
 from stabilize.runtime.progress import SolverProgress
 from stabilize.settings import AxisStrength, PathConfig

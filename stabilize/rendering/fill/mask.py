@@ -10,8 +10,6 @@ from dataclasses import replace
 
 import numpy as np
 
-from localfiles.old_names import keep_old_names
-from localfiles.reading import PathLike
 from stabilize.core import Float32, StablePath, UInt8, WarpField
 from stabilize.errors import UsageError
 from stabilize.rendering.compose import Composer
@@ -26,6 +24,8 @@ from stabilize.video.frame import Frame
 from stabilize.video.metadata.colour import FULL_RANGE, Colour
 from stabilize.video.pixel_formats import LAYOUTS
 from stabilize.video.probe import MediaInfo
+from stabilize_aliases.old_names import keep_old_names
+from stabilize_system.reading import PathLike
 
 OWN, NEIGHBOURS, SYNTHETIC = 255, 128, 0  # the gray levels of a mask
 WEIGHT_MIN = 0.9  # the least weight of the frame itself, or of all frames; where they fade out, a pixel is synthetic

@@ -13,7 +13,6 @@ from threading import Lock
 import cv2
 import numpy as np
 
-from localfiles.old_names import keep_old_names
 from stabilize.core import Float32, StablePath
 from stabilize.nets.devices import device_of
 from stabilize.nets.weights import load, weights_for
@@ -31,6 +30,7 @@ from stabilize.rendering.warp.backends import Warp
 from stabilize.rendering.warp.tiles import corners_px, warp_and_blend
 from stabilize.settings import Device, FillNet
 from stabilize.video.frame import Frame
+from stabilize_aliases.old_names import keep_old_names
 
 LONG_SIDE_PX = 640  # the limit of the long side of a network's input, about the size of its training frames
 MULTIPLE = 8  # FuSta needs sides that are multiples of this, in px

@@ -17,7 +17,7 @@ import cv2
 import numpy as np
 
 from stabilize.core import Float32, StablePath, UInt8
-from stabilize.fields.coherence import BLOCK_PX
+from stabilize.geometry.coherence import BLOCK_PX
 from stabilize.rendering.frames.matching import SourceFrame
 from stabilize.rendering.overlays.shapes import Edges, Shape, drop_faint_shapes, find_shapes, matte_size
 from stabilize.runtime.parallel import Shared

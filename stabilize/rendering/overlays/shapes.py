@@ -21,7 +21,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from stabilize.core import Float32, UInt8
-from stabilize.fields.coherence import BLOCK_PX, SOBEL_GAIN, Gradients, coherence
+from stabilize.geometry.coherence import BLOCK_PX, SOBEL_GAIN, Gradients, coherence
 from stabilize.video.frame import Frame
 
 Mask = NDArray[np.bool_]

@@ -12,7 +12,6 @@ from threading import Lock
 
 import numpy as np
 
-from localfiles.old_names import keep_old_names
 from stabilize.core import Float32, StablePath, UInt8, WarpField
 from stabilize.rendering.compose import Composer, with_fields
 from stabilize.rendering.fill.layers import locate_nodes, resample_nodes
@@ -30,6 +29,7 @@ from stabilize.runtime.parallel import Shared
 from stabilize.settings import Between, Device, RenderConfig
 from stabilize.video.buffers import new_frame
 from stabilize.video.frame import Frame
+from stabilize_aliases.old_names import keep_old_names
 
 SNAP_FRACTION = 0.02  # within this fraction of the interval from a source frame, that frame is used alone
 PAUSE_INTERVALS = 4.0  # a gap of more frame intervals is not interpolated: the last frame is held

@@ -14,7 +14,7 @@ import cv2
 import numpy as np
 
 from stabilize.core import Float32, UInt8
-from stabilize.fields.flow import dense_flow, forward_backward_error
+from stabilize.geometry.flow import dense_flow, forward_backward_error
 from stabilize.rendering.fill.push_pull import push_pull
 
 FLOW_MIN_PX = 12  # the shortest side of an image in which flow is measured; smaller ones get zero flow

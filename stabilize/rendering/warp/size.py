@@ -12,7 +12,7 @@ import numpy as np
 from stabilize.core import FrameGeometry
 from stabilize.core.geometry import NO_BARS
 from stabilize.errors import UsageError
-from stabilize.fields.warp import Margin, window_margin
+from stabilize.geometry.warp import Margin, window_margin
 from stabilize.settings import PathConfig, RenderConfig
 from stabilize.video.encode.limits import check_output_size
 from stabilize.video.frame import Frame

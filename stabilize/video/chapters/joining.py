@@ -11,12 +11,6 @@ from pathlib import Path
 
 import av
 
-from localfiles import local_file
-from localfiles.collisions import places_of
-from localfiles.errors import DISK_FULL
-from localfiles.leftovers import temporary_folder
-from localfiles.reading import PathLike
-from localfiles.writing import copy_newest_time
 from stabilize.errors import InputError, OutputError, UsageError, file_errors
 from stabilize.notes import files as notes
 from stabilize.runtime.progress import StageProgress
@@ -27,6 +21,12 @@ from stabilize.video.chapters.manifest import JoinedChapter, Manifest, write_man
 from stabilize.video.chapters.timeline import Placement
 from stabilize.video.chapters.writer import write_joined
 from stabilize.video.probe import probe
+from stabilize_system import local_file
+from stabilize_system.collisions import places_of
+from stabilize_system.errors import DISK_FULL
+from stabilize_system.leftovers import temporary_folder
+from stabilize_system.reading import PathLike
+from stabilize_system.writing import copy_newest_time
 
 CHAPTERS_MAX = 10_000
 

@@ -7,11 +7,11 @@ import os
 from dataclasses import asdict, dataclass
 from pathlib import Path
 
-from localfiles import read_bytes, write_text
-from localfiles.leftovers import FOLDER_SUFFIX
-from localfiles.reading import PathLike
 from stabilize.errors import file_errors
 from stabilize.notes.note import Note, as_notes
+from stabilize_system import read_bytes, write_text
+from stabilize_system.leftovers import FOLDER_SUFFIX
+from stabilize_system.reading import PathLike
 
 NAME = "chapters.json"
 BYTES_MAX = 1 << 24

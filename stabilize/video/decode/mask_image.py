@@ -9,9 +9,9 @@ import av
 import numpy as np
 from numpy.typing import NDArray
 
-from localfiles import read_bytes
 from stabilize.errors import InputError, file_errors
 from stabilize.video.image_sequence import DECODE_OPTIONS, PICTURE_BYTES_MAX
+from stabilize_system import read_bytes
 
 
 def read_mask_image(file: Path) -> NDArray[np.bool_]:

@@ -8,7 +8,6 @@ from dataclasses import dataclass
 from av.codec import Codec
 from av.codec.codec import PixFmtLoss, find_best_pix_fmt_of_list
 
-from localfiles.resources import scheduled_cores, usable_cores
 from stabilize.errors import UsageError
 from stabilize.notes import output as output_notes
 from stabilize.notes.note import Note
@@ -21,6 +20,7 @@ from stabilize.video.metadata.colour import FULL_RANGE
 from stabilize.video.metadata.side_data import Hdr
 from stabilize.video.pixel_formats import LAYOUTS
 from stabilize.video.probe import VideoInfo
+from stabilize_system.resources import scheduled_cores, usable_cores
 
 _FALLBACK_CODECS = (
     "h264",

@@ -9,10 +9,10 @@ from dataclasses import dataclass, replace
 from fractions import Fraction
 from pathlib import Path
 
-from localfiles.reading import PathLike
 from stabilize.errors import UsageError
 from stabilize.notes import output as output_notes
 from stabilize.video.probe import MediaInfo, Track
+from stabilize_system.reading import PathLike
 
 _MP4_AUDIO = frozenset({"aac", "mp3", "mp2", "ac3", "eac3", "alac", "opus", "flac", "dts", "truehd", "vorbis"})
 _MKV_PCM = frozenset(

@@ -9,7 +9,6 @@ from typing import Any
 
 import av
 
-from localfiles.memory import can_allocate
 from stabilize.errors import OutputError
 from stabilize.video.buffers import convert_for_encoder, crop_frame
 from stabilize.video.encode.output_plan import OutputPlan
@@ -18,6 +17,7 @@ from stabilize.video.ffmpeg_log import DeviceError, device_errors
 from stabilize.video.frame import Frame
 from stabilize.video.metadata.colour import FULL_RANGE
 from stabilize.video.metadata.hdr10 import add_hdr10
+from stabilize_system.memory import can_allocate
 
 # x265 leaves the decoding times of such short clips undefined. Their decoding order is the display order.
 _UNORDERED_FRAMES_MAX = 2

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from localfiles.videos import MAX_PIXELS, MAX_SIDE
 from stabilize.errors import UsageError
 from stabilize.video.probe import MediaInfo
+from stabilize_system.videos import MAX_PIXELS, MAX_SIDE
 
 FRAMES_MAX = 1 << 23  # 77 hours at 30 frames/s
 HOURS_MAX = 100

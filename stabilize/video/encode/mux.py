@@ -14,10 +14,6 @@ from typing import Any, Self
 
 import av
 
-from localfiles import check_target, pending_file
-from localfiles.errors import DISK_FULL
-from localfiles.memory import memory_shortage
-from localfiles.recording import Recording
 from stabilize.errors import OutputError, file_errors
 from stabilize.notes import output as output_notes
 from stabilize.notes.note import Note
@@ -31,6 +27,10 @@ from stabilize.video.metadata.matroska import set_pixel_aspect
 from stabilize.video.metadata.quicktime import add_ambient_light, add_position, add_stereo
 from stabilize.video.probe import MediaInfo
 from stabilize.video.tracks import FileTracks
+from stabilize_system import check_target, pending_file
+from stabilize_system.errors import DISK_FULL
+from stabilize_system.memory import memory_shortage
+from stabilize_system.recording import Recording
 
 
 class OutputFile:

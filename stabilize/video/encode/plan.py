@@ -5,7 +5,6 @@ from __future__ import annotations
 from dataclasses import replace
 from pathlib import Path
 
-from localfiles.reading import PathLike
 from stabilize.notes import output as output_notes
 from stabilize.notes.note import Note, as_notes
 from stabilize.settings import EncodeConfig
@@ -18,6 +17,7 @@ from stabilize.video.encode.output_plan import OutputPlan
 from stabilize.video.encode.selection import select_encoder, software_settings
 from stabilize.video.metadata.stereo import add_frame_packing
 from stabilize.video.probe import MediaInfo
+from stabilize_system.reading import PathLike
 
 LATE_S = 1.0  # after the first frame, from which a recording does not wait for audio
 

@@ -22,8 +22,6 @@ import numpy as np
 from av.packet import PacketSideData, PktSideDataT
 from numpy.typing import NDArray
 
-from localfiles import pending_file
-from localfiles.reading import PathLike, local_file
 from stabilize.errors import InputError, UsageError, file_errors
 from stabilize.settings import EncodeConfig
 from stabilize.video.encode.encoder import FrameEncoder
@@ -33,6 +31,8 @@ from stabilize.video.encode.plan import plan_output
 from stabilize.video.encode.streams import open_output
 from stabilize.video.frame import Frame
 from stabilize.video.probe import MediaInfo
+from stabilize_system import pending_file
+from stabilize_system.reading import PathLike, local_file
 
 _MAGIC = b"stabilize segment 1\n"
 _HEAD_BYTES_MAX = 1 << 20  # more than the extradata of any encoder needs

@@ -11,7 +11,6 @@ from typing import Any
 import cv2
 import numpy as np
 
-from localfiles.writing import write_bytes
 from stabilize.errors import OutputError, UsageError, file_errors
 from stabilize.notes import files as notes
 from stabilize.notes.note import Note
@@ -19,6 +18,7 @@ from stabilize.video.buffers import frame_to_ndarray
 from stabilize.video.frame import Frame
 from stabilize.video.image_sequence import expand_pattern, numbered
 from stabilize.video.probe import VideoInfo
+from stabilize_system.writing import write_bytes
 
 DEEP_SUFFIXES = (".png", ".tif", ".tiff", ".jp2")  # formats with up to 16 bits
 FLAT_SUFFIXES = (".jpg", ".jpeg")

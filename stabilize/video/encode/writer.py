@@ -7,7 +7,6 @@ from dataclasses import replace
 from types import TracebackType
 from typing import Self
 
-from localfiles.reading import PathLike
 from stabilize.notes.note import Note
 from stabilize.settings import EncodeConfig
 from stabilize.video.decode.open_input import OpenInput
@@ -15,6 +14,7 @@ from stabilize.video.encode.mux import OutputFile, output_errors
 from stabilize.video.encode.plan import as_recording, plan_output
 from stabilize.video.frame import Frame
 from stabilize.video.probe import MediaInfo, probe
+from stabilize_system.reading import PathLike
 
 
 class VideoWriter:

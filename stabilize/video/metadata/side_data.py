@@ -11,8 +11,8 @@ from typing import Any
 
 from av.sidedata.sidedata import Type as SideData
 
-from localfiles.shell import quote
 from stabilize.errors import InputError
+from stabilize_system.shell import quote
 
 _DYNAMIC_HDR = {SideData.DYNAMIC_HDR_PLUS: "HDR10+", SideData.DYNAMIC_HDR_VIVID: "HDR Vivid"}
 _FRAME_SIDE_DATA = (

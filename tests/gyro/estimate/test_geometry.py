@@ -6,14 +6,14 @@ import numpy as np
 import pytest
 from scipy.spatial.transform import Rotation
 
-from gyro.estimate.axes import align, handedness, nearest_axes, rank_axes, signed_permutations
-from gyro.estimate.model import INDEX, PARAMETERS, Camera, Observations, observe
-from gyro.estimate.problem import SyncSettings, normalize_points
-from gyro.estimate.residuals import evaluate, jacobian
-from gyro.estimate.tracks import Pairs
-from gyro.estimate.translation import directions
-from gyro.estimate.turning import Turning, turning
-from gyro.estimate.visual import pair_rotations
+from stabilize_gyro.estimate.axes import align, handedness, nearest_axes, rank_axes, signed_permutations
+from stabilize_gyro.estimate.model import INDEX, PARAMETERS, Camera, Observations, observe
+from stabilize_gyro.estimate.problem import SyncSettings, normalize_points
+from stabilize_gyro.estimate.residuals import evaluate, jacobian
+from stabilize_gyro.estimate.tracks import Pairs
+from stabilize_gyro.estimate.translation import directions
+from stabilize_gyro.estimate.turning import Turning, turning
+from stabilize_gyro.estimate.visual import pair_rotations
 from tests.gyro.estimate import simulate
 
 

@@ -6,8 +6,8 @@ import numpy as np
 import pytest
 from scipy.spatial.transform import Rotation
 
-from gyro.estimate import Place, VideoTurns, choose_places, find_places, video_turns
-from gyro.log import GyroLog
+from stabilize_gyro.estimate import Place, VideoTurns, choose_places, find_places, video_turns
+from stabilize_gyro.log import GyroLog
 from tests.gyro.estimate import simulate
 from tests.gyro.estimate.simulate import Scene
 

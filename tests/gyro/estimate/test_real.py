@@ -11,13 +11,13 @@ import numpy as np
 import pytest
 from scipy.spatial.transform import Rotation
 
-from gyro.axis_letters import letters_to_matrix
-from gyro.estimate import match_logs
-from gyro.readers import Candidate, gopro, read_log
-from gyro.readers.gopro_image import image_log
 from stabilize import analyse
 from stabilize.config import Config, with_settings
-from stabilize.gyroscope.match import motion_tracks
+from stabilize.fusion.gyro.match import motion_tracks
+from stabilize_gyro.axis_letters import letters_to_matrix
+from stabilize_gyro.estimate import match_logs
+from stabilize_gyro.readers import Candidate, gopro, read_log
+from stabilize_gyro.readers.gopro_image import image_log
 
 DATA = Path(__file__).parents[4] / "shared" / "data"
 HERO8, HERO10 = "real_gyro/gopro/hero8.mp4", "telemetry/gopro_hero10_boost.LRV"

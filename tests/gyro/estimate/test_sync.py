@@ -7,8 +7,8 @@ import pytest
 from scipy.spatial.transform import Rotation
 
 import samples
-from gyro.errors import SyncError
-from gyro.estimate import (
+from stabilize_gyro.errors import SyncError
+from stabilize_gyro.estimate import (
     LensShift,
     SyncResult,
     SyncSettings,
@@ -20,8 +20,8 @@ from gyro.estimate import (
     self_calibrated_lens,
     synchronize,
 )
-from gyro.lens import simple_lens, unproject
-from gyro.log import GyroLog, OisLog
+from stabilize_gyro.lens import simple_lens, unproject
+from stabilize_gyro.log import GyroLog, OisLog
 from tests.gyro.estimate import simulate
 from tests.gyro.estimate.simulate import Scene, changed
 

@@ -7,8 +7,8 @@ from functools import cache
 import numpy as np
 import pytest
 
-from gyro.estimate.result import SyncResult
-from gyro.estimate.sync import synchronize
+from stabilize_gyro.estimate.result import SyncResult
+from stabilize_gyro.estimate.sync import synchronize
 from tests.gyro.estimate import simulate
 from tests.gyro.estimate.simulate import Scene
 

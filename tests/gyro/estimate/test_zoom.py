@@ -6,11 +6,11 @@ import numpy as np
 import pytest
 from scipy.spatial.transform import Rotation
 
-from gyro.estimate.evidence import ZOOM_MIN
-from gyro.estimate.model import INDEX, PARAMETERS, Camera, observe
-from gyro.estimate.solve import ROUGH, Prior, solve
-from gyro.estimate.turning import turning
-from gyro.estimate.zoom import focal_change
+from stabilize_gyro.estimate.evidence import ZOOM_MIN
+from stabilize_gyro.estimate.model import INDEX, PARAMETERS, Camera, observe
+from stabilize_gyro.estimate.solve import ROUGH, Prior, solve
+from stabilize_gyro.estimate.turning import turning
+from stabilize_gyro.estimate.zoom import focal_change
 from tests.gyro.estimate import simulate
 
 SCENE = simulate.Scene(duration_s=9.0, fps=12.0, features=24, focal_px=560.0, readout_s=0.01, outliers=0.02)

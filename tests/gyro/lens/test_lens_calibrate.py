@@ -10,8 +10,8 @@ import numpy as np
 import pytest
 from scipy.spatial.transform import Rotation
 
-from gyro.errors import InputError, LensError, UsageError
-from gyro.lens import calibrate, unproject
+from stabilize_gyro.errors import InputError, LensError, UsageError
+from stabilize_gyro.lens import calibrate, unproject
 
 PICTURES = Path(__file__).parents[4] / "shared" / "data" / "calibration"
 TRUE_K = np.array([[520.0, 0, 330], [0, 525.0, 236], [0, 0, 1]])

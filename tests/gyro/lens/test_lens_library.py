@@ -10,13 +10,13 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from gyro.errors import InputError, LensError
-from gyro.estimate import prior_settings
-from gyro.lens import Lens, VideoMode, load_lens, project, save_lens, unproject
-from gyro.lens.library import check_lens, choose_lens, video_mode
-from gyro.readers import read_log
 from stabilize import stabilize_video
 from stabilize.config import Config, with_settings
+from stabilize_gyro.errors import InputError, LensError
+from stabilize_gyro.estimate import prior_settings
+from stabilize_gyro.lens import Lens, VideoMode, load_lens, project, save_lens, unproject
+from stabilize_gyro.lens.library import check_lens, choose_lens, video_mode
+from stabilize_gyro.readers import read_log
 
 DATA = Path(__file__).parents[4] / "shared" / "data"
 PROFILES, HERO10 = DATA / "telemetry" / "profiles", DATA / "telemetry" / "gopro_hero10_boost.LRV"

@@ -11,8 +11,8 @@ import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
-from gyro.errors import GyroError, InputError, LensError, OutputError
-from gyro.lens import Lens, load_lens, project, save_lens
+from stabilize_gyro.errors import GyroError, InputError, LensError, OutputError
+from stabilize_gyro.lens import Lens, load_lens, project, save_lens
 
 SHARED = Path(__file__).parents[4] / "shared" / "data"
 FISHEYE: dict[str, object] = {

@@ -6,12 +6,12 @@ import numpy as np
 import pytest
 from scipy.spatial.transform import Rotation
 
-from gyro.errors import InputError, NoLogError
-from gyro.readers import find_log, read_log
-from gyro.readers.companions import log_files
-from stabilize.gyroscope.find import candidate_logs
-from stabilize.gyroscope.recordings import recorded_turns
+from stabilize.fusion.gyro.find import candidate_logs
+from stabilize.fusion.gyro.recordings import recorded_turns
 from stabilize.settings import GyroConfig
+from stabilize_gyro.errors import InputError, NoLogError
+from stabilize_gyro.readers import find_log, read_log
+from stabilize_gyro.readers.companions import log_files
 
 
 def write_clip(folder, start_s=1600, ois_id="1_2"):

@@ -13,17 +13,17 @@ import pytest
 from scipy.spatial.transform import Rotation
 from typer.testing import CliRunner
 
-from gyro.axis_letters import letters_to_matrix, matrix_to_letters
-from gyro.cli import calibrate
-from gyro.errors import LogError, OutputError, UsageError
-from gyro.estimate import prior_settings
-from gyro.estimate.tracks import Tracks
-from gyro.export import write_gcsv, write_path
-from gyro.lens import Lens, load_lens, save_lens
-from gyro.log import GyroLog
-from gyro.plot import video_rates
-from gyro.readers import read_log
 from stabilize.cli.gyroscope import app
+from stabilize_gyro.axis_letters import letters_to_matrix, matrix_to_letters
+from stabilize_gyro.cli import calibrate
+from stabilize_gyro.errors import LogError, OutputError, UsageError
+from stabilize_gyro.estimate import prior_settings
+from stabilize_gyro.estimate.tracks import Tracks
+from stabilize_gyro.export import write_gcsv, write_path
+from stabilize_gyro.lens import Lens, load_lens, save_lens
+from stabilize_gyro.log import GyroLog
+from stabilize_gyro.plot import video_rates
+from stabilize_gyro.readers import read_log
 
 ROOT = Path(__file__).parents[3]
 CLIPS = ROOT / "samples" / "clips"
@@ -205,6 +205,6 @@ def test_calibrate_writes_a_profile(tmp_path, capsys):
 @pytest.mark.slow
 def test_help_is_fast():
     """No heavy library is imported before a command runs."""
-    code = "import gyro.cli, sys; print(sorted({'numpy', 'cv2', 'scipy', 'av', 'torch'} & set(sys.modules)))"
+    code = "import stabilize_gyro.cli, sys; print(sorted({'numpy', 'cv2', 'scipy', 'av', 'torch'} & set(sys.modules)))"
     printed = subprocess.run([sys.executable, "-c", code], cwd=ROOT, capture_output=True, text=True, check=True)
     assert printed.stdout.strip() == "[]"

@@ -11,9 +11,9 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from gyro.axis_letters import letters_to_matrix
-from gyro.errors import InputError, LogError, UsageError
-from gyro.readers import ReadOptions, detect_format, find_logs, gcsv, read_log
+from stabilize_gyro.axis_letters import letters_to_matrix
+from stabilize_gyro.errors import InputError, LogError, UsageError
+from stabilize_gyro.readers import ReadOptions, detect_format, find_logs, gcsv, read_log
 
 GCSV = """GYROFLOW IMU LOG
 version,1.3

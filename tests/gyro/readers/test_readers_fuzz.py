@@ -17,9 +17,9 @@ from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
 import samples
-from gyro.errors import GyroError
-from gyro.log import GyroLog
-from gyro.readers import READERS, ReadOptions, read_log
+from stabilize_gyro.errors import GyroError
+from stabilize_gyro.log import GyroLog
+from stabilize_gyro.readers import READERS, ReadOptions, read_log
 from tests import generated
 from tests.gyro.readers import camera_writers
 from tests.gyro.readers.test_readers_cameras import SPEC

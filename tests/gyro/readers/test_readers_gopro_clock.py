@@ -7,9 +7,9 @@ import struct
 import numpy as np
 import pytest
 
-from gyro.errors import LogError
-from gyro.readers import read_log
-from gyro.readers.gopro_clock import CONTAINER_WINDOW, sample_times
+from stabilize_gyro.errors import LogError
+from stabilize_gyro.readers import read_log
+from stabilize_gyro.readers.gopro_clock import CONTAINER_WINDOW, sample_times
 from tests.gyro.readers.test_readers_gpmf import element, gyro_stream, payload
 
 

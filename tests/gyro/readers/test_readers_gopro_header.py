@@ -12,11 +12,11 @@ import av
 import numpy as np
 import pytest
 
-from gyro.estimate.priors import prior_settings
-from gyro.lens import project
-from gyro.readers import read_log, stated_by_camera
-from gyro.readers.gopro_header import read_header
-from gyro.readers.gopro_payloads import VideoTrack
+from stabilize_gyro.estimate.priors import prior_settings
+from stabilize_gyro.lens import project
+from stabilize_gyro.readers import read_log, stated_by_camera
+from stabilize_gyro.readers.gopro_header import read_header
+from stabilize_gyro.readers.gopro_payloads import VideoTrack
 from tests.gyro.readers.test_readers_gpmf import bursts, element, nest, remux
 
 WIDTH, HEIGHT, READOUT_MS = 5312, 2988, 15.3

@@ -9,9 +9,9 @@ import numpy as np
 import pytest
 from scipy.spatial.transform import Rotation
 
-from gyro.concatenate import concatenate_logs
-from gyro.estimate import integrate
-from gyro.readers import read_log
+from stabilize_gyro.concatenate import concatenate_logs
+from stabilize_gyro.estimate import integrate
+from stabilize_gyro.readers import read_log
 from tests.gyro.readers.test_readers_gpmf import element, gyro_stream, nest, payload
 
 FRAME_S = np.arange(120) / 30

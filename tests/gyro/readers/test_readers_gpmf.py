@@ -8,8 +8,8 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from gyro.errors import InputError, LogError
-from gyro.readers import find_logs, gopro, gpmf, read_log
+from stabilize_gyro.errors import InputError, LogError
+from stabilize_gyro.readers import find_logs, gopro, gpmf, read_log
 
 GYRO_SCALE, RATE_HZ = 939, 200.0
 

@@ -6,10 +6,10 @@ import numpy as np
 import pytest
 from scipy.ndimage import gaussian_filter1d
 
-from gyro.estimate import seed
-from gyro.log import GyroLog
-from gyro.readers import read_log, table, units
-from gyro.readers.table import TextForm, read_table
+from stabilize_gyro.estimate import seed
+from stabilize_gyro.log import GyroLog
+from stabilize_gyro.readers import read_log, table, units
+from stabilize_gyro.readers.table import TextForm, read_table
 
 
 @pytest.mark.parametrize("delimiter", [",", ";", "\t", " "])

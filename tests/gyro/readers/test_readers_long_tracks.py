@@ -12,16 +12,16 @@ import pytest
 from scipy.spatial.transform import Rotation
 
 import samples
-from gyro.errors import LogError, LogTooLongError
-from gyro.readers import ReadOptions, clock, options, read_log, table, units
-from gyro.readers.cameras import blocks, dji, packed, sony
-from gyro.readers.cameras.protobuf_batch import MessageBatch
-from gyro.readers.cameras.quaternions import rotate_into_body, write_rates
-from gyro.readers.cameras.series import Series
-from gyro.readers.protobuf import Message
-from stabilize.gyroscope.camera import camera_facts
+from stabilize.fusion.gyro.camera_info import camera_facts
 from stabilize.settings import GyroConfig
 from stabilize.video.probe import probe
+from stabilize_gyro.errors import LogError, LogTooLongError
+from stabilize_gyro.readers import ReadOptions, clock, options, read_log, table, units
+from stabilize_gyro.readers.cameras import blocks, dji, packed, sony
+from stabilize_gyro.readers.cameras.protobuf_batch import MessageBatch
+from stabilize_gyro.readers.cameras.quaternions import rotate_into_body, write_rates
+from stabilize_gyro.readers.cameras.series import Series
+from stabilize_gyro.readers.protobuf import Message
 from tests import generated
 from tests.gyro.readers import camera_writers as writers
 from tests.gyro.readers.test_readers_cameras import SPEC, VARIANTS

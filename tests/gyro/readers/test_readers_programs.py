@@ -14,8 +14,8 @@ import pytest
 from numpy.typing import NDArray
 from scipy.spatial.transform import Rotation
 
-from gyro.errors import LogError, NoLogError, NoMotionError
-from gyro.readers import find_logs, read_log
+from stabilize_gyro.errors import LogError, NoLogError, NoMotionError
+from stabilize_gyro.readers import find_logs, read_log
 
 Array = NDArray[np.float64]
 G = 9.80665

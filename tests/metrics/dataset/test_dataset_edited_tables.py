@@ -2,8 +2,8 @@
 
 import pytest
 
-from metrics.dataset import results
-from metrics.errors import OutputError
+from stabilize_metrics.dataset import results
+from stabilize_metrics.errors import OutputError
 
 
 def write(folder, mode="difrint", ending="", overwrite=False):

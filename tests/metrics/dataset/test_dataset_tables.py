@@ -6,12 +6,12 @@ from pathlib import Path
 
 import pytest
 
-from metrics.dataset.layout import Job
-from metrics.dataset.results import result_texts
-from metrics.dataset.run import Outcome
-from metrics.dataset.summary import terminal_table
-from metrics.judging import MODES, judge
-from metrics.model import VERSION
+from stabilize_metrics.dataset.layout import Job
+from stabilize_metrics.dataset.results import result_texts
+from stabilize_metrics.dataset.run import Outcome
+from stabilize_metrics.dataset.summary import terminal_table
+from stabilize_metrics.judging import MODES, judge
+from stabilize_metrics.model import VERSION
 
 
 def outcome(method, category, stability, shake):

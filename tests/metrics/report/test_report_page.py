@@ -11,10 +11,10 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from metrics.errors import MetricsError
-from metrics.judging import judge
-from metrics.model import Judgement
-from metrics.report.page import report_page
+from stabilize_metrics.errors import MetricsError
+from stabilize_metrics.judging import judge
+from stabilize_metrics.model import Judgement
+from stabilize_metrics.report.page import report_page
 from tests.metrics import scenes
 from tests.metrics.chromium import EXECUTABLE, Chromium
 

@@ -11,14 +11,14 @@ import pytest
 from numpy.typing import NDArray
 from scipy.ndimage import gaussian_filter1d
 
-from metrics.model import Judgement, Score
-from metrics.robust.front import in_view
-from metrics.robust.groups import Groups, cell_moves, grouped
-from metrics.robust.judge import judge_robust
-from metrics.tables import comparison_table
-from metrics.verdict import verdict
-from metrics.video import GrayFrame, VideoInfo
 from samples import CLIPS, truth
+from stabilize_metrics.model import Judgement, Score
+from stabilize_metrics.robust.front import in_view
+from stabilize_metrics.robust.groups import Groups, cell_moves, grouped
+from stabilize_metrics.robust.judge import judge_robust
+from stabilize_metrics.tables import comparison_table
+from stabilize_metrics.verdict import verdict
+from stabilize_metrics.video import GrayFrame, VideoInfo
 from tests.generated import generated_frames
 
 Float = NDArray[np.float64]

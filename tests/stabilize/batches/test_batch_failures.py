@@ -8,15 +8,15 @@ from pathlib import Path
 
 import pytest
 
-from gyro.export import gcsv_text
-from gyro.readers import read_log
 from stabilize.batches.jobs import LEDGER, Job, find_jobs
 from stabilize.batches.logs import list_of_logs
 from stabilize.batches.workers import _with_absolute_paths
 from stabilize.cli.boundary import run
 from stabilize.config import Config, with_settings
 from stabilize.errors import UsageError
-from stabilize.gyroscope.folder import FoundLog
+from stabilize.fusion.gyro.folder import FoundLog
+from stabilize_gyro.export import gcsv_text
+from stabilize_gyro.readers import read_log
 from tests.stabilize.cli.result import ROOT
 from tests.stabilize.video import clipmaker
 from tests.stabilize.video.disk import full_beyond

@@ -8,7 +8,6 @@ from pathlib import Path
 
 import pytest
 
-from localfiles import write_bytes
 from stabilize import Config, batch, find_jobs
 from stabilize.batches.jobs import LEDGER, Job
 from stabilize.batches.run import PAGE
@@ -17,6 +16,7 @@ from stabilize.cli.boundary import run
 from stabilize.config import with_overwrite, with_settings
 from stabilize.errors import OutputError
 from stabilize.settings import PartConfig
+from stabilize_system import write_bytes
 from tests.stabilize.video import clipmaker
 
 CLIP, OUT = Path("day1/C0001.MP4"), Path("out")

@@ -4,11 +4,11 @@ import typing
 
 import pytest
 
-from metrics.judging import parse_modes
 from stabilize.cli.app import _load
 from stabilize.config import Config, entries, load_config, with_preset, with_settings
 from stabilize.settings import EncodeConfig
 from stabilize.settings.schema import checked, kinds
+from stabilize_metrics.judging import parse_modes
 
 
 def choices_of(entry):

@@ -11,8 +11,8 @@ import pytest
 
 from stabilize import Config
 from stabilize.batches.jobs import find_jobs
-from stabilize.gyroscope import folder
-from stabilize.gyroscope.folder import find_folder_logs
+from stabilize.fusion.gyro import folder
+from stabilize.fusion.gyro.folder import find_folder_logs
 from tests.stabilize.cli.result import ROOT, CommandResult
 
 CLIPS = ROOT / "samples" / "clips"

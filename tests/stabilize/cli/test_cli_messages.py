@@ -6,7 +6,7 @@ from fractions import Fraction
 
 import pytest
 
-from localfiles.text import clean
+from stabilize_system.text import clean
 from tests.stabilize.video import clipmaker
 
 SUGGESTIONS = [

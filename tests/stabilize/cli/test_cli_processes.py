@@ -134,7 +134,7 @@ def test_the_copy_of_a_killed_run_from_standard_input_is_removed(
 def test_no_module_of_the_current_folder_is_executed(command, tmp_path):
     (tmp_path / "in").mkdir()
     shutil.copy(write_small("walk", tmp_path / "in/clip.mp4", 6, (192, 108)), tmp_path / "in/clip_other.mp4")
-    for name in (*sys.stdlib_module_names, "numpy", "localfiles"):
+    for name in (*sys.stdlib_module_names, "numpy", "stabilize_system"):
         (tmp_path / f"{name}.py").write_text("open('EXECUTED', 'w')")
     script = tmp_path / "in" / "command"  # like the installed one: `python -m` itself imports from the current folder
     script.write_text("from stabilize.cli import main\nif __name__ == '__main__':\n    main()")

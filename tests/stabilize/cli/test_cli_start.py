@@ -16,7 +16,7 @@ from stabilize.cli.boundary import run
 from tests.products import every_value_once
 from tests.stabilize.cli.result import ROOT
 
-HEAVY = {"cv2", "torch", "scipy", "av", "numpy", "gyro", "metrics", "kornia", "clarabel"}
+HEAVY = {"cv2", "torch", "scipy", "av", "numpy", "stabilize_gyro", "stabilize_metrics", "kornia", "clarabel"}
 SCRIPT = """
 import sys
 from stabilize.cli.boundary import run
@@ -55,7 +55,15 @@ def test_a_plain_run_loads_only_what_it_needs(tmp_path):
     shaky = shutil.copy(ROOT / "samples/clips/walk.mp4", tmp_path)  # without its log
     (modules,) = loaded(f"run {shaky} --end 0.4 -q").values()
     assert "cv2" in modules
-    assert not modules & {"torch", "kornia", "gyro.estimate", "metrics", "scipy.ndimage", "scipy.spatial", "yaml"}
+    assert not modules & {
+        "torch",
+        "kornia",
+        "stabilize_gyro.estimate",
+        "stabilize_metrics",
+        "scipy.ndimage",
+        "scipy.spatial",
+        "yaml",
+    }
     assert ("scipy.linalg" in modules) != kernels.USED
 
 
@@ -110,7 +118,7 @@ STARTS = [*product(("script", "stabilize"), ("gyro", "metrics", "calibrate", "ru
 def test_files_in_the_current_folder_are_never_run(program, word, tmp_path):
     """A folder of clips may contain an unrelated gyro.py. (`-m metrics` beside a metrics.py does run that one.)"""
     command = installed("stabilize") if program == "script" else [sys.executable, "-m", program]
-    for name in {"gyro", "metrics", "localfiles", "stabilize", "samples"} - {program}:
+    for name in {"gyro", "metrics", "localfiles", "stabilize_system", "stabilize", "samples"} - {program}:
         (tmp_path / f"{name}.py").write_text("raise SystemExit('run from the current folder')\n")
     done = subprocess.run([*command, word, "--help"], capture_output=True, text=True, check=False, cwd=tmp_path)
     assert done.returncode == 0, done.stderr
@@ -122,7 +130,8 @@ def test_files_in_the_current_folder_are_never_run(program, word, tmp_path):
 @pytest.mark.parametrize("program", ["stabilize", "metrics"])
 def test_a_clone_runs_its_own_code(program, tmp_path):
     """`python -m` in another clone than the installed one."""
-    for package in ("stabilize", "gyro", "metrics", "localfiles"):
+    shutil.copy(ROOT / "metrics.py", tmp_path)
+    for package in ("stabilize", "gyro", "metrics", "stabilize_system", "stabilize_aliases"):
         shutil.copytree(ROOT / package, tmp_path / package, ignore=shutil.ignore_patterns("__pycache__"))
     (tmp_path / program / "cli.py").unlink(missing_ok=True)
     shutil.rmtree(tmp_path / program / "cli", ignore_errors=True)

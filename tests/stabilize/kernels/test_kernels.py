@@ -8,8 +8,8 @@ import pytest
 
 from stabilize import kernels
 from stabilize.core import WarpField
-from stabilize.fields import banded
-from stabilize.fields.grid import sample
+from stabilize.geometry import banded
+from stabilize.geometry.grid import sample
 from stabilize.kernels.status import kernel_status
 from stabilize.motion.fitting.homography import Hypotheses, WeightedMatches, fit_homography
 from stabilize.motion.fitting.mesh import fit_mesh

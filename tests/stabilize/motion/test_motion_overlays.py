@@ -7,7 +7,6 @@ import cv2
 import numpy as np
 import pytest
 
-from localfiles.lists import Row
 from stabilize.batches.clip_list import row_config
 from stabilize.config import Config
 from stabilize.core import FrameGeometry
@@ -18,6 +17,7 @@ from stabilize.motion.layers.regions import excluded_blocks
 from stabilize.motion.stream import MotionStream
 from stabilize.pipeline import solve_with
 from stabilize.settings import MotionConfig
+from stabilize_system.lists import Row
 from tests.stabilize.motion.test_motion_background import textured
 
 WIDTH, HEIGHT, FRAMES = 320, 200, 32

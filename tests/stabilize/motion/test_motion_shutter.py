@@ -9,7 +9,7 @@ import pytest
 
 from samples import MOTIONS, ClipSpec, Shutter, generate
 from stabilize.core import FrameGeometry
-from stabilize.fields.picture_motion import moved_points
+from stabilize.geometry.visual_motion import moved_points
 from stabilize.motion.estimate import estimate_motion
 from stabilize.settings import MotionConfig
 from tests.stabilize.motion.test_motion_blur import scene

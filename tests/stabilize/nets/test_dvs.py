@@ -14,15 +14,15 @@ import pytest
 from scipy.interpolate import RegularGridInterpolator
 from scipy.spatial.transform import Rotation, Slerp
 
-from gyro.lens import Lens
 from stabilize.config import Config, with_settings
 from stabilize.core import FrameGeometry, Motion, Timeline, field_nodes
 from stabilize.errors import UsageError
-from stabilize.fields.rotation import BANDS, CameraRotation
-from stabilize.gyroscope.lens import UnitFrameLens
-from stabilize.path.lens_correction import LensCorrection
+from stabilize.fusion.gyro.lens import UnitFrameLens
+from stabilize.geometry.lens_correction import LensCorrection
+from stabilize.geometry.rotation import BANDS, CameraRotation
 from stabilize.path.rotation.path import RotationPath
 from stabilize.path.solvers import check_solver
+from stabilize_gyro.lens import Lens
 
 torch = pytest.importorskip("torch")
 

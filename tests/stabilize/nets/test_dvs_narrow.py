@@ -13,8 +13,8 @@ from scipy.spatial.transform import Rotation
 from stabilize import pipeline
 from stabilize.config import Config, with_settings
 from stabilize.core import CameraPath, Float, Timeline
-from stabilize.fields.rotation import BANDS, CameraRotation
-from stabilize.gyroscope.picture import pinhole
+from stabilize.fusion.rotation_from_motion import pinhole
+from stabilize.geometry.rotation import BANDS, CameraRotation
 from stabilize.path.learned.dvs import solve_dvs
 from stabilize.path.learned.dvs_narrow import residual_flow
 from stabilize.path.rotation.path import RotationPath

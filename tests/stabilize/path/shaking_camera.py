@@ -9,7 +9,7 @@ from scipy.interpolate import interp1d
 from scipy.ndimage import gaussian_filter
 
 from stabilize.core import CameraPath, FrameGeometry, Timeline, field_nodes
-from stabilize.fields.similarity import compose, inverse, to_real
+from stabilize.geometry.similarity import compose, inverse, to_real
 from stabilize.path.similarity import SimilarityPath
 
 HD = FrameGeometry(640, 360)

@@ -11,7 +11,7 @@ import pytest
 from stabilize.config import Config, with_settings
 from stabilize.core import FrameGeometry
 from stabilize.errors import UsageError
-from stabilize.fields.warp import window_margin
+from stabilize.geometry.warp import window_margin
 from stabilize.path.crop_solver.solve import solve_path
 from stabilize.path.measure import kept, shake
 from stabilize.rendering.warp.size import planned_size

@@ -11,7 +11,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from stabilize.core import CameraPath, Timeline
-from stabilize.path.prepare.capture_time import INTERVAL_MAX, INTERVAL_MIN, capture_intervals
+from stabilize.geometry.capture_time import INTERVAL_MAX, INTERVAL_MIN, capture_intervals
 from tests.stabilize.path.shaking_camera import camera_of
 
 TICKS = Fraction(1, 90000)

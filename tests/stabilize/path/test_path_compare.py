@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import numpy as np
 
-from stabilize.fields.similarity import to_complex
+from stabilize.geometry.similarity import to_complex
 from stabilize.path.crop_solver.balance import shake_ratios
 from stabilize.path.shake import frame_shake, output_steps
 

@@ -9,7 +9,7 @@ import numpy as np
 import pytest
 
 from stabilize.core import CameraPath, FrameGeometry, Subject
-from stabilize.path.crop import output_span
+from stabilize.geometry.crop import output_span
 from stabilize.path.crop_solver.solve import solve_path
 from stabilize.path.prepare.framing import center_notes
 from stabilize.path.prepare.head import head_boxes

@@ -8,7 +8,7 @@ import numpy as np
 import pytest
 
 from stabilize.errors import UsageError
-from stabilize.fields.similarity import to_complex
+from stabilize.geometry.similarity import to_complex
 from stabilize.path.crop_solver.solve import solve_path
 from stabilize.path.solvers import SOLVERS
 from stabilize.settings import PathConfig

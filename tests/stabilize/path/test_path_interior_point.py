@@ -7,7 +7,7 @@ import numpy as np
 import pytest
 import scipy.sparse as sp
 
-from stabilize.fields.similarity import compose, inverse, to_complex, to_real
+from stabilize.geometry.similarity import compose, inverse, to_complex, to_real
 from stabilize.path.crop_solver import interior_point as ip
 from stabilize.path.crop_solver.differences import between_paths, differences
 from tests.stabilize.path.shaking_camera import shaky_steps

@@ -10,17 +10,17 @@ import numpy as np
 import pytest
 from scipy.spatial.transform import Rotation
 
-from gyro.lens import Lens, save_lens
 from stabilize.core import Motion, MotionModel, PairStatus
 from stabilize.errors import SolveError
-from stabilize.fields.grid import node_positions
-from stabilize.fields.picture_motion import picture_motion
-from stabilize.gyroscope.corrected import correct_frames
-from stabilize.gyroscope.lens import UnitFrameLens
-from stabilize.path.crop import border_points, half_span
+from stabilize.fusion.corrected_frames import correct_frames
+from stabilize.fusion.gyro.lens import UnitFrameLens
+from stabilize.geometry.crop import border_points, half_span
+from stabilize.geometry.grid import node_positions
+from stabilize.geometry.lens_correction import correct_lens
+from stabilize.geometry.visual_motion import picture_motion
 from stabilize.path.crop_solver.solve import solve_path
-from stabilize.path.lens_correction import correct_lens
 from stabilize.settings import GyroConfig, PathConfig
+from stabilize_gyro.lens import Lens, save_lens
 from tests.stabilize.path.shaking_camera import HD, camera_of, shaky_steps, stays_inside
 
 HALF_PX, MIDDLE = 320.0, np.array([319.5, 179.5])

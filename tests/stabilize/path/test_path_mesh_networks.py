@@ -13,7 +13,7 @@ import pytest
 from stabilize import Config, analyse, solve
 from stabilize.config import with_settings
 from stabilize.core import FrameGeometry, Motion, MotionModel, PairStatus, Timeline
-from stabilize.gyroscope.fuse import vertex_flow
+from stabilize.fusion.camera_path import vertex_flow
 from stabilize.path.learned import flow_networks
 from stabilize.path.learned.frame_networks import one_for_each
 from stabilize.path.residual import residual_motion

@@ -11,10 +11,10 @@ import pytest
 from stabilize.config import Config, with_settings
 from stabilize.core import Float, FrameGeometry, Motion, MotionModel, Timeline
 from stabilize.errors import UsageError
-from stabilize.fields.similarity import compose, inverse
+from stabilize.geometry.crop import margins
+from stabilize.geometry.similarity import compose, inverse
 from stabilize.motion.estimate import estimate_motion
 from stabilize.motion.fitting.mesh import mesh_shape
-from stabilize.path.crop import margins
 from stabilize.pipeline import solve
 from tests.short_clips import small_pictures
 

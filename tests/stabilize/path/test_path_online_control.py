@@ -15,10 +15,10 @@ from scipy.signal import lfilter
 import stabilize
 from stabilize.config import Config, with_settings
 from stabilize.core import CameraPath, FrameGeometry, Timeline
-from stabilize.fields.wobble import window_wobble
+from stabilize.geometry.crop import half_span, margins
+from stabilize.geometry.wobble import window_wobble
 from stabilize.motion.estimate import estimate_motion
 from stabilize.motion.stream import MotionStream
-from stabilize.path.crop import half_span, margins
 from stabilize.path.online.budget import split_look_ahead
 from stabilize.path.online.controller import AxisProblem, plan_axis
 from stabilize.path.online.forecast import forecast_motion

@@ -16,8 +16,8 @@ from scipy.ndimage import gaussian_filter
 
 from stabilize.core import CameraPath, FrameGeometry, Timeline
 from stabilize.errors import SolveError
-from stabilize.fields.similarity import compose, inverse, to_complex, to_real
-from stabilize.path.crop import margins
+from stabilize.geometry.crop import margins
+from stabilize.geometry.similarity import compose, inverse, to_complex, to_real
 from stabilize.path.crop_solver.solve import solve_path
 from stabilize.settings import PathConfig
 

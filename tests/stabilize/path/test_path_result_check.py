@@ -8,7 +8,7 @@ import pytest
 
 from stabilize.config import Config, with_settings
 from stabilize.core import MATCH_PARTS, FrameGeometry, Motion, MotionModel, Subject, Timeline
-from stabilize.fields.rotation import BANDS, CameraRotation
+from stabilize.geometry.rotation import BANDS, CameraRotation
 from stabilize.path.residual import residual_motion
 from stabilize.pipeline import solve, solve_with
 from stabilize.pipeline.solving import solved_path

@@ -13,18 +13,18 @@ import pytest
 from scipy.interpolate import interp1d
 from scipy.spatial.transform import Rotation
 
-from gyro.lens import Lens
 from stabilize.core import CameraPath, FrameGeometry, Motion, MotionModel, PairStatus, Timeline, field_nodes
 from stabilize.errors import SolveError, UsageError
-from stabilize.fields.rotation import BANDS, CameraRotation, rotate_rays
-from stabilize.gyroscope.fuse import camera_path
-from stabilize.gyroscope.lens import UnitFrameLens
-from stabilize.path.lens_correction import correct_lens
+from stabilize.fusion.camera_path import camera_path
+from stabilize.fusion.gyro.lens import UnitFrameLens
+from stabilize.geometry.lens_correction import correct_lens
+from stabilize.geometry.rotation import BANDS, CameraRotation, rotate_rays
 from stabilize.path.measure import SolvedPath, shake
 from stabilize.path.rotation import solver as rotation_solver
 from stabilize.path.rotation.solver import solve_rotation
 from stabilize.path.solvers import SOLVERS
 from stabilize.settings import AxisStrength, FuseConfig, PathConfig
+from stabilize_gyro.lens import Lens
 from tests.products import every_pair_once, every_value_once
 
 WIDTH, HEIGHT, F_PX = 640, 360, 520.0

@@ -7,11 +7,11 @@ import pytest
 from scipy.ndimage import gaussian_filter1d
 
 from stabilize.config import Config, PathConfig, load_config, to_toml, with_preset, with_settings
-from stabilize.gyroscope.fuse import camera_path
+from stabilize.fusion.camera_path import camera_path
 from stabilize.path.crop_solver.solve import solve_path
 from stabilize.settings import FuseConfig
 from stabilize.tuning.form import changed
-from tests.stabilize.gyroscope.test_gyroscope_fuse import motion
+from tests.stabilize.fusion.test_fusion_fuse import motion
 
 FIXED = PathConfig(smoothness_s=1)
 

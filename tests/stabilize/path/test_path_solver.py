@@ -9,7 +9,7 @@ import pytest
 
 from stabilize.core import CameraPath, field_nodes
 from stabilize.errors import SolveError
-from stabilize.fields.similarity import to_complex
+from stabilize.geometry.similarity import to_complex
 from stabilize.path.crop_solver.differences import differences
 from stabilize.path.crop_solver.solve import solve_path
 from stabilize.path.measure import shake

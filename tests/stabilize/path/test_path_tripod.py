@@ -10,7 +10,7 @@ from stabilize.config import Config, with_settings
 from stabilize.path.crop_solver import loop
 from stabilize.pipeline import solve_with
 from stabilize.reporting.summary import verdict
-from tests.stabilize.gyroscope.test_gyroscope_fuse import motion
+from tests.stabilize.fusion.test_fusion_fuse import motion
 from tests.stabilize.path.shaking_camera import stays_inside
 
 FOCAL = 1.6  # units

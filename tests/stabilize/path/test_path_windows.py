@@ -5,8 +5,8 @@ from __future__ import annotations
 import numpy as np
 import pytest
 
-from stabilize.fields.similarity import to_complex
-from stabilize.path.crop import half_span, margins
+from stabilize.geometry.crop import half_span, margins
+from stabilize.geometry.similarity import to_complex
 from stabilize.path.crop_solver.differences import differences
 from stabilize.path.crop_solver.interior_point import Problem, solve
 from stabilize.path.crop_solver.loop import OVERLAP_FRAMES, ROUNDS, WINDOW_FRAMES

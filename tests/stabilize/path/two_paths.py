@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import numpy as np
 
-from stabilize.fields.similarity import to_complex
+from stabilize.geometry.similarity import to_complex
 from stabilize.path.crop_solver import interior_point as ip
 from stabilize.path.crop_solver.differences import between_paths, differences
 

@@ -19,7 +19,6 @@ import cv2
 import numpy as np
 import pytest
 
-from gyro.errors import LogError
 from stabilize import Config, render, rotation_of, solve, stabilize_video
 from stabilize.config import with_settings
 from stabilize.core import Motion, Timeline
@@ -30,6 +29,7 @@ from stabilize.pipeline import solving
 from stabilize.runtime import spool
 from stabilize.runtime.parallel import prefetch
 from stabilize.storage.motion_file import load_motion, save_motion
+from stabilize_gyro.errors import LogError
 
 CLIP = Path(__file__).parents[3] / "samples" / "clips" / "handheld.mp4"
 BRIEF = with_settings(Config(), ["part.end_s=0.5", "gyro.use=off"])

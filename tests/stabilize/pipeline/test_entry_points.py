@@ -14,7 +14,7 @@ import stabilize
 from stabilize.cli.boundary import run
 from stabilize.config import Config, load_config, with_settings
 from stabilize.errors import UsageError
-from stabilize.options.advice import with_keywords
+from stabilize.settings.options.advice import with_keywords
 from stabilize.video.buffers import frame_to_ndarray
 from stabilize.video.decode.reader import read_frames
 from tests.short_clips import small_pictures, write_small

@@ -24,8 +24,8 @@ from stabilize.storage.checkpoints import CheckpointFolder
 from stabilize.video.decode import frame_reader, reader
 from stabilize.video.decode.open_input import reopen
 from stabilize.video.probe import probe
-from tests.localfiles.child_tasks import die
 from tests.short_clips import small_pictures
+from tests.system.child_tasks import die
 
 FRAMES = 64
 

@@ -11,7 +11,6 @@ from types import SimpleNamespace
 import av
 import pytest
 
-from localfiles.processes import process_pool
 from stabilize import Config
 from stabilize.cli.boundary import run
 from stabilize.config import with_settings
@@ -20,6 +19,7 @@ from stabilize.pipeline import analyse, render, segments, solve, stabilize_in_pa
 from stabilize.storage.checkpoints import Checkpoints, resume_folder
 from stabilize.video.decode.reader import read_frames
 from stabilize.video.probe import probe
+from stabilize_system.processes import process_pool
 from tests.short_clips import small_pictures
 from tests.stabilize.video.devices import OPTIONS, Devices
 

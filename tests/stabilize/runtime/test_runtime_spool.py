@@ -11,8 +11,8 @@ from typing import Any
 import numpy as np
 import pytest
 
-from localfiles import resources
 from stabilize.runtime import spool
+from stabilize_system import resources
 
 VALUES = np.random.default_rng(0).normal(size=(5000, 40)).astype(np.float32)
 

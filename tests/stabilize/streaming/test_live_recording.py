@@ -11,9 +11,9 @@ import av
 import numpy as np
 import pytest
 
-from localfiles import write_text
 from stabilize.cli.boundary import run
 from stabilize.video.encode import mux
+from stabilize_system import write_text
 from tests.stabilize.cli.result import ROOT
 from tests.stabilize.video import clipmaker
 from tests.stabilize.video.disk import full_beyond

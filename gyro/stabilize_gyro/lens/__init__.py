@@ -1,0 +1,37 @@
+"""Lens models, lens profiles and chessboard calibration."""
+
+from stabilize_aliases.old_names import keep_old_names
+from stabilize_gyro.lens.calibrate import Calibration, calibrate, source_files
+from stabilize_gyro.lens.model import (
+    Lens,
+    distort,
+    distort_jacobian,
+    project,
+    refocus_lens,
+    resize_lens,
+    simple_lens,
+    undistort,
+    unproject,
+)
+from stabilize_gyro.lens.modes import VideoMode
+from stabilize_gyro.lens.profiles import load_lens, save_lens
+
+keep_old_names(__name__)
+
+__all__ = [
+    "Calibration",
+    "Lens",
+    "VideoMode",
+    "calibrate",
+    "distort",
+    "distort_jacobian",
+    "load_lens",
+    "project",
+    "refocus_lens",
+    "resize_lens",
+    "save_lens",
+    "simple_lens",
+    "source_files",
+    "undistort",
+    "unproject",
+]

@@ -1,0 +1,67 @@
+"""`python -m stabilize.metrics`: the commands `judge` and `score`, without the stabiliser."""
+
+from __future__ import annotations
+
+import os
+import sys
+from typing import Any
+
+from stabilize_aliases.packages import ROOT
+
+
+def _leave_current_folder() -> None:
+    """Remove the current folder from the module search path, where `python -m` puts it first.
+
+    A `numpy.py` in a folder of videos would be imported in place of the real package. The folder stays if it is
+    the one this package was imported from (a clone).
+    """
+    if not sys.flags.safe_path and os.path.realpath(sys.path[0]) != os.path.realpath(ROOT):
+        del sys.path[0]
+
+
+def main() -> None:
+    """Run the app. A `MetricsError` or a lack of memory becomes one line on stderr and its exit code."""
+    from stabilize_metrics.errors import MetricsError, OutputError
+    from stabilize_system import memory, streams
+    from stabilize_system.shell import command_arguments
+    from stabilize_system.terminal import complain
+
+    outlet = streams.guard()
+    code: int | str | None = 0
+    try:
+        app()(command_arguments())
+    except MetricsError as error:
+        complain(f"error: {error}")
+        code = error.exit_code
+    except SystemExit as stop:  # raised by Typer
+        if not isinstance(stop.code, int | None):  # a message for stderr
+            raise
+        code = stop.code or 0
+    except Exception as error:
+        if not (shortage := memory.memory_shortage(error)):
+            raise
+        complain(f"error: {shortage}")
+        code = memory.EXIT_CODE
+    reason = streams.lost(outlet)
+    if reason is not None:
+        complain(f"error: standard output cannot be written ({reason})")
+        code = code or OutputError.exit_code
+    raise SystemExit(code)
+
+
+def app() -> Any:
+    """The two commands, as a Typer app."""
+    import typer
+
+    from stabilize_metrics.cli import metrics_command
+    from stabilize_metrics.dataset.cli import score_command
+
+    commands = typer.Typer(no_args_is_help=True, add_completion=False, pretty_exceptions_enable=False)
+    commands.command("judge")(metrics_command)
+    commands.command("score")(score_command)
+    return commands
+
+
+if __name__ == "__main__":
+    _leave_current_folder()
+    main()

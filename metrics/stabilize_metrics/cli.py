@@ -1,0 +1,157 @@
+"""The command `metrics`: a plain function, to be mounted in any Typer app.
+
+The caller prints a `MetricsError` and exits with its `exit_code`.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Mapping
+from contextlib import closing
+from dataclasses import asdict
+from itertools import product
+from pathlib import Path
+from typing import TYPE_CHECKING, Annotated, Any
+
+import typer
+
+from stabilize_aliases.names import OLD_NAMES
+from stabilize_aliases.old_names import keep_old_names
+from stabilize_metrics.errors import UsageError, file_errors
+from stabilize_system import check_files, write_text
+from stabilize_system.terminal import complain, say, say_json
+
+if TYPE_CHECKING:
+    from stabilize_metrics.model import Judgement
+
+keep_old_names(__name__)
+
+MODE_HELP = (
+    "Metric definitions: robust (the default), or those of a paper's tables: dvs, difrint (also used by FuSta), "
+    "difrint-v0 or nndvs. Separate several with commas."
+)
+Mode = Annotated[list[str] | None, typer.Option("--mode", metavar="MODE", help=MODE_HELP, show_default=False)]
+Quiet = Annotated[bool, typer.Option("--quiet", "-q", help="Do not show progress.")]
+Outputs = Annotated[
+    list[Path], typer.Argument(metavar="OUT...", help="The stabilised video, or several that were made from one input.")
+]
+Reference = Annotated[
+    Path | None,
+    typer.Option("--ref", help="The input video, before stabilisation. Needed for distortion and cropping ratio."),
+]
+
+
+def metrics_command(
+    outs: Outputs,
+    *,
+    ref: Reference = None,
+    mode: Mode = None,
+    show_all: Annotated[bool, typer.Option("--all", help="Print all metrics, not only the main ones.")] = False,
+    as_json: Annotated[bool, typer.Option("--json", help="Print all metrics as JSON.")] = False,
+    csv: Annotated[Path | None, typer.Option("--csv", help="Write per-frame measurements to this CSV file.")] = None,
+    report: Annotated[
+        Path | None, typer.Option("--report", help="Write an HTML report with video players and plots to this file.")
+    ] = None,
+    overwrite: Annotated[bool, typer.Option("--overwrite", "-y", help="Replace an existing CSV or HTML file.")] = False,
+    quiet: Quiet = False,
+) -> None:
+    """Measure the stability, distortion, cropping ratio, residual shake and worst jerk of a stabilised video.
+
+    The video may come from any stabiliser. Several outputs are compared side by side. For a trimmed output, the
+    matching part of the input is found automatically.
+    """
+    from stabilize_metrics.judging import Session, parse_modes
+    from stabilize_metrics.parallel import prepare_process
+    from stabilize_metrics.progress import progress
+    from stabilize_metrics.video import expected_frames, probe, unchanged
+
+    modes = parse_modes(mode or (), ref is not None)
+    prepare_process()
+    if report is not None and "robust" not in modes:
+        raise UsageError(f"--report needs the mode robust: use --mode robust,{','.join(modes)}")
+    if csv is not None and len(modes) > 1:
+        raise UsageError(f"--csv writes the frames of one mode, but {len(modes)} were given: give only one")
+    if csv is not None and len(outs) > 1:
+        raise UsageError(f"--csv writes the frames of one video, but {len(outs)} were given: give only one")
+    inputs = [*outs, *([] if ref is None else [ref])]
+    with file_errors():
+        check_files(inputs, [csv, report], overwrite)
+    show_progress = not (quiet or as_json)
+    texts: dict[Path, str] = {}
+    by_mode: dict[str, list[Judgement]] = {name: [] for name in modes}
+    with unchanged(*inputs), closing(Session(ref, modes, len(outs))) as session:
+        for out, name in product(outs, modes):
+            label = f"measuring {out.name}" + f" ({name})" * (len(modes) > 1)
+            with progress(label, expected_frames(probe(out)), show_progress) as tick:
+                by_mode[name].append(session.judge(out, tick, name))
+        if csv is not None:
+            texts[csv] = _frames_csv(by_mode[modes[0]][0])
+        if report is not None:
+            from stabilize_metrics.report.page import report_page
+
+            with progress(f"writing {report.name}", None, show_progress):
+                texts[report] = report_page(*by_mode["robust"])
+    try:
+        for path, text in texts.items():
+            with file_errors():
+                write_text(path, text, inputs, overwrite)
+    finally:  # print the scores even if the files cannot be written
+        everything = [judgement for judgements in by_mode.values() for judgement in judgements]
+        if as_json:
+            _print_json(everything)
+        else:
+            for judgements in by_mode.values():
+                _print_tables(judgements, show_all)
+        _ask_if_swapped(everything)
+
+
+def _ask_if_swapped(judgements: list[Judgement]) -> None:
+    from stabilize_metrics.swap import SWAPPED_NOTE
+
+    pairs = ((one.out.path, one.ref.path) for one in judgements if one.ref and SWAPPED_NOTE in one.notes)
+    for out, ref in dict.fromkeys(pairs):
+        complain(
+            f"warning: are the arguments swapped? {out} shakes more than {ref} and shows a wider view. "
+            "The stabilised video comes first, and --ref takes its input"
+        )
+
+
+def _print_json(judgements: list[Judgement]) -> None:
+    from stabilize_metrics.verdict import verdict
+
+    facts: list[dict[str, Any]] = [
+        {"verdict": verdict(one), "timing": asdict(one.timing)} | one.as_dict() for one in judgements
+    ]
+    for judged in facts:
+        judged["scores"] |= _by_old_names(judged["scores"])
+    say_json(facts[0] if len(facts) == 1 else facts)
+
+
+def _print_tables(judgements: list[Judgement], show_all: bool) -> None:
+    from stabilize_metrics.tables import comparison_table, headline_table, print_table, scores_table
+    from stabilize_metrics.verdict import verdict
+
+    if judgements[0].mode == "robust":
+        for judgement in judgements:
+            say(f"{judgement.out.path.name}: {verdict(judgement)}")
+        say("")
+    if show_all:
+        print_table(scores_table(judgements[0]) if len(judgements) == 1 else comparison_table(judgements))
+    else:
+        print_table(headline_table(judgements))
+
+
+def _by_old_names(scores: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the scores that earlier versions had under other keys, by those keys."""
+    from stabilize_metrics.model import SCORES
+
+    return {old: scores[today.name] for old, today in OLD_NAMES[SCORES].items() if today.name in scores}
+
+
+def _frames_csv(judgement: Judgement) -> str:
+    """Return one row per frame; values that could not be measured are empty cells."""
+    names = list(judgement.frames)
+    lines = [",".join(names)]
+    for row in zip(*judgement.frames.values(), strict=True):
+        lines.append(",".join(f"{value:.6g}" if math.isfinite(value) else "" for value in row))
+    return "\n".join(lines) + "\n"

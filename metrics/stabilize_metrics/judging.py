@@ -1,0 +1,264 @@
+"""`judge`: measure a stabilised video, with or without its input. `Session` measures several of one input."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import closing
+from dataclasses import astuple, dataclass, replace
+from pathlib import Path
+
+import numpy as np
+
+from stabilize_metrics.compat.sift import BYTES_PER_PIXEL
+from stabilize_metrics.errors import UsageError
+from stabilize_metrics.footage import Footage
+from stabilize_metrics.matching import find_timing
+from stabilize_metrics.model import SKIPPED, Judgement, Timing
+from stabilize_metrics.pairing import CommonFrames
+from stabilize_metrics.parallel import Work, working
+from stabilize_metrics.progress import Tick
+from stabilize_metrics.robust.regions import output_region, own_region
+from stabilize_metrics.robust.series import load_scipy
+from stabilize_metrics.scene import Bars
+from stabilize_metrics.spool import Spool
+from stabilize_metrics.video import (
+    FramePair,
+    FramePairs,
+    GrayFrame,
+    VideoInfo,
+    mismatches,
+    probe,
+    unchanged,
+    with_frame_count,
+)
+from stabilize_system.resources import total_memory_bytes, usable_cores
+
+MODES = ("robust", "dvs", "difrint", "difrint-v0", "nndvs")
+"""The metric definitions: `robust` (the default), and reproductions of the evaluation scripts of published papers."""
+FULL_SIZE_MODES = frozenset({"difrint", "difrint-v0", "nndvs"})  # they detect the same SIFT features, at full size
+MEMORY_FRACTION_MAX = 0.5  # of the machine's, for the SIFT pyramids of all threads
+
+
+def judge(out: str | Path, ref: str | Path | None = None, mode: str = "robust", tick: Tick | None = None) -> Judgement:
+    """Measure the quality of a stabilised video.
+
+    Frames are paired by timestamp. If the output was trimmed, or plays at another constant speed, the matching part of
+    the input is found first. Only the time span that both videos cover is measured. The mode `robust` excludes black
+    bars and static overlays.
+
+    Args:
+        out: Path of the stabilised video.
+        ref: Path of the video that it was made from. Without it, only the metrics of motion are measured.
+        mode: The metric definitions, one of `MODES`. Only "robust" works without `ref`.
+        tick: Called after each frame with the number of frames measured so far.
+
+    Returns:
+        All metrics by key. The main keys of `robust` are "stability", "distortion", "visible" (the cropping ratio),
+        "shake" (the residual shake) and "worst_jerk".
+
+    Raises:
+        VideoReadError: A video cannot be read, or it changed during the measurement.
+        MismatchError: `out` was not made from `ref`.
+        MetricsError: The mode is unknown or needs `ref`. This is also the base class of the other errors.
+
+    Example:
+        ```python
+        from stabilize import metrics
+
+        result = metrics.judge("walk_stabilized.mp4", "walk.mp4")
+        print(result["stability"].value, result["stability"].input)
+        ```
+    """
+    with closing(Session(None if ref is None else Path(ref), mode)) as session:
+        return session.judge(Path(out), tick)
+
+
+class Session:
+    """Measures outputs of one input in turn, in one mode or several, with the results of `judge`. Close it after use.
+
+    Frames and features are kept where another of the `outputs` or modes needs them. Those of an output are kept until
+    the next output, so measure each one in all its modes first. The results do not depend on `threads`, which defaults
+    to one per core.
+    """
+
+    def __init__(
+        self, ref: Path | None, mode: str | Sequence[str], outputs: int = 1, threads: int | None = None
+    ) -> None:
+        self.modes = (mode,) if isinstance(mode, str) else tuple(mode)
+        for name in self.modes:
+            check_mode(name, ref is not None)
+        self.ref, self.threads, self.is_shared = ref, threads or usable_cores(), outputs > 1
+        self._shares_features = len(FULL_SIZE_MODES.intersection(self.modes)) > 1
+        self.of_input = Spool(enabled=self.is_shared or self._shares_features)
+        self._source: Footage | None = None
+        self._output: _Output | None = None
+
+    def judge(self, out: Path, tick: Tick | None = None, mode: str | None = None) -> Judgement:
+        """Measure one output in one of the session's modes, by default the first. An error affects no other call."""
+        with unchanged(out, self.ref):
+            return _judged(out, self, mode or self.modes[0], tick)
+
+    @property
+    def source(self) -> Footage | None:
+        """The input, opened on first use."""
+        if self._source is None and self.ref is not None:
+            self._source = self._open(self.ref)
+        return self._source
+
+    def output(self, path: Path) -> _Output:
+        """Return an output, and close the previous one if it was another."""
+        if self._output is None or self._output.video.info.path != path:
+            self._close_output()
+            self._output = _Output(self._open(path), Spool(enabled=self._shares_features))
+        return self._output
+
+    def frames(self, video: Footage, mode: str, *, keep: bool = False) -> Iterator[GrayFrame]:
+        """Return the frames at the mode's size. They are kept if asked, or if another mode reads the same ones."""
+        readers = sum(_sized(video, other) is _sized(video, mode) for other in self.modes)
+        return _sized(video, mode).frames(keep=keep or readers > 1)
+
+    def close(self) -> None:
+        """Delete what was kept of the videos."""
+        self._close_output()
+        self.of_input.close()
+        if self._source is not None:
+            self._source.close()
+
+    def _open(self, path: Path) -> Footage:
+        return Footage(probe(path), full_size=self.modes != ("robust",))
+
+    def _close_output(self) -> None:
+        if self._output is not None:
+            self._output.video.close()
+            self._output.features.close()
+        self._output = None
+
+
+@dataclass
+class _Output:
+    """An output, with what its modes share."""
+
+    video: Footage
+    features: Spool
+    timing: Timing | None = None
+
+
+def parse_modes(names: Iterable[str], with_ref: bool) -> tuple[str, ...]:
+    """Return the modes of all `--mode` options, which may be lists with commas. Raises like `check_mode`."""
+    modes = tuple(dict.fromkeys(mode.strip().lower() for name in names for mode in name.split(","))) or ("robust",)
+    for mode in modes:
+        check_mode(mode, with_ref)
+    return modes
+
+
+def check_mode(mode: str, with_ref: bool) -> None:
+    """Raise `UsageError` for an unknown mode, and for a mode that needs the input if there is none."""
+    if mode not in MODES:
+        raise UsageError(f"unknown mode {mode!r}; choose from {', '.join(MODES)}")
+    if not with_ref and mode != "robust":
+        raise UsageError(f"mode {mode} needs the input video: pass it with --ref")
+
+
+def _sized(video: Footage, mode: str) -> Footage:
+    return video.small if mode == "robust" else video
+
+
+def _judged(out: Path, session: Session, mode: str, tick: Tick | None) -> Judgement:
+    output, source = session.output(out), session.source
+    with working(_threads(session, mode, output.video), session.of_input, output.features) as work:
+        if mode == "robust":
+            work.start(load_scipy)  # while the first frames are being decoded
+        if source is None:
+            found = _robust_alone(output.video, work, tick)
+        else:
+            found = _compared(output, session, mode, work, tick)
+    notes = found.notes + _damage(_sized(output.video, mode), "output")
+    return replace(found, out=with_frame_count(output.video.info), notes=notes)
+
+
+def _threads(session: Session, mode: str, output: Footage) -> int:
+    """Limit the threads of the modes that detect SIFT features at full size: each needs 0.5 GB at 1080p."""
+    if mode not in FULL_SIZE_MODES or session.source is None:
+        return session.threads
+    pixels = max(video.info.size[0] * video.info.size[1] for video in (output, session.source))
+    return max(1, min(session.threads, int(MEMORY_FRACTION_MAX * total_memory_bytes() / (BYTES_PER_PIXEL * pixels))))
+
+
+def _robust_alone(output: Footage, work: Work, tick: Tick | None) -> Judgement:
+    from stabilize_metrics.robust.judge import judge_robust
+
+    region = own_region(output)
+    alone = ((_active_area(frame, region.bars), None) for frame in output.frames(keep=False))
+    found = judge_robust(_counted(alone, tick), _inside(output, region.bars), None, (region.overlays, None), work)
+    return replace(found, notes=found.notes + region.notes("output"))
+
+
+def _compared(output: _Output, session: Session, mode: str, work: Work, tick: Tick | None) -> Judgement:
+    source = session.source
+    assert source is not None
+    video, out, ref = output.video, output.video.info, source.info
+    timing = output.timing = output.timing or find_timing(video.small, source.small, work)
+    common = CommonFrames(
+        session.frames(video, mode), session.frames(source, mode, keep=session.is_shared), ref, timing
+    )
+    if mode == "robust":
+        found = _robust(_counted(common, tick), video.small, source.small, timing, work)
+    else:
+        found = _published(mode, _counted(common, tick), out, ref, work)
+    notes = _timing_notes(timing, out, ref) + common.notes + found.notes
+    notes += mismatches(out, ref, compare_lengths=timing == Timing()) + _damage(_sized(source, mode), "input")
+    return replace(found, ref=with_frame_count(ref), notes=notes, timing=timing)
+
+
+def _robust(pairs: FramePairs, output: Footage, source: Footage, timing: Timing, work: Work) -> Judgement:
+    from stabilize_metrics.robust.judge import judge_robust
+
+    after, before = output_region(output, source, timing), own_region(source)
+    pairs = ((_active_area(out, after.bars), ref and _active_area(ref, before.bars)) for out, ref in pairs)
+    overlays = after.overlays, before.overlays
+    found = judge_robust(pairs, _inside(output, after.bars), _inside(source, before.bars), overlays, work)
+    bars = {"bars_out": np.array(astuple(after.bars)), "bars_in": np.array(astuple(before.bars))}
+    return replace(found, notes=found.notes + before.notes("input") + after.notes("output"), extra=found.extra | bars)
+
+
+def _published(mode: str, pairs: FramePairs, out: VideoInfo, ref: VideoInfo, work: Work) -> Judgement:
+    if mode == "nndvs":
+        from stabilize_metrics.compat.nndvs import judge_nndvs
+
+        return judge_nndvs(pairs, out, ref, work)
+    from stabilize_metrics.compat.programs import judge_program
+
+    return judge_program(mode, pairs, out, ref, work)
+
+
+def _active_area(frame: GrayFrame, bars: Bars) -> GrayFrame:
+    return replace(frame, gray=bars.remove(frame.gray))
+
+
+def _inside(video: Footage, bars: Bars) -> VideoInfo:
+    return replace(video.info, size=bars.inner_size(video.info.size))
+
+
+def _damage(video: Footage, name: str) -> tuple[str, ...]:
+    notes = []
+    if video.log.damaged:
+        notes.append(f"{name}: damaged packets ({video.log.damaged}) {SKIPPED}")
+    if video.log.untimed:
+        notes.append(f"{name}: frames with missing or invalid timestamps ({video.log.untimed}) {SKIPPED}")
+    return tuple(notes)
+
+
+def _timing_notes(timing: Timing, out: VideoInfo, ref: VideoInfo) -> tuple[str, ...]:
+    if timing.speed != 1:
+        return (f"{out.path.name} plays at {timing.speed:.3g}x speed; the input was measured at that speed too",)
+    if timing.offset_s <= 0:  # `CommonFrames` describes an input that is the trimmed one
+        return ()
+    times = f"{timing.offset_s:.2f} to {timing.offset_s + out.duration_s:.2f} s"
+    return (f"{out.path.name} shows {times} of {ref.path.name}; only that part was compared",)
+
+
+def _counted(pairs: FramePairs, tick: Tick | None) -> Iterator[FramePair]:
+    for number, pair in enumerate(pairs, 1):
+        yield pair
+        if tick is not None:
+            tick(number)

@@ -1,0 +1,105 @@
+"""The names, units and one-line meanings that users see. Scores keep their released keys in Python and in JSON."""
+
+from __future__ import annotations
+
+from stabilize_metrics.model import VERSION
+
+HEADLINE = ("stability", "distortion", "visible", "shake", "worst_jerk")
+"""Keys of the five main results of the mode `robust`."""
+
+# Key: (name, meaning), for the mode `robust`. docs/metrics.md has the full definitions.
+_ROBUST = {
+    "stability": ("stability", "Absence of vibration from 1 to 12 Hz; 1 is perfectly smooth."),
+    "distortion": ("distortion", "How well shapes are preserved; 1 means no stretch or shear."),
+    "visible": ("cropping ratio", "Fraction of the input's area that is retained; 1 means no crop."),
+    "shake": ("residual shake", "RMS distance of the camera path from its smoothed version."),
+    "worst_jerk": ("worst jerk", "Largest change in image motion from one frame to the next."),
+    "worst_jerk_time": ("time of worst jerk", "Time of the worst jerk, from the output's first frame."),
+    "added_jerk": ("added jerk", "Largest jerk that the input does not have; 0 if there is none."),
+    "added_jerk_time": ("time of added jerk", "Time of the added jerk, from the output's first frame."),
+    "roll": ("residual roll", "RMS deviation of the roll angle from its smoothed version."),
+    "breathing": ("zoom variation", "RMS deviation of the image scale from its smoothed version."),
+    "zoom_speed": ("peak zoom speed", "Fastest change of the image scale, including any zoom of the input."),
+    "vibration": ("vibration", "RMS image displacement from 1 to 12 Hz."),
+    "vibration_walk": ("vibration 1-4 Hz", "Vibration caused by footsteps and arm motion."),
+    "vibration_tremor": ("vibration 4-12 Hz", "Vibration caused by hand tremor and engines."),
+    "acceleration": ("acceleration", "RMS image acceleration up to 12 Hz."),
+    "wobble": ("wobble", "RMS local motion that a homography does not explain, from 1 to 12 Hz."),
+    "subject": ("subject area", "Fraction of the frame covered by a foreground subject."),
+    "subject_shake": ("subject shake", "Residual shake of the foreground subject."),
+    "subject_vibration": ("subject vibration", "Vibration of the foreground subject."),
+    "subject_acceleration": ("subject acceleration", "Acceleration of the foreground subject."),
+    "itf": ("ITF", "Inter-frame transformation fidelity: mean PSNR of consecutive frames."),
+    "itf_aligned": ("aligned ITF", "ITF after alignment; flicker, ghosting and wobble lower it."),
+    "visible_min": ("minimum cropping ratio", "Cropping ratio of the most tightly cropped frame."),
+    "empty": ("border area", "Mean fraction of the output that is black or filled instead of showing its input frame."),
+    "empty_max": ("maximum border area", "Border area of the worst frame."),
+    "edge_hits": ("frames with border", "Fraction of the frames that extend beyond their input frame."),
+    "distortion_min": ("worst distortion", "Distortion of the worst frame."),
+    "sharpness": ("sharpness", "Image gradient relative to the input; below 1 is softer."),
+    "crop_left": ("left crop", "Mean fraction of the width cropped on the left; negative is a border."),
+    "crop_right": ("right crop", "Mean fraction of the width cropped on the right."),
+    "crop_top": ("top crop", "Mean fraction of the height cropped at the top."),
+    "crop_bottom": ("bottom crop", "Mean fraction of the height cropped at the bottom."),
+}
+_PUBLISHED = {
+    "cropping": "cropping ratio",
+    "cropping_min": "minimum cropping ratio",
+    "cropping_intended": "intended cropping ratio",
+    "cropping_intended_min": "minimum intended cropping ratio",
+    "field_of_view": "FOV ratio",
+    "field_of_view_min": "minimum FOV ratio",
+    "distortion_min": "worst distortion",
+    "correlation_min": "minimum correlation",
+    "stability_translation": "translation stability",
+    "stability_rotation": "rotation stability",
+}
+# Mode: (whose definitions it has, which published tables it compares with).
+_DEFINITIONS = {
+    "robust": ("the stabilize project's own", "Not comparable with published tables, which use the same names"),
+    "dvs": ("the script of DVS, whose FOV ratio ignores zoom", "Comparable with the tables of Shi et al., WACV 2022"),
+    "difrint": (
+        "the current script of DIFRINT",
+        "Comparable with tables made with that script, such as FuSta's (Liu et al., ICCV 2021)",
+    ),
+    "difrint-v0": (
+        "the first script of DIFRINT, with SIFT in place of SURF",
+        "Approximately comparable with tables made with that script, published with Choi and Kweon, TOG 2020",
+    ),
+    "nndvs": (
+        "the script of NNDVS, with SIFT matches in place of its network's flow",
+        "Approximately comparable with the tables of Zhang et al., ICCV 2023",
+    ),
+}
+PAPER_MODES_HINT = "For published tables, use --mode dvs (DVS), difrint (DIFRINT, FuSta) or nndvs (NNDVS)."
+_UNITS = {"share": "ratio", "deg": "degrees"}
+
+
+def main_keys(mode: str) -> tuple[str, ...]:
+    """Return the keys of the scores that are shown by default. A result need not have all of them."""
+    if mode == "robust":
+        return *HEADLINE, "worst_jerk_time"
+    return "stability", "distortion", "field_of_view", "cropping", "cropping_intended"
+
+
+def label(key: str, mode: str = "robust") -> str:
+    """Return the name under which a score is shown."""
+    if mode != "robust":
+        return _PUBLISHED.get(key, key)
+    return _ROBUST[key][0] if key in _ROBUST else key
+
+
+def meaning(key: str) -> str:
+    """Return a sentence that explains a score of the mode `robust`."""
+    return _ROBUST[key][1]
+
+
+def unit_label(unit: str) -> str:
+    """Return a `Score.unit` as it is shown."""
+    return _UNITS.get(unit, unit)
+
+
+def definitions(mode: str) -> str:
+    """Return the sentences that name a mode's definitions and their version, and the tables that they compare with."""
+    source, comparable = _DEFINITIONS[mode]
+    return f"Definitions: {source} (mode {mode}, stabilize metrics version {VERSION}). {comparable}."

@@ -1,0 +1,1 @@
+"""`--quality high`: estimate the depth of the scene (`structure`), and correct parallax with it (`refinement`)."""

@@ -1,0 +1,157 @@
+"""The motion of tracked points that a moving camera predicts, and its derivatives.
+
+A chained KLT track drifts like a random walk, so its errors are independent between frame pairs, not between frames.
+The model therefore predicts each match from its position in the earlier frame. The unknowns are a rotation and a
+translation per pair, and one inverse distance per track, which ties the pairs together.
+
+Arrays are (m, ..., s) for m pairs and s slots: numpy is slow along a short last axis.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+import numpy as np
+from numpy.lib.stride_tricks import sliding_window_view
+from numpy.typing import NDArray
+
+from stabilize.core import Float, Float32
+from stabilize.geometry.rotation import rotate_rays
+
+LOG_FOCAL, DISTORTION, READOUT = 0, 1, slice(2, 4)
+"""Indices of the intrinsics (4,). A point `p` of the unit frame has the ray `(p (1 + distortion |p|^2), focal)`, and is
+exposed `readout . p` frame intervals after the centre."""
+RATE_KERNEL = np.array([-3, 29, -139, 533, 533, -139, 29, -3]) / 840  # tremor reaches a third of the frame rate
+DEPTH_RATIO_MIN = 0.2  # of a point's depth in two consecutive frames; keeps a wrong estimate in front of the camera
+
+
+@dataclass(frozen=True, slots=True)
+class Window:
+    """The observations of m consecutive frame pairs, with k tracks in s slots."""
+
+    track: NDArray[np.intp]
+    """(m, s) from 0 to k - 1; k in an empty slot."""
+    count: int
+    """The number of tracks, k."""
+    points: Float32
+    """(m, 4, s) as in `Tracks`; with a gyro log, without lens distortion and the rolling shutter's rotation."""
+    edge: Float32
+    """(m, 2, s) as in `Tracks`."""
+    background: Float32
+    """(m, s) how well each match's track follows the background of the `Motion`, from 0 to 1; 0 in an empty slot."""
+    intervals: Float
+    """(m,) duration of each pair, relative to the median."""
+    gyro_rotvec: Float
+    """(m, 3) rotation vectors of `R_next_prev` from the log."""
+    gyro_weight: Float
+    """(m,) confidence in them, from 0 to 1."""
+
+    @property
+    def valid(self) -> NDArray[np.bool_]:
+        """(m, s) which slots hold a match."""
+        return self.track < self.count
+
+    def whiten(self, errors: Float32) -> Float32:
+        """Shrink errors (m, c, 2, s) along the edge that each match lies on, so that their noise is isotropic."""
+        edge = self.edge[:, None]
+        return np.asarray(errors - edge * (edge[:, :, :1] * errors[:, :, :1] + edge[:, :, 1:] * errors[:, :, 1:]))
+
+    def sums(self, values: Float | Float32 | NDArray[np.bool_]) -> Float:
+        """Sum values (m, s) per track: (k + 1,), with the empty slots last."""
+        return np.asarray(np.bincount(self.track.ravel(), values.ravel(), self.count + 1), np.float64)
+
+
+@dataclass(frozen=True, slots=True)
+class State:
+    """The unknowns of a window."""
+
+    R_next_prev: Float
+    """(m, 3, 3)."""
+    translation: Float
+    """(m, 3) of the camera, in the axes of the earlier frame."""
+    inverse_distance: Float
+    """(k + 1,) of each track where the camera is closest to it; 0 is infinitely far."""
+    intrinsics: Float
+    """(4,) see `LOG_FOCAL`."""
+
+
+def rotation_matrices(rotvec: Float) -> Float:
+    """Convert rotation vectors (m, 3) to matrices (m, 3, 3)."""
+    return rotate_rays(rotvec[:, None], np.eye(3)).transpose(0, 2, 1)
+
+
+def rotation_vectors(R: Float) -> Float:
+    """Convert rotations (m, 3, 3) by clearly less than 180 degrees to rotation vectors (m, 3)."""
+    axis = (R - R.transpose(0, 2, 1))[:, [2, 0, 1], [1, 2, 0]] / 2
+    angle = np.arctan2(np.linalg.norm(axis, axis=1), (np.trace(R, axis1=1, axis2=2) - 1) / 2)
+    return np.asarray(axis / np.sinc(angle / np.pi)[:, None])
+
+
+def frame_rates(steps: Float, intervals: Float) -> Float:
+    """Return the velocity (m + 1, c) at each frame from the steps (m, c) between them, by eighth-order differences."""
+    rate = np.pad(steps / intervals[:, None], ((4, 4), (0, 0)), mode="edge")
+    return np.asarray(sliding_window_view(rate, len(RATE_KERNEL), axis=0) @ RATE_KERNEL)
+
+
+def depth_factors(window: Window, state: State) -> tuple[Float32, Float32]:
+    """Return the inverse depth (m, s) of each match in its earlier frame, and its derivative by the track's unknown."""
+    focal, pairs = float(np.exp(state.intrinsics[LOG_FOCAL])), np.arange(len(window.track))[:, None]
+    x, y = _undistorted(window.points[:, :2], state.intrinsics).transpose(1, 0, 2) / focal
+    length = np.sqrt(1 + x * x + y * y)
+    tx, ty, tz = state.translation.astype(np.float32).T[..., None]
+    approach = np.zeros((len(pairs) + 1, window.count + 1), np.float32)
+    approach[pairs + 1, window.track] = (x * tx + y * ty + tz) / length
+    approach = np.cumsum(approach, axis=0)
+    farther = (approach.max(axis=0) - approach)[pairs, window.track]
+    closest = state.inverse_distance.astype(np.float32)[window.track]
+    ratio = 1 / (1 + closest * farther)
+    return closest * ratio * length, ratio * ratio * length
+
+
+def residuals(window: Window, state: State, inverse_depth: Float32) -> Float32:
+    """Return the predicted minus the observed position (m, 2, s) of each match in its later frame, whitened."""
+    focal, distortion = float(np.exp(state.intrinsics[LOG_FOCAL])), float(state.intrinsics[DISTORTION])
+    before, after = window.points[:, :2], window.points[:, 2:]
+    steps = np.hstack([rotation_vectors(state.R_next_prev), state.translation])
+    rates = frame_rates(steps, window.intervals).astype(np.float32)
+    # What the camera moves between the two exposures of a point, beyond its motion between the frames' centres.
+    velocities = np.stack([-rates[:-1], rates[1:]], axis=2)
+    velocities[:, :3] *= 1 - window.gyro_weight[:, None, None]
+    readout = state.intrinsics[READOUT].astype(np.float32)
+    extra = velocities @ np.stack([readout @ before, readout @ after], axis=1)
+    rays = np.concatenate([_undistorted(before, state.intrinsics) / focal, np.ones_like(before[:, :1])], axis=1)
+    rays -= inverse_depth[:, None] * (state.translation.astype(np.float32)[..., None] + extra[:, 3:])
+    x, y, z = (state.R_next_prev.astype(np.float32) @ rays).transpose(1, 0, 2)
+    wx, wy, wz = extra[:, :3].transpose(1, 0, 2)
+    scale = focal / np.maximum(z + wx * y - wy * x, DEPTH_RATIO_MIN)
+    error = np.stack([x + wy * z - wz * y, y + wz * x - wx * z], axis=1) * scale[:, None]
+    error -= _undistorted(after, state.intrinsics)
+    # Back to the distorted frame, where the noise is: otherwise a lens that shrinks the image would fit best.
+    bend = distortion * _dot(after, after)
+    error = (error - after * (2 * distortion * _dot(after, error) / (1 + 3 * bend))) / (1 + bend)
+    return window.whiten(error[:, None])[:, 0]
+
+
+def pose_jacobian(window: Window, state: State, inverse_depth: Float32) -> tuple[Float32, Float32]:
+    """Differentiate the predicted positions for small motion (Longuet-Higgins and Prazdny 1980).
+
+    Returns:
+        The derivatives (m, 6, 2, s) by rotation and translation, and (m, 2, s) by the inverse depth.
+    """
+    focal, after = float(np.exp(state.intrinsics[LOG_FOCAL])), window.points[:, 2:]
+    x, y = _undistorted(after, state.intrinsics).transpose(1, 0, 2) / focal
+    gain = focal / (1 + 2 * float(state.intrinsics[DISTORTION]) * _dot(after, after))
+    zero, q = np.zeros_like(x), inverse_depth
+    rows = [-x * y, -1 - y * y, 1 + x * x, x * y, -y, x, -q, zero, zero, -q, q * x, q * y]
+    by_pose = np.stack(rows, axis=1).reshape(len(x), 6, 2, -1) * gain[:, None]
+    tx, ty, tz = (state.R_next_prev @ state.translation[..., None]).astype(np.float32).transpose(1, 0, 2)
+    return by_pose, np.stack([x * tz - tx, y * tz - ty], axis=1) * gain
+
+
+def _undistorted(points: Float32, intrinsics: Float) -> Float32:
+    return np.asarray(points * (1 + float(intrinsics[DISTORTION]) * _dot(points, points)))
+
+
+def _dot(a: Float32, b: Float32) -> Float32:
+    """Return the dot products (m, 1, s) of vectors (m, 2, s)."""
+    return np.asarray(a[:, :1] * b[:, :1] + a[:, 1:] * b[:, 1:])

@@ -1,0 +1,1 @@
+"""Find the gyro log of a video, synchronise it, and weigh its rotation against the visual motion."""

@@ -1,0 +1,1 @@
+from stabilize_gyro.errors import *  # noqa: F403

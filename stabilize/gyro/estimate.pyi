@@ -1,0 +1,1 @@
+from stabilize_gyro.estimate import *  # noqa: F403

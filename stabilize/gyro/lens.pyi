@@ -1,0 +1,1 @@
+from stabilize_gyro.lens import *  # noqa: F403

@@ -1,0 +1,1 @@
+from stabilize_gyro.log import *  # noqa: F403

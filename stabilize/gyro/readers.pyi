@@ -1,0 +1,1 @@
+from stabilize_gyro.readers import *  # noqa: F403

@@ -1,0 +1,1 @@
+from stabilize_metrics.errors import *  # noqa: F403

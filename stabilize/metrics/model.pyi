@@ -1,0 +1,1 @@
+from stabilize_metrics.model import *  # noqa: F403

@@ -1,0 +1,142 @@
+"""The keywords of the public functions, for type checkers and editors. A test compares them with the settings.
+
+Each is an option of the command with underscores for dashes. It takes the option's text, such as "10%" or "1:23", or a
+plain Python value. None is the same as leaving it out. `docs/settings.md` describes them.
+"""
+
+from collections.abc import Mapping, Sequence
+from typing import Literal, TypeAlias, TypedDict
+
+from stabilize.settings import values
+from stabilize.settings.path import AxisStrength
+from stabilize_system.reading import PathLike
+
+Number: TypeAlias = float | str
+Keyed: TypeAlias = float | str | Sequence[tuple[float, float]]
+Regions: TypeAlias = PathLike | Sequence[PathLike]
+
+
+class CommonOptions(TypedDict, total=False):
+    """The keywords of every function."""
+
+    preset: Literal["handheld", "walk", "action", "drone", "tripod"] | str | None
+    set: str | Sequence[str] | None
+
+
+class _Part(TypedDict, total=False):
+    start: Number | None
+    end: Number | None
+    duration: Number | None
+
+
+class _Decode(TypedDict, total=False):
+    deinterlace: Literal["frame", "field", "off"] | None
+    stereo: Literal["auto", "sbs", "tab", "mkv3d", "off"] | None
+    eye_resolution: Literal["auto", "full", "half"] | None
+    active_area: str | None
+    hwaccel: values.HwAccel | None
+
+
+class _Rate(TypedDict, total=False):  # apart, because the functions for arrays have an `fps` of their own
+    fps: Number | None
+
+
+class _Tripod(TypedDict, total=False):
+    tripod: bool | None
+
+
+class _Motion(_Tripod, total=False):
+    flow: values.FlowName | PathLike | None
+    device: values.Device | None
+    flat: bool | None
+    ignore: Regions | None
+    track_region: Regions | None
+    subject: str | None
+
+
+class GyroOptions(CommonOptions, total=False):
+    """The keywords of `gyro_rotation`."""
+
+    gyro_columns: str | None
+    gyro_units: str | None
+    time_unit: str | None
+    focal: Number | None
+    lens: PathLike | None
+    gyro_nudge: Number | None
+
+
+class _Path(_Tripod, total=False):
+    quality: Literal["standard", "high"] | None
+    solver: values.SolverName | str | None
+    smoothness: Keyed | None
+    max_crop: Keyed | None
+    zoom: values.Zoom | None
+    frame: values.FrameSize | None
+    border: values.Border | None
+    full_frame: bool | None
+    max_fill: Number | None
+    stabilize_on: Literal["auto", "background", "subject"] | None
+    aspect: str | None
+    center: bool | None
+    strength: Keyed | Mapping[str, Keyed] | AxisStrength | None
+    lens_correction: Number | None
+    horizon: Keyed | None
+
+
+class _LookAhead(TypedDict, total=False):  # apart, because `live` has a `look_ahead` of its own
+    look_ahead: int | str | None
+
+
+class _Render(TypedDict, total=False):
+    interpolation: values.Interpolation | None
+    backend: values.BackendName | str | None
+    fill_net: values.FillNet | None
+    restore: values.RestoreNet | None
+    scale: Number | None
+    output_size: str | None
+    slow: Number | None
+    speed: Keyed | None
+    pitch: values.Pitch | None
+    output_fps: Number | None
+    interpolator: values.Between | None
+    no_upscale: bool | None
+    remove_bars: bool | None
+    deblur: bool | None
+    vfr: bool | None
+    hyperlapse: int | str | None
+    pin_overlays: bool | None
+
+
+class _Encode(TypedDict, total=False):
+    codec: values.Codec | str | None
+    crf: Number | None
+    encoder_preset: str | None
+    pix_fmt: str | None
+    bitrate: int | str | None
+    encoder: values.EncoderName | None
+    no_audio: bool | None
+    overwrite: bool | None
+
+
+class AnalyseOptions(CommonOptions, _Part, _Decode, _Rate, _Motion):
+    """The keywords of `analyse`."""
+
+
+class SolveOptions(GyroOptions, _Path, _LookAhead):
+    """The keywords of `solve`."""
+
+
+class RenderOptions(CommonOptions, _Part, _Decode, _Rate, _Render, _Encode):
+    """The keywords of `render`."""
+
+
+class LiveOptions(GyroOptions, _Decode, _Motion, _Path, _Render):
+    """The keywords of `live`."""
+
+
+class FrameOptions(LiveOptions, _Part, _LookAhead):
+    """The keywords of `stabilize_frames`."""
+
+
+class Options(FrameOptions, _Rate, _Encode):
+    """All keywords: those of `stabilize_video`, `find_jobs` and `with_options`."""

@@ -1,0 +1,7 @@
+"""Released names in `fusion`."""
+
+from stabilize_aliases.names.rows import Table, Today
+
+NAMES: Table = {
+    "stabilize.fusion.gyro.rotation_fields": {"horizon_notes": Today("stabilize.fusion.gyro.horizon:horizon_notes")},
+}

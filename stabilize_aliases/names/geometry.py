@@ -1,0 +1,5 @@
+"""Released names in `core` and `geometry`."""
+
+from stabilize_aliases.names.rows import Table
+
+NAMES: Table = {}

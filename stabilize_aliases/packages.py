@@ -1,0 +1,28 @@
+"""Where this project's packages are, and under which names they can be imported."""
+
+import os
+
+ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
+"""The folder that holds the packages: `site-packages`, or a clone of the repository."""
+
+FOLDERS_IN_CLONE = {"stabilize_gyro": "gyro", "stabilize_metrics": "metrics"}
+"""The packages that a clone keeps in a folder below its root."""
+
+PACKAGES = ("stabilize", "stabilize_gyro", "stabilize_metrics", "stabilize_system", "stabilize_aliases")
+
+PACKAGE_ALIASES = {
+    "stabilize.gyro": "stabilize_gyro",
+    "stabilize.metrics": "stabilize_metrics",
+    "gyro": "stabilize_gyro",
+    "metrics": "stabilize_metrics",
+    "localfiles": "stabilize_system",
+}
+"""A name under which a whole package can be imported, with all its modules -> the package's own name."""
+
+
+def own_name(path: str) -> str:
+    """Return a dotted path with its package's own name in place of an alias: `gyro.log` -> `stabilize_gyro.log`."""
+    for alias, package in PACKAGE_ALIASES.items():
+        if path == alias or path.startswith(f"{alias}."):
+            return package + path.removeprefix(alias)
+    return path

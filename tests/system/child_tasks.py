@@ -1,0 +1,29 @@
+"""Functions for child processes. They stand apart from the tests, because each child imports their module."""
+
+import os
+import sys
+
+from stabilize_system.child import send_event
+
+
+def die(*_):
+    os.write(2, b"noise\n" * 20_000 + b"last words\n")
+    os._exit(3)
+
+
+def count_aloud(count):
+    for number in range(count):
+        print("printed", number)
+        send_event(number)
+    return sys.stdin.read()
+
+
+class TwoPartError(Exception):
+    """Unpickling it fails for lack of an argument."""
+
+    def __init__(self, first, second):
+        super().__init__(first + second)
+
+
+def raise_two_part_error():
+    raise TwoPartError("no ", "luck")
