@@ -14,9 +14,11 @@ from dataclasses import dataclass
 from pathlib import Path
 from time import perf_counter
 
+from tests.recordings import TEST_DATA
+
 ROOT = Path(__file__).parents[1]
 WORK = Path(__file__).parent / "work"
-CLIPS = ROOT.parent / "shared" / "data" / "clips"
+CLIPS = TEST_DATA / "clips"
 HARD_CLIPS = CLIPS.with_name("hard")
 REAL_CLIPS = (
     *("brickpath", "cat", "citywalk", "corridor", "courtyard", "cup", "dog", "dusk", "flamingos", "fpv", "hippo"),

@@ -17,8 +17,8 @@ import numpy as np
 from scipy.ndimage import gaussian_filter1d
 
 from stabilize.core import Float, Float32, UInt8
+from tests.recordings import TEST_DATA
 
-DATA = Path(__file__).resolve().parents[2] / "shared" / "data"
 RECORDINGS = (
     *("clips/cat.mp4", "clips/snowboard.mp4", "gyro/karma.mp4", "gyro/hero7_eis.mp4"),
     *("clips/static_box.mp4", "clips/cup.mp4"),  # training validates on every fifth clip, so on static_box
@@ -36,7 +36,7 @@ def build_corpus(folder: Path) -> None:
     folder.mkdir(parents=True, exist_ok=True)
     for index, name in enumerate(RECORDINGS):
         if not (target := folder / f"{index:02d}_{Path(name).name}").exists():
-            shutil.copyfile(DATA / name, target)
+            shutil.copyfile(TEST_DATA / name, target)
     photographs = [np.asarray(getattr(data, name)(), np.uint8) for name in PHOTOGRAPHS]
     for index in range(RENDERED):
         if not (target := folder / f"{len(RECORDINGS) + index:02d}_rendered.mp4").exists():

@@ -13,6 +13,8 @@ from dataclasses import dataclass
 
 import pytest
 
+from tests.recordings import HOW_TO_GET, TEST_DATA
+
 
 @dataclass(frozen=True)
 class Prerequisite:
@@ -37,7 +39,7 @@ OPTIONAL = (
     Prerequisite("not applicable", r"^not applicable: ", "nothing to install"),
 )
 REQUIRED = (
-    Prerequisite("test data", r"\bshared[/\\]data\b", "put the recordings in ../shared/data (tests/recordings.toml)"),
+    Prerequisite("test data", re.escape(str(TEST_DATA)), HOW_TO_GET),
     Prerequisite("PyTorch, ONNX", r"could not import '(torch|onnx|safetensors|stabilize\.nets)", "make install-nets"),
     Prerequisite("person segmentation weights", r"weights `people`", "make test-weights"),
     Prerequisite("FFmpeg", r"\bff(mpeg|probe)\b|vid\.stab", "apt-get install ffmpeg"),

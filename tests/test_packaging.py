@@ -20,6 +20,7 @@ import pytest
 from stabilize import kernels
 from stabilize.nets.weights.checkpoints import BUNDLED
 from stabilize.video.probe import probe
+from tests.recordings import NO_TEST_DATA, TEST_DATA
 from tests.short_clips import write_small
 
 ROOT = Path(__file__).parents[1]
@@ -108,8 +109,8 @@ print(sys.modules["stabilize.nets.weights"].BUNDLED_FOLDER)
 @pytest.mark.slow
 def test_every_bundled_network_runs_from_the_wheel_offline(built: Built, tmp_path: Path) -> None:
     pytest.importorskip("torch")
-    if not (clip := ROOT.parent / "shared" / "data" / "clips" / "hippo.mp4").exists():
-        pytest.skip("needs ../shared/data")
+    if not (clip := TEST_DATA / "clips" / "hippo.mp4").exists():
+        pytest.skip(NO_TEST_DATA)
     write_small(clip, tmp_path / "in.mp4", 8, (160, 120))
     with zipfile.ZipFile(next(built.folder.glob("*.whl"))) as wheel:
         wheel.extractall(tmp_path / "site")

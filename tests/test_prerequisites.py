@@ -2,8 +2,11 @@
 
 import pytest
 
+from tests.recordings import HOW_TO_GET
+
 TESTS = """
 import pytest
+from tests.recordings import NO_TEST_DATA
 
 def test_passes():
     assert True
@@ -14,7 +17,7 @@ def test_skipped_by_a_mark(page): ...
 
 @pytest.fixture
 def clip():
-    pytest.skip("/home/shared/data/clips/cup.mp4 is absent")
+    pytest.skip(NO_TEST_DATA)
 
 def test_skipped_by_a_fixture(clip): ...
 
@@ -57,7 +60,7 @@ def test_elsewhere_each_prerequisite_gets_one_line(run_suite, monkeypatch):
         "Chromium (2 tests): apt-get install chromium",
         "PyTorch, ONNX (1 whole file): make install-nets",
         "development environment (1 whole file): make install",
-        "test data (1 test): put the recordings in ../shared/data (tests/recordings.toml)",
+        f"test data (1 test): {HOW_TO_GET}",
         "flaky (1 test): add this reason to tests/prerequisites.py",
         "a GPU (1 test): use a machine with CUDA",
     } <= set(result.outlines)

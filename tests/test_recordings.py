@@ -1,4 +1,4 @@
-"""recordings.toml agrees with the files in ../shared/data."""
+"""recordings.toml agrees with the files of the test data."""
 
 from __future__ import annotations
 
@@ -8,7 +8,8 @@ from pathlib import Path
 
 import pytest
 
-DATA = Path(__file__).parents[2] / "shared" / "data"
+from tests.recordings import TEST_DATA
+
 SOURCES = tomllib.loads(Path(__file__).with_name("recordings.toml").read_text(encoding="utf-8"))["source"]
 
 
@@ -21,7 +22,9 @@ def test_every_file_has_one_origin():
 @pytest.mark.slow_after_first
 @pytest.mark.parametrize("files", [source["files"] for source in SOURCES], ids=min)
 def test_the_files_that_are_present_have_their_checksums(files):
-    present = [name for name in files if (DATA / name).is_file()]
-    assert [name for name in present if hashlib.sha256((DATA / name).read_bytes()).hexdigest() != files[name]] == []
+    present = [name for name in files if (TEST_DATA / name).is_file()]
+    assert [
+        name for name in present if hashlib.sha256((TEST_DATA / name).read_bytes()).hexdigest() != files[name]
+    ] == []
     if missing := sorted(files.keys() - present):
-        pytest.skip(f"../shared/data lacks {', '.join(missing)}")
+        pytest.skip(f"{TEST_DATA} lacks {', '.join(missing)}")

@@ -33,7 +33,7 @@ PUBLISHED: dict[str, Callable[[], Any]] = {
 
 
 def _with_synthetic_weights(name: str) -> Any:
-    """Build a network that takes its shapes from a checkpoint, as the tests do from ../shared/data/nets/zoo."""
+    """Build a network that takes its shapes from a checkpoint, as the tests do from nets/zoo of the test data."""
     from tests.stabilize.nets.formula import weights_by_formula
     from tests.stabilize.nets.test_zoo import CASES, ZOO
 

@@ -15,8 +15,9 @@ from numpy.typing import NDArray
 from stabilize.motion.sources import PicturePair, prepare
 from stabilize.motion.sources.klt import klt
 from stabilize.motion.tracking.corners import corners
+from tests.recordings import TEST_DATA
 
-from ..peers import CLIPS, ROOT
+from ..peers import CLIPS
 from ..study import TEXT, Results, Study, table
 from .untrained import build_untrained
 
@@ -24,7 +25,7 @@ Float32 = NDArray[np.float32]
 UInt8 = NDArray[np.uint8]
 Flow = Callable[[UInt8, UInt8], Float32]  # of two gray pictures: (h, w, 2), px; NaN where nothing is found
 
-PAIRS = ROOT.parent / "shared" / "data" / "flow"
+PAIRS = TEST_DATA / "flow"
 ALIGNED_CLIPS = ("sculpture", "walkin", "dusk", "fpv", "rotated180", "corridor")  # none is in the training corpus
 ALIGNED_FRAMES = (10, 30)
 UNKNOWN = 1e8  # px: from here on the truth is not known

@@ -9,9 +9,11 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import IO, Any
 
+from tests.recordings import TEST_DATA
+
 ROOT = Path(__file__).parents[2]
 CLIPS = ROOT / "samples" / "clips"
-HOSTILE = ROOT.parent / "shared" / "data" / "hostile"
+HOSTILE = TEST_DATA / "hostile"
 LOG_TEXT = "t,gx,gy,gz\n" + "".join(f"{i / 100},{i % 7 / 10},0.2,0.1\n" for i in range(300))
 Command = Callable[..., tuple[int, str]]
 FISHEYE: dict[str, object] = {

@@ -7,8 +7,7 @@ from pathlib import Path
 import pytest
 
 from tests.metrics import scenes
-
-DATA = Path(__file__).parents[3] / "shared" / "data"
+from tests.recordings import TEST_DATA
 
 
 @pytest.fixture(scope="session")
@@ -33,6 +32,6 @@ def walk_before(clips: Path) -> Path:
 @pytest.fixture
 def data() -> Path:
     """The shared recordings, or a skip."""
-    if not DATA.is_dir():
-        pytest.skip(f"needs the recordings in {DATA}")
-    return DATA
+    if not TEST_DATA.is_dir():
+        pytest.skip(f"needs the recordings in {TEST_DATA}")
+    return TEST_DATA

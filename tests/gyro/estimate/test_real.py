@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from dataclasses import replace
 from functools import cache
-from pathlib import Path
 
 import av
 import numpy as np
@@ -18,19 +17,21 @@ from stabilize_gyro.axis_letters import letters_to_matrix
 from stabilize_gyro.estimate import match_logs
 from stabilize_gyro.readers import Candidate, gopro, read_log
 from stabilize_gyro.readers.gopro_image import image_log
+from tests.recordings import NO_TEST_DATA, TEST_DATA
 
-DATA = Path(__file__).parents[4] / "shared" / "data"
 HERO8, HERO10 = "real_gyro/gopro/hero8.mp4", "telemetry/gopro_hero10_boost.LRV"
-pytestmark = [pytest.mark.slow, pytest.mark.skipif(not DATA.is_dir(), reason="no real recordings (../shared/data)")]
+pytestmark = [pytest.mark.slow, pytest.mark.skipif(not TEST_DATA.is_dir(), reason=NO_TEST_DATA)]
 
 
 @cache
 def tracks_of(video, end_s):
-    return motion_tracks(analyse(DATA / video, with_settings(Config(), ["motion.mesh=false", f"part.end_s={end_s}"])))
+    return motion_tracks(
+        analyse(TEST_DATA / video, with_settings(Config(), ["motion.mesh=false", f"part.end_s={end_s}"]))
+    )
 
 
 def matched(video, log=None, end_s=5):
-    return match_logs([Candidate(read_log(DATA / (log or video)))], lambda: tracks_of(video, end_s))
+    return match_logs([Candidate(read_log(TEST_DATA / (log or video)))], lambda: tracks_of(video, end_s))
 
 
 def test_euroc_is_calibrated_from_scratch() -> None:
@@ -67,7 +68,7 @@ def test_hypersmooth_is_synchronised_by_the_orientation_of_the_image(video, foca
 
 @pytest.mark.parametrize("video", [HERO8, HERO10])
 def test_an_orientation_without_the_cameras_correction_is_refused(video) -> None:
-    log, motion = read_log(DATA / video), gopro.camera_motion(DATA / video)
+    log, motion = read_log(TEST_DATA / video), gopro.camera_motion(TEST_DATA / video)
     wrong = image_log(log, replace(motion, iori=Rotation.identity(len(motion.time_s))))
     match, _ = match_logs([Candidate(replace(log, image=wrong))], lambda: tracks_of(video, 5))
     assert not match.sync.accepted and "orientations that HyperSmooth recorded" in match.sync.refusal
@@ -75,7 +76,7 @@ def test_an_orientation_without_the_cameras_correction_is_refused(video) -> None
 
 @pytest.mark.parametrize("frames", [-3, 1])
 def test_orientations_that_slipped_by_whole_frames_are_aligned(frames) -> None:
-    log, slip_s = read_log(DATA / HERO8), frames * 1.001 / 30
+    log, slip_s = read_log(TEST_DATA / HERO8), frames * 1.001 / 30
     log = replace(log, image=replace(log.image, time_s=log.image.time_s + slip_s))
     assert match_logs([Candidate(log)], lambda: tracks_of(HERO8, 5))[0].sync.offset_s == pytest.approx(slip_s, abs=1e-4)
 
@@ -83,7 +84,7 @@ def test_orientations_that_slipped_by_whole_frames_are_aligned(frames) -> None:
 @pytest.mark.parametrize(("video", "axes"), [(HERO8, "xyZ"), (HERO8, "yXZ"), (HERO8, "xYz"), (HERO10, "xyZ")])
 def test_the_axes_of_a_video_that_was_stored_rotated_are_found(video, axes) -> None:
     """Parallax hides the HERO10's rotation from a search by correlation."""
-    log = read_log(DATA / video)
+    log = read_log(TEST_DATA / video)
     log = replace(log, image=replace(log.image, gyro_rad_s=log.image.gyro_rad_s @ letters_to_matrix(axes)))
     match, _ = match_logs([Candidate(log)], lambda: tracks_of(video, 5))
     assert match.of_image and match.sync.axes == axes
@@ -91,7 +92,7 @@ def test_the_axes_of_a_video_that_was_stored_rotated_are_found(video, axes) -> N
 
 def copied(target, shift_s=0.0, time_scale=1.0):
     """Copy the HERO8's tracks with other timestamps; `time_scale` applies to the frames alone."""
-    with av.open(str(DATA / HERO8)) as source, av.open(str(target), "w") as output:
+    with av.open(str(TEST_DATA / HERO8)) as source, av.open(str(target), "w") as output:
         tracks = [s for s in source.streams if s.type == "video" or "MET" in s.metadata["handler_name"]]
         copies = {s.index: output.add_stream_from_template(s) for s in tracks}
         for packet in (packet for packet in source.demux(tracks) if packet.size):
@@ -117,7 +118,7 @@ def test_the_orientations_keep_their_rate_in_a_video_of_an_unrelated_rate(tmp_pa
 
 
 def test_the_orientations_of_another_file_are_searched() -> None:
-    log = read_log(DATA / HERO8)
+    log = read_log(TEST_DATA / HERO8)
     log = replace(log, image=replace(log.image, video_frames=None))
     match, _ = match_logs([Candidate(log)], lambda: tracks_of(HERO8, 5))
     assert match.of_image and abs(match.sync.offset_s) < 0.01 and match.sync.readout_s == 0
@@ -127,7 +128,7 @@ def test_the_orientations_of_another_file_are_searched() -> None:
 @pytest.mark.parametrize(("video", "readout_ms"), [(HERO8, (-2, 2)), ("real_gyro/gopro/hero5.mp4", (5, 30))])
 def test_hypersmooth_has_removed_rolling_shutter(video, readout_ms) -> None:
     """Rolling shutter stretches a frame vertically by the body's rate of pitch. The HERO5 did not stabilise."""
-    tracks, log = tracks_of(video, 5), read_log(DATA / video)
+    tracks, log = tracks_of(video, 5), read_log(TEST_DATA / video)
     stretch = np.full(len(tracks.time_s) - 1, np.nan)
     for pair in np.unique(tracks.pair):
         at, to = tracks.prev_px[tracks.pair == pair], tracks.next_px[tracks.pair == pair]
@@ -142,7 +143,7 @@ def test_hypersmooth_has_removed_rolling_shutter(video, readout_ms) -> None:
 
 def test_a_stabilised_video_is_refused_without_the_cameras_flag() -> None:
     video = "gyro/hero7_eis.mp4"
-    log = replace(read_log(DATA / video), camera_stabilization=None, first_frame_s=None)
+    log = replace(read_log(TEST_DATA / video), camera_stabilization=None, first_frame_s=None)
     found = match_logs([Candidate(log)], lambda: tracks_of(video, 5))[0].sync
     assert "contradictory" in found.refusal and found.evidence.correlation < 0.4
 

@@ -12,8 +12,9 @@ from scipy.spatial.transform import Rotation
 
 from stabilize_gyro.errors import InputError, LensError, UsageError
 from stabilize_gyro.lens import calibrate, unproject
+from tests.recordings import TEST_DATA
 
-PICTURES = Path(__file__).parents[4] / "shared" / "data" / "calibration"
+PICTURES = TEST_DATA / "calibration"
 TRUE_K = np.array([[520.0, 0, 330], [0, 525.0, 236], [0, 0, 1]])
 SIZE = (640, 480)
 FINE = 3  # rays a pixel, each way

@@ -17,11 +17,11 @@ from stabilize_gyro.estimate import prior_settings
 from stabilize_gyro.lens import Lens, VideoMode, load_lens, project, save_lens, unproject
 from stabilize_gyro.lens.library import check_lens, choose_lens, video_mode
 from stabilize_gyro.readers import read_log
+from tests.recordings import NO_TEST_DATA, TEST_DATA
 
-DATA = Path(__file__).parents[4] / "shared" / "data"
-PROFILES, HERO10 = DATA / "telemetry" / "profiles", DATA / "telemetry" / "gopro_hero10_boost.LRV"
+PROFILES, HERO10 = TEST_DATA / "telemetry" / "profiles", TEST_DATA / "telemetry" / "gopro_hero10_boost.LRV"
 WIDE = VideoMode(1920, 1080, 59.94, "GoPro HERO10 Black", "Wide", "NO-EIS")
-pytestmark = pytest.mark.skipif(not DATA.is_dir(), reason="no real recordings (../shared/data)")
+pytestmark = pytest.mark.skipif(not TEST_DATA.is_dir(), reason=NO_TEST_DATA)
 
 
 def edited(folder: Path, name: str, **changes) -> Path:

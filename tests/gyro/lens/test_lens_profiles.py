@@ -13,8 +13,8 @@ from hypothesis import strategies as st
 
 from stabilize_gyro.errors import GyroError, InputError, LensError, OutputError
 from stabilize_gyro.lens import Lens, load_lens, project, save_lens
+from tests.recordings import TEST_DATA
 
-SHARED = Path(__file__).parents[4] / "shared" / "data"
 FISHEYE: dict[str, object] = {
     "RMS_error": 0.4,
     "camera_matrix": [[1189.1, 0, 1352.0], [0, 1190.2, 760.0], [0, 0, 1]],
@@ -91,7 +91,7 @@ def test_an_anamorphic_profile_is_for_the_frame_before_the_stretch(tmp_path):
 
 
 def test_euroc_yaml():
-    path = SHARED / "gyro" / "euroc_cam0.yaml"
+    path = TEST_DATA / "gyro" / "euroc_cam0.yaml"
     if not path.exists():
         pytest.skip(f"{path} is absent")
     lens = load_lens(path)

@@ -10,7 +10,7 @@ import numpy as np
 import pytest
 from numpy.typing import NDArray
 
-SHARED = Path(__file__).parents[4] / "shared" / "data"
+from tests.recordings import TEST_DATA
 
 
 @pytest.fixture
@@ -18,7 +18,7 @@ def recording() -> Callable[[str], Path]:
     """Return the path of a real recording, or skip the test."""
 
     def find(name: str) -> Path:
-        path = SHARED / "gyro" / name
+        path = TEST_DATA / "gyro" / name
         if not path.exists():
             pytest.skip(f"{path} is absent")
         return path

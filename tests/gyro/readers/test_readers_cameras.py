@@ -21,7 +21,7 @@ from stabilize_gyro.readers import find_logs, read_log, stated_by_camera
 from tests import generated
 from tests.gyro.readers import camera_writers as writers
 from tests.gyro.readers.camera_writers import Capture, proto
-from tests.gyro.readers.conftest import SHARED
+from tests.recordings import TEST_DATA
 
 SPEC = samples.ClipSpec(
     "c",
@@ -58,7 +58,7 @@ def video():
 
 
 def real(name):
-    path = SHARED / "telemetry" / name
+    path = TEST_DATA / "telemetry" / name
     if not path.exists():
         pytest.skip(f"{path} is absent")
     return path

@@ -24,6 +24,7 @@ from stabilize_gyro.lens import Lens, load_lens, save_lens
 from stabilize_gyro.log import GyroLog
 from stabilize_gyro.plot import video_rates
 from stabilize_gyro.readers import read_log
+from tests.recordings import TEST_DATA
 
 ROOT = Path(__file__).parents[3]
 CLIPS = ROOT / "samples" / "clips"
@@ -191,7 +192,7 @@ def test_the_plots_rates_are_those_of_the_camera():
 
 @pytest.mark.slow
 def test_calibrate_writes_a_profile(tmp_path, capsys):
-    pictures = ROOT.parent / "shared" / "data" / "calibration"
+    pictures = TEST_DATA / "calibration"
     if not pictures.exists():
         pytest.skip(f"{pictures} is absent")
     calibrate([pictures], tmp_path / "lens.json")

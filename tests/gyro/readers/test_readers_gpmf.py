@@ -10,6 +10,7 @@ import pytest
 
 from stabilize_gyro.errors import InputError, LogError
 from stabilize_gyro.readers import find_logs, gopro, gpmf, read_log
+from tests.recordings import TEST_DATA
 
 GYRO_SCALE, RATE_HZ = 939, 200.0
 
@@ -254,7 +255,7 @@ def test_times_of_a_video_are_those_of_its_container(tmp_path, recording):
 
 
 def test_a_video_without_a_log_has_none():
-    clip = Path(__file__).parents[4] / "shared" / "data" / "clips" / "hippo.mp4"
+    clip = TEST_DATA / "clips" / "hippo.mp4"
     if not clip.exists():
         pytest.skip(f"{clip} is absent")
     assert list(find_logs(clip)) == []

@@ -16,10 +16,11 @@ from scipy.spatial.transform import Rotation
 
 from stabilize_gyro.errors import LogError, NoLogError, NoMotionError
 from stabilize_gyro.readers import find_logs, read_log
+from tests.recordings import TEST_DATA
 
 Array = NDArray[np.float64]
 G = 9.80665
-REPORTS = Path(__file__).parents[4] / "shared" / "data" / "gyro" / "reports"
+REPORTS = TEST_DATA / "gyro" / "reports"
 WALK = Path(__file__).parents[3] / "samples" / "clips" / "walk.csv"
 
 

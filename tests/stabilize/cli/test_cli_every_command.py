@@ -9,11 +9,11 @@ import pytest
 
 from stabilize.cli.boundary import run
 from stabilize.cli.pages import COMMANDS
+from tests.recordings import NO_TEST_DATA, TEST_DATA
 from tests.short_clips import CLIPS, SMALL, write_small
-from tests.stabilize.cli.result import ROOT
 
 FRAMES = 8
-CHESSBOARDS = ROOT.parent / "shared" / "data" / "calibration"
+CHESSBOARDS = TEST_DATA / "calibration"
 WRITES = {
     "analyze in/a.mp4 -o out.npz": "out.npz",
     "solve motion.npz -o out.npz": "out.npz",
@@ -76,7 +76,7 @@ def test_run_stabilises_a_clip_with_its_log(cli):
     assert report["shake_after"]["shift_percent"] < report["shake_before"]["shift_percent"] / 3
 
 
-@pytest.mark.skipif(not CHESSBOARDS.is_dir(), reason="../shared/data is not there")
+@pytest.mark.skipif(not CHESSBOARDS.is_dir(), reason=NO_TEST_DATA)
 def test_calibrate_finds_the_focal_length_of_opencvs_sample_camera(cli):
     assert cli("calibrate", CHESSBOARDS, "-o", "lens.json").code == 0
     camera_matrix = json.loads(Path("lens.json").read_text())["fisheye_params"]["camera_matrix"]

@@ -9,9 +9,9 @@ from pathlib import Path
 import pytest
 from _pytest.mark.structures import ParameterSet
 
-from tests.stabilize.cli.result import ROOT
+from tests.recordings import NO_TEST_DATA, TEST_DATA
 
-HOSTILE = ROOT.parent / "shared" / "data" / "hostile"
+HOSTILE = TEST_DATA / "hostile"
 PEAK_MIB_MAX = 1024
 DOCUMENTED_CODES = {0, 1, 2, 3, 4, 5, 6}
 RUN = "run {} -o out.mkv --set encode.preset=ultrafast"
@@ -39,7 +39,7 @@ def _cases() -> list[ParameterSet]:
         for command in commands:
             marks = [pytest.mark.by_hand] if command.startswith(COVERED_BY_RUN) else []
             cases.append(pytest.param(name, command, marks=marks, id=f"{name}: {command.split(' {')[0]}"))
-    return cases or [pytest.param("", "", marks=pytest.mark.skip(reason="../shared/data/hostile is absent"))]
+    return cases or [pytest.param("", "", marks=pytest.mark.skip(reason=NO_TEST_DATA))]
 
 
 @pytest.mark.slow

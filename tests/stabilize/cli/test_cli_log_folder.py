@@ -13,6 +13,7 @@ from stabilize import Config
 from stabilize.batches.jobs import find_jobs
 from stabilize.fusion.gyro import folder
 from stabilize.fusion.gyro.folder import find_folder_logs
+from tests.recordings import NO_TEST_DATA, TEST_DATA
 from tests.stabilize.cli.result import ROOT, CommandResult
 
 CLIPS = ROOT / "samples" / "clips"
@@ -70,16 +71,13 @@ def test_a_folder_without_logs_is_said(card: Path, cli: Callable[..., CommandRes
     assert cli("gyro", "match", card / "clips" / "walk.mp4", "--logs", card / "nowhere").code == 3
 
 
-REAL = ROOT.parent / "shared" / "data"
-
-
 @pytest.mark.slow
-@pytest.mark.skipif(not REAL.exists(), reason="../shared/data is not here")
+@pytest.mark.skipif(not TEST_DATA.exists(), reason=NO_TEST_DATA)
 def test_a_real_recording_among_logs_of_others(tmp_path: Path) -> None:
     """EuRoC's flight is found in its own log, and a hand-held clip without one in none."""
     logs = tmp_path / "logs"
     logs.mkdir()
-    for log in sorted((REAL / "gyro").glob("*.csv")) + sorted((REAL / "gyro").glob("*.raw")):
+    for log in sorted((TEST_DATA / "gyro").glob("*.csv")) + sorted((TEST_DATA / "gyro").glob("*.raw")):
         (logs / log.name).symlink_to(log)
-    found, none = find_folder_logs([REAL / "gyro" / "euroc.mp4", REAL / "clips" / "hippo.mp4"], logs)
+    found, none = find_folder_logs([TEST_DATA / "gyro" / "euroc.mp4", TEST_DATA / "clips" / "hippo.mp4"], logs)
     assert found and found.certain and found.log.name == "euroc_imu.csv" and none is None

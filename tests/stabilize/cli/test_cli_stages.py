@@ -10,11 +10,12 @@ from pathlib import Path
 import av
 import pytest
 
+from tests.recordings import TEST_DATA
 from tests.short_clips import SMALL, TWO_SECONDS, copy_start, write_small
 from tests.stabilize.cli.result import ROOT
 from tests.stabilize.video import clipmaker
 
-CLIPS = ROOT.parent / "shared" / "data" / "clips"
+CLIPS = TEST_DATA / "clips"
 WALK = ROOT / "samples" / "clips" / "walk.mp4"
 
 

@@ -21,10 +21,11 @@ from stabilize.reporting.path_plot import acceleration_px
 from stabilize.storage.motion_file import load_motion
 from stabilize.video.probe import probe
 from tests.generated import motion_of
+from tests.recordings import NO_TEST_DATA, TEST_DATA
 from tests.short_clips import write_small
 
 torch = pytest.importorskip("torch")
-RAFT_SMALL = Path(__file__).parents[4] / "shared" / "data" / "nets" / "raft-small.pth"
+RAFT_SMALL = TEST_DATA / "nets" / "raft-small.pth"
 
 
 @pytest.fixture(autouse=True)
@@ -118,7 +119,7 @@ def test_a_file_that_is_no_network_is_named(clip: Path, capfd: pytest.CaptureFix
 
 @pytest.mark.slow
 @pytest.mark.usefixtures("with_onnx")
-@pytest.mark.skipif(not RAFT_SMALL.exists(), reason="../shared/data/nets is not here")
+@pytest.mark.skipif(not RAFT_SMALL.exists(), reason=NO_TEST_DATA)
 def test_a_flow_in_int8_finds_the_motion_without_pytorch(clip: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     for name, value in {"CALIBRATIONS": 3, "COMPARISONS": 1, "COMPARED_PX": (192, 256)}.items():
         monkeypatch.setattr(f"stabilize.cli.export.{name}", value)

@@ -23,10 +23,11 @@ from stabilize.nets.weights import store
 from stabilize.nets.weights.checkpoints import checkpoint
 from stabilize.settings import MotionConfig
 from tests.generated import generated_frames
+from tests.recordings import TEST_DATA
 from tests.short_clips import small_pictures
 
 RATE = 90_000
-RAFT_SMALL = Path(__file__).parents[4] / "shared" / "data" / "nets" / "raft-small.pth"
+RAFT_SMALL = TEST_DATA / "nets" / "raft-small.pth"
 
 
 @pytest.fixture

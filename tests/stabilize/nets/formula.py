@@ -1,4 +1,4 @@
-"""The weights that the vectors of the original programs were made with; see ../shared/data/nets/zoo/README.md."""
+"""The weights that the vectors of the original programs were made with; see nets/zoo in the test data."""
 
 from __future__ import annotations
 

@@ -23,6 +23,7 @@ from stabilize.geometry.rotation import BANDS, CameraRotation
 from stabilize.path.rotation.path import RotationPath
 from stabilize.path.solvers import check_solver
 from stabilize_gyro.lens import Lens
+from tests.recordings import NO_TEST_DATA, TEST_DATA
 
 torch = pytest.importorskip("torch")
 
@@ -34,9 +35,9 @@ from tests.stabilize.nets.formula import weights_by_formula  # noqa: E402
 from tests.stabilize.nets.upstream import imported  # noqa: E402
 from tests.stabilize.path.shaking_camera import camera_of, shaky_steps  # noqa: E402
 
-VECTORS = Path(__file__).parents[4] / "shared" / "data" / "nets" / "zoo" / "dvs"
+VECTORS = TEST_DATA / "nets" / "zoo" / "dvs"
 DIFFERENCE_MAX = 1e-3  # of the largest value
-pytestmark = pytest.mark.skipif(not VECTORS.exists(), reason="../shared/data/nets is not here")
+pytestmark = pytest.mark.skipif(not VECTORS.exists(), reason=NO_TEST_DATA)
 
 
 @pytest.fixture(autouse=True)

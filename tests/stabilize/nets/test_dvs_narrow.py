@@ -19,11 +19,12 @@ from stabilize.path.learned.dvs import solve_dvs
 from stabilize.path.learned.dvs_narrow import residual_flow
 from stabilize.path.rotation.path import RotationPath
 from stabilize.settings import PathConfig
+from tests.recordings import NO_TEST_DATA, TEST_DATA
 from tests.stabilize.path.shaking_camera import HD
 
 torch = pytest.importorskip("torch")
 
-PHONE = Path(__file__).parents[4] / "shared" / "data" / "real_gyro" / "phone"
+PHONE = TEST_DATA / "real_gyro" / "phone"
 FOCAL = 8.0  # so long that a rotation shifts the image like a translation
 
 
@@ -119,7 +120,7 @@ def test_weights_of_the_published_layout_that_take_the_shift_get_it(tmp_path: Pa
 
 
 @pytest.mark.slow
-@pytest.mark.skipif(not PHONE.exists(), reason="../shared/data/real_gyro is not here")
+@pytest.mark.skipif(not PHONE.exists(), reason=NO_TEST_DATA)
 def test_on_a_real_walk_it_is_nearly_as_steady_as_the_online_solver() -> None:
     from benchmarks.networks.dvs import score_path, solve_all
 

@@ -11,6 +11,7 @@ import numpy as np
 import pytest
 
 from stabilize.errors import InputError, UsageError
+from tests.recordings import NO_TEST_DATA, TEST_DATA
 
 torch = pytest.importorskip("torch")
 
@@ -21,12 +22,11 @@ from stabilize.nets.weights.checkpoints import parts_of  # noqa: E402
 from tests.stabilize.nets.formula import weights_by_formula  # noqa: E402
 from tests.stabilize.nets.upstream import imported  # noqa: E402
 
-SHARED = Path(__file__).parents[4] / "shared" / "data"
-NETS = SHARED / "nets"
+NETS = TEST_DATA / "nets"
 TORCHVISION_NAMES = Path(__file__).with_name("torchvision_names.txt")  # of its RAFT: network, tensor, shape
 DIFFERENCE_MAX = 1e-3  # of the largest value
 DEVICE = os.environ.get("STABILIZE_TEST_DEVICE", "cpu")
-needs_vectors = pytest.mark.skipif(not NETS.exists(), reason="../shared/data/nets is not here")
+needs_vectors = pytest.mark.skipif(not NETS.exists(), reason=NO_TEST_DATA)
 
 
 @pytest.fixture(autouse=True)

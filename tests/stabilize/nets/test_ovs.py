@@ -9,6 +9,8 @@ import cv2
 import numpy as np
 import pytest
 
+from tests.recordings import NO_TEST_DATA
+
 torch = pytest.importorskip("torch")
 
 from benchmarks.features import held_out  # noqa: E402
@@ -152,7 +154,7 @@ def test_the_renderer_gets_the_image_that_is_trained(yuv: bool) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.skipif(not CLIPS.exists(), reason="../shared/data is not here")
+@pytest.mark.skipif(not CLIPS.exists(), reason=NO_TEST_DATA)
 def test_the_bundled_weights_fill_a_real_clip_well(tmp_path: Path) -> None:
     scene, scored = held_out.open_scene(CLIPS / "corridor.mp4", 60, tmp_path), slice(26, 32)
     rendered = partial(render_luma, scene.file, scene.path, part=scored)

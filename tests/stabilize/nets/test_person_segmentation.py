@@ -12,8 +12,9 @@ from stabilize.errors import InputError
 from stabilize.nets import weights
 from stabilize.nets.person_segmentation import people_net
 from stabilize.nets.weights.checkpoints import checkpoint
+from tests.recordings import TEST_DATA
 
-SELFIE = Path(__file__).parents[4] / "shared" / "data" / "clips" / "selfie.mp4"
+SELFIE = TEST_DATA / "clips" / "selfie.mp4"
 # Not the default folder: weights there change the analysis in every other test.
 TEST_WEIGHTS = Path(__file__).parents[3] / ".venv" / "test-weights"
 

@@ -1,6 +1,6 @@
 """Published networks against what their authors' own programs said of the same pictures.
 
-../shared/data/nets/zoo has a folder for each: names and shapes of its tensors, and numbers that went in and came out.
+In the test data, nets/zoo has a folder for each: the names and shapes of its tensors, and sample inputs and outputs.
 The weights reach each network through `weights import`, from a file in its authors' format.
 """
 
@@ -14,6 +14,8 @@ from typing import Any
 
 import numpy as np
 import pytest
+
+from tests.recordings import NO_TEST_DATA, TEST_DATA
 
 torch = pytest.importorskip("torch")
 
@@ -31,13 +33,13 @@ from stabilize.nets.restoration.nafssr import nafssr  # noqa: E402
 from tests.stabilize.nets.formula import Gain, weights_by_formula  # noqa: E402
 from tests.stabilize.nets.upstream import imported  # noqa: E402
 
-ZOO = Path(__file__).parents[4] / "shared" / "data" / "nets" / "zoo"
+ZOO = TEST_DATA / "nets" / "zoo"
 DIFFERENCE_MAX = 1e-3  # of the largest value
 PAIR = "img0", "img1"
 ROOT = float(np.sqrt(2))  # the usual gain before half of the values become 0
 Vectors = Mapping[str, np.ndarray]
 Answers = Iterator[tuple[str, Any]]  # names of vectors, and what our network says instead
-pytestmark = pytest.mark.skipif(not ZOO.exists(), reason="../shared/data/nets/zoo is not here")
+pytestmark = pytest.mark.skipif(not ZOO.exists(), reason=NO_TEST_DATA)
 
 
 @dataclass(frozen=True)

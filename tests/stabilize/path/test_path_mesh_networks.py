@@ -20,6 +20,7 @@ from stabilize.path.residual import residual_motion
 from stabilize.pipeline.legacy import solve_dut, vertex_paths
 from stabilize.settings import PathConfig
 from stabilize.video.probe import probe
+from tests.recordings import NO_TEST_DATA, TEST_DATA
 from tests.short_clips import copy_start, write_small
 from tests.stabilize.path.shaking_camera import HD, camera_of, field_of_frame, shaky_steps, stays_inside
 
@@ -29,8 +30,7 @@ from stabilize.nets import weights  # noqa: E402
 from stabilize.nets.path import dut, stabnet  # noqa: E402
 from tests.stabilize.nets.formula import weights_by_formula  # noqa: E402
 
-DATA = Path(__file__).parents[4] / "shared" / "data"
-DUT = DATA / "nets" / "zoo" / "dut" / "shapes.json"
+DUT = TEST_DATA / "nets" / "zoo" / "dut" / "shapes.json"
 BULGE = 0.004 * (1 - np.linspace(-1, 1, 10) ** 2)  # x displacement of each row, which no homography has
 
 
@@ -112,7 +112,7 @@ def test_the_mesh_of_stabnet_bends_the_stored_frame(rotation: int, tmp_path: Pat
 def smoother(monkeypatch: pytest.MonkeyPatch) -> dut.Smoother:
     """Weights by formula: with any that are positive the network smooths."""
     if not DUT.exists():
-        pytest.skip("../shared/data/nets/zoo is not here")
+        pytest.skip(NO_TEST_DATA)
     state = weights_by_formula(json.loads(DUT.read_text())["Smoother"])
     state["scale.bias"] += 0.5
     use(monkeypatch, "dut.smoother", network := dut.smoother(state))
@@ -158,11 +158,11 @@ def test_each_frame_has_its_picture_and_a_missing_one_that_before() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.skipif(not (DATA / "clips").exists(), reason="../shared/data/clips is not here")
+@pytest.mark.skipif(not (TEST_DATA / "clips").exists(), reason=NO_TEST_DATA)
 @pytest.mark.parametrize("solver, ratio_max", [("yu2020", 0.13), ("xu2018", 0.25)])
 def test_the_bundled_weights_stabilise_a_held_out_clip(solver: str, ratio_max: float, tmp_path: Path) -> None:
     """Measured: 0.10 and 0.18 of the input's jerk. The untrained networks leave all of it."""
-    clip = copy_start(DATA / "clips" / "hippo.mp4", tmp_path / "hippo.mp4", 30)
+    clip = copy_start(TEST_DATA / "clips" / "hippo.mp4", tmp_path / "hippo.mp4", 30)
     motion = analyse(clip)
     residual = residual_motion(motion, solve(motion, using(solver), video=probe(clip)))
     assert np.nanmean(residual.jerk_after) / np.nanmean(residual.jerk_before) < ratio_max

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from dataclasses import replace
 from fractions import Fraction
-from pathlib import Path
 
 import av
 import numpy as np
@@ -27,10 +26,11 @@ from stabilize.path.online.room import fitting_wobble
 from stabilize.path.shake import output_steps
 from stabilize.pipeline.legacy import next_poses
 from stabilize.settings import AxisStrength, PathConfig
+from tests.recordings import TEST_DATA
 from tests.short_clips import small_pictures
 
 FPS, PX = 30, 320
-SELFIE = Path(__file__).parents[4] / "shared" / "data" / "clips" / "selfie.mp4"
+SELFIE = TEST_DATA / "clips" / "selfie.mp4"
 slow = pytest.mark.slow
 
 

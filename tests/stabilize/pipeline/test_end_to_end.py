@@ -30,10 +30,11 @@ from stabilize.runtime import spool
 from stabilize.runtime.parallel import prefetch
 from stabilize.storage.motion_file import load_motion, save_motion
 from stabilize_gyro.errors import LogError
+from tests.recordings import TEST_DATA
 
 CLIP = Path(__file__).parents[3] / "samples" / "clips" / "handheld.mp4"
 BRIEF = with_settings(Config(), ["part.end_s=0.5", "gyro.use=off"])
-HOSTILE = Path(__file__).parents[4] / "shared" / "data" / "hostile"
+HOSTILE = TEST_DATA / "hostile"
 
 
 def _gray_frames(path: Path, count: int = 60) -> list[np.ndarray]:

@@ -23,10 +23,10 @@ from stabilize.pipeline.focus import with_focus
 from stabilize.storage.motion_file import save_motion
 from stabilize.storage.path_file import load_path, save_path
 from stabilize.video.probe import probe
+from tests.recordings import NO_TEST_DATA, TEST_DATA
 from tests.short_clips import copy_start, small_pictures
 from tests.stabilize.nets.test_person_segmentation import TEST_WEIGHTS
 
-DATA = Path(__file__).parents[4] / "shared" / "data"
 # Model-labelled: frame and horizontal position of the woman, as a fraction of the width.
 WOMAN = {0: 0.46, 24: 0.36, 48: 0.38, 72: 0.34, 96: 0.35, 108: 0.25, 120: 0.23, 132: 0.34, 180: 0.42, 240: 0.35}
 WIDTH, HEIGHT, FPS = 320, 180, 15
@@ -176,9 +176,9 @@ def test_the_cropping_ratio_is_also_relative_to_the_largest_window(walk, tmp_pat
 
 
 def recording(name: str) -> Path:
-    if not DATA.is_dir():
-        pytest.skip("no real recordings (../shared/data)")
-    return DATA / name
+    if not TEST_DATA.is_dir():
+        pytest.skip(NO_TEST_DATA)
+    return TEST_DATA / name
 
 
 @pytest.fixture(scope="module")

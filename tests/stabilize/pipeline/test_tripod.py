@@ -2,20 +2,19 @@
 
 from __future__ import annotations
 
-from pathlib import Path
-
 import numpy as np
 import pytest
 
 import stabilize
 from stabilize.config import Config, with_preset, with_settings
 from stabilize.path.similarity import SimilarityPath
+from tests.recordings import NO_TEST_DATA, TEST_DATA
 
-CUP = Path(__file__).parents[4] / "shared" / "data" / "clips" / "cup.mp4"
+CUP = TEST_DATA / "clips" / "cup.mp4"
 
 
 @pytest.mark.slow
-@pytest.mark.skipif(not CUP.exists(), reason="needs ../shared/data/clips/cup.mp4")
+@pytest.mark.skipif(not CUP.exists(), reason=NO_TEST_DATA)
 def test_a_hand_before_a_plain_wall_does_not_move_the_view():
     """The camera hardly moves: by 1.5 px of 640 about its place, as faint marks on the wall show."""
     config = with_settings(with_preset(Config(), "tripod"), ["part.start_s=2", "part.end_s=4"])

@@ -24,8 +24,7 @@ from stabilize.config import (
 from stabilize.errors import UsageError
 from stabilize.settings import EncodeConfig, PathConfig
 from stabilize.settings.schema import description
-
-SHARED = Path(__file__).parents[4] / "shared" / "data"
+from tests.recordings import TEST_DATA
 
 
 def test_toml_round_trip(tmp_path: Path) -> None:
@@ -166,7 +165,7 @@ def test_hostile_files_are_refused_fast_with_a_short_message(text: str, tmp_path
 @pytest.mark.timeout(10)
 @pytest.mark.parametrize("name", ["deep.toml", "deep2.toml", "bigint.toml"])
 def test_the_collected_hostile_files_are_refused(name: str) -> None:
-    file = SHARED / "hostile" / name
+    file = TEST_DATA / "hostile" / name
     if not file.exists():
         pytest.skip(f"{file} is absent")
     with pytest.raises(UsageError):

@@ -22,8 +22,9 @@ from stabilize.core.matches import Matches
 from stabilize.errors import InputError, MotionError, SolveError
 from stabilize.path.similarity import SimilarityPath
 from stabilize.storage.motion_file import MATCH_ARRAYS, MOTION, SUBJECT_COLUMNS, fingerprint, load_motion, save_motion
+from tests.recordings import TEST_DATA
 
-HOSTILE = Path(__file__).parents[4] / "shared" / "data" / "hostile"
+HOSTILE = TEST_DATA / "hostile"
 HOSTILE_MOTIONS = ["H_next_prev_zeros", "deepjson", "encrypted", "flip2", "geo_width_nan", "geo_width_st"]
 HOSTILE_MOTIONS += ["hugeshape", "method99", "notnpy", "tb_big"]
 Header = dict[str, Any]

@@ -10,6 +10,8 @@ import numpy as np
 import pytest
 from scipy.spatial.transform import Rotation, Slerp
 
+from tests.recordings import NO_TEST_DATA, TEST_DATA
+
 torch = pytest.importorskip("torch")
 
 from stabilize.nets.path.dvs import Dvs, NarrowNet, is_narrow  # noqa: E402
@@ -27,7 +29,7 @@ from stabilize.training.task import Entry, Plan, Snapshot, Task  # noqa: E402
 from stabilize.training.trainer import train  # noqa: E402
 from tests.stabilize.nets.test_dvs import by_formula, flow_of  # noqa: E402
 
-VECTORS = Path(__file__).parents[4] / "shared" / "data" / "nets" / "zoo" / "dvs" / "vectors.npz"
+VECTORS = TEST_DATA / "nets" / "zoo" / "dvs" / "vectors.npz"
 STILL = torch.tensor([0.0, 0.0, 0.0, 1.0])
 
 
@@ -73,7 +75,7 @@ def original() -> tuple[Rollout, np.ndarray]:
     return Rollout(*(part[:, None] for part in parts)), vectors["losses"]
 
 
-@pytest.mark.skipif(not VECTORS.exists(), reason="../shared/data/nets is not here")
+@pytest.mark.skipif(not VECTORS.exists(), reason=NO_TEST_DATA)
 @pytest.mark.parametrize("name, column", [("follow", 0), ("angle", 1), ("smooth", 2), ("even", 3), ("visible", 4)])
 def test_losses_are_those_of_the_original(original: tuple[Rollout, np.ndarray], name: str, column: int) -> None:
     rollout, expected = original

@@ -11,6 +11,8 @@ import numpy as np
 import pytest
 from scipy.ndimage import map_coordinates
 
+from tests.recordings import NO_TEST_DATA
+
 torch = pytest.importorskip("torch")
 
 from benchmarks.networks import flow as benchmark  # noqa: E402
@@ -30,7 +32,7 @@ TASKS = {
     "pwc-small": partial(flow.flow_task, "pwc-small", None, flow.LOSS_WEIGHTS),
     "multigrid": partial(meshes.mesh_task, None, meshes.LOSS_WEIGHTS),
 }
-needs_data = pytest.mark.skipif(not benchmark.PAIRS.exists(), reason="needs ../shared/data")
+needs_data = pytest.mark.skipif(not benchmark.PAIRS.exists(), reason=NO_TEST_DATA)
 
 
 @pytest.fixture(autouse=True)

@@ -18,13 +18,14 @@ from stabilize.video.encode.writer import VideoWriter
 from stabilize.video.metadata.camera_date import add_mdpm_date, camera_date_tags
 from stabilize.video.probe import Track, probe
 from stabilize.video.retiming import retimed
+from tests.recordings import NO_TEST_DATA, TEST_DATA
 from tests.stabilize.note_kinds import graded
 from tests.stabilize.video.boxes import add, box
 from tests.stabilize.video.camera_files import ENTRY, telemetry
 from tests.stabilize.video.clipmaker import write
 from tests.stabilize.video.transcoding import rewrite
 
-CAMERAS = Path(__file__).parents[4] / "shared" / "data" / "cameras"
+CAMERAS = TEST_DATA / "cameras"
 MDPM = bytes.fromhex("17ee8c60f84d11d98cd60800200c9a66") + b"MDPM"
 AVI = {"codec": "mjpeg", "pix_fmt": "yuvj422p", "time_base": Fraction(1, 25)}
 
@@ -155,7 +156,7 @@ def test_a_part_of_avchd_has_its_own_start_time_and_the_zone(tmp_path, suffix):
     assert writer.warnings == ()
 
 
-@pytest.mark.skipif(not CAMERAS.is_dir(), reason="../shared/data is not there")
+@pytest.mark.skipif(not CAMERAS.is_dir(), reason=NO_TEST_DATA)
 def test_real_cameras_agree_with_exiftool():
     assert probe(CAMERAS / "sony_avchd.mts").metadata["date"] == "2019-04-24T22:24:00+02:00"
     samsung = plan_output(probe(CAMERAS / "samsung_slow_motion.mp4"), "out.mp4")

@@ -14,9 +14,9 @@ import pytest
 from stabilize.video.decode.completeness import count_in_gaps, count_undecoded
 from stabilize.video.decode.read_report import ReadReport
 from stabilize.video.decode.reader import read_luma
+from tests.recordings import NO_TEST_DATA, TEST_DATA
 from tests.stabilize.video.clipmaker import demuxed, write
 
-DATA = Path(__file__).parents[4] / "shared" / "data"
 FRAMES = 150
 HOLES = 40
 DAMAGE = {  # the holes that are tried
@@ -43,7 +43,7 @@ DAMAGED = [
 UNUSUAL = ("flamingos.avi", "selfie.mp4", "static_box.mp4", "brickpath.mp4", "walkin.m4v", "dog.mp4", "rover.mp4")
 CLIPS = [
     pytest.param(path, marks=() if path.name in UNUSUAL else pytest.mark.by_hand)
-    for path in sorted((DATA / "clips").glob("*"))
+    for path in sorted((TEST_DATA / "clips").glob("*"))
 ]
 
 
@@ -115,20 +115,20 @@ def test_no_frames_are_missing_with_a_variable_rate(
 
 
 @pytest.mark.slow
-@pytest.mark.skipif(not DATA.is_dir(), reason="../shared/data is not there")
+@pytest.mark.skipif(not TEST_DATA.is_dir(), reason=NO_TEST_DATA)
 @pytest.mark.parametrize("path", CLIPS, ids=lambda path: path.name)
 def test_no_frames_are_missing_in_real_clips(path: Path) -> None:
     report = read_report(path)
     assert (report.lost, report.gaps, report.missing, report.hidden) == (0, 0, 0, 0)
 
 
-@pytest.mark.skipif(not (DATA / "hostile").is_dir(), reason="../shared/data/hostile is not there")
+@pytest.mark.skipif(not (TEST_DATA / "hostile").is_dir(), reason=NO_TEST_DATA)
 @pytest.mark.parametrize(
     "name, missing",
     [("holed.mkv", 31), ("holez.mkv", 31), ("v2_211_box.mp4", 18), ("v2_90_hflip.mp4", 2), ("v2_301_flip.mp4", 2)],
 )
 def test_missing_frames_of_hostile_files_are_reported(name: str, missing: int) -> None:
-    report = read_report(DATA / "hostile" / name)
+    report = read_report(TEST_DATA / "hostile" / name)
     assert report.lost + report.gaps + report.hidden + report.missing == missing
     assert any(str(missing) in warning for warning in report.warnings)
 

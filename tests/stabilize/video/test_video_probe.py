@@ -19,10 +19,9 @@ from stabilize.errors import InputError
 from stabilize.video.encode.containers import CONTAINERS, check_tracks
 from stabilize.video.metadata.colour import Colour
 from stabilize.video.probe import probe
+from tests.recordings import NO_TEST_DATA, TEST_DATA
 from tests.stabilize.video import hostile
 from tests.stabilize.video.clipmaker import write
-
-DATA = Path(__file__).parents[4] / "shared" / "data"
 
 
 def test_a_plain_clip(tmp_path: Path) -> None:
@@ -94,15 +93,15 @@ def test_log_level_is_restored(tmp_path: Path, caplog: pytest.LogCaptureFixture)
     assert av.logging.get_level() is None and not caplog.records
 
 
-@pytest.mark.skipif(not DATA.is_dir(), reason="../shared/data is not there")
+@pytest.mark.skipif(not TEST_DATA.is_dir(), reason=NO_TEST_DATA)
 def test_real_clips() -> None:
-    gopro = probe(DATA / "gyro" / "karma.mp4")
+    gopro = probe(TEST_DATA / "gyro" / "karma.mp4")
     assert [track.tag for track in gopro.tracks] == ["avc1", "mp4a", "tmcd", "gpmd", "fdsc"]
     assert (gopro.video.pix_fmt, gopro.video.colour.range) == ("yuvj420p", 2)
-    assert probe(DATA / "clips" / "rotated180.mp4").video.rotation == 180
-    assert probe(DATA / "clips" / "plaza.m4v").video.variable_rate is True
+    assert probe(TEST_DATA / "clips" / "rotated180.mp4").video.rotation == 180
+    assert probe(TEST_DATA / "clips" / "plaza.m4v").video.variable_rate is True
     start = time.process_time()
-    probe(DATA / "clips" / "citywalk.mp4")
+    probe(TEST_DATA / "clips" / "citywalk.mp4")
     assert time.process_time() - start < 1
 
 

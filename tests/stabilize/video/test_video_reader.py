@@ -23,11 +23,11 @@ from stabilize.video.decode.reader import read_frames, read_luma
 from stabilize.video.encode.writer import VideoWriter
 from stabilize.video.pixel_formats import LAYOUTS
 from stabilize.video.probe import probe
+from tests.recordings import NO_TEST_DATA, TEST_DATA
 from tests.stabilize.note_kinds import kinds
 from tests.stabilize.video import clipmaker, hostile
 from tests.stabilize.video.clipmaker import number_of, write
 
-DATA = Path(__file__).parents[4] / "shared" / "data"
 FFV1_FORMATS = [
     n for n in LAYOUTS if n.startswith(("yuv4", "yuva", "gray"))
 ]  # no lossless codec supports full-range and semi-planar formats
@@ -263,7 +263,7 @@ def test_file_without_read_permission(tmp_path: Path) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.skipif(not DATA.is_dir(), reason="../shared/data is not there")
+@pytest.mark.skipif(not TEST_DATA.is_dir(), reason=NO_TEST_DATA)
 @pytest.mark.parametrize(
     "clip",
     ["selfie.mp4", "flamingos.avi", *(pytest.param(f"{n}.mp4", marks=pytest.mark.slow) for n in ("hippo", "dusk"))],
@@ -271,7 +271,7 @@ def test_file_without_read_permission(tmp_path: Path) -> None:
 def test_times_of_real_clips_agree_with_ffprobe(clip: str) -> None:
     if subprocess.run(["which", "ffprobe"], capture_output=True, check=False).returncode:
         pytest.skip("ffprobe is not installed")
-    path = DATA / "clips" / clip
+    path = TEST_DATA / "clips" / clip
     command = ["ffprobe", "-v", "quiet", "-select_streams", "v:0", "-show_entries", "frame=best_effort_timestamp"]
     printed = subprocess.run([*command, "-of", "csv=p=0", path], capture_output=True, text=True, check=True).stdout
     expected = [int(line.strip(",")) for line in printed.split() if line.strip(",").isdigit()]

@@ -15,12 +15,11 @@ import pytest
 
 from stabilize.video.encode.streams import clean_metadata
 from stabilize.video.probe import probe
+from tests.recordings import NO_TEST_DATA, TEST_DATA
 from tests.stabilize.note_kinds import kinds
 from tests.stabilize.video import hostile
 from tests.stabilize.video.clipmaker import write
 from tests.stabilize.video.transcoding import transcode
-
-DATA = Path(__file__).parents[4] / "shared" / "data"
 
 
 @pytest.mark.slow_after_first
@@ -42,9 +41,9 @@ def test_mirroring_is_kept_in_mp4(tmp_path: Path) -> None:
 
 @pytest.mark.slow
 @pytest.mark.skipif(shutil.which("ffprobe") is None, reason="ffprobe is not installed")
-@pytest.mark.skipif(not DATA.is_dir(), reason="../shared/data is not there")
+@pytest.mark.skipif(not TEST_DATA.is_dir(), reason=NO_TEST_DATA)
 def test_rotation_of_a_phone_clip_is_kept_according_to_ffprobe(tmp_path: Path) -> None:
-    source = DATA / "clips" / "rotated180.mp4"
+    source = TEST_DATA / "clips" / "rotated180.mp4"
     transcode(source, tmp_path / "out.mp4", count=10, preset="ultrafast")
     command = [
         "ffprobe",

@@ -12,12 +12,10 @@ import pytest
 from stabilize.video.encode.containers import CONTAINERS
 from stabilize.video.probe import probe
 from tests.products import every_value_once
+from tests.recordings import NO_TEST_DATA, TEST_DATA
 from tests.stabilize.note_kinds import kinds
 from tests.stabilize.video.clipmaker import write
 from tests.stabilize.video.transcoding import transcode
-
-DATA = Path(__file__).parents[4] / "shared" / "data"
-
 
 CHAPTERS = [
     {"id": 0, "start": 0, "end": 200, "time_base": Fraction(1, 1000), "metadata": {"title": "One"}},
@@ -93,12 +91,12 @@ def test_dropped_tracks_are_reported(tmp_path: Path) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.skipif(not DATA.is_dir(), reason="../shared/data is not there")
+@pytest.mark.skipif(not TEST_DATA.is_dir(), reason=NO_TEST_DATA)
 @pytest.mark.parametrize("suffix", [".mp4", ".mov", ".mkv"])
 @pytest.mark.parametrize("clip", ["karma.mp4", "hero7_eis.mp4"])
 def test_gopro_tracks(tmp_path: Path, clip: str, suffix: str) -> None:
     """Telemetry is copied, the time code generated (copying the tmcd track fails), the rest reported as dropped."""
-    source = DATA / "gyro" / clip
+    source = TEST_DATA / "gyro" / clip
     writer = transcode(source, tmp_path / f"out{suffix}", count=10, preset="ultrafast")
     tracks = {track.tag: track for track in probe(tmp_path / f"out{suffix}").tracks}
     assert [note.kind for note in writer.warnings if note.severity == "note"] == ["track_left_out"]  # fdsc
