@@ -6,6 +6,8 @@ import errno
 from collections.abc import Iterator
 from contextlib import contextmanager
 
+from stabilize_system.messages import Message
+
 DISK_FULL = (errno.ENOSPC, errno.EDQUOT, errno.EFBIG)
 
 
@@ -31,11 +33,11 @@ def raise_as(read: type[Exception], same_file: type[Exception], write: type[Exce
     try:
         yield
     except ReadError as error:
-        raise read(str(error)) from error
+        raise read(Message(error)) from error
     except SameFileError as error:
-        raise same_file(str(error)) from error
+        raise same_file(Message(error)) from error
     except WriteError as error:
-        raise write(str(error)) from error
+        raise write(Message(error)) from error
 
 
 def reason(error: Exception) -> str:
