@@ -1,11 +1,17 @@
-"""For `--tripod`: remove the slow change of perspective, too, which the wobble's high-pass filter leaves in.
+"""For `--tripod`: also remove the slow change of perspective, which the wobble's high-pass filter leaves in.
 
-A camera that turns or sways does not move the image by a similarity. Points are therefore followed through the measured
-motion of the whole shot, and a quadratic field is fitted to where the camera path misses them. Such a field describes a
-change of perspective, and cannot bend the image locally.
+A camera that rotates or sways does not move the image by a similarity. A grid of probe points is therefore followed
+through the measured motion of the whole shot, and a quadratic field is fitted to their drift from where the camera path
+predicts them. Such a field describes a change of perspective, and cannot bend the image locally.
+
+Points are complex numbers x + iy, and a similarity is a pair (c, d) that maps z to c z + d. The *reference view* lies
+in the middle of the range through which the camera moves.
 """
 
 from __future__ import annotations
+
+import logging
+from dataclasses import dataclass
 
 import numpy as np
 
@@ -15,8 +21,23 @@ from stabilize.geometry.similarity import Complex, compose, inverse, nearest_sim
 from stabilize.geometry.smoothing import from_smooth, running_sum
 from stabilize.runtime import spool
 
-PROBES, PROBE_SPREAD = (6, 8), 0.75  # rows and columns of the points, and the fraction of the frame that they span
-TRAVEL_MAX = 0.4  # of shift, roll and log zoom: a shot that moves further cannot be locked
+logger = logging.getLogger(__name__)
+PROBE_GRID = (6, 8)  # Rows and columns of the probe points.
+
+
+@dataclass(frozen=True, slots=True)
+class AnchoringParameters:
+    """When, and from which points, the perspective of a tripod shot is held."""
+
+    probe_spread: float = 0.75
+    """The fraction of the frame's width and height that the probe points span."""
+    travel_max: float = 0.4
+    """A shot is left alone if its shift (units), or its roll (radians) and log zoom together, exceed this."""
+    limit_ratio: float = 4.0
+    """The largest correction, as a multiple of the wobble limit. It may be larger because it bends nothing locally."""
+
+
+DEFAULT_ANCHORING = AnchoringParameters()
 
 
 def anchor_shot(
@@ -27,69 +48,101 @@ def anchor_shot(
     *,
     sigma: float,
     limit: float,
+    parameters: AnchoringParameters = DEFAULT_ANCHORING,
 ) -> None:
-    """Correct the steps (n-1, 4) and the wobble (n, rows, cols, 2) of one shot in place.
+    """Add the drift of perspective to the steps and the wobble of one shot, in place.
 
-    `measured` holds the unfiltered steps (n-1, 4) and local motions (n-1, rows, cols, 2). The correction is smoothed
-    over `sigma` frames. Nothing changes if it would move a node by more than `limit`, or if the camera travels far.
+    Args:
+        step: (n-1, 4) steps between the rectified frames.
+        wobble: (n, rows, cols, 2) wobble of the frames.
+        measured: The unfiltered steps (n-1, 4) and local motions (n-1, rows, cols, 2).
+        extent: Half the width and height of the frame, in units.
+        sigma: Standard deviation, in frames, with which the drift is smoothed.
+        limit: Nothing changes if the correction would move a node further than this, in units.
+        parameters: The probe points, and how far the camera may travel.
     """
-    view = _views(to_complex(step))
-    if not len(step) or view is None:
+    if not len(step):
         return
-    probes = PROBE_SPREAD * node_positions(*PROBES, extent).reshape(-1, 2)
-    basis = _basis(probes.view(np.complex128)[:, 0])
-    missed = _missed(view, wobble, measured, extent, basis)
-    missed = np.column_stack([one - from_smooth(one, sigma) - one.mean() for one in missed.T])
-    nearest = nearest_similarity(np.stack([basis.T.real, basis.T.imag], axis=-1), probes)[0]
-    anchored = compose(view, missed @ nearest + (1, 0))
+    S_frame_reference = _poses_from_reference(to_complex(step), parameters.travel_max)
+    if S_frame_reference is None:
+        logger.info("The perspective of a shot of %d frames is not held: the camera travels too far", len(wobble))
+        return
+    probes = parameters.probe_spread * node_positions(*PROBE_GRID, extent).reshape(-1, 2)
+    basis = _quadratic_basis(probes.view(np.complex128)[:, 0])
+    raw_drift = _fit_drift(S_frame_reference, wobble, measured, extent, basis)
+    # Subtracting its high-pass part and its mean leaves the slow variation of each coefficient.
+    drift = np.column_stack([series - from_smooth(series, sigma) - series.mean() for series in raw_drift.T])
+
+    # The part of the drift that is a similarity goes into the steps, and the rest into the wobble.
+    basis_fields = np.stack([basis.T.real, basis.T.imag], axis=-1)
+    basis_similarities, _ = nearest_similarity(basis_fields, probes)
+    identity = (1, 0)
+    S_anchored_reference = compose(S_frame_reference, drift @ basis_similarities + identity)
     nodes = node_positions(wobble.shape[1], wobble.shape[2], extent).reshape(-1, 2) @ (1, 1j)
 
-    def change(frames: slice) -> Complex:
-        points = (nodes - anchored[frames, 1:]) / anchored[frames, :1]
-        moved = points + np.einsum("nkc,nc->nk", _basis(points), missed[frames])
-        return np.asarray(view[frames, :1] * moved + view[frames, 1:] - nodes)
+    def extra_wobble(frames: slice) -> Complex:
+        in_reference = (nodes - S_anchored_reference[frames, 1:]) / S_anchored_reference[frames, :1]
+        drifted = in_reference + np.einsum("nkc,nc->nk", _quadratic_basis(in_reference), drift[frames])
+        in_frame = S_frame_reference[frames, :1] * drifted + S_frame_reference[frames, 1:]
+        return np.asarray(in_frame - nodes)
 
-    if max(np.abs(change(part)).max() for part in spool.chunks(len(wobble))) > limit:
+    largest = max(np.abs(extra_wobble(chunk)).max() for chunk in spool.chunks(len(wobble)))
+    outcome = "left in" if largest > limit else "removed"
+    logger.info("A drift of perspective of %.4f units is %s; the limit is %.4f", largest, outcome, limit)
+    if largest > limit:
         return
-    step[:] = to_real(compose(anchored[1:], inverse(anchored[:-1])))
-    for part in spool.chunks(len(wobble), wobble):
-        wobble[part] += change(part).view(np.float64).reshape(wobble[part].shape).astype(np.float16)
+    step[:] = to_real(compose(S_anchored_reference[1:], inverse(S_anchored_reference[:-1])))
+    for chunk in spool.chunks(len(wobble), wobble):
+        wobble[chunk] += extra_wobble(chunk).view(np.float64).reshape(wobble[chunk].shape).astype(np.float16)
 
 
-def _views(steps: Complex) -> Complex | None:
-    """Return the similarities (n, 2) from the shot's middle view into each frame, or None if some are far from it."""
-    log_turn = running_sum(np.log(steps[:, 0]))
-    if np.abs(log_turn).max() > TRAVEL_MAX:
+def _poses_from_reference(steps: Complex, travel_max: float) -> Complex | None:
+    """Return the similarities (n, 2) from the reference view into each frame, or None if some are far from it."""
+    log_zoom_and_roll = running_sum(np.log(steps[:, 0]))
+    if np.abs(log_zoom_and_roll).max() > travel_max:
         return None
-    turn = np.exp(log_turn)
-    origin = running_sum(steps[:, 1] / turn[1:])
-    origin -= complex(origin.real.max() + origin.real.min(), origin.imag.max() + origin.imag.min()) / 2
-    return np.column_stack([turn, turn * origin]) if np.abs(origin).max() <= TRAVEL_MAX else None
+    zoom_and_roll = np.exp(log_zoom_and_roll)
+    shift = running_sum(steps[:, 1] / zoom_and_roll[1:])
+    middle = complex(shift.real.max() + shift.real.min(), shift.imag.max() + shift.imag.min()) / 2
+    shift -= middle
+    if np.abs(shift).max() > travel_max:
+        return None
+    return np.column_stack([zoom_and_roll, zoom_and_roll * shift])
 
 
-def _missed(
-    view: Complex, wobble: Float16, measured: tuple[Float, Float16], extent: tuple[float, float], basis: Complex
+def _fit_drift(
+    S_frame_reference: Complex,
+    wobble: Float16,
+    measured: tuple[Float, Float16],
+    extent: tuple[float, float],
+    basis: Complex,
 ) -> Complex:
-    """Return the coefficients (n, c) of the field, in the middle view, by which the camera path misses the probes."""
-    raw, local, probes = to_complex(measured[0]), measured[1], basis[:, 1] + 1j * basis[:, 2]
-    fit, missed = np.linalg.pinv(basis), np.zeros((len(view), basis.shape[1]), np.complex128)
+    """Return the coefficients (n, 6) of the probes' drift in the reference view. `basis` is evaluated at the probes."""
+    raw_step, local = to_complex(measured[0]), measured[1]
+    probes = basis[:, 1] + 1j * basis[:, 2]
+    least_squares = np.linalg.pinv(basis)
+    drift = np.zeros((len(S_frame_reference), basis.shape[1]), np.complex128)
 
-    def predicted(frame: int) -> Complex:
-        rectified = view[frame, 0] * probes + view[frame, 1]
-        return np.asarray(rectified + _at(wobble[frame], rectified, extent))
+    def predict_probes(frame: int) -> Complex:
+        rectified = S_frame_reference[frame, 0] * probes + S_frame_reference[frame, 1]
+        return np.asarray(rectified + _sample_field(wobble[frame], rectified, extent))
 
-    tracked = predicted(0)
-    for part in spool.chunks(len(raw), wobble, local):
-        for pair in range(part.start, part.stop):
-            tracked = raw[pair, 0] * tracked + raw[pair, 1] + _at(local[pair], tracked, extent)
-            missed[pair + 1] = fit @ (tracked - predicted(pair + 1)) / view[pair + 1, 0]
-    return missed
+    tracked = predict_probes(0)
+    for chunk in spool.chunks(len(raw_step), wobble, local):
+        for pair in range(chunk.start, chunk.stop):
+            tracked = raw_step[pair, 0] * tracked + raw_step[pair, 1] + _sample_field(local[pair], tracked, extent)
+            frame = pair + 1
+            drift[frame] = least_squares @ (tracked - predict_probes(frame)) / S_frame_reference[frame, 0]
+    return drift
 
 
-def _basis(points: Complex) -> Complex:
+def _quadratic_basis(points: Complex) -> Complex:
+    """Return the six monomials up to degree 2 at each point, along a new last axis."""
     x, y = points.real, points.imag
     return np.stack([np.ones_like(points), x, y, x * x, x * y, y * y], axis=-1)
 
 
-def _at(field: Float16, points: Complex, extent: tuple[float, float]) -> Complex:
-    return np.asarray(sample(field[None], points.view(np.float64).reshape(1, -1, 2), extent)[0] @ (1, 1j))
+def _sample_field(field: Float16, points: Complex, extent: tuple[float, float]) -> Complex:
+    """Interpolate a field of displacements (rows, cols, 2) at points (k,)."""
+    points_xy = points.view(np.float64).reshape(1, -1, 2)
+    return np.asarray(sample(field[None], points_xy, extent)[0] @ (1, 1j))

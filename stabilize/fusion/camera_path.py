@@ -15,7 +15,7 @@ from numpy.typing import NDArray
 
 from stabilize.core import CameraPath, Float, Float16, Float32, Motion, MotionModel, PairStatus
 from stabilize.fusion.anchoring import anchor_shot
-from stabilize.fusion.gyro.blend import blended, pair_fields, reach
+from stabilize.fusion.gyro.blend import DEFAULT_BLEND, blend_sources, influence_pairs, pair_fields
 from stabilize.fusion.gyro.rotation_fields import RotationFields
 from stabilize.fusion.prior import smooth_uncertain
 from stabilize.fusion.pumping import pumping, scale_jitter
@@ -184,13 +184,15 @@ def _fused_fields(
     motion: Motion, rotation: RotationFields, measured: Mask, local: Float16 | Float32
 ) -> Iterator[tuple[slice, Float]]:
     error, interval_s = np.where(measured, image_error(motion), np.inf), motion.timeline.interval_s
-    overlap = reach(interval_s)
+    overlap = influence_pairs(interval_s)
     for shot in motion.shots:
         pairs = _pairs_of(shot)
         for chunk in spool.chunks(pairs.stop - pairs.start, size=max(CHUNK_FRAMES, 4 * overlap)):
             part = slice(pairs.start + chunk.start, pairs.start + chunk.stop)
             near = slice(max(part.start - overlap, pairs.start), min(part.stop + overlap, pairs.stop))
-            fused = blended(pair_fields(motion, rotation, near), error[near], rotation.trust[near], interval_s)
+            fused, _ = blend_sources(
+                pair_fields(motion, rotation, near), error[near], rotation.trust[near], interval_s, DEFAULT_BLEND
+            )
             yield part, _nodes(motion) + fused[part.start - near.start : part.stop - near.start]
             spool.release(motion.mesh)
             spool.release(local)

@@ -1,6 +1,11 @@
-"""Weigh uncertain measurements of the camera's steps against how much the steps of the same shot change."""
+"""Weigh uncertain measurements of the camera's steps against a prior: steps change about as much as those nearby.
+
+Without the prior, the stabiliser would correct the noise of a poor measurement, and so add shake to the video.
+"""
 
 from __future__ import annotations
+
+from dataclasses import dataclass
 
 import numpy as np
 
@@ -9,30 +14,60 @@ from stabilize.geometry import banded
 from stabilize.geometry.smoothing import in_frames, running_median
 from stabilize.geometry.wobble import neighbourhoods
 
-USUAL_S = 1.0  # over which the usual change is a median
-SIGNAL_MIN = 0.2  # fraction of the observed changes that is taken to be real, however large the errors are
-JOLT_SIGMAS = 2.0  # of the errors, beyond which a change is real
-REACH_PAIRS = 30  # beyond which pairs do not affect each other noticeably
+REACH_PAIRS = 30  # Pairs that are further apart have no noticeable effect on each other.
+# The mean squared displacement of a frame's points, per squared change of each component (a, b, x, y) of a step.
+COMPONENT_WEIGHTS = (0.4, 0.4, 1, 1)
+MEDIAN_OVER_MEAN = np.log(2)  # The squared length of a 2-D Gaussian vector has this ratio of median to mean.
 
 
-def smooth_uncertain(step: Float, local: Float16 | Float32, error: Float, interval_s: float) -> None:
-    """Replace, in place, the steps (n, 4) and local motions (n, ...) of a shot by their posterior means.
+@dataclass(frozen=True, slots=True)
+class PriorParameters:
+    """How the variance of the prior is estimated from the shot itself."""
 
-    The prior is a random walk of the steps, with the variance that the shot itself shows. `error` (n,) is the standard
-    error of each pair, in units; a pair that is precise compared with the shake keeps its measurement.
+    window_s: float = 1.0
+    """Length of the window whose median is the typical change between steps."""
+    signal_fraction_min: float = 0.2
+    """The fraction of the typical squared change that counts as real motion, however large the errors are."""
+    jolt_sigmas: float = 2.0
+    """A single change counts as a real jolt beyond this many standard errors."""
+
+
+DEFAULT_PRIOR = PriorParameters()
+
+
+def smooth_uncertain(
+    step: Float, local: Float16 | Float32, error: Float, interval_s: float, parameters: PriorParameters = DEFAULT_PRIOR
+) -> None:
+    """Replace, in place, the steps (m, 4) and local motions (m, rows, cols, 2) of a shot by their posterior means.
+
+    The prior is a random walk of the steps. `error` (m,) is the standard error of each pair, in units. A pair that is
+    precise compared with the shake keeps its measurement.
     """
     if len(step) < 3 or not error.any():
         return
-    change2, noise2 = np.diff(step, axis=0) ** 2 @ (0.4, 0.4, 1, 1), error[1:] ** 2 + error[:-1] ** 2
-    window = 2 * round(in_frames(USUAL_S, interval_s) / 2) + 1
-    usual2, usual_noise2 = (running_median(values, window, "symmetric") for values in (change2 / np.log(2), noise2))
-    variance = np.maximum.reduce([usual2 - usual_noise2, SIGNAL_MIN * usual2, change2 - JOLT_SIGMAS**2 * noise2])
-    precision, stiffness = 1 / (error**2 + 1e-16), 1 / (variance + 1e-12)
+    precision = 1 / (error**2 + 1e-16)
+    coupling = 1 / (_random_walk_variance(step, error, interval_s, parameters) + 1e-12)
     for values in (step, local):
-        for part, inner, near in neighbourhoods(values, REACH_PAIRS):
-            pairs = slice(part.start - inner.start, part.start - inner.start + len(near))
-            between = stiffness[pairs.start : pairs.stop - 1]
-            after = np.append(between, 0)
-            factor = banded.factorise(np.array([precision[pairs] + after + np.append(0, between), -after]))
-            solved = banded.solve(factor, np.ascontiguousarray(near.reshape(len(near), -1).T * precision[pairs]))
-            values[part] = solved.T.reshape(near.shape)[inner]
+        # A long shot is solved in chunks, each within a window that extends it on both sides.
+        for chunk, chunk_in_window, window in neighbourhoods(values, REACH_PAIRS):
+            start = chunk.start - chunk_in_window.start
+            stop = start + len(window)
+            to_next = np.append(coupling[start : stop - 1], 0)
+            to_previous = np.append(0, coupling[start : stop - 1])
+            diagonal = precision[start:stop] + to_next + to_previous
+            factor = banded.factorise(np.array([diagonal, -to_next]))
+            right_side = window.reshape(len(window), -1).T * precision[start:stop]
+            posterior = banded.solve(factor, np.ascontiguousarray(right_side))
+            values[chunk] = posterior.T.reshape(window.shape)[chunk_in_window]
+
+
+def _random_walk_variance(step: Float, error: Float, interval_s: float, parameters: PriorParameters) -> Float:
+    """Return the variance (m-1,) of the true change between neighbouring steps, in units^2."""
+    squared_change = np.diff(step, axis=0) ** 2 @ COMPONENT_WEIGHTS
+    noise_variance = error[1:] ** 2 + error[:-1] ** 2
+    window_pairs = 2 * round(in_frames(parameters.window_s, interval_s) / 2) + 1
+    typical_change = running_median(squared_change / MEDIAN_OVER_MEAN, window_pairs, "symmetric")
+    typical_noise = running_median(noise_variance, window_pairs, "symmetric")
+    typical_signal = np.maximum(typical_change - typical_noise, parameters.signal_fraction_min * typical_change)
+    jolt = squared_change - parameters.jolt_sigmas**2 * noise_variance
+    return np.asarray(np.maximum(typical_signal, jolt))

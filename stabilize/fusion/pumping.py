@@ -1,60 +1,96 @@
-"""Pumping: the picture grows and shrinks from frame to frame. It is wobble, though it looks like the camera's zoom.
+"""Estimate pumping: the image grows and shrinks from frame to frame. It is wobble, although it looks like a zoom.
 
-A rolling shutter stretches a shaking picture along one axis, and part of that stretch is a change of scale; a lens
-whose focus vibrates changes the scale itself. Both take back at once what they did. Neither a camera that moves ahead
-nor an error of the measurement does, which tells them apart.
+A rolling shutter stretches a shaking image along one axis, which in part changes its scale, and a lens whose focus
+vibrates changes the scale itself. Both changes reverse within a few frames. Forward motion and measurement errors
+accumulate instead, so they also have power at low frequencies, which tells them apart from pumping.
 
-What remains of the scale's jitter is mostly the surge of a walk. It is removed too, but only where it is small and well
-measured: an error of the measurement would become a jerk of the image.
+The remaining jitter of the scale is mostly the uneven forward speed of a walk. It is removed too, but only where it is
+small and well measured, because correcting a measurement error would jerk the image.
 """
 
 from __future__ import annotations
+
+from dataclasses import dataclass
 
 import numpy as np
 
 from stabilize.core import Float
 from stabilize.geometry.smoothing import KERNEL_SIGMAS, gaussian_mean, in_frames, running_maximum
 
-QUICK_S = 0.08  # standard deviation of the smooth scale: what is quicker than some 2.5 Hz may be pumping
-WINDOW_S = 1.0  # the same of the window in which quick and slow changes are compared
-SLOW_RATIO = 3.0  # of the standard deviations between which changes are slow
-SLOW_NOISE = 0.124  # share of the power of white noise that lies between them, times the smaller one in frames
-UNSEEN = 1e-3  # RMS change of the scale from frame to frame: 0.3 px at the edge of 640
-JITTER_S = 0.05  # standard deviation of the smooth scale for what remains
-JITTER_RANGE = 0.006, 0.012  # up to 2 px at the edge of 640 it is removed; from 4 px on it is a zoom or an error
-COVERAGE_RANGE = 0.1, 0.25  # fraction of the frame in support of a pair, from too little to tell a zoom to enough
+SLOW_BAND_RATIO = 3.0  # The slow band is the difference of two Gaussian filters whose widths have this ratio.
+SLOW_BAND_GAIN = 0.124  # That band passes this fraction of white noise's power, divided by the smaller sigma in frames.
 
 
-def pumping(step: Float, interval_s: float) -> Float:
-    """By how much (n,) each frame of a shot is too large, as a share of its size, by its steps (n-1, 4)."""
-    zoom, sigma = np.log(np.hypot(step[:, 0], step[:, 1])), in_frames(QUICK_S, interval_s)
-    if len(zoom) < 2:
-        return np.zeros(len(zoom) + 1)
-    pad = int(KERNEL_SIGMAS * SLOW_RATIO * sigma) + 1
-    scale = np.pad(np.append(0, np.cumsum(zoom)), pad, mode="reflect", reflect_type="odd")
-    smooth = gaussian_mean(scale, sigma)
-    quick, slow = scale - smooth, smooth - gaussian_mean(scale, SLOW_RATIO * sigma)
-    power, slow_power = (_power(part[pad:-pad], interval_s) for part in (quick, slow))
-    noise = slow_power * sigma / SLOW_NOISE + UNSEEN**2  # if all that is slow were errors
-    return np.asarray(quick[pad:-pad] * (1 - (noise / np.maximum(power, noise)) ** 2))
+@dataclass(frozen=True, slots=True)
+class PumpingParameters:
+    """Which changes of the image's scale are removed. Scales are relative: 0.001 is 0.3 px at the edge of 640."""
+
+    fast_sigma_s: float = 0.08
+    """Standard deviation of the high-pass filter. Changes above about 2.5 Hz may be pumping."""
+    power_sigma_s: float = 1.0
+    """Standard deviation of the window in which the powers of fast and slow changes are compared."""
+    invisible_change: float = 1e-3
+    """The RMS change of the scale per frame below which pumping is left in."""
+    jitter_sigma_s: float = 0.05
+    """Standard deviation of the high-pass filter for the remaining jitter."""
+    jitter_range: tuple[float, float] = (0.006, 0.012)
+    """Jitter is removed up to the first size. From the second on, it counts as a zoom or an error."""
+    coverage_range: tuple[float, float] = (0.1, 0.25)
+    """The coverage of a pair that is too low to measure its scale, and the coverage that is enough."""
 
 
-def scale_jitter(step: Float, pumped: Float, coverage: Float, interval_s: float) -> Float:
-    """Return the jitter (n,) of a shot's scale that is left by `pumping`, from its steps and their coverage (n-1,)."""
-    sigma = in_frames(JITTER_S, interval_s)
-    pad = int(KERNEL_SIGMAS * sigma) + 1
-    scale = np.append(0, np.cumsum(np.log(np.hypot(step[:, 0], step[:, 1])))) - pumped
-    scale = np.pad(scale, pad, mode="reflect", reflect_type="odd")
-    jitter = (scale - gaussian_mean(scale, sigma))[pad:-pad]
-    unsure = np.append(np.interp(coverage, COVERAGE_RANGE, (1, 0)), 0)
-    doubt = np.maximum(unsure, np.interp(np.abs(jitter), JITTER_RANGE, (0, 1)))
-    return np.asarray(jitter * (1 - gaussian_mean(running_maximum(doubt, 4 * pad + 1), sigma)))
+DEFAULT_PUMPING = PumpingParameters()
 
 
-def _power(path: Float, interval_s: float) -> Float:
-    """Mean square of the steps around each frame of a path (n,)."""
-    window = in_frames(WINDOW_S, interval_s)
-    squares = np.pad(np.column_stack([np.diff(path) ** 2, np.ones(len(path) - 1)]), ((1, 1), (0, 0)))
-    around = gaussian_mean(squares, window)
-    total, count = (around[1:] + around[:-1]).T
-    return np.asarray(total / count)
+def pumping(step: Float, interval_s: float, parameters: PumpingParameters = DEFAULT_PUMPING) -> Float:
+    """Return the fraction (n,) by which pumping enlarges each frame of a shot, from the shot's steps (n-1, 4)."""
+    if len(step) < 2:
+        return np.zeros(len(step) + 1)
+    sigma_frames = in_frames(parameters.fast_sigma_s, interval_s)
+    padding = int(KERNEL_SIGMAS * SLOW_BAND_RATIO * sigma_frames) + 1
+    log_scale = np.pad(_log_scale(step), padding, mode="reflect", reflect_type="odd")
+    low_pass = gaussian_mean(log_scale, sigma_frames)
+    fast = (log_scale - low_pass)[padding:-padding]
+    slow = (low_pass - gaussian_mean(log_scale, SLOW_BAND_RATIO * sigma_frames))[padding:-padding]
+
+    window_frames = in_frames(parameters.power_sigma_s, interval_s)
+    fast_power = _local_power(fast, window_frames)
+    # If all slow changes were measurement errors, those errors would have this power.
+    error_power = _local_power(slow, window_frames) * sigma_frames / SLOW_BAND_GAIN
+    noise_floor = error_power + parameters.invisible_change**2
+    gain = 1 - (noise_floor / np.maximum(fast_power, noise_floor)) ** 2
+    return np.asarray(fast * gain)
+
+
+def scale_jitter(
+    step: Float, pumped: Float, coverage: Float, interval_s: float, parameters: PumpingParameters = DEFAULT_PUMPING
+) -> Float:
+    """Return the jitter (n,) of a shot's scale that is safe to remove in addition to `pumped`, the result of `pumping`.
+
+    `coverage` (n-1,) is the fraction of the frame that supports each of the steps (n-1, 4).
+    """
+    sigma_frames = in_frames(parameters.jitter_sigma_s, interval_s)
+    padding = int(KERNEL_SIGMAS * sigma_frames) + 1
+    log_scale = np.pad(_log_scale(step) - pumped, padding, mode="reflect", reflect_type="odd")
+    jitter = (log_scale - gaussian_mean(log_scale, sigma_frames))[padding:-padding]
+
+    poorly_measured = np.append(np.interp(coverage, parameters.coverage_range, (1, 0)), 0)
+    too_large = np.interp(np.abs(jitter), parameters.jitter_range, (0, 1))
+    # The filter has spread each doubtful value to its neighbours, so those are suppressed too, with a smooth fade.
+    suppression = running_maximum(np.maximum(poorly_measured, too_large), 4 * padding + 1)
+    return np.asarray(jitter * (1 - gaussian_mean(suppression, sigma_frames)))
+
+
+def _log_scale(step: Float) -> Float:
+    """Return the logarithm (n,) of each frame's scale relative to the first frame's."""
+    step_scale = np.hypot(step[:, 0], step[:, 1])
+    return np.append(0, np.cumsum(np.log(step_scale)))
+
+
+def _local_power(signal: Float, sigma_frames: float) -> Float:
+    """Return the mean squared change per frame of a signal (n,), in a Gaussian window around each frame."""
+    # The column of ones measures how much of the window lies inside the shot.
+    squares_and_ones = np.column_stack([np.diff(signal) ** 2, np.ones(len(signal) - 1)])
+    at_pairs = gaussian_mean(np.pad(squares_and_ones, ((1, 1), (0, 0))), sigma_frames)
+    total, weight = (at_pairs[1:] + at_pairs[:-1]).T
+    return np.asarray(total / weight)

@@ -1,10 +1,12 @@
-"""How uncertain the image motion of each frame pair is, by the evidence that its measurement left.
+"""The uncertainty of the visual motion of each frame pair, for weighing it against a gyro log.
 
-The constants were chosen on real recordings, intact and blurred. In blur a tracker reports too little motion with a
-small residual, so the standard error of the fit does not reveal it.
+The standard error of the camera fit is not enough for that. In motion blur, a tracker reports too little motion with a
+small residual, and far from any match the fit only extrapolates.
 """
 
 from __future__ import annotations
+
+from dataclasses import dataclass
 
 import numpy as np
 from numpy.typing import NDArray
@@ -13,58 +15,87 @@ from stabilize.core import MATCH_PARTS, Float, Motion, MotionModel, PairStatus
 from stabilize.geometry.grid import node_positions
 from stabilize.geometry.smoothing import in_frames, running_maximum
 
-PX = 1 / 320  # units, at a long side of 640
-ERROR_UNITS = 0.03 * PX  # of the best pairs
-LOCAL = 0.5  # error along one axis and near the matches, over `Motion.error`, which is that of the whole frame
-COVERAGE_FULL, COVERAGE_POWER, FAINT_FACTOR = 0.5, 1.2, 12.0
-SHARP_S = 2.0  # before and after a frame, in which the sharpest one is the reference
-BLUR_POWER, BLUR_MAX = 1.3, 2.2
-SUPPORT_SIGMA_UNITS = 0.2  # distance over which matches determine the motion
-SUPPORT_MIN = 0.03
+PX = 1 / 320  # One pixel of a frame whose long side has 640 pixels, in units.
 
 
-def image_error(motion: Motion) -> Float:
-    """Return the standard error (n-1,) of each pair's motion where it has matches, units; infinite if unmeasured."""
-    error = _error_from_support(motion)
+@dataclass(frozen=True, slots=True)
+class UncertaintyParameters:
+    """The error model of the visual motion. The values were chosen on real recordings, intact and blurred."""
+
+    error_min: float = 0.03 * PX
+    """Standard error of the best pairs, in units."""
+    local_error_ratio: float = 0.5
+    """The error along one axis near the matches, divided by `Motion.error`, which applies to the whole frame."""
+    full_coverage: float = 0.5
+    """Where the fit recorded no error: the coverage from which a pair is given the smallest error."""
+    coverage_exponent: float = 1.2
+    """Below that coverage, the error grows with this power of its inverse."""
+    faint_factor: float = 12.0
+    """Where the fit recorded no error: the factor by which the status `FAINT` raises the error."""
+    sharpness_reach_s: float = 2.0
+    """Blur is measured against the sharpest frame within this time before and after."""
+    blur_exponent: float = 1.3
+    """The error grows with this power of the blur ratio."""
+    misleading_blur: float = 2.2
+    """The blur ratio above which a pair that seems still is not believed."""
+    support_sigma: float = 0.2
+    """The distance over which a match determines the motion: the standard deviation of a Gaussian, in units."""
+    support_min: float = 0.03
+    """The support of a node that is far from every match."""
+
+
+DEFAULT_UNCERTAINTY = UncertaintyParameters()
+
+
+def image_error(motion: Motion, parameters: UncertaintyParameters = DEFAULT_UNCERTAINTY) -> Float:
+    """Return the standard error (n-1,) of each pair's motion near its matches, in units; infinite if unmeasured."""
+    error = _error_from_coverage(motion, parameters)
     if motion.error is not None:
-        error = np.where(motion.error > 0, np.hypot(ERROR_UNITS, LOCAL * motion.error), error)
-    return np.where(motion.measured, error * _blur(motion) ** BLUR_POWER, np.inf)
+        fit_error = np.hypot(parameters.error_min, parameters.local_error_ratio * motion.error)
+        error = np.where(motion.error > 0, fit_error, error)
+    blur_factor = _blur_ratio(motion, parameters) ** parameters.blur_exponent
+    return np.where(motion.measured, error * blur_factor, np.inf)
 
 
-def _error_from_support(motion: Motion) -> Float:
-    """Return a guess for pairs without an error, as in old motion files and imported motion."""
-    error = ERROR_UNITS * np.maximum(COVERAGE_FULL / np.maximum(motion.coverage, 1e-3), 1.0) ** COVERAGE_POWER
-    return np.where(motion.status == PairStatus.FAINT, FAINT_FACTOR, 1.0) * error
+def _error_from_coverage(motion: Motion, parameters: UncertaintyParameters) -> Float:
+    """Estimate the error (n-1,) for pairs that have none, as in old motion files and imported motion."""
+    shortfall = np.maximum(parameters.full_coverage / np.maximum(motion.coverage, 1e-3), 1.0)
+    error = parameters.error_min * shortfall**parameters.coverage_exponent
+    return np.where(motion.status == PairStatus.FAINT, parameters.faint_factor, 1.0) * error
 
 
-def misleading_pairs(motion: Motion) -> NDArray[np.bool_]:
-    """Return the pairs (n-1,) in which the tracker followed noise or blur, which seem to stand still."""
-    is_blurred = (motion.model <= MotionModel.STILL) & (_blur(motion) > BLUR_MAX)
-    is_faint = (motion.model == MotionModel.STILL) & (motion.status == PairStatus.FAINT)  # only within a large error
-    return np.asarray(is_blurred | is_faint | (motion.status == PairStatus.DARK))
+def misleading_pairs(motion: Motion, parameters: UncertaintyParameters = DEFAULT_UNCERTAINTY) -> NDArray[np.bool_]:
+    """Return which pairs (n-1,) seem to stand still only because the tracker followed noise or blur."""
+    shows_no_motion = motion.model <= MotionModel.STILL
+    is_blurred = shows_no_motion & (_blur_ratio(motion, parameters) > parameters.misleading_blur)
+    is_still_within_large_error = (motion.model == MotionModel.STILL) & (motion.status == PairStatus.FAINT)
+    return np.asarray(is_blurred | is_still_within_large_error | (motion.status == PairStatus.DARK))
 
 
-def _blur(motion: Motion) -> Float:
-    """Return how many times sharper than each pair (n-1,) the sharpest frame around it is."""
+def _blur_ratio(motion: Motion, parameters: UncertaintyParameters) -> Float:
+    """Return for each pair (n-1,) the sharpness of the sharpest frame nearby, divided by that of its softer frame."""
     if not len(motion.sharpness):
         return np.ones(len(motion.status))
     sharpness = np.maximum(motion.sharpness.astype(np.float64), 1e-3)
-    around = 2 * round(in_frames(SHARP_S, motion.timeline.interval_s)) + 1
-    blur = running_maximum(sharpness, around) / sharpness
-    return np.asarray(np.maximum(blur[1:], blur[:-1]))
+    window_frames = 2 * round(in_frames(parameters.sharpness_reach_s, motion.timeline.interval_s)) + 1
+    frame_ratio = running_maximum(sharpness, window_frames) / sharpness
+    return np.asarray(np.maximum(frame_ratio[1:], frame_ratio[:-1]))
 
 
-def node_support(motion: Motion, pairs: slice) -> Float:
-    """Return how closely matches surround each mesh node (m, k) of some pairs, SUPPORT_MIN to 1.
+def node_support(motion: Motion, pairs: slice, parameters: UncertaintyParameters = DEFAULT_UNCERTAINTY) -> Float:
+    """Return how closely matches surround each of the k mesh nodes in m pairs: (m, k), from `support_min` to 1.
 
-    Far from them the motion is extrapolated, and its error is larger by the inverse of this.
+    The error of a node's motion is the pair's error divided by its support.
     """
     extent = motion.geometry.half_extent
     nodes = node_positions(*motion.mesh_shape, extent).reshape(-1, 2)
     if motion.match_residual is None:
         return np.ones((pairs.stop - pairs.start, len(nodes)))
-    inner = extent[0] * (1 - 1 / MATCH_PARTS[1]), extent[1] * (1 - 1 / MATCH_PARTS[0])
-    parts = node_positions(*MATCH_PARTS, inner).reshape(-1, 1, 2)
-    near = np.exp(-0.5 * np.sum((parts - nodes) ** 2, axis=-1) / SUPPORT_SIGMA_UNITS**2)
-    matched = np.isfinite(motion.match_residual[pairs][..., 0]).reshape(-1, len(parts))
-    return np.asarray((matched @ near).clip(SUPPORT_MIN, 1))
+    # The analysis divides the frame into coarse regions, and stores a residual of NaN for those without a match.
+    rows, columns = MATCH_PARTS
+    outermost_centre = extent[0] * (1 - 1 / columns), extent[1] * (1 - 1 / rows)
+    region_centres = node_positions(rows, columns, outermost_centre).reshape(-1, 1, 2)
+    squared_distance = np.sum((region_centres - nodes) ** 2, axis=-1)
+    proximity = np.exp(-0.5 * squared_distance / parameters.support_sigma**2)
+    has_matches = np.isfinite(motion.match_residual[pairs][..., 0]).reshape(-1, len(region_centres))
+    return np.asarray((has_matches @ proximity).clip(parameters.support_min, 1))

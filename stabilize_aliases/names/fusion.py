@@ -1,7 +1,8 @@
 """Released names in `fusion`."""
 
-from stabilize_aliases.names.rows import Table, Today
+from stabilize_aliases.names.rows import Table, Today, renamed
 
 NAMES: Table = {
+    "stabilize.fusion.gyro.blend": renamed(reach="influence_pairs"),
     "stabilize.fusion.gyro.rotation_fields": {"horizon_notes": Today("stabilize.fusion.gyro.horizon:horizon_notes")},
 }

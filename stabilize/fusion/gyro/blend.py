@@ -1,13 +1,16 @@
-"""The motion of each frame pair from both image and log, weighted by their uncertainties.
+"""Combine the visual motion of each frame pair with a gyro log's, weighted by their uncertainties.
 
-The image measures the whole motion of a mesh node, with noise. The log measures only its rotation, but the rest is
-parallax, which changes slowly. So the log tells how the motion *changes* from pair to pair. The speed x of a node
-minimises
+The image measures the whole motion of a mesh node, with noise. The log measures only the part that rotation causes.
+The rest is parallax, which changes slowly, so the log predicts how the motion *changes* from pair to pair. The velocity
+x of a node minimises the sum over the pairs t of
 
-    sum |x_i - image_i|^2 / error_i^2  +  sum trust_i |(x_i - x_i-1) - (log_i - log_i-1)|^2 / variance_i,
+      (support_t / error_t)^2 |x_t - image_t|^2
+    + trust_t / variance_t |(x_t+1 - x_t) - (log_t+1 - log_t)|^2
+    + trust_t / (variance_t memory^2) |x_t - log_t|^2.
 
-which is a Kalman smoother written as a tridiagonal system. The variance is measured where the image is reliable, so a
-log that predicts badly, for one frame or throughout, yields to the image there.
+This is a Kalman smoother written as a tridiagonal system. The last term lets the parallax decay within `memory` frames
+where the image measures nothing. The variance of the log's prediction is measured where the image is reliable, so a log
+that predicts badly, for one frame or throughout, yields to the image there.
 """
 
 from __future__ import annotations
@@ -18,117 +21,210 @@ import numpy as np
 
 from stabilize.core import Float, Motion
 from stabilize.fusion.gyro.rotation_fields import RotationFields
-from stabilize.fusion.uncertainty import PX, node_support
+from stabilize.fusion.uncertainty import DEFAULT_UNCERTAINTY, PX, UncertaintyParameters, node_support
 from stabilize.geometry import banded
 from stabilize.geometry.grid import node_positions, sample
 from stabilize.geometry.smoothing import gaussian_mean, in_frames, running_median
 from stabilize.geometry.visual_motion import moved_points, picture_motion
 
-PARALLAX_S = 0.7  # after which the parallax of the last measured pair is forgotten
-REACH = 5.0  # times that, beyond which pairs do not affect each other noticeably
-VARIANCE_SIGMA_S = 0.5  # over which the log's prediction error is averaged
-PREDICTION_UNITS = 0.15 * PX  # its least standard deviation, and that where the image tells nothing
-PREDICTION_WEIGHT = 0.01  # of that value as a prior, against 1 for reliable images throughout
-RELIABLE_UNITS = 0.3 * PX  # error of the image up to which it shows how well the log predicts
-BELIEVED_UNITS = 1.5 * PX  # and that at which it is as likely as the log to be the cause of an outlier
-OUTLIER_PAIRS, OUTLIER_SIGMAS = 5, 3.0  # whose median is the usual parallax; prediction errors from it to an outlier
-JUMP_SIGMAS = 4.0  # of the image's noise, beyond which a single miss is held against the log
-DURATIONS = 0.5, 4.0  # usual intervals, within which the parallax of a pair grows with its duration
-BRIDGE = 1e-3  # precision, in 1 / units^2, that keeps the system regular where neither source tells anything
+REACH_MEMORIES = 5.0  # Pairs that are this many parallax memories apart have no noticeable effect on each other.
+DURATION_RANGE = 0.5, 4.0  # Bounds on a pair's duration in typical frame intervals, which guard against bad timestamps.
+REGULARISATION = 1e-3  # A precision in 1 / units^2 that keeps the system solvable where neither source measures.
+
+
+@dataclass(frozen=True, slots=True)
+class BlendParameters:
+    """The weights of image and log. Lengths are in units. The values were chosen on real recordings."""
+
+    parallax_memory_s: float = 0.7
+    """The time within which the parallax of the last measured pair is forgotten."""
+    variance_sigma_s: float = 0.5
+    """Standard deviation of the window in which the log's prediction error is averaged."""
+    prediction_error_min: float = 0.15 * PX
+    """The smallest standard error of the log's prediction. It is also assumed where the image cannot check the log."""
+    prediction_prior_weight: float = 0.01
+    """The weight of that assumption. A window full of reliable images has a weight of 1."""
+    reliable_error: float = 0.3 * PX
+    """The error of the image up to which it can show how well the log predicts."""
+    credible_error: float = 1.5 * PX
+    """The error of the image at which image and log are equally likely to have caused an outlier."""
+    outlier_window_pairs: int = 5
+    """The number of pairs whose median is the typical parallax."""
+    outlier_sigmas: float = 3.0
+    """A parallax is an outlier beyond this many prediction errors from the typical one."""
+    spike_sigmas: float = 4.0
+    """A single wrong prediction counts against the log beyond this many standard errors of the image."""
+
+
+DEFAULT_BLEND = BlendParameters()
 
 
 @dataclass(frozen=True, slots=True)
 class PairFields:
-    """The displacement of k nodes in m pairs of frames that are free of the rolling shutter that the log tells."""
+    """The displacement of k nodes in m frame pairs by both sources, after the log's rolling shutter is removed."""
 
     image: Float
-    """(m, k, 2) units."""
+    """(m, k, 2) displacement that the image shows, in units."""
     log: Float
-    """(m, k, 2) units, by rotation alone."""
+    """(m, k, 2) displacement that the log's rotation and lens shift predict, in units."""
     support: Float
-    """(m, k) of the image motion: `node_support`."""
+    """(m, k) how closely matches surround each node, from near 0 to 1."""
     duration: Float
-    """(m,) between the captures of both frames, in usual intervals; 0 for a duplicate."""
+    """(m,) time between the captures of both frames, in typical frame intervals; 0 for a duplicate frame."""
 
     def mean(self, values: Float) -> Float:
-        """Return the mean (m,) of values (m, k) over the nodes, by their support; of the first m pairs."""
+        """Average values (j, k) of the first j pairs over the nodes, weighted by their squared support."""
         weight = self.support[: len(values)] ** 2
         return np.asarray(np.sum(values * weight, axis=1) / np.sum(weight, axis=1))
 
 
-def pair_fields(motion: Motion, rotation: RotationFields, pairs: slice) -> PairFields:
-    """Return the motion of some pairs by both sources."""
+def pair_fields(
+    motion: Motion, rotation: RotationFields, pairs: slice, uncertainty: UncertaintyParameters = DEFAULT_UNCERTAINTY
+) -> PairFields:
+    """Return the displacement of the mesh nodes in a range of pairs, by the image and by the log."""
+    image = _image_displacement(motion, rotation, pairs)
+    log = rotation.displacement(pairs).reshape(image.shape)
+    capture_s = rotation.camera.capture_s
+    duration_s = np.ones(len(log)) if capture_s is None else np.diff(capture_s[pairs.start : pairs.stop + 1])
+    is_distinct = duration_s > 0
+    typical_s = np.median(duration_s[is_distinct]) if is_distinct.any() else 1.0
+    duration = np.where(is_distinct, (duration_s / typical_s).clip(*DURATION_RANGE), 0)
+    return PairFields(image, log, node_support(motion, pairs, uncertainty), duration)
+
+
+def _image_displacement(motion: Motion, rotation: RotationFields, pairs: slice) -> Float:
+    """Return the displacement (m, k, 2) of the nodes that the image would show with a global shutter."""
     extent = motion.geometry.half_extent
     nodes = node_positions(*motion.mesh_shape, extent).reshape(-1, 2)
-    image = picture_motion(motion, pairs, nodes) - nodes
     shutter = rotation.shutter(slice(pairs.start, pairs.stop + 1))
-    if shutter.any():
-        arrived, after = moved_points(motion, pairs, nodes + shutter[:-1].reshape(image.shape)), shutter[1:]
-        image = arrived - sample(after, arrived - sample(after, arrived, extent), extent) - nodes
-    log, capture_s = rotation.displacement(pairs).reshape(image.shape), rotation.camera.capture_s
-    step_s = np.ones(len(log)) if capture_s is None else np.diff(capture_s[pairs.start : pairs.stop + 1])
-    duration = step_s / np.median(step_s[step_s > 0]) if step_s.any() else step_s
-    return PairFields(image, log, node_support(motion, pairs), np.where(step_s > 0, duration.clip(*DURATIONS), 0))
+    if not shutter.any():
+        return picture_motion(motion, pairs, nodes) - nodes
+    in_previous = nodes + shutter[:-1].reshape(-1, len(nodes), 2)
+    in_next = moved_points(motion, pairs, in_previous)
+    # Two fixed-point iterations invert the next frame's rolling shutter.
+    first_guess = in_next - sample(shutter[1:], in_next, extent)
+    return in_next - sample(shutter[1:], first_guess, extent) - nodes
 
 
-def reach(interval_s: float) -> int:
-    """Return how many pairs before and after a pair its fused motion depends on."""
-    return round(REACH * in_frames(PARALLAX_S, interval_s)) + OUTLIER_PAIRS
+def influence_pairs(interval_s: float, parameters: BlendParameters = DEFAULT_BLEND) -> int:
+    """Return how many pairs before and after a pair its blended motion depends on."""
+    memory_frames = in_frames(parameters.parallax_memory_s, interval_s)
+    return round(REACH_MEMORIES * memory_frames) + parameters.outlier_window_pairs
+
+
+def blend_sources(
+    fields: PairFields, error: Float, trust: Float, interval_s: float, parameters: BlendParameters
+) -> tuple[Float, Float]:
+    """Combine image and log for m consecutive pairs of one shot.
+
+    Args:
+        fields: The displacements by both sources.
+        error: (m,) standard error of the visual motion, in units; infinite where it was not measured.
+        trust: (m,) weight of the log, from 0 to 1.
+        interval_s: The typical time between frames.
+        parameters: The weights of both sources.
+
+    Returns:
+        The displacements (m, k, 2) in units, and the precision (m,) that the log contributes, in 1 / units^2.
+    """
+    # A duplicate frame has no velocity, so it stays out of the smoother and keeps what the image shows.
+    displacement = np.where(np.isfinite(error)[:, None, None], fields.image, 0.0)
+    log_precision = trust / parameters.prediction_error_min**2
+    distinct = fields.duration > 0
+    if distinct.any():
+        duration = fields.duration[distinct]
+        per_node = duration[:, None, None]
+        image_velocity, log_velocity = fields.image[distinct] / per_node, fields.log[distinct] / per_node
+        velocities = PairFields(image_velocity, log_velocity, fields.support[distinct], np.ones(len(duration)))
+        velocity, log_precision[distinct] = _smooth_velocities(
+            velocities, error[distinct] / duration, trust[distinct], interval_s, parameters
+        )
+        displacement[distinct] = velocity * per_node
+    return displacement, log_precision
 
 
 def blended(fields: PairFields, error: Float, trust: Float, interval_s: float) -> Float:
-    """Return the fused displacements (m, k, 2) of consecutive pairs of one shot.
+    """Return only the displacements of `blend_sources`, with the default parameters. Released programs call this."""
+    return blend_sources(fields, error, trust, interval_s, DEFAULT_BLEND)[0]
 
-    `error` (m,) is that of the image motion, and `trust` (m,), 0 to 1, that in the log.
+
+def _smooth_velocities(
+    fields: PairFields, error: Float, trust: Float, interval_s: float, parameters: BlendParameters
+) -> tuple[Float, Float]:
+    """Minimise the sum in the module's docstring. Return the velocities (m, k, 2) and the log's precision (m,)."""
+    change_trust = np.minimum(trust[1:], trust[:-1])
+    typical_variance, variance = _prediction_variance(fields, error, change_trust, interval_s, parameters)
+    error = _inflate_outlier_errors(fields, error, typical_variance, parameters)
+    log_precision = trust / _repeat_last(variance, if_empty=1.0)
+    memory_frames = max(in_frames(parameters.parallax_memory_s, interval_s), 1.0)
+
+    image_weight = (fields.support / error[:, None]).T ** 2
+    change_weight = change_trust / variance
+    decay_weight = log_precision / memory_frames**2
+
+    # The normal equations of all nodes are stacked into one band, with no coupling from one node to the next.
+    coupling = change_weight + REGULARISATION
+    to_next = np.broadcast_to(np.append(coupling, 0), image_weight.shape)
+    to_previous = np.append(0, coupling)
+    diagonal = image_weight + decay_weight + to_next + to_previous + REGULARISATION**2
+    factor = banded.factorise(np.array([diagonal.ravel(), -to_next.ravel()]))
+
+    image, log = fields.image.transpose(2, 1, 0), fields.log.transpose(2, 1, 0)  # axes: x or y, node, pair
+    weighted_change = np.pad(change_weight * np.diff(log), ((0, 0), (0, 0), (1, 1)))
+    right_side = image_weight * image + decay_weight * log - np.diff(weighted_change)
+    velocity = banded.solve(factor, np.ascontiguousarray(right_side).reshape(2, -1))
+    return velocity.reshape(log.shape).transpose(2, 1, 0), log_precision
+
+
+def _prediction_variance(
+    fields: PairFields, error: Float, change_trust: Float, interval_s: float, parameters: BlendParameters
+) -> tuple[Float, Float]:
+    """Return the variance (m-1,) with which the log predicts each change: its typical value, and that with spikes.
+
+    A spike is a single prediction that a credible image contradicts, as after a glitch of the sensor or its clock.
     """
-    fused = np.where(np.isfinite(error)[:, None, None], fields.image, 0.0)  # of duplicates, which have no speed
-    new = fields.duration > 0
-    if new.any():
-        time = fields.duration[new]
-        image, log = (moved[new] / time[:, None, None] for moved in (fields.image, fields.log))
-        speeds = PairFields(image, log, fields.support[new], np.ones(len(time)))
-        fused[new] = _smoothed(speeds, error[new] / time, trust[new], interval_s) * time[:, None, None]
-    return fused
+    parallax_change = np.diff(fields.image - fields.log, axis=0)
+    squared_miss = fields.mean(np.sum(parallax_change**2, axis=-1)) / 2  # per axis
+    image_variance = error[1:] ** 2 + error[:-1] ** 2
+    beyond_noise = np.maximum(squared_miss - image_variance, 0)
+
+    # The typical variance is a geometric mean, which spikes hardly move.
+    reliability = _soft_below(error, parameters.reliable_error)
+    weight = np.minimum(reliability[1:], reliability[:-1]) * change_trust
+    sigma_frames = in_frames(parameters.variance_sigma_s, interval_s)
+    variance_min = parameters.prediction_error_min**2
+    logarithm = np.log1p(beyond_noise / variance_min)
+    total_weight = gaussian_mean(weight, sigma_frames) + parameters.prediction_prior_weight
+    typical = variance_min * np.exp(gaussian_mean(weight * logarithm, sigma_frames) / total_weight)
+
+    spike = np.maximum(squared_miss - parameters.spike_sigmas**2 * image_variance, 0)
+    credibility = _soft_below(error, parameters.credible_error)
+    return typical, np.maximum(typical, np.minimum(credibility[1:], credibility[:-1]) * spike)
 
 
-def _smoothed(fields: PairFields, error: Float, trust: Float, interval_s: float) -> Float:
-    """Solve the system for pairs of equal duration."""
-    both = np.minimum(trust[1:], trust[:-1])
-    variance, error = _variances(fields, error, both, interval_s)
-    precision = (fields.support / error[:, None]).T ** 2
-    stiffness = both / variance + BRIDGE
-    anchor = trust / np.append(variance, variance[-1:] if len(variance) else 1.0)
-    anchor = anchor / max(in_frames(PARALLAX_S, interval_s), 1.0) ** 2
-    after = np.broadcast_to(np.append(stiffness, 0), precision.shape)
-    diagonal = precision + anchor + after + np.append(0, stiffness) + BRIDGE**2
-    log = fields.log.transpose(2, 1, 0)
-    pull = np.pad(both / variance * np.diff(log), ((0, 0), (0, 0), (1, 1)))
-    right = precision * fields.image.transpose(2, 1, 0) + anchor * log - np.diff(pull)
-    factor = banded.factorise(np.array([diagonal.ravel(), -after.ravel()]))
-    return banded.solve(factor, np.ascontiguousarray(right).reshape(2, -1)).reshape(log.shape).transpose(2, 1, 0)
-
-
-def _variances(fields: PairFields, error: Float, trust: Float, interval_s: float) -> tuple[Float, Float]:
-    """Return the variance (m-1,) of the log's prediction of each change, and the image's error (m,) with outliers.
-
-    A pair whose parallax jumps is an outlier of the log or of its clock, unless the image is very uncertain.
-    """
+def _inflate_outlier_errors(
+    fields: PairFields, error: Float, typical_variance: Float, parameters: BlendParameters
+) -> Float:
+    """Return the image's error (m,), raised where the parallax jumps and the image is too uncertain to be believed."""
     parallax = fields.image - fields.log
-    missed = fields.mean(np.sum(np.diff(parallax, axis=0) ** 2, axis=-1)) / 2
-    noise = error[1:] ** 2 + error[:-1] ** 2
-    missed, jump = np.maximum(missed - noise, 0), np.maximum(missed - JUMP_SIGMAS**2 * noise, 0)
-    reliable = 1 / (1 + (error / RELIABLE_UNITS) ** 4)
-    weight = np.minimum(reliable[1:], reliable[:-1])
-    believed = 1 / (1 + (error / BELIEVED_UNITS) ** 4)
-    sigma = in_frames(VARIANCE_SIGMA_S, interval_s)
-    logarithm = np.log1p(missed / PREDICTION_UNITS**2)  # a geometric mean, which outliers hardly move
-    total = gaussian_mean(weight * trust, sigma) + PREDICTION_WEIGHT
-    usual = PREDICTION_UNITS**2 * np.exp(gaussian_mean(weight * trust * logarithm, sigma) / total)
-    variance = np.maximum(usual, np.minimum(believed[1:], believed[:-1]) * jump)
     measured = np.flatnonzero(np.isfinite(error))
-    outlier = np.zeros(len(error))
+    squared_deviation = np.zeros(len(error))
     if len(measured):
-        shift = np.column_stack([fields.mean(parallax[..., axis])[measured] for axis in range(2)])
-        outlier[measured] = sum((one - running_median(one, OUTLIER_PAIRS, "symmetric")) ** 2 for one in shift.T)
-    outlier = np.maximum(outlier - OUTLIER_SIGMAS**2 * np.append(usual, usual[-1:] if len(usual) else 0), 0)
-    return variance, np.sqrt(error**2 + (1 - believed) * outlier)
+        for axis in range(2):
+            mean_parallax = fields.mean(parallax[..., axis])[measured]
+            typical_parallax = running_median(mean_parallax, parameters.outlier_window_pairs, "symmetric")
+            squared_deviation[measured] += (mean_parallax - typical_parallax) ** 2
+    tolerated = parameters.outlier_sigmas**2 * _repeat_last(typical_variance, if_empty=0.0)
+    excess = np.maximum(squared_deviation - tolerated, 0)
+    credibility = _soft_below(error, parameters.credible_error)
+    return np.asarray(np.sqrt(error**2 + (1 - credibility) * excess))
+
+
+def _soft_below(values: Float, threshold: float) -> Float:
+    """Return 1 for values far below the threshold, 0.5 at it, and 0 far above it."""
+    return 1 / (1 + (values / threshold) ** 4)
+
+
+def _repeat_last(per_change: Float, *, if_empty: float) -> Float:
+    """Extend values (m-1,) of the changes between pairs to one value (m,) for each pair."""
+    return np.append(per_change, per_change[-1] if len(per_change) else if_empty)
