@@ -1,0 +1,36 @@
+"""The array types that the stages share, and the validation of meshes.
+
+A mesh is a coarse grid of displacements (x, y) that spans the frame. Displacements are in units: one unit is half the
+long side of the frame.
+"""
+
+from __future__ import annotations
+
+import numpy as np
+from numpy.typing import NDArray
+
+from stabilize.core.checks import require
+from stabilize.runtime.spool import chunks
+
+Float = NDArray[np.float64]
+Float32 = NDArray[np.float32]
+Float16 = NDArray[np.float16]  # for meshes: every frame has one, and 11 bits are precise enough for small displacements
+Int = NDArray[np.int64]
+UInt8 = NDArray[np.uint8]
+MESH_NODES_MAX = 65  # largest number of nodes along either side of a mesh
+MESH_UNITS_MAX = 4.0  # largest displacement of a node: twice the long side of the frame
+
+
+def check_mesh(mesh: Float16, name: str, count: int) -> None:
+    """Raise ValueError unless `mesh` is (count, rows, cols, 2) and holds small finite displacements in units."""
+    require(mesh.dtype == np.float16, f"{name} must hold float16, not {mesh.dtype}")
+    has_mesh_shape = mesh.ndim == 4 and (mesh.shape[0], mesh.shape[3]) == (count, 2)
+    require(has_mesh_shape, f"{name} must be ({count}, rows, cols, 2), not {mesh.shape}")
+    fewest, most = sorted(mesh.shape[1:3])
+    require(fewest >= 2 and most <= MESH_NODES_MAX, f"{name} must have 2 to {MESH_NODES_MAX} nodes per side")
+    require(_all_within(mesh, MESH_UNITS_MAX), f"{name} must be finite, and within {MESH_UNITS_MAX:g} units")
+
+
+def _all_within(fields: Float16, limit: float) -> bool:
+    """Return whether all values lie within ±`limit`. The array may be on disk, so it is read in chunks."""
+    return all(bool((np.abs(fields[part]) <= limit).all()) for part in chunks(len(fields), fields))

@@ -1,0 +1,56 @@
+"""The motion of the input camera: the result of fusion, and the input of every path solver."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+
+import numpy as np
+
+from stabilize.core.arrays import Float, Float16, check_mesh
+from stabilize.core.checks import check_array, check_shots, require
+from stabilize.core.geometry import FrameGeometry
+from stabilize.core.subject import Subject
+from stabilize.core.timeline import Timeline
+
+
+@dataclass(frozen=True, slots=True)
+class CameraPath:
+    """The motion of the input camera over n frames, as passed to a path solver.
+
+    It is split into `step`, the global motion that the solver smooths, and `wobble`, the local distortion that is
+    always removed. A *rectified* frame is one without wobble.
+    """
+
+    timeline: Timeline
+    """Timestamps of the n frames."""
+    geometry: FrameGeometry
+    """Geometry of the frames."""
+    step: Float
+    """(n-1, 4) similarities (a, b, x, y) from each rectified frame to the next, in the unit frame.
+
+    `p_next = [[a, -b], [b, a]] p_prev + (x, y)`.
+    """
+    wobble: Float16
+    """(n, rows, cols, 2) displacement by rolling shutter, lens shift, parallax and perspective.
+
+    The rectified point `p` lies at `p + wobble(p)` in the input frame. The grid spans the frame from edge to edge.
+    """
+    shots: tuple[slice, ...]
+    """Frame ranges between cuts."""
+    level: Float | None = None
+    """(n,) roll of the output in the rectified frame that levels the horizon, in radians. NaN where gravity is
+    unknown, and None if it is unknown throughout."""
+    subject: Subject | None = None
+    """The foreground subject in the rectified frames, if there is one."""
+    focus: Float | None = field(default=None, kw_only=True)
+    """As in `Motion`. It places a reframed window, and has no other influence on the path."""
+
+    def __post_init__(self) -> None:
+        frames = len(self.timeline)
+        pairs = max(frames - 1, 0)
+        check_array(self.step, "step", np.float64, (pairs, 4))
+        check_mesh(self.wobble, "wobble", frames)
+        require(bool(np.isfinite(self.step).all()), "step must be finite")
+        require(bool(np.hypot(self.step[:, 0], self.step[:, 1]).all()), "a step must have a scale above 0")
+        require(self.level is None or self.level.shape == (frames,), f"level must be ({frames},)")
+        check_shots(self.shots, frames)
