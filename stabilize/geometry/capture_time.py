@@ -9,92 +9,108 @@ from __future__ import annotations
 import numpy as np
 
 from stabilize.core import CameraPath, Float
+from stabilize.geometry.parameters import CaptureTimeParameters
 from stabilize.geometry.similarity import Complex, to_complex
 from stabilize.geometry.smoothing import in_frames, running_median
 
-LOCAL_PAIRS = 31  # whose median is the usual interval around a pair: a change of rate is no odd interval
-SAME_RATE_RATIO = 1.15  # between medians, which wander where all stamps are uneven: 25 to 30 frames a second are 1.2
-NEIGHBOUR_PAIRS = 3  # on each side, that predict the motion of a pair
-PREDICTION_PRIOR_PAIRS = 10  # of evidence for the plain mean of the neighbours as their best weights
-NOISE_UNITS = 3e-4  # of a measured motion, 0.1 px of 640
-EVIDENCE_SIGMA_S = 1.0  # within which intervals are judged together,
-PAIR_EVIDENCE_MAX, NEAR_EVIDENCE_MAX = 4.0, 8.0  # log likelihood ratios that a neighbour, and all, may contribute
-PRIOR = -0.5  # log odds that an unusual interval is true; in real recordings, few are
-PASSES = 4  # each uses the intervals of the previous one
-INTERVAL_MIN, INTERVAL_MAX = 0.25, 4.0  # relative to the median interval
+INTERVAL_MIN, INTERVAL_MAX = 0.25, 4.0  # limits relative to the median interval, which guard against damaged timestamps
 
 
-def capture_intervals(camera: CameraPath) -> Float:
+def capture_intervals(camera: CameraPath, parameters: CaptureTimeParameters | None = None) -> Float:
     """Return the times (n-1,) between the captures of neighbouring frames, relative to the median interval."""
+    parameters = parameters or CaptureTimeParameters()
     intervals = camera.timeline.intervals.clip(INTERVAL_MIN, INTERVAL_MAX)
-    sigma = in_frames(EVIDENCE_SIGMA_S, camera.timeline.interval_s)
-    shift = to_complex(camera.step)[:, 1]
+    sigma_frames = in_frames(parameters.evidence_sigma_s, camera.timeline.interval_s)
+    shift = to_complex(camera.step)[:, 1]  # translation x + iy of each pair
     for shot in camera.shots:
         pairs = slice(shot.start, max(shot.stop - 1, shot.start))
         if shot.stop - shot.start > 2 and np.ptp(intervals[pairs]):
-            intervals[pairs] = _shot_intervals(intervals[pairs], shift[pairs], sigma)
+            intervals[pairs] = _shot_intervals(intervals[pairs], shift[pairs], sigma_frames, parameters)
     return np.asarray(intervals)
 
 
-def _shot_intervals(intervals: Float, shift: Complex, sigma: float) -> Float:
-    usual = _typical_interval(intervals)
-    ratio, factor = intervals / usual, np.ones(len(usual))
-    for _ in range(PASSES):
-        factor = ratio ** _probability(_evidence(ratio, shift / usual, factor), sigma)
-    return np.asarray(usual * factor)
+def _shot_intervals(stated: Float, shift: Complex, sigma_frames: float, parameters: CaptureTimeParameters) -> Float:
+    """Estimate one shot's intervals (n,) from those that its timestamps state and from the image's shifts (n,).
+
+    Each is interpolated geometrically from the typical to the stated interval, by the probability of the latter.
+    """
+    typical = _typical_interval(stated, parameters)
+    stated_ratio = stated / typical
+    estimated_ratio = np.ones(len(typical))
+    for _ in range(parameters.passes):
+        evidence = _log_likelihood_ratio(stated_ratio, estimated_ratio, shift / typical, parameters)
+        estimated_ratio = stated_ratio ** _probability_of_stated(evidence, sigma_frames, parameters)
+    return np.asarray(typical * estimated_ratio)
 
 
-def _typical_interval(intervals: Float) -> Float:
-    """Return the typical interval (n,) around each pair: a mean of the running medians that have the same rate."""
-    median = running_median(intervals, LOCAL_PAIRS, "symmetric")
-    padded = np.pad(median, LOCAL_PAIRS // 2, mode="reflect")
+def _typical_interval(intervals: Float, parameters: CaptureTimeParameters) -> Float:
+    """Return the typical interval (n,) around each pair.
+
+    A running median follows a change of frame rate, but fluctuates where all timestamps are uneven. It is therefore
+    averaged with those neighbouring medians that belong to the same frame rate.
+    """
+    length = parameters.median_pairs
+    median = running_median(intervals, length, "symmetric")
+    padded = np.pad(median, length // 2, mode="reflect")
     total, count = np.zeros(len(median)), np.zeros(len(median))
-    for first in range(LOCAL_PAIRS):
-        near = padded[first : first + len(median)]
-        same_rate = np.abs(np.log(near / median)) < np.log(SAME_RATE_RATIO)
-        total += near * same_rate
+    for first in range(length):
+        neighbour = padded[first : first + len(median)]
+        same_rate = np.abs(np.log(neighbour / median)) < np.log(parameters.same_rate_ratio)
+        total += neighbour * same_rate
         count += same_rate
     return np.asarray(total / count)
 
 
-def _probability(evidence: Float, sigma: float) -> Float:
-    """Return the probability (n,) that each interval is true, from its own and its neighbours' evidence."""
-    bounded = evidence.clip(-PAIR_EVIDENCE_MAX, PAIR_EVIDENCE_MAX)
-    radius = round(4 * sigma)
-    bell = np.exp(-0.5 * (np.arange(-radius, radius + 1) / sigma) ** 2)
-    near = np.convolve(np.pad(bounded, radius), bell, "valid") - bounded
-    log_odds = PRIOR + evidence + near.clip(-NEAR_EVIDENCE_MAX, NEAR_EVIDENCE_MAX)
+def _probability_of_stated(evidence: Float, sigma_frames: float, parameters: CaptureTimeParameters) -> Float:
+    """Return the probability (n,) that each stated interval is real.
+
+    `evidence` (n,) holds log likelihood ratios. A recorder's timestamps tend to be all right or all wrong, so a bounded
+    amount of the neighbours' evidence is added to each pair's own.
+    """
+    bounded = evidence.clip(-parameters.pair_evidence_max, parameters.pair_evidence_max)
+    radius = round(4 * sigma_frames)
+    kernel = np.exp(-0.5 * (np.arange(-radius, radius + 1) / sigma_frames) ** 2)
+    from_neighbours = np.convolve(np.pad(bounded, radius), kernel, "valid") - bounded
+    from_neighbours = from_neighbours.clip(-parameters.window_evidence_max, parameters.window_evidence_max)
+    log_odds = parameters.prior_log_odds + evidence + from_neighbours
     return np.asarray(1 / (1 + np.exp(-log_odds.clip(-50, 50))))
 
 
-def _evidence(ratio: Float, shift: Complex, factor: Float) -> Float:
-    """Return the log likelihood ratio (n,) of each stated interval against the typical one.
+def _log_likelihood_ratio(
+    stated_ratio: Float, estimated_ratio: Float, shift: Complex, parameters: CaptureTimeParameters
+) -> Float:
+    """Return how much better (n,) the stated interval explains each shift than the typical interval does.
 
-    The neighbours' speeds predict each `shift` (n,); `factor` (n,) is the current estimate of their relative intervals.
-    The errors follow Student's distribution with 2 degrees of freedom, because a camera sometimes jerks.
+    The arrays (n,) are the stated intervals, their current estimates and the image's shifts, all divided by the typical
+    interval. The expected shift is the velocity that the neighbours predict, times the interval.
     """
-    speed = shift / factor
-    predicted = _predict_speed(speed)
-    # The median of |error|^2 is ln 2 times its mean where errors are Gaussian.
-    spread = running_median(np.abs(speed - predicted) ** 2, LOCAL_PAIRS, "symmetric") / np.log(2)
-    as_usual, as_stated = (
-        _log_likelihood(np.abs(shift - predicted * f) ** 2, spread * f**2 + NOISE_UNITS**2) for f in (1.0, ratio)
-    )
-    return np.asarray(as_stated - as_usual)
+    velocity = shift / estimated_ratio
+    predicted = _predict_velocity(velocity, parameters)
+    # For Gaussian errors in two dimensions, the median of |error|^2 is ln 2 times its mean.
+    median_squared_error = running_median(np.abs(velocity - predicted) ** 2, parameters.median_pairs, "symmetric")
+    velocity_variance = median_squared_error / np.log(2)
+
+    def log_likelihood(ratio: Float | float) -> Float:
+        """Evaluate Student's t distribution with 2 degrees of freedom, whose heavy tails allow for sudden jerks."""
+        squared_error = np.abs(shift - predicted * ratio) ** 2
+        variance = velocity_variance * ratio**2 + parameters.noise_units**2
+        return np.asarray(-np.log(variance) - 2 * np.log1p(squared_error / (2 * variance)))
+
+    return np.asarray(log_likelihood(stated_ratio) - log_likelihood(1.0))
 
 
-def _log_likelihood(error2: Float, variance: Float) -> Float:
-    return np.asarray(-np.log(variance) - 2 * np.log1p(error2 / (2 * variance)))
+def _predict_velocity(velocity: Complex, parameters: CaptureTimeParameters) -> Complex:
+    """Predict the velocity (n,) of each pair from its neighbours, with a symmetric linear filter.
 
-
-def _predict_speed(speed: Complex) -> Complex:
-    """Predict the speed (n,) of each pair from its neighbours, with weights fitted to the shot."""
-    padded = np.pad(speed, NEIGHBOUR_PAIRS, mode="reflect")
-    n, middle = len(speed), NEIGHBOUR_PAIRS
-    both = np.stack(
-        [padded[middle - k : middle - k + n] + padded[middle + k : middle + k + n] for k in range(1, middle + 1)]
-    )
-    gram, target = (both @ both.conj().T).real, (both @ speed.conj()).real
-    prior = PREDICTION_PRIOR_PAIRS * (np.trace(gram) / both.size + NOISE_UNITS**2)
-    plain = np.full(middle, 0.5 / middle)
-    return np.asarray(np.linalg.solve(gram + prior * np.eye(middle), target + prior * plain) @ both)
+    The filter's weights are fitted to the shot by ridge regression towards equal weights.
+    """
+    count, radius = len(velocity), parameters.neighbour_pairs
+    padded = np.pad(velocity, radius, mode="reflect")
+    # Each row is the sum of the two neighbours at one distance.
+    sums = np.stack([padded[radius - k :][:count] + padded[radius + k :][:count] for k in range(1, radius + 1)])
+    gram = (sums @ sums.conj().T).real
+    target = (sums @ velocity.conj()).real
+    ridge = parameters.prediction_prior_pairs * (np.trace(gram) / sums.size + parameters.noise_units**2)
+    equal_weights = np.full(radius, 0.5 / radius)
+    weights = np.linalg.solve(gram + ridge * np.eye(radius), target + ridge * equal_weights)
+    return np.asarray(weights @ sums)

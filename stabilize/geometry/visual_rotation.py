@@ -1,8 +1,9 @@
-"""The camera's rotation from the picture alone: Motion and a lens -> CameraRotation.
+"""Estimate the camera's rotation from the image motion and a lens, without a gyro log.
 
-Each pair's motion moves the nodes of a grid. Of all rotations of their rays the one is taken that explains most of
-that, robustly (Wahba 1965, by singular values). It includes what of a translation looks like a turn. What is left of
-the motion, by rolling shutter, parallax or a lens that is not quite as assumed, is removed where it is fast, as wobble.
+The lens converts the mesh nodes of each frame, and their positions in the next frame, to rays. The rotation that best
+aligns the two sets of rays is found by singular value decomposition (Wahba's problem), with outliers weighted down. It
+absorbs any part of a translation that looks like a rotation. The remaining *local motion* comes from rolling shutter,
+parallax or an inexact lens, and its fast part becomes the wobble.
 """
 
 from __future__ import annotations
@@ -12,6 +13,7 @@ from numpy.typing import NDArray
 
 from stabilize.core import Float, Float16, Motion
 from stabilize.geometry.grid import node_positions
+from stabilize.geometry.parameters import VisualRotationParameters
 from stabilize.geometry.rotation import BANDS, CameraRotation, UnitLens, nearest_rotations
 from stabilize.geometry.smoothing import in_frames
 from stabilize.geometry.visual_motion import bridge_gaps, picture_motion
@@ -19,30 +21,40 @@ from stabilize.geometry.wobble import LOCAL_UNITS_MAX, accumulate_wobble, limit_
 from stabilize.runtime import spool
 from stabilize.settings import FuseConfig
 
-ROUNDS = 5  # of reweighting
-OUTLIER_MEDIANS = 2.0  # median distances at which a node starts to count less
-DISTANCE_RAD_MIN = 1e-4  # a tenth of a pixel of 1000: what is closer agrees
-TURN_RAD_MAX = 0.5  # of the camera between two frames: more is a wrong measurement
-CHUNK_PAIRS = 256  # whose rays are in memory at once
+CHUNK_PAIRS = 256  # number of pairs whose rays are in memory at once
 
 
-def picture_rotation(motion: Motion, lens: UnitLens, config: FuseConfig, notes: tuple[str, ...] = ()) -> CameraRotation:
-    """The camera's orientation in every frame, that of the first one of each shot being the world's axes.
+def picture_rotation(
+    motion: Motion,
+    lens: UnitLens,
+    config: FuseConfig,
+    notes: tuple[str, ...] = (),
+    parameters: VisualRotationParameters | None = None,
+) -> CameraRotation:
+    """Estimate the camera's orientation in every frame, relative to the first frame of its shot.
 
-    Pairs without measured motion are bridged by the rotations around them. `notes` are for the user.
+    Args:
+        motion: The image motion. The rotation is interpolated across pairs without a measurement.
+        lens: The mapping between image points and rays.
+        config: Gives the smoothing time and the limit of the wobble.
+        notes: Messages for the user, which are attached to the result.
+        parameters: Thresholds; None selects the defaults.
     """
+    parameters = parameters or VisualRotationParameters()
     frames = len(motion.timeline)
     wobble: Float16 = spool.zeros((frames, *motion.mesh.shape[1:]), np.float16)
-    local = wobble[1:]  # first each pair's motion beyond rotation, then, in the same array, the wobble of each frame
-    turn, known = _turns(motion, lens, local)
-    turn[~known] = local[~known] = 0
-    orientation, sigma = np.zeros((frames, 3)), in_frames(config.wobble_s, motion.timeline.interval_s)
+    local_motion = wobble[1:]  # the local motion of each pair, which `accumulate_wobble` converts to wobble in place
+    rotvec, known = _pair_rotations(motion, lens, local_motion, parameters)
+    rotvec[~known] = local_motion[~known] = 0
+    orientation = np.zeros((frames, 3))
+    sigma = in_frames(config.wobble_s, motion.timeline.interval_s)
     for shot in motion.shots:
         pairs = slice(shot.start, shot.stop - 1)
-        bridge_gaps(turn[pairs], known[pairs], motion.timeline.interval_s)
-        orientation[shot] = accumulated(turn[pairs])
+        bridge_gaps(rotvec[pairs], known[pairs], motion.timeline.interval_s, parameters.gaps)
+        orientation[shot] = accumulated(rotvec[pairs])
         accumulate_wobble(wobble[shot], sigma)
     limit_wobble(wobble, config.wobble_limit)
+    # The wobble includes the rolling shutter, so the scan lines get no rotation or shift of their own.
     return CameraRotation(
         orientation=orientation,
         line_turn=spool.zeros((frames, BANDS, 3), np.float64),
@@ -57,41 +69,47 @@ def picture_rotation(motion: Motion, lens: UnitLens, config: FuseConfig, notes: 
     )
 
 
-def _turns(motion: Motion, lens: UnitLens, local: Float16) -> tuple[Float, NDArray[np.bool_]]:
-    """Rotation vectors (n-1, 3) of R_next_prev, and which of them (n-1,) were measured.
+def _pair_rotations(
+    motion: Motion, lens: UnitLens, local_motion: Float16, parameters: VisualRotationParameters
+) -> tuple[Float, NDArray[np.bool_]]:
+    """Return the rotation vectors (n-1, 3) of R_next_prev, and which of them (n-1,) are valid measurements.
 
-    Fills `local` (n-1, rows, cols, 2) with what each node moves beyond that.
+    The motion of each node that the rotation does not explain is written to `local_motion` (n-1, rows, cols, 2).
     """
-    from scipy.spatial.transform import Rotation  # loaded on demand: it takes memory
+    from scipy.spatial.transform import Rotation  # imported on demand, to save memory in runs that do not need it
 
     nodes = node_positions(*motion.mesh_shape, motion.geometry.half_extent).reshape(-1, 2)
     rays = lens.rays(nodes)
-    turn = np.zeros((len(motion.H_next_prev), 3))
-    for start in range(0, len(turn), CHUNK_PAIRS):
-        part = slice(start, start + CHUNK_PAIRS)
-        next_ = picture_motion(motion, part, nodes)
-        R_next_prev = _rotations_between(rays, lens.rays(next_))
-        turn[part] = Rotation.from_matrix(R_next_prev).as_rotvec()
-        beyond = np.nan_to_num(next_ - lens.points(rays @ R_next_prev.transpose(0, 2, 1)))
-        local[part] = beyond.clip(-LOCAL_UNITS_MAX, LOCAL_UNITS_MAX).reshape(local[part].shape)
-    return turn, motion.measured & (np.linalg.norm(turn, axis=1) < TURN_RAD_MAX)
+    rotvec = np.zeros((len(motion.H_next_prev), 3))
+    for start in range(0, len(rotvec), CHUNK_PAIRS):
+        chunk = slice(start, start + CHUNK_PAIRS)
+        next_nodes = picture_motion(motion, chunk, nodes)
+        R_next_prev = _align_rays(rays, lens.rays(next_nodes), parameters)
+        rotvec[chunk] = Rotation.from_matrix(R_next_prev).as_rotvec()
+        residual = np.nan_to_num(next_nodes - lens.points(rays @ R_next_prev.transpose(0, 2, 1)))
+        local_motion[chunk] = residual.clip(-LOCAL_UNITS_MAX, LOCAL_UNITS_MAX).reshape(local_motion[chunk].shape)
+    return rotvec, motion.measured & (np.linalg.norm(rotvec, axis=1) < parameters.rotation_rad_max)
 
 
-def _rotations_between(prev: Float, next_: Float) -> Float:
-    """Rotations (m, 3, 3) that take rays (k, 3) nearest to rays (m, k, 3); NaN rays do not count."""
-    valid = np.isfinite(prev).all(axis=-1) & np.isfinite(next_).all(axis=-1)
-    prev, next_ = np.nan_to_num(prev), np.nan_to_num(next_)
-    share = valid.astype(np.float64)
-    for _ in range(ROUNDS):
-        R_next_prev = nearest_rotations(np.einsum("mk,mki,kj->mij", share, next_, prev))
-        distance = np.linalg.norm(next_ - prev @ R_next_prev.transpose(0, 2, 1), axis=2)
-        scale = OUTLIER_MEDIANS * np.maximum(np.median(distance, axis=1, keepdims=True), DISTANCE_RAD_MIN)
-        share = valid / (1 + (distance / scale) ** 2)
+def _align_rays(prev_rays: Float, next_rays: Float, parameters: VisualRotationParameters) -> Float:
+    """Fit the rotations (m, 3, 3) from rays (k, 3) to m sets of rays (m, k, 3), with Cauchy weights. NaN is ignored."""
+    valid = np.isfinite(prev_rays).all(axis=-1) & np.isfinite(next_rays).all(axis=-1)
+    prev_rays, next_rays = np.nan_to_num(prev_rays), np.nan_to_num(next_rays)
+    weight = valid.astype(np.float64)
+    for _ in range(parameters.rounds):
+        R_next_prev = nearest_rotations(np.einsum("mk,mki,kj->mij", weight, next_rays, prev_rays))
+        residual = np.linalg.norm(next_rays - prev_rays @ R_next_prev.transpose(0, 2, 1), axis=2)
+        median = np.maximum(np.median(residual, axis=1, keepdims=True), parameters.residual_rad_min)
+        scale = parameters.outlier_medians * median
+        weight = valid / (1 + (residual / scale) ** 2)
     return R_next_prev
 
 
 def accumulated(turn: Float) -> Float:
-    """Rotation vectors (n, 3) of R_world_cam from those of R_next_prev (n-1, 3)."""
+    """Chain the rotations between frames to orientations, starting at the identity.
+
+    `turn` (n-1, 3) holds the rotation vectors of R_next_prev, and the result (n, 3) those of R_world_cam.
+    """
     from scipy.spatial.transform import Rotation
 
     R_world_cam = Rotation.identity()

@@ -1,4 +1,9 @@
-"""Wobble: what each node of a grid moves beyond its own smooth path, accumulated from the motion of pairs."""
+"""Compute and limit the wobble: the fast local distortion of a frame by rolling shutter, parallax and lens shift.
+
+The *local motion* of a mesh node is its motion between two frames minus the global motion. Summed over time, it gives
+the node's *profile* (MeshFlow, Liu et al. 2016). The wobble is the profile minus a smoothed copy of it. Lengths are in
+units of half the frame's long side.
+"""
 
 from __future__ import annotations
 
@@ -9,96 +14,110 @@ import numpy as np
 from numpy.typing import NDArray
 
 from stabilize.core import Float, Float16, Float32
+from stabilize.geometry.parameters import StrainParameters
 from stabilize.geometry.smoothing import KERNEL_SIGMAS, gaussian_mean
 from stabilize.runtime import spool
 
-LOCAL_UNITS_MAX = 20.0  # of a pair, far above what `limit_wobble` leaves; float16 holds its sum over the longest window
-STRAIN_MAX = 0.4  # difference between the corrections of neighbouring nodes over their distance; at 0.5 a cell may fold
-RELAXATIONS = 8
+# Callers clip the local motion to this, so that its sum over the longest filter window still fits in float16.
+LOCAL_UNITS_MAX = 20.0
 
 
 def neighbourhoods(fields: NDArray[np.floating], reach: int) -> Iterator[tuple[slice, slice, NDArray[np.floating]]]:
-    """Parts of an array that may be changed one after the other.
+    """Split an array into overlapping chunks along time, so that it can be filtered in place with little memory.
 
-    Yields where each lies in the array, where it lies in its neighbourhood, and the neighbourhood: `reach` further on
-    both sides, with the values before any change.
+    Yields:
+        A tuple `(chunk, inner, padded)`. `padded` is a copy of `fields[chunk]` with up to `reach` more frames on each
+            side, and `padded[inner]` is the chunk itself. It holds the original values, even if the caller has
+            overwritten earlier chunks.
     """
     before = fields[:0].copy()
     size = max(spool.CHUNK_FRAMES, reach)
-    for part in spool.chunks(len(fields), fields, size=size):
-        near = np.concatenate([before, fields[part.start : part.stop + reach]])
-        inner = slice(len(before), len(before) + part.stop - part.start)
-        before = fields[max(part.stop - reach, part.start) : part.stop].copy()
-        yield part, inner, near
+    for chunk in spool.chunks(len(fields), fields, size=size):
+        padded = np.concatenate([before, fields[chunk.start : chunk.stop + reach]])
+        inner = slice(len(before), len(before) + chunk.stop - chunk.start)
+        before = fields[max(chunk.stop - reach, chunk.start) : chunk.stop].copy()
+        yield chunk, inner, padded
 
 
 def accumulate_wobble(wobble: Float16, sigma: float) -> None:
-    """Turn, in place, one shot's local motion of each pair (at its later frame) into the wobble of each frame.
+    """Convert one shot's local motion to wobble, in place.
 
-    This is the path of each node (the vertex profiles of MeshFlow, Liu et al. 2016) less its Gaussian mean over `sigma`
-    frames. It depends on neighbouring frames only, so a long shot is done in chunks that overlap.
+    Args:
+        wobble: (n, rows, cols, 2). On entry, row t is the local motion from frame t-1 to frame t. On return, it is the
+            wobble of frame t.
+        sigma: Standard deviation of the Gaussian that smooths the profiles, in frames. With 0 there is no wobble.
     """
     if sigma <= 0:
         wobble[:] = 0
         return
     wobble[0] = 0
-    for part, inner, local in neighbourhoods(wobble, int(KERNEL_SIGMAS * sigma) + 2):
+    for chunk, inner, local in neighbourhoods(wobble, int(KERNEL_SIGMAS * sigma) + 2):
         profile = np.cumsum(local, axis=0, dtype=np.float64)
         profile -= gaussian_mean(profile, sigma)
-        wobble[part] = profile[inner]
+        wobble[chunk] = profile[inner]
 
 
 def window_wobble(wobble: Float16, sigma: float) -> None:
-    """Like `accumulate_wobble`, for a short window of live video, whose newest frames have few neighbours.
+    """Convert local motion to wobble in a short window of live video, with the arguments of `accumulate_wobble`.
 
-    The smooth path is a Gaussian-weighted straight line through the neighbours of each frame. Repeating the last
-    position instead would give it half of the weight, and leave half of its wobble in.
+    The newest frame has no later neighbours, so the profiles are smoothed by local linear regression. A Gaussian filter
+    that repeats the last value would give that value half of the weight, and so miss half of its wobble.
     """
     wobble[0] = 0
     if sigma <= 0 or len(wobble) < 2:
         wobble[:] = 0
         return
     profile = np.cumsum(wobble.reshape(len(wobble), -1).astype(np.float32), axis=0)
-    wobble[:] = (profile - _local_line(len(wobble), round(sigma, 1)) @ profile).reshape(wobble.shape)
+    smoothed = _local_regression_matrix(len(wobble), round(sigma, 1)) @ profile
+    wobble[:] = (profile - smoothed).reshape(wobble.shape)
 
 
 @lru_cache(8)
-def _local_line(frames: int, sigma: float) -> Float32:
+def _local_regression_matrix(frames: int, sigma: float) -> Float32:
     """Return the matrix (n, n) of local linear regression with a Gaussian of `sigma` frames."""
     distance = np.arange(frames) - np.arange(frames)[:, None]
     weight = np.exp(-0.5 * (distance / max(sigma, 0.2)) ** 2)
-    first, second = ((weight * distance**power).sum(axis=1, keepdims=True) for power in (1, 2))
-    weight *= second - distance * first
+    first_moment, second_moment = ((weight * distance**power).sum(axis=1, keepdims=True) for power in (1, 2))
+    weight *= second_moment - distance * first_moment
     return np.asarray(weight / weight.sum(axis=1, keepdims=True), np.float32)
 
 
 def limit_wobble(wobble: Float16, limit: float) -> Float:
-    """Scale down, in place, the wobble of every frame in which a node moves beyond a limit in units.
+    """Scale down, in place, the wobble of every frame in which a node moves by more than `limit` units in x or y.
 
-    A frame is scaled as a whole, so that it does not fold. Returns the share (n,) that is left of each.
+    A frame is scaled as a whole, so that its mesh does not fold. Returns the factor (n,) that each was scaled by.
     """
-    left = np.empty(len(wobble))
-    for part in spool.chunks(len(wobble), wobble):
-        largest = np.abs(wobble[part]).max(axis=(1, 2, 3)).astype(np.float64)
-        left[part] = np.minimum(1, limit / np.maximum(largest, 1e-9))
-        wobble[part] *= left[part].astype(np.float16)[:, None, None, None]
-    return left
+    scale = np.empty(len(wobble))
+    for chunk in spool.chunks(len(wobble), wobble):
+        largest = np.abs(wobble[chunk]).max(axis=(1, 2, 3)).astype(np.float64)
+        scale[chunk] = np.minimum(1, limit / np.maximum(largest, 1e-9))
+        wobble[chunk] *= scale[chunk].astype(np.float16)[:, None, None, None]
+    return scale
 
 
-def limit_strain(field: NDArray[np.complex64], extent: tuple[float, float]) -> NDArray[np.complex64]:
-    """Return displacements x + iy (n, rows, cols) that fold no cell: steep edges are spread over more cells."""
+def limit_strain(
+    field: NDArray[np.complex64], extent: tuple[float, float], parameters: StrainParameters | None = None
+) -> NDArray[np.complex64]:
+    """Return a copy of mesh displacements x + iy (n, rows, cols) in which no cell folds over.
+
+    Strain is the difference between the displacements of neighbouring nodes, divided by their distance. Excess strain
+    is spread over more cells. If some remains, the frame's whole mesh is scaled down. `extent` is half the frame's
+    width and height, in units.
+    """
+    parameters = parameters or StrainParameters()
     field = field.copy()
-    steepest = np.ones(len(field), np.float32)
-    for relaxation in range(RELAXATIONS + 1):
-        steepest[:] = 1
-        for along, side in ((field, extent[1]), (field.swapaxes(1, 2), extent[0])):
-            steps = np.diff(along, axis=1)
-            ratio = np.maximum(np.abs(steps) / (STRAIN_MAX * 2 * side / steps.shape[1]), 1)
-            steepest = np.maximum(steepest, ratio.max(axis=(1, 2)))
-            if relaxation < RELAXATIONS:
-                excess = steps * (0.5 - 0.5 / ratio)
-                along[:, :-1] += excess
-                along[:, 1:] -= excess
-        if steepest.max() == 1:
+    worst_ratio = np.ones(len(field), np.float32)  # each frame's largest strain over the limit, and at least 1
+    for relaxation in range(parameters.relaxations + 1):  # the last pass only measures
+        worst_ratio[:] = 1
+        for view, half_side in ((field, extent[1]), (field.swapaxes(1, 2), extent[0])):  # vertical, then horizontal
+            difference = np.diff(view, axis=1)
+            difference_max = parameters.strain_max * 2 * half_side / difference.shape[1]
+            ratio = np.maximum(np.abs(difference) / difference_max, 1)
+            worst_ratio = np.maximum(worst_ratio, ratio.max(axis=(1, 2)))
+            if relaxation < parameters.relaxations:
+                half_excess = difference * (0.5 - 0.5 / ratio)
+                view[:, :-1] += half_excess
+                view[:, 1:] -= half_excess
+        if worst_ratio.max() == 1:
             break
-    return np.asarray(field / steepest[:, None, None])
+    return np.asarray(field / worst_ratio[:, None, None])

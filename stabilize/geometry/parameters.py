@@ -1,0 +1,88 @@
+"""The tunable thresholds of the estimators in `geometry`. The stage that calls an estimator passes them in.
+
+Lengths are in units: one unit is half the long side of the frame. A pair is two neighbouring frames.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+
+
+@dataclass(frozen=True, slots=True)
+class CaptureTimeParameters:
+    """How the image motion decides whether an unusual interval between two timestamps is real."""
+
+    median_pairs: int = 31
+    """Length of the running medians of the intervals and of the prediction error. It must be odd."""
+    same_rate_ratio: float = 1.15
+    """Median intervals within this ratio belong to the same frame rate. The ratio of 30 to 25 fps is 1.2."""
+    neighbour_pairs: int = 3
+    """Number of pairs on each side from which the velocity of a pair is predicted."""
+    prediction_prior_pairs: float = 10
+    """Strength of the prior that these neighbours have equal weights, as a number of observed pairs."""
+    noise_units: float = 3e-4
+    """Standard error of a measured shift: 0.1 px at a width of 640 px."""
+    evidence_sigma_s: float = 1.0
+    """Standard deviation of the Gaussian window within which intervals support one another."""
+    pair_evidence_max: float = 4.0
+    """Largest log likelihood ratio that one other pair in that window contributes."""
+    window_evidence_max: float = 8.0
+    """Largest log likelihood ratio that all other pairs in that window contribute together."""
+    prior_log_odds: float = -0.5
+    """Prior log odds that an unusual interval is real. In actual recordings, few are."""
+    passes: int = 4
+    """Number of iterations. Each computes the velocities from the intervals that the previous one estimated."""
+
+
+@dataclass(frozen=True, slots=True)
+class SubjectProtectionParameters:
+    """How a foreground subject is protected from the mesh correction of the background."""
+
+    area_range: tuple[float, float] = (0.02, 0.06)
+    """Fractions of the frame that the subject must cover for the protection to start, and to be complete."""
+    edge_cells: int = 3
+    """Number of mesh cells around the subject over which the protection fades out."""
+    tremor_sigma_s: float = 0.07
+    """Standard deviation of the Gaussian filter that removes tremor, the fast band of shake."""
+    swing_sigma_s: float = 0.3
+    """Standard deviation of the Gaussian filter that also removes swings, the slow band of shake."""
+    window_sigma_s: float = 1.0
+    """Standard deviation of the window in which the shake of subject and background is compared."""
+    shake_floor_units: float = 1e-4
+    """Background shake per frame below which the subject is assumed not to share it."""
+
+
+@dataclass(frozen=True, slots=True)
+class StrainParameters:
+    """How far a mesh correction may stretch or shear its cells."""
+
+    strain_max: float = 0.4
+    """Largest difference between neighbouring nodes' displacements, over their distance. At 0.5, a cell can fold."""
+    relaxations: int = 8
+    """Number of iterations that spread excess strain to the neighbouring cells."""
+
+
+@dataclass(frozen=True, slots=True)
+class GapParameters:
+    """How motion is interpolated across pairs without a measurement."""
+
+    pan_sigma_s: float = 0.5
+    """Standard deviation of the Gaussian filter that separates a pan from shake."""
+    shake_medians: float = 3.0
+    """Largest deviation from the pan that counts as shake, in multiples of the median change between steps."""
+
+
+@dataclass(frozen=True, slots=True)
+class VisualRotationParameters:
+    """How the camera's rotation is fitted to the image motion."""
+
+    rounds: int = 5
+    """Number of iterations of reweighted least squares."""
+    outlier_medians: float = 2.0
+    """Residual at which a mesh node has half of its weight, in multiples of the median residual."""
+    residual_rad_min: float = 1e-4
+    """Lower bound of that median: 0.1 px at a focal length of 1000 px."""
+    rotation_rad_max: float = 0.5
+    """A larger rotation between two frames is rejected as a wrong measurement."""
+    gaps: GapParameters = field(default_factory=GapParameters)
+    """Interpolation of the rotation across pairs without a measurement."""
