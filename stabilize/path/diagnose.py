@@ -19,7 +19,7 @@ from stabilize.path.crop_solver.terms import scaled, stored_strength
 from stabilize.path.crop_solver.transitions import without_fades
 from stabilize.path.crop_solver.tripod import largest_still_view
 from stabilize.path.measure import SolvedPath, at_crop_limit, path_steps, shake
-from stabilize.path.parameters import DIAGNOSIS
+from stabilize.path.parameters import DEFAULT_PARAMETERS, DiagnosisParameters, PathParameters
 from stabilize.path.residual import Residual, excess_jerk, jerky_stretches, scene_drift
 from stabilize.path.shake import ROLL_RADIUS_UNITS, frame_shake, output_steps
 from stabilize.path.similarity import SimilarityPath
@@ -30,46 +30,57 @@ ADVICE_MAX = 2
 
 
 def diagnose(
-    motion: Motion, path: SolvedPath, residual: Residual, config: PathConfig, available: Collection[str]
+    motion: Motion,
+    path: SolvedPath,
+    residual: Residual,
+    config: PathConfig,
+    available: Collection[str],
+    *,
+    parameters: PathParameters = DEFAULT_PARAMETERS,
 ) -> tuple[Note, ...]:
     """Return the warnings about a path, and at most ADVICE_MAX suggestions, the most important first.
 
     `available` are those of "--quality high", "--deblur" and "--subject" that this run could use and does not.
     """
+    thresholds = parameters.diagnosis
     if config.strength == AxisStrength(0.0, 0.0, 0.0):  # no stabilisation is requested
         return ()
-    timeline, poor = motion.timeline, _poor_stretches(residual, motion.timeline.interval_s)
+    timeline, poor = motion.timeline, _poor_stretches(residual, motion.timeline.interval_s, parameters)
     at_limit = at_crop_limit(path, values_at(config.max_crop, timeline.time_s))
     own = _path_acceleration(_without_intended_motion(path, config.strength), residual)
     # Other limits help only where the path itself shakes, rather than what it failed to measure.
     unsteady = [
-        part for part in poor if own[part].sum() > DIAGNOSIS.own_fraction * np.nansum(residual.jerk_after[part])
+        part
+        for part in poor
+        if own[part].sum() > thresholds.path_acceleration_fraction * np.nansum(residual.jerk_after[part])
     ]
     limited = [part for part in unsteady if at_limit[part].any()]
     is_bound = at_limit.mean() >= AT_LIMIT_FRAMES and config.solver == "l1" and not config.tripod
     follows = motion.subject is not None and (config.steady == "subject" or config.center or config.aspect)
-    warnings = [*_unlocked(motion, path, config)] if config.tripod and not follows else []
-    if disputed := [part for part in poor if _shakes_apart(residual, part, timeline.interval_s)]:
+    warnings = [*_unlocked(motion, path, config, parameters)] if config.tripod and not follows else []
+    if disputed := [part for part in poor if _shakes_apart(residual, part, timeline.interval_s, thresholds)]:
         warnings.append(notes.other_layer_shakes(timeline.ranges_s(disputed)))
 
     def advice() -> Iterator[Note]:
-        if len(timeline) * timeline.interval_s < DIAGNOSIS.evidence_s:
+        if len(timeline) * timeline.interval_s < thresholds.evidence_s:
             return
         if limited and config.solver == "l1":
             yield notes.still_shakes(timeline.ranges_s(limited), _more_room(config))
-        elif is_bound and shake(path, residual)[1].shift_percent > 50 * DIAGNOSIS.locked:
+        elif is_bound and shake(path, residual)[1].shift_percent > 50 * thresholds.lock_tolerance:
             yield notes.crop_limit_binds()
         subject = motion.subject if config.steady != "background" and not config.tripod else None
         followed = [part for part in unsteady if part not in limited and subject and subject.share[part].any()]
         if followed and config.solver == "l1":
             yield notes.still_shakes(timeline.ranges_s(followed), "--stabilize-on background")
-        if "--subject" in available and _is_one_object(motion):
+        if "--subject" in available and _is_one_object(motion, thresholds):
             yield notes.single_object()
-        if not len(motion.coverage) or np.median(motion.coverage) < DIAGNOSIS.tracked_fraction:
+        if not len(motion.coverage) or np.median(motion.coverage) < thresholds.tracked_fraction:
             return  # both of the others need the motion
-        if "--deblur" in available and (blurred := _blurred_fraction(motion)) >= DIAGNOSIS.blurred_frames:
+        if "--deblur" in available and (blurred := _blurred_fraction(motion, thresholds)) >= thresholds.blurred_frames:
             yield notes.sharpness_flickers(blurred)
-        if "--quality high" in available and _has_fine_jitter(motion, residual, _path_acceleration(path, residual)):
+        if "--quality high" in available and _has_fine_jitter(
+            motion, residual, _path_acceleration(path, residual), thresholds
+        ):
             yield notes.fine_jitter()
 
     return (*warnings, *islice(advice(), ADVICE_MAX))
@@ -93,16 +104,16 @@ def _without_intended_motion(path: SolvedPath, strength: AxisStrength) -> Solved
     return replace(path, camera=replace(path.camera, step=step))
 
 
-def _lock_tolerance(path: SolvedPath, strength: AxisStrength, pairs: slice) -> float:
+def _lock_tolerance(path: SolvedPath, strength: AxisStrength, pairs: slice, parameters: DiagnosisParameters) -> float:
     """Return how far a locked view may move, in units. For a rotation path it includes the intended motion."""
     if strength == AxisStrength() or isinstance(path, SimilarityPath):
-        return DIAGNOSIS.locked
+        return parameters.lock_tolerance
     time_s = path.timeline.time_s[pairs]
     weakest = min(values_at(axis, time_s).min(initial=1) for axis in (strength.x, strength.y, strength.roll))
     camera_travel = _largest_travel(_view_changes(path_steps(path.poses()[0])[pairs]))
     # With keyframes, the kept motion can lie on both sides of the locked view. The crop magnifies it.
     intended_travel = 2 * (1 - weakest) * camera_travel / path.width_share.min()
-    return float(DIAGNOSIS.locked + intended_travel)
+    return float(parameters.lock_tolerance + intended_travel)
 
 
 def _view_changes(steps: Complex) -> Complex:
@@ -128,23 +139,26 @@ def _more_room(config: PathConfig) -> str:
     return "--full-frame"
 
 
-def _unlocked(motion: Motion, path: SolvedPath, config: PathConfig) -> Iterator[Note]:
+def _unlocked(motion: Motion, path: SolvedPath, config: PathConfig, parameters: PathParameters) -> Iterator[Note]:
     """Yield a warning if the view of `--tripod` moves, and one if it is locked and the scene drifts in it."""
+    thresholds = parameters.diagnosis
     steps, timeline = _output_steps(path), path.timeline
     requested = _without_intended_motion(path, config.strength)
     change = _view_changes(_output_steps(requested))
     moving, drifting, needed = [], [], 0.0
     for shot in path.shots:
-        pairs = without_fades(shot, motion.transition, timeline.interval_s)
-        drifts = scene_drift(motion, path, pairs, steps) > DIAGNOSIS.drifting
-        if _largest_travel(change[pairs]) > _lock_tolerance(path, config.strength, pairs):
+        pairs = without_fades(shot, motion.transition, timeline.interval_s, parameters=parameters.transitions)
+        drifts = scene_drift(motion, path, pairs, steps) > thresholds.drift_tolerance
+        if _largest_travel(change[pairs]) > _lock_tolerance(path, config.strength, pairs, thresholds):
             speed = np.linalg.norm(change[pairs], axis=1)
-            speed = gaussian_mean(speed, in_frames(DIAGNOSIS.window_s, timeline.interval_s))
-            parts = stretches(speed >= min(DIAGNOSIS.locked * timeline.interval_s, speed.max() / 2))
+            speed = gaussian_mean(speed, in_frames(thresholds.window_s, timeline.interval_s))
+            parts = stretches(speed >= min(thresholds.lock_tolerance * timeline.interval_s, speed.max() / 2))
             moving += [slice(pairs.start + part.start, pairs.start + part.stop + 1) for part in parts]
-            zooms = np.ptp(np.cumsum(change[pairs, 0].real)) > DIAGNOSIS.locked
+            zooms = np.ptp(np.cumsum(change[pairs, 0].real)) > thresholds.lock_tolerance
             can_lock = config.solver == "l1" and not drifts and not (zooms and config.zoom == "static")
-            needed = max(needed, _crop_to_lock(requested, slice(shot.start, shot.stop - 1)) if can_lock else np.inf)
+            needed = max(
+                needed, _crop_to_lock(requested, slice(shot.start, shot.stop - 1), thresholds) if can_lock else np.inf
+            )
         elif drifts:
             drifting.append(shot)
     if moving:
@@ -154,58 +168,60 @@ def _unlocked(motion: Motion, path: SolvedPath, config: PathConfig) -> Iterator[
         yield notes.scene_drifts(timeline.ranges_s(drifting))
 
 
-def _crop_to_lock(path: SolvedPath, pairs: slice) -> float:
+def _crop_to_lock(path: SolvedPath, pairs: slice, parameters: DiagnosisParameters) -> float:
     """Return the crop limit at which a shot has a still view, rounded up and with room for the wobble."""
     if not isinstance(path, SimilarityPath) or path.border != "crop":
         return np.inf
-    room = np.tile(half_span(path.geometry) - DIAGNOSIS.wobble_room, (pairs.stop - pairs.start + 1, 2))
+    room = np.tile(half_span(path.geometry) - parameters.wobble_room, (pairs.stop - pairs.start + 1, 2))
     pose = largest_still_view(to_complex(path.camera.step[pairs]), room, output_span(path.geometry, path.margin))
     return float(np.ceil(20 * (1 - np.hypot(pose[:, 0], pose[:, 1]).min())) / 20)
 
 
-def _poor_stretches(residual: Residual, interval_s: float) -> list[slice]:
+def _poor_stretches(residual: Residual, interval_s: float, parameters: PathParameters) -> list[slice]:
     """Return the frame ranges in which most of a visible shake remains or the output has a new jerk."""
-    sigma = in_frames(DIAGNOSIS.window_s, interval_s)
+    thresholds = parameters.diagnosis
+    sigma = in_frames(thresholds.window_s, interval_s)
     before, after = (gaussian_mean(np.nan_to_num(jerk), sigma) for jerk in (residual.jerk_before, residual.jerk_after))
-    shaky = after > np.maximum(DIAGNOSIS.shaky, DIAGNOSIS.shaky_fraction * before)
-    for part in jerky_stretches(excess_jerk(residual, interval_s), interval_s):
+    shaky = after > np.maximum(thresholds.visible_acceleration, thresholds.shaky_fraction * before)
+    excess = excess_jerk(residual, interval_s, parameters=parameters.repair)
+    for part in jerky_stretches(excess, interval_s, parameters=parameters.repair):
         shaky[part] = True
     return stretches(shaky)
 
 
-def _shakes_apart(residual: Residual, part: slice, interval_s: float) -> bool:
+def _shakes_apart(residual: Residual, part: slice, interval_s: float, parameters: DiagnosisParameters) -> bool:
     """Return whether the tracked background is steady for at least a second while most of the input shakes."""
     background = np.abs(np.diff(residual.step_before[part, 1]))
     if np.isfinite(background).sum() * interval_s < 1:
         return False
-    return bool(np.nanmean(background) < DIAGNOSIS.apart_fraction * np.nanmean(residual.jerk_before[part]))
+    return bool(np.nanmean(background) < parameters.other_layer_fraction * np.nanmean(residual.jerk_before[part]))
 
 
-def _has_fine_jitter(motion: Motion, residual: Residual, own: Float) -> bool:
+def _has_fine_jitter(motion: Motion, residual: Residual, own: Float, parameters: DiagnosisParameters) -> bool:
     """Return whether the scene keeps a visible acceleration that is neither the path's nor a subject's."""
     known = np.isfinite(residual.jerk_after)
     if known.mean() < 0.5:
         return False
-    has_subject = motion.subject is not None and motion.subject.share.mean() > DIAGNOSIS.subject_fraction
+    has_subject = motion.subject is not None and motion.subject.share.mean() > parameters.subject_fraction
     left, before = (float(np.median(jerk[known])) for jerk in (residual.jerk_after, residual.jerk_before))
     is_shake = before > 2 * left  # or the camera stands, and the scene moves by itself
-    return is_shake and not has_subject and bool(left > np.hypot(np.median(own[known]), DIAGNOSIS.fine_jitter))
+    return is_shake and not has_subject and bool(left > np.hypot(np.median(own[known]), parameters.fine_jitter))
 
 
-def _blurred_fraction(motion: Motion) -> float:
+def _blurred_fraction(motion: Motion, parameters: DiagnosisParameters) -> float:
     """Return the fraction of the frames that have a much sharper one shortly before and after them."""
     if not len(motion.sharpness):
         return 0.0
-    sharpness, reach = motion.sharpness.astype(np.float64), DIAGNOSIS.sharp_reach_frames
+    sharpness, reach = motion.sharpness.astype(np.float64), parameters.sharp_reach_frames
     before, after = (running_maximum(sharpness, reach + 1, before=side) for side in (reach, 0))
-    return float(np.mean(sharpness < DIAGNOSIS.blurred * np.minimum(before, after)))
+    return float(np.mean(sharpness < parameters.blurred_sharpness_ratio * np.minimum(before, after)))
 
 
-def _is_one_object(motion: Motion) -> bool:
+def _is_one_object(motion: Motion, parameters: DiagnosisParameters) -> bool:
     """Return whether all that can be tracked lies in one small part of the frame, as with an aircraft in the sky."""
     if motion.match_residual is None or motion.texture is None or not len(motion.texture):
         return False
     seen = np.isfinite(motion.match_residual[:: len(motion.texture) // 100 + 1, ..., 0])
     rows, cols = seen.any(axis=2).mean(axis=1), seen.any(axis=1).mean(axis=1)
-    is_compact = (rows > 0) & (np.maximum(rows, cols) <= DIAGNOSIS.object_span)
-    return bool(is_compact.mean() > 0.5 and np.median(motion.texture) < DIAGNOSIS.tracked_fraction)
+    is_compact = (rows > 0) & (np.maximum(rows, cols) <= parameters.object_span)
+    return bool(is_compact.mean() > 0.5 and np.median(motion.texture) < parameters.tracked_fraction)

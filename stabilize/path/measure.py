@@ -11,6 +11,7 @@ from numpy.typing import NDArray
 
 from stabilize.core import Float, StablePath
 from stabilize.geometry.similarity import Complex, compose, inverse
+from stabilize.path.prepare.parameters import SweepParameters
 from stabilize.path.prepare.sweeps import between_sweeps
 from stabilize.path.residual import Residual
 from stabilize.path.shake import frame_shake, rms
@@ -148,7 +149,12 @@ def shake_along(path: SolvedPath) -> tuple[Float, Float]:
 def steadied_parts(path: SolvedPath) -> list[slice]:
     """The frames of each shot, between its sweeps."""
     before = path.poses()[0]
-    return [part for shot in path.shots for part in between_sweeps(path_steps(before[shot])[:, 1], shot, path.timeline)]
+    parameters = SweepParameters()  # always the defaults, so that paths with different parameters are measured alike
+    return [
+        part
+        for shot in path.shots
+        for part in between_sweeps(path_steps(before[shot])[:, 1], shot, path.timeline, parameters=parameters)
+    ]
 
 
 def path_steps(poses: Complex) -> Complex:

@@ -17,10 +17,9 @@ from stabilize.errors import SolveError
 from stabilize.geometry.rotation import CameraRotation
 from stabilize.notes.path import source_left_out
 from stabilize.path.measure import SolvedPath
+from stabilize.path.parameters import DEFAULT_PARAMETERS, PathParameters
 from stabilize.path.residual import excess_jerk, jerky_stretches, residual_motion
 from stabilize.runtime import spool
-
-REPAIRED = 0.5  # fraction of a stretch's excess jerk that may remain
 
 
 @dataclass(frozen=True, slots=True)
@@ -34,16 +33,21 @@ class Sources:
 
 
 def repaired_path(
-    sources: Sources, path: SolvedPath, solve: Callable[[Sources], SolvedPath]
+    sources: Sources,
+    path: SolvedPath,
+    solve: Callable[[Sources], SolvedPath],
+    *,
+    parameters: PathParameters = DEFAULT_PARAMETERS,
 ) -> tuple[SolvedPath, Sources]:
     """Return the `path` that `solve` gave for `sources` or a repaired one, and what it was solved from.
 
     The notes of those sources are not yet in the path: see `with_notes`.
     """
     motion, timeline = sources.motion, sources.motion.timeline
-    excess = excess_jerk(residual_motion(motion, path), timeline.interval_s)
+    excess = excess_jerk(residual_motion(motion, path), timeline.interval_s, parameters=parameters.repair)
     found = [
-        (part, _suspects(sources, part, excess[part].max())) for part in jerky_stretches(excess, timeline.interval_s)
+        (part, _suspects(sources, part, excess[part].max()))
+        for part in jerky_stretches(excess, timeline.interval_s, parameters=parameters.repair)
     ]
     if not (parts := [part for part, suspects in found if suspects]):
         return path, sources
@@ -54,8 +58,10 @@ def repaired_path(
         trial = solve(plain)
     except SolveError:
         return path, sources
-    left = excess_jerk(residual_motion(motion, trial), timeline.interval_s)
-    if left.sum() >= excess.sum() or all(left[part].sum() > REPAIRED * excess[part].sum() for part in parts):
+    left = excess_jerk(residual_motion(motion, trial), timeline.interval_s, parameters=parameters.repair)
+    if left.sum() >= excess.sum() or all(
+        left[part].sum() > parameters.repair.remaining_jerk_max * excess[part].sum() for part in parts
+    ):
         return path, sources
     names = dict.fromkeys(name for _, suspects in found for name in suspects)
     return trial, replace(plain, notes=(source_left_out(list(names), timeline.ranges_s(parts)),))

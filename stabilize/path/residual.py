@@ -15,15 +15,14 @@ from stabilize.geometry.grid import node_positions, sample
 from stabilize.geometry.similarity import Complex, nearest_similarity
 from stabilize.geometry.smoothing import in_frames, running_maximum, stretches
 from stabilize.geometry.visual_motion import moved_points, transferred
+from stabilize.path.parameters import RepairParameters
 from stabilize.path.similarity import SimilarityPath
 from stabilize.runtime import spool
+from stabilize_aliases.added_parameters import released_without_parameters
 
 PROBES = (6, 8)  # rows and columns of the output points that are followed
 PROBES_MIN = 8  # with a measurement, for a frame to be judged
 COVERAGE_MIN = 0.1  # of the frame, below which a pair's motion is too uncertain to contradict the path
-JERK_UNITS = 1 / 320  # by which the output must exceed the input: 1 px at a long side of 640
-NEARBY_S = 0.25  # before and after a frame: a jerk of the input in this time hides one of the output
-STRETCH_S = 0.2  # before and after a jerk, which belongs to it
 
 
 @dataclass(frozen=True, slots=True)
@@ -54,16 +53,20 @@ def residual_motion(motion: Motion, path: StablePath) -> Residual:
     return Residual(*jerks, *steps)
 
 
-def excess_jerk(residual: Residual, interval_s: float) -> Float:
+@released_without_parameters(RepairParameters)
+def excess_jerk(residual: Residual, interval_s: float, *, parameters: RepairParameters) -> Float:
     """Return by how much (n,) the output's jerk exceeds the input's nearby, in units; 0 unless it clearly does."""
-    nearby = 2 * max(round(in_frames(NEARBY_S, interval_s)), 1) + 1
+    nearby = 2 * max(round(in_frames(parameters.masking_radius_s, interval_s)), 1) + 1
     excess = np.nan_to_num(residual.jerk_after) - running_maximum(np.nan_to_num(residual.jerk_before), nearby)
-    return np.where(excess > JERK_UNITS, excess, 0.0)
+    return np.where(excess > parameters.excess_jerk_min, excess, 0.0)
 
 
-def jerky_stretches(excess: Float, interval_s: float) -> list[slice]:
+@released_without_parameters(RepairParameters)
+def jerky_stretches(excess: Float, interval_s: float, *, parameters: RepairParameters) -> list[slice]:
     """Return the frames around each excess jerk (n,)."""
-    return stretches(running_maximum(excess, 2 * max(round(in_frames(STRETCH_S, interval_s)), 1) + 1) > 0)
+    return stretches(
+        running_maximum(excess, 2 * max(round(in_frames(parameters.jerk_radius_s, interval_s)), 1) + 1) > 0
+    )
 
 
 def scene_drift(motion: Motion, path: StablePath, pairs: slice, steps: Complex) -> float:

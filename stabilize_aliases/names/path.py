@@ -3,6 +3,37 @@
 from stabilize_aliases.names.rows import Table, Today, moved, renamed
 
 NAMES: Table = {
+    "stabilize.path.parameters": renamed(BalanceParameters="ReweightingParameters"),
+    "stabilize.path.crop_solver.parameters.ObjectiveParameters": renamed(
+        short_pan="short_pan_distance",
+        hold="tripod_speed_weight",
+        hold_speed="tripod_creep_speed",
+        reach="full_frame_centring",
+    ),
+    "stabilize.path.crop_solver.parameters.ReweightingParameters": renamed(
+        shakier="added_shake_ratio",
+        compare_s="comparison_sigma_s",
+        unseen="visibility_thresholds",
+        unpaid="ineffective_shake_ratio",
+        free_loss="tolerated_crop_loss",
+        pay_s="effectiveness_sigma_s",
+        ripple="visible_breathing",
+        calm="light_shake",
+        calm_factor_max="light_shake_factor_max",
+        calm_s="averaging_sigma_s",
+        uncertain="uncertain_step_error",
+    ),
+    "stabilize.path.crop_solver.parameters.SmoothnessParameters": renamed(
+        unseen="invisible_shake", enough="negligible_shake_fraction", stretch_s="comparison_sigma_s"
+    ),
+    "stabilize.path.parameters.DiagnosisParameters": renamed(
+        shaky="visible_acceleration",
+        own_fraction="path_acceleration_fraction",
+        apart_fraction="other_layer_fraction",
+        locked="lock_tolerance",
+        drifting="drift_tolerance",
+        blurred="blurred_sharpness_ratio",
+    ),
     "stabilize.path.crop_solver.hyperlapse": renamed(hastened="scale_wobble_window"),
     "stabilize.path.learned": moved("stabilize.path.learned.dvs", "solve_dvs poses_between turns_by_time picture_flow"),
     "stabilize.path.measure": moved("stabilize.reporting.evidence", "Evidence evidence crop_breathing crop_speed")

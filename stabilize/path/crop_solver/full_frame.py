@@ -11,7 +11,6 @@ from stabilize.core import Float
 from stabilize.geometry.crop import half_size, half_span, output_span
 from stabilize.path.crop_solver.interior_point import Term
 from stabilize.path.crop_solver.terms import SolverInput, towards
-from stabilize.path.parameters import OBJECTIVE
 
 
 def at_full_scale(data: SolverInput, pose: Float) -> Float:
@@ -29,4 +28,4 @@ def fill_room(data: SolverInput) -> Float:
 def reach_term(data: SolverInput, frames: slice) -> Term:
     """Return the squares of the output's roll, and of its shift in half widths and half heights."""
     count, weight = frames.stop - frames.start, np.array([0, 1, *half_span(data.camera.geometry) ** -2])
-    return towards(np.zeros((count, 4)), OBJECTIVE.reach * weight)
+    return towards(np.zeros((count, 4)), data.parameters.objective.full_frame_centring * weight)

@@ -21,26 +21,24 @@ from stabilize.core.timeline import TIME_BASE_MAX
 from stabilize.errors import SolveError, UsageError
 from stabilize.geometry.similarity import compose, to_complex, to_real
 from stabilize.geometry.smoothing import from_smooth, in_frames, running_sum
+from stabilize.path.crop_solver.parameters import HyperlapseParameters
 from stabilize.path.crop_solver.solve import solve_path
+from stabilize.path.parameters import DEFAULT_PARAMETERS, PathParameters
 from stabilize.path.similarity import SimilarityPath
 from stabilize.runtime import spool
 from stabilize.runtime.progress import SolverProgress
 from stabilize.settings import FuseConfig, PathConfig
+from stabilize_aliases.added_parameters import released_without_parameters
 
-# Why these values: docs/decisions.md.
-REACH_STEPS, REACH_FRAMES_MAX = 8, 64  # from an output slot to its candidate frames
-# Costs beside that of the view's acceleration, in squared units a frame:
-TURN_COST = 5.0  # of its speed,
-SPEED_COST = 0.02  # of time that passes twice as fast as it should,
-ACCELERATION_COST = 0.05  # and of a change to that from one frame to the next
+REACH_FRAMES_MAX = 64  # largest search radius in input frames; the index of a candidate must fit in a byte
 STRIDE_MIN = 0.998  # input frames per output frame: 1, but 29.97 frames/s may stand for 30
-SLOW_ROLL_S = 4.0  # of the input: standard deviation of the Gaussian that separates it from shake
-WOBBLE_S_MAX = 1.0  # of the input: parallax over a longer time is more than a warp can take out
 
 
-def scale_wobble_window(config: FuseConfig, times: int) -> FuseConfig:
+def scale_wobble_window(
+    config: FuseConfig, times: int, *, parameters: PathParameters = DEFAULT_PARAMETERS
+) -> FuseConfig:
     """Widen the wobble filter by the speed-up factor, because slow parallax becomes fast in a hyperlapse."""
-    return replace(config, wobble_s=min(config.wobble_s * times, WOBBLE_S_MAX))
+    return replace(config, wobble_s=min(config.wobble_s * times, parameters.hyperlapse.wobble_max_s))
 
 
 def solve_hyperlapse(
@@ -50,6 +48,7 @@ def solve_hyperlapse(
     progress: SolverProgress | None = None,
     *,
     fps: float | None = None,
+    parameters: PathParameters = DEFAULT_PARAMETERS,
 ) -> SimilarityPath:
     """Return the path of an output that is `times` as fast, at `fps` frames/s or else at the rate of the input.
 
@@ -62,33 +61,40 @@ def solve_hyperlapse(
     stride = times if fps is None else times * rate / fps
     if stride < STRIDE_MIN:
         raise UsageError(f"--hyperlapse {times} allows at most {times * rate:.4g} fps for this video: lower --fps")
-    camera = _without_slow_roll(camera) if camera.level is None else camera
-    chosen = [frames for shot in camera.shots if len(frames := chosen_frames(camera, shot, max(stride, 1)))]
+    camera = _without_slow_roll(camera, parameters.hyperlapse) if camera.level is None else camera
+    chosen = [
+        frames
+        for shot in camera.shots
+        if len(frames := chosen_frames(camera, shot, max(stride, 1), parameters=parameters.hyperlapse))
+    ]
     fixed = replace(config, auto_smoothness=False)
-    path = solve_path(_of_frames(camera, chosen, timeline.interval_s * stride / times), fixed, progress)
+    path = solve_path(
+        _of_frames(camera, chosen, timeline.interval_s * stride / times), fixed, progress, parameters=parameters
+    )
     shown = Timeline(timeline.pts[np.concatenate(chosen)], timeline.time_base / times, source=timeline.source)
     return replace(path, camera=replace(path.camera, timeline=shown))
 
 
-def _without_slow_roll(camera: CameraPath) -> CameraPath:
+def _without_slow_roll(camera: CameraPath, parameters: HyperlapseParameters) -> CameraPath:
     """Leave the slow roll in: parallax accumulates as a false roll, and removing that would tilt the horizon."""
-    step, sigma = to_complex(camera.step).copy(), in_frames(SLOW_ROLL_S, camera.timeline.interval_s)
+    step, sigma = to_complex(camera.step).copy(), in_frames(parameters.slow_roll_sigma_s, camera.timeline.interval_s)
     for shot in camera.shots:
         turn = step[shot.start : shot.stop - 1, 0]
         turn[:] = np.abs(turn) * np.exp(1j * np.diff(from_smooth(running_sum(np.angle(turn)), sigma)))
     return replace(camera, step=to_real(step))
 
 
-def chosen_frames(camera: CameraPath, shot: slice, times: float) -> Int:
+@released_without_parameters(HyperlapseParameters)
+def chosen_frames(camera: CameraPath, shot: slice, times: float, *, parameters: HyperlapseParameters) -> Int:
     """Return the frames of a shot, in order: one for each multiple of `times` (at least 1) among its indices."""
     multiples = np.arange(ceil((shot.start - 0.5) / times), ceil((shot.stop - 0.5) / times)) * times
     steps = (multiples + 0.5).astype(np.int64).clip(shot.start, shot.stop - 1) - shot.start
     if len(steps) < 3:
         return np.asarray(steps + shot.start)
-    reach = min(round(REACH_STEPS * times), REACH_FRAMES_MAX)
+    reach = min(round(parameters.search_radius_strides * times), REACH_FRAMES_MAX)
     near = (steps[:, None] + np.arange(-reach, reach + 1)).clip(0, shot.stop - shot.start - 1)
     near[[0, -1]] = steps[[0, -1], None]  # or a shaky end would be skipped
-    return np.asarray(shot.start + near[np.arange(len(near)), _cheapest(near, _views(camera, shot), times)])
+    return np.asarray(shot.start + near[np.arange(len(near)), _cheapest(near, _views(camera, shot), times, parameters)])
 
 
 def _views(camera: CameraPath, shot: slice) -> Float:
@@ -98,14 +104,19 @@ def _views(camera: CameraPath, shot: slice) -> Float:
     return np.column_stack([running_sum(steps) for steps in (shift.real, shift.imag, radius * np.angle(turn))])
 
 
-def _cheapest(near: Int, views: Float, times: float) -> Int:
+def _cheapest(near: Int, views: Float, times: float, parameters: HyperlapseParameters) -> Int:
     """Return the index of the best candidate (slots, k) for each slot, by dynamic programming."""
 
     def moves(first: Int, second: Int) -> tuple[Float, Float]:
         """Return the cost (k, k) and the velocity (k, k, 4) of each move between the candidates of two slots."""
         speed, turn = (second - first[:, None]) / times, views[second] - views[first, None]
-        cost = TURN_COST * np.square(turn).sum(axis=2) + SPEED_COST * (speed - 1) ** 2
-        return np.where(speed > 0, cost, np.inf), np.dstack([turn, np.sqrt(ACCELERATION_COST) * speed])
+        cost = (
+            parameters.view_speed_weight * np.square(turn).sum(axis=2)
+            + parameters.playback_speed_weight * (speed - 1) ** 2
+        )
+        return np.where(speed > 0, cost, np.inf), np.dstack(
+            [turn, np.sqrt(parameters.playback_acceleration_weight) * speed]
+        )
 
     total, last = moves(near[0], near[1])  # by the last two frames
     came_from = spool.zeros((len(near) - 2, *total.shape), np.uint8)

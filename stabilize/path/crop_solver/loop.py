@@ -25,7 +25,6 @@ from stabilize.path.crop_solver.problem import SAFETY_UNITS, SCALE_ROOM, crop_pr
 from stabilize.path.crop_solver.shrink import shrink_into_frame
 from stabilize.path.crop_solver.terms import SolverInput, drift_terms, zoom_limit_terms, zooms_too_fast
 from stabilize.path.crop_solver.tripod import hold_term, holding, locked_poses
-from stabilize.path.parameters import BALANCE
 from stabilize.runtime import heap
 from stabilize.runtime.parallel import cores
 
@@ -122,7 +121,11 @@ def _revise(
     """Return the state after a solution, and the frames (n,) in which it differs enough to solve again."""
     config, pose, is_first = data.config, poses[:, 0], old.pose is None
     roll, stale = np.arctan2(pose[:, 1], pose[:, 0]), np.full(len(pose), is_first)
-    balance = with_calm(old.balance, poses, data.interval_s) if is_first else replace(old.balance, roll=roll)
+    balance = (
+        with_calm(old.balance, poses, data.interval_s, parameters=data.parameters.reweighting)
+        if is_first
+        else replace(old.balance, roll=roll)
+    )
     new = replace(old, balance=balance, pose=pose, held=holding(data, shot, pose) if is_first else old.held)
     if config.output_border == "crop":
         needed, outside = margins(data.camera, pose, shot, data.window)
@@ -163,7 +166,7 @@ def _rebalanced(data: SolverInput, shot: slice, balance: Balance, pose: Float) -
 def _with_calmer_zoom(data: SolverInput, shot: slice, pose: Float) -> Float:
     """Shrink all crops to the smallest if that costs little. Solving again would spend the new room on easing pans."""
     scale = np.hypot(pose[:, :1], pose[:, 1:2])
-    amount = np.interp(np.mean(scale**2) - scale.min() ** 2, BALANCE.constant_zoom_loss, (1, 0))
+    amount = np.interp(np.mean(scale**2) - scale.min() ** 2, data.parameters.reweighting.constant_zoom_loss, (1, 0))
     if not amount or data.framing is not None or data.config.tripod or np.ptp(data.max_crop(shot)):
         return pose
     return _scaled(pose, scale + amount * (scale.min() - scale))

@@ -49,7 +49,9 @@ def crop_problem(  # noqa: PLR0917
     start = IDENTITY * scale_min[:, None] * (1 + SCALE_ROOM / 2)
     terms = objective_terms(data, frames, balance.shake, balance.zoom, balance.roll)
     if data.framing is not None:
-        terms += framing_terms(data.framing, frames, data.camera.geometry, balance.view)
+        terms += framing_terms(
+            data.framing, frames, data.camera.geometry, balance.view, parameters=data.parameters.framing
+        )
     return Problem((*terms, *further), cost, rows, limit, start)
 
 

@@ -27,9 +27,9 @@ from stabilize.geometry.smoothing import (
 from stabilize.path.crop_solver.balance import certainty, first_balance
 from stabilize.path.crop_solver.interior_point import solve
 from stabilize.path.crop_solver.loop import cross_fade, map_windows, shot_windows
+from stabilize.path.crop_solver.parameters import SmoothnessParameters
 from stabilize.path.crop_solver.problem import SAFETY_UNITS, crop_problem
 from stabilize.path.crop_solver.terms import SolverInput, drift_terms
-from stabilize.path.parameters import SMOOTHNESS, SmoothnessParameters
 from stabilize.path.shake import SHAKE_SIGMA_S, frame_shake, output_steps
 from stabilize.settings import PathConfig
 
@@ -41,12 +41,13 @@ def chooses_smoothness(data: SolverInput) -> bool:
 
 
 def choose_smoothness(
-    data: SolverInput, shot: slice, parameters: SmoothnessParameters = SMOOTHNESS
+    data: SolverInput, shot: slice, parameters: SmoothnessParameters | None = None
 ) -> tuple[Float, Float | None]:
     """Return the smoothing time (n,) in seconds for a shot of at least two frames, and a first solution (n, 2, 4).
 
     That is interpolated between the trials. It is None if they fail, or if the output is not cropped like them.
     """
+    parameters = parameters or data.parameters.smoothness
     try:
         chosen = cross_fade(map_windows(partial(_choose, data, parameters), shot_windows(shot)))
     except SolveError:
@@ -61,7 +62,7 @@ def _choose(data: SolverInput, parameters: SmoothnessParameters, frames: slice) 
     counts = range(parameters.doublings + 1)
     trials = np.array([_trial(data, frames, shortest_s * 2 ** (count * free)) for count in counts])
     shake, area = np.swapaxes([_outcome(data, frames, poses[:, 0], parameters) for poses in trials], 0, 1)
-    floor = parameters.unseen + parameters.enough * shake[0]
+    floor = parameters.invisible_shake + parameters.negligible_shake_fraction * shake[0]
     loss = np.maximum(area[0] - area, 0) / parameters.crop_budget
     costs = np.log2(shake + floor) + loss**2 + loss**8
     gains = np.array([costs[count] - costs[count + 1 :].min(axis=0) for count in counts[:-1]])
@@ -91,7 +92,9 @@ def _outcome(data: SolverInput, frames: slice, pose: Float, parameters: Smoothne
     area = np.sum(pose[:, :2] ** 2, axis=1)
     if data.config.zoom == "static" and data.config.output_border == "crop":
         area[:] = area.min()
-    shake2, area = local_mean(np.column_stack([shake**2, area]), in_frames(parameters.stretch_s, data.interval_s)).T
+    shake2, area = local_mean(
+        np.column_stack([shake**2, area]), in_frames(parameters.comparison_sigma_s, data.interval_s)
+    ).T
     return np.array([np.sqrt(shake2), area])
 
 
@@ -110,9 +113,9 @@ def _panning(data: SolverInput, frames: slice, parameters: SmoothnessParameters)
     path = running_sum((velocity - usual * never_stops) @ (1, 1j))
     window = 2 * round(in_frames(parameters.sway_s, interval_s)) + 1
     pans = running_median(path.real, window, "symmetric") + 1j * running_median(path.imag, window, "symmetric")
-    sway2 = local_mean(np.abs(path - pans)[:, None] ** 2, in_frames(parameters.stretch_s, interval_s))[:, 0]
+    sway2 = local_mean(np.abs(path - pans)[:, None] ** 2, in_frames(parameters.comparison_sigma_s, interval_s))[:, 0]
     rounding = np.abs(from_smooth(pans, in_frames(parameters.rounding_s, interval_s)))
-    is_pan = np.interp(rounding / (np.sqrt(sway2) + parameters.unseen), parameters.pan_ratios, (0, 1))
+    is_pan = np.interp(rounding / (np.sqrt(sway2) + parameters.invisible_shake), parameters.pan_ratios, (0, 1))
     if data.unswept is not None:  # what is left of a sweep needs room, and a slow zoom would make it for seconds
         is_pan[1:][~np.isclose(data.camera.step[pairs], data.unswept[pairs]).all(axis=1)] = 1
     guard = in_frames(parameters.guard_s, interval_s)

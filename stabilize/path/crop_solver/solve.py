@@ -13,6 +13,7 @@ from stabilize.notes import path as path_notes
 from stabilize.path.crop_solver.loop import solve_shot
 from stabilize.path.crop_solver.smoothness import choose_smoothness, chooses_smoothness
 from stabilize.path.crop_solver.terms import SolverInput, solver_input
+from stabilize.path.parameters import DEFAULT_PARAMETERS, PathParameters
 from stabilize.path.similarity import SimilarityPath
 from stabilize.runtime import spool
 from stabilize.runtime.progress import SolverProgress
@@ -28,6 +29,7 @@ def solve_path(
     *,
     error: Float | None = None,
     jitter: Float | None = None,
+    parameters: PathParameters = DEFAULT_PARAMETERS,
 ) -> SimilarityPath:
     """Return the steadiest path that the crop or fill limit allows. `progress(done, total)` counts frames.
 
@@ -37,7 +39,7 @@ def solve_path(
     border = config.output_border
     if border == "crop" and not config.tripod:  # a locked view holds its edges, too
         camera = with_yielding_edges(camera)
-    data = replace(solver_input(camera, config), error=error, jitter=jitter)
+    data = replace(solver_input(camera, config, parameters=parameters), error=error, jitter=jitter)
     frames = len(camera.timeline)
     chosen_s = data.smoothness_s(slice(0, frames)) if chooses_smoothness(data) else None
     data = replace(data, chosen_s=chosen_s)

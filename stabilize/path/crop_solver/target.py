@@ -13,6 +13,7 @@ from stabilize.geometry.similarity import compose, inverse, to_complex, to_real
 from stabilize.path.crop_solver.loop import solve_shot
 from stabilize.path.crop_solver.shrink import shrink_into_frame
 from stabilize.path.crop_solver.terms import scaled, solver_input, stored_strength
+from stabilize.path.parameters import DEFAULT_PARAMETERS, PathParameters
 from stabilize.path.similarity import SimilarityPath
 from stabilize.runtime.progress import SolverProgress
 from stabilize.settings import AxisStrength, PathConfig
@@ -22,7 +23,12 @@ Target = Callable[[slice], Float]
 
 
 def solve_towards(
-    camera: CameraPath, target: Target, config: PathConfig, progress: SolverProgress | None = None
+    camera: CameraPath,
+    target: Target,
+    config: PathConfig,
+    progress: SolverProgress | None = None,
+    *,
+    parameters: PathParameters = DEFAULT_PARAMETERS,
 ) -> SimilarityPath:
     """Return the path that is nearest to a target, and smooth where it departs from it. Raises SolveError."""
     border = config.output_border
@@ -30,7 +36,7 @@ def solve_towards(
         camera = with_yielding_edges(camera)
     strength, time_s = stored_strength(config.strength, camera.geometry), camera.timeline.time_s
     aim = scaled(np.concatenate([target(shot) for shot in camera.shots]), strength, time_s)
-    data = solver_input(camera, replace(config, strength=AxisStrength()))
+    data = solver_input(camera, replace(config, strength=AxisStrength()), parameters=parameters)
     data = replace(data, camera=still_at(data.camera, aim), target=aim)
     pose = np.tile(IDENTITY, (len(aim), 1))
     for shot in camera.shots:

@@ -21,7 +21,7 @@ from stabilize.geometry.similarity import Complex, to_complex, to_real
 from stabilize.geometry.warp import Margin, window_margin
 from stabilize.path.crop_solver.differences import Difference, Tap, between_paths, differences, distance_from
 from stabilize.path.crop_solver.interior_point import Term
-from stabilize.path.parameters import OBJECTIVE
+from stabilize.path.parameters import DEFAULT_PARAMETERS, PathParameters
 from stabilize.path.prepare.framing import Framing, framing_of
 from stabilize.path.prepare.subject import with_subject
 from stabilize.path.prepare.sweeps import without_sweeps
@@ -62,6 +62,7 @@ class SolverInput:
     """(n-1, 4) the steps of `camera` with their sweeps."""
     jitter: Float | None = None
     """(n-1,) acceleration of the tracks that the camera path does not explain, so that no crop removes it; units."""
+    parameters: PathParameters = DEFAULT_PARAMETERS
 
     def smoothness_s(self, frames: slice) -> Float:
         """Return the smoothing time (n,) at some frames."""
@@ -78,18 +79,29 @@ class SolverInput:
         return np.zeros(frames.stop - frames.start, bool) if self.framing is None else self.framing.presence[frames] > 0
 
 
-def solver_input(camera: CameraPath, config: PathConfig) -> SolverInput:
+def solver_input(
+    camera: CameraPath, config: PathConfig, *, parameters: PathParameters = DEFAULT_PARAMETERS
+) -> SolverInput:
     """Prepare the input of the solver for all shots of a video."""
     timeline = camera.timeline
-    intervals = capture_intervals(camera)
-    followed = partial(without_sweeps, intervals=intervals)
-    held = with_subject(camera, config)
+    intervals = capture_intervals(camera, parameters.capture_time)
+    followed = partial(without_sweeps, intervals=intervals, parameters=parameters.sweeps)
+    held = with_subject(camera, config, parameters=parameters.subject)
     steadied = followed(held)
     window = window_margin(camera.geometry, config.width_over_height)
     background = followed(camera) if camera.subject is not None and config.steady == "auto" else None
     times = timeline.time_s, intervals, timeline.interval_s
-    framing = framing_of(camera, config, window)
-    return SolverInput(steadied, config, *times, window, background=background, framing=framing, unswept=held.step)
+    framing = framing_of(camera, config, window, parameters=parameters.framing)
+    return SolverInput(
+        steadied,
+        config,
+        *times,
+        window,
+        background=background,
+        framing=framing,
+        unswept=held.step,
+        parameters=parameters,
+    )
 
 
 def objective_terms(data: SolverInput, frames: slice, shake: Float, zoom: Float, roll: Float) -> tuple[Term, ...]:
@@ -104,26 +116,34 @@ def objective_terms(data: SolverInput, frames: slice, shake: Float, zoom: Float,
     of_path = differences(steps, data.intervals[pairs], orders=2)
     of_crop, upright = _own_differences(data.intervals[pairs], roll), np.exp(-1j * roll)
     horizon_frames = np.minimum(data.smoothness_s(frames) / data.interval_s, HORIZON_FRAMES_MAX)
-    of_shake = shake[:, None] * PATH * OBJECTIVE.shake
-    of_zoom = zoom[:, None] * ZOOM * OBJECTIVE.zoom
+    of_shake = shake[:, None] * PATH * data.parameters.objective.shake
+    of_zoom = zoom[:, None] * ZOOM * data.parameters.objective.zoom
     terms = [_squares(between_paths(len(time_s)).times(upright), of_shake + of_zoom)]
-    slow = (OBJECTIVE.zoom_times[0] * horizon_frames[:-1, None]) ** 2
+    slow = (data.parameters.objective.zoom_times[0] * horizon_frames[:-1, None]) ** 2
     terms.append(_squares(of_crop[0], slow * of_zoom[:-1]))
     if len(time_s) > 2:
         inner = slice(1, -1)
-        smooth = (OBJECTIVE.smooth_sigma * horizon_frames[inner, None]) ** 4 / 4
+        smooth = (data.parameters.objective.smooth_sigma * horizon_frames[inner, None]) ** 4 / 4
         # Along the axes of the middle frame's crop: along any others, noise of the zoom would count as roll.
         acceleration = of_path[1].times(steps[:-1, 0] * upright[inner])
         terms += [
             _squares(acceleration.on_path(1), smooth * of_shake[inner]),
-            _squares(acceleration, (OBJECTIVE.acceleration_time * horizon_frames[inner, None]) ** 4 * of_shake[inner]),
+            _squares(
+                acceleration,
+                (data.parameters.objective.acceleration_time * horizon_frames[inner, None]) ** 4 * of_shake[inner],
+            ),
             _squares(of_crop[1].on_path(1), smooth * of_zoom[inner]),
-            _squares(of_crop[1], (OBJECTIVE.zoom_times[1] * horizon_frames[inner, None]) ** 4 * of_zoom[inner]),
+            _squares(
+                of_crop[1],
+                (data.parameters.objective.zoom_times[1] * horizon_frames[inner, None]) ** 4 * of_zoom[inner],
+            ),
         ]
     if config.horizon_deg is not None and camera.level is not None:
-        terms += _horizon_terms(camera.level[frames], np.radians(values_at(config.horizon_deg, time_s)))
+        terms += _horizon_terms(
+            camera.level[frames], np.radians(values_at(config.horizon_deg, time_s)), data.parameters
+        )
     if data.target is not None:
-        terms.append(_target_term(data.target[frames], half_span(camera.geometry)))
+        terms.append(_target_term(data.target[frames], half_span(camera.geometry), data.parameters))
     return tuple(terms)
 
 
@@ -136,7 +156,7 @@ def _own_differences(intervals: Float, roll: Float) -> list[Difference]:
 def zooms_too_fast(data: SolverInput, frames: slice, pose: Float) -> NDArray[np.bool_]:
     """Return the frames (n,) into which crop poses (n, 4) zoom faster than the limit."""
     speed = np.abs(np.diff(np.log(np.hypot(pose[:, 0], pose[:, 1])))) / data.intervals[frames.start : frames.stop - 1]
-    return np.append(False, speed > OBJECTIVE.zoom_speed_max * data.interval_s)
+    return np.append(False, speed > data.parameters.objective.zoom_speed_max * data.interval_s)
 
 
 def zoom_limit_terms(data: SolverInput, frames: slice, pose: Float) -> tuple[Term, ...]:
@@ -145,9 +165,9 @@ def zoom_limit_terms(data: SolverInput, frames: slice, pose: Float) -> tuple[Ter
     |speed - limit| + |speed + limit| is constant within the limit, so a path that keeps to it stays as it is.
     """
     intervals, turn = data.intervals[frames.start : frames.stop - 1], to_complex(pose)[:, 0]
-    limit = OBJECTIVE.zoom_speed_max * data.interval_s * (np.abs(turn[1:]) + np.abs(turn[:-1])) / 2
+    limit = data.parameters.objective.zoom_speed_max * data.interval_s * (np.abs(turn[1:]) + np.abs(turn[:-1])) / 2
     speed, offset = _own_differences(intervals, np.angle(turn))[0], to_complex(limit[:, None] * ZOOM)
-    weight = OBJECTIVE.zoom_limit_s / data.interval_s / 2 * ZOOM
+    weight = data.parameters.objective.zoom_limit_s / data.interval_s / 2 * ZOOM
     return tuple(Term(replace(speed, offset=sign * offset), weight) for sign in (-1, 1))
 
 
@@ -157,16 +177,20 @@ def drift_terms(data: SolverInput, frames: slice) -> tuple[Term, ...]:
     Half a swing is as smooth as a pan, and differs from one only by how little it moves the image.
     """
     pairs = slice(frames.start, frames.stop - 1)
-    horizon_s = min(float(data.smoothness_s(frames).mean()), OBJECTIVE.short_shot_s / 2)
+    horizon_s = min(float(data.smoothness_s(frames).mean()), data.parameters.objective.short_shot_s / 2)
     shortness = min(2 - data.intervals[pairs].sum() * data.interval_s / horizon_s, 1)
     if shortness <= 0 or frames not in data.camera.shots:
         return ()
     steps = wanted_steps(data, frames)
     halfway = np.sqrt(steps[:, 0])  # between the axes of both frames
     drift = abs((steps[:, 1] / halfway).sum())
-    weight = shortness * (horizon_s / data.interval_s) ** 2 / (1 + (drift / OBJECTIVE.short_pan) ** 6)
+    weight = (
+        shortness
+        * (horizon_s / data.interval_s) ** 2
+        / (1 + (drift / data.parameters.objective.short_pan_distance) ** 6)
+    )
     speed = differences(steps, data.intervals[pairs], orders=1)[0].times(halfway)
-    return (_squares(speed, weight * SHIFT * OBJECTIVE.shake),)
+    return (_squares(speed, weight * SHIFT * data.parameters.objective.shake),)
 
 
 def wanted_steps(data: SolverInput, frames: slice, *, with_sweeps: bool = False) -> Complex:
@@ -176,12 +200,12 @@ def wanted_steps(data: SolverInput, frames: slice, *, with_sweeps: bool = False)
     return to_complex(scaled(step[pairs], strength, data.time_s[pairs]))
 
 
-def _target_term(target: Float, span: Float) -> Term:
+def _target_term(target: Float, span: Float, parameters: PathParameters) -> Term:
     """Return the rotation and shift of the crop relative to target poses (n, 4)."""
     turn, shift = to_complex(target).T
     back = turn.conj() / np.abs(turn)
     offset = np.stack([np.zeros_like(back), -back * shift], axis=1)
-    return Term(Difference(back[None], offset, (Tap(0),)), OBJECTIVE.target / span.min() * PATH)
+    return Term(Difference(back[None], offset, (Tap(0),)), parameters.objective.target / span.min() * PATH)
 
 
 def towards(target: Float, curvature: Float) -> Term:
@@ -208,14 +232,14 @@ def scaled(step: Float, strength: AxisStrength, time_s: Float) -> Float:
     return to_real(np.stack([z, w], axis=1))
 
 
-def _horizon_terms(level: Float, limit: Float) -> list[Term]:
+def _horizon_terms(level: Float, limit: Float, parameters: PathParameters) -> list[Term]:
     """Return the tilt r beyond a limit (n,) in radians: |r| for a limit of 0, else (|r - limit| + |r + limit|) / 2.
 
     The latter is constant within the limit. Frames whose level (n,) is NaN have no such term.
     """
     offsets = (-limit, limit) if limit.any() else (limit,)
     weight = np.zeros((len(level), 4))
-    weight[np.isfinite(level), 1] = OBJECTIVE.horizon / len(offsets)
+    weight[np.isfinite(level), 1] = parameters.objective.horizon / len(offsets)
     upright = np.nan_to_num(level)
     zero = np.zeros((len(level), 2), complex)
     return [Term(Difference(np.exp(-1j * (upright + offset))[None], zero, (Tap(0),)), weight) for offset in offsets]

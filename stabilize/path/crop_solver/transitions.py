@@ -9,14 +9,20 @@ import numpy as np
 
 from stabilize.core import Float, Float32
 from stabilize.geometry.smoothing import in_frames
+from stabilize.path.crop_solver.parameters import TransitionParameters
+from stabilize.path.parameters import DEFAULT_PARAMETERS, PathParameters
 from stabilize.path.similarity import SimilarityPath
 from stabilize.runtime import spool
-
-HOLD_S_MAX, FADE_S = 1.0, 0.75
+from stabilize_aliases.added_parameters import released_without_parameters
 
 
 def join_transitions(
-    path: SimilarityPath, transition: Float32 | None, error: Float | None = None, *, same_zoom: bool = False
+    path: SimilarityPath,
+    transition: Float32 | None,
+    error: Float | None = None,
+    *,
+    same_zoom: bool = False,
+    parameters: PathParameters = DEFAULT_PARAMETERS,
 ) -> SimilarityPath:
     """Return the path with the warp of the more cropped shot faded into that of the other; see `Motion.transition`.
 
@@ -29,7 +35,8 @@ def join_transitions(
     crop = path.crop
     path = _with_same_zoom(path, transition) if same_zoom and path.border == "crop" else path
     pose, wobble = path.crop_pose.copy(), spool.resized(path.camera.wobble, len(path.crop_pose))
-    hold_max, length = (max(round(in_frames(time_s, path.timeline.interval_s)), 1) for time_s in (HOLD_S_MAX, FADE_S))
+    times_s = parameters.transitions.hold_max_s, parameters.transitions.fade_s
+    hold_max, length = (max(round(in_frames(time_s, path.timeline.interval_s)), 1) for time_s in times_s)
     for first, second in pairwise(path.shots):
         if not transition[first.stop - 1]:
             continue
@@ -59,9 +66,12 @@ def _with_same_zoom(path: SimilarityPath, transition: Float32) -> SimilarityPath
     return replace(path, crop_pose=pose)
 
 
-def without_fades(shot: slice, transition: Float32 | None, interval_s: float) -> slice:
+@released_without_parameters(TransitionParameters)
+def without_fades(
+    shot: slice, transition: Float32 | None, interval_s: float, *, parameters: TransitionParameters
+) -> slice:
     """Return the pairs of a shot that `join_transitions` cannot have changed."""
-    reach = round(in_frames(HOLD_S_MAX + FADE_S, interval_s))
+    reach = round(in_frames(parameters.hold_max_s + parameters.fade_s, interval_s))
     before, after = (
         transition is not None and 0 <= pair < len(transition) and bool(transition[pair])
         for pair in (shot.start - 1, shot.stop - 1)

@@ -11,7 +11,6 @@ from stabilize.geometry.smoothing import gaussian_mean, in_frames, running_sum
 from stabilize.path.crop_solver.differences import differences
 from stabilize.path.crop_solver.interior_point import Term
 from stabilize.path.crop_solver.terms import SolverInput, wanted_steps
-from stabilize.path.parameters import OBJECTIVE
 from stabilize.path.shake import SHAKE_SIGMA_S, output_steps
 
 CENTRINGS = 12  # each leaves an error of about the roll times the previous one
@@ -61,7 +60,7 @@ def holding(data: SolverInput, shot: slice, pose: Float) -> Float | None:
         return None
     shift = output_steps(to_real(wanted_steps(data, shot)), pose)[:, 1]
     speed = gaussian_mean(np.abs(shift), in_frames(SHAKE_SIGMA_S, data.interval_s)) / data.interval_s
-    return np.asarray(np.interp(speed / OBJECTIVE.hold_speed, (1, 2), (1, 0)))
+    return np.asarray(np.interp(speed / data.parameters.objective.tripod_creep_speed, (1, 2), (1, 0)))
 
 
 def hold_term(data: SolverInput, frames: slice, held: Float | None) -> Term:
@@ -71,6 +70,6 @@ def hold_term(data: SolverInput, frames: slice, held: Float | None) -> Term:
     """
     steps = wanted_steps(data, frames)
     first = np.minimum(data.smoothness_s(frames)[:-1] / data.interval_s, len(steps))
-    weight = OBJECTIVE.hold * (first if held is None else len(steps) * held)
+    weight = data.parameters.objective.tripod_speed_weight * (first if held is None else len(steps) * held)
     speed = differences(steps, data.intervals[frames.start : frames.stop - 1], orders=1)[0]
     return Term(speed, weight[:, None])

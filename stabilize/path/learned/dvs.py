@@ -24,8 +24,9 @@ from stabilize.geometry.rotation import CameraRotation
 from stabilize.geometry.similarity import inverse, to_complex, to_real
 from stabilize.path.learned.dvs_compat import REACH_STEPS, STEP_S, turns_by_frame
 from stabilize.path.learned.dvs_narrow import residual_flow, steer_camera
+from stabilize.path.parameters import DEFAULT_PARAMETERS, PathParameters
 from stabilize.path.rotation.path import RotationPath
-from stabilize.path.rotation.solver import FADE_S, NO_ROTATION, solve_rotation
+from stabilize.path.rotation.solver import NO_ROTATION, solve_rotation
 from stabilize.runtime.progress import SolverProgress
 from stabilize.settings import PathConfig
 
@@ -43,7 +44,12 @@ Poses = Callable[[Float], Rotation]
 
 
 def solve_dvs(
-    camera: CameraPath, rotation: CameraRotation | None, config: PathConfig, progress: SolverProgress | None = None
+    camera: CameraPath,
+    rotation: CameraRotation | None,
+    config: PathConfig,
+    progress: SolverProgress | None = None,
+    *,
+    parameters: PathParameters = DEFAULT_PARAMETERS,
 ) -> RotationPath:
     """Return the virtual camera's path. Raises like `solve_rotation`, and UsageError without PyTorch or weights."""
     if rotation is None:
@@ -79,7 +85,9 @@ def solve_dvs(
         return virtual_turns(poses_between(time_s[frames], real), time_s[frames], flows, net).inv()
 
     # The narrow network knows the crop. A gradual limit would look further ahead than it does, and hide its errors.
-    return solve_rotation(camera, rotation, config, progress, target, fade_s=0.0 if narrow else FADE_S)
+    return solve_rotation(
+        camera, rotation, config, progress, target, fade_s=0.0 if narrow else None, parameters=parameters
+    )
 
 
 def poses_between(time_s: Float, orientation: Rotation) -> Poses:

@@ -18,6 +18,7 @@ from stabilize.geometry.grid import node_positions, sample
 from stabilize.geometry.similarity import nearest_similarity, to_real
 from stabilize.nets.devices import require_torch
 from stabilize.path.learned.mesh_warp import OFFSET_UNITS_MAX, solve_meshes
+from stabilize.path.parameters import DEFAULT_PARAMETERS, PathParameters
 from stabilize.path.similarity import SimilarityPath
 from stabilize.runtime import spool
 from stabilize.runtime.progress import SolverProgress
@@ -39,6 +40,7 @@ def solve_by_flow(
     *,
     flow: Float32 | None = None,
     fuse: FuseConfig | None = None,
+    parameters: PathParameters = DEFAULT_PARAMETERS,
 ) -> SimilarityPath:
     """Return the path of the solver "yu2020", or else of "dut".
 
@@ -49,6 +51,7 @@ def solve_by_flow(
         flow: (n-1, rows, cols, 2) from `vertex_flow`. By default it is derived from the camera path, which lacks the
             slow part of the local motion.
         fuse: Limits the non-rigid part of the warp; by default the default settings.
+        parameters: The tunable thresholds of the path.
 
     Raises:
         UsageError: PyTorch or the weights are missing.
@@ -65,7 +68,14 @@ def solve_by_flow(
         predict = partial(_dut_meshes, smoother(load(weights_for("dut-smoother"))))
     flow = _implied_flow(camera) if flow is None else flow
     extent, fuse = camera.geometry.half_extent, fuse or FuseConfig()
-    return solve_meshes(camera, lambda shot: predict(flow[shot.start : shot.stop - 1], extent), config, fuse, progress)
+    return solve_meshes(
+        camera,
+        lambda shot: predict(flow[shot.start : shot.stop - 1], extent),
+        config,
+        fuse,
+        progress,
+        parameters=parameters,
+    )
 
 
 def _implied_flow(camera: CameraPath) -> Float32:

@@ -15,6 +15,7 @@ from stabilize.errors import UsageError
 from stabilize.geometry.grid import node_positions
 from stabilize.nets.devices import require_torch
 from stabilize.path.learned.mesh_warp import solve_meshes
+from stabilize.path.parameters import DEFAULT_PARAMETERS, PathParameters
 from stabilize.path.similarity import SimilarityPath
 from stabilize.runtime.progress import SolverProgress
 from stabilize.settings import FuseConfig, PathConfig
@@ -33,6 +34,7 @@ def solve_by_frames(
     progress: SolverProgress | None = None,
     *,
     fuse: FuseConfig | None = None,
+    parameters: PathParameters = DEFAULT_PARAMETERS,
 ) -> SimilarityPath:
     """Return the path of the solver "stabnet" or "xu2018", which read the video again.
 
@@ -50,7 +52,7 @@ def solve_by_frames(
         def meshes(shot: slice) -> Iterator[Float]:
             return predict(islice(frames, shot.stop - shot.start))
 
-        return solve_meshes(camera, meshes, config, fuse or FuseConfig(), progress)
+        return solve_meshes(camera, meshes, config, fuse or FuseConfig(), progress, parameters=parameters)
 
 
 def _stabnet(half_extent: tuple[float, float]) -> Predictor:

@@ -24,6 +24,7 @@ from stabilize.geometry.subject import spare_subject
 from stabilize.geometry.wobble import limit_strain, limit_wobble
 from stabilize.path.crop_solver.shrink import shrink_until_inside
 from stabilize.path.crop_solver.target import solve_towards
+from stabilize.path.parameters import DEFAULT_PARAMETERS, PathParameters
 from stabilize.path.similarity import SimilarityPath
 from stabilize.runtime import spool
 from stabilize.runtime.progress import SolverProgress
@@ -39,7 +40,13 @@ CHUNK_FRAMES = 256
 
 
 def solve_meshes(
-    camera: CameraPath, meshes: Meshes, config: PathConfig, fuse: FuseConfig, progress: SolverProgress | None = None
+    camera: CameraPath,
+    meshes: Meshes,
+    config: PathConfig,
+    fuse: FuseConfig,
+    progress: SolverProgress | None = None,
+    *,
+    parameters: PathParameters = DEFAULT_PARAMETERS,
 ) -> SimilarityPath:
     """Return the path that follows the meshes as far as the crop allows.
 
@@ -56,7 +63,9 @@ def solve_meshes(
     for part in spool.chunks(len(wobble), wobble, size=CHUNK_FRAMES):
         field = wobble[part].astype(np.float32).view(np.complex64)[..., 0]
         wobble[part] = limit_strain(field, extent)[..., None].view(np.float32)
-    path = solve_towards(_with_wobble(camera, wobble), lambda shot: to_real(target[shot]), config)
+    path = solve_towards(
+        _with_wobble(camera, wobble), lambda shot: to_real(target[shot]), config, parameters=parameters
+    )
     return _inside_frame(path, config.zoom == "static") if path.border == "crop" else path
 
 

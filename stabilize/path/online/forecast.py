@@ -12,7 +12,8 @@ from dataclasses import dataclass
 import numpy as np
 
 from stabilize.core import Float
-from stabilize.path.online.parameters import FORECAST
+from stabilize.path.online.parameters import ForecastParameters
+from stabilize_aliases.added_parameters import released_without_parameters
 
 FIRST_LAG_PRIOR = 0.1  # relative to that of the second lag: a velocity almost always resembles the previous one
 TINY = 1e-30
@@ -28,19 +29,22 @@ class Forecast:
     """(k, m) standard error of the position that these velocities add up to."""
 
 
-def in_samples(seconds: float, interval_s: float) -> int:
+@released_without_parameters(ForecastParameters)
+def in_samples(seconds: float, interval_s: float, *, parameters: ForecastParameters) -> int:
     """Return a length of the forecast's parameters in frames; at least 2."""
-    return max(round(seconds * min(1 / interval_s, FORECAST.rate_max_hz)), 2)
+    return max(round(seconds * min(1 / interval_s, parameters.rate_max_hz)), 2)
 
 
-def forecast_motion(velocity: Float, interval_s: float) -> Forecast:
+@released_without_parameters(ForecastParameters)
+def forecast_motion(velocity: Float, interval_s: float, *, parameters: ForecastParameters) -> Forecast:
     """Continue velocities (k, n), per frame, over the horizon. Without any, the camera is expected to rest."""
-    memory, frames = in_samples(FORECAST.memory_s, interval_s), in_samples(FORECAST.horizon_s, interval_s)
+    memory = in_samples(parameters.memory_s, interval_s, parameters=parameters)
+    frames = in_samples(parameters.horizon_s, interval_s, parameters=parameters)
     past = velocity[:, -memory:]
     if not past.size:
         return Forecast(*np.zeros((2, len(past), frames)))
-    order = min(in_samples(FORECAST.order_s, interval_s), past.shape[1] - 1)
-    coefficients, variance = _fit(past, np.exp(-np.arange(past.shape[1])[::-1] / memory), order)
+    order = min(in_samples(parameters.order_s, interval_s, parameters=parameters), past.shape[1] - 1)
+    coefficients, variance = _fit(past, np.exp(-np.arange(past.shape[1])[::-1] / memory), order, parameters)
     # The same recursion continues the past, and gives the response to one innovation.
     series = np.zeros((2, len(past), order + 1 + frames))
     series[0, :, : order + 1], series[1, :, order] = past[:, -order - 1 :], 1
@@ -50,7 +54,7 @@ def forecast_motion(velocity: Float, interval_s: float) -> Forecast:
     return Forecast(series[0, :, order + 1 :], np.sqrt(variance[:, None] * np.cumsum(response**2, axis=1)))
 
 
-def _fit(samples: Float, weight: Float, order: int) -> tuple[Float, Float]:
+def _fit(samples: Float, weight: Float, order: int, parameters: ForecastParameters) -> tuple[Float, Float]:
     """Return the coefficients (k, order), oldest lag first, and the innovation variance (k,) of weighted samples."""
     polynomial = np.zeros((len(samples), order + 1))
     polynomial[:, 0] = 1
@@ -58,7 +62,7 @@ def _fit(samples: Float, weight: Float, order: int) -> tuple[Float, Float]:
     forward = backward = samples
     for lag in range(1, order + 1):
         forward, backward = forward[:, 1:], backward[:, :-1]
-        belief = counts[lag] / (counts[lag] + FORECAST.prior_samples * (lag - 1 + FIRST_LAG_PRIOR))
+        belief = counts[lag] / (counts[lag] + parameters.prior_samples * (lag - 1 + FIRST_LAG_PRIOR))
         power = (forward**2 + backward**2) @ weight[lag:] + TINY
         reflection = (2 * belief * (forward * backward) @ weight[lag:] / power)[:, None]
         forward, backward = forward - reflection * backward, backward - reflection * forward

@@ -18,13 +18,14 @@ from stabilize.path.online.budget import split_look_ahead
 from stabilize.path.online.planner import Planner
 from stabilize.path.online.window import Window
 from stabilize.path.online.zoom import approached_limit
+from stabilize.path.parameters import DEFAULT_PARAMETERS, PathParameters
 from stabilize.path.similarity import SimilarityPath
 from stabilize.runtime import spool
 from stabilize.runtime.progress import SolverProgress
 from stabilize.settings import PathConfig
 from stabilize.settings.keyframes import settings_at
 
-PAST_S, PAST_FRAMES = 0.75, (2, 60)  # of shown frames, on which the wobble and a subject's weight still depend
+PAST_FRAMES = (2, 60)  # bounds on the number of frames in `OnlineParameters.past_s`
 FRAMES_PER_WINDOW = 8  # of look-ahead for each further frame that is decided from one window; preparing it is slow
 WindowCamera = Callable[[slice, int], CameraPath]
 """camera_of(frames, pending) returns the camera path of some frames of one shot, computed from their motion alone.
@@ -61,17 +62,24 @@ class RecedingHorizon:
     """
 
     def __init__(
-        self, camera_of: WindowCamera, time_base: Fraction, config: PathConfig, first_pts: int | None = None
+        self,
+        camera_of: WindowCamera,
+        time_base: Fraction,
+        config: PathConfig,
+        first_pts: int | None = None,
+        *,
+        parameters: PathParameters = DEFAULT_PARAMETERS,
     ) -> None:
         if config.output_border != "crop":
             raise UsageError("the solver 'online' always crops: use --solver least-squares for a full frame")
         self._camera_of, self._tick_s, self._config, self._first_pts = camera_of, float(time_base), config, first_pts
         self._look_ahead = split_look_ahead(config.look_ahead)
+        self._parameters = parameters
         self.first = 0
         """Index of the oldest frame that is still needed."""
         self._frames: deque[tuple[int, bool]] = deque()  # from that one on: pts, and whether a shot starts there
         self._shown: deque[Float] = deque()  # poses of the first of these
-        self._planner = Planner()
+        self._planner = Planner(parameters=self._parameters)
         self._window: Window | None = None
         self._window_uses = 0  # frames that are still to be decided from it
 
@@ -101,17 +109,19 @@ class RecedingHorizon:
         time_s = (self._frames[position][0] - (self._first_pts or 0)) * self._tick_s
         config, uses = settings_at(self._config, time_s), 1 + self._look_ahead.path // FRAMES_PER_WINDOW
         if config is not self._config:  # it has keyframes
-            config, uses = replace(config, max_crop=approached_limit(self._config.max_crop, time_s)), 1
-        return Window.of(camera, config), min(uses, stop - position)
+            max_crop = approached_limit(self._config.max_crop, time_s, parameters=self._parameters.online.zoom)
+            config, uses = replace(config, max_crop=max_crop), 1
+        return Window.of(camera, config, parameters=self._parameters), min(uses, stop - position)
 
     def _forget(self) -> None:
         """Drop the frames before a cut, or too far back."""
         past = len(self._shown)
         if past and self._frames[past][1]:
-            self._planner = Planner()
+            self._planner = Planner(parameters=self._parameters)
         else:
             interval_s = (self._frames[past][0] - self._frames[0][0]) * self._tick_s / max(past, 1)
-            past = max(0, past - int(np.clip(round(in_frames(PAST_S, interval_s or 1.0)), *PAST_FRAMES)))
+            needed = round(in_frames(self._parameters.online.past_s, interval_s or 1.0))
+            past = max(0, past - int(np.clip(needed, *PAST_FRAMES)))
         for _ in range(past):
             self._frames.popleft()
             self._shown.popleft()
@@ -119,11 +129,16 @@ class RecedingHorizon:
 
 
 def solve_causally(
-    camera: CameraPath, camera_of: WindowCamera, config: PathConfig, progress: SolverProgress | None = None
+    camera: CameraPath,
+    camera_of: WindowCamera,
+    config: PathConfig,
+    progress: SolverProgress | None = None,
+    *,
+    parameters: PathParameters = DEFAULT_PARAMETERS,
 ) -> SimilarityPath:
     """Return the path that live video would get. The steps and the wobble come from `camera_of`, not from `camera`."""
     timeline, frames, starts = camera.timeline, len(camera.timeline), {shot.start for shot in camera.shots}
-    horizon, added = RecedingHorizon(camera_of, timeline.time_base, config), 0
+    horizon, added = RecedingHorizon(camera_of, timeline.time_base, config, parameters=parameters), 0
     pose, step, wobble = np.empty((frames, 4)), np.empty((frames, 4)), spool.zeros(camera.wobble.shape, np.float16)
     for index in range(frames):
         while added < min(index + split_look_ahead(config.look_ahead).path + 1, frames):

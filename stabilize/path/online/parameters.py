@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 
 @dataclass(frozen=True, slots=True)
@@ -84,4 +84,17 @@ class ZoomParameters:
     """Time constant with which that speed changes."""
 
 
-FORECAST, CONTROL, ZOOM = ForecastParameters(), ControlParameters(), ZoomParameters()
+@dataclass(frozen=True, slots=True)
+class OnlineParameters:
+    """All parameters of the online solver. They are a group of `PathParameters`."""
+
+    forecast: ForecastParameters = field(default_factory=ForecastParameters)
+    """Predicts the camera's motion beyond the look-ahead."""
+    control: ControlParameters = field(default_factory=ControlParameters)
+    """Chooses the shift and roll of the crop."""
+    zoom: ZoomParameters = field(default_factory=ZoomParameters)
+    """Chooses the scale of the crop."""
+    past_s: float = 0.75
+    """Duration of the frames that are kept after output, because the wobble and a subject's weight depend on them."""
+    wobble_reserve_max: float = 0.3
+    """Largest fraction of the crop's freedom of movement that is reserved for the wobble correction."""

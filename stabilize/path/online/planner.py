@@ -17,7 +17,6 @@ from stabilize.geometry.subject import moved_by
 from stabilize.path.crop_solver.terms import scaled, stored_strength
 from stabilize.path.online.controller import AxisProblem, plan_axis
 from stabilize.path.online.forecast import forecast_motion, in_samples
-from stabilize.path.online.parameters import CONTROL, FORECAST, ZOOM
 from stabilize.path.online.room import fitting_wobble, roll_room, shift_room, without_reserve
 from stabilize.path.online.targets import (
     AxisTarget,
@@ -29,6 +28,7 @@ from stabilize.path.online.targets import (
 )
 from stabilize.path.online.window import ROLL, Prediction, Window
 from stabilize.path.online.zoom import Zoom, first_crop, needed_crop, recent_sway
+from stabilize.path.parameters import DEFAULT_PARAMETERS, PathParameters
 from stabilize.path.prepare.framing import Framing, within_reach
 
 SOFTNESS_MIN = 1e-5  # units or radians; a crop limit of 0 leaves no room
@@ -38,7 +38,8 @@ REST_WEIGHT_MIN = 1e-10  # keeps the first frame's system positive definite at a
 class Planner:
     """The controller of one shot."""
 
-    def __init__(self) -> None:
+    def __init__(self, *, parameters: PathParameters = DEFAULT_PARAMETERS) -> None:
+        self._online, self._framing_parameters = parameters.online, parameters.framing
         self._offset = np.zeros(3)  # of the crop from the centre
         self._zoom: Zoom | None = None
         self._velocity = np.zeros(3)  # of the output, per second
@@ -49,7 +50,7 @@ class Planner:
 
     def resume(self, window: Window, shown: Float) -> None:
         """Continue from the first frames of a window, which were `shown` with these poses (k, 4); k is at least 1."""
-        self._age, self._zoom = len(shown), Zoom(1 - float(np.hypot(*shown[-1, :2])))
+        self._age, self._zoom = len(shown), Zoom(1 - float(np.hypot(*shown[-1, :2])), parameters=self._online.zoom)
         self._offset = np.array([*shown[-1, 2:], np.arctan2(shown[-1, 1], shown[-1, 0])])
         if len(shown) > 1:
             pairs = slice(0, len(shown) - 1)
@@ -65,6 +66,7 @@ class Planner:
 
         The first frames of the window were `shown` with these poses (k, 4): at least two, or else the whole shot.
         """
+        control = self._online.control
         camera, config, position = window.camera, window.config, len(shown)
         frame, output = half_span(camera.geometry), window.output
         prediction, velocity = self._predict(window, position)
@@ -73,11 +75,13 @@ class Planner:
         scale = 1 - self._crop(window, prediction, velocity, level)
 
         upright = shift_room(frame, output, scale, np.zeros(len(scale)))
-        room = roll_room(upright, output, scale) * (CONTROL.roll_room if level is None else CONTROL.level_room)
-        roll = self._control(ROLL, prediction, roll_target(prediction, level, config), room, room[0])
+        room = roll_room(upright, output, scale) * (control.roll_room if level is None else control.level_room)
+        roll = self._control(
+            ROLL, prediction, roll_target(prediction, level, config, parameters=control), room, room[0]
+        )
         room = shift_room(frame, output, scale, roll)
-        for axis, usual in enumerate(without_reserve(room, window.reach).T):
-            target = shift_target(prediction, framing, axis, config)
+        for axis, usual in enumerate(without_reserve(room, window.reach, parameters=self._online).T):
+            target = shift_target(prediction, framing, axis, config, parameters=control)
             self._control(axis, prediction, target, usual, room[0, axis])
         self._age += 1
         pose = np.array([scale[0] * np.cos(roll[0]), scale[0] * np.sin(roll[0]), *self._offset[:ROLL]])
@@ -90,9 +94,11 @@ class Planner:
         intervals = window.intervals[max(position - 1, 0) :]
         velocity = np.hstack([self._past, moves / (intervals * interval_s)])
         if not is_first:
-            self._past = velocity[:, : self._past.shape[1] + 1][:, -in_samples(FORECAST.memory_s, interval_s) :]
-        forecast, known = forecast_motion(velocity * interval_s, interval_s), len(intervals) + is_first
-        moves = np.hstack([np.zeros((3, int(is_first))), moves, CONTROL.forecast_gain * forecast.velocity])
+            memory = in_samples(self._online.forecast.memory_s, interval_s, parameters=self._online.forecast)
+            self._past = velocity[:, : self._past.shape[1] + 1][:, -memory:]
+        forecast = forecast_motion(velocity * interval_s, interval_s, parameters=self._online.forecast)
+        known = len(intervals) + is_first
+        moves = np.hstack([np.zeros((3, int(is_first))), moves, self._online.control.forecast_gain * forecast.velocity])
         intervals = np.concatenate([np.ones(int(is_first)), intervals, np.ones(forecast.error.shape[1])])
         offset = self._offset[:, None] + np.cumsum(moves, axis=1)
         error = np.hstack([np.zeros((3, known)), forecast.error])
@@ -107,7 +113,7 @@ class Planner:
         followed = to_complex(step - camera.step)[:, 1]
         if position > 1:
             later_s = np.arange(1, len(step) - first + 1) * camera.timeline.interval_s
-            revision = (self._followed - followed[first - 1]) * np.exp(-later_s / CONTROL.revision_s)
+            revision = (self._followed - followed[first - 1]) * np.exp(-later_s / self._online.control.revision_s)
             step[first:, 2:] += np.column_stack([revision.real, revision.imag])
         if position:
             self._followed = complex(*(step - camera.step)[first, 2:])
@@ -120,7 +126,10 @@ class Planner:
         """
         position, camera = len(shown), window.camera
         middle, slack = framing.middle[position], framing.slack[position]
-        moved = within_reach(framing, shown, camera.step, camera.timeline.interval_s).middle - framing.middle
+        reachable = within_reach(
+            framing, shown, camera.step, camera.timeline.interval_s, parameters=self._framing_parameters
+        )
+        moved = reachable.middle - framing.middle
         if self._corridor is not None:
             last_middle, last_slack, last_moved = self._corridor
             most = np.abs(last_moved) + np.abs(middle - last_middle) + np.maximum(last_slack - slack, 0)
@@ -130,19 +139,24 @@ class Planner:
 
     def _crop(self, window: Window, prediction: Prediction, velocity: Float, level: Float | None) -> Float:
         """Return the crop (n,) of the next frames, for the camera's velocities (3, m) per second."""
+        zoom = self._online.zoom
         config, interval_s = window.config, prediction.interval_s
         assert not isinstance(config.max_crop, tuple)
         if config.zoom == "static":
             return np.full(len(prediction.intervals), config.max_crop)
         framed = 1.0 if window.framing is None else 1 - float(window.framing.scale[-prediction.known])
-        least = config.max_crop * (1 if config.tripod or config.center else ZOOM.least)
-        tilt = 0.0 if level is None else max(np.abs(level).max() - tilt_limit(config), 0) / CONTROL.level_room
+        least = config.max_crop * (1 if config.tripod or config.center else zoom.least)
+        tilt = (
+            0.0 if level is None else max(np.abs(level).max() - tilt_limit(config), 0) / self._online.control.level_room
+        )
         reserved = window.reach + tilt * window.output[::-1]
         spans = half_span(window.camera.geometry), window.output
         if self._zoom is None:
-            first = first_crop(needed_crop(velocity, reserved, *spans), (prediction.known - 1) * interval_s)
-            self._zoom = Zoom(min(max(first, least), framed, config.max_crop))
-        needed = max(needed_crop(recent_sway(velocity, interval_s), reserved, *spans), least)
+            needed = needed_crop(velocity, reserved, *spans, parameters=zoom)
+            first = first_crop(needed, (prediction.known - 1) * interval_s, parameters=zoom)
+            self._zoom = Zoom(min(max(first, least), framed, config.max_crop), parameters=self._online.zoom)
+        sway = recent_sway(velocity, interval_s, parameters=zoom)
+        needed = max(needed_crop(sway, reserved, *spans, parameters=zoom), least)
         return self._zoom.advance(needed, framed, config.max_crop, prediction.intervals * interval_s)
 
     def _control(self, axis: int, prediction: Prediction, target: AxisTarget, room: Float, limit: float) -> Float:
@@ -150,14 +164,15 @@ class Planner:
 
         They should be within the `room` (n,). The first one is within the `limit`.
         """
+        control = self._online.control
         offset, interval_s, frames = prediction.offset[axis], prediction.interval_s, np.arange(len(room))
-        slack = target.slack / (1 - CONTROL.softness)  # its soft limit sets in at its edge
+        slack = target.slack / (1 - control.softness)  # its soft limit sets in at its edge
         low, high = ((target.middle + side * slack).clip(-room, room) for side in (-1, 1))
         age = self._age + frames
-        speed_weight = (target.hold_s / interval_s + CONTROL.hold_growth * (prediction.known - 1)) ** -2
+        speed_weight = (target.hold_s / interval_s + control.hold_growth * (prediction.known - 1)) ** -2
         return_rate = 1 / target.return_s + target.carry * abs(self._velocity[axis]) / (limit + SOFTNESS_MIN)
-        return_rate = min(return_rate, 1 / CONTROL.follow_s[0], 1 / interval_s)  # a faster return would oscillate
-        softness = CONTROL.softness * (high - low) / 2 + CONTROL.softness_errors * prediction.error[axis]
+        return_rate = min(return_rate, 1 / control.follow_s[0], 1 / interval_s)  # a faster return would oscillate
+        softness = control.softness * (high - low) / 2 + control.softness_errors * prediction.error[axis]
         problem = AxisProblem(
             velocity=self._velocity[axis] * interval_s,
             intervals=prediction.intervals,
@@ -165,10 +180,10 @@ class Planner:
             low=offset - high,
             high=offset - low,
             softness=np.minimum(softness, target.softness_max * room) + SOFTNESS_MIN,
-            acceleration_weight=(age > 1) * np.minimum(age * interval_s / CONTROL.onset_s, 1) ** 2,
+            acceleration_weight=(age > 1) * np.minimum(age * interval_s / control.onset_s, 1) ** 2,
             speed_weight=np.where(age > 0, speed_weight, 0.0),
             rest_weight=max(speed_weight * (interval_s * return_rate) ** 2, REST_WEIGHT_MIN),
-            limit_weight=(interval_s / CONTROL.limit_s) ** 4,
+            limit_weight=(interval_s / control.limit_s) ** 4,
         )
         planned = (offset - plan_axis(problem)).clip(-np.append(limit, room[1:]), np.append(limit, room[1:]))
         self._offset[axis] = planned[0]

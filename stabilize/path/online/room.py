@@ -9,8 +9,8 @@ from stabilize.geometry.crop import border_points, half_size, half_span, place
 from stabilize.geometry.grid import node_positions, sample
 from stabilize.geometry.warp import nodes_for
 from stabilize.path.crop_solver.problem import SAFETY_UNITS
-
-RESERVE_MAX = 0.3  # fraction of the room that is kept free for the wobble, at most
+from stabilize.path.online.parameters import OnlineParameters
+from stabilize_aliases.added_parameters import released_without_parameters
 
 
 def shift_room(frame: Float, output: Float, scale: Float, roll: Float) -> Float:
@@ -30,9 +30,10 @@ def wobble_reach(wobble: Float16) -> Float:
     return np.array([(edges * (-1.0, 1.0)).max(axis=1).clip(min=0).mean() for edges in sides])
 
 
-def without_reserve(room: Float, reach: Float) -> Float:
+@released_without_parameters(OnlineParameters)
+def without_reserve(room: Float, reach: Float, *, parameters: OnlineParameters) -> Float:
     """Return the room (n, 2) that is left beside the usual `wobble_reach`."""
-    return np.asarray(room - np.minimum(reach, RESERVE_MAX * room))
+    return np.asarray(room - np.minimum(reach, parameters.wobble_reserve_max * room))
 
 
 def fitting_wobble(wobble: Float16, pose: Float, geometry: FrameGeometry, output: Float) -> Float16:

@@ -7,10 +7,13 @@ from dataclasses import dataclass, replace
 import numpy as np
 
 from stabilize.core import CameraPath, Float
-from stabilize.path.online.parameters import CONTROL
+from stabilize.path.online.parameters import ControlParameters
 from stabilize.path.online.window import ROLL, Prediction
 from stabilize.path.prepare.framing import Framing
 from stabilize.settings import PathConfig
+from stabilize_aliases.added_parameters import released_without_parameters
+
+_RELEASED_DEFAULTS = ControlParameters()  # for released callers of AxisTarget; this module passes every value
 
 
 @dataclass(frozen=True, slots=True)
@@ -25,22 +28,26 @@ class AxisTarget:
     """(n,) half the width of that corridor."""
     return_s: float
     """Time constant of its return to the resting place."""
-    hold_s: float = CONTROL.hold_s
+    hold_s: float = _RELEASED_DEFAULTS.hold_s
     """Time constant with which the output's speed changes."""
-    softness_max: float = CONTROL.softness_max
+    softness_max: float = _RELEASED_DEFAULTS.softness_max
     """Fraction of the room."""
     carry: float = 0.0
     """As `ControlParameters.tripod_carry`."""
 
 
-def _free_target(prediction: Prediction, config: PathConfig) -> AxisTarget:
+def _free_target(prediction: Prediction, config: PathConfig, parameters: ControlParameters) -> AxisTarget:
     """Return the target of a crop that may be anywhere in its room, and slowly returns to the centre."""
     assert not isinstance(config.smoothness_s, tuple)
     centre, anywhere = np.zeros(len(prediction.intervals)), np.full(len(prediction.intervals), np.inf)
     if config.tripod:
-        held = AxisTarget(centre, centre, anywhere, CONTROL.tripod_return_s)
-        return replace(held, softness_max=CONTROL.tripod_softness_max, carry=CONTROL.tripod_carry)
-    return AxisTarget(centre, centre, anywhere, CONTROL.return_s * config.smoothness_s)
+        held = AxisTarget(
+            centre, centre, anywhere, parameters.tripod_return_s, parameters.hold_s, parameters.softness_max
+        )
+        return replace(held, softness_max=parameters.tripod_softness_max, carry=parameters.tripod_carry)
+    return AxisTarget(
+        centre, centre, anywhere, parameters.return_s * config.smoothness_s, parameters.hold_s, parameters.softness_max
+    )
 
 
 def known_level(camera: CameraPath, position: int, config: PathConfig) -> Float | None:
@@ -56,9 +63,12 @@ def tilt_limit(config: PathConfig) -> float:
     return float(np.radians(config.horizon_deg))
 
 
-def roll_target(prediction: Prediction, level: Float | None, config: PathConfig) -> AxisTarget:
+@released_without_parameters(ControlParameters)
+def roll_target(
+    prediction: Prediction, level: Float | None, config: PathConfig, *, parameters: ControlParameters
+) -> AxisTarget:
     """Return the target of the roll, which keeps the horizon within its limit."""
-    free = _free_target(prediction, config)
+    free = _free_target(prediction, config, parameters)
     if level is None:
         return free
     # The horizon keeps its place in the scene, so it moves through the frame with the forecast.
@@ -74,13 +84,16 @@ def continued_framing(framing: Framing, prediction: Prediction) -> Framing:
     return Framing(framing.middle[index], framing.slack[index], framing.scale[index], framing.presence[index], centred)
 
 
-def shift_target(prediction: Prediction, framing: Framing | None, axis: int, config: PathConfig) -> AxisTarget:
+@released_without_parameters(ControlParameters)
+def shift_target(
+    prediction: Prediction, framing: Framing | None, axis: int, config: PathConfig, *, parameters: ControlParameters
+) -> AxisTarget:
     """Return the target of x or y, which stays in the corridor of a reframed output, and follows its subject."""
-    free, first = _free_target(prediction, config), -len(prediction.intervals)
+    free, first = _free_target(prediction, config, parameters), -len(prediction.intervals)
     if framing is None:
         return free
     rest, presence = framing.middle if framing.centred is None else framing.centred, float(framing.presence[first])
-    rate = presence / CONTROL.follow_s[1] + (1 - presence) / free.return_s
-    hold_s = max(presence * CONTROL.follow_s[0], free.hold_s)
+    rate = presence / parameters.follow_s[1] + (1 - presence) / free.return_s
+    hold_s = max(presence * parameters.follow_s[0], free.hold_s)
     rest, middle, slack = (one[first:, axis] for one in (rest, framing.middle, framing.slack))
     return replace(free, rest=rest, middle=middle, slack=slack, return_s=1 / rate, hold_s=hold_s)

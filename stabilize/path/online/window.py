@@ -11,6 +11,7 @@ from stabilize.geometry.capture_time import capture_intervals
 from stabilize.geometry.crop import output_span
 from stabilize.geometry.warp import window_margin
 from stabilize.path.online.room import wobble_reach
+from stabilize.path.parameters import DEFAULT_PARAMETERS, PathParameters
 from stabilize.path.prepare.framing import Framing, framing_of
 from stabilize.path.prepare.subject import with_subject
 from stabilize.settings import PathConfig
@@ -36,12 +37,14 @@ class Window:
     """(2,) how far the wobble usually moves the frame's edges outwards."""
 
     @classmethod
-    def of(cls, camera: CameraPath, config: PathConfig) -> Window:
+    def of(cls, camera: CameraPath, config: PathConfig, *, parameters: PathParameters = DEFAULT_PARAMETERS) -> Window:
         """Prepare some frames of one shot."""
         margin = window_margin(camera.geometry, config.width_over_height)
-        followed, framing = with_subject(camera, config).step, framing_of(camera, config, margin)
+        followed = with_subject(camera, config, parameters=parameters.subject).step
+        framing = framing_of(camera, config, margin, parameters=parameters.framing)
         output = output_span(camera.geometry, margin)
-        return cls(camera, config, followed, capture_intervals(camera), framing, output, wobble_reach(camera.wobble))
+        intervals = capture_intervals(camera, parameters.capture_time)
+        return cls(camera, config, followed, intervals, framing, output, wobble_reach(camera.wobble))
 
 
 @dataclass(frozen=True, slots=True)

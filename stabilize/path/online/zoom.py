@@ -11,43 +11,50 @@ import numpy as np
 
 from stabilize.core import Float
 from stabilize.geometry.smoothing import in_frames, local_mean
-from stabilize.path.online.parameters import ZOOM
+from stabilize.path.online.parameters import ZoomParameters
 from stabilize.path.shake import SHAKE_SIGMA_S
 from stabilize.settings.keyframes import values_at
 from stabilize.settings.values import KeyedCrop
+from stabilize_aliases.added_parameters import released_without_parameters
 
 
-def recent_sway(velocity: Float, interval_s: float) -> Float:
+@released_without_parameters(ZoomParameters)
+def recent_sway(velocity: Float, interval_s: float, *, parameters: ZoomParameters) -> Float:
     """Return the last of a camera's velocities (3, n) without its pans, for which no crop has room."""
-    recent = velocity[:, -round(in_frames(ZOOM.speed_s, interval_s)) - 1 :]
+    recent = velocity[:, -round(in_frames(parameters.speed_s, interval_s)) - 1 :]
     return recent - local_mean(recent.T, in_frames(SHAKE_SIGMA_S, interval_s)).T if recent.size else recent
 
 
-def needed_crop(velocity: Float, reserved: Float, frame: Float, output: Float) -> float:
+@released_without_parameters(ZoomParameters)
+def needed_crop(velocity: Float, reserved: Float, frame: Float, output: Float, *, parameters: ZoomParameters) -> float:
     """Return the crop that leaves room for velocities (3, n) in x, y and roll, per second, beside `reserved` (2,).
 
     `frame` and `output` (2,) are half spans.
     """
-    travel = np.sqrt((velocity**2).sum(axis=1) / max(velocity.shape[1], 1)) * ZOOM.travel_s
+    travel = np.sqrt((velocity**2).sum(axis=1) / max(velocity.shape[1], 1)) * parameters.travel_s
     return max(float((1 - (frame - np.hypot(travel[:2], travel[2] * output[::-1]) - reserved) / output).max()), 0.0)
 
 
-def first_crop(needed: float, known_s: float) -> float:
+@released_without_parameters(ZoomParameters)
+def first_crop(needed: float, known_s: float, *, parameters: ZoomParameters) -> float:
     """Return the crop at the start of a shot. The less is known of the shot, the more room is reserved."""
-    return needed * (1 + ZOOM.first_s / known_s) if known_s else 1.0
+    return needed * (1 + parameters.first_s / known_s) if known_s else 1.0
 
 
-def approached_limit(max_crop: KeyedCrop, time_s: float) -> float:
+@released_without_parameters(ZoomParameters)
+def approached_limit(max_crop: KeyedCrop, time_s: float, *, parameters: ZoomParameters) -> float:
     """Return the crop limit at a time, lowered so that a slow zoom meets the keyframes ahead."""
     keyframes = max_crop if isinstance(max_crop, tuple) else ()
-    ahead = (limit + ZOOM.speed * (key_s - time_s) for key_s, limit in keyframes if key_s > time_s)
+    ahead = (limit + parameters.speed * (key_s - time_s) for key_s, limit in keyframes if key_s > time_s)
     return min([float(values_at(max_crop, np.array([time_s]))[0]), *ahead])
 
 
 class Zoom:
     """The crop of one shot, from its first value on."""
 
-    def __init__(self, crop: float) -> None:
+    @released_without_parameters(ZoomParameters)
+    def __init__(self, crop: float, *, parameters: ZoomParameters) -> None:
+        self._parameters = parameters
         self._crop, self._speed, self._time_s = crop, 0.0, 0.0
         self._peaks = deque([(0.0, crop)])  # time and need; each is the largest need since its time
 
@@ -56,17 +63,19 @@ class Zoom:
 
         The crop never exceeds the `limit`. It returns quickly from beyond `framed`, where a subject does not fit.
         """
+        parameters = self._parameters
         interval_s = float(intervals_s[0])
         self._time_s += interval_s
         while self._peaks and self._peaks[-1][1] <= needed:
             self._peaks.pop()
         self._peaks.append((self._time_s, needed))
-        while self._peaks[0][0] < self._time_s - ZOOM.hold_s:
+        while self._peaks[0][0] < self._time_s - parameters.hold_s:
             self._peaks.popleft()
         wanted = min(max(needed, min(self._peaks[0][1], self._crop)), framed, limit)  # a past need only holds it
-        outwards = ZOOM.speed if self._crop > framed else ZOOM.release_speed
-        speed = min(max((wanted - self._crop) / (4 * ZOOM.ease_s), -outwards), ZOOM.speed)  # critically damped
-        self._speed += (speed - self._speed) * min(interval_s / ZOOM.ease_s, 1)
+        outwards = parameters.speed if self._crop > framed else parameters.release_speed
+        # The factor 4 makes the response critically damped.
+        speed = min(max((wanted - self._crop) / (4 * parameters.ease_s), -outwards), parameters.speed)
+        self._speed += (speed - self._speed) * min(interval_s / parameters.ease_s, 1)
         crop = self._crop + self._speed * np.cumsum(intervals_s)
         crop = np.minimum(crop.clip(min(self._crop, wanted), max(self._crop, wanted)), limit)
         self._crop = float(crop[0])

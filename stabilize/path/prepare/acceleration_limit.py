@@ -12,24 +12,25 @@ from stabilize.core import Float
 from stabilize.geometry import banded
 from stabilize.geometry.similarity import Complex
 from stabilize.geometry.smoothing import in_frames, running_maximum
+from stabilize.path.prepare.parameters import AccelerationLimitParameters
+from stabilize_aliases.added_parameters import released_without_parameters
 
-AROUND_S = 0.5  # before and after a frame, in which the input's largest acceleration is looked for
-OF_INPUT = 0.8  # fraction of it that may be added: the rest is left for shake that the crop cannot remove
-UNSEEN_UNITS = 0.002  # per frame squared, allowed even where the camera stands still: 0.64 px of 640
-SHARED_PAIRS = 25  # over which the demands of the axes are compared
-DEMAND_MIN = 0.3  # fraction of the limit that an axis is taken to ask for at least
 ITERATIONS_MAX, TOLERANCE = 80, 1e-4  # of the mean complementarity, in squares of the limit
 CENTRING, STEP_FRACTION = 0.15, 0.95  # fractions of the gap that a step aims at, and of its way to the nearest bound
 
 
-def allowed_acceleration(background: Complex, interval_s: float) -> Float:
+@released_without_parameters(AccelerationLimitParameters)
+def allowed_acceleration(background: Complex, interval_s: float, *, parameters: AccelerationLimitParameters) -> Float:
     """Return the limit (m-1,) in units per frame squared, from the background's shifts (m,) in the input."""
-    around = 2 * round(in_frames(AROUND_S, interval_s)) + 1
+    around = 2 * round(in_frames(parameters.search_radius_s, interval_s)) + 1
     own = np.abs(np.diff(background))  # all of it is needed to follow what stands still in the frame
-    return np.asarray(np.maximum(own, OF_INPUT * running_maximum(own, around)) + UNSEEN_UNITS)
+    return np.asarray(
+        np.maximum(own, parameters.input_fraction * running_maximum(own, around)) + parameters.invisible_acceleration
+    )
 
 
-def limit_acceleration(shift: Complex, limit: Float) -> Complex:
+@released_without_parameters(AccelerationLimitParameters)
+def limit_acceleration(shift: Complex, limit: Float, *, parameters: AccelerationLimitParameters) -> Complex:
     """Return the shifts (m,) nearest to `shift`, in least squares, that change by at most `limit` (m-1,) per pair.
 
     Their sum is unchanged, so the path ends where it did. The axes divide the limit by their demand.
@@ -37,8 +38,8 @@ def limit_acceleration(shift: Complex, limit: Float) -> Complex:
     change = np.diff(shift)
     if (np.abs(change) <= limit).all():
         return shift
-    demand = running_maximum(np.abs(np.array([change.real, change.imag])).T, SHARED_PAIRS).T
-    demand += DEMAND_MIN * limit
+    demand = running_maximum(np.abs(np.array([change.real, change.imag])).T, parameters.demand_window_pairs).T
+    demand += parameters.demand_min * limit
     limit_x, limit_y = limit * demand / np.hypot(*demand)
     return np.asarray(_nearest(shift.real, limit_x) + 1j * _nearest(shift.imag, limit_y))
 

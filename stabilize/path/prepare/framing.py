@@ -23,34 +23,17 @@ from stabilize.notes.path import center_ignored, no_subject_to_center, no_subjec
 from stabilize.path.crop_solver.differences import distance_from
 from stabilize.path.crop_solver.interior_point import Term
 from stabilize.path.measure import SolvedPath
+from stabilize.path.parameters import DEFAULT_PARAMETERS, PathParameters
 from stabilize.path.prepare.acceleration_limit import allowed_acceleration, limit_acceleration
 from stabilize.path.prepare.head import head_boxes
+from stabilize.path.prepare.parameters import FramingParameters
 from stabilize.path.similarity import SimilarityPath
 from stabilize.settings import PathConfig
 from stabilize.settings.keyframes import values_at
+from stabilize_aliases.added_parameters import released_without_parameters
 
-HELD_S = 2.0  # before and after a subject is seen, in which the window stays with it: it may only have paused
-LEAD_S = 0.5  # the same for the focus, which includes its pauses
-FOCUS_PADDING_UNITS = 0.06  # further padding: the focus is often only the part of a body that moves
-FOCUS_HALF_MAX_UNITS = 0.08  # its size is too uncertain to give up the room for stabilisation
-FADE_S = 0.5  # standard deviation of the way between the subject and the centre of the frame
-HEAD_S, SIZE_S = 0.7, 0.5  # standard deviations of the mean of the silhouette's position, and of its size
-OWN_S = 0.3  # the same of the velocity of the focus against the background
-PADDING_UNITS = 0.06  # around the head, where the window has room for it
-SLACK_MIN_UNITS = 0.01  # of the corridor to each side: within it, the window ignores the noise of the head's position
-CENTRED_UNITS = 0.25  # how far from the centre a window without a subject may go: an eighth of the long side
-EDGE_UNITS = 0.015  # beyond the frame's edge that a corridor may lie: enough to press the window against it
-SCALE_MAX = 0.94  # that a head which fills the window can claim
-ANYWHERE_UNITS = 2.0  # slack that bounds nothing
-# Per frame and unit, against a reward of 1 for the whole width.
-CORRIDOR_WEIGHT = 1000.0
-SCALE_WEIGHT = 700.0  # more than a shift along the short side gains by a smaller crop
-CENTER_WEIGHT = 2.0  # of `center`, per half height: twice the view that it costs, so that only the crop limit stops it
-PULL_CURVATURE = 5.0  # of the distance from the middle of the corridor, in half widths and half heights
-CENTER_ROOM = 0.75  # fraction of the crop's room that `center` may use: the rest is left to stabilise with
-OFF_CENTRE_UNITS, OFF_CENTRE_FRAMES = 0.1, 0.25  # a subject that stays further off, in this fraction, gets a note
-MAX_CROP_ADVISED, MAX_FILL = 0.6, 0.5  # the most that a note suggests
-NARROW_MARGIN = 0.2  # of the frame, at each side of a window, beyond which it may miss the subject
+ANYWHERE_UNITS = 2.0  # a half width of the corridor that is too large to restrict the window
+MAX_CROP_ADVISED, MAX_FILL = 0.6, 0.5  # the largest limits that a note suggests
 
 
 @dataclass(frozen=True, slots=True)
@@ -83,33 +66,38 @@ class _Target:
     """(n, 2) half size of that part."""
 
 
-def framing_of(camera: CameraPath, config: PathConfig, window: Margin) -> Framing | None:
+@released_without_parameters(FramingParameters)
+def framing_of(
+    camera: CameraPath, config: PathConfig, window: Margin, *, parameters: FramingParameters
+) -> Framing | None:
     """Return the framing of an output with the margin `window`, or None if the settings ask for none."""
     subject, frames, interval_s = camera.subject, len(camera.timeline), camera.timeline.interval_s
     if not (any(window) or (config.center and subject is not None)):
         return None
-    usual = CENTRED_UNITS if any(window) and not config.tripod else ANYWHERE_UNITS
+    usual = parameters.slack_without_subject if any(window) and not config.tripod else ANYWHERE_UNITS
     middle, slack, scale = np.zeros((frames, 2)), np.full((frames, 2), usual), np.zeros(frames)
     presence, centred = np.zeros(frames), np.zeros((frames, 2))
-    room = CENTER_ROOM * _room(camera, config, window)
+    room = parameters.center_room_fraction * _room(camera, config, window)
     for shot in camera.shots:
-        target = _target(camera, shot)
+        target = _target(camera, shot, parameters)
         if target is None:
             continue
         presence[shot] = target.presence
         there, step = presence[shot, None], camera.step[shot.start : shot.stop - 1]
         if config.center:
-            centred[shot] = _without_jerks(there * target.body.clip(-room[shot], room[shot]), step, interval_s)
+            centred[shot] = _without_jerks(
+                there * target.body.clip(-room[shot], room[shot]), step, interval_s, parameters
+            )
         if any(window):
-            head, around, needed = _around_head(camera, target, shot, config, window)
-            middle[shot] = _without_jerks(there * head, step, interval_s)
+            head, around, needed = _around_head(camera, target, shot, config, window, parameters=parameters)
+            middle[shot] = _without_jerks(there * head, step, interval_s, parameters)
             slack[shot], scale[shot] = there * around + (1 - there) * usual, presence[shot] * needed
     return Framing(middle, slack, scale, presence, centred if config.center else None)
 
 
-def is_narrow(geometry: FrameGeometry, window: Margin) -> bool:
+def is_narrow(geometry: FrameGeometry, window: Margin, *, parameters: PathParameters = DEFAULT_PARAMETERS) -> bool:
     """Return whether a window with this margin shows so little of the frame that it may miss the subject."""
-    return bool(min(np.divide(window, (geometry.width, geometry.height))) < -NARROW_MARGIN)
+    return bool(min(np.divide(window, (geometry.width, geometry.height))) < -parameters.framing.narrow_margin)
 
 
 def _seen(camera: CameraPath, frames: slice) -> tuple[NDArray[np.bool_], NDArray[np.bool_]]:
@@ -119,7 +107,7 @@ def _seen(camera: CameraPath, frames: slice) -> tuple[NDArray[np.bool_], NDArray
     return has_subject, never if camera.focus is None else np.isfinite(camera.focus[frames, 0])
 
 
-def _target(camera: CameraPath, shot: slice) -> _Target | None:
+def _target(camera: CameraPath, shot: slice, parameters: FramingParameters) -> _Target | None:
     """Return what the window follows in a shot, or None."""
     subject, interval_s, pairs = camera.subject, camera.timeline.interval_s, slice(shot.start, shot.stop - 1)
     has_subject, has_focus = _seen(camera, shot)
@@ -127,23 +115,29 @@ def _target(camera: CameraPath, shot: slice) -> _Target | None:
         return None
     boxes, moved = np.zeros((len(seen), 6)), np.zeros(len(seen) - 1, np.complex128)  # body, head, half size
     if subject is not None and has_subject.any():
-        boxes = np.column_stack([subject.centre[shot], *head_boxes(subject, camera.geometry, shot)])
+        boxes = np.column_stack(
+            [subject.centre[shot], *head_boxes(subject, camera.geometry, shot, parameters=parameters.head)]
+        )
         moved = np.where(subject.weight[pairs] > 0, moved_by(subject.step[pairs], boxes[:-1, 2:4]), 0)
     if camera.focus is not None and has_focus.any():
         focus = camera.focus[shot][has_focus]
-        half = np.minimum(focus[:, 2:] + FOCUS_PADDING_UNITS, FOCUS_HALF_MAX_UNITS)
+        half = np.minimum(focus[:, 2:] + parameters.focus_padding, parameters.focus_half_size_max)
         boxes[has_focus] = np.column_stack([focus[:, :2], focus[:, :2], half])
         known = np.flatnonzero(seen)
         boxes = np.column_stack([np.interp(np.arange(len(seen)), known, column) for column in boxes[known].T])
         # It has no tracked motion. It shakes with the background, and its own motion is taken to be smooth.
         carried = moved_by(camera.step[pairs], boxes[:-1, 2:4]).view(np.float64).reshape(-1, 2)
-        own = local_mean(np.diff(boxes[:, 2:4], axis=0) - carried, in_frames(OWN_S, interval_s))
+        own = local_mean(
+            np.diff(boxes[:, 2:4], axis=0) - carried, in_frames(parameters.focus_velocity_sigma_s, interval_s)
+        )
         moved = np.where(has_focus[1:] & has_focus[:-1], (carried + own) @ np.array([1, 1j]), moved)
     way = running_sum(moved).view(np.float64).reshape(-1, 2)
     # Its motion is precise from frame to frame, its silhouette only on average.
-    head = way + gaussian_mean(boxes[:, 2:4] - way, in_frames(HEAD_S, interval_s))
-    held = np.maximum(_held(has_subject, HELD_S, interval_s), _held(has_focus, LEAD_S, interval_s))
-    presence = gaussian_mean(held, in_frames(FADE_S, interval_s)).clip(0, 1)
+    head = way + gaussian_mean(boxes[:, 2:4] - way, in_frames(parameters.position_sigma_s, interval_s))
+    held = np.maximum(
+        _held(has_subject, parameters.subject_hold_s, interval_s), _held(has_focus, parameters.focus_hold_s, interval_s)
+    )
+    presence = gaussian_mean(held, in_frames(parameters.fade_sigma_s, interval_s)).clip(0, 1)
     return _Target(presence, np.where(has_focus[:, None], head, boxes[:, :2]), head, boxes[:, 4:])
 
 
@@ -161,34 +155,44 @@ def _room(camera: CameraPath, config: PathConfig, window: Margin) -> Float:
 
 
 def _around_head(
-    camera: CameraPath, target: _Target, shot: slice, config: PathConfig, window: Margin
+    camera: CameraPath,
+    target: _Target,
+    shot: slice,
+    config: PathConfig,
+    window: Margin,
+    *,
+    parameters: FramingParameters,
 ) -> tuple[Float, Float, Float]:
     """Return the centre (n, 2), slack (n, 2) and smallest scale (n,) at which the window contains the head."""
     interval_s, frame = camera.timeline.interval_s, half_span(camera.geometry)
     output = output_span(camera.geometry, window)
-    centre, sigma = target.head, in_frames(SIZE_S, interval_s)
-    half = gaussian_mean(target.half, sigma) + PADDING_UNITS
-    for_size = np.minimum((half / output).max(axis=1), SCALE_MAX)
-    for_place = np.minimum(((np.abs(centre) + half - frame) / output + 1).max(axis=1), SCALE_MAX)
+    centre, sigma = target.head, in_frames(parameters.size_sigma_s, interval_s)
+    half = gaussian_mean(target.half, sigma) + parameters.head_padding
+    for_size = np.minimum((half / output).max(axis=1), parameters.scale_max)
+    for_place = np.minimum(((np.abs(centre) + half - frame) / output + 1).max(axis=1), parameters.scale_max)
     scale = gaussian_mean(running_maximum(np.maximum(for_size, for_place), 4 * round(sigma) + 1), sigma)
     shown = np.maximum(scale, 1 - values_at(config.max_crop, camera.timeline.time_s[shot]))[:, None] * output
-    slack = np.maximum(shown - half, SLACK_MIN_UNITS)
-    furthest = frame - shown + slack + EDGE_UNITS
+    slack = np.maximum(shown - half, parameters.slack_min)
+    furthest = frame - shown + slack + parameters.edge_overshoot
     return centre.clip(-furthest, furthest), slack, scale
 
 
-def _without_jerks(position: Float, step: Float, interval_s: float) -> Float:
+def _without_jerks(position: Float, step: Float, interval_s: float, parameters: FramingParameters) -> Float:
     """Return the nearest positions (n, 2) that move without a jerk against a background of steps (n-1, 4)."""
     if len(step) < 2:
         return position
     at = position @ np.array([1, 1j])
     against = np.diff(at) - moved_by(step, position[:-1])
-    limited = limit_acceleration(against, allowed_acceleration(to_complex(step)[:, 1], interval_s))
+    limit = allowed_acceleration(to_complex(step)[:, 1], interval_s, parameters=parameters.acceleration_limit)
+    limited = limit_acceleration(against, limit, parameters=parameters.acceleration_limit)
     at = at + running_sum(limited - against)
     return np.column_stack([at.real, at.imag])
 
 
-def within_reach(framing: Framing, shown: Float, step: Float, interval_s: float) -> Framing:
+@released_without_parameters(FramingParameters)
+def within_reach(
+    framing: Framing, shown: Float, step: Float, interval_s: float, *, parameters: FramingParameters
+) -> Framing:
     """Move the corridor so that it can be reached without a jerk from the poses already `shown` (k, 4).
 
     In live video a subject is found at once, however far from the window. `step` (n-1, 4) is the background's.
@@ -198,7 +202,8 @@ def within_reach(framing: Framing, shown: Float, step: Float, interval_s: float)
         return framing
     away = shown[:, 2:] - framing.middle[:count]
     distance, speed = away[-1], away[-1] - away[max(count - 2, 0)]
-    allowed = allowed_acceleration(to_complex(step)[:, 1], interval_s)[max(count - 2, 0)] / 2
+    limit = allowed_acceleration(to_complex(step)[:, 1], interval_s, parameters=parameters.acceleration_limit)
+    allowed = limit[max(count - 2, 0)] / 2
     # A critically damped approach, at the highest rate whose acceleration is allowed.
     rate = allowed / (np.abs(speed) + np.sqrt(speed**2 + allowed * np.abs(distance)) + allowed)
     later = np.arange(1, len(framing.slack) - count + 1)[:, None]
@@ -207,7 +212,10 @@ def within_reach(framing: Framing, shown: Float, step: Float, interval_s: float)
     return replace(framing, middle=framing.middle + way - way.clip(-framing.slack, framing.slack))
 
 
-def framing_terms(framing: Framing, frames: slice, geometry: FrameGeometry, view: Float) -> tuple[Term, ...]:
+@released_without_parameters(FramingParameters)
+def framing_terms(
+    framing: Framing, frames: slice, geometry: FrameGeometry, view: Float, *, parameters: FramingParameters
+) -> tuple[Term, ...]:
     """Return the penalties for some frames, in which the retained width has the reward `view` (n,)."""
     span, count = half_span(geometry), frames.stop - frames.start
     middle, slack, nothing = framing.middle[frames], framing.slack[frames], np.zeros(count)
@@ -215,19 +223,26 @@ def framing_terms(framing: Framing, frames: slice, geometry: FrameGeometry, view
     if (slack < ANYWHERE_UNITS).any():
         low = np.column_stack([framing.scale[frames], nothing, middle - slack])
         high = np.column_stack([nothing + ANYWHERE_UNITS, nothing, middle + slack])
-        weight = np.array([SCALE_WEIGHT, 0, CORRIDOR_WEIGHT, CORRIDOR_WEIGHT]) / 2
+        weight = np.array([parameters.scale_weight, 0, parameters.corridor_weight, parameters.corridor_weight]) / 2
         floor = float(np.sum(weight * (high - low))) / 2  # |pose - low| + |pose - high| is constant between the two
         terms += [Term(distance_from(end), weight, floor=floor) for end in (low, high)]
-        curvature = np.array([0, 0, *PULL_CURVATURE / span**2])
+        curvature = np.array([0, 0, *parameters.corridor_middle_weight / span**2])
         terms.append(Term(distance_from(np.column_stack([nothing, nothing, middle])), curvature, squared=True))
     if framing.centred is not None:
-        pull = np.outer(CENTER_WEIGHT / span.min() * np.maximum(view, 1) * framing.presence[frames], [0, 0, 1, 1])
+        pull = np.outer(
+            parameters.center_weight / span.min() * np.maximum(view, 1) * framing.presence[frames], [0, 0, 1, 1]
+        )
         terms.append(Term(distance_from(np.column_stack([nothing, nothing, framing.centred[frames]])), pull))
     return tuple(terms)
 
 
 def center_notes(
-    path: SolvedPath, config: PathConfig, hyperlapse: bool = False, remedies: tuple[str, ...] = ()
+    path: SolvedPath,
+    config: PathConfig,
+    hyperlapse: bool = False,
+    remedies: tuple[str, ...] = (),
+    *,
+    parameters: PathParameters = DEFAULT_PARAMETERS,
 ) -> tuple[str, ...]:
     """Return a warning if the subject cannot be centred, or if a narrow window has none to follow.
 
@@ -240,7 +255,11 @@ def center_notes(
     seen = has_subject | has_focus
     if not config.center:
         is_blind = not seen.any() and config.steady != "background" and not hyperlapse
-        return (no_subject_to_frame(*remedies),) if is_narrow(path.geometry, path.margin) and is_blind else ()
+        return (
+            (no_subject_to_frame(*remedies),)
+            if is_narrow(path.geometry, path.margin, parameters=parameters) and is_blind
+            else ()
+        )
     if hyperlapse:
         return (center_ignored(),)
     window = min(path.margin[0], 0), min(path.margin[1], 0)
@@ -248,11 +267,11 @@ def center_notes(
         return (no_subject_to_center(*remedies),)
     centre = np.zeros((len(seen), 2)) if camera.subject is None else camera.subject.centre
     away = np.abs((centre if camera.focus is None else np.where(has_focus[:, None], camera.focus[:, :2], centre))[seen])
-    lacking = (away - CENTER_ROOM * _room(camera, config, window)[seen]).max(axis=1)
-    if np.mean(lacking > OFF_CENTRE_UNITS) < OFF_CENTRE_FRAMES:
+    lacking = (away - parameters.framing.center_room_fraction * _room(camera, config, window)[seen]).max(axis=1)
+    if np.mean(lacking > parameters.framing.off_centre_distance) < parameters.framing.off_centre_fraction:
         return ()
     frame, output = half_span(camera.geometry), output_span(camera.geometry, window)
-    needed = np.percentile(away, 90, axis=0) / CENTER_ROOM
+    needed = np.percentile(away, 90, axis=0) / parameters.framing.center_room_fraction
     crop = float((1 - (frame - needed) / output).max())
     fill = float(((needed + output) / frame - 1).max() / 2)
     suffices = config.output_border == "crop" and crop <= MAX_CROP_ADVISED

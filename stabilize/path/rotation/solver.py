@@ -23,6 +23,8 @@ from stabilize.geometry.lens_correction import LensCorrection, correct_lens
 from stabilize.geometry.rotation import CameraRotation, nearest_rotations, rotate_rays
 from stabilize.geometry.smoothing import gaussian_mean, in_frames, running_maximum, stretches
 from stabilize.notes.path import rotation_extrapolated
+from stabilize.path.parameters import DEFAULT_PARAMETERS, PathParameters
+from stabilize.path.rotation.parameters import RotationParameters
 from stabilize.path.rotation.path import RotationPath
 from stabilize.runtime.progress import SolverProgress
 from stabilize.settings import AxisStrength, PathConfig
@@ -33,14 +35,9 @@ BORDER_NODES = 17  # along each edge of the output where it is checked
 CHUNK_FRAMES = 256  # whose borders are in memory at once
 BISECTIONS = 10  # of the effort, and of the zoom: to a thousandth of their range
 ROUNDS_MAX = 8  # after each of which frames that are outside still get less smoothing, or more zoom
-EFFORT_FACTOR = 0.7  # of the effort in the next round, where a frame is outside
-LEVEL_EFFORT = 0.1  # up to which only the horizon is levelled: from here on the camera is smoothed
-FADE_S, FADE_FRAMES_MAX = 0.5, 60  # before and after a frame with less effort
-ZOOM_FADE_S, ZOOM_FADE_FRAMES_MAX = 2.0, 240  # and with more zoom: quicker changes are seen
+FADE_FRAMES_MAX, ZOOM_FADE_FRAMES_MAX = 60, 240  # bound the fades of effort and zoom at very high frame rates
 SIGMA_FRAMES_MIN = 0.1  # a shorter horizon smooths nothing
 SIGMA_RATIO = 1.6  # of neighbouring means that are blended where the smoothing horizon varies over time
-UP_MIN, UP_FULL = 0.2, 0.4  # length of the vertical in the image: no levelling below, full levelling above
-UNKNOWN_FRACTION_MAX = 0.05  # of the frames, that the log need not cover
 NO_ROTATION = "the solver 'rotation' needs the camera's rotation, from a gyro log or estimated from the video"
 
 
@@ -62,6 +59,7 @@ class _Shot:
     """Frames before and after one with less effort, over which that fades."""
     zoom_fade_frames: int
     """Frames before and after one with more zoom, over which that fades."""
+    parameters: RotationParameters
 
     @property
     def real(self) -> Rotation:
@@ -95,32 +93,42 @@ def solve_rotation(
     progress: SolverProgress | None = None,
     target: Target | None = None,
     *,
-    fade_s: float = FADE_S,
+    fade_s: float | None = None,
+    parameters: PathParameters = DEFAULT_PARAMETERS,
 ) -> RotationPath:
     """Return the path of the virtual camera. If there is a `target`, it is followed as far as the crop allows.
 
     The camera yields to the crop gradually over `fade_s`; with 0, each frame is limited separately. Raises UsageError
     without a rotation, for a log that does not cover the video, or for a border other than "crop". Raises SolveError if
-    the rolling-shutter and lens corrections alone exceed the crop limit.
+    the rolling-shutter and lens corrections alone exceed the crop limit. By default `fade_s` is the parameter
+    `rotation.effort_fade_s`.
     """
     _ = config.output_border  # refuses any but "crop"
     if rotation is None:
         raise UsageError(NO_ROTATION)
     time_s, interval_s, frames = camera.timeline.time_s, camera.timeline.interval_s, len(camera.timeline)
     correction = correct_lens(rotation.lens, camera.geometry, config.lens_correction)
+    fade_s = parameters.rotation.effort_fade_s if fade_s is None else fade_s
     virtual, zoom = np.empty((frames, 3)), np.empty(frames)
     for part in camera.shots:
         limit = 1 / (1 - values_at(config.max_crop, time_s[part]))
         fade = min(round(in_frames(fade_s, interval_s)), FADE_FRAMES_MAX)
-        zoom_fade = min(round(in_frames(ZOOM_FADE_S, interval_s)), ZOOM_FADE_FRAMES_MAX)
-        shot = _Shot(camera.geometry, rotation, part, correction, limit, fade, zoom_fade)
+        zoom_fade = min(round(in_frames(parameters.rotation.zoom_fade_s, interval_s)), ZOOM_FADE_FRAMES_MAX)
+        shot = _Shot(camera.geometry, rotation, part, correction, limit, fade, zoom_fade, parameters.rotation)
         virtual_at = partial(_virtual, shot, config, time_s[part], interval_s)
         inside = _turn_into_frame(shot, virtual_at if target is None else partial(_towards, shot.real, target(part)))
         virtual[part], zoom[part] = inside.as_rotvec(), _zoom(shot, inside, config)
         if progress:
             progress(part.stop, frames)
     return RotationPath(
-        camera.timeline, camera.geometry, camera.shots, rotation, virtual, zoom, correction, _notes(rotation, time_s)
+        camera.timeline,
+        camera.geometry,
+        camera.shots,
+        rotation,
+        virtual,
+        zoom,
+        correction,
+        _notes(rotation, time_s, parameters.rotation),
     )
 
 
@@ -128,12 +136,12 @@ def _towards(real: Rotation, target: Rotation, effort: Float) -> Rotation:
     return real * Rotation.from_rotvec(effort[:, None] * (real.inv() * target).as_rotvec())
 
 
-def _notes(rotation: CameraRotation, time_s: Float) -> tuple[str, ...]:
+def _notes(rotation: CameraRotation, time_s: Float, parameters: RotationParameters) -> tuple[str, ...]:
     """Return the rotation's notes and a warning about gaps in the log. Raises UsageError if those are too long."""
     unknown = np.flatnonzero(~rotation.known)
     if not len(unknown):
         return rotation.notes
-    if len(unknown) > UNKNOWN_FRACTION_MAX * len(time_s):
+    if len(unknown) > parameters.uncovered_fraction_max * len(time_s):
         ends = f"{time_s[unknown[0]]:.2f} and {time_s[unknown[-1]]:.2f} s"
         raise UsageError(
             f"the gyroscope log does not cover {len(unknown)} of {len(time_s)} frames, between {ends}: "
@@ -152,8 +160,8 @@ def _virtual(shot: _Shot, config: PathConfig, time_s: Float, interval_s: float, 
     if config.tripod:
         weight, target = effort, _target(shot, config, time_s, interval_s, still)
     else:
-        horizon = (effort - LEVEL_EFFORT).clip(0) / (1 - LEVEL_EFFORT)
-        weight = (effort / LEVEL_EFFORT).clip(0, 1)
+        horizon = (effort - shot.parameters.levelling_effort).clip(0) / (1 - shot.parameters.levelling_effort)
+        weight = (effort / shot.parameters.levelling_effort).clip(0, 1)
         target = _target(shot, config, time_s, interval_s, horizon)
     return real * Rotation.from_rotvec(weight[:, None] * (real.inv() * target).as_rotvec())
 
@@ -172,7 +180,7 @@ def _target(shot: _Shot, config: PathConfig, time_s: Float, interval_s: float, h
         return virtual
     error = shot.camera.horizon_error
     error_rad = np.zeros(len(time_s)) if error is None else error.roll_rad[shot.frames]
-    return virtual * _levelling(virtual, np.radians(values_at(config.horizon_deg, time_s)), error_rad)
+    return virtual * _levelling(virtual, np.radians(values_at(config.horizon_deg, time_s)), error_rad, shot.parameters)
 
 
 def _smooth(matrices: Float, sigma: Float) -> Rotation:
@@ -197,7 +205,7 @@ def _strengths(strength: AxisStrength, geometry: FrameGeometry, time_s: Float) -
     return np.column_stack([values_at(fraction, time_s) for fraction in (y, x, strength.roll)])
 
 
-def _levelling(virtual: Rotation, limit: Float, error: Float) -> Rotation:
+def _levelling(virtual: Rotation, limit: Float, error: Float, parameters: RotationParameters) -> Rotation:
     """Return the rolls that bring the horizon within `limit` radians of the nearest quarter turn.
 
     `error` (n,) is the part of the tilt that is left, because it may be an error of the vertical.
@@ -206,7 +214,8 @@ def _levelling(virtual: Rotation, limit: Float, error: Float) -> Rotation:
     lean = -up[:, 1] + 1j * up[:, 0]
     quarter_turns = np.round(np.angle(lean.mean()) / (np.pi / 2))
     roll = np.angle(lean * np.exp(-0.5j * np.pi * quarter_turns)) - error
-    weight = ((np.abs(lean) - UP_MIN) / (UP_FULL - UP_MIN)).clip(0, 1)
+    up_min, up_full = parameters.levelling_range
+    weight = ((np.abs(lean) - up_min) / (up_full - up_min)).clip(0, 1)
     return Rotation.from_rotvec(np.column_stack([0 * roll, 0 * roll, weight * (roll - roll.clip(-limit, limit))]))
 
 
@@ -227,7 +236,7 @@ def _turn_into_frame(shot: _Shot, virtual: Callable[[Float], Rotation]) -> Rotat
         outside = is_outside(effort)
         if not outside.any():
             return virtual(effort)
-        most = np.where(outside, np.minimum(effort * EFFORT_FACTOR, most), most)
+        most = np.where(outside, np.minimum(effort * shot.parameters.effort_factor, most), most)
     most[outside] = 0  # without smoothing these frames are inside
     effort = _smooth_below(most, shot.fade_frames)
     return virtual(np.where(is_outside(effort), 0.0, effort))

@@ -6,13 +6,14 @@ import numpy as np
 
 from stabilize.geometry.similarity import to_complex
 from stabilize.path.crop_solver.balance import shake_ratios
+from stabilize.path.parameters import PathParameters
 from stabilize.path.shake import frame_shake, output_steps
 
 
 def ratios(step, pose, intervals):
     """Of shake and of acceleration."""
     before, after = (frame_shake(steps, 1 / 30, intervals) for steps in (to_complex(step), output_steps(step, pose)))
-    return shake_ratios(before, after, 1 / 30)
+    return shake_ratios(before, after, 1 / 30, parameters=PathParameters().reweighting)
 
 
 def panned(frames: np.ndarray, shake: float, seed: int = 0) -> tuple[np.ndarray, np.ndarray]:

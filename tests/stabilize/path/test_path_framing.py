@@ -11,6 +11,7 @@ import pytest
 from stabilize.core import CameraPath, FrameGeometry, Subject
 from stabilize.geometry.crop import output_span
 from stabilize.path.crop_solver.solve import solve_path
+from stabilize.path.parameters import PathParameters
 from stabilize.path.prepare.framing import center_notes
 from stabilize.path.prepare.head import head_boxes
 from stabilize.pipeline.legacy import next_poses
@@ -49,16 +50,21 @@ def still_subject(cover: np.ndarray) -> Subject:
 def test_the_head_is_the_top_of_the_silhouette_as_a_player_shows_it(rotation: int) -> None:
     turns = rotation // 90
     geometry = FrameGeometry(*((360, 640) if turns % 2 else (640, 360)), rotation=rotation)
-    centre, _ = head_boxes(still_subject(np.rot90(silhouette((0.3, -0.2)), turns)), geometry, slice(0, 1))
+    centre, _ = head_boxes(
+        still_subject(np.rot90(silhouette((0.3, -0.2)), turns)),
+        geometry,
+        slice(0, 1),
+        parameters=PathParameters().framing.head,
+    )
     shown = complex(*centre[0]) * 1j**turns
     assert shown.real == pytest.approx(0.3, abs=0.03) and shown.imag == pytest.approx(-0.2, abs=0.1)
 
 
 def test_of_two_people_the_larger_is_framed() -> None:
     cover = silhouette((-0.4, -0.2), (0.75, 0.2))
-    assert head_boxes(still_subject(cover), FrameGeometry(640, 360), slice(0, 1))[0][0, 0] == pytest.approx(
-        -0.4, abs=0.05
-    )
+    assert head_boxes(
+        still_subject(cover), FrameGeometry(640, 360), slice(0, 1), parameters=PathParameters().framing.head
+    )[0][0, 0] == pytest.approx(-0.4, abs=0.05)
 
 
 @pytest.mark.slow_after_first

@@ -23,6 +23,7 @@ from stabilize.path.online.controller import AxisProblem, plan_axis
 from stabilize.path.online.forecast import forecast_motion
 from stabilize.path.online.horizon import solve_causally
 from stabilize.path.online.room import fitting_wobble
+from stabilize.path.parameters import PathParameters
 from stabilize.path.shake import output_steps
 from stabilize.pipeline.legacy import next_poses
 from stabilize.settings import AxisStrength, PathConfig
@@ -167,7 +168,7 @@ def test_the_forecast_tells_a_hold_a_pan_and_a_walk_apart():
     frames, known = 225, 180
     noise, time_s = np.random.default_rng(0).normal(0, 0.001, (3, frames + 1)), np.arange(frames + 1) / FPS
     position = noise + np.array([0 * time_s, 0.3 * time_s, 0.05 * np.sin(2 * np.pi * 1.8 * time_s)])
-    forecast = forecast_motion(np.diff(position)[:, :known], 1 / FPS)
+    forecast = forecast_motion(np.diff(position)[:, :known], 1 / FPS, parameters=PathParameters().online.forecast)
     expected = position[:, known, None] + np.cumsum(forecast.velocity, axis=1)
     hold, pan, walk = np.abs(expected - position[:, known + 1 :])[:, :15].max(axis=1)
     assert hold < 0.004 and pan < 0.15 * 0.15 and walk < 0.3 * 0.05
@@ -175,7 +176,7 @@ def test_the_forecast_tells_a_hold_a_pan_and_a_walk_apart():
 
 def test_the_error_of_the_forecast_is_calibrated():
     velocity = lfilter([1], [1, -0.7], np.random.default_rng(0).normal(size=(400, 195)))
-    forecast = forecast_motion(velocity[:, :180], 1 / FPS)
+    forecast = forecast_motion(velocity[:, :180], 1 / FPS, parameters=PathParameters().online.forecast)
     error = np.cumsum(forecast.velocity[:, :15] - velocity[:, 180:], axis=1) / forecast.error[:, :15]
     np.testing.assert_allclose(error.std(axis=0), 1, atol=0.25)
 

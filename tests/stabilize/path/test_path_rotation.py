@@ -20,6 +20,7 @@ from stabilize.fusion.gyro.lens import UnitFrameLens
 from stabilize.geometry.lens_correction import correct_lens
 from stabilize.geometry.rotation import BANDS, CameraRotation, rotate_rays
 from stabilize.path.measure import SolvedPath, shake
+from stabilize.path.parameters import PathParameters
 from stabilize.path.rotation import solver as rotation_solver
 from stabilize.path.rotation.solver import solve_rotation
 from stabilize.path.solvers import SOLVERS
@@ -332,7 +333,16 @@ def test_memory_does_not_grow_with_the_number_of_different_zooms() -> None:
         rotation, known = CAMERAS["barrel"].rotation(), np.ones(frames, bool)
         camera = replace(rotation, orientation=still, known=known, line_turn=turn, line_shift=shift)
         correction = correct_lens(camera.lens, GEOMETRY, 0.0)
-        shot = rotation_solver._Shot(GEOMETRY, camera, slice(0, frames), correction, np.full(frames, 1.3), 15, 60)
+        shot = rotation_solver._Shot(
+            GEOMETRY,
+            camera,
+            slice(0, frames),
+            correction,
+            np.full(frames, 1.3),
+            15,
+            60,
+            parameters=PathParameters().rotation,
+        )
         tracemalloc.start()
         shot.outside(Rotation.from_rotvec(still), np.linspace(1.1, 1.3, frames))
         peak = tracemalloc.get_traced_memory()[1]

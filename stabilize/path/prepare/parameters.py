@@ -1,0 +1,150 @@
+"""The tunable parameters for sweeps, the subject and its framing. They are groups of `PathParameters`.
+
+Lengths are in units of half the frame's long side, so 1 px of a 640 px frame is 1/320. A `sigma_s` is the standard
+deviation of a Gaussian window in seconds. `docs/method.md` has the equations, and `docs/decisions.md` gives the reasons
+for the values under "The path".
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+
+
+@dataclass(frozen=True, slots=True)
+class SweepParameters:
+    """The detection of sweeps: moves that are too fast for any crop, and pass into the output unstabilised.
+
+    A speed is the length of the vector (x, y, roll), in units and radians per second. A run-out is a sweep at the start
+    or end of a shot, as when the camera is raised or lowered.
+    """
+
+    whip_pan_speed_min: float = 1.5
+    """A whip pan lasts for as long as the camera is faster than this."""
+    pan_pass_speeds: tuple[float, float] = (2.8, 3.8)
+    """Peak speeds at which none and all of a whip pan's smooth motion passes into the output."""
+    shake_pass_speeds: tuple[float, float] = (4.0, 6.0)
+    """Peak speeds at which none and all of its shake passes too. Shake is invisible if the whole view changes within
+    half a second."""
+    pan_sigma_s: float = 0.15
+    """Window that separates a whip pan's smooth motion from its shake."""
+    baseline_s: float = 4.0
+    """Time at each end of a shot over which the camera's usual velocity and its spread are measured."""
+    baseline_spread_factor: float = 2.0
+    """Multiple of the median deviation from that velocity which is still usual. It covers 94 % of Gaussian shake."""
+    run_out_distances: tuple[float, float] = (0.1, 0.2)
+    """Travel beyond the usual at which none and all of a run-out passes into the output."""
+    run_out_durations_s: tuple[float, float] = (1.0, 1.2)
+    """Durations at which all and none of a run-out passes. A longer move is a pan."""
+    bump_return_s: float = 0.3
+    """A camera that returns within this time was only bumped, which is not a run-out."""
+    onset_sigma_s: float = 0.05
+    """Window that rounds off the start of a run-out."""
+
+
+@dataclass(frozen=True, slots=True)
+class AccelerationLimitParameters:
+    """The acceleration that following a subject may add to the background."""
+
+    search_radius_s: float = 0.5
+    """Time before and after a frame in which the input's peak acceleration is found."""
+    input_fraction: float = 0.8
+    """Fraction of that peak that may be added. The rest is left for shake that the crop cannot remove."""
+    invisible_acceleration: float = 0.002
+    """Acceleration per frame squared that is allowed even if the camera stands still."""
+    demand_window_pairs: int = 25
+    """Number of pairs over which the accelerations along x and y are compared to divide the limit between them."""
+    demand_min: float = 0.3
+    """Fraction of the limit that is added to each axis in that comparison, so that neither gets nothing."""
+
+
+@dataclass(frozen=True, slots=True)
+class SubjectParameters:
+    """The blend of the background's motion with a subject's."""
+
+    comparison_sigma_s: float = 1.0
+    """Window in which the shake of the two layers is compared."""
+    remaining_shake_max: float = 0.8
+    """Fraction of one layer's shake that stabilising the other may leave. It is below 1 because the crop magnifies
+    shake."""
+    full_weight_area: float = 0.2
+    """Fraction of the frame from which a subject may get all the weight. Below it, the bound falls quadratically."""
+    fade_s: float = 0.5
+    """Time over which a subject's weight fades in and out."""
+    acceleration_limit: AccelerationLimitParameters = field(default_factory=AccelerationLimitParameters)
+    """Limits the acceleration that the blend adds to the background."""
+
+
+@dataclass(frozen=True, slots=True)
+class HeadParameters:
+    """The search for the head in a subject's silhouette, which is given as the covered fraction of each mesh cell."""
+
+    silhouette_level: float = 0.5
+    """Cover, relative to the most covered cell, from which a cell belongs to the silhouette."""
+    height_in_widths: float = 1.0
+    """Height of the head above the shoulders, relative to its width."""
+    blur_cells: float = 0.5
+    """Amount by which a silhouette is wider and higher than the real object."""
+    neck_cells: float = 1.75
+    """Height added below the head, because a silhouette does not show where the chin is."""
+    hysteresis: float = 3.0
+    """Extra weight of the silhouette chosen in the previous frame, if there are several."""
+    default_half_size: float = 0.08
+    """Half the size assumed for a subject without a silhouette."""
+
+
+@dataclass(frozen=True, slots=True)
+class FramingParameters:
+    """The placement of the output window for `--aspect` and `--center`.
+
+    The corridor is the range of window positions that keep the head in view. The focus is the salient region that is
+    followed where there is no subject. Weights are per frame, relative to a reward of 1 for the whole width.
+    """
+
+    subject_hold_s: float = 2.0
+    """Time before and after a subject is detected in which the window stays with it, since it may only have paused."""
+    focus_hold_s: float = 0.5
+    """The corresponding time for the focus, whose track already includes its pauses."""
+    focus_padding: float = 0.06
+    """Extra padding around the focus, which is often only the moving part of a body."""
+    focus_half_size_max: float = 0.08
+    """Largest half size of the focus. Its size is too uncertain to give up more room for stabilisation."""
+    fade_sigma_s: float = 0.5
+    """Window that smooths the move between the subject and the centre of the frame."""
+    position_sigma_s: float = 0.7
+    """Window in which the position of the head is averaged."""
+    size_sigma_s: float = 0.5
+    """Window in which the size of the head is averaged."""
+    focus_velocity_sigma_s: float = 0.3
+    """Window in which the velocity of the focus relative to the background is averaged."""
+    head_padding: float = 0.06
+    """Space kept around the head, where the output has room for it."""
+    slack_min: float = 0.01
+    """Smallest half width of the corridor. Within it, noise in the head's position is ignored."""
+    slack_without_subject: float = 0.25
+    """How far from the frame's centre a window without a subject may move."""
+    edge_overshoot: float = 0.015
+    """How far the corridor may lie beyond the frame's edge, which presses the window against that edge."""
+    scale_max: float = 0.94
+    """Largest crop scale that a large head can demand."""
+    corridor_weight: float = 1000.0
+    """Weight of the distance by which the window leaves the corridor."""
+    scale_weight: float = 700.0
+    """Weight of the amount by which the crop is too small for the head. It exceeds what a smaller crop gains by
+    shifting along the short side."""
+    center_weight: float = 2.0
+    """Weight of the subject's distance from the centre, per half height, with `--center`. It is twice the width that
+    centring costs, so only the crop limit stops it."""
+    corridor_middle_weight: float = 5.0
+    """Weight of the squared distance from the middle of the corridor, in half widths and half heights."""
+    center_room_fraction: float = 0.75
+    """Fraction of the crop's freedom of movement that `--center` may use. The rest is left for stabilisation."""
+    off_centre_distance: float = 0.1
+    """Distance above which a subject counts as not centred."""
+    off_centre_fraction: float = 0.25
+    """Fraction of such frames from which the user gets a note."""
+    narrow_margin: float = 0.2
+    """Fraction of the frame cut off at each side, above which a window is narrow enough to miss the subject."""
+    head: HeadParameters = field(default_factory=HeadParameters)
+    """Locates the head."""
+    acceleration_limit: AccelerationLimitParameters = field(default_factory=AccelerationLimitParameters)
+    """Limits the acceleration of the corridor relative to the background."""
