@@ -22,6 +22,7 @@ from stabilize.nets.weights.checkpoints import BUNDLED
 from stabilize.video.probe import probe
 from tests.recordings import NO_TEST_DATA, TEST_DATA
 from tests.short_clips import write_small
+from tests.test_namespace import check_beside_users_modules
 
 ROOT = Path(__file__).parents[1]
 KERNELS = "stabilize/kernels/_compiled.abi3.so"
@@ -67,8 +68,8 @@ def test_the_source_archive_is_the_project(built: Built) -> None:
 
 @pytest.mark.slow
 def test_the_wheel_has_every_package_and_nothing_else(built: Built) -> None:
-    packages = ("stabilize/", "gyro/", "metrics/", "stabilize_system/")
-    wanted = {name for name in committed() if name.startswith(packages)}
+    files = {name.removeprefix("gyro/").removeprefix("metrics/") for name in committed()}
+    wanted = {name for name in files if name.startswith("stabilize")} | {"gyro.py", "metrics.py", "localfiles.py"}
     assert wanted == {name for name in built.wheel if ".dist-info/" not in name} - {KERNELS}
     assert KERNELS in built.wheel or not kernels.USED
 
@@ -83,6 +84,13 @@ def test_the_metadata_can_be_published(built: Built) -> None:
     check = [sys.executable, "-m", "twine", "check", "--strict", *map(str, built.folder.iterdir())]
     done = subprocess.run(check, capture_output=True, text=True, check=False, env=os.environ | {"NO_COLOR": "1"})
     assert done.returncode == 0 and done.stdout.count("PASSED") == 2, done.stdout + done.stderr
+
+
+@pytest.mark.slow
+def test_the_wheel_works_beside_a_users_modules(built: Built, tmp_path: Path) -> None:
+    with zipfile.ZipFile(next(built.folder.glob("*.whl"))) as wheel:
+        wheel.extractall(tmp_path / "site")
+    check_beside_users_modules(tmp_path, installed_in=tmp_path / "site")
 
 
 BUNDLED_RUNS = (

@@ -133,9 +133,9 @@ def test_a_clone_runs_its_own_code(program, tmp_path):
     shutil.copy(ROOT / "metrics.py", tmp_path)
     for package in ("stabilize", "gyro", "metrics", "stabilize_system", "stabilize_aliases"):
         shutil.copytree(ROOT / package, tmp_path / package, ignore=shutil.ignore_patterns("__pycache__"))
-    (tmp_path / program / "cli.py").unlink(missing_ok=True)
-    shutil.rmtree(tmp_path / program / "cli", ignore_errors=True)
-    (tmp_path / program / "cli.py").write_text("raise SystemExit('the clone')\n")
+    folder = tmp_path / ("metrics/stabilize_metrics" if program == "metrics" else program)
+    shutil.rmtree(folder / "cli", ignore_errors=True)
+    (folder / "cli.py").write_text("raise SystemExit('the clone')\n")
     done = subprocess.run([sys.executable, "-m", program], capture_output=True, text=True, check=False, cwd=tmp_path)
     assert done.stderr == "the clone\n"
 

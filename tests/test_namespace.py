@@ -1,0 +1,113 @@
+"""The project works beside a user's own `gyro`, `metrics` and `localfiles`, and does not hide them."""
+
+import os
+import subprocess
+import sys
+
+import pytest
+
+from tests.short_clips import write_small
+from tests.source_tree import ROOT
+
+SAMPLE = ROOT / "samples" / "clips" / "walk.mp4"
+MINE = "OWNER = 'user'\n"
+
+
+def run_script(folder, files, script, *, installed_in=ROOT, arguments=("script.py",)):
+    """Run a script in a user's folder. The project follows on the search path, as `site-packages` does."""
+    for name, text in {**files, "script.py": script}.items():
+        (folder / name).parent.mkdir(parents=True, exist_ok=True)
+        (folder / name).write_text(text)
+    environment = os.environ | {"PYTHONPATH": os.pathsep.join([str(folder), str(installed_in)])}
+    command = [sys.executable, "-W", "error::DeprecationWarning:__main__", *arguments]
+    done = subprocess.run(command, cwd=folder, env=environment, capture_output=True, text=True, check=False)
+    assert done.returncode == 0, done.stderr
+    return done.stdout
+
+
+def check_beside_users_modules(folder, installed_in):
+    """Stabilise, read a log and score, with a module, a package and a bare folder of the user's in the way."""
+    write_small(SAMPLE, folder / "in.mp4", 20, (160, 90))
+    script = f"""
+import gyro, localfiles
+from metrics import psnr
+import stabilize
+from stabilize.gyro import read_log
+from stabilize.metrics import judge
+
+assert gyro.OWNER == localfiles.OWNER == psnr.OWNER == "user"
+assert stabilize.gyro.__file__.startswith({str(installed_in)!r})
+assert stabilize.stabilize_video("in.mp4", "out.mp4").frames == 20
+assert isinstance(read_log({str(SAMPLE.with_suffix(".csv"))!r}), stabilize.gyro.GyroLog)
+assert judge("out.mp4").scores
+"""
+    files = dict.fromkeys(["gyro/__init__.py", "localfiles.py", "metrics/psnr.py"], MINE)
+    run_script(folder, files, script, installed_in=installed_in)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("command", ["stabilize metrics", "stabilize gyro info", "stabilize.metrics judge"])
+def test_commands_import_none_of_the_users_modules(tmp_path, command):
+    files = dict.fromkeys(["gyro.py", "metrics.py", "localfiles.py"], "raise SystemExit('imported')")
+    assert "Usage" in run_script(tmp_path, files, "", arguments=["-m", *command.split(), "--help"])
+
+
+@pytest.mark.parametrize("module", ["psnr", "model", "judge", "dataset.loader", "dataset.run"])
+def test_a_users_folder_without_init_keeps_its_modules(tmp_path, module):
+    """We have a module `model`, a function `judge`, and a package `dataset` with a module `run`."""
+    package, _, name = f"metrics.{module}".rpartition(".")
+    script = f"""
+import sys
+from {package} import {name} as first
+import metrics.{module} as second
+assert first is second and first.OWNER == "user"
+assert "numpy" not in sys.modules and "stabilize" not in sys.modules
+"""
+    run_script(tmp_path, {f"metrics/{module.replace('.', '/')}.py": MINE}, script)
+
+
+@pytest.mark.parametrize("file", ["metrics.py", "metrics/__init__.py"])
+def test_a_users_module_later_on_the_search_path_wins(tmp_path, file):
+    script = "import sys; sys.path.append('vendor'); import metrics; assert metrics.OWNER == 'user'"
+    run_script(tmp_path, {f"vendor/{file}": MINE}, script)
+
+
+def test_a_module_inside_another_library_does_not_take_the_released_name(tmp_path):
+    script = "import sys; sys.path.append('site-packages/library'); from metrics import MetricsError"
+    run_script(tmp_path, {"site-packages/library/metrics.py": MINE}, script)
+
+
+def test_our_modules_do_not_appear_in_a_users_package(tmp_path):
+    script = "import stabilize, importlib.util; assert importlib.util.find_spec('gyro.readers') is None"
+    run_script(tmp_path, {"gyro/__init__.py": MINE}, script)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("files", [[], ["gyro/log/walk.csv", "metrics/scores.json"]], ids=["alone", "data folders"])
+def test_released_and_public_names_give_the_same_objects(tmp_path, files):
+    script = r"""
+import pickle, sys
+from metrics import judge
+import gyro.log, gyro.lens.calibrate, localfiles.errors
+from gyro.lens import calibrate
+import stabilize.gyro.log, stabilize.gyro.lens.calibrate, stabilize_system
+
+assert judge is stabilize.metrics.judge
+assert gyro.log is stabilize.gyro.log
+assert callable(calibrate) and calibrate is stabilize.gyro.lens.calibrate
+assert localfiles.errors.ReadError is stabilize_system.ReadError
+assert pickle.loads(b"cgyro.log\nGyroLog\n.") is stabilize.gyro.GyroLog
+modules = {module for module in sys.modules.values() if "stabilize_" in str(getattr(module, "__file__", ""))}
+assert len(modules) == len({module.__file__ for module in modules}), "a file was loaded twice"
+"""
+    run_script(tmp_path, dict.fromkeys(files, ""), script)
+
+
+def test_a_released_import_works_beside_a_script_called_stabilize(tmp_path):
+    run_script(tmp_path, {"stabilize.py": "raise SystemExit('imported')"}, "from gyro.errors import GyroError")
+
+
+def test_every_main_function_of_the_gyro_package_loads():
+    from stabilize import gyro
+
+    assert [name for name in gyro.__all__ if getattr(gyro, name).__name__ != name] == []
