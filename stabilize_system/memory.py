@@ -6,9 +6,13 @@ import errno
 import mmap
 import re
 
+from stabilize_system.messages import Message, Option
+
 EXIT_CODE = 9
 OUT_OF_MEMORY = "not enough memory; close other programs, or use a smaller video or fewer workers"
-OUT_OF_GPU_MEMORY = "not enough GPU memory; close other programs, or use a smaller video or --device cpu"
+OUT_OF_GPU_MEMORY = Message(
+    "not enough GPU memory; close other programs, or use a smaller video or ", Option("--device", "cpu")
+)
 
 # These have no exception class of their own, so only their text identifies them.
 _GPU = re.compile(r"(CUDA|HIP|MPS backend)( error:)? out of memory|(CUBLAS|CUDNN)_STATUS_ALLOC_FAILED")

@@ -20,7 +20,7 @@ class Option(str):
     """An option that a message names, with or without a value."""
 
     flag: str
-    """The option's name on the command line, such as "--max-crop"."""
+    """The option's name on the command line, such as "--max-crop", or a setting's name, such as "path.max_crop"."""
     value: str | float | None
     """Its value. True stands for a switch that is turned on, and None names the option without a value."""
 
@@ -39,7 +39,7 @@ class Message(str):
     def __new__(cls, *pieces: str | BaseException) -> Self:
         parts = tuple(part for piece in pieces for part in _parts_of(piece))
         message = super().__new__(cls, "".join(parts))
-        message.parts = parts
+        vars(message)["parts"] = parts  # a subclass may forbid assignments to attributes
         return message
 
     def spell_options(self, spell: Callable[[Option], str]) -> Message:

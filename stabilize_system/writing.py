@@ -16,6 +16,7 @@ from stabilize_system.collisions import File, check_distinct
 from stabilize_system.errors import WriteError, reason
 from stabilize_system.leftovers import SUFFIX, temporary_name
 from stabilize_system.locks import IS_WINDOWS, retry_while_busy
+from stabilize_system.messages import Message, Option
 from stabilize_system.reading import PathLike
 
 TEMPORARY_NAME_BYTES = 80  # length of the target's name in the temporary one; file names are limited in bytes
@@ -78,7 +79,11 @@ def _check_existing(file: Path, shown: str, inputs: Iterable[PathLike], overwrit
     if not file.is_file():
         raise WriteError(f"{shown}: is not a regular file; choose another name")
     if not overwrite:
-        raise WriteError(f"{shown}: already exists: use --overwrite to replace it, or choose another name")
+        raise WriteError(
+            Message(
+                f"{shown}: already exists: use ", Option("--overwrite", True), " to replace it, or choose another name"
+            )
+        )
     if IS_WINDOWS and _is_open(file):
         raise WriteError(f"{shown}: is open in another program; close it there, or choose another name")
 

@@ -3,6 +3,7 @@
 import ast
 import importlib
 import inspect
+import pkgutil
 import re
 import shutil
 import textwrap
@@ -39,9 +40,10 @@ def test_every_exported_function_documents_its_arguments_and_result():
 
 def test_the_reference_shows_every_export():
     shown = {name for page in REFERENCE.glob("*.md") for name in re.findall(r"^::: (\S+)", page.read_text(), re.M)}
+    objects = [pkgutil.resolve_name(name) for name in shown]  # the reference may use another public name of an export
     for name, value in EXPORTS.items():
         module, own_name = name.rpartition(".")[0], getattr(value, "__name__", "")
-        assert not own_name or {module, f"{module}.{own_name}", f"{value.__module__}.{own_name}"} & shown, name
+        assert not own_name or value in objects or importlib.import_module(module) in objects, name
 
 
 def test_the_calls_in_the_examples_fit_their_signatures():

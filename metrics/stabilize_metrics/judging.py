@@ -31,6 +31,7 @@ from stabilize_metrics.video import (
     unchanged,
     with_frame_count,
 )
+from stabilize_system.messages import Message, Option
 from stabilize_system.resources import total_memory_bytes, usable_cores
 
 MODES = ("robust", "dvs", "difrint", "difrint-v0", "nndvs")
@@ -156,7 +157,7 @@ def check_mode(mode: str, with_ref: bool) -> None:
     if mode not in MODES:
         raise UsageError(f"unknown mode {mode!r}; choose from {', '.join(MODES)}")
     if not with_ref and mode != "robust":
-        raise UsageError(f"mode {mode} needs the input video: pass it with --ref")
+        raise UsageError(Message(f"mode {mode} needs the input video: pass it with ", Option("--ref")))
 
 
 def _sized(video: Footage, mode: str) -> Footage:

@@ -9,7 +9,8 @@ from collections.abc import Iterable
 from pathlib import Path
 
 from stabilize.errors import UsageError
-from stabilize.settings.config import MAX_NAME_CHARACTERS, Config, entries, with_settings
+from stabilize.settings.config import Config, entries
+from stabilize.settings.overrides import MAX_NAME_CHARACTERS, with_settings
 from stabilize.settings.regions import regions_in
 from stabilize_system.lists import Row
 

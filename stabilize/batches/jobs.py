@@ -19,9 +19,11 @@ from stabilize.batches.tuned import output_name, read_tuned, with_values
 from stabilize.errors import InputError, UsageError, file_errors
 from stabilize.notes import files as notes
 from stabilize.notes.note import Note
-from stabilize.settings.config import Config, to_toml, with_overwrite
+from stabilize.settings.config import Config
+from stabilize.settings.config_file import to_toml
 from stabilize.settings.options.calls import with_options
 from stabilize.settings.options.keywords import Options
+from stabilize.settings.overrides import with_overwrite
 from stabilize.storage.input_files import setting_files
 from stabilize.storage.motion_file import fingerprint
 from stabilize.video.chapters.detection import group_chapters, left_out_among
@@ -31,6 +33,7 @@ from stabilize_gyro.lens.library import folder_state
 from stabilize_gyro.readers import logs_beside
 from stabilize_system.datasets import recognise_dataset
 from stabilize_system.lists import Row, read_list
+from stabilize_system.messages import Message
 
 keep_old_names(__name__)
 
@@ -47,7 +50,7 @@ class _UnprefixedNote(Note):
 
     def __new__(cls, note: Note) -> Self:
         unprefixed = str.__new__(cls, note.message)
-        vars(unprefixed).update(vars(note))
+        vars(unprefixed).update(vars(note), parts=note.parts[1:])  # the first part is the prefix
         return unprefixed
 
     def __reduce__(self) -> tuple[Any, ...]:
@@ -250,7 +253,7 @@ def _listed(path: Path, folder: Path, config: Config, home: Path | None, note: N
     try:
         ignored = ignored_columns(rows)
     except UsageError as error:
-        raise UsageError(f"{path}: {error}") from error
+        raise UsageError(Message(f"{path}: ", error)) from error
     if note and ignored:
         note(notes.list_columns_ignored(path, ignored, (SOURCE, OUTPUT, GYRO)))
     if len(rows) > 1 and is_summary(rows[-1]):
@@ -261,7 +264,7 @@ def _listed(path: Path, folder: Path, config: Config, home: Path | None, note: N
         try:
             yield _listed_job(row, folder, config, home)
         except UsageError as error:
-            raise UsageError(f"{path}, line {row.line}: {error}") from error
+            raise UsageError(Message(f"{path}, line {row.line}: ", error)) from error
 
 
 def _listed_job(row: Row, folder: Path, config: Config, home: Path | None) -> Job:

@@ -24,6 +24,7 @@ from stabilize.reporting.report import Report
 from stabilize.reporting.summary import verdict
 from stabilize.storage.input_files import clip_files, shared_files
 from stabilize_system.collisions import File, check_distinct
+from stabilize_system.messages import Message, Option
 from stabilize_system.writing import check_target, write_text
 
 PAGE = "stabilize-batch.html"
@@ -193,8 +194,8 @@ def _start(  # noqa: PLR0917
             ledger.refresh(job, key)
             return Result(job, "kept")
         if not job.config.encode.overwrite and (conflict := ledger.conflict(job)):
-            remedy = "choose another output folder, or use --overwrite to replace it"
-            raise OutputError(f"{job.target}: {conflict}; {remedy}")
+            remedy = Message("choose another output folder, or use ", Option("--overwrite", True), " to replace it")
+            raise OutputError(Message(f"{job.target}: {conflict}; ", remedy))
         is_replaced = ledger.may_replace(job)
         job.target.parent.mkdir(parents=True, exist_ok=True)
     except (StabilizeError, OSError) as error:

@@ -12,6 +12,7 @@ from stabilize.errors import UsageError, file_errors
 from stabilize.settings.config import Config
 from stabilize_system import read_text, write_text
 from stabilize_system.lists import relative_name
+from stabilize_system.messages import Message
 
 TUNED = "stabilize-tuned.json"
 BYTES_MAX = 1 << 24
@@ -38,7 +39,7 @@ def read_tuned(folder: Path) -> Tuned:
         for values in tuned.values():
             with_values(Config(), values)
     except (ValueError, RecursionError, UsageError) as error:
-        raise UsageError(f"{file}: {error}; correct the file, or remove it") from error
+        raise UsageError(Message(f"{file}: ", error, "; correct the file, or remove it")) from error
     return tuned
 
 

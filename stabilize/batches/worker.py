@@ -22,6 +22,7 @@ from stabilize_system import check_target
 from stabilize_system.child import send_event
 from stabilize_system.leftovers import remove_abandoned, remove_own
 from stabilize_system.memory import memory_shortage
+from stabilize_system.messages import Message
 from stabilize_system.processes import POLL_S, ChildExitError, ChildProcess
 from stabilize_system.writing import before_rename
 
@@ -103,22 +104,20 @@ def _run_job(job: Job) -> JobResult:
     try:
         return JobResult("done", _stabilize(job, send_progress), "")
     except (StabilizeError, GyroError) as error:
-        return JobResult("failed", None, str(error))
+        return JobResult("failed", None, str(Message(error)))  # with flags, not the keywords of `stabilize_video`
     except Exception as error:  # noqa: BLE001 - a fault of ours in one clip must not end the others
         return JobResult("failed", None, memory_shortage(error) or f"internal error: {type(error).__name__}: {error}")
 
 
 def _stabilize(job: Job, progress: StageProgress) -> Report:
-    from stabilize.pipeline.clip import Clip
-    from stabilize.pipeline.plan import plan_run
-    from stabilize.pipeline.request import Request
+    from stabilize.pipeline import stabilize_video
 
     if matches_receipt(job.target):  # a cluster repeats the job of a worker that was lost before it could report
         job = allow_overwrite(job)
 
-    def write(source: Path) -> Report:  # not `stabilize_video`, whose errors name Python's keywords
+    def write(source: Path) -> Report:
         with before_rename(job.target, partial(write_receipt, job.target)):
-            return Clip(plan_run(source, job.config, Request(job.target, gyro=job.gyro)), progress).write()
+            return stabilize_video(source, job.target, job.config, progress, job.gyro)
 
     if not job.later_chapters:
         return write(job.source)

@@ -25,6 +25,7 @@ from stabilize.runtime.parallel import prepare_process, usable_cores
 from stabilize.storage.input_files import with_absolute_files
 from stabilize_aliases.old_names import keep_old_names
 from stabilize_system.installing import install_command
+from stabilize_system.messages import Message, Option
 from stabilize_system.processes import ChildExitError, ChildProcess, process_pool
 
 keep_old_names(__name__)
@@ -92,7 +93,7 @@ def cluster_executor(scheduler: str, count: int | None) -> Iterator[Executor]:
         import dask
         from distributed import Client, KilledWorker
     except ImportError as error:
-        raise ClusterError(f"--scheduler needs Dask: {install_command('distributed')}") from error
+        raise ClusterError(Message(Option("--scheduler"), f" needs Dask: {install_command('distributed')}")) from error
     _silence_dask()
     with ExitStack() as stack:
         address = scheduler

@@ -15,6 +15,7 @@ from stabilize.errors import InputError, OutputError, StabilizeError, UsageError
 from stabilize.runtime import signals
 from stabilize_aliases import old_names
 from stabilize_system import memory, streams
+from stabilize_system.messages import Message
 from stabilize_system.shell import command_arguments
 from stabilize_system.terminal import complain
 
@@ -73,14 +74,14 @@ def run(arguments: Sequence[str], debug: bool = False) -> int:
 def describe(error: BaseException, debug: bool) -> tuple[str, int]:
     """Return the message for the user and the exit code."""
     if isinstance(error, StabilizeError):
-        return _with_notes(str(error), error), error.exit_code
+        return _with_notes(Message(error), error), error.exit_code
     if isinstance(error, typer.Abort):
         return "stopped", 128 + signal.SIGINT
     format_message = getattr(error, "format_message", None)
     if format_message is not None:  # an error of the option parser, whose classes are not public
         return _usage_message(error, format_message()), int(getattr(error, "exit_code", 2))
     if isinstance(error, _package_errors()):
-        return str(error), getattr(error, "exit_code", PACKAGE_ERROR)
+        return Message(error), getattr(error, "exit_code", PACKAGE_ERROR)
     if shortage := memory.memory_shortage(error):
         return _with_notes(shortage, error), memory.EXIT_CODE
     hint = "" if debug else "; run it with --debug and report the traceback"

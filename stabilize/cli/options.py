@@ -14,18 +14,14 @@ from typing import Annotated, Any
 import typer
 
 from stabilize.cli.help import HelpAll, with_default
-from stabilize.settings.config import (
-    PRESETS,
-    Config,
-    Entry,
-    entries,
-    preset_values,
-    schema_text,
-    to_toml,
-    with_settings,
-)
+from stabilize.settings.config import Config, entries
+from stabilize.settings.config_file import to_toml
+from stabilize.settings.entry import Entry
 from stabilize.settings.options.choices import Choices as Choices  # noqa: PLC0414
 from stabilize.settings.options.choices import keyword_of, options, section_of
+from stabilize.settings.overrides import with_settings
+from stabilize.settings.presets import PRESETS, preset_values
+from stabilize.settings.reference import schema_text
 from stabilize.settings.schema import PLUGIN_NAME, kinds
 from stabilize_aliases.old_names import keep_old_names
 

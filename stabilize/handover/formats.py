@@ -17,6 +17,7 @@ from stabilize.video.image_sequence import PLACEHOLDER, sequence_outputs
 from stabilize_aliases.old_names import keep_old_names, takes_old_keywords
 from stabilize_gyro.readers import SIDE_FILES
 from stabilize_system import check_distinct, check_target, write_bytes
+from stabilize_system.messages import Message, Option
 
 
 @dataclass(frozen=True, slots=True)
@@ -88,9 +89,13 @@ def check_export(request: ExportRequest, video: Path) -> None:
     suffixes = {target.suffix.lower() for target in request.targets}
     names = [name for target in request.targets for name in _known_files(target)]
     if request.inverse and not suffixes <= stmap.ENCODERS.keys():
-        raise UsageError("--inverse is only for STmaps (.exr, .png): export the other formats in a separate command")
+        raise UsageError(
+            Message(
+                Option("--inverse"), " is only for STmaps (.exr, .png): export the other formats in a separate command"
+            )
+        )
     if request.trf is not None and ".trf" not in suffixes:
-        raise UsageError("--trf has no effect without a .trf output: add -o FILE.trf")
+        raise UsageError(Message(Option("--trf"), " has no effect without a .trf output: add -o FILE.trf"))
     if ".otio" in suffixes:
         otio.check_library()
         otio.check_video_name(video)
@@ -136,8 +141,11 @@ def export_files(footage: Footage, request: ExportRequest) -> list[ExportResult]
     whole_frames = whole_frame_targets(request.targets)
     if whole_frames and footage.geometry.bars:
         raise UsageError(
-            f"{whole_frames[0]}: the video has black bars, which vid.stab and Gyroflow would move with the image; "
-            "crop them first, or analyse with --active-area off"
+            Message(
+                f"{whole_frames[0]}: the video has black bars, which vid.stab and Gyroflow would move with the image; "
+                "crop them first, or analyse with ",
+                Option("--active-area", "off"),
+            )
         )
     has_frame_numbers = any(target.suffix.lower() != ".tum" for target in request.targets)
     if footage.info.video.variable_rate and has_frame_numbers:

@@ -19,6 +19,7 @@ from stabilize_gyro.export import gcsv_text
 from stabilize_gyro.lens import Lens
 from stabilize_gyro.lens.profiles import gyroflow_profile
 from stabilize_gyro.log import GyroLog
+from stabilize_system.messages import Message, Option
 
 PROJECT_VERSION = 2
 VQF, GYROSCOPE_ALONE = 2, 3  # Gyroflow's numbers of its integration methods
@@ -35,7 +36,13 @@ def gyroflow_files(footage: Footage, log_file: Path) -> tuple[str, str]:
     """
     timeline = footage.motion.timeline
     if footage.skipped_frames(timeline):
-        raise UsageError("Gyroflow needs the motion from the first frame: remove --start and trim the clip in Gyroflow")
+        raise UsageError(
+            Message(
+                "Gyroflow needs the motion from the first frame: remove ",
+                Option("--start"),
+                " and trim the clip in Gyroflow",
+            )
+        )
     if len(timeline) < 2:
         raise MotionError(f"{footage.info.path}: has only one frame, so there is no motion to export to Gyroflow")
     log, lens = image_motion_log(footage)

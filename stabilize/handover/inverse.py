@@ -35,6 +35,7 @@ from stabilize.video.probe import MediaInfo, VideoInfo
 from stabilize.video.span import Span
 from stabilize_aliases.old_names import takes_old_keywords
 from stabilize_system import check_distinct
+from stabilize_system.messages import Message, Option
 
 MATRICES = {1: "ITU709", 5: "ITU601", 6: "ITU601"}  # swscale's names of the common matrices, by AVColorSpace
 FEATHER_PX = 4  # width of the fade from the edit to the original; it hides interpolation artefacts at the edge
@@ -143,8 +144,13 @@ def _enumerate_frames(frames: Iterable[Frame], total: int, edited: MediaInfo) ->
     for index, frame in enumerate(frames):
         if index == total:
             raise MotionError(
-                f"{edited.path}: has more than the {total} frames of the path; export the edit with the same frames "
-                "as the stabilised video, or select them with --start and --end"
+                Message(
+                    f"{edited.path}: has more than the {total} frames of the path; "
+                    "export the edit with the same frames as the stabilised video, or select them with ",
+                    Option("--start"),
+                    " and ",
+                    Option("--end"),
+                )
             )
         yield index, frame
 
@@ -156,7 +162,7 @@ def _original_frames(original: MediaInfo, edited: MediaInfo, path: StablePath) -
         is_hyperlapse = path.timeline.time_base != source.time_base
         for frame in chosen_frames(frames, path.timeline) if is_hyperlapse else frames:
             yield _convert_colours(frame, source, target)
-    raise InputError(f"{original.path}: has fewer frames than the path; remove --video")
+    raise InputError(Message(f"{original.path}: has fewer frames than the path; remove ", Option("--video")))
 
 
 def _convert_colours(frame: Frame, source: VideoInfo, target: VideoInfo) -> Frame:

@@ -29,6 +29,7 @@ from stabilize.handover.maps import Size
 from stabilize_aliases.old_names import keep_old_names
 from stabilize_system import local_file, text_encoding
 from stabilize_system.errors import reason
+from stabilize_system.messages import Message, Option
 from stabilize_system.reading import open_regular
 
 BYTES_MAX = 1 << 30
@@ -118,7 +119,9 @@ def _lines(text: TextIO, file: Path) -> Iterator[tuple[str, str]]:
         if len(raw_line) > LINE_CHARACTERS_MAX and not raw_line.endswith("\n"):
             raise MotionError(f"{file}, line {number}: has more than {LINE_CHARACTERS_MAX} characters; {RERUN_ADVICE}")
         if CORRECTIONS in raw_line:
-            raise MotionError(f"{file}: contains corrections and no motion; export it again with --trf text")
+            raise MotionError(
+                Message(f"{file}: contains corrections and no motion; export it again with ", Option("--trf", "text"))
+            )
         if (line := raw_line.strip()) and not line.startswith("#"):
             yield f"{file}, line {number}", line
 

@@ -29,6 +29,7 @@ from stabilize.video.decode.reader import read_frames
 from stabilize.video.probe import MediaInfo
 from stabilize.video.span import WHOLE
 from stabilize_aliases.old_names import keep_old_names
+from stabilize_system.messages import Message, Option
 
 FIELD_GRID = (9, 16)  # rows and columns of the exported measurement fields
 FIELD_GRID_FRACTION = 0.85  # fraction of the frame's width and height that the grid spans
@@ -44,7 +45,14 @@ def corrections(footage: Footage) -> str:
     """Return the path as the text of a transform file. Raises UsageError if the path changes the frame size."""
     placement = footage.placement
     if placement.output_size != placement.input_size:
-        raise UsageError("vid.stab cannot change the frame size: remove --aspect and --frame expand")
+        raise UsageError(
+            Message(
+                "vid.stab cannot change the frame size: remove ",
+                Option("--aspect"),
+                " and ",
+                Option("--frame", "expand"),
+            )
+        )
     transforms = np.column_stack([placement.transform[:, 0], placement.shift_px @ (1, 1j)])
     skipped_identities = np.tile((1, 0j), (footage.skipped_frames(footage.path.timeline), 1))
     return trf.corrections_text(np.concatenate([skipped_identities, inverse(transforms)]), placement.input_size)
@@ -106,7 +114,7 @@ def load_trf(file: Path, info: MediaInfo, progress: StageProgress | None = None)
         if info.span.contains(pts):
             records.add(FrameMotion(pts, 0.0, pair_motion(index) if len(records) else None))
     if not len(records):
-        raise MotionError(f"{info.path}: has no frames between --start and --end")
+        raise MotionError(Message(f"{info.path}: has no frames between ", Option("--start"), " and ", Option("--end")))
     return records.motion()
 
 

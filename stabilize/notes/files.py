@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from stabilize.notes.note import Note
+from stabilize_system.messages import Message, Option
 
 
 def checkpoints_outdated() -> Note:
@@ -23,7 +24,12 @@ def checkpoints_deleted() -> Note:
 def checkpoints_kept(folder: Path) -> Note:
     """A preview was written to the output of an interrupted run."""
     text = f"saved work of an interrupted run is kept in {folder.name}"
-    return Note("checkpoints_kept", "note", text, remedy="repeat its command with --overwrite to resume")
+    return Note(
+        "checkpoints_kept",
+        "note",
+        text,
+        remedy=Message("repeat its command with ", Option("--overwrite", True), " to resume"),
+    )
 
 
 def stale_images(files: Sequence[Path]) -> Note:
@@ -45,7 +51,7 @@ def next_chapter_found(following: Path, command: str) -> Note:
 def chapters_not_joined(first: Path, second: Path) -> Note:
     """A batch has two chapters of a recording as separate clips."""
     text = f"{first} and {second.name} look like chapters of one recording"
-    return Note("chapters_not_joined", "note", text, remedy="--join avoids a jump between them")
+    return Note("chapters_not_joined", "note", text, remedy=Message(Option("--join"), " avoids a jump between them"))
 
 
 def chapters_joined(chapters: Sequence[Path]) -> Note:

@@ -5,31 +5,34 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from stabilize.notes.note import Note, Severity, TimeRanges, describe_ranges
+from stabilize_system.messages import Message, Option
 
 FALLBACK = "was not used; falling back to visual motion"
 FROM_VIDEO = "without a gyroscope log, the camera rotation is estimated from the video"
-GIVE_LENS = "if you know the lens, give --focal or --lens"
+GIVE_LENS = Message("if you know the lens, give ", Option("--focal"), " or ", Option("--lens"))
 
 
 def log_switched_off(log: str) -> Note:
-    return Note("gyro_off", "warning", f"the gyroscope log {log} was not used: gyro.use is off")
+    return Note(
+        "gyro_off", "warning", Message(f"the gyroscope log {log} was not used: ", Option("gyro.use"), " is off")
+    )
 
 
 def embedded_data_not_read(reason: str) -> Note:
-    return Note("gyro_off", "note", f"the camera's metadata was not searched for motion data: {reason}")
+    return Note("gyro_off", "note", Message("the camera's metadata was not searched for motion data: ", reason))
 
 
 def log_not_used(reason: str) -> Note:
-    return Note("gyro_unused", "warning", f"the gyroscope log {FALLBACK}: {reason}")
+    return Note("gyro_unused", "warning", Message(f"the gyroscope log {FALLBACK}: ", reason))
 
 
 def log_without_motion(reason: str) -> Note:
-    return Note("gyro_unused", "warning", f"the gyroscope log was not used: {reason}")
+    return Note("gyro_unused", "warning", Message("the gyroscope log was not used: ", reason))
 
 
 def log_refused(log: str, reason: str, *, is_expected: bool) -> Note:
     severity: Severity = "note" if is_expected else "warning"
-    return Note("gyro_unused", severity, f"the gyroscope log {log} {FALLBACK}: {reason}")
+    return Note("gyro_unused", severity, Message(f"the gyroscope log {log} {FALLBACK}: ", reason))
 
 
 def log_passed_over(message: str) -> Note:
@@ -46,7 +49,7 @@ def log_outside_video() -> Note:
 
 
 def chapter_logs_not_used(reason: str) -> Note:
-    return Note("gyro_unused", "warning", f"the gyroscope logs of the chapters were not used: {reason}")
+    return Note("gyro_unused", "warning", Message("the gyroscope logs of the chapters were not used: ", reason))
 
 
 def log_disagrees(ranges_s: TimeRanges) -> Note:
@@ -55,7 +58,7 @@ def log_disagrees(ranges_s: TimeRanges) -> Note:
 
 
 def log_partly_read(log: str, defect: str) -> Note:
-    return Note("gyro_incomplete", "warning", f"the gyroscope log {log}: {defect}")
+    return Note("gyro_incomplete", "warning", Message(f"the gyroscope log {log}: ", defect))
 
 
 def chapters_without_log(names: Sequence[str]) -> Note:
@@ -75,16 +78,24 @@ def lens_selected(message: str) -> Note:
 
 def lens_not_used(option: str) -> Note:
     """`option` is --lens or --focal."""
-    text = (
-        f"{option} was not used for the stabilisation, which needs a lens model only with a gyroscope log, "
-        "--lens-correction or --solver rotation"
+    text = Message(
+        option,
+        " was not used for the stabilisation, which needs a lens model only with a gyroscope log, ",
+        Option("--lens-correction"),
+        " or ",
+        Option("--solver", "rotation"),
     )
     return Note("lens_unused", "note", text)
 
 
 def horizon_without_log() -> Note:
     text = "the horizon was not levelled, because no log is in use"
-    return Note("horizon_no_log", "warning", text, remedy="add --gyro with a log that gives the direction of gravity")
+    return Note(
+        "horizon_no_log",
+        "warning",
+        text,
+        remedy=Message("add ", Option("--gyro"), " with a log that gives the direction of gravity"),
+    )
 
 
 def horizon_without_accelerometer() -> Note:

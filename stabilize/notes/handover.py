@@ -3,11 +3,17 @@
 from __future__ import annotations
 
 from stabilize.notes.note import Note, TimeRanges, describe_ranges
+from stabilize_system.messages import Message, Option
 
 
 def active_area_only(area: str) -> Note:
     text = f"the export covers the active area {area}, without the black bars"
-    return Note("export_active_area", "warning", text, remedy="for the whole frame, analyse with --active-area off")
+    return Note(
+        "export_active_area",
+        "warning",
+        text,
+        remedy=Message("for the whole frame, analyse with ", Option("--active-area", "off")),
+    )
 
 
 def variable_frame_rate() -> Note:
@@ -22,7 +28,11 @@ def short_edit(frames: int, path_frames: int) -> Note:
 
 def pose_untracked(ranges_s: TimeRanges) -> Note:
     text = f"the camera could not be tracked reliably {describe_ranges(ranges_s)}"
-    remedy = "do not rely on the rotation or the position there, or add a gyro log that covers those times (--gyro)"
+    remedy = Message(
+        "do not rely on the rotation or the position there, or add a gyro log that covers those times (",
+        Option("--gyro"),
+        ")",
+    )
     return Note("trajectory_untracked", "warning", text, remedy=remedy, ranges_s=ranges_s)
 
 

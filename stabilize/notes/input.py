@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from stabilize.notes.note import Note, Severity
+from stabilize_system.messages import Message, Option
 
 
 def damaged_frames(count: int) -> Note:
@@ -47,7 +48,9 @@ def sequence_gaps(missing: int) -> Note:
 
 
 def black_bars(area: str, *, are_kept: bool) -> Note:
-    remedy = "--active-area changes it" + ", --remove-bars crops to it" * are_kept
+    remedy = Message(Option("--active-area"), " changes it")
+    if are_kept:
+        remedy = Message(remedy, ", ", Option("--remove-bars", True), " crops to it")
     return Note("black_bars", "warning", f"the video has black bars, so the area {area} is stabilised", remedy=remedy)
 
 
@@ -62,7 +65,7 @@ def deinterlaced_per_field(rate_hz: float, *, is_flagged: bool) -> Note:
 
 def deinterlaced_per_frame(rate_hz: float, *, is_flagged: bool) -> Note:
     text = f"{_interlaced(is_flagged)}, so it is deinterlaced to {rate_hz:.4g} fps"
-    remedy = f"--deinterlace field gives {2 * rate_hz:.4g} fps and smoother motion"
+    remedy = Message(Option("--deinterlace", "field"), f" gives {2 * rate_hz:.4g} fps and smoother motion")
     return Note("deinterlaced", "warning", text, remedy=remedy)
 
 
@@ -71,7 +74,7 @@ def _interlaced(is_flagged: bool) -> str:
 
 
 def deinterlacing_off() -> Note:
-    text = "the video is interlaced, but is treated as progressive because of --deinterlace off"
+    text = Message("the video is interlaced, but is treated as progressive because of ", Option("--deinterlace", "off"))
     return Note("not_deinterlaced", "note", text)
 
 
@@ -84,4 +87,4 @@ def decoded_in_hardware(device: str) -> Note:
 
 
 def decoded_in_software(reason: str) -> Note:
-    return Note("software_decoder", "note", f"decoded in software: {reason}")
+    return Note("software_decoder", "note", Message("decoded in software: ", reason))

@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from typing import Literal
 
 from stabilize.notes.note import Note, TimeRanges, describe_ranges
+from stabilize_system.messages import Message, Option
 
 Unmeasurable = Literal["short", "fast", "untracked", "interrupted", "texture", "inconsistent"]
 """Why the shake of a clip is unknown."""
@@ -18,7 +19,7 @@ UNMEASURABLE: dict[Unmeasurable, str] = {
     "texture": "too little texture to measure the shake",
     "inconsistent": "too little texture could be tracked consistently to measure the shake",
 }
-USE_GYRO = "if you have a gyro log of the recording, pass it with --gyro"
+USE_GYRO = Message("if you have a gyro log of the recording, pass it with ", Option("--gyro"))
 
 
 def tracking_unreliable(reason: Unmeasurable | None) -> tuple[Note, ...]:
@@ -57,7 +58,9 @@ def regions_too_small() -> Note:
     return Note(
         "regions_too_small",
         "warning",
-        "--ignore and --track-region leave too little detail to track in most frames",
+        Message(
+            Option("--ignore"), " and ", Option("--track-region"), " leave too little detail to track in most frames"
+        ),
         "make a larger part of the scene available for tracking (in a mask image, the option applies to the white "
         "pixels)",
     )
@@ -66,12 +69,16 @@ def regions_too_small() -> Note:
 def overlay_moves(*, can_pin: bool) -> Note:
     """An overlay was left out of the tracking, and is warped with the scene."""
     text = "something fixed to the frame, such as text or a logo, was not tracked and now moves with the correction"
-    return Note("overlay", "note", text, "--pin-overlays keeps it in place" if can_pin else None)
+    return Note(
+        "overlay", "note", text, Message(Option("--pin-overlays", True), " keeps it in place") if can_pin else None
+    )
 
 
 def network_absent(flow: str, reason: str) -> Note:
     """An optical flow method ran without the network that it falls back on."""
-    return Note("network_absent", "warning", f"--flow {flow} continued without its neural network: {reason}")
+    return Note(
+        "network_absent", "warning", Message(Option("--flow", flow), f" continued without its neural network: {reason}")
+    )
 
 
 def no_temporary_folder(tried: Sequence[str]) -> Note:
@@ -83,24 +90,26 @@ def no_temporary_folder(tried: Sequence[str]) -> Note:
 
 def subject_after_end(time_s: float) -> Note:
     """The time of `--subject` lies beyond the video."""
-    text = f"--subject: nothing was tracked, because the video ends before {time_s:g} s"
-    return Note("subject_not_found", "warning", text, "give a time relative to --start")
+    text = Message(Option("--subject"), f": nothing was tracked, because the video ends before {time_s:g} s")
+    return Note("subject_not_found", "warning", text, Message("give a time relative to ", Option("--start")))
 
 
 def subject_untrackable(time_s: float) -> Note:
     """Nothing at the place of `--subject` could be tracked."""
-    text = f"--subject could not be tracked at {time_s:g} s, so the background was stabilised"
+    text = Message(Option("--subject"), f" could not be tracked at {time_s:g} s, so the background was stabilised")
     remedy = "choose a point with more texture, or give a box around the object as X,Y,W,H@TIME"
     return Note("subject_not_found", "warning", text, remedy)
 
 
 def subject_lost(ranges_s: TimeRanges) -> Note:
     """The object of `--subject` was not tracked for a while."""
-    text = f"--subject was out of sight or could not be tracked reliably {describe_ranges(ranges_s)}"
-    return Note("subject_lost", "warning", f"{text}; the path follows the background there", None, ranges_s)
+    text = Message(
+        Option("--subject"), f" was out of sight or could not be tracked reliably {describe_ranges(ranges_s)}"
+    )
+    return Note("subject_lost", "warning", Message(text, "; the path follows the background there"), None, ranges_s)
 
 
 def subject_in_one_shot(start_s: float, end_s: float) -> Note:
     """The video has other shots than that of `--subject`."""
-    text = f"--subject is tracked only in its own shot, from {start_s:.1f} to {end_s:.1f} s"
+    text = Message(Option("--subject"), f" is tracked only in its own shot, from {start_s:.1f} to {end_s:.1f} s")
     return Note("subject_in_one_shot", "warning", text, None, [(start_s, end_s)])

@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from typing import Any, Literal, Self, TypedDict
 
+from stabilize_system.messages import Message
+
 Severity = Literal["warning", "note"]
 TimeRanges = Sequence[tuple[float, float]]
 """Start and end of each range, in seconds since the first frame."""
@@ -24,7 +26,7 @@ class NoteRecord(TypedDict):
     ranges_s: list[tuple[float, float]]
 
 
-class Note(str):
+class Note(Message):
     """A warning or note of a run.
 
     It is also a string, the whole message: the text, then the remedy, and "note: " in front if it needs no action.
@@ -52,16 +54,17 @@ class Note(str):
         cls, kind: str, severity: Severity, text: str, remedy: str | None = None, ranges_s: TimeRanges = ()
     ) -> Self:
         prefix = NOTE_PREFIX if severity == "note" else ""
-        note = super().__new__(cls, prefix + (text if remedy is None else f"{text}: {remedy}"))
+        note = super().__new__(cls, prefix, text if remedy is None else Message(text, ": ", remedy))
         ranges = tuple((float(start), float(end)) for start, end in ranges_s)
-        vars(note).update(kind=kind, severity=severity, text=text, remedy=remedy, ranges_s=ranges)
+        plain_remedy = None if remedy is None else str(remedy)
+        vars(note).update(kind=kind, severity=severity, text=str(text), remedy=plain_remedy, ranges_s=ranges)
         return note
 
     def __setattr__(self, name: str, value: object) -> None:
         raise AttributeError("a Note cannot be changed")
 
     def __reduce__(self) -> tuple[Any, ...]:
-        return Note, (self.kind, self.severity, self.text, self.remedy, self.ranges_s)
+        return Note, (self.kind, self.severity, self.text, self.remedy, self.ranges_s), {"parts": self.parts}
 
     @property
     def message(self) -> str:
@@ -83,7 +86,9 @@ def as_notes(messages: Iterable[str]) -> tuple[Note, ...]:
 def _as_note(message: str) -> Note:
     if isinstance(message, Note):
         return message
-    return Note(UNTYPED, "note" if message.startswith(NOTE_PREFIX) else "warning", message.removeprefix(NOTE_PREFIX))
+    if message.startswith(NOTE_PREFIX):
+        return Note(UNTYPED, "note", message.removeprefix(NOTE_PREFIX))
+    return Note(UNTYPED, "warning", message)
 
 
 def merge_notes(messages: Iterable[str]) -> tuple[str, ...]:

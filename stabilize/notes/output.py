@@ -9,6 +9,7 @@ from collections.abc import Sequence
 from fractions import Fraction
 
 from stabilize.notes.note import Note, Severity, TimeRanges, describe_ranges
+from stabilize_system.messages import Message, Option, join_messages
 
 Size = tuple[int, int]  # (width, height) in px
 
@@ -23,14 +24,16 @@ def codec_changed(source: str, target: str, muxer: str) -> Note:
 
 
 def chroma_subsampled() -> Note:
-    return Note("pixel_format_changed", "note", "chroma is written as 4:2:0", remedy="--pix-fmt changes it")
+    return Note(
+        "pixel_format_changed", "note", "chroma is written as 4:2:0", remedy=Message(Option("--pix-fmt"), " changes it")
+    )
 
 
 def closest_pixel_format(source: str, target: str, codec: str) -> Note:
     text = f"{source} frames are written as {target}, the closest pixel format that {codec} supports"
     if codec == "ffv1":  # no other codec would do better
         return Note("pixel_format_changed", "note", text)
-    return Note("pixel_format_changed", "warning", text, remedy="--codec ffv1 supports more")
+    return Note("pixel_format_changed", "warning", text, remedy=Message(Option("--codec", "ffv1"), " supports more"))
 
 
 def prores_at_10_bits(source: str, target: str) -> Note:
@@ -67,16 +70,22 @@ def encoder_passed_over(reason: str) -> Note:
 
 def unused_encoder_options(options: Sequence[str], output: str) -> Note:
     text = f"encoder options have no effect on {output}"
-    return Note("unused_encoder_options", "warning", text, remedy=f"remove {', '.join(options)}")
+    return Note("unused_encoder_options", "warning", text, remedy=Message("remove ", join_messages(", ", options)))
 
 
 def larger_than_shown() -> Note:
-    text = "the output will be larger than the size shown: --frame expand adds a margin that depends on the shake"
+    text = Message(
+        "the output will be larger than the size shown: ",
+        Option("--frame", "expand"),
+        " adds a margin that depends on the shake",
+    )
     return Note("size_depends_on_shake", "warning", text)
 
 
 def smaller_than_shown() -> Note:
-    text = "the output will be smaller than the size shown: --no-upscale reduces it by the crop"
+    text = Message(
+        "the output will be smaller than the size shown: ", Option("--no-upscale", True), " reduces it by the crop"
+    )
     return Note("size_depends_on_shake", "warning", text)
 
 
@@ -104,7 +113,7 @@ def y4m_resampled(duplicated: int, dropped: int) -> Note:
 
 
 def track_left_out(track: str, reason: str) -> Note:
-    return Note("track_left_out", "warning", f"{track} is left out: {reason}")
+    return Note("track_left_out", "warning", Message(f"{track} is left out: ", reason))
 
 
 def auxiliary_track_left_out(name: str) -> Note:
@@ -117,7 +126,7 @@ def tracks_left_out_of_recording() -> Note:
 
 
 def track_converted(track: str, codec: str, reason: str) -> Note:
-    return Note("track_converted", "warning", f"{track} is written as {codec}: {reason}")
+    return Note("track_converted", "warning", Message(f"{track} is written as {codec}: ", reason))
 
 
 def audio_reencoded(codec: str) -> Note:
@@ -213,7 +222,7 @@ def recording_tag_lost(what: str, muxer: str) -> Note:
 
 def slow_motion_markers_lost(ranges_s: TimeRanges) -> Note:
     text = f"Samsung's slow-motion markers ({describe_ranges(ranges_s)}) are left out"
-    remedy = "use --speed to slow these ranges down"
+    remedy = Message("use ", Option("--speed"), " to slow these ranges down")
     return Note("slow_motion_markers_lost", "warning", text, remedy=remedy, ranges_s=ranges_s)
 
 

@@ -5,10 +5,11 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from stabilize.notes.note import Note, TimeRanges, describe_ranges
+from stabilize_system.messages import Message, Option, join_messages
 
-SELECT_SUBJECT = "select one with --subject X,Y@TIME"
+SELECT_SUBJECT = Message("select one with ", Option("--subject", "X,Y@TIME"))
 INSTALL_SEGMENTATION = "install person segmentation with `stabilize weights fetch people`"
-GIVE_VIDEO = "add --video IN to search the frames for a small subject"
+GIVE_VIDEO = Message("add ", Option("--video"), " IN to search the frames for a small subject")
 AT_LIMIT_FRAMES = 0.5  # fraction of the frames at the crop limit from which the summary suggests more room
 MAX_CROP_FACTOR, MAX_CROP_LEAST, MAX_CROP_MOST = 1.5, 0.1, 0.6  # of the next crop limit to try
 
@@ -21,52 +22,72 @@ def larger_max_crop(limit: float) -> float:
 def still_shakes(ranges_s: TimeRanges, option: str) -> Note:
     """The path itself still shakes, because of a limit that the option lifts."""
     text = f"the output still shakes {describe_ranges(ranges_s)}"
-    return Note("still_shakes", "warning", text, f"try {option}", ranges_s)
+    return Note("still_shakes", "warning", text, Message("try ", option), ranges_s)
 
 
 def other_layer_shakes(ranges_s: TimeRanges) -> Note:
     """The matches in most of the frame shake, but the estimated camera motion does not."""
     text = f"most of the frame shakes {describe_ranges(ranges_s)} while the tracked region is steady"
-    remedy = "select the shaking region with --track-region to stabilise it"
+    remedy = Message("select the shaking region with ", Option("--track-region"), " to stabilise it")
     return Note("other_layer_shakes", "warning", text, remedy, ranges_s)
 
 
 def view_not_locked(ranges_s: TimeRanges, max_crop: float | None) -> Note:
     """The motion does not fit the limits of `--tripod`. `max_crop` is a limit that it would fit."""
-    text = f"--tripod cannot hold the view {describe_ranges(ranges_s)}, because the camera moves or zooms too far"
-    remedy = "select a stiller part with --start and --end, or remove --tripod"
+    text = Message(
+        Option("--tripod", True),
+        f" cannot hold the view {describe_ranges(ranges_s)}, because the camera moves or zooms too far",
+    )
+    remedy = Message(
+        "select a stiller part with ",
+        Option("--start"),
+        " and ",
+        Option("--end"),
+        ", or remove ",
+        Option("--tripod", True),
+    )
     return Note(
-        "view_not_locked", "warning", text, f"--max-crop {max_crop:g} locks it" if max_crop else remedy, ranges_s
+        "view_not_locked",
+        "warning",
+        text,
+        Message(Option("--max-crop", f"{max_crop:g}"), " locks it") if max_crop else remedy,
+        ranges_s,
     )
 
 
 def scene_drifts(ranges_s: TimeRanges) -> Note:
     """The view of `--tripod` is locked, but near and far parts of the scene move differently."""
-    text = f"the scene drifts in the view of --tripod {describe_ranges(ranges_s)}, probably because the camera travels"
-    return Note("view_not_locked", "warning", text, "remove --tripod", ranges_s)
+    text = Message(
+        "the scene drifts in the view of ",
+        Option("--tripod", True),
+        f" {describe_ranges(ranges_s)}, probably because the camera travels",
+    )
+    return Note("view_not_locked", "warning", text, Message("remove ", Option("--tripod", True)), ranges_s)
 
 
 def crop_limit_binds() -> Note:
     """Most frames are at the crop limit, and shake remains."""
-    remedy = "try --full-frame, which fills the borders instead of cropping"
+    remedy = Message("try ", Option("--full-frame", True), ", which fills the borders instead of cropping")
     return Note("crop_limit_binds", "note", "the crop limit leaves some sway in", remedy)
 
 
 def fine_jitter() -> Note:
     """Parts of the frame still move against each other."""
-    return Note("fine_jitter", "note", "fine jitter remains", "try --quality high, which is slower")
+    return Note(
+        "fine_jitter", "note", "fine jitter remains", Message("try ", Option("--quality", "high"), ", which is slower")
+    )
 
 
 def sharpness_flickers(fraction: float) -> Note:
     """Shake has blurred some frames, which shows once the image is steady."""
     text = f"{100 * fraction:.0f} % of the frames are more blurred than their neighbours"
-    return Note("sharpness_flickers", "note", text, "--deblur sharpens them")
+    return Note("sharpness_flickers", "note", text, Message(Option("--deblur", True), " sharpens them"))
 
 
 def single_object() -> Note:
     """There is no background to track."""
     text = "only one small part of the frame can be tracked"
-    return Note("single_object", "note", text, "if it is an object, try --subject X,Y@TIME")
+    return Note("single_object", "note", text, Message("if it is an object, try ", Option("--subject", "X,Y@TIME")))
 
 
 def source_left_out(sources: Sequence[str], ranges_s: TimeRanges) -> Note:
@@ -77,7 +98,7 @@ def source_left_out(sources: Sequence[str], ranges_s: TimeRanges) -> Note:
 
 def unsolved(ranges_s: TimeRanges, reason: str) -> Note:
     """The solver failed in some shots."""
-    return Note("unsolved", "warning", f"not stabilised {describe_ranges(ranges_s)}: {reason}", None, ranges_s)
+    return Note("unsolved", "warning", Message(f"not stabilised {describe_ranges(ranges_s)}: ", reason), None, ranges_s)
 
 
 def summary_of_whole_path() -> Note:
@@ -99,35 +120,53 @@ def rotation_extrapolated(ranges_s: TimeRanges) -> Note:
 
 def ignored_by_network(solver: str, options: Sequence[str]) -> Note:
     """A learned solver was given settings of the path."""
-    text = f"--solver {solver} ignores {' and '.join(options)}: the network chooses the path itself"
+    text = Message(
+        Option("--solver", solver),
+        " ignores ",
+        join_messages(" and ", options),
+        ": the network chooses the path itself",
+    )
     return Note("ignored_setting", "warning", text)
 
 
 def subject_ignored() -> Note:
     """`--subject` was given to a solver that cannot follow one."""
-    text = "--subject has no effect: hyperlapse and the rotation-based solvers always stabilise the background"
+    text = Message(
+        Option("--subject"), " has no effect: hyperlapse and the rotation-based solvers always stabilise the background"
+    )
     return Note("ignored_setting", "warning", text)
 
 
 def center_ignored() -> Note:
     """`--center` was given for a hyperlapse."""
-    return Note("ignored_setting", "warning", "--center has no effect: a hyperlapse always stabilises the background")
+    return Note(
+        "ignored_setting",
+        "warning",
+        Message(Option("--center", True), " has no effect: a hyperlapse always stabilises the background"),
+    )
 
 
 def no_subject_to_center(*remedies: str) -> Note:
     """`--center` found nothing to centre."""
-    remedy = ", or ".join((SELECT_SUBJECT, *remedies))
-    return Note("no_subject", "warning", "--center has no effect, because no subject was found", remedy)
+    remedy = join_messages(", or ", (SELECT_SUBJECT, *remedies))
+    return Note(
+        "no_subject",
+        "warning",
+        Message(Option("--center", True), " has no effect, because no subject was found"),
+        remedy,
+    )
 
 
 def no_subject_to_frame(*remedies: str) -> Note:
     """A narrow output window found nothing to follow."""
-    remedy = ", or ".join((SELECT_SUBJECT, *remedies))
+    remedy = join_messages(", or ", (SELECT_SUBJECT, *remedies))
     return Note("no_subject", "warning", "no subject was found, so the crop stays near the centre", remedy)
 
 
 def subject_off_centre(percent: float, option: str, *, suffices: bool) -> Note:
     """The crop limit keeps `--center` from centring the subject."""
-    text = f"--center leaves the subject up to {percent:.0f} % of the long side from the centre"
-    remedy = f"{option} gives it {'enough' if suffices else 'more'} room"
-    return Note("subject_off_centre", "warning", f"{text}, because the crop is at its limit", remedy)
+    text = Message(
+        Option("--center", True), f" leaves the subject up to {percent:.0f} % of the long side from the centre"
+    )
+    remedy = Message(option, f" gives it {('enough' if suffices else 'more')} room")
+    return Note("subject_off_centre", "warning", Message(text, ", because the crop is at its limit"), remedy)

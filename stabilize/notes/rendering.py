@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from stabilize.notes.note import Note, describe_ranges
+from stabilize_system.messages import Message, Option
 
 
 def unmatched_frames(count: int) -> Note:
@@ -12,37 +13,48 @@ def unmatched_frames(count: int) -> Note:
 
 def stereo_measured_as_flat() -> Note:
     text = "the motion was measured as 2-D, so both views are warped as one image"
-    return Note("stereo_as_flat", "warning", text, remedy="analyse again with --stereo")
+    return Note("stereo_as_flat", "warning", text, remedy=Message("analyse again with ", Option("--stereo")))
 
 
 def hyperlapse_of_other_rate(rate_hz: float) -> Note:
     text = f"the hyperlapse was solved for about {rate_hz:.3g} fps, so the audio is out of sync"
-    return Note("hyperlapse_rate", "warning", text, remedy="set --fps to that rate")
+    return Note("hyperlapse_rate", "warning", text, remedy=Message("set ", Option("--fps"), " to that rate"))
 
 
 def text_split_by_bar() -> Note:
     text = "text or a logo crosses the edge of a black bar, and is split there"
-    remedy = "--pin-overlays keeps it in place, --active-area off moves it with the frame"
+    remedy = Message(
+        Option("--pin-overlays", True),
+        " keeps it in place, ",
+        Option("--active-area", "off"),
+        " moves it with the frame",
+    )
     return Note("text_split_by_bar", "warning", text, remedy=remedy)
 
 
 def image_in_bars(start_s: float, end_s: float) -> Note:
     ranges_s = [(start_s, end_s)]
     text = f"{describe_ranges(ranges_s)} the image extends into the black bars, where it is not stabilised"
-    return Note("image_in_bars", "warning", text, remedy="try --active-area off", ranges_s=ranges_s)
+    return Note(
+        "image_in_bars", "warning", text, remedy=Message("try ", Option("--active-area", "off")), ranges_s=ranges_s
+    )
 
 
 def faint_overlay() -> Note:
-    text = "--pin-overlays cannot separate a faint or translucent overlay from the scene, so it moves with the scene"
+    text = Message(
+        Option("--pin-overlays", True),
+        " cannot separate a faint or translucent overlay from the scene, so it moves with the scene",
+    )
     remedy = "stabilise a copy without it, if there is one, and add it afterwards"
     return Note("faint_overlay", "warning", text, remedy=remedy)
 
 
 def no_overlay(start_s: float, end_s: float) -> Note:
     ranges_s = [(start_s, end_s)]
-    text = (
-        f"--pin-overlays: no overlay was found {describe_ranges(ranges_s)}, so nothing was pinned; "
-        "detection needs an overlay with sharp edges and a moving camera"
+    text = Message(
+        Option("--pin-overlays", True),
+        f": no overlay was found {describe_ranges(ranges_s)}, so nothing was pinned; "
+        "detection needs an overlay with sharp edges and a moving camera",
     )
     return Note("no_overlay", "warning", text, ranges_s=ranges_s)
 
@@ -64,4 +76,4 @@ def path_of_other_file(name: str) -> Note:
 
 def worker_lost(cause: str) -> Note:
     text = f"the main process repeated the work of a worker, which is slower ({cause})"
-    return Note("worker_lost", "note", text, remedy="if memory ran out, use fewer --workers")
+    return Note("worker_lost", "note", text, remedy=Message("if memory ran out, use fewer ", Option("--workers")))

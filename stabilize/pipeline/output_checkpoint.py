@@ -17,7 +17,7 @@ from stabilize.notes.note import Note, merge_notes
 from stabilize.pipeline.plan import RunPlan
 from stabilize.pipeline.resume import run_key
 from stabilize.reporting.report import Report
-from stabilize.settings.config import with_overwrite
+from stabilize.settings.overrides import with_overwrite
 from stabilize.storage.checkpoints import OUTPUT_STAGE, CheckpointFolder, Checkpoints, Defects, resume_folder
 from stabilize.storage.keys import file_state
 from stabilize_system import read_bytes, write_text

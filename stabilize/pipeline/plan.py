@@ -17,7 +17,8 @@ from stabilize.pipeline.rules import check_rules
 from stabilize.pipeline.source import Source, inspect_video
 from stabilize.rendering.warp.size import planned_size, planned_source_region, planned_window
 from stabilize.settings import Border
-from stabilize.settings.config import Config, with_overwrite
+from stabilize.settings.config import Config
+from stabilize.settings.overrides import with_overwrite
 from stabilize.storage.checkpoints import OUTPUT_STAGE, saved_stages
 from stabilize.video.decode.active_area import check_area
 from stabilize.video.decode.trim import part_of
@@ -28,6 +29,7 @@ from stabilize.video.metadata.stereo import one_eye
 from stabilize.video.probe import MediaInfo
 from stabilize.video.retiming import retimed
 from stabilize_system import check_files, collisions
+from stabilize_system.messages import Message, Option
 
 
 @dataclass(frozen=True, slots=True)
@@ -91,7 +93,15 @@ def with_output_rate(config: Config) -> Config:
     if fps is None:
         return config
     if config.render.fps not in (None, fps):
-        raise UsageError("for a video input, --fps and --output-fps both set the output frame rate: use only one")
+        raise UsageError(
+            Message(
+                "for a video input, ",
+                Option("--fps"),
+                " and ",
+                Option("--output-fps"),
+                " both set the output frame rate: use only one",
+            )
+        )
     return replace(config, decode=replace(config.decode, fps=None), render=replace(config.render, fps=fps))
 
 

@@ -25,6 +25,7 @@ from stabilize.video.decode.trim import sample_frames
 from stabilize.video.encode.containers import container_of
 from stabilize.video.encode.streams import PREVIEW_KEY
 from stabilize.video.probe import MediaInfo, probe
+from stabilize_system.messages import Message, Option
 from stabilize_system.reading import PathLike
 
 PLACES = 20  # where a long video is looked at
@@ -46,7 +47,15 @@ def preview_config(  # noqa: PLR0917
     which a subject is followed. Raises UsageError where the settings name a part themselves.
     """
     if config.part != PartConfig():
-        raise UsageError("--preview selects its own part of the video: remove --start and --end")
+        raise UsageError(
+            Message(
+                Option("--preview"),
+                " selects its own part of the video: remove ",
+                Option("--start"),
+                " and ",
+                Option("--end"),
+            )
+        )
     length_s, point = duration_s(info), config.motion.subject_point
     if at_s is None and point is not None:
         at_s = point.time_s + seconds / 2
@@ -83,7 +92,12 @@ def _from(config: Config, start_s: float, seconds: float) -> Config:
         at_s = round(point.time_s - start_s, 3)
         if not 0 <= at_s < seconds:
             raise UsageError(
-                f"--subject is selected at {point.time_s:g} s, outside the preview: use --preview without a time"
+                Message(
+                    Option("--subject"),
+                    f" is selected at {point.time_s:g} s, outside the preview: use ",
+                    Option("--preview"),
+                    " without a time",
+                )
             )
         motion = replace(motion, subject=f"{str(motion.subject).partition('@')[0]}@{abs(at_s):g}")
     path, render = counted_from(config.path, start_s), counted_from(config.render, start_s)

@@ -12,6 +12,7 @@ from stabilize.settings.config import Config, entries
 from stabilize.settings.entry import Entry
 from stabilize.settings.live import LIVE_SETTINGS
 from stabilize.settings.schema import brief
+from stabilize_system.messages import Message, Option
 
 INVERSE_SETTINGS = {"render.interpolation", "render.backend", "render.device"}  # of its section, all that it reads
 RUN: tuple[Purpose, ...] = ("run", "tune")
@@ -49,41 +50,51 @@ def check_rules(
     # The entry points, the combination, and why it is refused.
     rules: tuple[tuple[tuple[Purpose, ...], object, str], ...] = (
         (RUN, request.scheduler is not None and not parallel,
-         "--scheduler needs --workers N, the number of segments in which the video is rendered"),
+         Message(Option("--scheduler"), " needs ", Option("--workers"),
+                 " N, the number of segments in which the video is rendered")),
         (RUN, parallel and request.mask,
-         "--mask and --workers cannot be used together"),
+         Message(Option("--mask"), " and ", Option("--workers"), " cannot be used together")),
         (RUN, parallel and request.preview,
-         "--preview is rendered by one process: remove --workers"),
+         Message(Option("--preview"), " is rendered by one process: remove ", Option("--workers"))),
         (RENDER, not_a_file and (request.mask or request.compare or request.preview or parallel),
-         "--mask, --preview, --compare and --workers cannot be used with a pipe or an image sequence"),
+         Message(Option("--mask"), ", ", Option("--preview"), ", ", Option("--compare"), " and ", Option("--workers"),
+                 " cannot be used with a pipe or an image sequence")),
         (RUN, request.compare and render.has_own_times,
-         "--compare needs the input's timing: remove --slow, --speed, --fps and --hyperlapse"),
+         Message(Option("--compare"), " needs the input's timing: remove ", Option("--slow"), ", ", Option("--speed"),
+                 ", ", Option("--fps"), " and ", Option("--hyperlapse"))),
         (RUN, request.mask and border == "crop",
-         "--mask marks filled borders, and a cropped output has none: add --full-frame or --frame expand"),
+         Message(Option("--mask"), " marks filled borders, and a cropped output has none: add ",
+                 Option("--full-frame", True), " or ", Option("--frame", "expand"))),
         (RENDER, hyperlapse and (render.slow != 1 or render.speed != 1),
-         "--hyperlapse sets the speed itself: remove --slow and --speed"),
+         Message(Option("--hyperlapse"), " sets the speed itself: remove ", Option("--slow"), " and ",
+                 Option("--speed"))),
         (RUN, hyperlapse and solver != "l1",
-         f"--hyperlapse needs the default solver: remove --solver {solver}"),
+         Message(Option("--hyperlapse"), " needs the default solver: remove ", Option("--solver", solver))),
         (RUN, stereo and solver in FRAME_SOLVERS,
-         f"the solver '{solver}' does not support 3-D video: choose another one, or add --stereo off"),
+         Message(f"the solver '{solver}' does not support 3-D video: choose another one, or add ",
+                 Option("--stereo", "off"))),
         (RUN, render.fill_net and border not in (None, "fill"),
-         f"--fill-net {render.fill_net} fills the border of the frame: add --border fill"),
+         Message(Option("--fill-net", render.fill_net), " fills the border of the frame: add ",
+                 Option("--border", "fill"))),
         (RUN, render.between != "flow" and not render.has_new_pictures,
-         f"--interpolator {render.between} has no frames to interpolate: add --slow, --speed or --fps"),
+         Message(Option("--interpolator", render.between), " has no frames to interpolate: add ", Option("--slow"),
+                 ", ", Option("--speed"), " or ", Option("--fps"))),
         (RENDER, render.restore == "nafssr" and stereo is False,
-         "--restore nafssr needs both views of a 3-D video: add --stereo sbs or --stereo tab"),
+         Message(Option("--restore", "nafssr"), " needs both views of a 3-D video: add ", Option("--stereo", "sbs"),
+                 " or ", Option("--stereo", "tab"))),
         (RENDER, render.pin_overlays and conflict,
-         f"--pin-overlays is not possible with {conflict}; remove one of them"),
+         Message(Option("--pin-overlays", True), " is not possible with ", conflict, "; remove one of them")),
         (("tune",), hyperlapse,
-         "`tune` cannot preview a hyperlapse: use --hyperlapse with `stabilize run`"),
+         Message("`tune` cannot preview a hyperlapse: use ", Option("--hyperlapse"), " with `stabilize run`")),
         (("handover",), hyperlapse,
          "a hyperlapse cannot be exported to an editor: remove render.hyperlapse, or use `stabilize run`"),
         (("handover",), stereo,
          "3-D video cannot be exported to an editor: use `stabilize run`"),
         (("inverse",), stereo,
-         "the edited video is 3-D, but --inverse takes one view: export a single view of the edit"),
+         Message("the edited video is 3-D, but ", Option("--inverse"),
+                 " takes one view: export a single view of the edit")),
         (("inverse",), unused,
-         f"{unused} has no effect with --inverse, which restores the frames of the original"),
+         Message(f"{unused} has no effect with ", Option("--inverse"), ", which restores the frames of the original")),
     )  # fmt: skip
     for purposes, applies, message in rules:
         if applies and request.purpose in purposes:
@@ -93,29 +104,55 @@ def check_rules(
 def pinning_conflict(render: RenderConfig, *, stereo: bool, reshaped: bool) -> str | None:
     """Return what rules out `--pin-overlays`, and why; None if nothing does. See `check_rules` for the arguments."""
     if reshaped:
-        return "--aspect, --frame expand or --output-size with another aspect ratio: the overlay would not fit"
+        return Message(
+            Option("--aspect"),
+            ", ",
+            Option("--frame", "expand"),
+            " or ",
+            Option("--output-size"),
+            " with another aspect ratio: the overlay would not fit",
+        )
     if stereo:
         return "stereo video: the overlay would get the wrong depth"
     if render.has_own_times:
-        return "--slow, --speed, --output-fps or --hyperlapse: overlays cannot be pinned in retimed video"
-    return "--fill-net: the network would copy the overlay into the border" if render.fill_net else None
+        return Message(
+            Option("--slow"),
+            ", ",
+            Option("--speed"),
+            ", ",
+            Option("--output-fps"),
+            " or ",
+            Option("--hyperlapse"),
+            ": overlays cannot be pinned in retimed video",
+        )
+    return (
+        Message(Option("--fill-net"), ": the network would copy the overlay into the border")
+        if render.fill_net
+        else None
+    )
 
 
 def check_quality(config: Config, stereo: bool | None) -> None:
     """Raise UsageError if `--quality high` cannot be used. `stereo` is None if there is no video."""
     if conflict := quality_conflict(config, stereo):
-        raise UsageError(f"--quality high {conflict}")
+        raise UsageError(Message(Option("--quality", "high"), " ", conflict))
 
 
 def quality_conflict(config: Config, stereo: bool | None) -> str | None:
     """Return why `--quality high` cannot be used, or None if it can."""
     solver, fuse = config.path.solver, config.fuse
     rules = (
-        (solver != "l1", f"needs the default solver: remove --solver {solver}"),
-        (config.render.hyperlapse is not None, "smooths frames that --hyperlapse skips: remove one of them"),
-        (stereo, "would change the depth of 3-D video: remove it, or add --stereo off"),
-        (not (fuse.wobble_limit and fuse.wobble_s), "corrects wobble: set fuse.wobble_limit and fuse.wobble_s above 0"),
-        (stereo is None, "reads the frames again: give the video with --video"),
+        (solver != "l1", Message("needs the default solver: remove ", Option("--solver", solver))),
+        (
+            config.render.hyperlapse is not None,
+            Message("smooths frames that ", Option("--hyperlapse"), " skips: remove one of them"),
+        ),
+        (stereo, Message("would change the depth of 3-D video: remove it, or add ", Option("--stereo", "off"))),
+        (
+            not (fuse.wobble_limit and fuse.wobble_s),
+            Message("corrects wobble: set ", Option("fuse.wobble_limit"), " and ", Option("fuse.wobble_s"), " above 0"),
+        ),
+        (stereo is None, Message("reads the frames again: give the video with ", Option("--video"))),
     )
     return next((message for applies, message in rules if applies), None)
 
@@ -123,8 +160,9 @@ def quality_conflict(config: Config, stereo: bool | None) -> str | None:
 def check_live_settings(config: Config, named: Collection[str] = ()) -> None:
     """Raise UsageError for a setting that live video cannot follow. A default value counts only if it is `named`."""
     for entry, reason in unsupported_live_settings(config, named):
-        name = f"{entry.extra['option'] or entry.name} {brief(entry.shown(entry.default))}".removesuffix(" True")
-        raise UsageError(f"{name} is not possible with live video: {reason}; use `stabilize run` for it")
+        value = True if entry.default is True else brief(entry.shown(entry.default))
+        option = Option(entry.extra["option"] or entry.name, value)
+        raise UsageError(Message(option, f" is not possible with live video: {reason}; use `stabilize run` for it"))
 
 
 def unsupported_live_settings(config: Config, named: Collection[str] = ()) -> Iterator[tuple[Entry, str]]:

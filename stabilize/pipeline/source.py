@@ -18,6 +18,7 @@ from stabilize.video.decode.trim import part_of
 from stabilize.video.metadata.stereo import with_stereo
 from stabilize.video.probe import MediaInfo, probe
 from stabilize.video.span import Span
+from stabilize_system.messages import Message, Option
 from stabilize_system.reading import PathLike
 
 Source = PathLike | MediaInfo
@@ -59,8 +60,13 @@ def with_saved_part(config: Config, info: MediaInfo, saved: Timeline) -> Config:
     bad_start = part.start_s > 0 and (before or part.start_s >= end_s)
     if bad_start or (part.end_s is not None and (after or part.end_s <= start_s)):
         raise UsageError(
-            f"the analysis covers {start_s:.2f} to {end_s:.2f} s of {info.path.name}: keep --start and --end "
-            "within that, or analyse the video again"
+            Message(
+                f"the analysis covers {start_s:.2f} to {end_s:.2f} s of {info.path.name}: keep ",
+                Option("--start"),
+                " and ",
+                Option("--end"),
+                " within that, or analyse the video again",
+            )
         )
     return replace(config, part=PartConfig(max(start_s, 0) if before else part.start_s, end_s if after else part.end_s))
 

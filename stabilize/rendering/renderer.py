@@ -55,6 +55,7 @@ from stabilize.video.probe import MediaInfo
 from stabilize.video.retiming import retimed
 from stabilize.video.span import WHOLE, Span
 from stabilize.video.stereo_packing import packed_size
+from stabilize_system.messages import Message, Option
 
 MAX_WORKERS = 4  # composing threads, if frames are large or each thread needs much memory of its own
 WORKER_PIXELS_MAX = 16 * 1920 * 1080  # in the frames of all threads, if there are more than MAX_WORKERS
@@ -174,7 +175,15 @@ def _analysed_input(info: MediaInfo, path: StablePath, config: RenderConfig) -> 
         info = replace(info, video=replace(video, stereo=None))
     speed_up = video.time_base / path.timeline.time_base
     if config.hyperlapse not in (None, speed_up):
-        raise MotionError(f"the path was not solved for --hyperlapse {config.hyperlapse}: render with --motion instead")
+        raise MotionError(
+            Message(
+                "the path was not solved for ",
+                Option("--hyperlapse", config.hyperlapse),
+                ": render with ",
+                Option("--motion"),
+                " instead",
+            )
+        )
     eye = replace(one_eye(info.video), time_base=video.time_base / (config.hyperlapse or 1))
     check_video(replace(info, video=eye), path)
     if align_bars(bars := path.geometry.bars, (analysed.width, analysed.height), video.layout) != bars:

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 
 from stabilize.notes.motion import UNMEASURABLE
 from stabilize.notes.path import AT_LIMIT_FRAMES, MAX_CROP_MOST, larger_max_crop
+from stabilize_system.messages import Message, Option, join_messages
 
 if TYPE_CHECKING:
     from stabilize.path.measure import Shake
@@ -33,12 +34,17 @@ def verdict(figures: Report | Evidence, frames: int = 0) -> str:
         The reduction in shake, the cropping ratio, the range of the zoom and, if the crop limit was reached in
         most frames, a larger limit to try.
     """
+    return str(summary_message(figures))
+
+
+def summary_message(figures: Report | Evidence) -> Message:
+    """Return the summary of `verdict` as a message that names its options as data."""
     facts = [_steadiness(figures), _kept(figures)]
     if figures.border != "crop":
         facts.append(f"{_percent(figures.filled)} filled on average, {_percent(figures.most_filled)} at most")
     elif figures.zoom_range and figures.least_crop_kept < NOTHING_CROPPED_MIN and not _stays_steady(figures):
         facts.append(_zoom(figures.zoom_range, figures.crop_breathing, figures.crop_speed))
-    return "; ".join([", ".join(facts), *_advice(figures)])
+    return join_messages("; ", [join_messages(", ", facts), *_advice(figures)])
 
 
 def _kept(figures: Report | Evidence) -> str:
@@ -102,7 +108,7 @@ def _zoom(zoom_range: tuple[float, float], breathing: float, speed: float) -> st
     digits = int(round(lowest) == round(highest))
     text = f"zoom {lowest:.{digits}f} to {highest:.{digits}f} %"
     is_visible = breathing >= BREATHING_PERCENT or speed >= DRIFT_PERCENT_S
-    return f"{text} (--zoom static keeps it constant)" if is_visible else text
+    return Message(f"{text} (", Option("--zoom", "static"), " keeps it constant)") if is_visible else text
 
 
 def smoothing_text(range_s: tuple[float, float]) -> str:
@@ -120,4 +126,6 @@ def _advice(figures: Report | Evidence) -> list[str]:
         return []
     where = "all frames" if share > 0.995 else f"{100 * share:.0f} % of the frames"
     reached = f"the crop limit of {100 * limit:.0f} % of the width was reached in {where}"
-    return [f"{reached}: try --max-crop {larger_max_crop(limit):.2g} for a steadier result"]
+    return [
+        Message(f"{reached}: try ", Option("--max-crop", f"{larger_max_crop(limit):.2g}"), " for a steadier result")
+    ]

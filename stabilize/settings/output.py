@@ -27,6 +27,7 @@ from stabilize.settings.values import (
     Text,
 )
 from stabilize_aliases.old_names import positional_fields
+from stabilize_system.messages import Message, Option
 
 BIT_RATE_MIN, BIT_RATE_MAX = 10_000, 800_000_000  # bit/s; the maximum is that of the highest H.264 and HEVC level
 _BIT_RATE = r"([0-9]{1,12}(?:\.[0-9]{1,6})?) ?([kKmMgG]?)(?:bps|b/s|bit/s)?"
@@ -115,7 +116,7 @@ class RenderConfig(Settings):
             "--output-size",
             "px",
             "WxH",
-            "the input's size times --scale",
+            Message("the input's size times ", Option("--scale")),
             details="A missing side follows from the aspect ratio. Another aspect ratio reframes, as --aspect does.",
         ),
     ] = None
@@ -291,9 +292,24 @@ class EncodeConfig(Settings):
         Settings.__post_init__(self)
         if self.codec not in (None, self.named_codec):
             family = self.encoder.rpartition("_")[2]
-            raise SettingError(f"--encoder {self.encoder} does not write --codec {self.codec}: use --encoder {family}")
+            raise SettingError(
+                Message(
+                    Option("--encoder", self.encoder),
+                    " does not write ",
+                    Option("--codec", self.codec),
+                    ": use ",
+                    Option("--encoder", family),
+                )
+            )
         if self.bitrate is not None and self.crf is not None:
-            raise SettingError("--bitrate and --crf cannot be combined: set either the bit rate or the quality")
+            raise SettingError(
+                Message(
+                    Option("--bitrate"),
+                    " and ",
+                    Option("--crf"),
+                    " cannot be combined: set either the bit rate or the quality",
+                )
+            )
         if self.bitrate is not None and self.bitrate != "input":
             parse_bit_rate(self.bitrate)
 
@@ -304,7 +320,11 @@ def parse_bit_rate(value: str | int) -> int:
     rate = round(float(found[1]) * _BIT_RATE_UNITS[found[2].lower()]) if found else value
     if isinstance(rate, str) or not BIT_RATE_MIN <= rate <= BIT_RATE_MAX:
         raise SettingError(
-            f"bitrate must be from {BIT_RATE_MIN // 10**3}k to {BIT_RATE_MAX // 10**6}M bit/s, not {brief(value)}; "
-            "write 8M for 8 Mbit/s, or 2500k for 2500 kbit/s"
+            Message(
+                Option("bitrate"),
+                f" must be from {BIT_RATE_MIN // 10**3}k to {BIT_RATE_MAX // 10**6}M bit/s, "
+                f"not {brief(value)}; "
+                "write 8M for 8 Mbit/s, or 2500k for 2500 kbit/s",
+            )
         )
     return rate

@@ -25,6 +25,7 @@ from stabilize.settings.values import (
     Zoom,
 )
 from stabilize_aliases.old_names import positional_fields, takes_old_names
+from stabilize_system.messages import Message, Option
 
 SMOOTHNESS_S = 1.0
 Section = TypeVar("Section", bound=Settings)
@@ -225,7 +226,7 @@ class PathConfig(Settings):
         about(
             "How to handle the empty borders that stabilisation exposes.",
             "--border",
-            none="crop, or fill with --frame expand",
+            none=Message("crop, or fill with ", Option("--frame", "expand")),
             choices={
                 "crop": "zoom in until none is visible",
                 "fill": "fill them from neighbouring frames",
@@ -327,15 +328,34 @@ class PathConfig(Settings):
         larger, rotates = self.frame == "expand", self.solver in {"rotation", "dvs", "dvs-gyro", "dvs-compat"}
         border = self.border or ("fill" if larger else "crop")
         if larger and border == "crop":
-            raise UsageError("--frame expand does not crop: remove --border, or choose fill, black, mirror or blur")
+            raise UsageError(
+                Message(
+                    Option("--frame", "expand"),
+                    " does not crop: remove ",
+                    Option("--border"),
+                    ", or choose fill, black, mirror or blur",
+                )
+            )
         if rotates and border != "crop":
-            option = "--frame expand" if larger else f"--border {border}"
-            raise UsageError(f"--solver {self.solver} always crops: {option} needs --solver least-squares")
+            option = Option("--frame", "expand") if larger else Option("--border", border)
+            raise UsageError(
+                Message(
+                    Option("--solver", self.solver),
+                    " always crops: ",
+                    option,
+                    " needs ",
+                    Option("--solver", "least-squares"),
+                )
+            )
         if self.aspect is not None and (larger or rotates):
-            option = "--frame expand" if larger else f"--solver {self.solver}"
-            raise UsageError(f"{option} cannot change the aspect ratio: remove --aspect {self.aspect}")
+            option = Option("--frame", "expand") if larger else Option("--solver", self.solver)
+            raise UsageError(
+                Message(option, " cannot change the aspect ratio: remove ", Option("--aspect", self.aspect))
+            )
         if self.center and rotates:
-            raise UsageError(f"--solver {self.solver} cannot centre a subject: remove --center")
+            raise UsageError(
+                Message(Option("--solver", self.solver), " cannot centre a subject: remove ", Option("--center", True))
+            )
         return border
 
     @property

@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from stabilize.settings.schema import SettingError, brief
+from stabilize_system.messages import Message, Option
 
 SEPARATOR = ";"
 IMAGE_SUFFIXES = (".png", ".jpg", ".jpeg", ".tif", ".tiff")
@@ -54,13 +55,20 @@ def _region(text: str, name: str) -> Rectangle | Path:
     found = _RECTANGLE.fullmatch(text)
     if found is None:
         raise SettingError(
-            f"{name}: {brief(text)} is neither a rectangle X,Y,WIDTH,HEIGHT, such as 0,330,220,30 or 0,90%,100%,10%, "
-            f"nor a mask image (PNG, JPEG or TIFF); separate regions with '{SEPARATOR}'"
+            Message(
+                Option(name),
+                f": {brief(text)} is neither a rectangle X,Y,WIDTH,HEIGHT, such as 0,330,220,30 or 0,90%,100%,10%, "
+                f"nor a mask image (PNG, JPEG or TIFF); separate regions with '{SEPARATOR}'",
+            )
         )
     rectangle = Rectangle(found.groups())
     if not all(rectangle.in_pixels((1, 1))[2:]):
-        raise SettingError(f"{name}: the rectangle {rectangle} is empty; its last two numbers are width and height")
+        raise SettingError(
+            Message(Option(name), f": the rectangle {rectangle} is empty; its last two numbers are width and height")
+        )
     if all(not length.endswith("%") and float(length) <= 1 for length in rectangle.lengths):
         percent = ",".join(f"{100 * value:g}%" if value else "0" for value in map(float, rectangle.lengths))
-        raise SettingError(f"{name}: the rectangle {rectangle} is in pixels; for fractions use percent: {percent}")
+        raise SettingError(
+            Message(Option(name), f": the rectangle {rectangle} is in pixels; for fractions use percent: {percent}")
+        )
     return rectangle

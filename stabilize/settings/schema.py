@@ -14,6 +14,7 @@ import msgspec
 from msgspec import Meta
 
 from stabilize.errors import UsageError
+from stabilize_system.messages import Message, Option
 
 MAX_KEY_FRAMES = 100_000
 MAX_SHOWN_CHARACTERS = 60  # of a value in a message
@@ -49,7 +50,7 @@ def about(  # noqa: PLR0917
         option: The command-line option. A setting without one is set by `--set` or a file.
         unit: The unit of a number.
         metavar: The placeholder for the option's value in the help.
-        none: What None means.
+        none: What None means. It may be a `Message` that names options.
         choices: Value -> what it does, in the order of the type.
         plugins: Whether the name of a plug-in (`runtime.plugins`) is accepted too.
         suffix: If given, the path of a file with this suffix is accepted too.
@@ -61,10 +62,10 @@ def about(  # noqa: PLR0917
         deprecated: Values that are accepted but not shown.
         aliases: Another program's name for a value, in lower case -> the value. It is accepted but not shown.
     """
-    shown = {"unit": unit, "none": none, "choices": dict(choices or {}), "names": dict(names or {})}
+    shown = {"unit": unit, "none": str(none), "choices": dict(choices or {}), "names": dict(names or {})}
     extra: dict[str, Any] = shown | {"summary": text, "details": details, "option": option, "old_option": old_option}
     extra |= {"metavar": metavar, "plugins": plugins, "suffix": suffix, "separator": separator}
-    extra |= {"deprecated": deprecated, "aliases": dict(aliases or {})}
+    extra |= {"none": none, "deprecated": deprecated, "aliases": dict(aliases or {})}
     whole = f"{text} {details}".strip()
     return Meta(description=whole, extra=extra, extra_json_schema={k: v for k, v in shown.items() if v})
 
@@ -124,7 +125,7 @@ def checked(value: Any, hint: Any, name: str, typed: str | None = None) -> Any:
     except (msgspec.ValidationError, OverflowError) as error:
         raise SettingError(_wrong_keyframe(meant, hint, name) or _wrong_value(value, hint, name, typed)) from error
     if isinstance(result, tuple) and not _are_increasing(result):
-        raise SettingError(f"{name}: needs 1 to {MAX_KEY_FRAMES} keyframes with increasing times")
+        raise SettingError(Message(Option(name), f": needs 1 to {MAX_KEY_FRAMES} keyframes with increasing times"))
     return next((stored for stored, name in _extra(hint).get("names", {}).items() if name == result), result)
 
 
@@ -150,7 +151,7 @@ def _wrong_value(value: Any, hint: Any, name: str, typed: str | None) -> str:
     if typed is not None:
         wanted = wanted.replace(KEY_FRAMES_TEXT, "keyframes written as SECONDS:VALUE")
         given = given if isinstance(value, str) else brief(typed).strip("'")
-    return f"{name} must be {wanted}, not {given}{_number_hint(value, hint)}"
+    return Message(Option(name), f" must be {wanted}, not {given}{_number_hint(value, hint)}")
 
 
 def _wrong_keyframe(value: Any, hint: Any, name: str) -> str:
@@ -163,10 +164,14 @@ def _wrong_keyframe(value: Any, hint: Any, name: str) -> str:
         if not isinstance(pair, list | tuple) or len(pair) != 2 or {type(part) for part in pair} - {int, float}:
             break
         if not _accepts(time_kind, pair[0]):
-            return f"{name}: the keyframe time {brief(pair[0])} is out of range; times are seconds from 0"
+            return Message(
+                Option(name), f": the keyframe time {brief(pair[0])} is out of range; times are seconds from 0"
+            )
         if not _accepts(value_kind, pair[1]):
             wanted = f"{_type_text(value_kind, _extra(hint))}{_number_hint(pair[1], hint)}"
-            return f"{name}: the value {brief(pair[1])} at {pair[0]:g} s is out of range; it must be {wanted}"
+            return Message(
+                Option(name), f": the value {brief(pair[1])} at {pair[0]:g} s is out of range; it must be {wanted}"
+            )
     return ""
 
 

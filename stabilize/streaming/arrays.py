@@ -18,9 +18,10 @@ from stabilize.pipeline.clip import Clip
 from stabilize.pipeline.plan import plan_run
 from stabilize.pipeline.request import Request
 from stabilize.rendering.renderer import FrameRenderer
-from stabilize.settings.config import Config, with_settings
+from stabilize.settings.config import Config
 from stabilize.settings.options.calls import takes_options, with_options
 from stabilize.settings.options.keywords import FrameOptions, LiveOptions
+from stabilize.settings.overrides import with_settings
 from stabilize.streaming.frames import planned_frames
 from stabilize.streaming.ignored import array_settings, without_idle_networks, without_offline_settings
 from stabilize.streaming.sources import raw_info

@@ -46,6 +46,7 @@ from stabilize.video.decode.active_area import active_part, given_bars
 from stabilize.video.decode.reader import to_gray8
 from stabilize.video.frame import Frame
 from stabilize.video.y4m import plain_frame
+from stabilize_system.messages import Message, Option
 
 PAUSE_S = 1.0  # between two frames, after which the camera may be anywhere
 Gray = Callable[[Frame, tuple[int, int]], UInt8]
@@ -118,8 +119,11 @@ def steady_frames(
     warp, source = open_backend(config.render, siting), SOURCES[config.motion.flow]
     if source.needs.pixels != "gray":
         raise UsageError(
-            f"--flow {config.motion.flow} needs colour frames, but live video is tracked in greyscale: choose another "
-            "--flow"
+            Message(
+                Option("--flow", config.motion.flow),
+                " needs colour frames, but live video is tracked in greyscale: choose another ",
+                Option("--flow"),
+            )
         )
     one_by_one = replace(source, needs=replace(source.needs, batch=1))
     rest = iter(frames)

@@ -19,6 +19,7 @@ from stabilize.streaming.feed import Feed
 from stabilize.streaming.frames import planned_frames
 from stabilize.video.decode.active_area import area_notes, with_bars
 from stabilize.video.metadata.side_data import check_flat
+from stabilize_system.messages import Message, Option
 from stabilize_system.reading import PathLike
 
 LAST_BYTES = 32 << 20  # of the disk, which the last frames and the index of a long recording need
@@ -61,7 +62,13 @@ def relay(feed: Feed, target: PathLike, config: Config, report: Callable[[Passed
     is_given = config.decode.active_area != "auto"
     info = with_bars(info, config.effective_decode, config.part) if is_given or info.size_bytes else info
     if config.render.remove_bars and not (is_given or info.size_bytes):
-        raise UsageError("--remove-bars: bars are not detected in a stream; give --active-area X,Y,WIDTH,HEIGHT")
+        raise UsageError(
+            Message(
+                Option("--remove-bars", True),
+                ": bars are not detected in a stream; give ",
+                Option("--active-area", "X,Y,WIDTH,HEIGHT"),
+            )
+        )
     if not config.motion.flat:
         check_flat(info.path, info.video.marks)
     plan = plan_run(info, config, Request(target, "live"))

@@ -30,6 +30,7 @@ from stabilize.video.metadata.colour import Colour
 from stabilize.video.probe import MediaInfo, VideoInfo, describe, probe
 from stabilize.video.tracks import PassedTracks
 from stabilize.video.y4m import MAGIC, Y4mHeader, read_header, read_y4m
+from stabilize_system.messages import Message, Option
 from stabilize_system.videos import DEMUXERS, MAX_PIXELS, METADATA_OPTIONS, open_video
 
 AUDIO_WAIT_PACKETS = 60  # one or two seconds of video; audio that has not begun by then is late
@@ -88,9 +89,21 @@ def find_source(
     kind, _, place = name.partition(":")
     is_address = place.startswith("//") and kind != "file"
     if follow and (name == STDIN or kind in CAMERAS or is_address):
-        raise UsageError(f"--follow applies only to a growing file, and {name} is a stream: remove --follow")
+        raise UsageError(
+            Message(
+                Option("--follow"),
+                f" applies only to a growing file, and {name} is a stream: remove ",
+                Option("--follow"),
+            )
+        )
     if fps is not None and kind not in CAMERAS:
-        raise UsageError(f"--fps applies only to a camera, and {name} has its own frame rate: remove --fps")
+        raise UsageError(
+            Message(
+                Option("--fps"),
+                f" applies only to a camera, and {name} has its own frame rate: remove ",
+                Option("--fps"),
+            )
+        )
     if name == STDIN:
         return Source("standard input", partial(_stdin, hwaccel), waits=True)
     if kind in CAMERAS:

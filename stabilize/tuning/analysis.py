@@ -22,6 +22,7 @@ from stabilize.settings.config import Config
 from stabilize.video.probe import MediaInfo
 from stabilize_gyro.errors import GyroError
 from stabilize_system.memory import memory_shortage
+from stabilize_system.messages import Message
 
 if TYPE_CHECKING:
     from stabilize.tuning.log import Log
@@ -102,7 +103,7 @@ class Analysis:
         except Stopped:
             pass
         except (StabilizeError, GyroError, OSError) as error:
-            self.error = str(error)
+            self.error = Message(error)
         except Exception as error:
             self.error = memory_shortage(error) or INTERNAL_ERROR
             raise

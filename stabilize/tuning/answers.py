@@ -7,7 +7,9 @@ from pathlib import Path
 from typing import Any
 
 from stabilize.errors import UsageError, file_errors
-from stabilize.settings.config import Config, to_toml, with_overwrite
+from stabilize.settings.config import Config
+from stabilize.settings.config_file import to_toml
+from stabilize.settings.overrides import with_overwrite
 from stabilize.settings.schema import brief
 from stabilize.storage.input_files import run_inputs
 from stabilize.tuning import form, shown

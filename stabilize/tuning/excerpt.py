@@ -12,8 +12,9 @@ from stabilize.core.matches import no_matches
 from stabilize.geometry.rotation import CameraRotation
 from stabilize.path.measure import SolvedPath
 from stabilize.pipeline.solving import checked_path, refined_path
-from stabilize.settings.config import Config, entries, nested, updated
+from stabilize.settings.config import Config, entries
 from stabilize.settings.keyframes import values_at
+from stabilize.settings.overrides import nested, updated
 
 SHOWN_S = 3.0
 AROUND_S = 6.0  # on either side of what is shown, since a path is free at its ends: docs/decisions.md

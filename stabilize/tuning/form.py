@@ -12,24 +12,19 @@ from pathlib import Path
 from typing import Any, cast
 
 from stabilize.errors import UsageError
-from stabilize.settings.config import (
-    PRESETS,
-    Config,
-    Entry,
-    entries,
-    json_schema,
-    nested,
-    toml_value,
-    updated,
-    with_overwrite,
-    with_preset,
-)
+from stabilize.settings.config import Config, entries
+from stabilize.settings.entry import Entry
+from stabilize.settings.overrides import nested, updated, with_overwrite
+from stabilize.settings.presets import PRESETS, with_preset
+from stabilize.settings.reference import json_schema
 from stabilize.settings.regions import IMAGE_SUFFIXES, SEPARATOR, split_regions
 from stabilize.settings.schema import brief
+from stabilize.settings.toml import toml_value
 from stabilize.tuning.advice import advice_text
 from stabilize.tuning.labels import FULL_FRAME, SECTIONS, choices_of
 from stabilize.tuning.text import page_text, shell_command
 from stabilize.video.encode.containers import default_output
+from stabilize_system.messages import Message, Option
 
 # Which frames there are, and files of this machine, are chosen on the command line alone.
 FIXED_SECTIONS, FIXED = ("part", "decode"), ("gyro.lens", "render.hyperlapse", "encode.overwrite")
@@ -72,8 +67,9 @@ def changed(config: Config, values: Mapping[str, Any]) -> Config:
         if name not in known:
             raise UsageError(f"{brief(name)} cannot be changed on the page: pass it to `stabilize tune` instead")
         choices = known[name].extra["choices"]
+        # This also refuses the name of a plug-in.
         if choices and value is not None and value != known[name].default and value not in list(choices):
-            raise UsageError(f"{name} must be one of {', '.join(choices)}, not {brief(value)}")  # and no plug-in
+            raise UsageError(Message(Option(name), f" must be one of {', '.join(choices)}, not {brief(value)}"))
         table, _, key = name.rpartition(".")
         tables.setdefault(table, {})[key] = _with_masks(known[name], value) if name in REGIONS else value
     for table, changes in tables.items():  # together, because settings of one table imply or exclude each other
@@ -116,8 +112,11 @@ def _with_masks(entry: Entry, rectangles: Any) -> str | None:
     """The mask images of a setting, and the rectangles from the page. Raises UsageError if those name a file."""
     if not isinstance(rectangles, str | None) or _regions(rectangles, masks=True):
         raise UsageError(
-            f"{entry.name}: the page accepts only rectangles X,Y,WIDTH,HEIGHT, not {brief(rectangles)}; "
-            f"pass a mask image to `stabilize tune {entry.extra['option']}`"
+            Message(
+                Option(entry.name),
+                f": the page accepts only rectangles X,Y,WIDTH,HEIGHT, not {brief(rectangles)}; "
+                f"pass a mask image to `stabilize tune {entry.extra['option']}`",
+            )
         )
     return SEPARATOR.join([*_regions(entry.default, masks=True), *split_regions(rectangles)]) or None
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Literal, get_args, get_origin
 
-from stabilize.settings.config import Entry
+from stabilize.settings.entry import Entry
 from stabilize.settings.schema import kinds
 
 SECTIONS: dict[str, dict[str, str]] = {

@@ -7,16 +7,16 @@ from pathlib import Path
 
 from stabilize.errors import MotionError, StabilizeError
 from stabilize.pipeline import stabilize_path
-from stabilize.reporting.summary import verdict
+from stabilize.reporting.summary import summary_message
 from stabilize.settings.config import Config
 from stabilize.tuning.analysis import INTERNAL_ERROR, Stage, Stopped
 from stabilize.tuning.clip import Clip
-from stabilize.tuning.text import page_text
 from stabilize.tuning.trim import trim_video
 from stabilize.video.span import WHOLE, Span
 from stabilize_gyro.errors import GyroError
 from stabilize_system import LocalFileError
 from stabilize_system.memory import memory_shortage
+from stabilize_system.messages import Message
 
 
 class Rendering:
@@ -45,7 +45,7 @@ class Rendering:
         except Stopped:
             self.status, self.said = "stopped", "Rendering was cancelled; no file was written."
         except (StabilizeError, GyroError, LocalFileError, OSError) as error:
-            self.status, self.said = "failed", page_text(error)
+            self.status, self.said = "failed", Message(error)
         except Exception as error:
             self.status, self.said = "failed", memory_shortage(error) or INTERNAL_ERROR
             raise
@@ -62,7 +62,7 @@ class Rendering:
             raise MotionError("a changed setting restarted the motion analysis: press Render again")
         info = trim_video(self._clip.info, self._trim)
         report = stabilize_path(info, solved.solution, self.target, solved.config, self._report)
-        return verdict(report)
+        return summary_message(report)
 
     def _report(self, stage: str, done: int, total: int) -> None:
         if self._stopped.is_set():

@@ -12,6 +12,7 @@ import uvicorn
 
 from stabilize.errors import UsageError
 from stabilize.tuning.guard import App, Guard
+from stabilize_system.messages import Message, Option
 
 End = Callable[[], None]
 HOST = "127.0.0.1"
@@ -34,7 +35,9 @@ def serve(app: Callable[[End], App], port: int, opened: Callable[[str, End], Non
     try:
         listening = socket.create_server((HOST, port))
     except OSError as error:
-        raise UsageError(f"cannot listen on port {port} ({error.strerror or error}); choose another --port") from error
+        raise UsageError(
+            Message(f"cannot listen on port {port} ({error.strerror or error}); choose another ", Option("--port"))
+        ) from error
     with closing(listening):
         # Connections inherit it. Without it a small answer waits for the acknowledgement of its headers.
         listening.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)

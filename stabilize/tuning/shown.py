@@ -11,7 +11,7 @@ from stabilize.geometry.smoothing import stretches
 from stabilize.path.measure import SolvedPath, kept, shake_along, steadied_parts
 from stabilize.reporting.path_plot import scene_motion
 from stabilize.reporting.solution import Solution
-from stabilize.reporting.summary import STEADY_SHIFT_PERCENT, smoothing_text, verdict
+from stabilize.reporting.summary import STEADY_SHIFT_PERCENT, smoothing_text, summary_message
 from stabilize.tuning.advice import advice_text
 
 FIELDS_MAX = 128  # that are asked for at once
@@ -39,7 +39,7 @@ def facts(solution: Solution, motion: Motion, first: int = 0) -> dict[str, Any]:
         "unsteadied": [[part.start, part.stop] for part in stretches(_as_filmed(path, shake[0]))],
         "unmeasured": [[part.start, part.stop + 1] for part in stretches(unmeasured)],
         "curves": {name: lines.round(DIGITS).tolist() for name, lines in curves.items()},
-        "verdict": advice_text(verdict(solution.evidence)),
+        "verdict": advice_text(summary_message(solution.evidence)),
         "smoothing": chosen_s and smoothing_text(chosen_s),
         "notes": list(map(advice_text, solution.evidence.notes)),
     }

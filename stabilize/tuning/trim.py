@@ -21,6 +21,7 @@ from stabilize.tuning.excerpt import shift_keyframes
 from stabilize.video.decode.trim import part_of
 from stabilize.video.probe import MediaInfo
 from stabilize.video.span import WHOLE, Span
+from stabilize_system.messages import Message, Option
 
 PTS_MAX = 1 << 53  # JavaScript's integers are exact up to here
 
@@ -40,7 +41,7 @@ def parse_trim(value: object, info: MediaInfo) -> Span:
     if stop is not None and stop <= (info.origin if start is None else start):
         raise UsageError("the out point must come after the in point")
     if not (info.span.contains(start) and info.span.contains(None if stop is None else stop - 1)):
-        raise UsageError("the in and out points must lie within --start and --end")
+        raise UsageError(Message("the in and out points must lie within ", Option("--start"), " and ", Option("--end")))
     return Span(start, stop)
 
 

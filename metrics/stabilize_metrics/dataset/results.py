@@ -26,6 +26,7 @@ from stabilize_metrics.dataset.summary import (
 from stabilize_metrics.errors import OutputError, file_errors
 from stabilize_system import ReadError, WriteError, check_files, local_file, read_bytes, write_bytes, write_text
 from stabilize_system.errors import reason
+from stabilize_system.messages import Message, Option
 
 CHECKSUM_FILE_BYTES_MAX = 1 << 16
 # The start of each kind of file that depends on neither the clips nor the version: four cells, a title, or two lines.
@@ -87,8 +88,12 @@ def _check_targets(folder: Path, texts: Mapping[str, str], inputs: Sequence[Path
     with file_errors():
         check_files(inputs, [*files, checksum_file], overwrite, [*unedited, *edited, checksum_file])
         if edited:
-            remedy = "use --overwrite to discard the changes, or choose another output folder"
-            raise WriteError(f"{', '.join(map(str, edited))}: changed after `score` wrote the tables; {remedy}")
+            remedy = Message(
+                "use ", Option("--overwrite", True), " to discard the changes, or choose another output folder"
+            )
+            raise WriteError(
+                Message(f"{', '.join(map(str, edited))}: changed after `score` wrote the tables; ", remedy)
+            )
     return {file: checksums[file] for file in unedited}
 
 

@@ -19,6 +19,7 @@ from stabilize.notes.note import Note
 from stabilize.video.decode.downscale import downscale_plane
 from stabilize.video.frame import Frame
 from stabilize.video.probe import MediaInfo
+from stabilize_system.messages import Message, Option
 
 BEYOND_S = 1.0  # a frame further than this outside the analysed range belongs to another video
 UNMATCHED_FRAMES, UNMATCHED_FRACTION = (
@@ -65,8 +66,11 @@ def check_video(info: MediaInfo, path: StablePath | Motion) -> None:
     analysed, video = path.geometry.whole, info.video
     if (analysed.width, analysed.height) != (video.width, video.height):
         raise MotionError(
-            f"{info.path}: is {video.width}x{video.height}, but the motion was measured on "
-            f"{analysed.width}x{analysed.height}; analyse it again, or give the same --stereo"
+            Message(
+                f"{info.path}: is {video.width}x{video.height}, but the motion was measured on "
+                f"{analysed.width}x{analysed.height}; analyse it again, or give the same ",
+                Option("--stereo"),
+            )
         )
     if analysed.rotation not in (None, video.rotation):
         raise MotionError(
@@ -75,8 +79,13 @@ def check_video(info: MediaInfo, path: StablePath | Motion) -> None:
         )
     if path.timeline.time_base != video.time_base:
         raise MotionError(
-            f"{info.path}: has a time base of {video.time_base} s, but the motion was measured with a time base "
-            f"of {path.timeline.time_base} s; analyse it again, or give the same --deinterlace and --hyperlapse"
+            Message(
+                f"{info.path}: has a time base of {video.time_base} s, but the motion was measured with a time base "
+                f"of {path.timeline.time_base} s; analyse it again, or give the same ",
+                Option("--deinterlace"),
+                " and ",
+                Option("--hyperlapse"),
+            )
         )
 
 

@@ -19,6 +19,7 @@ from stabilize.video.frame import Frame
 from stabilize.video.metadata.stereo import one_eye
 from stabilize.video.probe import VideoInfo
 from stabilize.video.stereo_packing import packed_size
+from stabilize_system.messages import Message, Option
 
 SIZE_PATTERN = re.compile(r"(\d{1,5})?x(\d{1,5})?")
 EVEN_PX, ROUNDING_PX = 2, 1e-6  # every pixel format and encoder accepts even sizes
@@ -100,8 +101,10 @@ def scaled_size(video: VideoInfo, config: RenderConfig, window: Margin = (0, 0))
     that is invalid or too large, or that would distort the image.
     """
     if config.no_enlarge and (config.size is not None or config.scale > 1):
-        option = "--scale" if config.size is None else "--output-size"
-        raise UsageError(f"--no-upscale sets the output size to the size of the crop: remove {option}")
+        option = Option("--scale") if config.size is None else Option("--output-size")
+        raise UsageError(
+            Message(Option("--no-upscale", True), " sets the output size to the size of the crop: remove ", option)
+        )
     scaled = config.scale * video.width, config.scale * video.height
     width, height = scaled if config.size is None else _requested_frame_size(video, config, window)
     if (round(width), round(height)) == (video.width, video.height):
@@ -125,7 +128,9 @@ def _requested_sides(config: RenderConfig) -> tuple[int, int]:
     found = SIZE_PATTERN.fullmatch(config.size)
     width, height = (0, 0) if found is None else (int(found[1] or 0), int(found[2] or 0))
     if not (width or height):
-        raise UsageError(f"--output-size {config.size}: give 1280x for a width, x720 for a height, or 1280x720")
+        raise UsageError(
+            Message(Option("--output-size", config.size), ": give 1280x for a width, x720 for a height, or 1280x720")
+        )
     if width and height:
         check_output_size((width, height))
     return width, height
@@ -135,7 +140,11 @@ def _requested_frame_size(video: VideoInfo, config: RenderConfig, window: Margin
     """Return the stored frame size that --output-size requires; an omitted side keeps the aspect ratio."""
     requested = _requested_sides(config)
     if config.scale != 1:
-        raise UsageError("--scale and --output-size both set the output size: remove one of them")
+        raise UsageError(
+            Message(
+                Option("--scale"), " and ", Option("--output-size"), " both set the output size: remove one of them"
+            )
+        )
     on_side = video.geometry.lies_on_its_side
     stored = video.width + 2 * window[0], video.height + 2 * window[1]
     displayed = stored[::-1] if on_side else stored
@@ -145,7 +154,9 @@ def _requested_frame_size(video: VideoInfo, config: RenderConfig, window: Margin
         fitting = f"{requested[0]}x" if requested[0] else f"x{requested[1]}"
         advice = f"{fitting} keeps its aspect ratio"
         subject = "the reframed part of the video" if any(window) else "the video"
-        raise UsageError(f"--output-size {config.size}: {subject} is {displayed[0]}x{displayed[1]}; {advice}")
+        raise UsageError(
+            Message(Option("--output-size", config.size), f": {subject} is {displayed[0]}x{displayed[1]}; {advice}")
+        )
     across, down = (factors[-1], factors[0]) if on_side else (factors[0], factors[-1])
     return across * video.width, down * video.height
 

@@ -1,5 +1,10 @@
-"""Options: the short names of the settings, which the command line and the Python functions share.
+"""The options that the command line and the Python functions share.
 
-`choices` turns their values into a `Config`, `keywords` declares them for type checkers, and `calls` gives them to the
-public functions.
+A *setting* is a field of `Config`, such as `path.max_crop`. Most settings have an *option*, which is spelled as a flag
+on the command line (`--max-crop`) and as a keyword argument in Python (`max_crop`).
+
+- `choices` applies the values of options to a `Config`.
+- `keywords` declares the keyword arguments for type checkers and editors.
+- `calls` lets the public functions accept them.
+- `advice` spells the options in error messages as keyword arguments.
 """

@@ -1,55 +1,64 @@
-"""Reword an error for a Python caller: the library's messages name flags, and the caller writes keywords."""
+"""Spell the options in an error message as keyword arguments, for callers of the Python functions.
+
+Errors name their options as data (`stabilize_system.messages`). By default they read as on the command line, such as
+`--border fill`. When an error leaves a public function, that becomes `border="fill"`.
+"""
 
 from __future__ import annotations
 
-import re
-import typing
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 
 from stabilize.errors import StabilizeError
-from stabilize.settings.options.choices import keyword_of, options
+from stabilize.settings.options.choices import keyword_of
 from stabilize.settings.options.keywords import Options
-from stabilize.settings.schema import kinds
 from stabilize_gyro.errors import GyroError
+from stabilize_system.messages import Message, Option
 
-FILE_KEYWORDS = ("gyro", "mask", "video")  # arguments of the functions that are options of the commands too
-_SHELL_COMMAND = r"`stabilize [^`]*`"
-_OPTION = r"(?<![^\s(])(?P<option>--[a-z]+(?:-[a-z0-9]+)*)(?![\w./-]\w)(?: (?P<word>\S*[^\s,;:.)]))?"
-_NUMBER = re.compile(r"-?\d+(\.\d+)?")
-_VALUE = re.compile(r".*[\d=].*|\w+(,\w+)+|auto|off|input")  # any other word continues the sentence
+# Options that name a file. In Python they are ordinary parameters of the functions, so `Options` does not list them.
+FILE_KEYWORDS = ("gyro", "mask", "video")
 
 
 @contextmanager
 def keyword_advice(names: Iterable[str] = ()) -> Iterator[None]:
-    """Reword the errors of the block. `names` are the caller's own texts, such as paths, which stay as they are."""
+    """Spell the options as keyword arguments in any error of this library that the block raises.
+
+    `names` is not used; programs for earlier versions pass it.
+    """
     try:
         yield
     except (StabilizeError, GyroError) as error:
-        if error.args and isinstance(error.args[0], str):
-            error.args = (with_keywords(error.args[0], names), *error.args[1:])
+        if error.args and isinstance(error.args[0], Message):
+            error.args = (with_keywords(error.args[0]), *error.args[1:])
         raise
 
 
 def with_keywords(message: str, names: Iterable[str] = ()) -> str:
-    """Return a message with overwrite=True for --overwrite, border="fill" for --border fill, and `crf` for --crf."""
-    kept = [_SHELL_COMMAND, *(re.escape(name) for name in names if "--" in name)]
-    return re.sub("|".join([*kept, _OPTION]), _as_keyword, message)
+    """Return a `Message` with its options spelled as keyword arguments. Plain text is not changed.
+
+    `names` is not used; programs for earlier versions pass it.
+    """
+    return Message(message).spell_options(_spell_as_keyword)
 
 
-def _as_keyword(found: re.Match[str]) -> str:
-    keyword, word = keyword_of(found["option"] or ""), found["word"] or ""
-    hint = Options.__annotations__.get(keyword)
-    if hint is None and keyword not in FILE_KEYWORDS:
-        return found[0]
-    rest, value = f" {with_keywords(word)}".rstrip(), word.strip("'")
-    if hint == bool | None and word != "must":  # "--center must be true or false" advises no value
-        return f"{keyword}=True{rest}"
-    if not (_VALUE.fullmatch(value) or value in _choices(keyword)):
-        return f"`{keyword}`{rest}"
-    return f"{keyword}={value}" if _NUMBER.fullmatch(value) else f'{keyword}="{value}"'
+def _spell_as_keyword(option: Option) -> str:
+    """Return overwrite=True for --overwrite, border="fill" for --border fill, and `crf` for --crf without a value.
+
+    The name of a setting, and an option that only the command line has, are returned unchanged.
+    """
+    keyword = keyword_of(option.flag)
+    has_keyword = option.flag.startswith("--") and (keyword in Options.__annotations__ or keyword in FILE_KEYWORDS)
+    if not has_keyword:
+        return option
+    if option.value is None:
+        return f"`{keyword}`"
+    if not isinstance(option.value, str) or _is_decimal_number(option.value):
+        return f"{keyword}={option.value}"
+    is_quoted = option.value.startswith("'") and option.value.endswith("'")  # as `repr` shows a user's value
+    text = option.value[1:-1] if is_quoted else option.value
+    return f'{keyword}="{text}"'
 
 
-def _choices(keyword: str) -> list[str]:
-    hint = options()[keyword].hint if keyword in options() else Options.__annotations__.get(keyword)
-    return [name for kind in kinds(hint) if typing.get_origin(kind) is typing.Literal for name in typing.get_args(kind)]
+def _is_decimal_number(text: str) -> bool:
+    """Return whether a text is a number such as 20 or -0.5, which Python code writes without quotes."""
+    return text.removeprefix("-").replace(".", "", 1).isdecimal()

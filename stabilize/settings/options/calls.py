@@ -1,4 +1,4 @@
-"""Give the public functions the options of the commands as keywords."""
+"""Let the public functions accept the command line's options as keyword arguments: `max_crop=0.1` for `--max-crop`."""
 
 from __future__ import annotations
 
@@ -19,8 +19,17 @@ from stabilize.settings.schema import brief
 
 P = ParamSpec("P")
 T = TypeVar("T")
-_HABITS = {"input": "source", "output": "target", "ss": "start", "to": "end", "t": "duration"}
-_HABITS |= {"input_path": "source", "output_path": "target"}
+# Names that users know from FFmpeg and other libraries, each with the keyword that is suggested in its place.
+_FOREIGN_KEYWORDS = {
+    "input": "source",
+    "output": "target",
+    "ss": "start",
+    "to": "end",
+    "t": "duration",
+    "input_path": "source",
+    "output_path": "target",
+}
+_SIMILARITY_MIN = 0.7  # `difflib` ratio from which an unknown keyword counts as a misspelling of a known one
 
 
 def with_options(config: Config | None = None, **options: Unpack[Options]) -> Config:
@@ -46,41 +55,48 @@ def with_options(config: Config | None = None, **options: Unpack[Options]) -> Co
         ```
     """
     _check_keywords("with_options", options, Options.__annotations__)
-    config = _checked_config(config)
+    config = _config_or_default(config)
     if not options:
         return config
-    if options.get("overwrite") is False:  # a command has no way to say so
+    if options.get("overwrite") is False:  # `Choices`, like the command line, can only turn overwriting on
         config = replace(config, encode=replace(config.encode, overwrite=False))
     with keyword_advice():
         return Choices.of(options).applied_to(config)
 
 
 def takes_options(keywords: type) -> Callable[[Callable[P, T]], Callable[P, T]]:
-    """Decorate a public function whose `**options` are this TypedDict: refuse others, and reword its errors."""
+    """Return a decorator for a public function that accepts options as `**options`.
+
+    The decorated function raises TypeError for an unknown keyword, and its errors name options as keyword arguments
+    instead of flags. It still has to apply the options itself, by calling `with_options`.
+
+    Args:
+        keywords: The TypedDict that lists the function's options, such as `SolveOptions`.
+    """
 
     def decorate(function: Callable[P, T]) -> Callable[P, T]:
-        known = {*inspect.signature(function).parameters, *keywords.__annotations__} - {"options"}
+        accepted = {*inspect.signature(function).parameters, *keywords.__annotations__} - {"options"}
 
         @wraps(function)
-        def call(*values: P.args, **named: P.kwargs) -> T:
-            _check_keywords(function.__name__, named, known)
-            paths = (os.fsdecode(one) for one in (*values, *named.values()) if isinstance(one, str | os.PathLike))
-            names = [name for path in paths for name in (path, os.path.basename(path))]
-            with keyword_advice(names):
-                result = function(*values, **named)
-            return cast(T, _advising(result, names)) if inspect.isgenerator(result) else result
+        def call(*args: P.args, **kwargs: P.kwargs) -> T:
+            _check_keywords(function.__name__, kwargs, accepted)
+            with keyword_advice():
+                result = function(*args, **kwargs)
+            return cast(T, _iterate_with_keyword_advice(result)) if inspect.isgenerator(result) else result
 
         return call
 
     return decorate
 
 
-def _advising(items: Iterator[Any], names: list[str]) -> Iterator[Any]:
-    with keyword_advice(names):
+def _iterate_with_keyword_advice(items: Iterator[Any]) -> Iterator[Any]:
+    """Yield the items of a generator, whose errors arise only during iteration and must name keywords too."""
+    with keyword_advice():
         yield from items
 
 
-def _checked_config(config: object) -> Config:
+def _config_or_default(config: object) -> Config:
+    """Return the caller's `config` argument, or the defaults for None. Raises TypeError for any other type."""
     if config is None or isinstance(config, Config):
         return config or Config()
     if isinstance(config, str | os.PathLike):
@@ -90,19 +106,25 @@ def _checked_config(config: object) -> Config:
     raise TypeError(f"config must be a stabilize.Config or None, not {brief(config)}; {advice}")
 
 
-def _check_keywords(function: str, given: Collection[str], known: Collection[str]) -> None:
+def _check_keywords(function: str, given: Collection[str], accepted: Collection[str]) -> None:
+    """Raise TypeError, worded like Python's own, for the first keyword that the named function does not accept."""
     for name in given:
-        if name not in known:
-            raise TypeError(f"{function}() got an unexpected keyword argument {name!r}{_suggestion(name, known)}")
+        if name not in accepted:
+            hint = _unknown_keyword_hint(name, accepted)
+            raise TypeError(f"{function}() got an unexpected keyword argument {name!r}{hint}")
 
 
-def _suggestion(name: str, known: Collection[str]) -> str:
-    if name in Options.__annotations__:
+def _unknown_keyword_hint(name: str, accepted: Collection[str]) -> str:
+    """Return the end of the error message for an unknown keyword: what the caller may have meant, or ""."""
+    if name in Options.__annotations__:  # it belongs to another function
         return "; that option has no effect here"
-    spellings = {other: keyword for other, keyword in _HABITS.items() if keyword in known}
-    spellings |= {keyword: keyword for keyword in sorted(known)}
-    for keyword, entry in setting_options().items():
-        others = (entry.name.rpartition(".")[2], keyword_of(entry.extra["old_option"]))
-        spellings = dict.fromkeys(others if keyword in known else (), keyword) | spellings
-    similar = get_close_matches(name, spellings, n=1, cutoff=0.7)
-    return f"; did you mean {spellings[similar[0]]!r}?" if similar else ""
+    keyword_by_spelling = {foreign: keyword for foreign, keyword in _FOREIGN_KEYWORDS.items() if keyword in accepted}
+    keyword_by_spelling |= {keyword: keyword for keyword in sorted(accepted)}
+    for keyword, setting in setting_options().items():
+        if keyword in accepted:
+            field_name = setting.name.rpartition(".")[2]
+            deprecated_keyword = keyword_of(setting.extra["old_option"])
+            keyword_by_spelling.setdefault(field_name, keyword)
+            keyword_by_spelling.setdefault(deprecated_keyword, keyword)
+    similar = get_close_matches(name, keyword_by_spelling, n=1, cutoff=_SIMILARITY_MIN)
+    return f"; did you mean {keyword_by_spelling[similar[0]]!r}?" if similar else ""

@@ -1,9 +1,13 @@
-"""Turn the values of options into a `Config`, with the same rules and errors for a command and a Python call."""
+"""Apply the values of options to a `Config`, with the same rules and errors for a command and a Python call.
+
+A *setting* is a field of `Config` with a dotted name, such as `path.max_crop`. Its *option* is spelled `--max-crop` on
+the command line, and its *keyword* in Python is `max_crop`. An `Entry` describes a setting: `hint` is its annotated
+type, and `extra` holds further properties, such as its option.
+"""
 
 from __future__ import annotations
 
 import os
-import re
 import typing
 from collections.abc import Mapping
 from dataclasses import asdict, dataclass, field
@@ -13,14 +17,20 @@ from pathlib import Path
 from typing import Any
 
 from stabilize.errors import UsageError
-from stabilize.settings.config import Config, Entry, entries, load_config, nested, updated, with_preset, with_settings
+from stabilize.settings.config import Config, entries
+from stabilize.settings.config_file import load_config
+from stabilize.settings.entry import Entry
+from stabilize.settings.overrides import malformed_assignment_error, nested, updated, with_settings
 from stabilize.settings.parsing import parse_clock, parse_option
 from stabilize.settings.path import AxisStrength
-from stabilize.settings.schema import SettingError, brief, checked
+from stabilize.settings.presets import with_preset
+from stabilize.settings.schema import SettingError, checked
 from stabilize.settings.values import X26X_PRESETS, EncoderName
+from stabilize_system.messages import Message, Option
 
-# FFmpeg's -preset and -codec also take values that have options of their own here.
-_OTHER_OPTIONS = {
+# FFmpeg users write `-preset veryfast` and `-codec h264_nvenc`, but here those values belong to other options.
+# Each row maps the keyword that was given to the keyword that is meant, and the values for which that holds.
+_REDIRECTED_VALUES = {
     "preset": ("encoder_preset", X26X_PRESETS),
     "codec": ("encoder", tuple(name for name in typing.get_args(EncoderName) if "_" in name)),
 }
@@ -38,19 +48,22 @@ def option_of(keyword: str) -> str:
 
 @cache
 def options() -> dict[str, Entry]:
-    """Keyword -> setting, for every setting that has an option."""
+    """Return the description of every setting that has an option, by its keyword."""
     return {keyword_of(entry.extra["option"]): entry for entry in entries() if entry.extra["option"]}
 
 
 def keyword_for_value(keyword: str, value: object) -> str:
     """Return the keyword that a value belongs to: encoder_preset for preset="veryfast", but usually the given one."""
-    other, values = _OTHER_OPTIONS.get(keyword, (keyword, ()))
+    other, values = _REDIRECTED_VALUES.get(keyword, (keyword, ()))
     return other if isinstance(value, str) and value.lower() in values else keyword
 
 
 @dataclass(frozen=True, slots=True)
 class Choices:
-    """Settings from a command line or from keywords. Later ones override earlier ones: preset, file, options, --set."""
+    """The options that a user gave on a command line or as keywords, before they are applied to a `Config`.
+
+    They are applied in this order, so that later ones override earlier ones: preset, file, single options, --set.
+    """
 
     preset: str | None = None
     """Name of a preset."""
@@ -65,57 +78,68 @@ class Choices:
     overwrite: bool = False
     """Whether --overwrite is given."""
     defaults: tuple[str, ...] = ()
-    """`KEY=VALUE` that the command itself begins with."""
+    """`KEY=VALUE` for each setting whose default in this command differs from that of `Config`."""
     duration: str | float | None = None
     """Value of --duration."""
 
     @classmethod
     def of(cls, given: Mapping[str, Any], file: Path | None = None, defaults: tuple[str, ...] = ()) -> Choices:
-        """Sort the values of options, by keyword; None is not given. Raises UsageError if two contradict each other."""
-        values: dict[str, Any] = {}
-        for keyword, value in given.items():
-            meant = keyword_for_value(keyword, value)
-            if meant != keyword and given.get(meant) is not None:
-                raise UsageError(f"{option_of(keyword)} {value} sets {option_of(meant)}, which is given too")
-            values |= {} if value is None else {meant: value}
-        tripod, full_frame, overwrite = (
-            checked(values.pop(flag, False), bool, option_of(flag)) for flag in ("tripod", "full_frame", "overwrite")
-        )
+        """Collect the options of a command or a call.
+
+        Args:
+            given: The value of each option, by keyword. None means that the option was not given.
+            file: The TOML file of --config.
+            defaults: The command's own defaults, as `KEY=VALUE` strings.
+
+        Raises:
+            UsageError: Two options contradict each other, or a switch or `set` has a value of the wrong type.
+        """
+        values = _redirect_values(given)
+        # The options that do not stand for exactly one setting are taken out of `values`.
+        tripod = _pop_switch(values, "tripod")
+        full_frame = _pop_switch(values, "full_frame")
+        overwrite = _pop_switch(values, "overwrite")
         if full_frame and (border := values.setdefault("border", "fill")) != "fill":
-            raise UsageError(f"--full-frame means --border fill, so it cannot be combined with --border {border}")
+            meaning = Message(Option("--full-frame", True), " means ", Option("--border", "fill"))
+            raise UsageError(Message(meaning, ", so it cannot be combined with ", Option("--border", str(border))))
         if "duration" in values and "end" in values:
-            raise UsageError("--duration and --end both set the end: remove one of them")
-        preset, settings, duration = values.pop("preset", None), values.pop("set", ()), values.pop("duration", None)
-        settings = [settings] if isinstance(settings, str) else settings
-        if not isinstance(settings, list | tuple) or not all(isinstance(one, str) for one in settings):
-            raise UsageError(f"--set takes KEY=VALUE, for example path.smoothness_s=1.5, not {brief(settings)}")
-        preset = None if preset is None else str(preset)
-        return cls(preset, file, tripod, values, tuple(settings), overwrite, defaults, duration)
+            raise UsageError(
+                Message(Option("--duration"), " and ", Option("--end"), " both set the end: remove one of them")
+            )
+        preset = str(values.pop("preset")) if "preset" in values else None
+        duration = values.pop("duration", None)
+        settings = _list_assignments(values.pop("set", ()))
+        return cls(preset, file, tripod, values, settings, overwrite, defaults, duration)
 
     @property
     def named(self) -> frozenset[str]:
-        """Names of the settings that the command line itself names."""
-        written = (setting.partition("=")[0].strip() for setting in self.settings)
-        return frozenset([*(options()[name].name for name in self.values), *written])
+        """The dotted names of the settings that were set explicitly, by an option or --set, not by a preset or file."""
+        assigned_names = (setting.partition("=")[0].strip() for setting in self.settings)
+        return frozenset([*(options()[name].name for name in self.values), *assigned_names])
 
     def check_unused(self, *sections: str, reason: str) -> None:
-        """Raise UsageError if an option or --set changes a setting of these sections, which have no effect."""
+        """Raise UsageError if an option or --set changes a setting that the command would ignore.
+
+        Args:
+            *sections: The sections of `Config` that the command ignores, such as "path".
+            reason: Why it ignores them, for the error message.
+        """
         unused = [
-            entry.extra["option"]
+            Option(entry.extra["option"])
             for name, entry in options().items()
             if name in self.values and section_of(entry.name) in sections
         ]
-        unused += [f"--set {setting}" for setting in self.settings if section_of(setting.strip()) in sections]
-        unused += ["--tripod"] if self.tripod and "path" in sections else []
+        unused += [Option("--set", setting) for setting in self.settings if section_of(setting.strip()) in sections]
+        unused += [Option("--tripod", True)] if self.tripod and "path" in sections else []
         if unused:
-            raise UsageError(f"{unused[0]} has no effect here: {reason}")
+            raise UsageError(Message(unused[0], " has no effect here: ", reason))
 
     def resolve(self) -> Config:
-        """Return the resulting settings. Raises UsageError for unknown settings and invalid values."""
+        """Apply the options to the command's defaults. Raises UsageError for unknown settings and invalid values."""
         return self.applied_to(with_settings(Config(), self.defaults))
 
     def applied_to(self, config: Config) -> Config:
-        """Return a copy of a config with these choices. Raises like `resolve`."""
+        """Return a copy of a config with the options applied. Raises the same errors as `resolve`."""
         config = config if self.preset is None else with_preset(config, self.preset)
         if self.file is not None:
             config = load_config(self.file, config)
@@ -129,33 +153,64 @@ class Choices:
 
 
 def section_of(name: str) -> str:
-    """Return the section of a dotted setting name."""
+    """Return the section of a dotted setting name: "path" for "path.max_crop"."""
     return name.partition(".")[0]
 
 
+def _redirect_values(given: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the values that are not None, each under the keyword that it belongs to (see `keyword_for_value`)."""
+    values = {}
+    for keyword, value in given.items():
+        intended = keyword_for_value(keyword, value)
+        if intended != keyword and given.get(intended) is not None:
+            option = Option(option_of(keyword), value)
+            raise UsageError(Message(option, " sets ", Option(option_of(intended)), ", which is given too"))
+        if value is not None:
+            values[intended] = value
+    return values
+
+
+def _pop_switch(values: dict[str, Any], keyword: str) -> bool:
+    """Remove a boolean option from `values`, and return whether it is on. Raises UsageError for another type."""
+    return bool(checked(values.pop(keyword, False), bool, option_of(keyword)))
+
+
+def _list_assignments(given: object) -> tuple[str, ...]:
+    """Return the `KEY=VALUE` strings of the option `set`, which takes one or several. Raises UsageError otherwise."""
+    assignments = [given] if isinstance(given, str) else given
+    if not isinstance(assignments, list | tuple) or not all(isinstance(item, str) for item in assignments):
+        raise malformed_assignment_error(given)
+    return tuple(assignments)
+
+
 def _with_option(config: Config, entry: Entry, given: Any) -> Config:
-    """Apply the value of an option; that of a flag is True. Raises UsageError with the name of the option."""
-    given = _plain(given)
+    """Return a copy of a config in which one setting has the value that was given for its option.
+
+    `given` is text as on the command line, or a Python value. Raises UsageError, with the name of the option.
+    """
+    given = _to_builtin_types(given)
     text = given if isinstance(given, str) else None
-    if entry.extra["separator"] and isinstance(given, list) and all(isinstance(part, str) for part in given):
-        given = entry.extra["separator"].join(given)
+    separator = entry.extra["separator"]  # a repeatable option stores all its values in one string
+    if separator and isinstance(given, list) and all(isinstance(part, str) for part in given):
+        given = separator.join(given)
     value = given if text is None else parse_option(entry, text)
     if isinstance(entry.default, AxisStrength) and not isinstance(value, dict):
-        value = dict.fromkeys(asdict(entry.default), value)
+        value = dict.fromkeys(asdict(entry.default), value)  # a single strength applies to every axis
     try:
         if not isinstance(value, dict) and not _is_auto_smoothness(entry, text or ""):
+            # `updated` validates the value too, but this error quotes it as the user typed it.
             checked(value, entry.hint, entry.extra["option"], typed=text)
         return typing.cast(Config, updated(config, nested(entry.name, value)))
     except UsageError as error:
-        raise SettingError(_with_option_name(str(error), entry)) from error
+        raise SettingError(_start_with_option(Message(error), entry)) from error
 
 
-def _plain(value: Any) -> Any:
+def _to_builtin_types(value: Any) -> Any:
     """Return a Python caller's value in built-in types: paths as text, and NumPy's numbers or fractions as numbers."""
     if isinstance(value, os.PathLike):
         return os.fspath(value)
     if isinstance(value, list | tuple):
-        return [_plain(part) for part in value]
+        return [_to_builtin_types(part) for part in value]
     if isinstance(value, AxisStrength):
         return asdict(value)
     if isinstance(value, Real) and not isinstance(value, bool):
@@ -164,19 +219,27 @@ def _plain(value: Any) -> Any:
 
 
 def _with_duration(config: Config, given: str | float) -> Config:
-    """Set the end of the part, counted from its start."""
-    value = parse_clock(given) if isinstance(given, str) else _plain(given)
+    """Return a copy of a config whose time range (`part`) ends the given duration after its start."""
+    value = parse_clock(given) if isinstance(given, str) else _to_builtin_types(given)
     duration_s = checked(value, options()["end"].hint, "--duration", typed=given if isinstance(given, str) else None)
     return _with_option(config, options()["end"], config.part.start_s + duration_s)
 
 
 def _is_auto_smoothness(entry: Entry, text: str) -> bool:
+    """Return whether this is `--smoothness auto`. That is no value of the setting: it turns on `auto_smoothness`."""
     return entry.name == "path.smoothness_s" and text.lower() == "auto"
 
 
-def _with_option_name(message: str, entry: Entry) -> str:
-    """Make an error begin with an option, instead of the name that the setting has in files and in Python."""
-    option, (section, _, name) = entry.extra["option"], entry.name.rpartition(".")
-    message = re.sub(rf"^{re.escape(entry.name)}\.", "", message)  # a part of it, such as one axis
-    message = re.sub(rf"^({section}\.)?{name}\b", option, message)
-    return message if message.startswith("--") else f"{option}: {message}"
+def _start_with_option(message: Message, entry: Entry) -> Message:
+    """Make the message about a setting start with the option that the user gave, instead of the setting's name."""
+    option = Option(entry.extra["option"])
+    subject, *rest = message.parts
+    if not isinstance(subject, Option):
+        return Message(option, ": ", message)
+    if subject.flag.startswith("--"):
+        return message
+    field_name = entry.name.rpartition(".")[2]
+    if subject.flag in (entry.name, field_name):
+        return Message(option, *rest)
+    component = subject.removeprefix(f"{entry.name}.")  # such as the axis "x" of "path.strength.x"
+    return Message(option, f": {component}", *rest)

@@ -12,8 +12,11 @@ from stabilize.settings.path import AxisStrength
 from stabilize_system.reading import PathLike
 
 Number: TypeAlias = float | str
+"""A number, or its text as on the command line."""
 Keyed: TypeAlias = float | str | Sequence[tuple[float, float]]
+"""A constant, or keyframes (time in seconds, value) for a setting that varies over time."""
 Regions: TypeAlias = PathLike | Sequence[PathLike]
+"""One or more regions of the frame. Each is a rectangle "X,Y,WIDTH,HEIGHT" or the path of a mask image."""
 
 
 class CommonOptions(TypedDict, total=False):
@@ -24,12 +27,16 @@ class CommonOptions(TypedDict, total=False):
 
 
 class _Part(TypedDict, total=False):
+    """The time range of the input to process."""
+
     start: Number | None
     end: Number | None
     duration: Number | None
 
 
 class _Decode(TypedDict, total=False):
+    """How the input is decoded."""
+
     deinterlace: Literal["frame", "field", "off"] | None
     stereo: Literal["auto", "sbs", "tab", "mkv3d", "off"] | None
     eye_resolution: Literal["auto", "full", "half"] | None
@@ -37,15 +44,21 @@ class _Decode(TypedDict, total=False):
     hwaccel: values.HwAccel | None
 
 
-class _Rate(TypedDict, total=False):  # apart, because the functions for arrays have an `fps` of their own
+class _Rate(TypedDict, total=False):
+    """The frame rate. It is separate because `live` and `stabilize_frames` have their own parameter `fps`."""
+
     fps: Number | None
 
 
 class _Tripod(TypedDict, total=False):
+    """Tripod mode, which changes both the motion estimation and the camera path."""
+
     tripod: bool | None
 
 
 class _Motion(_Tripod, total=False):
+    """How the motion is estimated."""
+
     flow: values.FlowName | PathLike | None
     device: values.Device | None
     flat: bool | None
@@ -66,6 +79,8 @@ class GyroOptions(CommonOptions, total=False):
 
 
 class _Path(_Tripod, total=False):
+    """How the camera path is smoothed, cropped and framed."""
+
     quality: Literal["standard", "high"] | None
     solver: values.SolverName | str | None
     smoothness: Keyed | None
@@ -83,11 +98,15 @@ class _Path(_Tripod, total=False):
     horizon: Keyed | None
 
 
-class _LookAhead(TypedDict, total=False):  # apart, because `live` has a `look_ahead` of its own
+class _LookAhead(TypedDict, total=False):
+    """The online solver's look-ahead. It is separate because `live` has its own parameter `look_ahead`."""
+
     look_ahead: int | str | None
 
 
 class _Render(TypedDict, total=False):
+    """How the output frames are warped, scaled and retimed."""
+
     interpolation: values.Interpolation | None
     backend: values.BackendName | str | None
     fill_net: values.FillNet | None
@@ -108,6 +127,8 @@ class _Render(TypedDict, total=False):
 
 
 class _Encode(TypedDict, total=False):
+    """How the output file is encoded."""
+
     codec: values.Codec | str | None
     crf: Number | None
     encoder_preset: str | None

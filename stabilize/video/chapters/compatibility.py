@@ -10,6 +10,7 @@ from stabilize.errors import InputError, UsageError
 from stabilize.video.decode.open_input import reopen
 from stabilize.video.encode.containers import CONTAINERS, Container, TrackPlan, check_tracks, is_regenerated, refusal
 from stabilize.video.probe import MediaInfo, Track, probe
+from stabilize_system.messages import Message, Option
 
 _START_CODES = (b"\0\0\1", b"\0\0\0\1")
 _SELF_CONTAINED = ("av1", "vp8", "vp9", "mjpeg", "prores")  # each key frame has all that its decoder needs
@@ -101,8 +102,11 @@ def check_match(chapters: Sequence[ChapterFile]) -> None:
 
 def _mismatch(chapter: ChapterFile, first: ChapterFile, reason: str) -> UsageError:
     return UsageError(
-        f"{chapter.info.path}: cannot be joined with {first.info.path.name}: {reason}; --join is for the chapters of "
-        "one recording, so stabilise this file separately"
+        Message(
+            f"{chapter.info.path}: cannot be joined with {first.info.path.name}: {reason}; ",
+            Option("--join"),
+            " is for the chapters of one recording, so stabilise this file separately",
+        )
     )
 
 

@@ -22,6 +22,7 @@ from stabilize.video.decode.reader import read_frames, to_gray8
 from stabilize.video.decode.trim import gray_of, part_of
 from stabilize.video.frame import Frame, PixelLayout
 from stabilize.video.probe import MediaInfo
+from stabilize_system.messages import Message, Option
 
 OPENING_FRAMES, OPENING_STEP = 91, 10  # a short clip may have a single key frame, so its first frames are sampled too
 KEY_FRAMES_MAX, KEY_FRAME_INTERVAL_S = 24, 1.0
@@ -37,7 +38,13 @@ def with_bars(info: MediaInfo, config: DecodeConfig, part: PartConfig) -> MediaI
     if config.active_area != "auto":
         bars = given_bars(config, video.geometry.whole, video.layout)
         if bars and video.stereo is not None:
-            raise UsageError("--active-area cannot be used with stereo video: remove it, or add --stereo off")
+            raise UsageError(
+                Message(
+                    Option("--active-area"),
+                    " cannot be used with stereo video: remove it, or add ",
+                    Option("--stereo", "off"),
+                )
+            )
     elif video.stereo is not None:
         bars = NO_BARS
     elif video.bars is not None:
@@ -61,8 +68,11 @@ def given_bars(config: DecodeConfig, whole: FrameGeometry, layout: PixelLayout) 
     across, down = (whole.height, whole.width) if whole.lies_on_its_side else (whole.width, whole.height)
     if x + width > across or y + height > down or min(width, height) < AREA_PX_MIN:
         raise UsageError(
-            f"--active-area {config.active_area}: give a rectangle X,Y,WIDTH,HEIGHT of at least {AREA_PX_MIN} px "
-            f"per side that lies inside the frame, which is {across}x{down}"
+            Message(
+                Option("--active-area", config.active_area),
+                f": give a rectangle X,Y,WIDTH,HEIGHT of at least {AREA_PX_MIN} px per side that lies inside the "
+                f"frame, which is {across}x{down}",
+            )
         )
     sides = turned_sides((x, y, across - x - width, down - y - height), -(whole.rotation or 0))
     return align_bars(Bars(sides), (whole.width, whole.height), layout)
@@ -71,12 +81,18 @@ def given_bars(config: DecodeConfig, whole: FrameGeometry, layout: PixelLayout) 
 def check_area(info: MediaInfo, measured: FrameGeometry, config: DecodeConfig, remove_bars: bool = False) -> None:
     """Raise UsageError if the settings need another active area than a saved motion or path has."""
     if remove_bars and info.video.geometry.bars and not measured.bars:
-        raise UsageError("--remove-bars: the motion was measured on the full frame; analyse the video again")
+        raise UsageError(
+            Message(
+                Option("--remove-bars", True), ": the motion was measured on the full frame; analyse the video again"
+            )
+        )
     if config.active_area != "auto" and info.video.geometry.bars.sides != measured.bars.sides:
         area = f"the area {area_text(measured)}" if measured.bars else "the full frame"
         raise UsageError(
-            f"--active-area {config.active_area}: the motion was measured on {area}; "
-            "remove the option, or analyse the video again with it"
+            Message(
+                Option("--active-area", config.active_area),
+                f": the motion was measured on {area}; remove the option, or analyse the video again with it",
+            )
         )
 
 

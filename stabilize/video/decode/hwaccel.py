@@ -20,6 +20,7 @@ from stabilize.video.buffers import frame_layout, plane_views
 from stabilize.video.decode.container import open_container
 from stabilize.video.ffmpeg_log import DeviceError, device_errors
 from stabilize.video.probe import HardwareDecoding, MediaInfo, VideoInfo
+from stabilize_system.messages import Message, Option
 
 DEVICES = ("videotoolbox", "cuda", "d3d11va", "dxva2", "vaapi")  # in the order in which "auto" tries them
 _CODECS = ("h264", "hevc", "vp9", "av1")  # their standards define every decoded sample
@@ -87,7 +88,9 @@ def with_hwaccel(info: MediaInfo, setting: HwAccel, live: tuple[Any, Iterable[An
     if setting == "off" or info.video.hwaccel is not None or info.decoder_note:
         return info
     if info.video.codec not in _CODECS or info.video.layout.has_alpha:
-        return _in_software(info, setting, f"--hwaccel supports only {', '.join(_CODECS)}, without transparency")
+        return _in_software(
+            info, setting, Message(Option("--hwaccel"), f" supports only {', '.join(_CODECS)}, without transparency")
+        )
     if live is not None:
         return _with_device(info, setting, *live)
     with open_container(info.path) as container:
@@ -119,8 +122,14 @@ def _in_software(info: MediaInfo, setting: HwAccel, reason: str) -> MediaInfo:
 
 def _refusal(info: MediaInfo, device: str, reason: str) -> InputError:
     return InputError(
-        f"{info.path.name}: {device} cannot decode this {info.video.codec} video ({reason}); remove --hwaccel, or use "
-        "--hwaccel auto"
+        Message(
+            f"{info.path.name}: {device} cannot decode this {info.video.codec} video (",
+            reason,
+            "); remove ",
+            Option("--hwaccel"),
+            ", or use ",
+            Option("--hwaccel", "auto"),
+        )
     )
 
 

@@ -21,6 +21,7 @@ from stabilize.video.decode.container import open_container, pick_video
 from stabilize.video.decode.reader import to_gray8
 from stabilize.video.probe import MediaInfo
 from stabilize.video.span import Span
+from stabilize_system.messages import Message, Option
 
 SHORT_PIXELS = 300e6  # of all frames of a video that is looked through from beginning to end in a second
 
@@ -31,9 +32,15 @@ def part_of(info: MediaInfo, config: PartConfig) -> MediaInfo:
         return info
     video, end_s = info.video, math.inf if config.end_s is None else config.end_s
     if end_s <= config.start_s:
-        raise UsageError(f"--end {end_s:g} s must be later than --start {config.start_s:g} s")
+        raise UsageError(
+            Message(
+                Option("--end", f"{end_s:g}"), " s must be later than ", Option("--start", f"{config.start_s:g}"), " s"
+            )
+        )
     if info.duration_s and config.start_s >= info.duration_s:
-        raise UsageError(f"--start {config.start_s:g} s: {info.path.name} ends at {info.duration_s:.2f} s")
+        raise UsageError(
+            Message(Option("--start", f"{config.start_s:g}"), f" s: {info.path.name} ends at {info.duration_s:.2f} s")
+        )
     start = info.origin + _ticks(config.start_s, video.time_base)
     span = Span(start, None if math.isinf(end_s) else info.origin + _ticks(end_s, video.time_base))
     left_s = min(end_s, info.duration_s) - config.start_s if info.duration_s else 0.0

@@ -14,6 +14,7 @@ from stabilize.settings import EncodeConfig
 from stabilize.settings.output import BIT_RATE_MAX, BIT_RATE_MIN, parse_bit_rate
 from stabilize.video.decode.container import open_container
 from stabilize.video.probe import MediaInfo
+from stabilize_system.messages import Message, Option
 
 _STEP_MAX_S = 10  # a longer step between packets is a discontinuity of the clock
 
@@ -30,7 +31,11 @@ def target_bit_rate(config: EncodeConfig, info: MediaInfo) -> int | None:
     if os.path.isfile(info.path):
         measured = _measure_bit_rate(info.path, info.video.index, os.stat(info.path).st_mtime_ns)
     if measured is None:
-        raise UsageError(f"--bitrate input: the bit rate of {info.path.name} is unknown; give a value, such as 8M")
+        raise UsageError(
+            Message(
+                Option("--bitrate", "input"), f": the bit rate of {info.path.name} is unknown; give a value, such as 8M"
+            )
+        )
     return min(max(measured, BIT_RATE_MIN), BIT_RATE_MAX)
 
 

@@ -20,6 +20,7 @@ from stabilize.video.metadata.colour import FULL_RANGE
 from stabilize.video.metadata.side_data import Hdr
 from stabilize.video.pixel_formats import LAYOUTS
 from stabilize.video.probe import VideoInfo
+from stabilize_system.messages import Message, Option
 from stabilize_system.resources import scheduled_cores, usable_cores
 
 _FALLBACK_CODECS = (
@@ -268,18 +269,45 @@ def _rate_options(encoder: Encoder, config: EncodeConfig, video: VideoInfo, bit_
     """Return the options of rate control: an average bit rate, or else constant quality."""
     if encoder.crf is None:
         if config.crf is not None:
-            raise UsageError(f"{encoder.codec} does not support --crf; remove it, or add --codec h264 or hevc")
+            raise UsageError(
+                Message(
+                    f"{encoder.codec} does not support ",
+                    Option("--crf"),
+                    "; remove it, or add ",
+                    Option("--codec", "h264"),
+                    " or hevc",
+                )
+            )
         if bit_rate is not None:
-            raise UsageError(f"{encoder.codec} has no rate control; remove --bitrate, or add --codec h264 or hevc")
+            raise UsageError(
+                Message(
+                    f"{encoder.codec} has no rate control; remove ",
+                    Option("--bitrate"),
+                    ", or add ",
+                    Option("--codec", "h264"),
+                    " or hevc",
+                )
+            )
         return {}
     if bit_rate is None:
         crf = encoder.crf if config.crf is None else config.crf
         crf_min, crf_max = encoder.crf_range
         if not crf_min <= crf <= crf_max:
-            raise UsageError(f"--crf {crf:g} is out of range: {encoder.codec} takes {crf_min:g} (best) to {crf_max:g}")
+            raise UsageError(
+                Message(
+                    Option("--crf", f"{crf:g}"),
+                    f" is out of range: {encoder.codec} takes {crf_min:g} (best) to {crf_max:g}",
+                )
+            )
         return {"crf": f"{crf:g}"}
     if bit_rate > encoder.bit_rate_max and config.bitrate != "input":
-        raise UsageError(f"{encoder.codec} takes at most --bitrate {encoder.bit_rate_max // 10**6}M; lower it")
+        raise UsageError(
+            Message(
+                f"{encoder.codec} takes at most ",
+                Option("--bitrate", f"{encoder.bit_rate_max // 10**6}M"),
+                "; lower it",
+            )
+        )
     if encoder.max_rate is not None and video.average_rate > encoder.max_rate:
         bit_rate = round(bit_rate * encoder.max_rate / video.average_rate)  # it budgets for the rate that it is told
     return {"b": str(min(bit_rate, encoder.bit_rate_max))}
@@ -288,7 +316,9 @@ def _rate_options(encoder: Encoder, config: EncodeConfig, video: VideoInfo, bit_
 def _options(encoder: Encoder, config: EncodeConfig, video: VideoInfo, pix_fmt: str) -> dict[str, str]:
     options = dict(encoder.fixed_options)
     if config.preset is not None and encoder.preset is None:
-        raise UsageError(f"{encoder.codec} has no encoder presets; remove --encoder-preset (encode.preset)")
+        raise UsageError(
+            Message(f"{encoder.codec} has no encoder presets; remove ", Option("--encoder-preset"), " (encode.preset)")
+        )
     preset = config.preset or encoder.preset
     if preset is not None:
         if preset not in encoder.presets:

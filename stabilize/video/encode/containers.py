@@ -12,6 +12,7 @@ from pathlib import Path
 from stabilize.errors import UsageError
 from stabilize.notes import output as output_notes
 from stabilize.video.probe import MediaInfo, Track
+from stabilize_system.messages import Message, Option
 from stabilize_system.reading import PathLike
 
 _MP4_AUDIO = frozenset({"aac", "mp3", "mp2", "ac3", "eac3", "alac", "opus", "flac", "dts", "truehd", "vorbis"})
@@ -299,7 +300,7 @@ def check_tracks(info: MediaInfo, container: Container) -> list[TrackPlan]:
         if track.index == info.video.index:
             continue
         if track.kind == "audio" and container.no_audio:
-            checked.append(TrackPlan(track, "--no-audio is set", is_requested=True))
+            checked.append(TrackPlan(track, Message(Option("--no-audio", True), " is set"), is_requested=True))
             continue
         reason, codec, note = refusal(track, container), "", ""
         if track.kind == "data" and track.tag in _AUXILIARY_DATA:

@@ -18,6 +18,7 @@ from stabilize.video.frame import Frame
 from stabilize.video.metadata.colour import FULL_RANGE
 from stabilize.video.metadata.hdr10 import add_hdr10
 from stabilize_system.memory import can_allocate
+from stabilize_system.messages import Message, Option
 
 # x265 leaves the decoding times of such short clips undefined. Their decoding order is the display order.
 _UNORDERED_FRAMES_MAX = 2
@@ -72,8 +73,11 @@ class FrameEncoder:
                     raise DeviceError("its stream headers differ, so the device or the driver is another one")
         except DeviceError as error:
             raise OutputError(
-                f"{encoding.encoder.library} worked at the start of the run, but not here ({error}); run fewer jobs or "
-                "workers at once, give all workers the same hardware, or use --encoder software"
+                Message(
+                    f"{encoding.encoder.library} worked at the start of the run, but not here ({error}); "
+                    "run fewer jobs or workers at once, give all workers the same hardware, or use ",
+                    Option("--encoder", "software"),
+                )
             ) from error
 
     @contextmanager

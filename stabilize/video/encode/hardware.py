@@ -11,6 +11,7 @@ import av
 from stabilize.errors import UsageError
 from stabilize.video.encode.codecs import ENCODERS, Encoding, pick_size
 from stabilize.video.pixel_formats import LAYOUTS, can_hold
+from stabilize_system.messages import Message, Option
 
 _GOP_FRAMES = 250  # as x264 and x265; FFmpeg's default for VideoToolbox is 12
 _PEAK_RATE = 2  # times the average bit rate. Without a peak, the drivers choose a constant or a capped rate
@@ -132,11 +133,17 @@ def to_hardware(software: Encoding, name: str, preset: str | None = None, rate_h
     """
     family, codec = FAMILIES[name], software.encoder.codec
     if codec not in family.formats:
-        raise UsageError(f"{name} cannot encode {codec}; add --codec with one of {', '.join(family.formats)}")
+        raise UsageError(
+            Message(
+                f"{name} cannot encode {codec}; add ", Option("--codec"), f" with one of {', '.join(family.formats)}"
+            )
+        )
     library, profiles = f"{codec}_{name}", family.formats[codec]
     pix_fmt = next((one for one in profiles if can_hold(LAYOUTS[one], LAYOUTS[software.pix_fmt])), None)
     if pix_fmt is None:
-        raise UsageError(f"{library} cannot encode {software.pix_fmt} without loss; {_format_advice(family, software)}")
+        raise UsageError(
+            Message(f"{library} cannot encode {software.pix_fmt} without loss; ", _format_advice(family, software))
+        )
     options = {
         "chroma_sample_location": software.options.get("chroma_sample_location", ""),
         "profile": software.options.get("profile", profiles[pix_fmt]).replace("4444xq", "xq"),
@@ -147,7 +154,9 @@ def to_hardware(software: Encoding, name: str, preset: str | None = None, rate_h
         options |= {"g": str(_GOP_FRAMES), "bf": "0", family.preset_option: _speed(name, codec, preset)}
         options |= _rate_options(name, software, rate_hz)
     elif preset is not None:
-        raise UsageError(f"{library} has no encoder presets; remove --encoder-preset (encode.preset)")
+        raise UsageError(
+            Message(f"{library} has no encoder presets; remove ", Option("--encoder-preset"), " (encode.preset)")
+        )
     encoder = replace(software.encoder, library=library, is_hardware=True, even_sizes=True, sitings=frozenset())
     size, size_note = pick_size(encoder, LAYOUTS[pix_fmt], software.size)
     options = {option: value for option, value in options.items() if value}
@@ -158,9 +167,16 @@ def to_hardware(software: Encoding, name: str, preset: str | None = None, rate_h
 def _format_advice(family: Family, software: Encoding) -> str:
     layout = LAYOUTS[software.pix_fmt]
     able = (codec for codec, formats in family.formats.items() if any(can_hold(LAYOUTS[f], layout) for f in formats))
-    other = "".join(f"add --codec {codec}, " for codec in list(able)[:1])
+    other = Message("add ", Option("--codec", codec), ", ") if (codec := next(able, None)) else ""
     formats = ", ".join(family.formats[software.encoder.codec])
-    return f"{other}use --encoder software, or accept the loss with --pix-fmt ({formats})"
+    return Message(
+        other,
+        "use ",
+        Option("--encoder", "software"),
+        ", or accept the loss with ",
+        Option("--pix-fmt"),
+        f" ({formats})",
+    )
 
 
 def _rate_options(name: str, software: Encoding, rate_hz: float) -> Options:
@@ -169,7 +185,14 @@ def _rate_options(name: str, software: Encoding, rate_hz: float) -> Options:
         return family.bit_rate(int(software.options["b"]))
     crf = float(software.options["crf"])
     if crf < 1:  # lossless in x264, but "automatic" in NVENC and QSV
-        raise UsageError(f"{codec}_{name} has no lossless mode; use --crf 1 or more, or --encoder software")
+        raise UsageError(
+            Message(
+                f"{codec}_{name} has no lossless mode; use ",
+                Option("--crf", "1"),
+                " or more, or ",
+                Option("--encoder", "software"),
+            )
+        )
     return family.quality(codec, crf) | (_highest_peak(codec, software.size, rate_hz) if family.caps_quality else {})
 
 

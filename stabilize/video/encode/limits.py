@@ -4,12 +4,13 @@ from __future__ import annotations
 
 from stabilize.errors import UsageError
 from stabilize.video.probe import MediaInfo
+from stabilize_system.messages import Message, Option
 from stabilize_system.videos import MAX_PIXELS, MAX_SIDE
 
 FRAMES_MAX = 1 << 23  # 77 hours at 30 frames/s
 HOURS_MAX = 100
 FRAMES_PER_INPUT_FRAME_MAX = 10_000  # what --slow and --speed reach together
-_ADVICE = "lower --slow or the frame rate, or raise --speed"
+_ADVICE = Message("lower ", Option("--slow"), " or the frame rate, or raise ", Option("--speed"))
 
 
 def check_output_size(size: tuple[int, int]) -> None:
@@ -17,8 +18,13 @@ def check_output_size(size: tuple[int, int]) -> None:
     width, height = size
     if max(size) > MAX_SIDE or width * height > MAX_PIXELS:
         raise UsageError(
-            f"the output needs frames of {width}x{height}; the limit is {MAX_SIDE} px per side and "
-            f"{MAX_PIXELS:,} pixels: choose a smaller --output-size or --scale"
+            Message(
+                f"the output needs frames of {width}x{height}; "
+                f"the limit is {MAX_SIDE} px per side and {MAX_PIXELS:,} pixels: choose a smaller ",
+                Option("--output-size"),
+                " or ",
+                Option("--scale"),
+            )
         )
 
 
@@ -27,8 +33,11 @@ def check_frame_ratio(source: MediaInfo, output: MediaInfo) -> None:
     if output.video.frames > FRAMES_PER_INPUT_FRAME_MAX * source.video.frames:
         ratio = output.video.frames // source.video.frames
         raise UsageError(
-            f"the output would have {ratio:,} frames per input frame; the limit is {FRAMES_PER_INPUT_FRAME_MAX:,}: "
-            f"{_ADVICE}"
+            Message(
+                f"the output would have {ratio:,} frames per input frame; "
+                f"the limit is {FRAMES_PER_INPUT_FRAME_MAX:,}: ",
+                _ADVICE,
+            )
         )
 
 
@@ -40,4 +49,14 @@ def check_output_length(output: MediaInfo, input_frames: int, input_s: float) ->
         excess = f"last {output.duration_s / 3600:,.1f} hours; the limit is {HOURS_MAX}"
     else:
         return
-    raise UsageError(f"the output would {excess}: {_ADVICE}; --start and --end select a shorter range")
+    raise UsageError(
+        Message(
+            f"the output would {excess}: ",
+            _ADVICE,
+            "; ",
+            Option("--start"),
+            " and ",
+            Option("--end"),
+            " select a shorter range",
+        )
+    )

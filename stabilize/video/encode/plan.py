@@ -17,6 +17,7 @@ from stabilize.video.encode.output_plan import OutputPlan
 from stabilize.video.encode.selection import select_encoder, software_settings
 from stabilize.video.metadata.stereo import add_frame_packing
 from stabilize.video.probe import MediaInfo
+from stabilize_system.messages import Option
 from stabilize_system.reading import PathLike
 
 LATE_S = 1.0  # after the first frame, from which a recording does not wait for audio
@@ -84,12 +85,12 @@ def _with_late_audio(plan: OutputPlan) -> OutputPlan:
 def unused_encoder_warnings(config: EncodeConfig, output: str) -> tuple[Note, ...]:
     """Return a warning that names the encoder options in `config`, for an `output` that has no video encoder."""
     options = {
-        "--codec": config.codec,
-        "--encoder": None if config.encoder == "software" else config.encoder,
-        "--crf": config.crf,
-        "--bitrate": config.bitrate,
-        "--encoder-preset": config.preset,
-        "--pix-fmt": config.pix_fmt,
+        Option("--codec"): config.codec,
+        Option("--encoder"): None if config.encoder == "software" else config.encoder,
+        Option("--crf"): config.crf,
+        Option("--bitrate"): config.bitrate,
+        Option("--encoder-preset"): config.preset,
+        Option("--pix-fmt"): config.pix_fmt,
     }
     given = [option for option, value in options.items() if value is not None]
     return (output_notes.unused_encoder_options(given, output),) if given else ()

@@ -24,6 +24,7 @@ from stabilize.video.ffmpeg_log import DeviceError, device_errors
 from stabilize.video.metadata.colour import FULL_RANGE
 from stabilize.video.metadata.side_data import frame_side_data, parse_hdr
 from stabilize.video.pixel_formats import LAYOUTS, can_hold, planar_format
+from stabilize_system.messages import Message, Option
 
 _TRIAL_FRAMES = 4
 # A run plans its output several times, and `auto` must come to the same result each time. A text: why a trial failed.
@@ -56,12 +57,22 @@ def select_encoder(software: OutputPlan, config: EncodeConfig) -> tuple[Encoding
         wanted = to_hardware(encoding, config.encoder.rpartition("_")[2], config.preset, rate_hz)
         if wanted.encoder.library not in av.codecs_available:
             where = "exists only on macOS" if _needs_macos(wanted) else "is not in this build of PyAV"
-            raise OutputError(f"{wanted.encoder.library} {where}; use --encoder auto, or remove --encoder")
+            raise OutputError(
+                Message(
+                    f"{wanted.encoder.library} {where}; use ",
+                    Option("--encoder", "auto"),
+                    ", or remove ",
+                    Option("--encoder"),
+                )
+            )
         try:
             return _tried(replace(software, encoding=wanted), remember_failure=False), ()
         except DeviceError as error:
             raise OutputError(
-                f"{_description(wanted)} ({error}); check the device and its driver, or use --encoder auto"
+                Message(
+                    f"{_description(wanted)} ({error}); check the device and its driver, or use ",
+                    Option("--encoder", "auto"),
+                )
             ) from error
     reasons = []
     for family in (name for name in FAMILIES if f"{codec}_{name}" in av.codecs_available):

@@ -18,6 +18,7 @@ from stabilize.video.buffers import frame_to_ndarray
 from stabilize.video.frame import Frame
 from stabilize.video.image_sequence import expand_pattern, numbered
 from stabilize.video.probe import VideoInfo
+from stabilize_system.messages import Message, Option
 from stabilize_system.writing import write_bytes
 
 DEEP_SUFFIXES = (".png", ".tif", ".tiff", ".jp2")  # formats with up to 16 bits
@@ -45,7 +46,11 @@ class ImageSequenceWriter:
         existing = None if overwrite else expand_pattern(pattern)
         if existing is not None:
             raise OutputError(
-                f"{existing.files[0]}: already exists: use --overwrite to replace it, or choose another name"
+                Message(
+                    f"{existing.files[0]}: already exists: use ",
+                    Option("--overwrite", True),
+                    " to replace it, or choose another name",
+                )
             )
 
     def write(self, frame: Frame) -> None:

@@ -12,6 +12,7 @@ from typing import Any
 from av.sidedata.sidedata import Type as SideData
 
 from stabilize.errors import InputError
+from stabilize_system.messages import Message, Option
 from stabilize_system.shell import quote
 
 _DYNAMIC_HDR = {SideData.DYNAMIC_HDR_PLUS: "HDR10+", SideData.DYNAMIC_HDR_VIVID: "HDR Vivid"}
@@ -70,8 +71,11 @@ def check_flat(path: Path, marks: SideDataInfo) -> None:
     if marks.projection:
         view = f"v360={_V360_INPUTS.get(marks.projection, 'e')}:flat:yaw=0:h_fov=100:v_fov=68:w=1920:h=1080"
         raise InputError(
-            f"{path}: is a 360-degree video ({marks.projection}); extract a flat view and stabilise that: "
-            f"ffmpeg -i {quote(path.name)} -vf {view} -c:a copy view.mp4; or treat it as flat with --flat"
+            Message(
+                f"{path}: is a 360-degree video ({marks.projection}); extract a flat view and stabilise that: "
+                f"ffmpeg -i {quote(path.name)} -vf {view} -c:a copy view.mp4; or treat it as flat with ",
+                Option("--flat", True),
+            )
         )
 
 

@@ -12,6 +12,7 @@ from stabilize.video.encode.containers import Container
 from stabilize.video.metadata.side_data import INVERTED, SIDE_BY_SIDE, TOP_AND_BOTTOM
 from stabilize.video.probe import MediaInfo, VideoInfo
 from stabilize.video.stereo_packing import Packing
+from stabilize_system.messages import Message, Option
 
 SHAPES = 1.0, 2.5  # plausible aspect ratios of a view, from square to cinema; others are squeezed
 
@@ -24,7 +25,7 @@ def with_stereo(info: MediaInfo, config: DecodeConfig) -> MediaInfo:
     packing = Packing(kind == SIDE_BY_SIDE, video.marks.stereo.endswith(INVERTED))
     obstacle = _obstacle(video, kind, packing)
     if obstacle and config.stereo not in ("auto", "off"):
-        raise UsageError(f"--stereo {config.stereo}: {info.path.name} {obstacle}")
+        raise UsageError(Message(Option("--stereo", config.stereo), f": {info.path.name} ", obstacle))
     found = None if obstacle else replace(packing, squeezed=_is_squeezed(video, packing, config))
     return info if found == video.stereo else replace(info, video=replace(video, stereo=found))
 
@@ -32,7 +33,12 @@ def with_stereo(info: MediaInfo, config: DecodeConfig) -> MediaInfo:
 def _obstacle(video: VideoInfo, kind: str, packing: Packing) -> str:
     """Return why the frames cannot be split into two views, or "" if they can."""
     if not kind:
-        return "has no 3-D metadata; give its stereo layout: --stereo sbs or --stereo tab"
+        return Message(
+            "has no 3-D metadata; give its stereo layout: ",
+            Option("--stereo", "sbs"),
+            " or ",
+            Option("--stereo", "tab"),
+        )
     if kind not in (SIDE_BY_SIDE, TOP_AND_BOTTOM):
         return f"has the unsupported stereo layout '{kind}'; convert it to side by side with FFmpeg's stereo3d filter"
     if video.geometry.lies_on_its_side:

@@ -17,6 +17,7 @@ from stabilize.errors import UsageError
 from stabilize.settings.options.advice import with_keywords
 from stabilize.video.buffers import frame_to_ndarray
 from stabilize.video.decode.reader import read_frames
+from stabilize_system.messages import Message
 from tests.short_clips import small_pictures, write_small
 
 SIZE, FRAMES = (160, 96), 24
@@ -88,7 +89,7 @@ def entry_points(tmp_path, capfdbinary, monkeypatch):
             try:
                 return call(source, settings)
             except UsageError as error:
-                return Result(error=str(error))
+                return Result(error=error.args[0])
 
         return attempt
 
@@ -151,7 +152,8 @@ def test_same_error_before_any_work(entry_points, clip, settings, named, monkeyp
         del entry_points["arrays"]  # it warns instead: tests/released/test_programs_of_0_2.py
     errors = {name: call(clip, settings).error for name, call in entry_points.items()}
     assert named in errors["video"]
-    in_python = with_keywords(errors["video"])
+    in_python = with_keywords(errors["python"])
+    assert Message(in_python) == errors["video"] and "--" not in in_python
     assert errors == {name: in_python if name in ("python", "arrays") else errors["video"] for name in entry_points}
 
 

@@ -19,6 +19,7 @@ from stabilize.settings.options import keywords
 from stabilize.settings.options.advice import with_keywords
 from stabilize.settings.options.choices import option_of, options
 from stabilize.settings.schema import kinds
+from stabilize_system.messages import Message, Option
 from tests.stabilize.video import clipmaker
 
 NOT_ONE_SETTING = {"preset", "set", "tripod", "full_frame", "duration", "overwrite"}
@@ -126,11 +127,20 @@ def test_generators_take_keywords_and_advise_them(clip):
 @pytest.mark.parametrize(
     "message, expected",
     [
-        ("add --full-frame or --frame expand", 'add full_frame=True or frame="expand"'),
-        ("raise --max-crop, or use --crf 1.5.", "raise `max_crop`, or use crf=1.5."),
-        ("--overwrite must be true or false, not 0", "`overwrite` must be true or false, not 0"),
-        ("remove --slow and --speed", "remove `slow` and `speed`"),
-        ("use --set fuse.wobble_limit=0 (or --stereo off)", 'use set="fuse.wobble_limit=0" (or stereo="off")'),
+        (
+            Message("add ", Option("--full-frame", True), " or ", Option("--frame", "expand")),
+            'add full_frame=True or frame="expand"',
+        ),
+        (
+            Message("raise ", Option("--max-crop"), ", or use ", Option("--crf", "1.5")),
+            "raise `max_crop`, or use crf=1.5",
+        ),
+        (Message(Option("--overwrite"), " must be true or false"), "`overwrite` must be true or false"),
+        (Option("--set", "fuse.wobble_limit=0"), 'set="fuse.wobble_limit=0"'),
+        (Option("--solver", "'rotation'"), 'solver="rotation"'),
+        (Option("--workers", 2), "--workers 2"),
+        (Option("crf"), "crf"),
+        ("--crf 3.mp4", "--crf 3.mp4"),
         ("run `stabilize train fill --device cpu`, add --int8", "run `stabilize train fill --device cpu`, add --int8"),
     ],
 )

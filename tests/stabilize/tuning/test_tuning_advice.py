@@ -9,24 +9,31 @@ from pathlib import Path
 import pytest
 
 from stabilize.config import Config
+from stabilize.errors import UsageError
 from stabilize.notes import path as notes
 from stabilize.tuning import answers, form
 from stabilize.tuning.advice import advice_text
 from stabilize.tuning.clip import Clip
 from stabilize.video.probe import probe
+from stabilize_system.messages import Message, Option
 
 
 @pytest.mark.parametrize(
     "message, expected",
     [
-        ("try --max-crop 0.25 or --full-frame.", "try “Maximum crop: 0.25” or “Full frame”."),
-        ("(--zoom static keeps it constant)", "(“Zoom mode: static” keeps it constant)"),
-        ("--solver dvs-gyro ignores --smoothness", "“Path solver: dvs-gyro” ignores “Smoothness”"),
-        ("needs --solver least-squares", "needs “Path solver: least-squares”"),
-        ("remove --aspect 9:16", "remove “Aspect ratio: 9:16”"),
-        ("--codec ffv1 supports more", "“Video codec: ffv1” supports more"),
-        ("--encoder-preset and --encoder differ", "“Encoder preset” and “Video encoder” differ"),
-        ("path.max_crop must be a number", "“Maximum crop” must be a number"),
+        (
+            Message("try ", Option("--max-crop", 0.25), " or ", Option("--full-frame", True)),
+            "try “Maximum crop: 0.25” or “Full frame”",
+        ),
+        (Option("--zoom", "static"), "“Zoom mode: static”"),
+        (
+            notes.ignored_by_network("dvs-gyro", [Option("--smoothness")]),
+            "“Path solver: dvs-gyro” ignores “Smoothness”: the network chooses the path itself",
+        ),
+        (Option("--solver", "least-squares"), "“Path solver: least-squares”"),
+        (Option("--aspect", "9:16"), "“Aspect ratio: 9:16”"),
+        (Option("--codec", "ffv1"), "“Video codec: ffv1”"),
+        (Message(Option("--encoder-preset"), " and ", Option("--encoder")), "“Encoder preset” and “Video encoder”"),
     ],
 )
 def test_options_become_labels_with_their_values(message: str, expected: str) -> None:
@@ -34,10 +41,23 @@ def test_options_become_labels_with_their_values(message: str, expected: str) ->
 
 
 @pytest.mark.parametrize(
-    "message", ["`stabilize info --encoder auto` says why", "try --active-area off", "my --zoom.mp4", "a--zoom b"]
+    "message",
+    [
+        "`stabilize info --encoder auto` says why",
+        Option("--active-area", "off"),
+        "--crf 3 a.mp4",
+        "my --zoom.mp4",
+        "a--zoom b",
+    ],
 )
 def test_commands_file_names_and_options_without_a_control_stay(message: str) -> None:
     assert advice_text(message) == message
+
+
+def test_an_invalid_value_is_reported_with_the_label_of_its_control() -> None:
+    with pytest.raises(UsageError) as raised:
+        form.changed(Config(), {"path.max_crop": 7})
+    assert advice_text(raised.value).startswith("“Maximum crop” must be a number")
 
 
 def test_the_advice_to_select_a_subject_has_no_option_syntax() -> None:
