@@ -74,19 +74,23 @@ def test_the_search_finds_plain_flags(source, is_found):
     assert any(plain_flags(ast.parse(source))) == is_found
 
 
+def through_pickle(value):
+    return pickle.loads(pickle.dumps(value))  # noqa: S301 - our own bytes
+
+
 def test_options_survive_conversion_wrapping_and_pickling_and_file_names_stay():
     with pytest.raises(OutputError) as converted, file_errors():
         raise WriteError(Message("--crf 3.mp4 {0} %s: use ", Option("--border", "fill")))
     with pytest.raises(UsageError) as wrapped, keyword_advice():
-        raise pickle.loads(pickle.dumps(UsageError(Message("line 2: ", converted.value))))
-    error = pickle.loads(pickle.dumps(wrapped.value))
+        raise through_pickle(UsageError(Message("line 2: ", converted.value)))
+    error = through_pickle(wrapped.value)
     assert str(error) == 'line 2: --crf 3.mp4 {0} %s: use border="fill"'
     assert Message(error) == "line 2: --crf 3.mp4 {0} %s: use --border fill"
 
 
 def test_a_note_keeps_its_options_and_its_fields_are_plain_text():
     remedy = join_messages(" or ", [Option("--deblur", True), Option("--crf", 20)])
-    note = pickle.loads(pickle.dumps(Note("blur", "note", Message("blurred"), remedy)))
+    note = through_pickle(Note("blur", "note", Message("blurred"), remedy))
     assert note == "note: blurred: --deblur or --crf 20"
     assert with_keywords(note) == "note: blurred: deblur=True or crf=20"
     assert type(note.text) is type(note.remedy) is str

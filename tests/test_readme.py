@@ -56,13 +56,13 @@ def test_the_three_calls_know_how_the_video_is_turned(tmp_path: Path, monkeypatc
     upright(tmp_path / "walk.mp4")
     monkeypatch.chdir(tmp_path)
     asked = []
-    solve = pipeline.checked_path
+    solve = pipeline.stages.checked_path
 
     def watched(motion: Motion, config: Config | None = None, *more: Any, **named: Any):
         asked.append(motion.geometry.rotation)
         return solve(motion, config, *more, **named)
 
-    monkeypatch.setattr(pipeline, "checked_path", watched)
+    monkeypatch.setattr(pipeline.stages, "checked_path", watched)
     monkeypatch.setattr(pipeline.solving, "checked_path", watched)
     stabilize.stabilize_video("walk.mp4", "whole.mp4")
     stabilize.render("walk.mp4", stabilize.solve(stabilize.analyse("walk.mp4")), "steps.mp4")
