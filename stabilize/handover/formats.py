@@ -15,7 +15,7 @@ from stabilize.notes import handover as handover_notes
 from stabilize.video.encode.sequence_writer import stale_image_warnings
 from stabilize.video.image_sequence import PLACEHOLDER, sequence_outputs
 from stabilize_aliases.old_names import keep_old_names, takes_old_keywords
-from stabilize_gyro.readers import SIDE_FILES
+from stabilize_gyro.readers.discovery import SIDE_FILES
 from stabilize_system import check_distinct, check_target, write_bytes
 from stabilize_system.messages import Message, Option
 

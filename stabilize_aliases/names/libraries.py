@@ -17,6 +17,11 @@ NAMES: Table = {
         "shake_jitter": Today("vibration_tremor"),
     },
     "stabilize_gyro.readers.cameras.samples": moved("stabilize_gyro.readers.cameras.series", "derivative"),
+    "stabilize_gyro.readers": moved("stabilize_gyro.readers.formats", "detect_format")
+    | moved(
+        "stabilize_gyro.readers.discovery",
+        "BLACKBOX_SUFFIXES IN_TRACK IN_TRAILER SIDE_FILES has_camera_metadata stated_by_camera",
+    ),
     "stabilize_gyro.lens": {"refocused": Today("refocus_lens"), "resized": Today("resize_lens")},
     "stabilize_gyro.lens.calibrate.Calibration": {"views_seen": Today("views_total")},
     "stabilize_gyro.estimate": {"known_settings": Today("prior_settings"), "without_shift": Today("remove_lens_shift")},

@@ -57,7 +57,7 @@ def candidate_logs(
 
 def stated_in(video: Path) -> GyroLog | None:
     """Return what the camera states in a video, as a log that may have no samples; None if it states nothing."""
-    from stabilize_gyro.readers import stated_by_camera
+    from stabilize_gyro.readers.discovery import stated_by_camera
 
     return stated_by_camera(_recorded_file(video))
 
@@ -69,7 +69,7 @@ def _recorded_file(video: Path) -> Path:
 
 def unread_data_notes(video: Path, reason: str) -> tuple[Note, ...]:
     """Return a note if the video has a track or trailer for motion data, which is not read for this reason."""
-    from stabilize_gyro.readers import has_camera_metadata
+    from stabilize_gyro.readers.discovery import has_camera_metadata
 
     return (gyro_notes.embedded_data_not_read(reason),) if has_camera_metadata(_recorded_file(video)) else ()
 
