@@ -1,4 +1,8 @@
-"""Motion and rotation as they are in frames whose lens is corrected: there the solver of similarities works."""
+"""Convert the visual motion and the logged rotation to the coordinates of lens-corrected frames.
+
+Motion is measured in the distorted input frames. With lens correction, the crop window moves within the undistorted
+frames, so the path solver needs the motion as it appears there.
+"""
 
 from __future__ import annotations
 
@@ -18,7 +22,7 @@ from stabilize.geometry.visual_motion import picture_motion
 from stabilize.runtime import spool
 from stabilize.settings import GyroConfig
 
-CHUNK_FRAMES = 256  # whose points are in memory at once
+CHUNK_FRAMES = 256  # number of frames whose mesh nodes are converted at once
 NO_LENS = (
     "--lens-correction needs a lens model: give a lens profile with --lens (`stabilize calibrate` creates one), or a "
     "gyroscope log that matches the video"
@@ -28,10 +32,22 @@ NO_LENS = (
 def correct_frames(
     motion: Motion, fields: RotationFields | None, known: GyroConfig, share: float, video: Path | None = None
 ) -> tuple[Motion, RotationFields | None, LensCorrection]:
-    """Correct a share of the lens's distortion: the lens is that of the log, if there is one, or of the settings.
+    """Build the lens correction, and express the motion in the corrected frames.
 
-    Raises UsageError if there is neither, GyroError if the profile of the settings cannot be read, SolveError if its
-    distortion cannot be removed.
+    Args:
+        motion: The visual motion of the input frames.
+        fields: The motion that the gyro log predicts, or None. Its lens takes precedence.
+        known: The settings that name the lens profile to use without a log.
+        share: Fraction of the distortion to remove, from 0 to 1.
+        video: The video file, whose metadata helps to select a lens profile.
+
+    Returns:
+        `motion` and `fields` for the corrected frames, and the mapping between input and corrected frames.
+
+    Raises:
+        UsageError: Neither the log nor the settings give a lens.
+        GyroError: The lens profile cannot be read.
+        SolveError: The distortion of this lens cannot be removed.
     """
     geometry = motion.geometry
     lens: UnitLens | None = None
@@ -44,25 +60,30 @@ def correct_frames(
     if lens is None:
         raise UsageError(NO_LENS)
     correction = correct_lens(lens, geometry, share)
-    corrected = None if fields is None else replace(fields, correction=correction)
-    return _corrected_motion(motion, correction), corrected, correction
+    corrected_fields = None if fields is None else replace(fields, correction=correction)
+    return _undistort_motion(motion, correction), corrected_fields, correction
 
 
-def _corrected_motion(motion: Motion, correction: LensCorrection) -> Motion:
-    """The motion of the corrected frames: the same homographies, and what differs in the mesh."""
+def _undistort_motion(motion: Motion, correction: LensCorrection) -> Motion:
+    """Return the motion between corrected frames. The homographies are kept, and the mesh absorbs the difference."""
     nodes = node_positions(*motion.mesh_shape, motion.geometry.half_extent).reshape(-1, 2)
     mesh = spool.zeros(motion.mesh.shape, np.float16)
-    for part in spool.chunks(len(mesh), mesh, motion.mesh, size=CHUNK_FRAMES):
-        moved = (picture_motion(motion, part, nodes) - nodes).reshape(mesh[part].shape)
-        changed = motion.mesh[part] + _corrected(moved, correction, motion.geometry) - moved
-        mesh[part] = changed.clip(-MESH_UNITS_MAX, MESH_UNITS_MAX)
+    for pairs in spool.chunks(len(mesh), mesh, motion.mesh, size=CHUNK_FRAMES):
+        displacement = (picture_motion(motion, pairs, nodes) - nodes).reshape(mesh[pairs].shape)
+        corrected_mesh = (
+            motion.mesh[pairs] + _undistort_displacement(displacement, correction, motion.geometry) - displacement
+        )
+        mesh[pairs] = corrected_mesh.clip(-MESH_UNITS_MAX, MESH_UNITS_MAX)
     return replace(motion, mesh=mesh)
 
 
-def _corrected(displacement: Float, correction: LensCorrection, geometry: FrameGeometry) -> Float:
-    """Displacements (m, rows, cols, 2) of the nodes of corrected frames, from those of the real ones' nodes."""
+def _undistort_displacement(displacement: Float, correction: LensCorrection, geometry: FrameGeometry) -> Float:
+    """Convert displacement fields (m, rows, cols, 2) from input frames to corrected frames.
+
+    Each node of the corrected frame is mapped into the input frame, moved by the field there, and mapped back.
+    """
     _, rows, cols, _ = displacement.shape
     nodes = node_positions(rows, cols, geometry.half_extent).reshape(-1, 2)
-    in_frame = np.broadcast_to(correction.to_frame(nodes), (len(displacement), *nodes.shape))
-    moved = in_frame + sample(displacement, in_frame, geometry.half_extent)
-    return (correction.from_frame(moved, nodes) - nodes).reshape(displacement.shape)
+    input_points = np.broadcast_to(correction.to_frame(nodes), (len(displacement), *nodes.shape))
+    next_input_points = input_points + sample(displacement, input_points, geometry.half_extent)
+    return (correction.from_frame(next_input_points, nodes) - nodes).reshape(displacement.shape)

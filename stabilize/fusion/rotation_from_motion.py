@@ -1,15 +1,24 @@
-"""The camera's rotation where no log gives it: from the picture's own motion, and a lens that is known or estimated."""
+"""Estimate the camera's 3-D rotation from the visual motion, for the solvers that smooth a rotation.
+
+Without a gyro log, the whole rotation comes from the image, through a lens that is either given or self-calibrated.
+With a log, the image fills in the frames in which the log is missing or contradicted.
+"""
 
 from __future__ import annotations
 
+import logging
 from dataclasses import replace
 from pathlib import Path
 
 import numpy as np
 
 from stabilize.core import Float, FrameGeometry, Motion, MotionModel, PairStatus
-from stabilize.fusion.gyro.find import stated_in
+from stabilize.fusion.gyro.find import read_camera_metadata
 from stabilize.fusion.gyro.lens import UnitFrameLens
+from stabilize.fusion.gyro.parameters import (
+    DEFAULT_LOG_PARAMETERS,
+    LogParameters,
+)
 from stabilize.fusion.gyro.rotation_fields import rotation_fields
 from stabilize.fusion.self_calibration import FocalEstimate, estimate_focal
 from stabilize.geometry.rotation import CameraRotation
@@ -22,84 +31,138 @@ from stabilize.settings import FuseConfig, GyroConfig
 from stabilize_gyro.lens import refocus_lens, resize_lens, simple_lens
 from stabilize_gyro.lens.library import LensChoice, choose_lens, video_mode
 
-UP = np.array([0.0, 0.0, 1.0])
-VERTICAL_SIGMA_S = 2.0  # over which a wrong rotation of the log is eased into the vertical
+logger = logging.getLogger(__name__)
+
+UP = np.array([0.0, 0.0, 1.0])  # the direction opposite to gravity, in world axes
 
 
 def rotation_from_picture(
-    motion: Motion, known: GyroConfig, config: FuseConfig, video: Path | None = None
+    motion: Motion,
+    known: GyroConfig,
+    config: FuseConfig,
+    video: Path | None = None,
+    *,
+    parameters: LogParameters = DEFAULT_LOG_PARAMETERS,
 ) -> CameraRotation:
-    """The camera's rotation, with notes that tell where the focal length comes from.
+    """Estimate the rotation of every frame from the visual motion alone.
 
-    Raises GyroError if the lens profile of the settings cannot be read.
+    Args:
+        motion: The visual motion.
+        known: The settings that may give a lens profile or a focal length. Otherwise the focal length is estimated.
+        config: The settings for the wobble, which is the motion that the rotation does not explain.
+        video: The video file, whose metadata helps to select a lens profile.
+        parameters: The thresholds of the self-calibration.
+
+    Returns:
+        The rotation, with notes that say where its focal length comes from.
+
+    Raises:
+        GyroError: The lens profile cannot be read.
     """
-    lens, chosen = lens_of_settings(known, motion, video)
-    notes = (gyro_notes.rotation_from_video(), *chosen)
+    lens, lens_notes = lens_of_settings(known, motion, video)
+    source_note, basis = gyro_notes.rotation_from_video(), "settings"
     if lens is None:
-        estimate = estimate_focal(motion.H_next_prev, _trust(motion))
-        lens, notes = pinhole(motion.geometry, estimate.focal), (_focal_note(estimate, motion.geometry), *chosen)
-    return picture_rotation(motion, lens, config, notes)
+        estimate = estimate_focal(motion.H_next_prev, _calibration_weights(motion), parameters=parameters)
+        lens = pinhole(motion.geometry, estimate.focal)
+        source_note, basis = _focal_note(estimate, motion.geometry), f"self-calibration: {estimate.basis}"
+    logger.info(
+        "rotation from the visual motion, with a focal length of %.0f px (%s)", lens.focal * lens.half_long_px, basis
+    )
+    return picture_rotation(motion, lens, config, (source_note, *lens_notes))
 
 
-def with_picture(motion: Motion, log: CameraRotation, config: FuseConfig) -> CameraRotation:
-    """Return the log's rotation, blended with that of the image where the log is missing or contradicted.
+def with_picture(
+    motion: Motion, log: CameraRotation, config: FuseConfig, *, parameters: LogParameters = DEFAULT_LOG_PARAMETERS
+) -> CameraRotation:
+    """Blend a logged rotation with the visual rotation where the log is missing or contradicted.
 
-    If a whole shot has no log, nothing tells the vertical there, and the horizon is left as filmed everywhere.
+    If the log is unusable throughout a shot, the vertical is unknown there, and no shot's horizon is levelled.
     """
-    from scipy.spatial.transform import Rotation  # loaded on demand: it takes memory
-
     if (log.weight == 1).all():
         return log
-    picture, fields = picture_rotation(motion, log.lens, config), rotation_fields(log, motion.mesh_shape)
-    trust, orientation = fields.trust[:, None], np.empty_like(log.orientation)
-    R_world_cam = [Rotation.from_rotvec(one.orientation) for one in (log, picture)]
-    logged, shown = ((R[1:].inv() * R[:-1]).as_rotvec() for R in R_world_cam)
-    turn = trust * logged + (1 - trust) * shown
-    gravity = log.gravity and all(log.in_use[shot].any() for shot in motion.shots)
+    visual = picture_rotation(motion, log.lens, config)
+    fields = rotation_fields(log, motion.mesh_shape)
+    log_weight = fields.trust[:, None]
+    pair_rotation = log_weight * _pair_rotations(log) + (1 - log_weight) * _pair_rotations(visual)
+
+    has_gravity = log.gravity and all(log.in_use[shot].any() for shot in motion.shots)
+    sigma_frames = in_frames(parameters.horizon.realignment_sigma_s, motion.timeline.interval_s)
+    orientation = np.empty_like(log.orientation)
     for shot in motion.shots:
-        orientation[shot] = accumulated(turn[shot.start : shot.stop - 1])
-        if gravity:
-            orientation[shot] = _upright(orientation[shot], log.part(shot), motion.timeline.interval_s)
-    assert fields.shutter_weight is not None and picture.wobble is not None
-    weight = fields.shutter_weight[:, None, None]
-    line_turn, line_shift = (spool.resized(values, len(values)) for values in (log.line_turn, log.line_shift))
-    for part in spool.chunks(len(weight), line_turn, line_shift, picture.wobble):
-        line_turn[part] *= weight[part]
-        line_shift[part] *= weight[part]
-        picture.wobble[part] *= (1 - weight[part, None]).astype(np.float16)
-    changed = replace(log, orientation=orientation, line_turn=line_turn, line_shift=line_shift, wobble=picture.wobble)
-    return replace(changed, known=picture.known, agreement=None, gravity=gravity)
+        orientation[shot] = accumulated(pair_rotation[shot.start : shot.stop - 1])
+        if has_gravity:
+            orientation[shot] = _align_with_gravity(orientation[shot], log.part(shot), sigma_frames)
+
+    # Cross-fade the rolling-shutter correction from the log's per-line rotation and OIS shift to the visual wobble.
+    assert fields.shutter_weight is not None and visual.wobble is not None
+    shutter_weight = fields.shutter_weight[:, None, None]
+    line_rotation = spool.resized(log.line_turn, len(log.line_turn))  # a copy, which is on disk if it is large
+    line_shift = spool.resized(log.line_shift, len(log.line_shift))
+    for frames in spool.chunks(len(shutter_weight), line_rotation, line_shift, visual.wobble):
+        line_rotation[frames] *= shutter_weight[frames]
+        line_shift[frames] *= shutter_weight[frames]
+        visual.wobble[frames] *= (1 - shutter_weight[frames, None]).astype(np.float16)
+    return replace(
+        log,
+        orientation=orientation,
+        line_turn=line_rotation,
+        line_shift=line_shift,
+        wobble=visual.wobble,
+        known=visual.known,
+        agreement=None,
+        gravity=has_gravity,
+    )
 
 
-def _upright(orientation: Float, log: CameraRotation, interval_s: float) -> Float:
-    """Return the orientations (n, 3) of a shot in a world whose z axis slowly follows the log's vertical."""
+def _pair_rotations(camera: CameraRotation) -> Float:
+    """Return the rotation vectors (n-1, 3) of `R_next_prev`, from each frame's camera axes to the next frame's."""
+    from scipy.spatial.transform import Rotation  # loaded on demand: it takes memory
+
+    R_world_cam = Rotation.from_rotvec(camera.orientation)
+    return (R_world_cam[1:].inv() * R_world_cam[:-1]).as_rotvec()
+
+
+def _align_with_gravity(orientation: Float, log: CameraRotation, sigma_frames: float) -> Float:
+    """Rotate a shot's orientations, rotation vectors (n, 3), so that the world's z axis follows the log's vertical.
+
+    Accumulated rotations start in arbitrary axes and then drift. The start is aligned exactly, and the drift is removed
+    by a correction that is smoothed over `sigma_frames`.
+    """
     from scipy.spatial.transform import Rotation
 
-    R_world_cam, used = Rotation.from_rotvec(orientation), np.flatnonzero(log.in_use)
-    up = (R_world_cam * Rotation.from_rotvec(log.orientation).inv()).apply(UP)[used]
-    first = Rotation.align_vectors([UP], up[:1])[0]
-    up = np.column_stack([np.interp(np.arange(len(orientation)), used, axis) for axis in first.apply(up).T])
-    up = gaussian_mean(up, in_frames(VERTICAL_SIGMA_S, interval_s))
+    R_world_cam = Rotation.from_rotvec(orientation)
+    frames, logged_frames = np.arange(len(orientation)), np.flatnonzero(log.in_use)
+    logged_up = (R_world_cam * Rotation.from_rotvec(log.orientation).inv()).apply(UP)[logged_frames]
+    initial_alignment = Rotation.align_vectors([UP], logged_up[:1])[0]
+    up = np.column_stack([np.interp(frames, logged_frames, values) for values in initial_alignment.apply(logged_up).T])
+    up = gaussian_mean(up, sigma_frames)
     axis = np.cross(up, UP)
     sine = np.maximum(np.linalg.norm(axis, axis=1, keepdims=True), 1e-12)
-    return (Rotation.from_rotvec(axis / sine * np.arctan2(sine, up[:, 2:])) * first * R_world_cam).as_rotvec()
+    drift_correction = Rotation.from_rotvec(axis / sine * np.arctan2(sine, up[:, 2:]))
+    return (drift_correction * initial_alignment * R_world_cam).as_rotvec()
 
 
 def lens_of_settings(
     config: GyroConfig, motion: Motion, video: Path | None
 ) -> tuple[UnitFrameLens | None, tuple[Note, ...]]:
-    """The lens of the settings, at the frame's size in square pixels, or None; and a note if a folder was searched.
+    """Build the lens from the profile and the focal length in the settings.
 
-    The metadata of `video` helps to select the profile, and gives the lens if a folder has no suitable one.
-    Raises GyroError if the profile cannot be read.
+    If the settings name a folder of profiles, the metadata of `video` selects one. If none fits, the lens in that
+    metadata is used.
+
+    Returns:
+        The lens, or None if none is known; and a note on the selection if a folder was searched.
+
+    Raises:
+        GyroError: The profile cannot be read.
     """
     geometry, choice = motion.geometry, LensChoice()
-    size = _square_size(geometry)
+    size = _size_in_square_pixels(geometry)
     if config.lens is not None:
-        log = None if video is None else stated_in(video)
-        choice = choose_lens(config.lens, video_mode(size, 1 / motion.timeline.interval_s, log))
-        if choice.lens is None and log is not None:
-            choice = LensChoice(log.camera_lens, choice.note)
+        metadata = None if video is None else read_camera_metadata(video)
+        choice = choose_lens(config.lens, video_mode(size, 1 / motion.timeline.interval_s, metadata))
+        if choice.lens is None and metadata is not None:
+            choice = LensChoice(metadata.camera_lens, choice.note)
     notes = () if choice.note is None else (gyro_notes.lens_selected(choice.note),)
     if choice.lens is None:
         return None if config.focal_px is None else pinhole(geometry, config.focal_px / geometry.half_long_px), notes
@@ -109,22 +172,27 @@ def lens_of_settings(
 
 
 def pinhole(geometry: FrameGeometry, focal_units: float) -> UnitFrameLens:
-    """A lens without distortion, at the size of the frame in square pixels."""
-    lens = simple_lens(*_square_size(geometry), focal_units * geometry.half_long_px)
+    """Return a lens without distortion, given its focal length in units of half the frame's long side."""
+    lens = simple_lens(*_size_in_square_pixels(geometry), focal_units * geometry.half_long_px)
     return UnitFrameLens(lens, geometry.half_long_px)
 
 
-def _square_size(geometry: FrameGeometry) -> tuple[int, int]:
+def _size_in_square_pixels(geometry: FrameGeometry) -> tuple[int, int]:
+    """Return the frame's width and height after anamorphic pixels are stretched to squares."""
     return max(round(geometry.width * geometry.pixel_aspect), 1), geometry.height
 
 
-def _trust(motion: Motion) -> Float:
-    """Weight of each pair (n-1,) for the focal length: perspective is measured by its support's width and height."""
-    clear = (motion.status == PairStatus.OK) & (motion.model > MotionModel.STILL)
-    return np.where(clear, motion.coverage.astype(np.float64) ** 2, 0.0)
+def _calibration_weights(motion: Motion) -> Float:
+    """Return the weight (n-1,) of each pair in the self-calibration; 0 if it is still or was not measured well.
+
+    Perspective is a second-order effect, so the weight is the square of the fraction of the frame that matches cover.
+    """
+    is_moving = (motion.status == PairStatus.OK) & (motion.model > MotionModel.STILL)
+    return np.where(is_moving, motion.coverage.astype(np.float64) ** 2, 0.0)
 
 
 def _focal_note(estimate: FocalEstimate, geometry: FrameGeometry) -> Note:
+    """Return the note that tells the user which focal length is used, and whether it was measured."""
     focal_px = estimate.focal * geometry.half_long_px
     if estimate.basis == "measured":
         return gyro_notes.focal_estimated(focal_px, estimate.error * geometry.half_long_px)

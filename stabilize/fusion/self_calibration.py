@@ -1,88 +1,121 @@
-"""The focal length of a camera from its own motion: homographies of pairs of frames -> FocalEstimate.
+"""Estimate the focal length from the homographies between frames, without a gyro log or a lens profile.
 
-A camera that only rotates moves the picture by H = K R K^-1 (Hartley, Self-calibration of stationary cameras, IJCV
-1997). With K = diag(f, f, 1) and the bottom right element at 1, the shift (third column) and the perspective (third
-row) have the same length but for a factor f^2, and opposite directions but for the roll. So 1 / f^2 is the slope of a
-line through the origin, fitted over all pairs: in closed form, and 0 where the picture shows no perspective.
+A camera that only rotates moves the image by H = K R K^-1 (Hartley, Self-calibration of stationary cameras, IJCV 1997),
+where K = diag(f, f, 1). Scale H so that its bottom right element is 1. Call the rest of its third column the shift, and
+the rest of its third row, negated and rotated by the roll, the perspective. Then
+
+    perspective = shift / f^2.
+
+So 1 / f^2 is the slope of a line through the origin, which is fitted over all frame pairs.
 """
 
 from __future__ import annotations
 
+import logging
 from dataclasses import dataclass
 from typing import Literal
 
 import numpy as np
 
 from stabilize.core import Float
+from stabilize.fusion.gyro.parameters import (
+    DEFAULT_LOG_PARAMETERS,
+    LogParameters,
+    SelfCalibrationParameters,
+)
 
-FOCAL_TYPICAL_UNITS = 2.0  # angle of view 53 degrees: the median of 11 clips that show theirs
-FOCAL_LONG_UNITS = 16.0  # angle of view 7 degrees: with longer lenses the perspective of a turn cannot be measured
-FOCAL_SHORT_UNITS = 0.5  # angle of view 127 degrees
-FOCAL_ERROR_MAX = 0.1  # standard error of an estimate that is used, relative
-CORRELATION_MIN = 0.6  # of shift and perspective: below it too much of the perspective is parallax or noise
-LONG_FROM_UNITS = 4.0  # no perspective is seen where the focal length is longer than this by two standard errors
-PAIRS_MIN = 20  # with enough rotation
-SHIFT_UNITS_MIN = 0.002  # of the middle between two frames: a pixel of 1000 tells nothing
-PERSPECTIVE_NOISE = 3e-4  # of a homography's third row at best: a tenth of a pixel of 640 at the corners
-OUTLIER_MEDIANS = 2.0  # median distances at which a pair starts to count less
-ROUNDS = 20  # of reweighting
-BLOCKS = 20  # of time, each left out once for the standard error: neighbouring pairs err alike
+logger = logging.getLogger(__name__)
+
+FOCAL_TYPICAL_UNITS = DEFAULT_LOG_PARAMETERS.self_calibration.focal_typical_units  # the prior of the bundle adjustment
+IRLS_ITERATIONS = 20  # iterations of the reweighted least-squares fit
+JACKKNIFE_BLOCKS = 20  # the jackknife leaves out blocks of consecutive pairs, because their errors are correlated
 
 
 @dataclass(frozen=True, slots=True)
 class FocalEstimate:
-    """A focal length, and how it was come by."""
+    """A focal length, and whether it was measured or assumed."""
 
     focal: float
-    """Half long sides."""
+    """Focal length in units of half the frame's long side."""
     error: float
     """Standard error of `focal`; 0 where it is assumed."""
     basis: Literal["measured", "no perspective", "unknown"]
-    """Whether the picture shows it, shows that it is long, or shows nothing."""
+    """The source of the value. With "no perspective" a telephoto lens is assumed, with "unknown" a typical one."""
 
 
-def estimate_focal(H_next_prev: Float, weight: Float) -> FocalEstimate:
-    """The focal length of the camera that made homographies (m, 3, 3), previous to next in the unit frame.
+def estimate_focal(
+    H_next_prev: Float, weight: Float, *, parameters: LogParameters = DEFAULT_LOG_PARAMETERS
+) -> FocalEstimate:
+    """Estimate the focal length of a rotating camera, or fall back to an assumed one.
 
-    `weight` (m,) is the trust in each, 0 to 1. The lens is taken to be free of distortion, the pixels to be square, the
-    principal point to be the middle of the frame. The turn may be about any axis, the zoom may change a little. Random
-    translation shows up as error; a translation that keeps its direction, oblique to a wall, does not.
+    The model has no distortion, square pixels and a central principal point. The rotation may be about any axis, and
+    the zoom may change a little. Random translation increases the standard error. A steady translation oblique to a
+    wall biases the result without increasing it.
+
+    Args:
+        H_next_prev: (m, 3, 3) homographies from the previous to the next frame, in the unit frame.
+        weight: (m,) weight of each homography, from 0 to 1.
+        parameters: The thresholds.
     """
+    limits = parameters.self_calibration
+    fallback = FocalEstimate(limits.focal_typical_units, 0.0, "unknown")
     shift, perspective = _shift_and_perspective(H_next_prev)
-    used = (np.abs(shift) > SHIFT_UNITS_MIN) & (weight > 0)
-    if np.count_nonzero(used) < PAIRS_MIN:
-        return FocalEstimate(FOCAL_TYPICAL_UNITS, 0.0, "unknown")
-    slope, error, correlation = _slope(shift[used], perspective[used], weight[used])
-    if slope + 2 * error < 1 / LONG_FROM_UNITS**2:
-        return FocalEstimate(FOCAL_LONG_UNITS, 0.0, "no perspective")
+    is_used = (np.abs(shift) > limits.shift_min_units) & (weight > 0)
+    pair_count = np.count_nonzero(is_used)
+    if pair_count < limits.pairs_min:
+        logger.debug("self-calibration: %d pairs move enough, but %d are needed", pair_count, limits.pairs_min)
+        return fallback
+    slope, slope_error, correlation = _fit_slope(shift[is_used], perspective[is_used], weight[is_used], limits)
+    logger.debug(
+        "self-calibration on %d pairs: 1/f^2 = %.4f +- %.4f in the unit frame, correlation %.2f",
+        pair_count,
+        slope,
+        slope_error,
+        correlation,
+    )
+    if slope + 2 * slope_error < 1 / limits.telephoto_min_units**2:
+        return FocalEstimate(limits.focal_max_units, 0.0, "no perspective")
     focal = 1 / np.sqrt(max(slope, 1e-9))
-    focal_error = focal**3 * error / 2
-    certain = focal_error < FOCAL_ERROR_MAX * focal and correlation > CORRELATION_MIN
-    if not (certain and FOCAL_SHORT_UNITS < focal < FOCAL_LONG_UNITS):
-        return FocalEstimate(FOCAL_TYPICAL_UNITS, 0.0, "unknown")
+    focal_error = focal**3 * slope_error / 2  # first-order error propagation
+    is_precise = focal_error < limits.relative_error_max * focal and correlation > limits.correlation_min
+    is_plausible = limits.focal_min_units < focal < limits.focal_max_units
+    if not (is_precise and is_plausible):
+        return fallback
     return FocalEstimate(float(focal), float(focal_error), "measured")
 
 
 def _shift_and_perspective(H: Float) -> tuple[Float, Float]:
-    """Complex (m,) each: third column, and third row turned by the roll and negated, which is the column over f^2."""
+    """Return the shift and the perspective of homographies (m, 3, 3), each as complex numbers x + iy of shape (m,)."""
     H = H / H[:, 2:, 2:]
     roll = np.arctan2(H[:, 1, 0] - H[:, 0, 1], H[:, 0, 0] + H[:, 1, 1])
-    return H[:, 0, 2] + 1j * H[:, 1, 2], -(H[:, 2, 0] + 1j * H[:, 2, 1]) * np.exp(1j * roll)
+    shift = H[:, 0, 2] + 1j * H[:, 1, 2]
+    perspective = -(H[:, 2, 0] + 1j * H[:, 2, 1]) * np.exp(1j * roll)
+    return shift, perspective
 
 
-def _slope(shift: Float, perspective: Float, weight: Float) -> tuple[float, float, float]:
-    """Slope of perspective over shift (m,), robustly, its standard error by jackknife, and the correlation."""
-    slope, share = 0.0, weight
-    for _ in range(ROUNDS):
-        distance = np.abs(perspective - slope * shift)
-        scale = OUTLIER_MEDIANS * max(float(np.median(distance)), PERSPECTIVE_NOISE)
-        share = weight / (1 + (distance / scale) ** 2)
-        product, square = share * (perspective * shift.conj()).real, share * np.abs(shift) ** 2
-        slope = float(product.sum() / square.sum())
-    blocks = np.arange(len(shift)) * BLOCKS // len(shift)
-    products, squares = (np.bincount(blocks, values, BLOCKS) for values in (product, square))
-    without = (products.sum() - products) / (squares.sum() - squares)
-    error = np.sqrt((BLOCKS - 1) / BLOCKS * np.sum((without - without.mean()) ** 2))
-    floor = PERSPECTIVE_NOISE * np.sqrt(weight.max() / square.sum())
-    spread = np.sqrt(square.sum() * np.sum(share * np.abs(perspective) ** 2))
-    return slope, float(np.hypot(error, floor)), float(product.sum() / max(spread, 1e-30))
+def _fit_slope(
+    shift: Float, perspective: Float, weight: Float, parameters: SelfCalibrationParameters
+) -> tuple[float, float, float]:
+    """Fit perspective = slope * shift with a Cauchy loss; return the slope, its standard error and the correlation."""
+    slope = 0.0
+    for _ in range(IRLS_ITERATIONS):
+        residual = np.abs(perspective - slope * shift)
+        loss_scale = parameters.outlier_medians * max(float(np.median(residual)), parameters.perspective_noise)
+        robust_weight = weight / (1 + (residual / loss_scale) ** 2)
+        numerator = robust_weight * (perspective * shift.conj()).real
+        denominator = robust_weight * np.abs(shift) ** 2
+        slope = float(numerator.sum() / denominator.sum())
+    error_floor = parameters.perspective_noise * np.sqrt(weight.max() / denominator.sum())
+    error = np.hypot(_jackknife_error(numerator, denominator), error_floor)
+    norm_product = np.sqrt(denominator.sum() * np.sum(robust_weight * np.abs(perspective) ** 2))
+    correlation = numerator.sum() / max(norm_product, 1e-30)
+    return slope, float(error), float(correlation)
+
+
+def _jackknife_error(numerator: Float, denominator: Float) -> float:
+    """Return the standard error of sum(numerator) / sum(denominator), by leaving out one block of pairs at a time."""
+    block = np.arange(len(numerator)) * JACKKNIFE_BLOCKS // len(numerator)
+    numerators = np.bincount(block, numerator, JACKKNIFE_BLOCKS)
+    denominators = np.bincount(block, denominator, JACKKNIFE_BLOCKS)
+    ratios = (numerators.sum() - numerators) / (denominators.sum() - denominators)
+    return float(np.sqrt((JACKKNIFE_BLOCKS - 1) / JACKKNIFE_BLOCKS * np.sum((ratios - ratios.mean()) ** 2)))

@@ -1,21 +1,31 @@
-"""How far the image motion confirms a synchronised log, frame by frame.
+"""Measure, frame by frame, how far the visual motion confirms a synchronised gyro log.
 
-The evidence of a frame is a log likelihood ratio: is the image's acceleration smaller with or without the log's taken
-off? It is near zero where the image is uncertain, and it grows only logarithmically with an outlier. A frame is judged
-by its own evidence, that of its neighbours and that of its shot. So a spike costs its own frames, a stretch that the
-camera has stabilised costs that stretch, and a dark one is judged like the rest of its shot.
+A correct log explains the shake, so subtracting the motion that it predicts makes the acceleration of the image
+smaller. The evidence of a frame is the log-likelihood ratio of that test. It is near zero where the visual motion is
+uncertain, and it grows only logarithmically with an outlier.
+
+Each frame adds up its own evidence, that of its neighbours and that of its shot. A spike in the log therefore loses
+only its own frames, an interval that the camera has stabilised is rejected as a whole, and a dark interval is treated
+like the rest of its shot. See "Agreement weight" in docs/method.md.
 """
 
 from __future__ import annotations
 
+import logging
 from dataclasses import replace
 
 import numpy as np
+from numpy.typing import NDArray
 
-from stabilize.core import Float, Motion
+from stabilize.core import Float, Motion, Timeline
 from stabilize.fusion.gyro.blend import pair_fields
+from stabilize.fusion.gyro.parameters import (
+    DEFAULT_LOG_PARAMETERS,
+    AgreementParameters,
+    LogParameters,
+)
 from stabilize.fusion.gyro.rotation_fields import rotation_fields
-from stabilize.fusion.uncertainty import PX, image_error
+from stabilize.fusion.uncertainty import DEFAULT_UNCERTAINTY, UncertaintyParameters, image_error
 from stabilize.geometry.grid import node_positions
 from stabilize.geometry.rotation import CameraRotation
 from stabilize.geometry.smoothing import gaussian_mean, in_frames, stretches
@@ -24,56 +34,106 @@ from stabilize.notes import gyro as gyro_notes
 from stabilize.notes.note import Note
 from stabilize.runtime import spool
 
-NOISE_SIGMAS = 4.0  # of the image's error, within which an acceleration is no evidence
-UNSEEN_UNITS = 0.4 * PX  # an error of the log that is too small to hold against it, such as a sensor's vibration
-NEAR_SIGMA_S = 0.25
-# Log odds. At those of the synchronisation the log is used fully, at 0 not at all. Support is bounded more tightly than
-# contradiction, so that a frame can overrule its neighbours, and these their shot.
-SYNCHRONISED_ODDS, SUPPORT_MAX, CONTRADICTION_MAX = 4.0, 2.0, 10.0
-ODDS_PER_LOG_RATIO = 2.0
-NOTED_S_MIN = 1.0  # a shorter disagreement shows only in the summary's fraction
-CHUNK_PAIRS = 256
+logger = logging.getLogger(__name__)
+
+CHUNK_PAIRS = 256  # number of frame pairs whose motion fields are in memory at once
+LOGGED_RANGES_MAX = 8  # number of time ranges that one logging message lists
 
 
-def confirmed(motion: Motion, log: CameraRotation) -> tuple[CameraRotation | None, tuple[Note, ...]]:
-    """Return the rotation with its `agreement`, None if the image contradicts it throughout, and notes that say so."""
-    timeline = motion.timeline
-    shown, missed, noise = _accelerations(motion, log)
-    sigma, odds = in_frames(NEAR_SIGMA_S, timeline.interval_s), np.full(len(timeline), SYNCHRONISED_ODDS)
+def weigh_by_agreement(
+    motion: Motion,
+    log: CameraRotation,
+    *,
+    parameters: LogParameters = DEFAULT_LOG_PARAMETERS,
+    uncertainty: UncertaintyParameters = DEFAULT_UNCERTAINTY,
+) -> tuple[CameraRotation | None, tuple[Note, ...]]:
+    """Give each frame of a logged rotation a weight from 0 to 1, by its agreement with the visual motion.
+
+    Returns:
+        The rotation with its `agreement` set, or None if it is usable in no frame; and notes for the user.
+    """
+    timeline, thresholds = motion.timeline, parameters.agreement
+    visual, unexplained, noise = _squared_accelerations(motion, log, thresholds, uncertainty)
+    sigma_frames = in_frames(thresholds.neighbourhood_sigma_s, timeline.interval_s)
+    log_odds = np.full(len(timeline), thresholds.prior_log_odds, np.float64)
     for shot in motion.shots:
-        odds[shot] += _evidence(shown[shot], missed[shot], noise[shot], sigma)
-    compared = replace(log, agreement=(odds / SYNCHRONISED_ODDS).clip(0, 1))
-    if not compared.in_use.any():
-        return None, (gyro_notes.log_contradicted() if log.known.any() else gyro_notes.log_outside_video(),)
-    wrong = stretches(log.known & ~compared.in_use)
-    wrong = [part for part in wrong if (part.stop - part.start) * timeline.interval_s >= NOTED_S_MIN]
-    return compared, (gyro_notes.log_disagrees(timeline.ranges_s(wrong)),) if wrong else ()
+        log_odds[shot] += _shot_evidence(visual[shot], unexplained[shot], noise[shot], sigma_frames, thresholds)
+    weighted = replace(log, agreement=(log_odds / thresholds.prior_log_odds).clip(0, 1))
+
+    is_contradicted = log.known & ~weighted.in_use
+    if logger.isEnabledFor(logging.INFO):
+        logger.info(
+            "the log has samples in %s; the image disagrees in %s; mean weight of the log %.2f",
+            _describe_frames(log.known, timeline),
+            _describe_frames(is_contradicted, timeline),
+            weighted.weight.mean(),
+        )
+    if not weighted.in_use.any():
+        note = gyro_notes.log_contradicted() if log.known.any() else gyro_notes.log_outside_video()
+        return None, (note,)
+    long_disagreements = [
+        frames
+        for frames in stretches(is_contradicted)
+        if (frames.stop - frames.start) * timeline.interval_s >= thresholds.note_duration_min_s
+    ]
+    if not long_disagreements:
+        return weighted, ()
+    return weighted, (gyro_notes.log_disagrees(timeline.ranges_s(long_disagreements)),)
 
 
-def _accelerations(motion: Motion, log: CameraRotation) -> tuple[Float, Float, Float]:
-    """Return the squared acceleration (n,) of the image at each frame, what the log leaves of it, and its noise, which
-    is infinite where they cannot be compared."""
-    fields, frames = rotation_fields(log, motion.mesh_shape), len(motion.timeline)
+def _squared_accelerations(
+    motion: Motion, log: CameraRotation, parameters: AgreementParameters, uncertainty: UncertaintyParameters
+) -> tuple[Float, Float, Float]:
+    """Measure the squared change of motion between the two pairs of each frame, averaged over the mesh nodes.
+
+    Returns:
+        visual: (n,) squared acceleration of the image, in the unit frame.
+        unexplained: (n,) what remains of it, beyond the tolerance, after the log's prediction is subtracted.
+        noise: (n,) the level up to which both are measurement noise; infinite where image or log is missing.
+    """
+    log_fields = rotation_fields(log, motion.mesh_shape)
+    frame_count = len(motion.timeline)
     nodes = node_positions(*motion.mesh_shape, motion.geometry.half_extent).reshape(-1, 2)
-    shown, missed = np.zeros((2, frames))
-    for chunk in spool.chunks(frames - 2, motion.mesh, size=CHUNK_PAIRS):
+    visual, unexplained = np.zeros((2, frame_count))
+    for chunk in spool.chunks(frame_count - 2, motion.mesh, size=CHUNK_PAIRS):
         pairs = slice(chunk.start, chunk.stop + 1)
-        both = pair_fields(motion, fields, pairs)
-        for squares, field in ((shown, picture_motion(motion, pairs, nodes)), (missed, both.image - both.log)):
-            squares[1:][chunk] = both.mean(np.sum(np.diff(field, axis=0) ** 2, axis=-1))
-    variance = np.pad(np.where(fields.known, image_error(motion) ** 2, np.inf), 1, constant_values=np.inf)
-    return shown, np.maximum(missed - UNSEEN_UNITS**2, 0), NOISE_SIGMAS**2 * (variance[1:] + variance[:-1])
+        frames = slice(chunk.start + 1, chunk.stop + 1)  # the frames that lie between two of these pairs
+        fields = pair_fields(motion, log_fields, pairs, uncertainty)
+        visual_acceleration = np.diff(picture_motion(motion, pairs, nodes), axis=0)
+        residual_acceleration = np.diff(fields.image - fields.log, axis=0)
+        visual[frames] = fields.mean(np.sum(visual_acceleration**2, axis=-1))
+        unexplained[frames] = fields.mean(np.sum(residual_acceleration**2, axis=-1))
+    pair_variance = np.where(log_fields.known, image_error(motion, uncertainty) ** 2, np.inf)
+    pair_variance = np.pad(pair_variance, 1, constant_values=np.inf)  # the first and last frame have only one pair
+    noise = parameters.noise_sigmas**2 * (pair_variance[1:] + pair_variance[:-1])
+    return visual, np.maximum(unexplained - parameters.tolerance_units**2, 0), noise
 
 
-def _evidence(shown: Float, missed: Float, noise: Float, sigma: float) -> Float:
-    """Return the log odds (n,) in favour of the log in the frames of one shot."""
+def _shot_evidence(
+    visual: Float, unexplained: Float, noise: Float, sigma_frames: float, parameters: AgreementParameters
+) -> Float:
+    """Convert the squared accelerations of one shot to log odds (n,) in favour of the gyro log."""
 
-    def odds(without_log: Float) -> Float:
-        return np.asarray(ODDS_PER_LOG_RATIO * (np.log1p(without_log / noise) - np.log1p(missed / noise)))
+    def log_likelihood_ratio(baseline: Float) -> Float:
+        return np.asarray(parameters.evidence_gain * (np.log1p(baseline / noise) - np.log1p(unexplained / noise)))
 
-    each = odds(shown)
-    near = gaussian_mean(each, sigma) * np.sqrt(2 * np.pi) * sigma
+    per_frame = log_likelihood_ratio(visual)
+    # The factor turns the mean into a sum with a central weight of 1.
+    neighbourhood_sum = gaussian_mean(per_frame, sigma_frames) * np.sqrt(2 * np.pi) * sigma_frames
+    shot_sum = np.full(len(per_frame), per_frame.sum())
+    context = np.clip([neighbourhood_sum, shot_sum], -parameters.contradiction_max, parameters.support_max)
     # The acceleration passes through zero now and then, which must not count against the log.
-    own = odds(np.maximum(shown, gaussian_mean(np.where(np.isfinite(noise), shown, 0), sigma)))
-    wider = np.clip([near, np.full(len(each), each.sum())], -CONTRADICTION_MAX, SUPPORT_MAX)
-    return np.asarray(own + wider.sum(axis=0))
+    local_level = gaussian_mean(np.where(np.isfinite(noise), visual, 0), sigma_frames)
+    frame_evidence = log_likelihood_ratio(np.maximum(visual, local_level))
+    return np.asarray(frame_evidence + context.sum(axis=0))
+
+
+def _describe_frames(is_selected: NDArray[np.bool_], timeline: Timeline) -> str:
+    """Format the number and the time ranges of the selected frames, as in "30 of 90 frames (1.00-1.97 s)"."""
+    ranges_s = timeline.ranges_s(stretches(is_selected))
+    if not ranges_s:
+        return "no frame"
+    listed = [f"{start_s:.2f}-{end_s:.2f} s" for start_s, end_s in ranges_s[:LOGGED_RANGES_MAX]]
+    if len(ranges_s) > len(listed):
+        listed.append(f"and {len(ranges_s) - len(listed)} more ranges")
+    return f"{is_selected.sum()} of {len(is_selected)} frames ({', '.join(listed)})"

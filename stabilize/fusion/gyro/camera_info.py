@@ -1,30 +1,33 @@
-"""What a video and its logs say of the camera, for `info`."""
+"""Describe the camera, its lens and its motion data from a video's metadata and logs, for `stabilize info`."""
 
 from __future__ import annotations
 
 from dataclasses import dataclass
 
-from stabilize.fusion.gyro.find import candidate_logs, stated_in
+from stabilize.fusion.gyro.find import candidate_logs, read_camera_metadata
 from stabilize.settings import GyroConfig
 from stabilize.video.probe import MediaInfo
 
 
 @dataclass(frozen=True, slots=True)
 class CameraFacts:
-    """Descriptions for the user; None where nothing is stated."""
+    """Descriptions of the camera for the user. A field is None if neither the video nor a log provides it."""
 
     name: str | None = None
     """Make and model."""
     log: str | None = None
     """Path of the first log that a run would try."""
     motion_data: str | None = None
-    """What that log has, or why the motion data that was found cannot be used."""
+    """The sensors and sample rate of that log, or why the motion data that was found cannot be used."""
     lens: str | None = None
-    """The lens that the camera or the log states."""
+    """The lens according to the metadata of the video or the log."""
 
 
 def camera_facts(info: MediaInfo, config: GyroConfig) -> CameraFacts:
-    """Preview the logs beside and inside a video, up to the first usable one. Raises like `candidate_logs`."""
+    """Describe the camera from the video's metadata and from the start of its first readable log.
+
+    Raises GyroError if the lens profile of the settings cannot be read.
+    """
     from stabilize_gyro.describe import lens_text, motion_data_text
     from stabilize_gyro.readers.cameras.tracks import tagged_camera
 
@@ -33,9 +36,10 @@ def camera_facts(info: MediaInfo, config: GyroConfig) -> CameraFacts:
         if (log := candidate.log) is not None:
             break
         problem = candidate.problem
-    stated = log if log and log.embedded else stated_in(info.path) or log
-    if stated is None:
+    # The video's own metadata takes precedence over that of a separate log file.
+    metadata = log if log and log.embedded else read_camera_metadata(info.path) or log
+    if metadata is None:
         return CameraFacts(tagged_camera(info.metadata), motion_data=problem)
-    data = motion_data_text(log) if log else problem or motion_data_text(stated)
-    lens = lens_text(stated.camera_lens) if stated.camera_lens else stated.lens or stated.lens_mode
-    return CameraFacts(stated.camera or tagged_camera(info.metadata), log.source if log else None, data, lens)
+    motion_data = motion_data_text(log) if log else problem or motion_data_text(metadata)
+    lens = lens_text(metadata.camera_lens) if metadata.camera_lens else metadata.lens or metadata.lens_mode
+    return CameraFacts(metadata.camera or tagged_camera(info.metadata), log.source if log else None, motion_data, lens)

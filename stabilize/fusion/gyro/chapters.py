@@ -1,4 +1,7 @@
-"""Find the gyroscope logs of the chapters of a joined video, and offer them as one log."""
+"""Find the gyro logs of a recording that the camera split into several files (chapters), and concatenate them.
+
+The chapters have already been joined into one temporary video, whose manifest lists the original files.
+"""
 
 from __future__ import annotations
 
@@ -12,17 +15,22 @@ from stabilize_gyro.errors import LogError
 from stabilize_gyro.log import GyroLog
 from stabilize_gyro.readers import Candidate, ReadOptions, embedded_log, find_logs
 
-CLOCK_ERROR_S_MAX = 0.1  # of GPMF in one chapter; a larger difference shows that the chapters are not contiguous
-COVERED_FRACTION_MIN = 0.95  # of the video, from which one chapter's log is taken to be that of the whole recording
+# Largest timing error of one chapter's GPMF, GoPro's metadata track. A larger one means a pause between the chapters.
+CLOCK_ERROR_S_MAX = 0.1
+# If the logs cover this fraction of the video, chapters without a log are not reported: one log spans the recording.
+COVERED_FRACTION_MIN = 0.95
 
 
 def chapter_logs(video: Path, options: ReadOptions) -> Iterator[Candidate]:
-    """Yield the concatenated logs beside the chapters, then those inside them, and notes on what is missing."""
+    """Yield the concatenation of the chapters' sidecar logs, then that of their embedded logs.
+
+    Unreadable and missing logs are reported as candidates that have a message instead of a log.
+    """
     chapters = read_manifest(video).chapters
-    found = [list(find_logs(chapter.file, options)) for chapter in chapters]
-    yield from (one for candidates in found for one in candidates if one.log is None)
+    by_chapter = [list(find_logs(chapter.file, options)) for chapter in chapters]
+    yield from (candidate for candidates in by_chapter for candidate in candidates if candidate.log is None)
     for embedded in (False, True):
-        logs = [next((c.log for c in one if c.log and c.log.embedded == embedded), None) for one in found]
+        logs = [_first_log(candidates, embedded=embedded) for candidates in by_chapter]
         present = [(log, chapter.start_s) for log, chapter in zip(logs, chapters, strict=True) if log is not None]
         if not present:
             continue
@@ -40,20 +48,31 @@ def chapter_logs(video: Path, options: ReadOptions) -> Iterator[Candidate]:
         logged_s = sum(float(log.time_s[-1] - log.time_s[0]) for log, _ in present)
         if missing and logged_s < COVERED_FRACTION_MIN * chapters[-1].end_s:
             yield Candidate(None, gyro_notes.chapters_without_log(missing))
-        yield Candidate(_with_track_clock(joined, video, sum(len(log.time_s) for log, _ in present)))
+        sample_count = sum(len(log.time_s) for log, _ in present)
+        yield Candidate(_retime_from_joined_track(joined, video, sample_count))
 
 
-def _with_track_clock(log: GyroLog, video: Path, samples: int) -> GyroLog:
+def _first_log(candidates: list[Candidate], *, embedded: bool) -> GyroLog | None:
+    """Return a chapter's first readable log of one kind, embedded or sidecar, or None."""
+    logs = (candidate.log for candidate in candidates if candidate.log is not None)
+    return next((log for log in logs if log.embedded == embedded), None)
+
+
+def _retime_from_joined_track(log: GyroLog, video: Path, sample_count: int) -> GyroLog:
     """Return a GPMF log with the samples of the joined video's own track, if that holds the same ones.
 
     GPMF timestamps come from a fit to many payloads, which a short chapter alone determines badly. The rest of the
     log stays that of the first chapter, because only its header states the lens and the in-camera stabilisation.
     """
-    track = embedded_log(video) if log.embedded and log.format == "gpmf" else None
-    if track is None or len(track.time_s) != samples:
+    track_log = embedded_log(video) if log.embedded and log.format == "gpmf" else None
+    if track_log is None or len(track_log.time_s) != sample_count:
         return log
-    if max(abs(track.time_s[end] - log.time_s[end]) for end in (0, -1)) > CLOCK_ERROR_S_MAX:
+    if max(abs(track_log.time_s[end] - log.time_s[end]) for end in (0, -1)) > CLOCK_ERROR_S_MAX:
         return log
     return replace(
-        log, time_s=track.time_s, gyro_rad_s=track.gyro_rad_s, accel_m_s2=track.accel_m_s2, gaps_s=track.gaps_s
+        log,
+        time_s=track_log.time_s,
+        gyro_rad_s=track_log.gyro_rad_s,
+        accel_m_s2=track_log.accel_m_s2,
+        gaps_s=track_log.gaps_s,
     )

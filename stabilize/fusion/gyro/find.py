@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import logging
 import os
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
@@ -19,25 +20,37 @@ if TYPE_CHECKING:
     from stabilize_gyro.log import GyroLog
     from stabilize_gyro.readers import Candidate, ReadOptions
 
-NO_TELEMETRY_TAGS = ("tmcd", "text")  # of data tracks that hold time codes and chapters
+logger = logging.getLogger(__name__)
+
+NO_TELEMETRY_TAGS = ("tmcd", "text")  # codec tags of data tracks that hold only timecodes or chapter titles
 
 
 def candidate_logs(
     video: Path, log: Path | None, config: GyroConfig, tracks: tuple[Track, ...] | None = None, *, preview: bool = False
 ) -> Iterator[Candidate] | None:
-    """Return `log`, or the logs beside and inside the video; None if there is none. `log` may be the folder of a
-    recording, or of a dataset that holds the video.
+    """List the logs to try for a video, in order of preference.
 
-    The first one is read now, each other one when the iterator reaches it. `tracks` of the video, if known, tell
-    whether it can contain a log and has to be opened. With `preview`, only the start of a long log is read.
+    Args:
+        video: Path of the video.
+        log: The log that the user named: a file, the folder of a recording, or that of a dataset that holds the video.
+            If it is None, sidecar files and the video's embedded data are searched.
+        config: The gyro settings.
+        tracks: The container's tracks, if they are known. Without a data track, that search is skipped.
+        preview: Whether to read only the start of a long log.
 
-    Raises GyroError if `log` or the lens profile of the settings cannot be read.
+    Returns:
+        The candidates, each with either a log or a message for the user; None if there are none. The first is read now,
+            and each other one when the iterator reaches it.
+
+    Raises:
+        GyroError: `log` or the lens profile of the settings cannot be read.
     """
     from stabilize.fusion.gyro.chapters import chapter_logs
     from stabilize_gyro.readers import Candidate, ReadOptions, find_logs, parse_columns
     from stabilize_gyro.readers.folders import select_log
 
     if config.use == "off":
+        logger.info("no gyro log is searched for: gyro.use is off")
         return None if log is None else iter((Candidate(None, gyro_notes.log_switched_off(str(log))),))
     if config.lens is not None:
         from stabilize_gyro.lens.library import check_lens
@@ -47,40 +60,47 @@ def candidate_logs(
         columns=parse_columns(config.columns), gyro_unit=config.gyro_unit, time_unit=config.time_unit, preview=preview
     )
     if log is not None:
-        return _with_warnings([_given(select_log(log, video) if os.path.isdir(log) else log, video, options)])
+        file = select_log(log, video) if os.path.isdir(log) else log
+        return _insert_warnings([_read_given_log(file, video, options)])
     may_contain_log = tracks is None or any(t.kind == "data" and t.tag not in NO_TELEMETRY_TAGS for t in tracks)
     is_joined = bool(read_manifest(video).chapters)
     candidates = chapter_logs(video, options) if is_joined else find_logs(video, options, may_contain_log)
     first = next(candidates, None)
-    return None if first is None else _with_warnings(chain((first,), candidates))
+    if first is None:
+        logger.info("no gyro log was found beside or inside %s", video)
+        return None
+    return _insert_warnings(chain((first,), candidates))
 
 
-def stated_in(video: Path) -> GyroLog | None:
-    """Return what the camera states in a video, as a log that may have no samples; None if it states nothing."""
+def read_camera_metadata(video: Path) -> GyroLog | None:
+    """Return the camera model, lens and readout time in a video, as a log that may have no samples; or None."""
     from stabilize_gyro.readers.discovery import stated_by_camera
 
-    return stated_by_camera(_recorded_file(video))
+    return stated_by_camera(_original_file(video))
 
 
-def _recorded_file(video: Path) -> Path:
-    """Return the video, or its first chapter: joining drops a camera's header and trailer."""
+def _original_file(video: Path) -> Path:
+    """Return the file that the camera wrote: the video itself, or the first chapter of a joined recording.
+
+    Joining chapters drops the metadata that cameras put before and after the streams.
+    """
     return next((Path(chapter.file) for chapter in read_manifest(video).chapters), video)
 
 
 def unread_data_notes(video: Path, reason: str) -> tuple[Note, ...]:
-    """Return a note if the video has a track or trailer for motion data, which is not read for this reason."""
+    """If the video has embedded motion data, return a note saying that it is ignored because of `reason`."""
     from stabilize_gyro.readers.discovery import has_camera_metadata
 
-    return (gyro_notes.embedded_data_not_read(reason),) if has_camera_metadata(_recorded_file(video)) else ()
+    return (gyro_notes.embedded_data_not_read(reason),) if has_camera_metadata(_original_file(video)) else ()
 
 
 def switched_off_notes(video: Path, config: GyroConfig) -> tuple[Note, ...]:
-    """Return `unread_data_notes` if the settings forbid logs."""
+    """Return a note if the video has embedded motion data but the settings disable gyro logs."""
     return unread_data_notes(video, "gyro.use is off") if config.use == "off" else ()
 
 
-def _with_warnings(candidates: Iterable[Candidate]) -> Iterator[Candidate]:
-    """Put a note before each log of which much was left out: the user hears of it whether the log is used or not."""
+def _insert_warnings(candidates: Iterable[Candidate]) -> Iterator[Candidate]:
+    """Yield the reader's warnings before each log, so that the user sees them whether or not the log is accepted."""
     from stabilize_gyro.readers import Candidate
 
     for candidate in candidates:
@@ -89,8 +109,12 @@ def _with_warnings(candidates: Iterable[Candidate]) -> Iterator[Candidate]:
         yield candidate
 
 
-def _given(log: Path, video: Path, options: ReadOptions) -> Candidate:
-    """A log that was given: unreadable it is an error, without motion the picture does as well."""
+def _read_given_log(log: Path, video: Path, options: ReadOptions) -> Candidate:
+    """Read the log that the user named.
+
+    An unreadable file raises GyroError. A log from a failed sensor only gives a note, and the run continues with the
+    visual motion alone.
+    """
     from stabilize_gyro.errors import NoMotionError
     from stabilize_gyro.readers import Candidate, read_log
 

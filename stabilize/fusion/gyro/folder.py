@@ -1,7 +1,13 @@
-"""Which logs of a folder belong to which videos, by their motion and their clocks."""
+"""Assign the gyro logs in a folder to videos, when their file names do not tell which belong together.
+
+The camera's angular rates are estimated from short excerpts of each video (`VideoTurns`) and cross-correlated with
+every log. Each correlation peak is a possible alignment (`Place`): a log and a time offset in it. `choose_places` then
+picks one per excerpt, with the help of the recording times.
+"""
 
 from __future__ import annotations
 
+import logging
 import os
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
@@ -10,6 +16,11 @@ from pathlib import Path
 
 from stabilize.errors import InputError, StabilizeError
 from stabilize.fusion.gyro.match import motion_tracks
+from stabilize.fusion.gyro.parameters import (
+    DEFAULT_LOG_PARAMETERS,
+    LogParameters,
+)
+from stabilize.fusion.uncertainty import DEFAULT_UNCERTAINTY, UncertaintyParameters
 from stabilize.motion.estimate import estimate_motion
 from stabilize.motion.stream import picture_size
 from stabilize.runtime.progress import FrameProgress
@@ -26,8 +37,9 @@ from stabilize_gyro.readers.companions import log_files
 from stabilize_gyro.readers.folders import walk
 from stabilize_system.collisions import places_of
 
-PART_S = 15.0  # of the beginning and the end of a video that are compared
-MOTION = MotionConfig(long_side=320, mesh=False)
+logger = logging.getLogger(__name__)
+
+COARSE_MOTION = MotionConfig(long_side=320, mesh=False)  # a fast analysis, which is enough for correlation
 
 
 @dataclass(frozen=True, slots=True)
@@ -35,82 +47,114 @@ class FoundLog:
     """The log of a video."""
 
     log: Path
+    """Path of the log that covers most of the video."""
     start_s: float
     """Log time at the video's first frame."""
     certain: bool
-    """Whether no other log, and no other place in this one, is possible."""
+    """Whether no other log, and no other time offset in this one, is plausible."""
     others: tuple[Path, ...] = ()
-    """Logs that have a further part of the video."""
+    """Further logs that cover another part of the video."""
 
 
 @dataclass(frozen=True, slots=True)
-class _Part:
+class _Excerpt:
+    """The angular rates in one excerpt, and the index of its video."""
+
     video: int
-    turns: VideoTurns
+    rates: VideoTurns
 
 
 @dataclass(frozen=True, slots=True)
 class _LogFile:
+    """A log's path and the times of its first and last sample. The samples are not kept, to save memory."""
+
     path: Path
     start_s: float
     end_s: float
 
 
 def find_folder_logs(
-    videos: Sequence[Path], folder: Path, progress: FrameProgress | None = None
+    videos: Sequence[Path],
+    folder: Path,
+    progress: FrameProgress | None = None,
+    *,
+    parameters: LogParameters = DEFAULT_LOG_PARAMETERS,
+    uncertainty: UncertaintyParameters = DEFAULT_UNCERTAINTY,
 ) -> list[FoundLog | None]:
-    """The log of each video among all logs in a folder and below it; None where none fits.
+    """Return the log of each video among all logs in a folder and its subfolders, or None where none fits.
 
-    Clocks may differ and drift. `progress` counts the videos that were looked at. Raises InputError where the folder
-    has no gyroscope log.
+    The clocks of camera and logger need not agree. `progress` is called with the number of videos analysed so far.
+    Raises InputError if the folder has no gyro log.
     """
     if not os.path.isdir(folder):
         raise InputError(f"{folder}: no such folder")
-    parts = []
-    for number, video in enumerate(videos):
-        parts += [_Part(number, turns) for turns in _video_parts(video)]
+    excerpts = []
+    for video_index, video in enumerate(videos):
+        excerpts += [_Excerpt(video_index, rates) for rates in _excerpt_rates(video, parameters, uncertainty)]
         if progress:
-            progress(number + 1)
-    found: list[list[Place]] = [[] for _ in parts]
+            progress(video_index + 1)
+    by_excerpt: list[list[Place]] = [[] for _ in excerpts]
     files: list[_LogFile] = []
-    beside: set[str] = set()  # logs that are only part of another one
-    for log in _logs(folder):
-        for part, places in zip(parts, found, strict=True):
-            places.extend(find_places(part.turns, log, len(files)))
+    companion_files: set[str] = set()  # files that were read as part of another log
+    for log in _read_logs(folder):
+        for excerpt, alignments in zip(excerpts, by_excerpt, strict=True):
+            alignments.extend(find_places(excerpt.rates, log, len(files)))
         files.append(_LogFile(Path(log.source), float(log.time_s[0]), float(log.time_s[-1])))
-        beside.update(log.beside)
+        companion_files.update(log.beside)
     if not files:
         raise InputError(f"{folder}: contains no gyroscope logs")
-    found = [[place for place in places if str(files[place.log].path) not in beside] for places in found]
-    chosen = choose_places([part.turns for part in parts], found)
-    return [_of_video(number, parts, chosen, files) for number in range(len(videos))]
+    by_excerpt = [
+        [alignment for alignment in alignments if str(files[alignment.log].path) not in companion_files]
+        for alignments in by_excerpt
+    ]
+    chosen = choose_places([excerpt.rates for excerpt in excerpts], by_excerpt)
+    results = [_best_log(video_index, excerpts, chosen, files) for video_index in range(len(videos))]
+    for video, result in zip(videos, results, strict=True):
+        if result is None:
+            logger.info("%s: none of %d logs correlates with its motion", video, len(files))
+        else:
+            certainty = "certain" if result.certain else "uncertain"
+            logger.info("%s starts at %.2f s of %s (%s)", video, result.start_s, result.log, certainty)
+    return results
 
 
-def _video_parts(video: Path) -> Iterator[VideoTurns]:
-    """How the camera turned at the beginning of a video and at its end; nothing where that cannot be told."""
+def _excerpt_rates(video: Path, parameters: LogParameters, uncertainty: UncertaintyParameters) -> Iterator[VideoTurns]:
+    """Yield the camera's angular rates in each excerpt of a video that can be decoded and tracked."""
     try:
         info = probe(video)
-        duration_s, start_s = info.duration_s, info.video.start_s
-        whole = duration_s < 2 * PART_S
-        for start, stop in [(0.0, None)] if whole else [(0.0, PART_S), (duration_s - PART_S, None)]:
-            ends = [None if at is None else round((start_s + at) / info.video.time_base) for at in (start, stop)]
-            turns = _turns(info, Span(ends[0] if start else None, ends[1]))
-            if turns is not None:
-                yield turns
-    except StabilizeError:
-        return  # the run itself will say what is wrong with it
+        for span in _excerpt_spans(info, parameters.matching.folder_excerpt_s):
+            rates = _estimate_rates(info, span, parameters, uncertainty)
+            if rates is not None:
+                yield rates
+    except StabilizeError as error:  # the user gets this error when the video is stabilised
+        logger.debug("%s is not compared with the logs: %s", video, error)
 
 
-def _turns(info: MediaInfo, span: Span) -> VideoTurns | None:
+def _excerpt_spans(info: MediaInfo, excerpt_s: float) -> list[Span]:
+    """Return the PTS ranges of the first and the last `excerpt_s` seconds, or the whole video if they would overlap."""
+
+    def to_pts(time_s: float) -> int:
+        return round((info.video.start_s + time_s) / info.video.time_base)
+
+    if info.duration_s < 2 * excerpt_s:
+        return [Span(None, None)]
+    return [Span(None, to_pts(excerpt_s)), Span(to_pts(info.duration_s - excerpt_s), None)]
+
+
+def _estimate_rates(
+    info: MediaInfo, span: Span, parameters: LogParameters, uncertainty: UncertaintyParameters
+) -> VideoTurns | None:
+    """Track features in a range of the video, and return the camera's angular rates; None with too few matches."""
     video = info.video
-    with read_luma(info, picture_size(video.geometry, MOTION), span) as pictures:
-        motion = estimate_motion(pictures, video.geometry, video.time_base, MOTION, keep=lambda _: True)
+    with read_luma(info, picture_size(video.geometry, COARSE_MOTION), span) as frames:
+        motion = estimate_motion(frames, video.geometry, video.time_base, COARSE_MOTION, keep=lambda _: True)
     start_s = float(motion.timeline.pts[0] * video.time_base) - video.start_s
-    return video_turns(motion_tracks(motion), info.duration_s, _recorded_s(info), start_s)
+    tracks = motion_tracks(motion, parameters=parameters, uncertainty=uncertainty)
+    return video_turns(tracks, info.duration_s, _creation_time_s(info), start_s)
 
 
-def _recorded_s(info: MediaInfo) -> float | None:
-    """When a video was recorded by its own account, seconds since 1970."""
+def _creation_time_s(info: MediaInfo) -> float | None:
+    """Return the recording time in the video's metadata as Unix time, or None if it is missing or invalid."""
     try:
         return datetime.fromisoformat(info.metadata["creation_time"].split(";")[0]).timestamp()
     except (KeyError, ValueError, OverflowError):
@@ -122,14 +166,16 @@ def logs_at_risk(folder: Path, outputs: Iterable[Path]) -> Iterator[Path]:
 
     Only reading tells a log from other text with numbers. That is slow, so only the files that collide are read.
     """
-    existing = {place for output in outputs if os.path.exists(output) for place in places_of(output)}
-    for path in _files(folder) if existing else ():
+    # Two paths name the same file if `places_of` gives them a common identity.
+    existing = {identity for output in outputs if os.path.exists(output) for identity in places_of(output)}
+    for path in _possible_log_files(folder) if existing else ():
         files = list(log_files(path))
-        if any(place in existing for file in files for place in places_of(file)) and _is_log(path):
+        if any(identity in existing for file in files for identity in places_of(file)) and _is_log(path):
             yield from files
 
 
 def _is_log(path: Path) -> bool:
+    """Return whether a file can be read as a gyro log."""
     try:
         read_log(path)
     except GyroError:
@@ -137,34 +183,45 @@ def _is_log(path: Path) -> bool:
     return True
 
 
-def _logs(folder: Path) -> Iterator[GyroLog]:
-    """All logs in a folder and below it; files that are none are passed over."""
-    for path in _files(folder):
+def _read_logs(folder: Path) -> Iterator[GyroLog]:
+    """Yield the gyro logs in a folder and its subfolders one at a time, skipping all other files."""
+    for path in _possible_log_files(folder):
         try:
             yield read_log(path)
         except GyroError:
             continue
 
 
-def _files(folder: Path) -> Iterator[Path]:
-    for place, names in walk(folder):
-        paths = (place / name for name in names if not name.startswith("."))
+def _possible_log_files(folder: Path) -> Iterator[Path]:
+    """Yield the files in a folder and its subfolders that are neither hidden nor videos."""
+    for directory, names in walk(folder):
+        paths = (directory / name for name in names if not name.startswith("."))
         yield from (path for path in paths if path.suffix.lower() not in CONTAINERS)
 
 
-def _of_video(
-    number: int, parts: Sequence[_Part], chosen: Sequence[Place | None], files: Sequence[_LogFile]
+def _best_log(
+    video_index: int, excerpts: Sequence[_Excerpt], chosen: Sequence[Place | None], files: Sequence[_LogFile]
 ) -> FoundLog | None:
-    """The log that has most of a video, by the places of its parts."""
-    places = [(part.turns, place) for part, place in zip(parts, chosen, strict=True) if part.video == number and place]
-    if not places:
+    """Pick the log that covers most of a video, given the `chosen` alignment of each excerpt.
+
+    Uncertain alignments count only if the video has no certain one.
+    """
+    aligned = [
+        (excerpt.rates, alignment)
+        for excerpt, alignment in zip(excerpts, chosen, strict=True)
+        if excerpt.video == video_index and alignment
+    ]
+    if not aligned:
         return None
-    certain = [one for one in places if one[1].certain] or places
-    _, best = max(certain, key=lambda one: (_covered_s(one[0], one[1], files), one[1].correlation))
-    others = dict.fromkeys(files[place.log].path for _, place in certain if place.log != best.log)
+    duration_s = aligned[0][0].duration_s
+    alignments = [alignment for _, alignment in aligned]
+    preferred = [alignment for alignment in alignments if alignment.certain] or alignments
+    best = max(preferred, key=lambda alignment: (_overlap_s(duration_s, alignment, files), alignment.correlation))
+    others = dict.fromkeys(files[alignment.log].path for alignment in preferred if alignment.log != best.log)
     return FoundLog(files[best.log].path, best.offset_s, best.certain, tuple(others))
 
 
-def _covered_s(turns: VideoTurns, place: Place, files: Sequence[_LogFile]) -> float:
-    log = files[place.log]
-    return min(log.end_s, place.offset_s + turns.duration_s) - max(log.start_s, place.offset_s)
+def _overlap_s(duration_s: float, alignment: Place, files: Sequence[_LogFile]) -> float:
+    """Return how many seconds of a video of this duration the log covers under an alignment."""
+    log = files[alignment.log]
+    return min(log.end_s, alignment.offset_s + duration_s) - max(log.start_s, alignment.offset_s)

@@ -1,94 +1,136 @@
-"""The roll that levels the horizon, from gravity in the camera's axes, as far as its uncertainty supports it."""
+"""Compute the roll that levels the horizon from the direction of gravity in the camera's axes.
+
+An accelerometer cannot tell gravity from a sustained acceleration, so the measured vertical has a slowly varying error.
+Only the roll that is significant against that error is corrected. See "Horizon" in docs/method.md.
+"""
 
 from __future__ import annotations
 
+import logging
 from dataclasses import replace
 
 import numpy as np
 
 from stabilize.core import Float
+from stabilize.fusion.gyro.parameters import (
+    DEFAULT_LOG_PARAMETERS,
+    LogParameters,
+)
 from stabilize.geometry.rotation import CameraRotation, HorizonError
 from stabilize.geometry.smoothing import gaussian_mean, in_frames
 from stabilize.notes import gyro as gyro_notes
 from stabilize.notes.note import Note
 from stabilize.settings import PathConfig
 
-UP_MIN = 0.3  # length of the vertical unit vector within the image plane: looking straight down there is no horizon
-ERROR_SIGMA_S = 2.0  # errors of gravity are slow; the gyroscope measures quicker roll whatever they are
-ORDINARY_STD_RAD = np.radians(1.0)  # as good as an accelerometer's own calibration: such a vertical is taken as exact
-SIGNIFICANT = 2.0  # standard errors, within which a tilt is not corrected
-NOTED_RAD = np.radians(0.5)  # of tilt that is left, from which the user is told
+logger = logging.getLogger(__name__)
 
 
-def level_roll(camera: CameraRotation) -> Float | None:
-    """Roll (n,) that makes each frame upright, NaN where it is not known; None where it never is.
+def level_roll(camera: CameraRotation, *, parameters: LogParameters = DEFAULT_LOG_PARAMETERS) -> Float | None:
+    """Return the roll (n,) in radians that levels each frame: NaN where it is unknown, None if it is unknown
+    throughout.
 
-    Relative to the nearest quarter turn of how the camera was held, because portrait videos are rotated by the player.
+    The roll is relative to the multiple of 90 degrees nearest to the clip's mean, because portrait video is stored
+    sideways and rotated by the player.
     """
     if not camera.gravity:
         return None
-    up = _up(camera)
-    known = camera.in_use & (np.hypot(up[:, 0], up[:, 1]) > UP_MIN)
-    if not known.any():
+    up = _up_in_camera_axes(camera)
+    has_horizon = camera.in_use & (np.hypot(up[:, 0], up[:, 1]) > parameters.horizon.up_length_min)
+    if not has_horizon.any():
         return None
-    tilt = np.where(known, -up[:, 1] + 1j * up[:, 0], np.nan)
-    quarter_turns = np.round(np.angle(np.nanmean(tilt)) / (np.pi / 2))
-    roll = np.angle(tilt * np.exp(-0.5j * np.pi * quarter_turns))
+    # The vertical in the image plane, as a complex number whose angle is 0 if it points to the top of the frame.
+    up_in_image = np.where(has_horizon, -up[:, 1] + 1j * up[:, 0], np.nan)
+    quarter_turns = np.round(np.angle(np.nanmean(up_in_image)) / (np.pi / 2))
+    roll = np.angle(up_in_image * np.exp(-0.5j * np.pi * quarter_turns))
     return np.asarray(roll if camera.horizon_error is None else roll - camera.horizon_error.roll_rad)
 
 
 def with_horizon_error(
-    camera: CameraRotation, tilt_std_rad: Float, mount_std_rad: Float, interval_s: float
+    camera: CameraRotation,
+    tilt_std_rad: Float,
+    mount_std_rad: Float,
+    interval_s: float,
+    *,
+    parameters: LogParameters = DEFAULT_LOG_PARAMETERS,
 ) -> CameraRotation:
-    """The rotation with the part of its tilt that may be an error of the vertical.
+    """Return the rotation with `horizon_error` set to the part of its roll that may be an error of the vertical.
 
-    `tilt_std_rad` (n,) is the standard error of the vertical in the sensor's axes, `mount_std_rad` (3,) that of the
-    sensor's rotation about the camera's axes. Most cameras are held about level, so the slow part of the tilt is shrunk
-    by the non-negative garrote (Breiman 1995): to zero where it is not significant, and hardly at all far above that.
+    Most cameras are held about level, so the slow part of the roll is shrunk by the non-negative garrote (Breiman
+    1995): to zero where it is not significant, and hardly at all where it is far above its standard error.
+
+    Args:
+        camera: The rotation of n frames.
+        tilt_std_rad: (n,) standard error of the vertical in the sensor's axes.
+        mount_std_rad: (3,) standard error of the sensor-to-camera rotation about the camera's x, y and z axes.
+        interval_s: Time between two frames.
+        parameters: The thresholds.
     """
-    roll = level_roll(camera)
+    roll = level_roll(camera, parameters=parameters)
     if roll is None:
         return camera
-    up, known = _up(camera), np.isfinite(roll)
-    in_plane = np.maximum(up[:, 0] ** 2 + up[:, 1] ** 2, UP_MIN**2)
-    by_mount = np.column_stack([up[:, :2] * up[:, 2:] / in_plane[:, None], np.ones(len(up))]) * mount_std_rad
-    variance = tilt_std_rad**2 / in_plane + np.sum(by_mount**2, axis=1)
-    index = np.arange(len(roll))
-    both = np.column_stack([np.interp(index, index[known], one[known]) for one in (roll, variance)])
-    slow, variance = _mean_within(both, in_frames(ERROR_SIGMA_S, interval_s)).T
-    doubt = SIGNIFICANT**2 * np.maximum(variance - ORDINARY_STD_RAD**2, 0)
-    error = slow * np.minimum(doubt / np.maximum(slow**2, 1e-12), 1)
-    error = gaussian_mean(error, in_frames(ERROR_SIGMA_S / 2, interval_s))  # its corners would show as roll
-    return replace(camera, horizon_error=HorizonError(error, np.sqrt(variance.clip(0))))
+    horizon = parameters.horizon
+    variance = _roll_variance(_up_in_camera_axes(camera), tilt_std_rad, mount_std_rad, horizon.up_length_min)
+    frames, is_known = np.arange(len(roll)), np.isfinite(roll)
+    without_gaps = np.column_stack(
+        [np.interp(frames, frames[is_known], values[is_known]) for values in (roll, variance)]
+    )
+    slow_roll, slow_variance = _truncated_gaussian_mean(without_gaps, in_frames(horizon.error_sigma_s, interval_s)).T
+
+    threshold_squared = horizon.significance_sigmas**2 * np.maximum(slow_variance - horizon.negligible_std_rad**2, 0)
+    uncorrected = slow_roll * np.minimum(threshold_squared / np.maximum(slow_roll**2, 1e-12), 1)
+    # The shrinkage has kinks, which would be visible as sudden roll.
+    uncorrected = gaussian_mean(uncorrected, in_frames(horizon.error_sigma_s / 2, interval_s))
+    std_rad = np.sqrt(slow_variance.clip(0))
+    if logger.isEnabledFor(logging.DEBUG):
+        largest_deg = np.degrees(np.abs([slow_roll, std_rad, uncorrected]).max(axis=1))
+        logger.debug(
+            "horizon, largest values: slow roll %.2f deg, standard error %.2f deg, not significant %.2f deg",
+            *largest_deg,
+        )
+    return replace(camera, horizon_error=HorizonError(uncorrected, std_rad))
 
 
-def horizon_notes(config: PathConfig, rotation: CameraRotation | None) -> tuple[Note, ...]:
-    """For the user, where a level horizon is asked for: why it is not levelled, or not fully."""
+def _roll_variance(up: Float, tilt_std_rad: Float, mount_std_rad: Float, up_length_min: float) -> Float:
+    """Propagate the errors of the vertical `up` (n, 3) and of the sensor's mount to the variance (n,) of the roll."""
+    projected_length_squared = np.maximum(up[:, 0] ** 2 + up[:, 1] ** 2, up_length_min**2)
+    # A mount error about z is a roll itself. About x and y it matters only if the camera looks up or down.
+    sensitivity_xy = up[:, :2] * up[:, 2:] / projected_length_squared[:, None]
+    mount_error = np.column_stack([sensitivity_xy, np.ones(len(up))]) * mount_std_rad
+    return np.asarray(tilt_std_rad**2 / projected_length_squared + np.sum(mount_error**2, axis=1))
+
+
+def horizon_notes(
+    config: PathConfig, rotation: CameraRotation | None, *, parameters: LogParameters = DEFAULT_LOG_PARAMETERS
+) -> tuple[Note, ...]:
+    """Return a note if the user asked for a level horizon and it cannot be levelled, or not fully."""
     if config.horizon_deg is None:
         return ()
     if rotation is None or not rotation.in_use.any():
         return (gyro_notes.horizon_without_log(),)
     if not rotation.gravity:
         return (gyro_notes.horizon_without_accelerometer(),)
-    if level_roll(rotation) is None:
+    if level_roll(rotation, parameters=parameters) is None:
         return (gyro_notes.horizon_out_of_view(),)
     error = rotation.horizon_error
-    if error is None or np.abs(error.roll_rad).max() < NOTED_RAD:
+    if error is None or np.abs(error.roll_rad).max() < parameters.horizon.note_roll_min_rad:
         return ()
     worst = np.abs(error.roll_rad).argmax()
-    std_deg, left_deg = np.degrees([error.std_rad[worst], abs(error.roll_rad[worst])])
-    return (gyro_notes.horizon_uncertain(std_deg, left_deg),)
+    std_deg, uncorrected_deg = np.degrees([error.std_rad[worst], abs(error.roll_rad[worst])])
+    return (gyro_notes.horizon_uncertain(std_deg, uncorrected_deg),)
 
 
-def _mean_within(values: Float, sigma: float) -> Float:
-    """Gaussian mean of values (n, k) over the frames that exist: repeating the ends would stress their shake."""
+def _truncated_gaussian_mean(values: Float, sigma_frames: float) -> Float:
+    """Smooth values (n, k) over time with a Gaussian window that is cut off and renormalised at both ends.
+
+    Repeating the first and last frame instead would give their shake too much weight.
+    """
     weighted = np.pad(np.column_stack([values, np.ones(len(values))]), ((1, 1), (0, 0)))
-    sums = gaussian_mean(weighted, sigma)[1:-1]
+    sums = gaussian_mean(weighted, sigma_frames)[1:-1]
     return np.asarray(sums[:, :-1] / sums[:, -1:])
 
 
-def _up(camera: CameraRotation) -> Float:
-    """The vertical (n, 3) in the camera's axes."""
+def _up_in_camera_axes(camera: CameraRotation) -> Float:
+    """Return the unit vector (n, 3) opposite to gravity, in camera axes: x right, y down, z forward."""
     from scipy.spatial.transform import Rotation  # loaded on demand: it takes memory
 
     return np.asarray(Rotation.from_rotvec(camera.orientation).inv().apply([0.0, 0.0, 1.0]))

@@ -1,4 +1,4 @@
-"""A lens of `gyro` in the unit frame, for paths of rotations, and its form in a path file."""
+"""Adapt a lens model of `stabilize.gyro`, which works in pixels, to the unit frame, and serialise it for path files."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from stabilize_gyro.lens import Lens, project, unproject
 
 @dataclass(frozen=True, slots=True)
 class UnitFrameLens:
-    """A `fields.rotation.UnitLens` made of a lens of `gyro`."""
+    """A lens that maps between points of the unit frame and rays in camera axes; a `geometry.rotation.UnitLens`."""
 
     lens: Lens
     """Lens of the frame in square pixels."""
@@ -28,15 +28,15 @@ class UnitFrameLens:
         return float(self.lens.K[0, 0]) / self.half_long_px
 
     def rays(self, points: Float) -> Float:
-        """Unit rays (..., 3) of points (..., 2); NaN for points that no ray reaches."""
+        """Unproject points (..., 2) to unit rays (..., 3); NaN for points outside the lens's image circle."""
         return unproject(self.lens, points * self.half_long_px + self._centre_px)
 
     def points(self, rays: Float) -> Float:
-        """Points (..., 2) of rays (..., 3); NaN for rays outside the lens's field of view."""
+        """Project rays (..., 3) to points (..., 2); NaN for rays outside the lens's field of view."""
         return np.asarray((project(self.lens, rays) - self._centre_px) / self.half_long_px)
 
     def facts(self) -> dict[str, Any]:
-        """Model and parameters as plain values for JSON."""
+        """Serialise the frame size, distortion model, camera matrix and coefficients to JSON values."""
         lens = self.lens
         numbers = {"K": lens.K.tolist(), "coefficients": list(lens.coefficients)}
         return {"width": lens.width, "height": lens.height, "model": lens.model} | numbers
@@ -47,7 +47,7 @@ class UnitFrameLens:
 
 
 def lens_from_facts(facts: Mapping[str, Any], geometry: FrameGeometry) -> UnitFrameLens:
-    """The inverse of `UnitFrameLens.facts`, for values from a file. Raises ValueError if they are not a lens."""
+    """Rebuild a lens from the JSON values of `UnitFrameLens.facts`. Raises ValueError if they are invalid."""
     K = np.array(facts["K"], np.float64)
     coefficients = tuple(float(value) for value in facts["coefficients"])
     try:

@@ -1,15 +1,29 @@
-"""Synchronise a log with the matches of a motion: its orientation over video time, and the lens."""
+"""Synchronise candidate gyro logs with a `Motion`, using the `stabilize.gyro` library.
+
+`compare_logs` does the slow part: it converts the feature matches to the library's `Tracks`, and finds the first log
+that fits them. `synced_gyro` then integrates that log on the video's clock. The two are separate so that a user can
+adjust the time offset without a new synchronisation.
+
+The library's `Match` is a log together with its synchronisation, not a feature match.
+"""
 
 from __future__ import annotations
 
+import logging
 from collections.abc import Iterable
 from dataclasses import dataclass, replace
+from functools import partial
 
 import numpy as np
 
 from stabilize.core import Float, Float32, FrameGeometry, Motion
+from stabilize.fusion.gyro.parameters import (
+    DEFAULT_LOG_PARAMETERS,
+    LogParameters,
+    MatchingParameters,
+)
 from stabilize.fusion.gyro.sync_ranges import END_S
-from stabilize.fusion.uncertainty import misleading_pairs
+from stabilize.fusion.uncertainty import DEFAULT_UNCERTAINTY, UncertaintyParameters, misleading_pairs
 from stabilize.geometry.grid import node_positions
 from stabilize.geometry.similarity import nearest_similarity
 from stabilize.geometry.visual_motion import picture_motion
@@ -35,8 +49,7 @@ from stabilize_gyro.lens import Lens, refocus_lens
 from stabilize_gyro.log import GyroLog
 from stabilize_gyro.readers import Candidate
 
-LOG_MARGIN_S = 60.0  # of a long log before and after the video, over which the direction of gravity settles
-MATCH_WEIGHT_MIN = 0.5  # synchronisation weights all matches equally and rejects outliers itself
+logger = logging.getLogger(__name__)
 
 
 @dataclass(frozen=True, slots=True)
@@ -44,39 +57,48 @@ class SyncedGyro:
     """A log that agrees with the visual motion."""
 
     track: OrientationTrack
-    """R_world_cam over video time."""
+    """The camera's orientation `R_world_cam` over video time."""
     sync: SyncResult
-    """Clock, axes and readout."""
+    """The time offset, clock drift, axes and rolling-shutter readout time."""
     lens: Lens
     """Lens of the frame in square pixels."""
     shift: LensShift | None = None
     """Image shift by a stabilising lens (OIS); None if there is none."""
     capture_s: Float | None = None
-    """(n,) video time at which each frame was captured; None: its timestamp."""
+    """(n,) video time at which each frame was captured; None if that is its timestamp."""
 
 
 @dataclass(frozen=True, slots=True)
 class Comparison:
-    """What has come of comparing logs with the visual motion."""
+    """The outcome of comparing candidate logs with the visual motion."""
 
     notes: tuple[Note, ...] = ()
     """Why logs were not used, and what was adjusted in the one that is."""
     match: Match | None = None
     """The first log that agrees, or else one that does not; None where none could be compared."""
     estimated_shift: LensShift | None = None
-    """Of a stabilising lens that the log says nothing of, if it is significant."""
+    """The OIS shift estimated from the video; None if the log records OIS itself or no shift was detected."""
 
 
-def compare_logs(motion: Motion, candidates: Iterable[Candidate], config: GyroConfig) -> Comparison:
-    """Look for the first log that agrees with the visual motion."""
+def compare_logs(
+    motion: Motion,
+    candidates: Iterable[Candidate],
+    config: GyroConfig,
+    *,
+    parameters: LogParameters = DEFAULT_LOG_PARAMETERS,
+    uncertainty: UncertaintyParameters = DEFAULT_UNCERTAINTY,
+) -> Comparison:
+    """Synchronise the candidates in order until one is accepted. Failures become notes, not errors."""
+    make_tracks = partial(motion_tracks, motion, parameters=parameters, uncertainty=uncertainty)
     try:
-        match, messages = match_logs(candidates, lambda: motion_tracks(motion), config.focal_px, config.lens)
-        notes = tuple(_typed(message, match) for message in messages)
+        match, messages = match_logs(candidates, make_tracks, config.focal_px, config.lens)
+        notes = tuple(_classify_message(message, match) for message in messages)
         if match is None:
             return Comparison(notes)
         if match.sync.accepted:
-            return Comparison(notes, match, _estimated_shift(match))
+            return Comparison(notes, match, _estimate_unlogged_ois(match, parameters.matching))
     except SyncError as error:
+        logger.info("no log is used: %s", error)
         return Comparison((gyro_notes.log_not_used(str(error)),))
     # A camera that stabilises its video embeds its log all the same, and the user can do nothing about that.
     is_expected = match.log.embedded and bool(match.log.camera_stabilization)
@@ -84,9 +106,9 @@ def compare_logs(motion: Motion, candidates: Iterable[Candidate], config: GyroCo
     return Comparison((*notes, refusal), match)
 
 
-def _typed(message: str, match: Match | None) -> Note:
-    """Give a message of `match_logs` its kind: it concerns either the accepted log or one that was passed over."""
-    if isinstance(message, Note):  # the problem of a candidate that was made here
+def _classify_message(message: str, match: Match | None) -> Note:
+    """Convert a message of `match_logs` to a note about either the accepted log or one that was skipped."""
+    if isinstance(message, Note):  # `candidate_logs` reports its problems as notes already
         return message
     if match is not None and match.sync.accepted and message.endswith(match.notes):
         return gyro_notes.sync_adjusted(message)
@@ -94,72 +116,103 @@ def _typed(message: str, match: Match | None) -> Note:
 
 
 def nudged(match: Match, nudge_ms: float) -> Match:
-    """The same log with more offset: each frame is taken to show a later moment of it."""
+    """Add the user's adjustment to the time offset. A positive value pairs each frame with a later part of the log."""
     return replace(match, sync=replace(match.sync, offset_s=match.sync.offset_s + nudge_ms / 1000))
 
 
-def synced_gyro(comparison: Comparison, nudge_ms: float) -> SyncedGyro | None:
-    """The log that agrees, on the clock of the video; None where there is none."""
+def synced_gyro(
+    comparison: Comparison, nudge_ms: float, *, parameters: LogParameters = DEFAULT_LOG_PARAMETERS
+) -> SyncedGyro | None:
+    """Integrate the accepted log on the video's clock, with `nudge_ms` added to its offset; None without such a log."""
     if comparison.match is None or not comparison.match.sync.accepted:
         return None
     match = nudged(comparison.match, nudge_ms)
-    log, sync, size = match.log, match.sync, (match.tracks.width, match.tracks.height)
-    shift = comparison.estimated_shift if log.ois is None else logged_shift(log.ois, sync, *size)
-    lens = _lens(match.settings.lens, sync, *size)
-    return SyncedGyro(camera_orientation(_log_around(match), sync), sync, lens, shift, match.capture_s)
+    log, sync = match.log, match.sync
+    size = match.tracks.width, match.tracks.height
+    shift = comparison.estimated_shift
+    if log.ois is not None:
+        shift = logged_shift(log.ois, sync, *size)
+        logger.info("OIS is logged: %d samples, RMS shift %.2f px", len(shift.time_s), shift.rms_px)
+    lens = _calibrated_lens(match.settings.lens, sync, *size)
+    orientation = camera_orientation(_trim_log_to_video(match, parameters.matching.log_margin_s), sync)
+    return SyncedGyro(orientation, sync, lens, shift, match.capture_s)
 
 
-def motion_tracks(motion: Motion) -> Tracks:
-    """The matches of a motion, in square pixels at full frame size."""
+def motion_tracks(
+    motion: Motion,
+    *,
+    parameters: LogParameters = DEFAULT_LOG_PARAMETERS,
+    uncertainty: UncertaintyParameters = DEFAULT_UNCERTAINTY,
+) -> Tracks:
+    """Convert the background's feature matches from the unit frame to square pixels at full frame size.
+
+    Pairs in which the tracker followed noise or blur are left out, because they falsely appear to stand still.
+    """
     geometry, matches = motion.geometry, motion.matches
-    sound = ~misleading_pairs(motion)
-    used = (matches.weight >= MATCH_WEIGHT_MIN) & sound[matches.pair]
+    is_reliable_pair = ~misleading_pairs(motion, uncertainty)
+    is_used = (matches.weight >= parameters.matching.match_weight_min) & is_reliable_pair[matches.pair]
     width = round(geometry.width * geometry.pixel_aspect)
-    square = FrameGeometry(width, geometry.height)
+    square_geometry = FrameGeometry(width, geometry.height)
 
-    def px(unit: Float32) -> Float:
-        scale = np.array(square.half_extent) / np.array(geometry.half_extent)  # not 1, because the width is rounded
-        return square.to_px(unit[used].astype(np.float64) * scale)
+    def to_pixels(points: Float32) -> Float:
+        # Not 1, because the width is rounded.
+        scale = np.array(square_geometry.half_extent) / np.array(geometry.half_extent)
+        return square_geometry.to_px(points[is_used].astype(np.float64) * scale)
 
-    prev_px, next_px = px(matches.prev_unit), px(matches.next_unit)
-    timeline, pair = motion.timeline, matches.pair[used]
+    prev_px, next_px = to_pixels(matches.prev_unit), to_pixels(matches.next_unit)
+    timeline, pair = motion.timeline, matches.pair[is_used]
     start_s = float(int(timeline.pts[0]) * timeline.time_base)
-    moved_px = np.where((motion.measured & sound)[:, None], _image_motion_px(motion), np.nan)
-    return Tracks(timeline.time_s, width, geometry.height, pair, prev_px, next_px, moved_px, start_s)
+    image_motion_px = np.where((motion.measured & is_reliable_pair)[:, None], _image_motion_px(motion), np.nan)
+    return Tracks(timeline.time_s, width, geometry.height, pair, prev_px, next_px, image_motion_px, start_s)
 
 
 def _image_motion_px(motion: Motion) -> Float:
-    """`Tracks.image_motion_px` of all pairs, measured or not."""
-    moved = np.empty((len(motion.mesh), 3))
+    """Summarise the motion of each pair as three displacements (n-1, 3), from which duplicate frames are found.
+
+    They have the signs of the camera's rotation about x, y and z: the shift down, the shift to the left, and the
+    displacement by counterclockwise roll at half a unit from the centre.
+    """
+    displacement = np.empty((len(motion.mesh), 3))
     nodes = node_positions(*motion.mesh_shape, motion.geometry.half_extent).reshape(-1, 2)
-    for part in spool.chunks(len(moved), motion.mesh):
-        turn, shift = nearest_similarity(picture_motion(motion, part, nodes), nodes)[0].T
-        moved[part] = np.column_stack([shift.imag, -shift.real, -np.angle(turn) / 2])
-    return moved * motion.geometry.half_long_px
+    for pairs in spool.chunks(len(displacement), motion.mesh):
+        # The similarity is z -> scaled_rotation * z + shift, with points z = x + iy.
+        scaled_rotation, shift = nearest_similarity(picture_motion(motion, pairs, nodes), nodes)[0].T
+        displacement[pairs] = np.column_stack([shift.imag, -shift.real, -np.angle(scaled_rotation) / 2])
+    return displacement * motion.geometry.half_long_px
 
 
 def covers_video(tracks: Tracks) -> bool:
-    """Whether there are matches throughout the video, without a gap of END_S or more."""
+    """Return whether there are matches throughout the video. Of a long video, only excerpts keep theirs."""
     matched_s = tracks.time_s[np.unique(tracks.pair)]
     edges = np.concatenate([tracks.time_s[:1], matched_s, tracks.time_s[-1:]])
-    return bool(np.diff(edges).max(initial=0.0) < END_S)
+    return bool(np.diff(edges).max(initial=0.0) < END_S)  # the gaps between excerpts are at least this long
 
 
-def _log_around(match: Match) -> GyroLog:
-    span_s = np.array([-LOG_MARGIN_S, match.tracks.time_s[-1] + LOG_MARGIN_S])
+def _trim_log_to_video(match: Match, margin_s: float) -> GyroLog:
+    """Cut the log, which may last for hours, to the duration of the video plus a margin on both sides."""
+    span_s = np.array([-margin_s, match.tracks.time_s[-1] + margin_s])
     return log_during(match.log, *match.sync.log_time(span_s))
 
 
-def _estimated_shift(match: Match) -> LensShift | None:
-    is_logged = match.log.ois is not None or match.of_image
-    if is_logged or not covers_video(match.tracks) or not match.sync.evidence.correlation:
+def _estimate_unlogged_ois(match: Match, parameters: MatchingParameters) -> LensShift | None:
+    """Estimate the OIS shift from the video; return None if that is unnecessary, impossible or unreliable."""
+    if match.log.ois is not None:
         return None
-    shift = estimate_shift(match.tracks, _log_around(match), match.sync, match.settings)
+    if match.of_image:
+        logger.info("OIS is not estimated: the log already includes the camera's own stabilisation")
+        return None
+    if not covers_video(match.tracks):
+        logger.info("OIS is not estimated: parts of the video have no feature matches")
+        return None
+    if not match.sync.evidence.correlation:
+        logger.info("OIS is not estimated: the synchronisation comes from the camera's metadata")
+        return None
+    shift = estimate_shift(match.tracks, _trim_log_to_video(match, parameters.log_margin_s), match.sync, match.settings)
     return shift if shift.helps else None
 
 
-def _lens(lens: Lens | None, sync: SyncResult, width: int, height: int) -> Lens:
-    """The lens with the focal length that synchronisation has estimated."""
+def _calibrated_lens(lens: Lens | None, sync: SyncResult, width: int, height: int) -> Lens:
+    """Return the given lens profile with the estimated focal length, or the self-calibrated lens without a profile."""
     if lens is None:
         return self_calibrated_lens(sync, width, height)
     return refocus_lens(lens, sync.focal_px)

@@ -1,4 +1,4 @@
-"""Gyroscope logs as examples of how cameras turn."""
+"""Load a folder of gyro logs as training data for networks that smooth the camera's rotation."""
 
 from __future__ import annotations
 
@@ -15,18 +15,28 @@ from stabilize_gyro.estimate.integrate import integrate
 from stabilize_gyro.readers import read_log
 from stabilize_gyro.readers.folders import folder_log, walk
 
-REPEATS_MAX = 3  # of a short log in one recording; clips of the DVS dataset last as little as 10 s
+# A short log is extended to at most this multiple of its length. Clips of the DVS dataset (Shi et al. 2022) last as
+# little as 10 s.
+REPEATS_MAX = 3
 
 
 def recorded_turns(folder: Path, step_s: float, steps_min: int, complain: Callable[[str], None]) -> list[Float]:
-    """Orientations (n, 4) at even times of all logs in a folder that are long enough: quaternions of R_body_world.
-    Those with fewer than `steps_min` steps are extended to that many.
+    """Integrate every gyro log in a folder and its subfolders to evenly spaced orientations.
 
-    Files that are no logs are passed over, with a word to `complain` unless they are the other files in the folder of
-    a recording, such as its video. Raises InputError where there is none left.
+    Args:
+        folder: The folder to search.
+        step_s: Time between two orientations.
+        steps_min: Fewest orientations per log. A shorter log is extended, or skipped if it is much too short.
+        complain: Called with a message for each skipped file, except for those that accompany a log, such as its video.
+
+    Returns:
+        For each log, the quaternions (n, 4) of `R_body_world`, from world to sensor axes, in the order x, y, z, w.
+
+    Raises:
+        InputError: No log is usable.
     """
-    found = []
-    for file in sorted(place / name for place, names in walk(folder) for name in names):
+    recordings = []
+    for file in sorted(directory / name for directory, names in walk(folder) for name in names):
         try:
             track = integrate(read_log(file), use_accel=False)
         except GyroError as error:
@@ -37,13 +47,13 @@ def recorded_turns(folder: Path, step_s: float, steps_min: int, complain: Callab
         if len(times_s) < max(steps_min / REPEATS_MAX, 2):
             complain(f"skipped: {file}: the log is shorter than {steps_min * step_s / REPEATS_MAX:.1f} s")
             continue
-        found.append(_extended(track.evaluate(times_s), steps_min).inv().as_quat())
-    if not found:
+        recordings.append(_extend_by_mirroring(track.evaluate(times_s), steps_min).inv().as_quat())
+    if not recordings:
         raise InputError(f"{folder}: no gyroscope log in this folder is long enough for training")
-    return found
+    return recordings
 
 
-def _extended(R_world_body: Rotation, count: int) -> Rotation:
+def _extend_by_mirroring(R_world_body: Rotation, count: int) -> Rotation:
     """Extend orientations to `count` by mirroring their angular rates in time, which keeps the rates continuous."""
     if len(R_world_body) >= count:
         return R_world_body

@@ -1,13 +1,18 @@
-"""From gyroscope logs to the camera's rotation, where one agrees with the picture."""
+"""Run the steps from candidate gyro logs to the camera's rotation: synchronise, sample per frame, and weigh."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
 
 from stabilize.core import Motion
-from stabilize.fusion.gyro.agreement import confirmed
+from stabilize.fusion.gyro.agreement import weigh_by_agreement
 from stabilize.fusion.gyro.match import Comparison, compare_logs, synced_gyro
+from stabilize.fusion.gyro.parameters import (
+    DEFAULT_LOG_PARAMETERS,
+    LogParameters,
+)
 from stabilize.fusion.gyro.rotation import camera_rotation
+from stabilize.fusion.uncertainty import DEFAULT_UNCERTAINTY, UncertaintyParameters
 from stabilize.geometry.rotation import CameraRotation
 from stabilize.notes import gyro as gyro_notes
 from stabilize.notes.note import Note
@@ -18,24 +23,44 @@ from stabilize_gyro.readers import Candidate
 
 
 def synchronised_rotation(
-    motion: Motion, logs: Iterator[Candidate], config: GyroConfig, progress: StageProgress | None = None
+    motion: Motion,
+    logs: Iterator[Candidate],
+    config: GyroConfig,
+    progress: StageProgress | None = None,
+    *,
+    parameters: LogParameters = DEFAULT_LOG_PARAMETERS,
+    uncertainty: UncertaintyParameters = DEFAULT_UNCERTAINTY,
 ) -> tuple[CameraRotation | None, tuple[Note, ...]]:
-    """The rotation by the first log that agrees with a motion, None if none does, and notes for the user."""
+    """Return the rotation from the first log that fits the visual motion, or None; and notes for the user."""
     report = progress or (lambda *_: None)
     frames = len(motion.timeline)
     report("gyro", 0, frames)
-    found = rotation_by(motion, compare_logs(motion, logs, config), config.nudge_ms)
+    comparison = compare_logs(motion, logs, config, parameters=parameters, uncertainty=uncertainty)
+    rotation, notes = rotation_by(motion, comparison, config.nudge_ms, parameters=parameters, uncertainty=uncertainty)
     report("gyro", frames, frames)
-    return found
+    return rotation, notes
 
 
 def rotation_by(
-    motion: Motion, comparison: Comparison, nudge_ms: float
+    motion: Motion,
+    comparison: Comparison,
+    nudge_ms: float,
+    *,
+    parameters: LogParameters = DEFAULT_LOG_PARAMETERS,
+    uncertainty: UncertaintyParameters = DEFAULT_UNCERTAINTY,
 ) -> tuple[CameraRotation | None, tuple[Note, ...]]:
-    """The same, of logs that were compared before."""
+    """Return the rotation from the log that `compare_logs` accepted, or None; and notes for the user.
+
+    `nudge_ms` is the user's adjustment, which is added to the estimated time offset.
+    """
     try:
-        synced = synced_gyro(comparison, nudge_ms)
-        rotation, doubts = confirmed(motion, camera_rotation(motion, synced)) if synced else (None, ())
+        synced = synced_gyro(comparison, nudge_ms, parameters=parameters)
+        if synced is None:
+            return None, comparison.notes
+        unweighted = camera_rotation(motion, synced, parameters=parameters)
+        rotation, agreement_notes = weigh_by_agreement(
+            motion, unweighted, parameters=parameters, uncertainty=uncertainty
+        )
     except SyncError as error:
         return None, (gyro_notes.log_not_used(str(error)),)
-    return rotation, (*comparison.notes, *doubts)
+    return rotation, (*comparison.notes, *agreement_notes)

@@ -11,8 +11,8 @@ import pytest
 
 from stabilize import Config
 from stabilize.batches.jobs import find_jobs
-from stabilize.fusion.gyro import folder
 from stabilize.fusion.gyro.folder import find_folder_logs
+from stabilize.fusion.gyro.parameters import LogParameters, MatchingParameters
 from tests.recordings import NO_TEST_DATA, TEST_DATA
 from tests.stabilize.cli.result import ROOT, CommandResult
 
@@ -54,13 +54,13 @@ def test_a_batch_uses_the_logs_of_a_folder(card: Path, cli: Callable[..., Comman
 
 
 @pytest.mark.slow
-def test_a_clip_that_goes_on_in_another_log(card: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(folder, "PART_S", 4.0)
+def test_a_clip_that_goes_on_in_another_log(card: Path) -> None:
+    parameters = LogParameters(matching=MatchingParameters(folder_excerpt_s=4.0))
     whole = (card / "logs" / "a.csv").read_text().splitlines(keepends=True)
     cut = len(whole) // 2
     (card / "logs" / "a.csv").write_text("".join(whole[:cut]))
     (card / "logs" / "z.csv").write_text("".join([whole[0], *whole[cut:]]))
-    (found,) = find_folder_logs([card / "clips" / "walk.mp4"], card / "logs")
+    (found,) = find_folder_logs([card / "clips" / "walk.mp4"], card / "logs", parameters=parameters)
     assert found and {file.name for file in (found.log, *found.others)} == {"a.csv", "z.csv"}
 
 

@@ -9,7 +9,7 @@ import pytest
 
 from stabilize import Config, solve
 from stabilize.core import MotionModel, PairStatus
-from stabilize.fusion.gyro.agreement import confirmed
+from stabilize.fusion.gyro.agreement import weigh_by_agreement
 from stabilize.fusion.gyro.rotation_fields import rotation_fields
 from stabilize.fusion.rotation_from_motion import with_picture
 from stabilize.settings import FuseConfig, PathConfig, SolverName
@@ -30,13 +30,15 @@ def bent(lag: np.ndarray) -> np.ndarray:
 
 
 def test_a_log_that_the_image_confirms_is_used_fully() -> None:
-    found, notes = confirmed(replace(motion(TURNED), mesh=bent(last_line(TURNED))), log(TURNED, last_line(TURNED)))
+    found, notes = weigh_by_agreement(
+        replace(motion(TURNED), mesh=bent(last_line(TURNED))), log(TURNED, last_line(TURNED))
+    )
     assert found is not None and (found.weight == 1).all() and notes == ()
 
 
 @pytest.mark.parametrize("gain", [0.15, -1.0])
 def test_a_log_that_the_picture_contradicts_is_left_out(gain: float) -> None:
-    found, notes = confirmed(motion(gain * TURNED), log(TURNED, last_line(TURNED)))
+    found, notes = weigh_by_agreement(motion(gain * TURNED), log(TURNED, last_line(TURNED)))
     assert found is None
     assert [note.kind for note in notes] == ["gyro_unused"]
 
@@ -44,7 +46,7 @@ def test_a_log_that_the_picture_contradicts_is_left_out(gain: float) -> None:
 def test_a_spike_of_the_log_costs_its_own_frames() -> None:
     spiked = TURNED.copy()
     spiked[[20, 60]] += 0.8
-    found, notes = confirmed(motion(TURNED), log(spiked))
+    found, notes = weigh_by_agreement(motion(TURNED), log(spiked))
     assert found is not None and np.flatnonzero(~found.in_use).tolist() == [20, 21, 60, 61] and notes == ()
 
 
@@ -54,7 +56,7 @@ def test_a_part_that_the_camera_has_stabilised_is_left_out(status: PairStatus) -
     shown[half:] *= 0.05
     picture = motion(shown)
     picture.status[half - 1] = status
-    found, notes = confirmed(picture, log(TURNED, last_line(0.01 * TURNED)))
+    found, notes = weigh_by_agreement(picture, log(TURNED, last_line(0.01 * TURNED)))
     assert found is not None and found.in_use[: half - 5].all() and not found.in_use[half + 10 : -1].any()
     assert not rotation_fields(found, (ROWS, COLS)).shutter(slice(half + 10, FRAMES - 1)).any()
     assert [note.kind for note in notes] == ["gyro_disagrees"] and 1 <= notes[0].ranges_s[0][0] < 2
@@ -64,7 +66,7 @@ def test_a_part_that_the_camera_has_stabilised_is_left_out(status: PairStatus) -
 def test_dark_frames_are_judged_like_the_rest_of_their_shot(gain: float) -> None:
     picture = motion(gain * TURNED)
     picture.status[20:70], picture.model[20:70] = PairStatus.DARK, MotionModel.NONE
-    found, _ = confirmed(picture, log(TURNED))
+    found, _ = weigh_by_agreement(picture, log(TURNED))
     assert found is None if gain < 1 else found is not None and found.in_use.all()
 
 
@@ -74,7 +76,7 @@ def test_the_rotation_solver_follows_the_image_through_a_spike_and_a_gap() -> No
     wrong[50:70] = 0
     camera = log(wrong)
     camera.known[50:71] = False
-    found = with_picture(motion(TURNED), confirmed(motion(TURNED), camera)[0], FuseConfig())
+    found = with_picture(motion(TURNED), weigh_by_agreement(motion(TURNED), camera)[0], FuseConfig())
     assert found.known.all()
     np.testing.assert_allclose(found.orientation, log(TURNED).orientation, atol=0.1 / 320 / FarLens.FOCAL)
 
@@ -87,7 +89,7 @@ def test_no_solver_turns_by_a_log_that_the_picture_contradicts(solver: SolverNam
     shown[half:] *= 0.2
     picture = motion(shown)
     picture.status[half - 1], picture.model[half - 1] = PairStatus.CUT, MotionModel.NONE
-    found, _ = confirmed(picture, log(TURNED))
+    found, _ = weigh_by_agreement(picture, log(TURNED))
     path = solve(picture, Config(path=PathConfig(solver=solver, max_crop=0.4)), None, found)
     middle = np.array([path.field(i, path.timeline.time_at(i)).source_px.mean(axis=(0, 1)) for i in range(FRAMES)])
     filmed = -np.cumsum(np.concatenate([np.zeros((1, 2)), shown]), axis=0)  # where the middle of each frame looks

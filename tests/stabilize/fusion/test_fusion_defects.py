@@ -17,7 +17,7 @@ from samples.spec import FrameDefects
 from stabilize.core import FrameGeometry, Motion, MotionModel, PairStatus, Timeline
 from stabilize.core.matches import Matches
 from stabilize.fusion.camera_path import camera_path
-from stabilize.fusion.gyro.agreement import confirmed
+from stabilize.fusion.gyro.agreement import weigh_by_agreement
 from stabilize.fusion.gyro.match import compare_logs
 from stabilize.fusion.gyro.rotation_fields import rotation_fields
 from stabilize.fusion.gyro.synchronised import rotation_by
@@ -135,7 +135,7 @@ def test_a_defect_of_the_log_costs_only_its_own_frames(defect, used, tmp_path):
     assert acceleration_error_px(motion, motion, rotation).max() < 0.3
     if "range_deg_s" not in defect:  # the other defects leave this second of the log intact
         dark = darkened(motion, DARK)
-        assert_bridges_the_dark(motion, dark, confirmed(dark, rotation)[0])
+        assert_bridges_the_dark(motion, dark, weigh_by_agreement(dark, rotation)[0])
 
 
 @pytest.mark.slow_after_first
