@@ -2,6 +2,7 @@
 
 A message is its length followed by a pickle. Each request, on standard input, is a function without arguments. The
 child calls them in order, and replies on standard output with any number of EVENT messages and one RESULT or ERROR.
+Its log records travel the same way, as LOG messages.
 The system closes standard input when the parent ends, even if that is killed, and then the child ends too.
 """
 
@@ -20,7 +21,9 @@ from contextlib import suppress
 from queue import SimpleQueue
 from typing import IO, NoReturn
 
-EVENT, RESULT, ERROR = "event", "result", "error"
+from stabilize_system.log_records import forward_records
+
+EVENT, LOG, RESULT, ERROR = "event", "log", "result", "error"
 GREETING = b"stabilize child\n"  # precedes the replies, because a sitecustomize module may have printed something
 _LENGTH = struct.Struct("<Q")
 _replies: IO[bytes] | None = None  # global, like the standard output that it replaces
@@ -49,12 +52,16 @@ def send_event(event: object) -> None:
     _reply(pickle.dumps((EVENT, event)))
 
 
-def serve(clean_up_s: float) -> NoReturn:
-    """Answer requests until standard input ends. `clean_up_s` is that of `ChildProcess`."""
+def serve(clean_up_s: float, log_levels: dict[str, int] | None = None) -> NoReturn:
+    """Answer requests until standard input ends.
+
+    `clean_up_s` is that of `ChildProcess`, and `log_levels` holds the levels of the parent's loggers by name.
+    """
     global _replies  # noqa: PLW0603
     _replies = os.fdopen(os.dup(1), "wb")
     os.dup2(2, 1)  # what a library prints is no reply
     _replies.write(GREETING)
+    forward_records(log_levels or {}, lambda fields: _reply(pickle.dumps((LOG, fields))))
     requests: SimpleQueue[bytes | None] = SimpleQueue()
     arguments = _take_standard_input(), requests, clean_up_s
     threading.Thread(target=_receive, args=arguments, name="parent", daemon=True).start()

@@ -20,7 +20,8 @@ from queue import SimpleQueue
 from typing import IO, Any, ParamSpec, Self, TypeVar
 
 from stabilize_aliases.packages import ROOT
-from stabilize_system.child import ERROR, EVENT, GREETING, read_messages, write_message
+from stabilize_system.child import ERROR, EVENT, GREETING, LOG, read_messages, write_message
+from stabilize_system.log_records import handle_forwarded_record, logger_levels
 
 P = ParamSpec("P")
 T = TypeVar("T")
@@ -57,17 +58,22 @@ class _RemoteError(Exception):
 class ChildProcess:
     """A Python process that runs the submitted calls in order, until it is closed.
 
-    What it prints goes to the standard error of this process. If it dies, its calls fail with `ChildExitError`.
+    What it prints goes to the standard error of this process, and its log records go to the loggers of this process.
+    If it dies, its calls fail with `ChildExitError`.
 
     Args:
         on_event: Called in another thread with each value that the child passes to `child.send_event`.
         clean_up_s: If positive, the child is stopped by SIGTERM, and has this many seconds to remove its files.
+        clip: Name of the clip that it works on. It is added to its log records, to tell the clips of a batch apart.
 
     Raises:
         OSError: No process can be started.
     """
 
-    def __init__(self, on_event: Callable[[Any], None] | None = None, clean_up_s: float = 0.0) -> None:
+    def __init__(
+        self, on_event: Callable[[Any], None] | None = None, clean_up_s: float = 0.0, *, clip: str = ""
+    ) -> None:
+        self._clip = clip
         self._on_event, self._clean_up_s = on_event, clean_up_s
         self._requests: SimpleQueue[bytes | None] = SimpleQueue()
         self._unanswered: SimpleQueue[Future[Any]] = SimpleQueue()
@@ -156,6 +162,8 @@ class ChildProcess:
         if kind == EVENT:
             if self._on_event is not None:
                 self._on_event(value)
+        elif kind == LOG:
+            handle_forwarded_record(value, self._clip)
         elif kind == ERROR:
             error, traceback_text = value
             error.__cause__ = _RemoteError(traceback_text)
@@ -176,7 +184,7 @@ def _start_python(clean_up_s: float) -> subprocess.Popen[bytes]:
     program = (
         "import signal, sys; signal.signal(signal.SIGINT, signal.SIG_IGN); "
         f"sys.path[:] = {_import_path()!r}; import stabilize_aliases; "
-        f"from stabilize_system.child import serve; serve({clean_up_s})"
+        f"from stabilize_system.child import serve; serve({clean_up_s}, {logger_levels()!r})"
     )
     # Without this variable, Python would import `signal` from the current folder. The child's children inherit it.
     environment = os.environ | {"PYTHONSAFEPATH": "1"}

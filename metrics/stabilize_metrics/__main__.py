@@ -55,10 +55,11 @@ def app() -> Any:
 
     from stabilize_metrics.cli import metrics_command
     from stabilize_metrics.dataset.cli import score_command
+    from stabilize_system.verbose_commands import VerboseCommand, VerboseGroup
 
-    commands = typer.Typer(no_args_is_help=True, add_completion=False, pretty_exceptions_enable=False)
-    commands.command("judge")(metrics_command)
-    commands.command("score")(score_command)
+    commands = typer.Typer(cls=VerboseGroup, no_args_is_help=True, add_completion=False, pretty_exceptions_enable=False)
+    commands.command("judge", cls=VerboseCommand)(metrics_command)
+    commands.command("score", cls=VerboseCommand)(score_command)
     return commands
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import logging
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import closing
 from dataclasses import astuple, dataclass, replace
@@ -33,6 +34,8 @@ from stabilize_metrics.video import (
 )
 from stabilize_system.messages import Message, Option
 from stabilize_system.resources import total_memory_bytes, usable_cores
+
+logger = logging.getLogger("stabilize.metrics")
 
 MODES = ("robust", "dvs", "difrint", "difrint-v0", "nndvs")
 """The metric definitions: `robust` (the default), and reproductions of the evaluation scripts of published papers."""
@@ -166,6 +169,7 @@ def _sized(video: Footage, mode: str) -> Footage:
 
 def _judged(out: Path, session: Session, mode: str, tick: Tick | None) -> Judgement:
     output, source = session.output(out), session.source
+    logger.info("measuring %s in mode %s; input for comparison: %s", out, mode, session.ref or "none")
     with working(_threads(session, mode, output.video), session.of_input, output.features) as work:
         if mode == "robust":
             work.start(load_scipy)  # while the first frames are being decoded
@@ -199,6 +203,8 @@ def _compared(output: _Output, session: Session, mode: str, work: Work, tick: Ti
     assert source is not None
     video, out, ref = output.video, output.video.info, source.info
     timing = output.timing = output.timing or find_timing(video.small, source.small, work)
+    pairing = "; ".join(_timing_notes(timing, out, ref)) or "no time offset or change of speed was found"
+    logger.info("pairing output and input frames: %s", pairing)
     common = CommonFrames(
         session.frames(video, mode), session.frames(source, mode, keep=session.is_shared), ref, timing
     )

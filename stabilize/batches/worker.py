@@ -63,7 +63,7 @@ def run_job_in_subprocess(
         processes: Number of processes that share the cores.
     """
     start_s = time.monotonic()
-    with ChildProcess(progress, CLEAN_UP_S) as child:
+    with ChildProcess(progress, CLEAN_UP_S, clip=job.source.name) as child:
         future = child.submit(_run_until_stopped, job, processes)
         while not future.done() and not is_stopped():
             wait([future], POLL_S)

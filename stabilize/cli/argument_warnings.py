@@ -46,6 +46,11 @@ def argument_warnings(words: Sequence[str], options: Mapping[str, Any]) -> Itera
     yield from _position_warnings(given)
 
 
+def takes_value(option: Any) -> bool:
+    """Return whether an option of the parser is followed by a value, unlike a switch or a counter such as -v."""
+    return not (option.is_flag or option.count)
+
+
 def _occurrences(words: Sequence[str], options: Mapping[str, Any]) -> Iterator[_Occurrence]:
     """Yield the options that have a value, including each `-i FILE`."""
     remaining = iter(words)
@@ -53,7 +58,7 @@ def _occurrences(words: Sequence[str], options: Mapping[str, Any]) -> Iterator[_
         if word == "--":
             return
         name, attached_value = _split_option(word, options)
-        if name == INPUT or (name in options and not options[name].is_flag):
+        if name == INPUT or (name in options and takes_value(options[name])):
             yield _Occurrence(word, name, attached_value or next(remaining, ""))
 
 
@@ -65,7 +70,7 @@ def _split_option(word: str, options: Mapping[str, Any]) -> tuple[str, str]:
     if word.startswith("-") and word not in options:
         for value_start, letter in enumerate(word[1:], start=2):
             name = f"-{letter}"
-            if name not in options or not options[name].is_flag:
+            if name not in options or takes_value(options[name]):
                 return name, word[value_start:]
     return word, ""
 

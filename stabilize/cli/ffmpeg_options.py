@@ -10,7 +10,7 @@ from stabilize.errors import UsageError
 from stabilize.settings.options.choices import keyword_for_value, keyword_of, option_of
 from stabilize_system.shell import quote
 
-_OUTPUT = re.compile(r"-[qy]*o|--output$")  # also after other short options, as in -qo
+_OUTPUT = re.compile(r"-[qvy]*o|--output$")  # also after other short options, as in -qo
 FFMPEG_OPTIONS = {
     "-ss": "--start",
     "-to": "--end",

@@ -15,11 +15,11 @@ from inspect import cleandoc
 from typing import Annotated, Any
 
 import typer
-from typer.core import TyperCommand, TyperGroup
 
-from stabilize.cli.argument_warnings import argument_warnings
+from stabilize.cli.argument_warnings import argument_warnings, takes_value
 from stabilize.cli.pages import COMMANDS, OPTION_GROUPS
 from stabilize_system.terminal import complain
+from stabilize_system.verbose_commands import VerboseCommand, VerboseGroup
 
 HELP_NAMES = {"help_option_names": ["-h", "--help"]}
 HELP_ALL = "--help-all"
@@ -106,7 +106,7 @@ def _grouped(options: list[Any], is_large: bool) -> dict[str, list[Any]]:
 def _is_everyday(option: Any, command: str) -> bool:
     name = _long_name(option)
     is_own = not any(name in names.split() for names in OPTION_GROUPS.values())
-    return is_own or name in COMMANDS[command].everyday.split()
+    return is_own or name == "--verbose" or name in COMMANDS[command].everyday.split()
 
 
 def _commands(context: Any) -> dict[str, list[Row]]:
@@ -128,7 +128,7 @@ def _argument_name(argument: Any) -> str:
 
 def _label(option: Any, context: Any) -> str:
     names = ", ".join(shown_names(option))
-    if option.is_flag or option.count:
+    if not takes_value(option):
         return names
     if option.metavar:
         return f"{names} {option.metavar}"
@@ -189,7 +189,7 @@ class _PlainHelp:
         return [item for item in super().shell_complete(ctx, incomplete) if item.value not in aliases]  # type: ignore[misc]
 
 
-class Command(_PlainHelp, TyperCommand):
+class Command(_PlainHelp, VerboseCommand):
     """A command of `stabilize`. One that has settings also understands FFmpeg's spellings of its options."""
 
     def parse_args(self, ctx: Any, args: list[str]) -> list[str]:
@@ -202,7 +202,7 @@ class Command(_PlainHelp, TyperCommand):
             # Imported late: it loads the settings, which `stabilize --help` does not need.
             from stabilize.cli.ffmpeg_options import FFMPEG_OPTIONS, translate
 
-            args = translate(args, {name: not one.is_flag for name, one in by_name.items()})
+            args = translate(args, {name: takes_value(one) for name, one in by_name.items()})
             by_name = {alias: by_name[name] for alias, name in FFMPEG_OPTIONS.items() if name in by_name} | by_name
         remaining = super().parse_args(ctx, args)
         for warning in argument_warnings(typed_words, by_name):
@@ -210,7 +210,7 @@ class Command(_PlainHelp, TyperCommand):
         return remaining
 
 
-class Group(_PlainHelp, TyperGroup):
+class Group(_PlainHelp, VerboseGroup):
     """A group of commands. Called without arguments, it prints its help and exits with the code of a usage error."""
 
     def parse_args(self, ctx: Any, args: list[str]) -> list[str]:

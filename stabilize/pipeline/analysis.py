@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import logging
 from collections.abc import Generator, Iterable
 from contextlib import closing
 from dataclasses import dataclass
@@ -30,6 +31,8 @@ from stabilize.video.metadata.stereo import one_eye
 from stabilize.video.probe import MediaInfo
 from stabilize.video.span import WHOLE, Span
 from stabilize.video.stereo_packing import packed_size
+
+logger = logging.getLogger(__name__)
 
 READERS = {"gray": read_luma, "rgb": read_rgb}
 READ_AHEAD_FRAMES = 16  # decoded before the analysis needs them
@@ -81,6 +84,7 @@ class Analyser:
         """Return a reader of (pts, image) in the size and pixel format of the analysis."""
         read = READERS[SOURCES[self.config.motion.flow].needs.pixels]
         size = packed_size(picture_size(self.geometry, self.config.motion), self.info.video.stereo)
+        logger.debug("frames are decoded at %dx%d px for the analysis", *size)
         return read(source or self.info, size, span)
 
     def estimate(

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import logging
 from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import Executor
 from contextlib import ExitStack, closing, contextmanager, suppress
@@ -38,6 +39,8 @@ from stabilize_system.reading import PathLike
 if TYPE_CHECKING:
     from stabilize.fusion.gyro.match import Comparison
     from stabilize_gyro.readers import Candidate
+
+logger = logging.getLogger(__name__)
 
 T = TypeVar("T")
 Analysis = Callable[[MediaInfo | OpenInput, Config, StageProgress | None, bool], tuple[Motion, tuple[str, ...]]]
@@ -171,6 +174,7 @@ class Clip:
         has_comparison = plan.request.compare is not None
         with spool.use_folder_of(target), ExitStack() as stack:
             if report := finished_report(plan) if has_comparison else None:
+                logger.info("resuming with the comparison: an interrupted run has finished the output")
                 sinks.check_files_of(plan)
                 stack.enter_context(self._resumable())
                 if self.progress:
@@ -204,6 +208,8 @@ class Clip:
         solution = solution.without_notes("overlay") if self.config.render.pin_overlays else solution
         solution = solution.without_notes("sharpness_flickers") if self.config.render.deblur else solution
         report = solution.report(self.info, target, self._seconds, notes, plan.request.mask, frames=frames)
+        for stage, duration_s in report.seconds.items():
+            logger.debug("the stage %s took %.2f s", stage, duration_s)
         weights = dict.fromkeys(name for of_stage in self._stage_weights for name in of_stage(self.config))
         return replace(report, weights=tuple(weights))
 

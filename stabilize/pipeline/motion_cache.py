@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import logging
 import os
 import re
 from collections.abc import Callable
@@ -19,6 +20,8 @@ from stabilize.storage.motion_file import load_motion, save_motion
 from stabilize.video.decode.open_input import OpenInput
 from stabilize.video.probe import MediaInfo
 from stabilize_aliases.old_names import keep_old_names
+
+logger = logging.getLogger(__name__)
 
 FOLDER_VARIABLE = "STABILIZE_MOTIONS"
 DISABLING_VALUES = ("", "off")  # the shells of Windows cannot set an empty value
@@ -53,26 +56,45 @@ def through_cache(
     if file is not None and not warnings:  # every run must report them
         with suppress(OutputError, OSError):  # a full disk or a read-only folder does not fail the run
             _store(motion, file)
+            logger.debug("the analysis is cached as %s", file)
+    elif file is not None:
+        logger.info("the analysis is not cached, because it gave warnings")
     return motion, warnings
 
 
 def load_cached_motion(info: MediaInfo, config: Config, matches: bool = True) -> Motion | None:
     """Return the motion that an earlier run cached, or None."""
     file = _cache_file(info, config, matches)
-    if file is None or not os.path.isfile(file):  # False also if the folder cannot be read
+    if file is None:
+        logger.info("the motion cache is not used: %s", _why_uncached(config) or "an input is not a readable file")
+        return None
+    if not os.path.isfile(file):  # False also if the folder cannot be read
+        logger.info("motion cache miss: %s has no analysis of this video with these settings", file.parent)
         return None
     with suppress(OSError):  # it may belong to another user
         file.touch()
     try:
-        return load_motion(file)[0]
-    except (MotionError, InputError):
+        motion = load_motion(file)[0]
+    except (MotionError, InputError) as error:
+        logger.info("motion cache miss: %s", error)
         return None
+    logger.info("motion cache hit: the analysis is read from %s", file)
+    return motion
+
+
+def _why_uncached(config: Config) -> str:
+    """Return why the environment or the settings rule out the cache, or "" if they do not."""
+    folder = os.environ.get(FOLDER_VARIABLE)
+    if folder is not None and folder.strip().lower() in DISABLING_VALUES:
+        return f"{FOLDER_VARIABLE} turns it off"
+    if config.motion.flow not in CACHED_FLOWS:
+        return f"the flow method {config.motion.flow} depends on weights or a plug-in"
+    return ""
 
 
 def _cache_file(info: MediaInfo, config: Config, matches: bool) -> Path | None:
     """Return the path of this analysis in the cache; None if it is not cached."""
-    chosen = os.environ.get(FOLDER_VARIABLE)
-    if (chosen is not None and chosen.strip().lower() in DISABLING_VALUES) or config.motion.flow not in CACHED_FLOWS:
+    if _why_uncached(config):
         return None
     try:
         # All videos share the cache, and two of them may have the same fingerprint and modification time.

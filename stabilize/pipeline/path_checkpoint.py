@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import logging
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import replace
@@ -15,6 +16,8 @@ from stabilize.settings import EncodeConfig
 from stabilize.storage.checkpoints import CheckpointFolder, Defects
 from stabilize.storage.path_file import PATH_FORMATS, load_path, save_path
 
+logger = logging.getLogger(__name__)
+
 
 def solve_with_checkpoint(
     plan: RunPlan, folder: CheckpointFolder, solve: Callable[[], Solution], progress: StageProgress | None
@@ -25,6 +28,7 @@ def solve_with_checkpoint(
     if checkpoints.finished():
         with suppress(MotionError):
             path, evidence, _ = load_path(checkpoints.file(0))
+            logger.info("resuming with the path that an interrupted run has solved")
             if progress:
                 progress(RESUME + checkpoints.stage, len(path.timeline), len(path.timeline))
             return Solution(path, evidence, {})

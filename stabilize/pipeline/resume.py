@@ -6,6 +6,7 @@ the input. An uninterrupted run in one process is a single task, so it decodes e
 
 from __future__ import annotations
 
+import logging
 import math
 import os
 from collections.abc import Iterable, Iterator
@@ -26,6 +27,8 @@ from stabilize.storage.checkpoints import Checkpoints, Defects
 from stabilize.storage.input_files import clip_files, with_absolute_files
 from stabilize.storage.keys import result_key, weights_state
 from stabilize_system.processes import ChildExitError
+
+logger = logging.getLogger(__name__)
 
 T = TypeVar("T")
 POLL_S = 1.0  # at which the progress of workers is looked up
@@ -92,17 +95,25 @@ def complete_stage(
     on_frame = _stage_progress(progress, checkpoints.stage, frames) if progress else None
     missing = [number for number in range(checkpoints.count) if number not in done]
     can_seek = not any(defects.has_repaired_pts for defects in done.values())
+    logger.info(
+        "%s in %d parts, of which an earlier run has finished %d", checkpoints.stage, checkpoints.count, len(done)
+    )
+    if not can_seek:
+        logger.info("one process decodes from the start, because repaired timestamps rule out seeking")
     if can_seek and workers is not None:
+        logger.info("up to %d workers share the %d remaining parts", workers.count, len(missing))
         ranges = _ranges(missing, math.ceil(len(missing) / workers.count))
         warnings, worker_notes = _run_on_workers(checkpoints, task, ranges, frames, workers.executor, on_frame)
     elif can_seek and min(helpers, len(missing)) > 1:
         earlier = frames * len(done) // checkpoints.count
         work = [partial(task, numbers, True) for numbers in _shortest_ranges(missing, helpers)]
+        logger.info("%d helper processes share the %d remaining parts", len(work), len(missing))
         run_in_helpers(work, (lambda count: on_frame(earlier + count)) if on_frame else None)
     done, computed = _usable(checkpoints), set[int]()
     while missing := sorted(set(range(checkpoints.count)) - done.keys() - computed):
         numbers = _ranges(missing, len(missing))[0]
         seek = numbers.start > 0 and not _has_warnings(done)
+        logger.debug("this process computes parts %d to %d", numbers[0], numbers[-1])
         found = task(numbers, seek, on_frame)
         if not seek and numbers.stop == checkpoints.count:
             return found + worker_notes

@@ -5,6 +5,7 @@ The encoder gets the same frames as in one pass, but starts each segment with a 
 
 from __future__ import annotations
 
+import logging
 import shutil
 from bisect import bisect_right
 from collections.abc import Callable
@@ -26,12 +27,15 @@ from stabilize.runtime.progress import FrameProgress, StageProgress
 from stabilize.settings import RenderConfig
 from stabilize.storage.checkpoints import CheckpointFolder, Checkpoints, Defects
 from stabilize.storage.keys import result_key, weights_state
+from stabilize.video.descriptions import log_encoding
 from stabilize.video.encode.mux import output_errors
 from stabilize.video.encode.output_plan import OutputPlan
 from stabilize.video.encode.plan import plan_output
 from stabilize.video.encode.segments import SegmentFile, SegmentWriter, join_segments
 from stabilize.video.probe import MediaInfo
 from stabilize_system.leftovers import temporary_folder
+
+logger = logging.getLogger(__name__)
 
 ONE_PASS_S = 60.0  # of output, up to which one process writes it directly
 SEGMENT_S = 30.0  # of output, at most; the last segment may be half as long again
@@ -55,15 +59,18 @@ def plan_segments(plan: RunPlan, path: StablePath, workers: Workers | None) -> S
     """Divide the output of a run into segments; None if it is written in one pass."""
     timeline, pace, rate = path.timeline, plan.output.pace, plan.output.video.average_rate
     if not plan.request.is_video_file or plan.request.mask is not None:
+        logger.info("rendering in one pass: only a video file without a mask can be joined from segments")
         return None
     first_s, last_s = (pace.shown(int(pts) * timeline.time_base) for pts in timeline.pts[[0, -1]])
     is_resampled = plan.config.render.has_new_pictures
     frames = round((last_s - first_s) * rate) + 1 if is_resampled else len(timeline)
     if workers is None and frames <= ONE_PASS_S * rate:
+        logger.info("rendering %d frames in one pass: an output of up to %g s needs no checkpoints", frames, ONE_PASS_S)
         return None
     from stabilize.storage.path_file import path_digest  # imported late: it loads SciPy
 
     if (digest := path_digest(path)) is None:
+        logger.info("rendering in one pass: this type of path cannot be saved in a checkpoint")
         return None
     length = max(1, int(SEGMENT_S * rate))
     length -= length % GOP_FRAMES if length > GOP_FRAMES else 0
@@ -104,6 +111,7 @@ def render_in_segments(
     assert target is not None
     renderer = FrameRenderer(info, path, config.render)
     output = plan_output(renderer.output, target, config.encode, renderer.size)
+    log_encoding(output, config.encode)
     # `--encoder auto` may choose differently in the next run, and a new driver may write other stream headers.
     encoding = output.encoding.encoder.library, output.encoding.options, output.encoding.extradata
     settings = config.render, replace(config.encode, overwrite=False), encoding, output.info.origin

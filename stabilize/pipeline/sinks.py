@@ -5,6 +5,7 @@ Sinks are checked before the analysis and opened after solving, when the size of
 
 from __future__ import annotations
 
+import logging
 from contextlib import ExitStack
 from dataclasses import dataclass, replace
 from pathlib import Path
@@ -35,6 +36,8 @@ from stabilize.video.frame import Frame
 from stabilize.video.stereo_packing import packed_size
 from stabilize.video.y4m import Y4mHeader
 from stabilize_system.reading import PathLike
+
+logger = logging.getLogger(__name__)
 
 
 class Sink(Protocol):
@@ -84,6 +87,7 @@ def open_sinks(plan: RunPlan, renderer: FrameRenderer, source: OpenInput, stack:
     request, encode, output = plan.request, plan.config.encode, renderer.output
     assert request.target is not None
     if request.is_sequence:
+        logger.info("writing the image sequence %s", request.target)
         images = ImageSequenceWriter(Path(request.target), output.video, request.frame_numbers, encode.overwrite)
         images.warnings += unused_encoder_warnings(encode, "an image sequence")
         return [_Images(images, Path(request.target))]
@@ -115,6 +119,7 @@ def open_live_sink(
 def _open_pipe(
     source: OpenInput, config: EncodeConfig, size: tuple[int, int], header: Y4mHeader | None = None
 ) -> Y4mOutput:
+    logger.info("writing uncompressed Y4M to standard output")
     pipe = Y4mOutput(source, size, header)
     pipe.warnings += unused_encoder_warnings(config, "a pipe, which carries uncompressed Y4M")
     return pipe

@@ -15,6 +15,7 @@ from stabilize.video.decode.hwaccel import with_hwaccel
 from stabilize.video.decode.interlace_detection import with_interlacing
 from stabilize.video.decode.reader import read_frames
 from stabilize.video.decode.trim import part_of
+from stabilize.video.descriptions import log_input
 from stabilize.video.metadata.stereo import with_stereo
 from stabilize.video.probe import MediaInfo, probe
 from stabilize.video.span import Span
@@ -30,6 +31,8 @@ def inspect_video(source: Source, config: Config) -> MediaInfo:
     What a `MediaInfo` has decided already is not detected again. Raises InputError, UsageError.
     """
     info, decode = source if isinstance(source, MediaInfo) else probe(source), config.effective_decode
+    if info.video.interlacing is None:  # otherwise it was inspected and logged before
+        log_input(info)
     info = with_bars(with_stereo(with_interlacing(info, decode), decode), decode, config.part)
     return with_hwaccel(info, decode.hwaccel)
 

@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import logging
 from collections import deque
 from collections.abc import Generator, Iterable, Iterator, Sequence
 from contextlib import closing
 from dataclasses import dataclass, replace
 from functools import partial
 
+from stabilize import kernels
 from stabilize.core import StablePath, Timeline
 from stabilize.errors import MotionError
 from stabilize.notes import rendering as rendering_notes
@@ -56,6 +58,8 @@ from stabilize.video.retiming import retimed
 from stabilize.video.span import WHOLE, Span
 from stabilize.video.stereo_packing import packed_size
 from stabilize_system.messages import Message, Option
+
+logger = logging.getLogger(__name__)
 
 MAX_WORKERS = 4  # composing threads, if frames are large or each thread needs much memory of its own
 WORKER_PIXELS_MAX = 16 * 1920 * 1080  # in the frames of all threads, if there are more than MAX_WORKERS
@@ -123,6 +127,16 @@ class FrameRenderer:
             matching, sources = _sources(decoded, info, path, config, framing, around)
             self._input = reading, matching
             workers = worker_count(config, self.size, (info.video.width, info.video.height))
+            logger.info(
+                "warping to %dx%d px at %.5g fps: backend %s, %s interpolation, border %s, %d threads",
+                *self.size,
+                self.output.video.average_rate,
+                config.backend,
+                config.interpolation,
+                path.border,
+                workers,
+            )
+            logger.debug("the compiled kernels are %s", "in use" if kernels.USED else "not in use")
             composed = output_frames(sources, path, warp, composer, record_slots, own, self.size, workers=workers)
             with closing(composed) as frames:
                 yield from ((sources_pts.popleft(), frame) for frame in frames)

@@ -18,6 +18,7 @@ from stabilize.settings.config import Config
 from stabilize.streaming.feed import Feed
 from stabilize.streaming.frames import planned_frames
 from stabilize.video.decode.active_area import area_notes, with_bars
+from stabilize.video.descriptions import log_input
 from stabilize.video.metadata.side_data import check_flat
 from stabilize_system.messages import Message, Option
 from stabilize_system.reading import PathLike
@@ -58,6 +59,7 @@ def relay(feed: Feed, target: PathLike, config: Config, report: Callable[[Passed
     """
     opened, start_s = feed.open(), time.monotonic()
     info = opened.input.info
+    log_input(info)
     # Bars are detected only in a complete file: the first frames of a stream say too little about the later ones.
     is_given = config.decode.active_area != "auto"
     info = with_bars(info, config.effective_decode, config.part) if is_given or info.size_bytes else info

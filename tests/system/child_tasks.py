@@ -1,5 +1,6 @@
 """Functions for child processes. They stand apart from the tests, because each child imports their module."""
 
+import logging
 import os
 import sys
 
@@ -27,3 +28,9 @@ class TwoPartError(Exception):
 
 def raise_two_part_error():
     raise TwoPartError("no ", "luck")
+
+
+def log_at_both_levels():
+    for name in ("stabilize.motion", "stabilize.path"):
+        logging.getLogger(name).info("100 %% of %.0s", sys.stdin)  # an argument that cannot be pickled
+        logging.getLogger(name).debug("detail")

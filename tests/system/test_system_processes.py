@@ -14,7 +14,7 @@ from pathlib import Path
 import pytest
 
 from stabilize_system.processes import ChildExitError, ChildProcess, process_pool
-from tests.system.child_tasks import count_aloud, die, raise_two_part_error
+from tests.system.child_tasks import count_aloud, die, log_at_both_levels, raise_two_part_error
 
 GONE_S = 30  # a tenth of a second is enough, but for a machine with much else to do
 pytestmark = pytest.mark.skipif(not Path("/proc/self/stat").exists(), reason="this system has no /proc")
@@ -135,3 +135,15 @@ def test_output_does_not_reach_a_file_that_has_taken_the_place_of_a_closed_stder
     with ChildProcess() as child:
         assert "last words" in child.submit(die).exception().stderr
     assert capfd.readouterr().err == ""
+
+
+def test_log_records_of_a_child_reach_the_loggers_of_the_parent(caplog):
+    caplog.set_level("INFO", "stabilize")
+    caplog.set_level("DEBUG", "stabilize.path")
+    with ChildProcess(clip="a.mp4") as child:
+        child.call(log_at_both_levels)
+    assert [(record.name, record.getMessage(), record.clip) for record in caplog.records] == [
+        ("stabilize.motion", "100 % of ", "a.mp4"),
+        ("stabilize.path", "100 % of ", "a.mp4"),
+        ("stabilize.path", "detail", "a.mp4"),
+    ]

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import logging
 from collections.abc import Generator, Iterator
 from contextlib import closing, suppress
 from dataclasses import replace
@@ -23,6 +24,8 @@ from stabilize.video.decode.trim import gray_of, part_of
 from stabilize.video.frame import Frame, PixelLayout
 from stabilize.video.probe import MediaInfo
 from stabilize_system.messages import Message, Option
+
+logger = logging.getLogger(__name__)
 
 OPENING_FRAMES, OPENING_STEP = 91, 10  # a short clip may have a single key frame, so its first frames are sampled too
 KEY_FRAMES_MAX, KEY_FRAME_INTERVAL_S = 24, 1.0
@@ -52,7 +55,22 @@ def with_bars(info: MediaInfo, config: DecodeConfig, part: PartConfig) -> MediaI
     else:
         with closing(_sampled_frames(part_of(info, part))) as frames:
             bars = align_bars(detect_bars(frames), (video.width, video.height), video.layout)
-    return within(info, bars)
+    result = within(info, bars)
+    if result is not info:
+        _log_active_area(result, config)
+    return result
+
+
+def _log_active_area(info: MediaInfo, config: DecodeConfig) -> None:
+    """Log which part of the frame is stabilised, and why."""
+    geometry = info.video.geometry
+    if config.active_area != "auto":
+        reason = "the settings turn off the detection of black bars"
+    elif info.video.stereo is not None:
+        reason = "stereo video is not searched for black bars"
+    else:
+        reason = "black bars were detected" if geometry.bars else "no black bars were detected"
+    logger.info("the active area is %s: %s", area_text(geometry) if geometry.bars else "the whole frame", reason)
 
 
 def within(info: MediaInfo, bars: Bars) -> MediaInfo:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import logging
 from collections.abc import Iterable
 from contextlib import suppress
 from dataclasses import replace
@@ -21,6 +22,8 @@ from stabilize.video.decode.container import open_container
 from stabilize.video.ffmpeg_log import DeviceError, device_errors
 from stabilize.video.probe import HardwareDecoding, MediaInfo, VideoInfo
 from stabilize_system.messages import Message, Option
+
+logger = logging.getLogger(__name__)
 
 DEVICES = ("videotoolbox", "cuda", "d3d11va", "dxva2", "vaapi")  # in the order in which "auto" tries them
 _CODECS = ("h264", "hevc", "vp9", "av1")  # their standards define every decoded sample
@@ -107,7 +110,9 @@ def _with_device(info: MediaInfo, setting: HwAccel, stream: Any, source: Iterabl
                 pix_fmt = _try_device(_new_context(stream, device, fallback=False), packets, expected, info.video)
         except DeviceError as error:
             reason = str(error)
+            logger.info("the hardware decoder %s failed on the first frames: %s", device, reason)
         else:
+            logger.info("decoding with %s, which passed a trial on the first frames", device)
             video = replace(info.video, hwaccel=HardwareDecoding(device, pix_fmt, is_required=setting != "auto"))
             note = input_notes.decoded_in_hardware(device) if setting == "auto" else ""
             return replace(info, video=video, decoder_note=note)

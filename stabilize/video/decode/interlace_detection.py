@@ -6,6 +6,7 @@ flags.
 
 from __future__ import annotations
 
+import logging
 from collections import Counter
 from dataclasses import replace
 from fractions import Fraction
@@ -19,6 +20,8 @@ from stabilize.settings import DecodeConfig
 from stabilize.video.decode.deinterlace import Interlacing, Order, pull_frames
 from stabilize.video.decode.trim import sample_frames
 from stabilize.video.probe import MediaInfo, VideoInfo
+
+logger = logging.getLogger(__name__)
 
 PLACES, PLACE_FRAMES = 4, 6
 WIDTH_MAX = 720  # px, to which frames are narrowed; combs are in the columns
@@ -48,16 +51,22 @@ def with_flagged_interlacing(info: MediaInfo) -> MediaInfo:
 def _interlacing(info: MediaInfo, config: DecodeConfig) -> Interlacing:
     video = info.video
     if config.deinterlace == "off":
+        logger.info("not deinterlacing: it is turned off")
         return Interlacing(note=input_notes.deinterlacing_off() if video.interlaced else "")
     if not video.interlaced and not _may_be_interlaced(video):
+        logger.info("not deinterlacing: the video is flagged as progressive, and is not in a television format")
         return Interlacing()
     shown = _shown_order(info)
     if video.interlaced and shown == "progressive":
+        logger.info("not deinterlacing: the video is flagged as interlaced, but the sampled frames are progressive")
         return Interlacing(note=input_notes.flagged_as_interlaced())
     if not video.interlaced and shown not in {"tff", "bff"}:
+        logger.info("not deinterlacing: the video is flagged as progressive, and shows no consistent combing")
         return Interlacing()
     order = cast(Order, "auto" if video.interlaced else shown)
     per_field = config.deinterlace == "field"
+    reason = "the video is flagged as interlaced" if video.interlaced else "the sampled frames show combing"
+    logger.info("deinterlacing to one frame per %s, with field order %s: %s", config.deinterlace, order, reason)
     describe = input_notes.deinterlaced_per_field if per_field else input_notes.deinterlaced_per_frame
     return Interlacing(True, per_field, order, describe(float(video.average_rate), is_flagged=video.interlaced))
 
@@ -74,6 +83,7 @@ def _shown_order(info: MediaInfo) -> str:
         votes.update({kind: _count([gray for _, gray in frames], kind) for kind in ("tff", "bff", "progressive")})
         if not info.video.interlaced and votes["progressive"] > (1 - SURE_SHARE) * PLACES * PLACE_FRAMES:
             break  # the other places cannot outvote the flags any more
+    logger.debug("sampled frames by detected field order: %s", dict(votes))
     kind, count = votes.most_common(1)[0] if votes else ("", 0)
     return kind if count >= max(SURE_FRAMES, SURE_SHARE * votes.total()) else ""
 

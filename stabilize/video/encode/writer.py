@@ -10,6 +10,7 @@ from typing import Self
 from stabilize.notes.note import Note
 from stabilize.settings import EncodeConfig
 from stabilize.video.decode.open_input import OpenInput
+from stabilize.video.descriptions import log_encoding
 from stabilize.video.encode.mux import OutputFile, output_errors
 from stabilize.video.encode.plan import as_recording, plan_output
 from stabilize.video.frame import Frame
@@ -43,6 +44,7 @@ class VideoWriter:
         plan = as_recording(plan) if recording else plan
         self.plan = replace(plan, container=plan.container.without_tracks()) if alone else plan
         self._file = OutputFile(known, self.plan)
+        self._config = config or EncodeConfig()
 
     @property
     def warnings(self) -> tuple[Note, ...]:
@@ -59,6 +61,7 @@ class VideoWriter:
         self._file.dry_run()
 
     def __enter__(self) -> Self:
+        log_encoding(self.plan, self._config)
         with ExitStack() as stack:
             stack.enter_context(self._file)
             stack.push(self._finish)
