@@ -94,10 +94,11 @@ def _with_notes(message: str, error: BaseException) -> str:
 
 def _check_arguments(arguments: Sequence[str]) -> None:
     """Refuse URLs and empty arguments here: a `Path` made of them no longer shows what they were."""
+    command = next((word for word in arguments if not word.startswith("-")), "")
     for before, argument in zip(("", *arguments), arguments, strict=False):
         if not argument:
             raise UsageError("an argument is empty (''); is a shell variable unset?")
-        may_be_address = before == "--scheduler" or arguments[0] == "live"  # the two that the user asks to connect
+        may_be_address = before == "--scheduler" or command == "live"  # the two that the user asks to connect
         if not may_be_address and _URL.match(argument) and not os.path.exists(argument):
             message = "only local files are read and written; give a path, not a URL"
             raise InputError(f"{argument}: {message}")

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+import os
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Container, Mapping, Sequence
 
 from stabilize.cli.argument_warnings import INPUT
 from stabilize.errors import UsageError
@@ -11,6 +12,7 @@ from stabilize.settings.options.choices import keyword_for_value, keyword_of, op
 from stabilize_system.shell import quote
 
 _OUTPUT = re.compile(r"-[qvy]*o|--output$")  # also after other short options, as in -qo
+_LOG_LEVELS = ("quiet", "panic", "fatal", "error", "warning", "info", "verbose", "debug", "trace")  # of FFmpeg's -v
 FFMPEG_OPTIONS = {
     "-ss": "--start",
     "-to": "--end",
@@ -41,6 +43,7 @@ def translate(words: Sequence[str], takes_value: Mapping[str, bool]) -> list[str
         option = name if name in takes_value else FFMPEG_OPTIONS.get(name, name)
         if option != name and option not in takes_value:
             raise UsageError(f"{name} means {option}, which this command does not have")
+        _check_verbose_option(option, rest[0] if rest else "", takes_value)
         if word == INPUT and rest:
             has_input = True
             result.append(rest.pop(0))
@@ -55,3 +58,11 @@ def translate(words: Sequence[str], takes_value: Mapping[str, bool]) -> list[str
     if has_input and len(bare) == 1 and not any(map(_OUTPUT.match, result)):
         raise UsageError(f"{bare[0]}: if it is the output, write -o {quote(bare[0])}; if it is an input, remove -i")
     return [*result, *rest]
+
+
+def _check_verbose_option(word: str, next_word: str, known: Container[str]) -> None:
+    """Raise UsageError for FFmpeg's `-v LEVEL`, -vf, -vn and the like, which the parser would read as our -v."""
+    if word == "-v" and next_word in _LOG_LEVELS and not os.path.exists(next_word):
+        raise UsageError(f"-v takes no log level: remove '{next_word}'; -vv prints more, and --quiet less")
+    if word.startswith("-v") and word != "-v" and f"-{word[2]}" not in known:
+        raise UsageError(f"No such option: {word}")

@@ -106,7 +106,7 @@ def _grouped(options: list[Any], is_large: bool) -> dict[str, list[Any]]:
 def _is_everyday(option: Any, command: str) -> bool:
     name = _long_name(option)
     is_own = not any(name in names.split() for names in OPTION_GROUPS.values())
-    return is_own or name == "--verbose" or name in COMMANDS[command].everyday.split()
+    return is_own or name in COMMANDS[command].everyday.split()
 
 
 def _commands(context: Any) -> dict[str, list[Row]]:
@@ -217,6 +217,6 @@ class Group(_PlainHelp, VerboseGroup):
         if not args and not ctx.resilient_parsing:
             typer.echo(ctx.get_help())
             raise typer.Exit(2)
-        if args[:1] == ["help"]:
+        if next((word for word in args if not word.startswith("-")), "") == "help":
             args = [*(word for word in args if word != "help"), "--help"]
         return super().parse_args(ctx, args)

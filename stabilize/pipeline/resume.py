@@ -96,7 +96,7 @@ def complete_stage(
     missing = [number for number in range(checkpoints.count) if number not in done]
     can_seek = not any(defects.has_repaired_pts for defects in done.values())
     logger.info(
-        "%s in %d parts, of which an earlier run has finished %d", checkpoints.stage, checkpoints.count, len(done)
+        "parts to %s: %d, of which an earlier run has finished %d", checkpoints.stage, checkpoints.count, len(done)
     )
     if not can_seek:
         logger.info("one process decodes from the start, because repaired timestamps rule out seeking")

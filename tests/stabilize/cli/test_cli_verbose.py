@@ -71,3 +71,13 @@ def test_the_library_logs_without_installing_a_handler(clip, caplog, capsys):
         stabilize.analyse(clip)
     assert max(record.levelno for record in caplog.records) == logging.INFO
     assert not logging.getLogger("stabilize").handlers and not capsys.readouterr().err
+
+
+@pytest.mark.parametrize("words, error", [("-v error", "-v takes no log level"), ("-vf hflip", "No such option: -vf")])
+def test_options_of_ffmpeg_are_not_mistaken_for_it(cli, words, error):
+    result = cli("run", "clip.mp4", *words.split())
+    assert result.code == 2 and error in result.err
+
+
+def test_live_still_accepts_an_address_when_the_option_comes_first(cli):
+    assert cli("-v", "live", "rtsp://", "--help").code == 0
