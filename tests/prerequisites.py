@@ -1,7 +1,10 @@
 """A pytest plug-in that accounts for every skipped test.
 
 The reason of a skip is looked up in the two tables below. With `CI` set, a skip is a failure unless `OPTIONAL` lists
-it, so a reason that neither table knows fails too. Elsewhere the run ends with one line for each missing prerequisite.
+it, so a reason that neither table knows fails too. The run ends with one line for each missing prerequisite.
+
+The test data is a special case. Without its folder, CI skips the tests that need it. With the folder, such a skip is a
+failure in CI, and no test runs anywhere if the folder is incomplete.
 """
 
 from __future__ import annotations
@@ -13,7 +16,7 @@ from dataclasses import dataclass
 
 import pytest
 
-from tests.recordings import HOW_TO_GET, TEST_DATA
+from tests.recordings import HOW_TO_GET, TEST_DATA, IncompleteDataError, has_test_data
 
 
 @dataclass(frozen=True)
@@ -26,6 +29,7 @@ class Prerequisite:
     remedy: str
 
 
+RECORDINGS = Prerequisite("test data", re.escape(str(TEST_DATA)), HOW_TO_GET)
 # CI cannot have these. Keep the patterns narrow: whatever they match is never reported as a failure.
 OPTIONAL = (
     Prerequisite("a GPU", r"^PyTorch finds no CUDA device$", "use a machine with CUDA"),
@@ -39,7 +43,6 @@ OPTIONAL = (
     Prerequisite("not applicable", r"^not applicable: ", "nothing to install"),
 )
 REQUIRED = (
-    Prerequisite("test data", re.escape(str(TEST_DATA)), HOW_TO_GET),
     Prerequisite("PyTorch, ONNX", r"could not import '(torch|onnx|safetensors|stabilize\.nets)", "make install-nets"),
     Prerequisite("person segmentation weights", r"weights `people`", "make test-weights"),
     Prerequisite("FFmpeg", r"\bff(mpeg|probe)\b|vid\.stab", "apt-get install ffmpeg"),
@@ -70,17 +73,29 @@ def _skip_reason(report: pytest.TestReport | pytest.CollectReport) -> str:
 
 def _prerequisite(reason: str) -> Prerequisite:
     unknown = Prerequisite(reason, "", "add this reason to tests/prerequisites.py")
-    return next((one for one in (*OPTIONAL, *REQUIRED) if re.search(one.pattern, reason)), unknown)
+    return next((one for one in (*OPTIONAL, RECORDINGS, *REQUIRED) if re.search(one.pattern, reason)), unknown)
+
+
+def _ci_may_lack(missing: Prerequisite) -> bool:
+    return missing in OPTIONAL or (missing is RECORDINGS and not TEST_DATA.is_dir())
 
 
 def _fail_skip_in_ci(report):
     if _in_ci() and report.skipped and not hasattr(report, "wasxfail"):
         reason = _skip_reason(report)
         missing = _prerequisite(reason)
-        if missing not in OPTIONAL:
+        if not _ci_may_lack(missing):
             report.outcome = "failed"
             report.longrepr = f"CI may not skip this test: {reason}. To fix it: {missing.remedy}"
     return report
+
+
+def pytest_configure() -> None:
+    """Stop with one message if the test data is incomplete, instead of skipping some tests and failing others."""
+    try:
+        has_test_data()
+    except IncompleteDataError as error:
+        raise pytest.UsageError(str(error)) from None
 
 
 @pytest.hookimpl(wrapper=True, tryfirst=True)

@@ -2,6 +2,7 @@
 
 import pytest
 
+from tests import prerequisites, recordings
 from tests.recordings import HOW_TO_GET
 
 TESTS = """
@@ -43,12 +44,22 @@ def run_suite(pytester, monkeypatch):
     return lambda: pytester.runpytest("-p", "tests.prerequisites", "--continue-on-collection-errors")
 
 
-def test_ci_accepts_only_the_listed_skips(run_suite, monkeypatch):
+@pytest.mark.parametrize(("has_data", "skipped", "errors"), [(True, 1, 6), (False, 2, 5)])
+def test_ci_accepts_only_the_listed_skips(run_suite, monkeypatch, tmp_path, *, has_data, skipped, errors):
+    monkeypatch.setattr(prerequisites, "TEST_DATA", tmp_path if has_data else tmp_path / "absent")
     monkeypatch.setenv("CI", "true")
     result = run_suite()
     assert result.ret == pytest.ExitCode.TESTS_FAILED
-    result.assert_outcomes(passed=1, skipped=1, failed=1, errors=6)
+    result.assert_outcomes(passed=1, skipped=skipped, failed=1, errors=errors)
+    assert (f"test data (1 test): {HOW_TO_GET}" in result.outlines) == (not has_data)
     result.stdout.fnmatch_lines(["*needs headless Chromium*apt-get install chromium", "*flaky*tests/prerequisites.py"])
+
+
+def test_incomplete_test_data_stops_the_run(run_suite, monkeypatch, tmp_path):
+    monkeypatch.setattr(recordings, "TEST_DATA", tmp_path)
+    result = run_suite()
+    assert result.ret == pytest.ExitCode.USAGE_ERROR
+    result.stderr.fnmatch_lines(["*lacks * files of tests/recordings.toml*STABILIZE_TEST_DATA=off*"])
 
 
 def test_elsewhere_each_prerequisite_gets_one_line(run_suite, monkeypatch):
