@@ -46,7 +46,7 @@ test-windows: $(STAMP)  ## run the commands and the kernel tests on Windows Pyth
 test-arm: $(STAMP)  ## cross-compile the kernels for ARM64 and compare each with its fallback, under QEMU
 	.ci/arm
 
-gate: $(STAMP)  ## the quality gate: the default run on real clips, against the committed baseline
+gate: $(STAMP)  ## the quality gate: runs on generated clips and, with the test data, on real ones, against the committed baseline
 	OPENBLAS_NUM_THREADS=1 $(PY) -m benchmarks.gate
 
 benchmarks: $(STAMP)  ## measure every published figure on an idle machine, or those of ONLY=GROUP, and generate the tables

@@ -1,7 +1,8 @@
 """`python -m benchmarks.gate [--cases NAME...] [--update [--noise]]`: the quality gate of CI.
 
-It runs `stabilize run` on short cuts of real clips, measures the output pixels, and fails if a result is worse than
+It runs `stabilize run` on short cuts of clips, measures the output pixels, and fails if a result is worse than
 gate_baseline.json by more than its tolerance. Without `--cases`, a few cases of the robustness benchmark must pass too.
+Without the test data, it runs only the cases on generated clips, and lists the others at the end.
 
 Rounding differs between processors, and can change a result as much as encoding the input again does. So a baseline
 is the median over several encodings of the input, and a case fails only if that median is worse.
@@ -25,11 +26,12 @@ import numpy as np
 
 from stabilize.cli.boundary import run
 from stabilize.runtime.parallel import prepare_process
+from tests.recordings import HOW_TO_GET, IncompleteDataError, has_test_data
 
 from . import judge
-from .gate_cases import CASES, DISTURBED
-from .peers import CLIPS, Encoder, PeerError, ours, run_arguments
-from .quality.robustness import run_cases
+from .gate_cases import CASES, DISTURBED, GENERATED_CASES, GENERATED_DISTURBED
+from .peers import Encoder, PeerError, ours, run_arguments
+from .quality import robustness
 from .tracks import track_acceleration
 
 Results = dict[str, float]
@@ -169,49 +171,76 @@ def _save(baseline: Baseline) -> None:
     BASELINE.write_text("{\n" + ",\n".join(lines) + "\n}\n")
 
 
-def _passes_disturbed(jobs: int) -> bool:
-    results = list(run_cases(DISTURBED, jobs))
+def _passes_disturbed(cases: Sequence[robustness.Case], jobs: int) -> bool:
+    results = list(robustness.run_cases(cases, jobs))
     print(*results, sep="\n")
     return all(result.passed for result in results)
 
 
 def _parser() -> argparse.ArgumentParser:
     parser = argparse.ArgumentParser(prog="python -m benchmarks.gate", description=__doc__)
-    parser.add_argument("--cases", nargs="+", choices=CASES, default=list(CASES), metavar="NAME", help="default: all")
+    parser.add_argument("--cases", nargs="+", choices=CASES, metavar="NAME", help="default: all")
     parser.add_argument("--update", action="store_true", help="write the results to the baseline")
     parser.add_argument("--noise", action="store_true", help="with --update: measure the tolerances again")
     parser.add_argument("--jobs", type=int, default=os.cpu_count(), help="cases at a time (default: %(default)s)")
     return parser
 
 
-def main(arguments: Sequence[str]) -> int:
-    """Exit code 0: nothing is worse; 1: something is; 2: the clips are missing."""
-    args = _parser().parse_args(arguments)
-    if not CLIPS.is_dir():
-        print(f"{CLIPS} is missing: the quality gate needs the real clips")
-        return 2
+def _passes_baseline(names: Sequence[str], jobs: int, *, update: bool, noise: bool) -> bool:
+    """Measure and print some cases, and return whether none is worse than its baseline.
+
+    With `update`, the results become the baseline and so pass. With `noise` as well, their tolerances are replaced.
+    """
     baseline: Baseline = json.loads(BASELINE.read_text())
     failed: list[str] = []
-    expected = [None if args.update else baseline.get(name) for name in args.cases]
+    expected = [None if update else baseline.get(name) for name in names]
     print(f"{'case':22}" + "".join(f"{metric:>13}" for metric in (*TOLERANCES_MIN, "encodings")))
     # Not forked: the scenes have started OpenCV's threads, and a forked child may wait for them forever.
-    with ProcessPoolExecutor(args.jobs, get_context("spawn"), prepare_process) as pool:
-        for name, encodings in zip(args.cases, pool.map(measure_encodings, args.cases, expected), strict=True):
+    with ProcessPoolExecutor(jobs, get_context("spawn"), prepare_process) as pool:
+        for name, encodings in zip(names, pool.map(measure_encodings, names, expected), strict=True):
             results = medians(encodings)
             columns = "".join(f"{value:13.3f}" for value in results.values())
             print(f"{name:22}{columns}{len(encodings):13}", flush=True)
             worse = case_regressions(encodings, baseline[name]) if name in baseline else ["has no baseline"]
             failed += [f"{name}: {line}" for line in worse]
-            if args.update:
-                baseline[name] = _new_baseline(encodings, None if args.noise else baseline.get(name))
-    if args.update:
+            if update:
+                baseline[name] = _new_baseline(encodings, None if noise else baseline.get(name))
+    if update:
         _save(baseline)
     if failed:
         print("\n".join(failed))
-        advice = "" if args.update else "If this is intended, run again with --update. "
+        advice = "" if update else "If this is intended, run again with --update. "
         print(f"{advice}The commit that changes the baseline must say why it gets worse.")
-    is_robust = args.cases != list(CASES) or _passes_disturbed(args.jobs)
-    return int((bool(failed) and not args.update) or not is_robust)
+    return update or not failed
+
+
+def _print_left_out() -> None:
+    names = [name for name in CASES if name not in GENERATED_CASES]
+    disturbed = len(DISTURBED) - len(GENERATED_DISTURBED)
+    print(f"\nOnly generated clips were checked. Left out for lack of the test data: {disturbed} disturbed clips, and")
+    print(f"{len(names)} cases with a baseline ({', '.join(names)}).")
+    print(f"To run them, {HOW_TO_GET}.")
+
+
+def main(arguments: Sequence[str]) -> int:
+    """Exit code 0: nothing is worse; 1: something is; 2: the test data is incomplete, or a named case lacks it."""
+    args = _parser().parse_args(arguments)
+    try:
+        has_data = has_test_data()
+    except IncompleteDataError as error:
+        print(error, file=sys.stderr)
+        return 2
+    available = CASES if has_data else GENERATED_CASES
+    names = args.cases or list(available)
+    if unavailable := [name for name in names if name not in available]:
+        print(f"The test data is needed for {', '.join(unavailable)}: {HOW_TO_GET}.", file=sys.stderr)
+        return 2
+    passed = _passes_baseline(names, args.jobs, update=args.update, noise=args.noise)
+    if not args.cases:
+        passed &= _passes_disturbed(DISTURBED if has_data else GENERATED_DISTURBED, args.jobs)
+        if not has_data:
+            _print_left_out()
+    return 0 if passed else 1
 
 
 if __name__ == "__main__":

@@ -6,7 +6,7 @@ from dataclasses import dataclass, replace
 
 from .gyro.recordings import RECORDINGS
 from .quality import robustness
-from .scenes import OVERLAYS, Scene, bars, lowered, timelapse
+from .scenes import OVERLAYS, SAMPLES, Scene, bars, clip_file, lowered, timelapse
 from .tracks import WHOLE_FRAME, Region
 
 
@@ -30,10 +30,21 @@ def _with_log(name: str, first: int = 0, frames: int = 90) -> Case:
     return Case(Scene(recording.video, first, frames), ("--gyro", str(recording.log_file)))
 
 
+# These cases use the repository's generated clips, so they also run without the test data.
+WALK, HANDHELD, SHUTTER = (f"{SAMPLES}{name}.mp4" for name in ("walk", "handheld", "shutter"))
+GENERATED_CASES = {
+    "sample_plain": Case(Scene(WALK, frames=30)),
+    "sample_gyro": Case(Scene(SHUTTER, frames=45), ("--gyro", str(clip_file(SHUTTER).with_suffix(".csv")))),
+    "sample_overlay": Case(Scene(WALK, 120, 30, OVERLAYS["cockpit"]), region=(0, 0, 1, 0.55)),
+    "sample_online": Case(Scene(HANDHELD, frames=30), ("--solver", "online", "--look-ahead", "10")),
+}
+GENERATED_DISTURBED = (robustness.Case(HANDHELD, False, ("occluder", "exposure_steps"), WALK, 1),)
+
 # Clean plaza and hippo give the same results as their cases with an overlay.
 CLEAN = "citywalk corridor courtyard cup dog dusk fpv plain_wall rover selfie snowboard"
 SENSITIVE = {"cup", "fpv"}
 CASES: dict[str, Case] = {
+    **GENERATED_CASES,
     **{clip: Case(Scene(clip), is_sensitive=clip in SENSITIVE) for clip in CLEAN.split()},
     "static_box": Case(Scene("static_box", 30)),
     "timestamp": Case(Scene("plaza", edit=OVERLAYS["timestamp"])),
@@ -61,6 +72,7 @@ CASES: dict[str, Case] = {
 }
 # Cases of the robustness benchmark. They have no baseline: each must meet the benchmark's own conditions.
 DISTURBED = (
+    *GENERATED_DISTURBED,
     robustness.Case("corridor", False, ("local_light",), "hippo", 970323),
     robustness.Case("hippo", False, ("local_light", "overlay"), "walkin", 199515),
     robustness.Case("noticeboards", False, ("particles",), "cat", 775691),

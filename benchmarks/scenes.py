@@ -1,4 +1,4 @@
-"""Short cuts of the real clips with overlays or black bars added."""
+"""Short cuts of real or generated clips, with overlays or black bars added."""
 
 from __future__ import annotations
 
@@ -13,21 +13,25 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
-from .peers import CLIPS
+from tests.recordings import TEST_DATA
+
+from .peers import CLIPS, ROOT
 
 Image = NDArray[np.uint8]
 """(h, w, 3) BGR."""
 Edit = Callable[[Image, int], Image]
 """edit(frame, index): the frame of the scene. It may draw into its argument."""
+SAMPLES = "samples/clips/"
+"""The folder of the generated clips in the repository."""
 LINES = ("We walked for hours to get here.", "It was worth it!", "Look at that, over there on the left.")
 
 
 @dataclass(frozen=True, slots=True)
 class Scene:
-    """A cut of a real clip."""
+    """A cut of a clip."""
 
     clip: str
-    """File name without its suffix, in the folder of the clips or of the scenes; or its path in the test data."""
+    """The name of the clip, in one of the forms that `clip_file` takes."""
     first: int = 0
     """Index of the first frame."""
     frames: int = 90
@@ -61,9 +65,15 @@ class Scene:
 
 
 def clip_file(name: str) -> Path:
-    """The file of a real clip. Raises FileNotFoundError."""
+    """Return the file of a clip. Raises FileNotFoundError if no clip has a bare name.
+
+    The name is a path in the repository that starts with `SAMPLES`, a path in the test data, or the bare name, without
+    its suffix, of a file in the test data's folders `clips` and `scenes`.
+    """
+    if name.startswith(SAMPLES):
+        return ROOT / name
     if "/" in name:
-        return CLIPS.parent / name
+        return TEST_DATA / name
     found = sorted(file for folder in (CLIPS, CLIPS.with_name("scenes")) for file in folder.glob(f"{name}.*"))
     if not found:
         raise FileNotFoundError(f"no clip named {name} in {CLIPS}")

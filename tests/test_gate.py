@@ -9,7 +9,8 @@ import pytest
 
 from benchmarks import gate, tracks
 from benchmarks.gate import BASELINE, TOLERANCES_MIN, regressions, tolerances
-from benchmarks.gate_cases import CASES
+from benchmarks.gate_cases import CASES, DISTURBED, GENERATED_CASES, GENERATED_DISTURBED
+from tests import recordings
 
 
 def measured(monkeypatch, offsets):
@@ -66,3 +67,30 @@ def test_a_first_encoding_that_is_better_than_the_others_hides_no_regression(mon
 def test_every_case_has_a_baseline_of_every_metric():
     baseline = json.loads(BASELINE.read_text())
     assert {name: tuple(metrics) for name, metrics in baseline.items()} == dict.fromkeys(CASES, tuple(TOLERANCES_MIN))
+
+
+@pytest.mark.parametrize("has_data", [False, True])
+@pytest.mark.parametrize("passes", [(True, True), (False, True), (True, False)])
+def test_cases_are_left_out_only_without_the_test_data(has_data, passes, monkeypatch, capsys):
+    measured_cases, outcomes = [], iter(passes)
+
+    def run_cases(cases, *_, **__):
+        measured_cases.extend(cases)
+        return next(outcomes)
+
+    monkeypatch.setattr(gate, "has_test_data", lambda: has_data)
+    monkeypatch.setattr(gate, "_passes_baseline", run_cases)
+    monkeypatch.setattr(gate, "_passes_disturbed", run_cases)
+    assert gate.main([]) == (0 if all(passes) else 1)
+    assert measured_cases == ([*CASES, *DISTURBED] if has_data else [*GENERATED_CASES, *GENERATED_DISTURBED])
+    printed = capsys.readouterr().out
+    assert ("citywalk" in printed) == (recordings.HOW_TO_GET in printed) == (not has_data)
+
+
+def test_missing_recordings_are_an_error_if_they_were_asked_for(monkeypatch, tmp_path, capsys):
+    monkeypatch.setattr(recordings, "TEST_DATA", tmp_path)
+    assert gate.main([]) == 2
+    assert f"{tmp_path} lacks" in capsys.readouterr().err
+    monkeypatch.setattr(gate, "has_test_data", lambda: False)
+    assert gate.main(["--cases", "sample_plain", "dog"]) == 2
+    assert "needed for dog:" in capsys.readouterr().err
