@@ -26,6 +26,8 @@ with tempfile.TemporaryDirectory() as folder:
         subprocess.run([sys.executable, *map(str, words)], check=True, cwd=folder, env=environment)
 
     python(ROOT / ".ci" / "small_clip.py", CLIP, "walk.mp4", 2)
+    python("-c", "from stabilize.gyro import read_log; from stabilize.metrics import judge")
+    python("-c", "import gyro.readers, localfiles; from metrics import judge")  # the names of earlier releases
     python("-m", "stabilize", "--version")
     python("-m", "stabilize", "run", "walk.mp4", "-o", "steady.mp4")
     python("-m", "stabilize", "run", "walk.mp4", "-o", "steady.mp4", "--gyro", CLIP.with_suffix(".csv"), "--overwrite")

@@ -22,11 +22,17 @@ from tempfile import TemporaryDirectory
 from time import perf_counter
 from typing import Any
 
-from .peers import CLIPS, ROOT, WORK, PeerError, ffmpeg_version, machine, unfinished
+from tests import recordings
+
+from .peers import ROOT, WORK, PeerError, ffmpeg_version, machine, unfinished
 from .records import to_json
 from .study import load_study
 
-PACKAGES = ("stabilize", "gyro", "metrics", "stabilize_system", "samples", "benchmarks", "tests/stabilize/nets")
+PACKAGES = (
+    *("stabilize", "gyro", "metrics", "stabilize_system", "stabilize_aliases"),
+    *("samples", "benchmarks", "tests/stabilize/nets", "tests/gyro/readers"),
+)
+"""The folders whose files can change a result. Some studies use helpers of the tests."""
 WORKER = "import sys; from benchmarks.runner import measure_case; measure_case(*sys.argv[1:])"
 RESULT = "result.json"
 
@@ -46,7 +52,8 @@ def code_digest(root: Path = ROOT) -> str:
 def environment_digest() -> str:
     """Hash the test data, the versions of Python, its libraries and FFmpeg, and the machine."""
     libraries = sorted(f"{one.name} {one.version}" for one in distributions())
-    parts = [_digest(CLIPS.parent, CLIPS.parent.rglob("*")), sys.version, *libraries, ffmpeg_version(), machine()]
+    test_data = _digest(recordings.TEST_DATA, recordings.TEST_DATA.rglob("*"))
+    parts = [test_data, sys.version, *libraries, ffmpeg_version(), machine()]
     return hashlib.sha256("\n".join(parts).encode()).hexdigest()[:16]
 
 
@@ -119,6 +126,7 @@ class Runner:
         store.parent.mkdir(parents=True, exist_ok=True)
         with TemporaryDirectory(dir=self.cache) as folder:
             variables = {key: value for key, value in os.environ.items() if not key.startswith("STABILIZE_")}
+            variables[recordings.VARIABLE] = str(recordings.TEST_DATA)
             variables["STABILIZE_WEIGHTS"] = str(Path(folder, "weights"))
             variables |= {} if timed else {"OMP_NUM_THREADS": "1", "OPENBLAS_NUM_THREADS": "1"}
             command = [sys.executable, "-c", WORKER, name, case, folder]

@@ -40,7 +40,10 @@ SAMPLES_PER_S = 50
 # The command line, on a machine with more cores. It announces each phase and waits for an answer.
 PROGRAM = """
 import contextlib, os, sys
-import stabilize_system.resources as resources
+if os.path.isdir("stabilize_system"):
+    import stabilize_system.resources as resources
+else:  # an older checkout, in which the new name would import the installed version
+    import localfiles.resources as resources
 cores = int(sys.argv.pop(1))
 resources.scheduled_cores, resources.cpu_quota = lambda: cores + 1, lambda: cores  # a quota reaches the encoder, too
 from stabilize.cli import main
