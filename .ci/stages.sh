@@ -39,6 +39,10 @@ await() { # NAME
     cat "$stage_folder/$1.log"
 }
 
+closing_note() { # LINE: printed on exit, below the table
+    echo "$1" >>"$stage_folder/notes"
+}
+
 stop_if_failed() {
     [[ ! -e $stage_folder/failed ]] || exit 1
 }
@@ -51,6 +55,7 @@ _report_stages() {
         cat "$stage_folder/$name.row" 2>/dev/null || { echo "$name: interrupted" && status=1; }
     done
     printf '%-28s %7s %7d\n' total "" "$SECONDS"
+    [[ ! -e $stage_folder/notes ]] || { echo && cat "$stage_folder/notes"; }
     [[ ! -e $stage_folder/failed ]] || status=1
     rm -r "$stage_folder"
     exit "$status"
