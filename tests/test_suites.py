@@ -25,3 +25,9 @@ def test_the_first_quick_case_stays_in_the_default_suite(suite, cases, pytester,
     monkeypatch.setenv("PYTHONPATH", str(Path(__file__).parents[1]))
     lines = pytester.runpytest_subprocess("-p", "tests.suites", "-m", suite, "--collect-only", "-q").outlines
     assert "".join(line[-2] for line in lines if "::" in line) == cases
+
+
+def test_the_portable_tests_of_the_github_workflow_exist():
+    clone = Path(__file__).parents[1]
+    names = (clone / ".ci" / "portable-tests.txt").read_text().splitlines()
+    assert [name for name in names if not (clone / name).exists()] == []
