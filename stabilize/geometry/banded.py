@@ -1,7 +1,8 @@
-"""Symmetric, positive definite banded matrices, by their lower band (h, n): row k holds the k-th diagonal.
+"""Linear algebra for symmetric, positive definite banded matrices.
 
-A band in Fortran's order is not copied. scipy is loaded only where the kernels are missing: that takes as long as the
-analysis of 50 frames.
+An n x n matrix is stored as its lower band (h, n), as in LAPACK: row k holds the k-th diagonal below the main one. A
+band in Fortran order is not copied. The solver imports SciPy only if our compiled kernels are missing, because that
+import takes as long as the analysis of 50 frames.
 """
 
 from __future__ import annotations
@@ -13,7 +14,7 @@ from stabilize.core import Float
 
 
 def factorise(band: Float) -> Float:
-    """Cholesky's factor, which may overwrite the band. Raises numpy's LinAlgError where there is none."""
+    """Return the banded Cholesky factor; `band` may be overwritten. Raises LinAlgError if there is none."""
     if kernels.USED:
         factor = np.asfortranarray(band)
         if not kernels.compiled.band_factorise(factor.T):
@@ -25,7 +26,7 @@ def factorise(band: Float) -> Float:
 
 
 def solve(factor: Float, right: Float) -> Float:
-    """The solution for a right side (n,), or for each of several (m, n)."""
+    """Solve the system whose `factor` came from `factorise`, for one right-hand side (n,) or for several (m, n)."""
     if kernels.USED:
         solution = right.copy()
         kernels.compiled.band_solve(factor.T, np.atleast_2d(solution))
@@ -36,7 +37,7 @@ def solve(factor: Float, right: Float) -> Float:
 
 
 def multiply(band: Float, vector: Float) -> Float:
-    """The product with a vector (n,)."""
+    """Return the product of a banded matrix and a vector (n,)."""
     from scipy.linalg.blas import dsbmv
 
     return np.asarray(dsbmv(len(band) - 1, 1.0, band, vector, lower=1))

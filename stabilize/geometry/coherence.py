@@ -1,4 +1,4 @@
-"""Which parts of two frames show the same structure at the same place.
+"""Measure which blocks of two frames show the same structure at the same position, as a static overlay does.
 
 The measure is the smaller eigenvalue of the cross structure tensor of both frames, relative to that of each frame with
 itself. It is 1 where a corner has stayed in place, and about 0 where it has moved by a few pixels, even along one of
@@ -14,10 +14,10 @@ import numpy as np
 
 from stabilize.core import Float32, UInt8
 
-BLOCK_PX = 8  # side of a block; the window around it is three blocks wide
-STRIDE = BLOCK_PX // 4  # 4 x 4 samples a block tell as much as all its pixels
-NOISE_FLOOR = 0.1  # eigenvalue of a plain surface, (gray levels / px)^2
-SOBEL_GAIN = 8
+BLOCK_PX = 8  # side of a block; its tensor is averaged over the 3 x 3 blocks around it
+STRIDE = BLOCK_PX // 4  # distance between gradient samples; 4 x 4 per block are as informative as all of its pixels
+NOISE_FLOOR = 0.1  # eigenvalue that noise gives on a textureless surface, in (gray levels / px)^2
+SOBEL_GAIN = 8  # response of the 3 x 3 Sobel filter to a slope of 1 gray level per pixel
 
 
 class Gradients:
@@ -41,12 +41,12 @@ class Gradients:
 
 
 def block_grid(shape: tuple[int, ...]) -> tuple[int, int]:
-    """Rows and columns of blocks in a frame of shape (h, w). Pixels left over at the right and bottom have none."""
+    """Return the rows and columns of whole blocks in a frame of shape (h, w), starting at its top left corner."""
     return shape[0] // BLOCK_PX, shape[1] // BLOCK_PX
 
 
 def coherence(one: Gradients, other: Gradients) -> Float32:
-    """(rows, cols) of blocks: near 1 where both frames have the same corners, 0 or below where they have not."""
+    """Return a score (rows, cols) per block: near 1 if both frames have the same corners, else about 0 or less."""
     (x1, y1), (x2, y2) = one.xy, other.xy
     mixed = np.asarray(cv2.addWeighted(x1 * y2, 0.5, y1 * x2, 0.5, 0), np.float32)
     shared = _smaller_eigenvalue(x1 * x2, mixed, y1 * y2)
@@ -54,11 +54,13 @@ def coherence(one: Gradients, other: Gradients) -> Float32:
 
 
 def _smaller_eigenvalue(xx: Float32, xy: Float32, yy: Float32) -> Float32:
-    a, b, c = map(_pooled, (xx, xy, yy))
+    """Average the tensor [[xx, xy], [xy, yy]] of gradient products per block, and return its smaller eigenvalue."""
+    a, b, c = map(_block_means, (xx, xy, yy))
     return np.asarray(((a + c) / 2 - np.hypot((a - c) / 2, b)) / SOBEL_GAIN**2, np.float32)
 
 
-def _pooled(values: Float32) -> Float32:
+def _block_means(values: Float32) -> Float32:
+    """Average the 4 x 4 samples of each block, then blur the result over the neighbouring blocks."""
     for _ in range(2):  # OpenCV halves much faster than it divides by four
         values = np.asarray(cv2.resize(values, None, fx=0.5, fy=0.5, interpolation=cv2.INTER_AREA), np.float32)
     return np.asarray(cv2.GaussianBlur(values, (3, 3), 0), np.float32)

@@ -1,4 +1,4 @@
-"""Dense optical flow between two pictures, and whether both directions agree on it."""
+"""Dense optical flow between two images, and its forward-backward check."""
 
 from __future__ import annotations
 
@@ -9,9 +9,10 @@ from stabilize.core import Float32, UInt8
 
 
 def dense_flow(first: UInt8, second: UInt8, finest_scale: int = 1) -> Float32:
-    """(h, w, 2) from the pixels of one picture (h, w) to the other's, px, by dense inverse search (Kroeger 2016).
+    """Return the flow (h, w, 2) in pixels from one gray image (h, w) to another.
 
-    It is found in pictures that are smaller by 2**`finest_scale`, and enlarged.
+    It is computed by dense inverse search (Kroeger et al. 2016) on images that are downscaled by 2**`finest_scale`, and
+    then upsampled.
     """
     search = cv2.DISOpticalFlow.create(cv2.DISOPTICAL_FLOW_PRESET_MEDIUM)
     search.setFinestScale(finest_scale)
@@ -19,9 +20,9 @@ def dense_flow(first: UInt8, second: UInt8, finest_scale: int = 1) -> Float32:
 
 
 def forward_backward_error(forward: Float32, backward: Float32) -> Float32:
-    """How far from home (h, w) each pixel ends that follows one field (h, w, 2) and then the other, px."""
+    """Return how far (h, w) each pixel ends from its start after following both flows (h, w, 2), in pixels."""
     height, width = forward.shape[:2]
-    home = np.stack(np.meshgrid(np.arange(width, dtype=np.float32), np.arange(height, dtype=np.float32)), axis=-1)
-    there = home + forward
-    back = cv2.remap(backward, there, None, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)  # type: ignore[call-overload]
-    return np.asarray(np.linalg.norm(there + back - home, axis=2), np.float32)
+    start = np.stack(np.meshgrid(np.arange(width, dtype=np.float32), np.arange(height, dtype=np.float32)), axis=-1)
+    target = start + forward
+    backward_at_target = cv2.remap(backward, target, None, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)  # type: ignore[call-overload]
+    return np.asarray(np.linalg.norm(target + backward_at_target - start, axis=2), np.float32)

@@ -1,11 +1,10 @@
-"""The picture without the distortion of its lens, or with less of it: where its points lie in the filmed frame.
+"""Remove lens distortion, fully or in part: the map between a corrected image and the input frame.
 
-At a share of 1 it is the picture of a pinhole camera, in which straight lines are straight. Its focal length is as
-short as the frame allows, so that its border just touches that of the frame. At a share of 0 it is the frame itself; in
-between, each point lies that share of the way.
+At full strength, the corrected image is that of a pinhole camera, in which straight lines are straight. At strength 0
+it is the input frame, and in between the positions of the points are interpolated linearly.
 
-A path of similarities is solved in corrected frames, and its field applies this map last. A path of rotations has the
-corrected lens as that of its virtual camera.
+A path of crop poses is solved in corrected images, and its warp field applies this map last. A path of rotations uses
+the correction as the lens of its virtual camera.
 """
 
 from __future__ import annotations
@@ -19,29 +18,30 @@ from stabilize.core.checks import require
 from stabilize.errors import SolveError
 from stabilize.geometry.crop import border_points, half_span
 from stabilize.geometry.rotation import UnitLens
+from stabilize_system.messages import Message, Option
 
-# Of the focal length of the pinhole camera to that of the lens, in steps of 0.3 %. The shortest shows the middle of the
-# frame at half its size: beyond, a very wide lens would give a picture of hardly more than stretched edges.
+# The candidates for the pinhole camera's focal length, relative to that of the lens: from 10 down to 0.5, in steps of
+# 0.3 %. Below 0.5, the corrected image of a very wide lens would consist mostly of stretched edges.
 FOCAL_FACTORS = 2.0 ** (np.arange(850, -257, -1) / 256)
-FOCAL_UNITS_MIN, FOCAL_UNITS_MAX = 1e-2, 1e4
-ROUNDING_UNITS = 1e-9
-NEWTON_ROUNDS = 5
-NEWTON_STEP_UNITS = 1e-5  # of the numerical derivative
-CLOSED_UNITS = 1e-5  # a hundredth of a pixel of 2000
+FOCAL_UNITS_MIN, FOCAL_UNITS_MAX = 1e-2, 1e4  # range of valid focal lengths
+ROUNDING_UNITS = 1e-9  # tolerance of the test whether a point lies inside the frame
+NEWTON_ROUNDS = 5  # iterations of Newton's method after the first step
+NEWTON_STEP_UNITS = 1e-5  # step of the finite differences that give the Jacobian
+CONVERGED_UNITS = 1e-5  # residual below which Newton's method has converged: 0.01 px at a width of 2000 px
 
 
 @dataclass(frozen=True, slots=True)
 class LensCorrection:
-    """A picture in which a share of a lens's distortion is removed. All points are in units, the middle being 0."""
+    """The map from a corrected image to the input frame. Points of both are in the unit frame."""
 
     lens: UnitLens
-    """The lens of the frame."""
+    """The lens of the input frame."""
     share: float
-    """0: the frame as filmed; 1: the picture of a pinhole camera."""
+    """The strength of the correction, from 0 for the input frame to 1 for the image of a pinhole camera."""
     focal: float
     """Focal length of that pinhole camera, units."""
     middle: Float = field(init=False)
-    """(2,) x / z and y / z of the ray in the middle of the frame, which both pictures have in common."""
+    """(2,) x / z and y / z of the ray through the centre of the input frame, which stays at the centre."""
 
     def __post_init__(self) -> None:
         require(0 <= self.share <= 1, "the strength of a lens correction must be 0 to 1")
@@ -52,66 +52,72 @@ class LensCorrection:
         object.__setattr__(self, "middle", ray[:2] / ray[2])
 
     def to_frame(self, points: Float) -> Float:
-        """Where points (..., 2) of the picture lie in the frame; NaN beyond the lens."""
+        """Map points (..., 2) of the corrected image to the input frame; NaN where the lens model is undefined."""
         if self.share == 0:
             return points
         return np.asarray((1 - self.share) * points + self.share * self.lens.points(self._pinhole_rays(points)))
 
     def rays(self, points: Float) -> Float:
-        """Rays (..., 3) of points (..., 2) of the picture, of any length; NaN beyond the lens."""
+        """Return the unnormalised rays (..., 3) of corrected points (..., 2); NaN where the lens model is undefined."""
         return self._pinhole_rays(points) if self.share == 1 else self.lens.rays(self.to_frame(points))
 
     def from_frame(self, points: Float, start: Float) -> Float:
-        """The inverse of `to_frame` for points (m, k, 2), by Newton's method from points (k, 2) of the picture.
+        """Map points (m, k, 2) of the input frame to the corrected image, by Newton's method.
 
-        Where the lens has no such point, the first step towards it.
+        `start` (k, 2) is the initial guess. Where the method does not converge, the result of its first step is
+        returned.
         """
-        found = first = np.broadcast_to(start, points.shape) + self._newton_step(points, start)
+        estimate = first_estimate = np.broadcast_to(start, points.shape) + self._newton_step(points, start)
         for _ in range(NEWTON_ROUNDS):
-            found = found + self._newton_step(points, found)
-        closed = np.abs(self.to_frame(found) - points).max(axis=-1, keepdims=True) < CLOSED_UNITS
-        return np.where(closed, found, first)
+            estimate = estimate + self._newton_step(points, estimate)
+        converged = np.abs(self.to_frame(estimate) - points).max(axis=-1, keepdims=True) < CONVERGED_UNITS
+        return np.where(converged, estimate, first_estimate)
 
     def width_share(self, geometry: FrameGeometry) -> float:
-        """Share of the frame's width that the picture shows, by its area; so much smaller was all, on average."""
+        """Return the retained fraction of the frame's width, as the square root of that of its area."""
         border = border_points(half_span(geometry))
-        return float(np.sqrt(_area(self.to_frame(border)) / _area(border)))
+        return float(np.sqrt(_polygon_area(self.to_frame(border)) / _polygon_area(border)))
 
-    def _newton_step(self, points: Float, at: Float) -> Float:
-        here = self.to_frame(at)
+    def _newton_step(self, targets: Float, estimate: Float) -> Float:
+        """Return the Newton step that solves `to_frame(estimate) = targets`; 0 if the Jacobian J is singular."""
+        mapped = self.to_frame(estimate)
         step = NEWTON_STEP_UNITS * np.eye(2)
-        J = np.stack([self.to_frame(at + along) - here for along in step], axis=-1) / NEWTON_STEP_UNITS
+        J = np.stack([self.to_frame(estimate + along) - mapped for along in step], axis=-1) / NEWTON_STEP_UNITS
         det = J[..., 0, 0] * J[..., 1, 1] - J[..., 0, 1] * J[..., 1, 0]
-        x, y = np.moveaxis(points - here, -1, 0)
+        x, y = np.moveaxis(targets - mapped, -1, 0)
         move = np.stack([J[..., 1, 1] * x - J[..., 0, 1] * y, J[..., 0, 0] * y - J[..., 1, 0] * x], axis=-1)
         with np.errstate(divide="ignore", invalid="ignore"):
             return np.nan_to_num(move / det[..., None], posinf=0.0, neginf=0.0)
 
     def _pinhole_rays(self, points: Float) -> Float:
+        """Return the rays (..., 3), with z = 1, through points (..., 2) of the pinhole camera's image."""
         plane = points / self.focal + self.middle
         return np.concatenate([plane, np.ones_like(plane[..., :1])], axis=-1)
 
 
 def correct_lens(lens: UnitLens, geometry: FrameGeometry, share: float) -> LensCorrection:
-    """The correction that keeps as much as possible of the frame, without a point from outside of it.
+    """Return the correction of strength `share` with the widest pinhole view that lies entirely inside the frame.
 
-    Raises SolveError where the lens fills no picture of a pinhole camera.
+    Raises:
+        SolveError: No focal length gives such a view.
     """
     border, span = border_points(half_span(geometry)), half_span(geometry)
     longest = LensCorrection(lens, 1.0, float(lens.focal * FOCAL_FACTORS[0]))
-    # A shorter focal length shows what a larger picture of the same one would.
-    larger = border * (FOCAL_FACTORS[0] / FOCAL_FACTORS)[:, None, None]
-    in_frame = longest.to_frame(larger)
+    # Shortening the focal length is the same as enlarging the image, so one call maps the borders of all candidates.
+    scaled_borders = border * (FOCAL_FACTORS[0] / FOCAL_FACTORS)[:, None, None]
+    in_frame = longest.to_frame(scaled_borders)
     inside = np.asarray((np.abs(in_frame) <= span + ROUNDING_UNITS).all(axis=2))
-    # Beyond its fold a polynomial returns to the frame: the border has to move outwards from each length to the next.
+    # Far from the centre, a distortion polynomial turns back into the frame. To exclude that range, the border must
+    # move outwards from each candidate to the next.
     outwards = np.diff(np.sum(in_frame * border, axis=2), axis=0) > 0
-    shortest = int(np.argmin(np.append((inside[1:] & outwards).all(axis=1), False)))
+    shortest = int(np.argmin(np.append((inside[1:] & outwards).all(axis=1), False)))  # last before a failure
     if shortest == 0:
-        raise SolveError("the undistorted image cannot fill the frame with this lens profile: check --lens")
+        problem = "the undistorted image cannot fill the frame with this lens profile"
+        raise SolveError(Message(f"{problem}: check ", Option("--lens")))
     return LensCorrection(lens, share, float(lens.focal * FOCAL_FACTORS[shortest]))
 
 
-def _area(polygon: Float) -> float:
-    """Of a polygon (k, 2)."""
+def _polygon_area(polygon: Float) -> float:
+    """Return the area of a polygon with vertices (k, 2), by the shoelace formula."""
     x, y = polygon.T
     return float(abs(np.sum(x * np.roll(y, -1) - y * np.roll(x, -1))) / 2)

@@ -1,6 +1,7 @@
-"""The rotation of a camera and its lens: what a gyroscope log or the picture gives, and a path of rotations needs.
+"""A camera's rotation over time and its lens, from a gyro log or from the image motion.
 
-Camera axes: x right, y down, z forward. With a rolling shutter, every line of a frame has its own rotation.
+Camera axes are x right, y down, z forward, and `R_a_b` maps vectors from axes b to axes a. A rolling shutter exposes
+each scan line at another time, so every line has its own rotation, which is stored relative to the middle line's.
 """
 
 from __future__ import annotations
@@ -17,41 +18,41 @@ from stabilize.core.checks import check_array
 from stabilize.geometry.grid import sample
 from stabilize.runtime import spool
 
-BANDS = 17  # times within the readout at which the rotation is stored; linear in between
+BANDS = 17  # number of evenly spaced scan lines at which the rotation is stored; it is interpolated linearly in between
 MIDDLE_BAND = BANDS // 2
-SHUTTER_ITERATIONS = 3  # of a point and the line that exposes it, each computed from the other
-ROTVEC_RAD_MAX = 4.0  # half a turn, and room for rounding
-LENS_SHIFT_UNITS_MAX = 1.0  # of optical stabilisation
+SHUTTER_ITERATIONS = 3  # fixed-point iterations that find the scan line on which a ray is imaged
+ROTVEC_RAD_MAX = 4.0  # largest valid component of a rotation vector: pi, with room for rounding
+LENS_SHIFT_UNITS_MAX = 1.0  # largest valid image shift by optical stabilisation (OIS)
 
 
 class UnitLens(Protocol):
-    """A lens in the unit frame of the stored picture."""
+    """A lens model that maps between rays and points of the unit frame, before any display rotation."""
 
     @property
     def focal(self) -> float:
-        """Focal length in units, in the middle of the picture."""
+        """Focal length at the centre of the image, in units."""
 
     def rays(self, points: Float) -> Float:
-        """Unit rays (..., 3) of points (..., 2); NaN where a point has none."""
+        """Return the rays (..., 3) of length 1 through points (..., 2); NaN where the model is undefined."""
 
     def points(self, rays: Float) -> Float:
-        """Points (..., 2) of rays (..., 3); NaN for rays outside the lens."""
+        """Project rays (..., 3) to points (..., 2); NaN where the model is undefined."""
 
     def facts(self) -> Mapping[str, Any]:
-        """Model and parameters, as JSON values."""
+        """Return the model's name and parameters as JSON values."""
 
 
 @dataclass(frozen=True, slots=True)
 class HorizonError:
-    """How far the tilt that gravity shows in n frames can be trusted."""
+    """The uncertainty of the horizon's tilt in n frames, as estimated from gravity. This is data, not an exception."""
 
     roll_rad: Float
-    """(n,) the part of the tilt that may be an error of the vertical. It is not levelled."""
+    """(n,) the part of the tilt that may come from a wrong direction of gravity. Levelling does not remove it."""
     std_rad: Float
     """(n,) standard error of the tilt."""
 
     def part(self, frames: slice) -> HorizonError:
-        """The same of some frames alone."""
+        """Return the uncertainty for a range of frames."""
         return HorizonError(self.roll_rad[frames], self.std_rad[frames])
 
 
@@ -116,24 +117,33 @@ class CameraRotation:
         return np.asarray(self.weight > 0.5)
 
     def project(self, frames: slice, rays: Float) -> Float:
-        """Points (n, k, 2), units, of rays (n, k, 3) in the camera's axes at the middle line of some frames.
+        """Project rays to the input frames, with rolling shutter, optical stabilisation and wobble.
 
-        A point is exposed at the time of its line, and which line that is depends on the point: both are found by
-        iteration. NaN for rays outside the lens.
+        Args:
+            frames: A range of n frames.
+            rays: (n, k, 3) directions in the camera's axes at the time of each frame's middle line.
+
+        Returns:
+            (n, k, 2) points in the unit frame; NaN where the lens model is undefined.
         """
-        points = self._exposed(self.line_turn[frames], self.line_shift[frames], rays)
+        points = self._project_rolling_shutter(self.line_turn[frames], self.line_shift[frames], rays)
         if self.wobble is not None:
             points = points + sample(self.wobble[frames], np.nan_to_num(points), self.half_extent)
         return points
 
     def next_points(self, pairs: slice, points: Float) -> Float:
-        """Where the points (k, 2) of some frames are in the next ones (m, k, 2), if middle lines exposed all of them.
+        """Predict where infinitely distant points move from each frame to the next, for a global shutter.
 
-        That holds for points at infinity. The lens shift is added as if each point still belonged to the same ray: the
-        error, the shift times the change of the field over it, is one or two hundredths of a pixel. NaN for points
-        without a ray, and beyond the lens.
+        The change of the lens shift is simply added. This approximation is accurate to about 0.02 px.
+
+        Args:
+            pairs: A range of m frame pairs.
+            points: (k, 2) positions in the earlier frame of each pair, in the unit frame.
+
+        Returns:
+            (m, k, 2) positions in the later frames; NaN where the lens model is undefined.
         """
-        from scipy.spatial.transform import Rotation  # loaded on demand: it takes memory
+        from scipy.spatial.transform import Rotation  # imported on demand, to save memory
 
         frames = slice(pairs.start, pairs.stop + 1)
         R_world_cam = Rotation.from_rotvec(self.orientation[frames])
@@ -142,58 +152,68 @@ class CameraRotation:
         return self.lens.points(self.lens.rays(points) @ R_next_prev.transpose(0, 2, 1)) + shift
 
     def filmed_points(self, frames: slice, points: Float) -> Float:
-        """Where the rolling shutter shows (m, k, 2) what the middle lines would show at points (k, 2) of some frames.
+        """Apply the distortion of the rolling shutter to points.
 
-        NaN for points without a ray, and beyond the lens.
+        Args:
+            frames: A range of m frames.
+            points: (k, 2) positions in the unit frame, as a global shutter would show them at the middle line's time.
+
+        Returns:
+            (m, k, 2) positions in the input frames; NaN where the lens model is undefined.
         """
         shift = self.line_shift[frames]
         rays = np.broadcast_to(self.lens.rays(points), (len(shift), len(points), 3))
-        return self._exposed(self.line_turn[frames], shift - shift[:, MIDDLE_BAND, None], rays)
+        return self._project_rolling_shutter(self.line_turn[frames], shift - shift[:, MIDDLE_BAND, None], rays)
 
     def part(self, frames: slice) -> CameraRotation:
-        """The rotation in some frames alone."""
+        """Return the rotation for a range of frames."""
         names = ("orientation", "line_turn", "line_shift", "known", "wobble", "agreement", "capture_s")
         error = None if self.horizon_error is None else self.horizon_error.part(frames)
         arrays = {name: getattr(self, name)[frames] for name in names if getattr(self, name) is not None}
         return replace(self, horizon_error=error, **arrays)
 
-    def _exposed(self, turn: Float, shift: Float, rays: Float) -> Float:
-        """Points (n, k, 2) of rays (n, k, 3), each turned and shifted as at the line that exposes it."""
+    def _project_rolling_shutter(self, line_rotvec: Float, line_shift: Float, rays: Float) -> Float:
+        """Project rays (n, k, 3) to points (n, k, 2), each with the rotation and lens shift of its own scan line.
+
+        The line depends on the projected point, so both are found by fixed-point iteration.
+        """
         points = self.lens.points(rays)
-        if not (turn.any() or shift.any()):
+        if not (line_rotvec.any() or line_shift.any()):
             return points
         for _ in range(SHUTTER_ITERATIONS):
-            rotvec, shifted = self._at_lines(turn, shift, points)
-            points = self.lens.points(rotate_rays(rotvec, rays)) + shifted
+            rotvec, shift = self._interpolate_lines(line_rotvec, line_shift, points)
+            points = self.lens.points(rotate_rays(rotvec, rays)) + shift
         return points
 
-    def _at_lines(self, turn: Float, shift: Float, points: Float) -> tuple[Float, Float]:
-        """Rotation vectors (n, k, 3) and shifts (n, k, 2) of the lines that expose points (n, k, 2)."""
+    def _interpolate_lines(self, line_rotvec: Float, line_shift: Float, points: Float) -> tuple[Float, Float]:
+        """Interpolate the rotation vectors (n, k, 3) and lens shifts (n, k, 2) at the lines of points (n, k, 2)."""
         axis, last = (0 if self.by_columns else 1), BANDS - 1
         line = np.nan_to_num((points[..., axis] / self.half_extent[axis] + 1) / 2 * last).clip(0, last)
-        left = np.minimum(line.astype(np.intp), last - 1)
-        bands = np.concatenate([turn, shift], axis=2).reshape(-1, 5).T  # numpy is slow along a short last axis
-        at = left + BANDS * np.arange(len(turn))[:, None]
-        both = np.moveaxis(bands.take(at, 1) + (line - left) * np.diff(bands).take(at, 1), 0, -1)
-        return both[..., :3], both[..., 3:]
+        band = np.minimum(line.astype(np.intp), last - 1)
+        bands = (
+            np.concatenate([line_rotvec, line_shift], axis=2).reshape(-1, 5).T
+        )  # numpy is slow along a short last axis
+        index = band + BANDS * np.arange(len(line_rotvec))[:, None]
+        values = np.moveaxis(bands.take(index, 1) + (line - band) * np.diff(bands).take(index, 1), 0, -1)
+        return values[..., :3], values[..., 3:]
 
 
 def nearest_rotations(matrices: Float) -> Float:
-    """The rotations (n, 3, 3) nearest to matrices (n, 3, 3), by singular values."""
+    """Return the rotation matrices (n, 3, 3) nearest to arbitrary matrices, by singular value decomposition."""
     u, _, vt = np.linalg.svd(matrices)
     u[..., 2] *= np.sign(np.linalg.det(u @ vt))[:, None]
     return np.asarray(u @ vt)
 
 
 def rotate_rays(rotvec: Float, rays: Float) -> Float:
-    """Rays (..., 3) rotated by rotation vectors (..., 3), with Rodrigues' formula."""
-    turn, ray = (np.moveaxis(one, -1, 0) for one in np.broadcast_arrays(rotvec, rays))
-    half = np.maximum(np.sqrt(turn[0] ** 2 + turn[1] ** 2 + turn[2] ** 2) / 2, 1e-30)
-    axis = turn * (np.sin(half) / half)  # of length 2 sin(half)
-    once = _cross(axis, ray)
-    return np.moveaxis(np.cos(half) * once + _cross(axis, once) / 2 + ray, 0, -1)
+    """Rotate rays (..., 3) by rotation vectors (..., 3), with the half-angle form of Rodrigues' formula."""
+    vector, ray = (np.moveaxis(one, -1, 0) for one in np.broadcast_arrays(rotvec, rays))
+    half_angle = np.maximum(np.sqrt(vector[0] ** 2 + vector[1] ** 2 + vector[2] ** 2) / 2, 1e-30)
+    axis = vector * (np.sin(half_angle) / half_angle)  # of length 2 sin(half_angle)
+    axis_cross_ray = _cross(axis, ray)
+    return np.moveaxis(np.cos(half_angle) * axis_cross_ray + _cross(axis, axis_cross_ray) / 2 + ray, 0, -1)
 
 
 def _cross(a: Float, b: Float) -> Float:
-    """Of vectors (3, ...)."""
+    """Return the cross products of vectors (3, ...) whose components lie along the first axis."""
     return np.array([a[1] * b[2] - a[2] * b[1], a[2] * b[0] - a[0] * b[2], a[0] * b[1] - a[1] * b[0]])

@@ -15,31 +15,37 @@ Complex = NDArray[np.complex128]
 
 
 def to_complex(poses: Float) -> Complex:
-    """(n, 4) real (a, b, x, y) to (n, 2) complex (z, w)."""
+    """Convert real similarities (a, b, x, y) of shape (n, 4) to complex (z, w) of shape (n, 2), usually as a view."""
     return np.ascontiguousarray(poses, dtype=np.float64).view(np.complex128)
 
 
 def to_real(poses: Complex) -> Float:
-    """(n, 2) complex (z, w) to (n, 4) real (a, b, x, y)."""
+    """Convert complex similarities (z, w) of shape (n, 2) to real (a, b, x, y) of shape (n, 4), usually as a view."""
     return np.ascontiguousarray(poses).view(np.float64)
 
 
 def inverse(poses: Complex) -> Complex:
-    """Inverse similarities of (..., 2)."""
+    """Return the inverses of similarities (..., 2)."""
     z = 1 / poses[..., 0]
     return np.stack([z, -z * poses[..., 1]], axis=-1)
 
 
 def compose(outer: Complex, inner: Complex) -> Complex:
-    """outer after inner, both (..., 2)."""
+    """Return the similarities (..., 2) that apply `inner` first and `outer` second."""
     return np.stack([outer[..., 0] * inner[..., 0], outer[..., 0] * inner[..., 1] + outer[..., 1]], axis=-1)
 
 
 def nearest_similarity(field: Float, nodes: Float) -> tuple[Complex, Complex]:
-    """The similarities (m, 2) nearest to where fields (m, k, 2) lead the nodes (k, 2), and what they leave of each
-    (m, k). The nodes are centred on the origin.
+    """Fit a similarity to each of m motions of the same k points, by least squares.
+
+    Args:
+        field: (m, k, 2) positions of the points after each motion.
+        nodes: (k, 2) their positions before it. Their mean must be the origin.
+
+    Returns:
+        The similarities (m, 2), and the residuals x + iy (m, k) of the points.
     """
-    p, q = nodes[:, 0] + 1j * nodes[:, 1], field[..., 0] + 1j * field[..., 1]
-    w = q.mean(axis=1)
-    z = (q @ p.conj()) / np.sum(np.abs(p) ** 2)
-    return np.stack([z, w], axis=1), np.asarray(q - z[:, None] * p - w[:, None])
+    before, after = nodes[:, 0] + 1j * nodes[:, 1], field[..., 0] + 1j * field[..., 1]
+    w = after.mean(axis=1)
+    z = (after @ before.conj()) / np.sum(np.abs(before) ** 2)
+    return np.stack([z, w], axis=1), np.asarray(after - z[:, None] * before - w[:, None])

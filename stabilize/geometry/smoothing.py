@@ -1,4 +1,4 @@
-"""Filters of signals along time. Those of scipy would add a quarter of a second to the start of every run."""
+"""Filters for signals along time. They avoid SciPy, whose import would add 0.25 s to the start of every run."""
 
 from __future__ import annotations
 
@@ -13,17 +13,20 @@ from stabilize.core import Float
 from stabilize.runtime import spool
 
 Signal = TypeVar("Signal", Float, NDArray[np.complex128])
-KERNEL_SIGMAS = 3.0  # standard deviations from the middle of the kernel to its end
-SIGMA_FRAMES_MAX = 2000.0  # memory and time grow with it
+KERNEL_SIGMAS = 3.0  # radius of a Gaussian kernel, in standard deviations
+SIGMA_FRAMES_MAX = 2000.0  # largest standard deviation; it limits a filter's memory and time
 
 
 def in_frames(seconds: float, interval_s: float) -> float:
-    """A standard deviation in frames, bounded: with a damaged clock any number of frames may fit in a second."""
+    """Convert a filter's standard deviation from seconds to frames that are `interval_s` apart.
+
+    The result is limited, because damaged timestamps can put any number of frames into a second.
+    """
     return min(seconds / interval_s, SIGMA_FRAMES_MAX)
 
 
 def gaussian_mean(signal: Float, sigma: float) -> Float:
-    """Gaussian mean of `signal` (n, ...) along its first axis, `sigma` in samples; the end values are repeated."""
+    """Smooth `signal` (n, ...) along its first axis with a Gaussian of `sigma` samples, repeating the end values."""
     if not signal.size:
         return signal
     flat = np.ascontiguousarray(signal, np.float64).reshape(len(signal), -1)
@@ -33,9 +36,10 @@ def gaussian_mean(signal: Float, sigma: float) -> Float:
 
 
 def local_mean(signal: Float, sigma: float, known: NDArray[np.bool_] | None = None) -> Float:
-    """Return the Gaussian mean of the `known` samples (n,) of `signal` (n, k), at each of them; by default all.
+    """Smooth the `known` samples of `signal` (n, k) with a Gaussian of `sigma` samples, ignoring all others.
 
-    Unlike in `gaussian_mean`, nothing beyond the ends has any weight.
+    `known` is a mask (n,), by default of all samples. The result has one row for each known sample. Unlike in
+    `gaussian_mean`, the end values are not repeated; the weights are normalised instead.
     """
     known = np.ones(len(signal), bool) if known is None else known
     weighted = np.column_stack([np.where(known[:, None], signal, 0), known])
@@ -44,12 +48,15 @@ def local_mean(signal: Float, sigma: float, known: NDArray[np.bool_] | None = No
 
 
 def from_smooth(path: Signal, sigma: float) -> Signal:
-    """Return a path (n,) less its Gaussian mean over `sigma` samples. A straight line gives 0, also at its ends."""
+    """High-pass filter a path (n,) by subtracting its Gaussian mean over `sigma` samples.
+
+    The ends are extended by point reflection, so a straight line gives 0 everywhere.
+    """
     pad = int(KERNEL_SIGMAS * sigma) + 1 if len(path) > 1 else 0
-    longer = np.pad(path, pad, mode="reflect", reflect_type="odd")
-    columns = gaussian_mean(np.stack([longer.real, longer.imag], axis=1), sigma)
+    padded = np.pad(path, pad, mode="reflect", reflect_type="odd")
+    columns = gaussian_mean(np.stack([padded.real, padded.imag], axis=1), sigma)
     smooth = columns[:, 0] + 1j * columns[:, 1] if np.iscomplexobj(path) else columns[:, 0]
-    return np.asarray((longer - smooth)[pad : pad + len(path)], path.dtype)
+    return np.asarray((padded - smooth)[pad : pad + len(path)], path.dtype)
 
 
 def smoothstep(value: Float, start: float, stop: float) -> Float:
@@ -59,22 +66,25 @@ def smoothstep(value: Float, start: float, stop: float) -> Float:
 
 
 def running_sum(steps: Signal) -> Signal:
-    """Return the path (n,) of steps (n-1,), starting at 0."""
+    """Return the cumulative sum (n,) of steps (n-1,), starting at 0."""
     return np.concatenate([np.zeros(1, steps.dtype), np.cumsum(steps)])
 
 
 def running_maximum(signal: Float, length: int, before: int | None = None) -> Float:
-    """The largest of `length` samples of `signal` (n, ...), `before` of which precede each; by default half."""
+    """Return the maximum of `signal` (n, ...) in a sliding window of `length` samples along its first axis.
+
+    The window starts `before` samples before the current one. By default it is centred.
+    """
     if not signal.size:
         return signal
     flat = np.ascontiguousarray(signal, np.float64).reshape(len(signal), -1)
     anchor = 0, length // 2 if before is None else before
-    most = cv2.dilate(flat, np.ones((length, 1), np.uint8), anchor=anchor, borderType=cv2.BORDER_REPLICATE)
-    return np.asarray(most, np.float64).reshape(signal.shape)
+    maximum = cv2.dilate(flat, np.ones((length, 1), np.uint8), anchor=anchor, borderType=cv2.BORDER_REPLICATE)
+    return np.asarray(maximum, np.float64).reshape(signal.shape)
 
 
 def running_median(signal: Float, length: int, ends: Literal["edge", "symmetric"]) -> Float:
-    """The median of an odd number of samples around each of `signal` (n,), padded as by numpy."""
+    """Return the median of `signal` (n,) in a centred window of odd `length`. `ends` is the mode of `numpy.pad`."""
     half = length // 2
     windows, median = sliding_window_view(np.pad(signal, half, ends), length), np.empty(len(signal))
     for part in spool.chunks(len(signal)):
@@ -83,12 +93,14 @@ def running_median(signal: Float, length: int, ends: Literal["edge", "symmetric"
 
 
 def stretch_maximum(signal: Float, within: NDArray[np.bool_]) -> Float:
-    """For each sample (n,) the largest of its unbroken stretch of `within`; 0 outside."""
-    begins = np.diff(within, prepend=~within[:1])
-    return np.asarray(np.maximum.reduceat(signal, np.flatnonzero(begins))[np.cumsum(begins) - 1] * within)
+    """Replace each sample (n,) by the maximum over its run of consecutive true values in `within`; 0 elsewhere."""
+    starts_run = np.diff(within, prepend=~within[:1])
+    run_maximum = np.maximum.reduceat(signal, np.flatnonzero(starts_run))
+    run_index = np.cumsum(starts_run) - 1
+    return np.asarray(run_maximum[run_index] * within)
 
 
 def stretches(values: NDArray[np.bool_]) -> list[slice]:
-    """Return the ranges in which values (n,) are true without a break."""
+    """Return a slice for each run of consecutive true values in an array (n,)."""
     edges = np.flatnonzero(np.diff(np.concatenate([[False], values, [False]])))
     return [slice(int(start), int(stop)) for start, stop in edges.reshape(-1, 2)]
