@@ -17,12 +17,13 @@ from urllib.parse import urlsplit
 from urllib.request import HTTPRedirectHandler, Request, build_opener
 
 from stabilize.errors import InputError, OutputError, UsageError
-from stabilize.nets.weights import MAX_BYTES, by_hand, is_here, make_folder, store
+from stabilize.nets.weights import MAX_BYTES, has_published_file, make_folder, manual_instructions, store
 from stabilize.nets.weights.entries import Address, Bundled, Checkpoint, Package, Page, Trained
 from stabilize.nets.weights.importing import import_file
 from stabilize.nets.weights.package_index import project_url, wheel_url
 from stabilize_system.leftovers import temporary_folder
 from stabilize_system.locks import Lock, wait_for_lock
+from stabilize_system.messages import Message, Option
 from stabilize_system.processes import ChildExitError, ChildProcess
 
 ByteProgress = Callable[[int, int], None]
@@ -46,10 +47,13 @@ def fetch(entry: Checkpoint, accept_licence: bool = False, progress: ByteProgres
     if isinstance(entry.origin, Bundled):
         return
     if isinstance(entry.origin, Page | Trained):
-        raise UsageError(f"{entry.name}: cannot be downloaded automatically: {by_hand(entry, entry.origin)}")
+        raise UsageError(
+            f"{entry.name}: cannot be downloaded automatically: {manual_instructions(entry, entry.origin)}"
+        )
     if not entry.commercial and not accept_licence:
         licence = f"{entry.licence}, not for commercial use ({entry.source})"
-        raise UsageError(f"{entry.name}: the licence is {licence}; if you agree, add --accept-licence")
+        accept = Option("--accept-licence", True)
+        raise UsageError(Message(f"{entry.name}: the licence is {licence}; if you agree, add ", accept))
     if _is_current(entry):
         return
     origin = entry.origin
@@ -64,7 +68,7 @@ def fetch(entry: Checkpoint, accept_licence: bool = False, progress: ByteProgres
 def _is_current(entry: Checkpoint) -> bool:
     """Return whether a download would be in vain. Without a hash, only a download tells what is published."""
     downloadable = isinstance(entry.origin, Address) and _is_encrypted(entry.origin)
-    return (entry.has_hash or not downloadable) and is_here(entry)
+    return (entry.has_hash or not downloadable) and has_published_file(entry)
 
 
 def _is_encrypted(address: Address) -> bool:

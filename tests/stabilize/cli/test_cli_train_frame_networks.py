@@ -20,7 +20,7 @@ def _sets(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     torch.set_num_threads(1)
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("STABILIZE_WEIGHTS", str(tmp_path / "weights"))
-    monkeypatch.setattr("stabilize.nets.weights.BUNDLED_FOLDER", tmp_path / "nothing bundled")
+    monkeypatch.setattr("stabilize.nets.weights.locations.BUNDLED_FOLDER", tmp_path / "nothing bundled")
     for constant in ("MEMORY_PROBE_PX", "TIME_PROBE_PX"):  # of the frames on which a forecast tries a network
         monkeypatch.setattr(f"stabilize.nets.frame_network.{constant}", 32)
     world = texture()

@@ -102,7 +102,7 @@ def test_without_weights_the_command_that_gets_them_is_named(
 ) -> None:
     pytest.importorskip("torch")
     monkeypatch.setenv("STABILIZE_WEIGHTS", str(tmp_path))
-    monkeypatch.setattr("stabilize.nets.weights.BUNDLED_FOLDER", tmp_path)
+    monkeypatch.setattr("stabilize.nets.weights.locations.BUNDLED_FOLDER", tmp_path)
     with pytest.raises(UsageError, match=f"weights import {name} FILE"):
         require_networks(RenderConfig(fill_net=name))  # type: ignore[arg-type]
 

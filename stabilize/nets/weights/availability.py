@@ -1,0 +1,78 @@
+"""Choose the installed checkpoint for a network, and tell the user how to obtain a missing one.
+
+A network may have several checkpoints. The origin of each says how it is obtained: `Bundled` comes with the package,
+`Trained` is trained by the user, `Page` must be downloaded in a browser, and all others can be fetched by a command.
+"""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+from stabilize.errors import UsageError
+from stabilize.nets.devices import device_of, require_torch
+from stabilize.nets.weights.checkpoints import BUNDLED, CHECKPOINTS, checkpoint, parts_of
+from stabilize.nets.weights.entries import Bundled, Checkpoint, Page, Trained
+from stabilize.nets.weights.locations import find
+from stabilize.settings import Device
+
+
+def path_of(name: str) -> Path:
+    """Return the file of a checkpoint. Raises UsageError, with installation commands, if it is missing."""
+    entry = checkpoint(name)
+    file = find(entry)
+    if file is None:
+        raise UsageError(f"the weights {name} are not installed: {installation_advice(entry)}")
+    return file
+
+
+def weights_for(network: str) -> str:
+    """Return the name of a network's checkpoint: the user's own, else the first installed one, else the bundled one.
+
+    Raises UsageError, with installation commands, if none is installed.
+    """
+    candidates = [entry for entry in (*CHECKPOINTS, *BUNDLED) if entry.network == network]
+    for entry in sorted(candidates, key=lambda one: not isinstance(one.origin, Trained)):
+        if find(entry) is not None:
+            return entry.name
+    raise UsageError(f"no weights for the network {network} are installed: {installation_advice(candidates[0])}")
+
+
+def weights_name(network: str) -> str:
+    """Return the name under which users import the weights that they trained for a network."""
+    names = (entry.name for entry in CHECKPOINTS if entry.network == network and isinstance(entry.origin, Trained))
+    return next(names, network)
+
+
+def require_weights(network: str) -> None:
+    """Raise UsageError, with installation commands, if any weights that a network needs are missing."""
+    for part in parts_of(network):  # some networks consist of several, each with its own weights
+        weights_for(part)
+
+
+def require_network(network: str, device: Device) -> None:
+    """Raise UsageError, with advice, unless PyTorch, the network's weights and the device are all available."""
+    require_torch(f"the network {network}")
+    require_weights(network)
+    device_of(device)
+
+
+def installation_advice(entry: Checkpoint) -> str:
+    """Return the end of an error message, which says how to install a checkpoint."""
+    if isinstance(entry.origin, Bundled):
+        return "they are part of the package, so reinstall it"
+    if isinstance(entry.origin, Page | Trained):
+        return manual_instructions(entry, entry.origin)
+    own = f"import a local file: `stabilize weights import {entry.name} FILE`"
+    return f"run `stabilize weights fetch {entry.name}`, or {own}"
+
+
+def manual_instructions(entry: Checkpoint, origin: Page | Trained) -> str:
+    """Return instructions for obtaining weights that cannot be downloaded automatically."""
+    then = f"then run `stabilize weights import {entry.name} FILE`"
+    if isinstance(origin, Trained) and (bundled := [one.name for one in BUNDLED if one.network == entry.network]):
+        own = f"to use your own, run `stabilize train {origin.words} -o FILE`"
+        return f"the network works without them, because {bundled[0]} comes with the package; {own}, {then}"
+    if isinstance(origin, Trained):
+        return f"train them with `stabilize train {origin.words} -o FILE`, {then}"
+    extract = f", extract {origin.member}" if origin.unpack else ""
+    return f"download {origin.file or 'the file'} from {origin.url} in a browser{extract}, {then}"

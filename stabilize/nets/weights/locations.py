@@ -1,0 +1,48 @@
+"""Where network weights are stored: in a folder of the user's, or bundled with the package."""
+
+from __future__ import annotations
+
+import os
+from pathlib import Path
+
+from stabilize.errors import OutputError
+from stabilize.nets.weights.checkpoints import CHECKPOINTS
+from stabilize.nets.weights.entries import Bundled, Checkpoint
+from stabilize.runtime.caches import cache_folder
+
+FOLDER_VARIABLE = "STABILIZE_WEIGHTS"
+BUNDLED_FOLDER = Path(__file__).parent / "bundled"
+
+
+def folder() -> Path:
+    """Return the weights folder: STABILIZE_WEIGHTS, or else one in the user's cache folder."""
+    return cache_folder("weights", FOLDER_VARIABLE)
+
+
+def make_folder() -> Path:
+    """Create the weights folder if necessary, and return it. Raises OutputError."""
+    path = folder()
+    try:
+        path.mkdir(parents=True, exist_ok=True)
+    except OSError as error:
+        message = f"cannot be created ({error.strerror}); set {FOLDER_VARIABLE} to another folder"
+        raise OutputError(f"{path}: {message}") from error
+    return path
+
+
+def find(entry: Checkpoint) -> Path | None:
+    """Return the file of a checkpoint, or None if it is not installed."""
+    file = BUNDLED_FOLDER / entry.origin.file if isinstance(entry.origin, Bundled) else folder() / f"{entry.name}.pth"
+    return file if os.path.isfile(file) else None  # Path.is_file raises where the folder cannot be read
+
+
+def stored_files() -> list[Path]:
+    """Return the files of all checkpoints that the user has installed."""
+    if not os.path.isdir(folder()):  # a shortcut: every run calls this, and most users have no such folder
+        return []
+    return [file for file in map(find, CHECKPOINTS) if file is not None]
+
+
+def hash_file(file: Path) -> Path:
+    """Return the file in which the SHA-256 hash of a checkpoint is recorded when it is installed."""
+    return file.with_name(f"{file.name}.sha256")
