@@ -15,7 +15,7 @@ from stabilize.geometry.smoothing import gaussian_mean, in_frames, running_maxim
 from stabilize.notes import path as notes
 from stabilize.notes.note import Note
 from stabilize.notes.path import AT_LIMIT_FRAMES, MAX_CROP_MOST, larger_max_crop
-from stabilize.path.crop_solver.terms import scaled, stored_strength
+from stabilize.path.crop_solver.inputs import apply_strength, stored_strength
 from stabilize.path.crop_solver.transitions import without_fades
 from stabilize.path.crop_solver.tripod import largest_still_view
 from stabilize.path.measure import SolvedPath, at_crop_limit, path_steps, shake
@@ -25,6 +25,7 @@ from stabilize.path.shake import ROLL_RADIUS_UNITS, frame_shake, output_steps
 from stabilize.path.similarity import SimilarityPath
 from stabilize.settings import AxisStrength, PathConfig
 from stabilize.settings.keyframes import values_at
+from stabilize_system.messages import Message, Option
 
 ADVICE_MAX = 2
 
@@ -71,7 +72,7 @@ def diagnose(
         subject = motion.subject if config.steady != "background" and not config.tripod else None
         followed = [part for part in unsteady if part not in limited and subject and subject.share[part].any()]
         if followed and config.solver == "l1":
-            yield notes.still_shakes(timeline.ranges_s(followed), "--stabilize-on background")
+            yield notes.still_shakes(timeline.ranges_s(followed), Option("--stabilize-on", "background"))
         if "--subject" in available and _is_one_object(motion, thresholds):
             yield notes.single_object()
         if not len(motion.coverage) or np.median(motion.coverage) < thresholds.tracked_fraction:
@@ -100,7 +101,7 @@ def _without_intended_motion(path: SolvedPath, strength: AxisStrength) -> Solved
     """
     if strength == AxisStrength() or not isinstance(path, SimilarityPath):
         return path
-    step = scaled(path.camera.step, stored_strength(strength, path.geometry), path.timeline.time_s[:-1])
+    step = apply_strength(path.camera.step, stored_strength(strength, path.geometry), path.timeline.time_s[:-1])
     return replace(path, camera=replace(path.camera, step=step))
 
 
@@ -135,8 +136,8 @@ def _output_steps(path: SolvedPath) -> Complex:
 def _more_room(config: PathConfig) -> str:
     limit = config.max_crop
     if isinstance(limit, float) and larger_max_crop(limit) > limit:
-        return f"--max-crop {larger_max_crop(limit):g} or --full-frame"
-    return "--full-frame"
+        return Message(Option("--max-crop", f"{larger_max_crop(limit):g}"), " or ", Option("--full-frame", True))
+    return Option("--full-frame", True)
 
 
 def _unlocked(motion: Motion, path: SolvedPath, config: PathConfig, parameters: PathParameters) -> Iterator[Note]:

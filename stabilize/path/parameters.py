@@ -14,7 +14,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field
 
-from stabilize.geometry.parameters import CaptureTimeParameters
+from stabilize.geometry.parameters import CaptureTimeParameters, StrainParameters, SubjectProtectionParameters
 from stabilize.path.crop_solver.parameters import (
     HyperlapseParameters,
     ObjectiveParameters,
@@ -108,6 +108,10 @@ class PathParameters:
     """The solver with a limited look-ahead."""
     rotation: RotationParameters = field(default_factory=RotationParameters)
     """The solver that smooths the camera's orientation."""
+    network_subject: SubjectProtectionParameters = field(default_factory=SubjectProtectionParameters)
+    """How a subject is kept from being bent by the mesh that a network predicts."""
+    network_strain: StrainParameters = field(default_factory=StrainParameters)
+    """How far such a mesh may be deformed."""
     repair: RepairParameters = field(default_factory=RepairParameters)
     """When a path is solved again because it added a jerk."""
     diagnosis: DiagnosisParameters = field(default_factory=DiagnosisParameters)

@@ -5,6 +5,7 @@ The subject's motion, a gyro log and the mesh can each mislead a solver without 
 
 from __future__ import annotations
 
+import logging
 from collections.abc import Callable
 from dataclasses import dataclass, replace
 from typing import Any, cast
@@ -20,6 +21,8 @@ from stabilize.path.measure import SolvedPath
 from stabilize.path.parameters import DEFAULT_PARAMETERS, PathParameters
 from stabilize.path.residual import excess_jerk, jerky_stretches, residual_motion
 from stabilize.runtime import spool
+
+logger = logging.getLogger(__name__)
 
 
 @dataclass(frozen=True, slots=True)
@@ -50,20 +53,29 @@ def repaired_path(
         for part in jerky_stretches(excess, timeline.interval_s, parameters=parameters.repair)
     ]
     if not (parts := [part for part, suspects in found if suspects]):
+        logger.info("no repair: the output has %d new jerks, and none can come from a subject, log or mesh", len(found))
         return path, sources
+    names = dict.fromkeys(name for _, suspects in found for name in suspects)
+    logger.info(
+        "new jerks %s may come from %s: solving again from the global motion there",
+        timeline.describe(parts),
+        " or ".join(names),
+    )
     frames = np.zeros(len(timeline), bool)
     frames[np.r_[tuple(parts)]] = True
     plain = _global_motion_only(sources, frames)
     try:
         trial = solve(plain)
-    except SolveError:
+    except SolveError as error:
+        logger.info("repair failed: %s", error)
         return path, sources
     left = excess_jerk(residual_motion(motion, trial), timeline.interval_s, parameters=parameters.repair)
-    if left.sum() >= excess.sum() or all(
-        left[part].sum() > parameters.repair.remaining_jerk_max * excess[part].sum() for part in parts
-    ):
+    totals_px = excess.sum() * motion.geometry.half_long_px, left.sum() * motion.geometry.half_long_px
+    repairs_none = all(left[part].sum() > parameters.repair.remaining_jerk_max * excess[part].sum() for part in parts)
+    if left.sum() >= excess.sum() or repairs_none:
+        logger.info("repair rejected: the total excess jerk would go from %.1f to %.1f px/frame^2", *totals_px)
         return path, sources
-    names = dict.fromkeys(name for _, suspects in found for name in suspects)
+    logger.info("repair accepted: the total excess jerk falls from %.1f to %.1f px/frame^2", *totals_px)
     return trial, replace(plain, notes=(source_left_out(list(names), timeline.ranges_s(parts)),))
 
 

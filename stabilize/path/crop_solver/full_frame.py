@@ -9,14 +9,16 @@ import numpy as np
 
 from stabilize.core import Float
 from stabilize.geometry.crop import half_size, half_span, output_span
+from stabilize.path.crop_solver.inputs import SolverInput
 from stabilize.path.crop_solver.interior_point import Term
-from stabilize.path.crop_solver.terms import SolverInput, towards
+from stabilize.path.crop_solver.terms import squared_distance_term
+from stabilize_aliases.old_names import keep_old_names
 
 
 def at_full_scale(data: SolverInput, pose: Float) -> Float:
     """Set the scale of crop poses (n, 4) to exactly 1, and move them back within the limit where necessary."""
     turn = pose[:, :2] / np.hypot(pose[:, :1], pose[:, 1:2])
-    free = np.maximum(fill_room(data) - half_size(turn, output_span(data.camera.geometry, data.window)), 0)
+    free = np.maximum(fill_room(data) - half_size(turn, output_span(data.camera.geometry, data.output_margin)), 0)
     return np.concatenate([turn, pose[:, 2:].clip(-free, free)], axis=1)
 
 
@@ -25,7 +27,10 @@ def fill_room(data: SolverInput) -> Float:
     return half_span(data.camera.geometry) * (1 + 2 * data.config.max_fill)
 
 
-def reach_term(data: SolverInput, frames: slice) -> Term:
+def full_frame_centring_term(data: SolverInput, frames: slice) -> Term:
     """Return the squares of the output's roll, and of its shift in half widths and half heights."""
     count, weight = frames.stop - frames.start, np.array([0, 1, *half_span(data.camera.geometry) ** -2])
-    return towards(np.zeros((count, 4)), data.parameters.objective.full_frame_centring * weight)
+    return squared_distance_term(np.zeros((count, 4)), data.parameters.objective.full_frame_centring * weight)
+
+
+keep_old_names(__name__)

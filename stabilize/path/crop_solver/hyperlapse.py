@@ -9,6 +9,7 @@ The path contains only the selected frames, with their own pts and a time base d
 
 from __future__ import annotations
 
+import logging
 from dataclasses import replace
 from functools import reduce
 from itertools import accumulate, pairwise, starmap
@@ -29,6 +30,9 @@ from stabilize.runtime import spool
 from stabilize.runtime.progress import SolverProgress
 from stabilize.settings import FuseConfig, PathConfig
 from stabilize_aliases.added_parameters import released_without_parameters
+from stabilize_system.messages import Message, Option
+
+logger = logging.getLogger(__name__)
 
 REACH_FRAMES_MAX = 64  # largest search radius in input frames; the index of a candidate must fit in a byte
 STRIDE_MIN = 0.998  # input frames per output frame: 1, but 29.97 frames/s may stand for 30
@@ -56,17 +60,28 @@ def solve_hyperlapse(
     """
     timeline = camera.timeline
     if (timeline.time_base / times).denominator > TIME_BASE_MAX:
-        raise SolveError("the time base is too fine for --hyperlapse; remux first: ffmpeg -i IN -c copy IN.mkv")
+        raise SolveError(
+            Message(
+                "the time base is too fine for ", Option("--hyperlapse"), "; remux first: ffmpeg -i IN -c copy IN.mkv"
+            )
+        )
     rate = (len(timeline) - 1) / max(timeline.time_at(len(timeline) - 1), timeline.interval_s)
     stride = times if fps is None else times * rate / fps
     if stride < STRIDE_MIN:
-        raise UsageError(f"--hyperlapse {times} allows at most {times * rate:.4g} fps for this video: lower --fps")
+        raise UsageError(
+            Message(
+                Option("--hyperlapse", times),
+                f" allows at most {times * rate:.4g} fps for this video: lower ",
+                Option("--fps"),
+            )
+        )
     camera = _without_slow_roll(camera, parameters.hyperlapse) if camera.level is None else camera
     chosen = [
         frames
         for shot in camera.shots
         if len(frames := chosen_frames(camera, shot, max(stride, 1), parameters=parameters.hyperlapse))
     ]
+    logger.info("hyperlapse: selected %d of %d frames", sum(map(len, chosen)), len(timeline))
     fixed = replace(config, auto_smoothness=False)
     path = solve_path(
         _of_frames(camera, chosen, timeline.interval_s * stride / times), fixed, progress, parameters=parameters

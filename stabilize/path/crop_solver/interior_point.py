@@ -24,13 +24,16 @@ from stabilize.errors import SolveError
 from stabilize.geometry import banded
 from stabilize.geometry.similarity import to_complex, to_real
 from stabilize.path.crop_solver.differences import Difference
+from stabilize_system.messages import Message, Option
 
 ITERATIONS_MAX = 60
 ACCEPTED_GAP_MAX = 1e-2  # mean complementarity against the objective, after the last iteration
 DUAL_RESIDUAL_MAX = 0.05  # relative to the largest cost if there is one, at convergence
 STEP_FRACTION = 0.9  # of the way to the nearest boundary
 WEIGHT_MIN = 1e-6  # a weight of 0 would leave no interior
-NOT_CONVERGED = "the path solver did not converge: try another --smoothness, and report the clip"
+NOT_CONVERGED = Message(
+    "the path solver did not converge: try another ", Option("--smoothness"), ", and report the clip"
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -185,7 +188,7 @@ def _initial_state(system: _System) -> _State:
     poses = np.repeat(problem.start[:, None], problem.paths, axis=1)
     slack = problem.limit - problem.start @ problem.g.T
     if slack.min() <= 0:
-        raise SolveError("the crop limit leaves no room to stabilise: raise --max-crop")
+        raise SolveError(Message("the crop limit leaves no room to stabilise: raise ", Option("--max-crop")))
     r = system.linear(poses) + system.offset
     floor = _stack([np.full_like(part, np.abs(part).mean() + 1e-9) for _, part in system.split(r)])
     force = problem.cost if problem.cost.any() else system.slope[:, 0]

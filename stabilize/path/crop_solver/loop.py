@@ -1,14 +1,19 @@
-"""The solver loop of one shot: solve, measure the result, revise the problem, until nothing changes.
+"""Solve the crop poses of one shot in rounds: solve a convex problem, measure the result, and revise the problem.
 
-The problem is convex only for a given roll, given margins for the wobble and given weights. Each round takes these from
-the previous solution. A long shot is solved in overlapping windows, and a round repeats only those that have changed.
-If the warp still leaves the frame in the end, the crop is shrunk.
+Three things must be fixed for the problem to be convex: the roll at which the crop's scale is linearised, the margins
+that the wobble correction needs, and the weights of the objective. Each round takes them from the previous solution.
+A frame is *stale* if they have changed enough there to solve it again, and the rounds end when no frame is stale.
+
+A crop pose (a, b, x, y) is a similarity with the scale hypot(a, b), the roll atan2(b, a) and the centre (x, y). A
+*solution* (n, 2, 4) holds two poses for each of the shot's n frames: that of the crop, then that of the smooth path.
+The *room* (n, 4) is how far the crop may extend from the frame's centre to the right, bottom, left and top. Lengths are
+in units of half the frame's long side.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable
-from concurrent.futures import ThreadPoolExecutor
+import logging
+from collections.abc import Container
 from dataclasses import dataclass, replace
 from functools import partial
 
@@ -17,193 +22,302 @@ from numpy.typing import NDArray
 
 from stabilize.core import Float
 from stabilize.geometry.crop import half_span, margins
-from stabilize.geometry.smoothing import smoothstep
-from stabilize.path.crop_solver.balance import Balance, after_solution, first_balance, with_calm
-from stabilize.path.crop_solver.full_frame import at_full_scale, fill_room, reach_term
+from stabilize.path.crop_solver.balance import (
+    ObjectiveWeights,
+    initial_weights,
+    reweight_objective,
+    upweight_light_shake,
+)
+from stabilize.path.crop_solver.full_frame import at_full_scale, fill_room, full_frame_centring_term
+from stabilize.path.crop_solver.inputs import SolverInput
 from stabilize.path.crop_solver.interior_point import solve
-from stabilize.path.crop_solver.problem import SAFETY_UNITS, SCALE_ROOM, crop_problem, within_max_crop
+from stabilize.path.crop_solver.problem import SAFETY_UNITS, SCALE_TOLERANCE, crop_problem, enlarge_to_crop_limit
 from stabilize.path.crop_solver.shrink import shrink_into_frame
-from stabilize.path.crop_solver.terms import SolverInput, drift_terms, zoom_limit_terms, zooms_too_fast
-from stabilize.path.crop_solver.tripod import hold_term, holding, locked_poses
-from stabilize.runtime import heap
-from stabilize.runtime.parallel import cores
+from stabilize.path.crop_solver.terms import drift_terms, zoom_limit_terms, zooms_too_fast
+from stabilize.path.crop_solver.tripod import locked_poses, measure_stillness, tripod_speed_term
+from stabilize.path.crop_solver.windows import cross_fade, map_windows, relative_to_shot, shot_windows
+from stabilize.path.shot_names import describe_shot
 
-WINDOW_FRAMES = 3000  # a larger window falls out of the cache, and needs more iterations
-OVERLAP_FRAMES = 300  # over which two windows are cross-faded
-ROUNDS = 8  # solves of a window at most,
-BALANCE_ROUNDS = 3  # of which the first ones may change the weights
-CHANGE_MIN = 1.1  # factor by which a weight must grow to be worth another solve
+logger = logging.getLogger(__name__)
 
 
 @dataclass(frozen=True, slots=True)
-class _Round:
-    """What the problem of a shot's n frames takes from earlier solutions."""
+class _RoundState:
+    """What the next round takes from the earlier solutions of a shot with n frames."""
 
-    balance: Balance
-    margin: Float
-    """(n, 4) that the wobble needs at each of `crop.SIDES`."""
-    too_fast: NDArray[np.bool_]
-    """(n,) where the crop has exceeded its zoom speed. Only such a window gets the costly terms of that limit."""
-    scale: float | None = None
-    """Of the crop in all frames, if that is given."""
-    pose: Float | None = None
-    """(n, 4) of the previous solution; None in the first round."""
-    outside: float = np.inf
-    """How far its warp leaves the frame."""
-    held: Float | None = None
-    """(n-1,) from 0 to 1, where the first solution of a tripod is nearly still."""
+    weights: ObjectiveWeights
+    """The weights of the objective, and the roll at which it is linearised."""
+    wobble_margin: Float
+    """(n, 4) space that the wobble correction needs between the crop and each side of the frame."""
+    zoomed_too_fast: NDArray[np.bool_]
+    """(n,) frames in which any earlier solution exceeded the limit on the zoom speed."""
+    stale: NDArray[np.bool_]
+    """(n,) frames that must be solved again."""
+    fixed_scale: float | None
+    """The scale that the crop must have in all frames, or None if the solver chooses it."""
+    previous_pose: Float | None = None
+    """(n, 4) crop poses of the previous solution; None before the first."""
+    overshoot: float = np.inf
+    """Largest distance by which that solution's warp leaves the frame; negative if it stays inside."""
+    stillness: Float | None = None
+    """(n-1,) in tripod mode, how nearly still the output of the first solution is in each pair, from 0 to 1."""
+
+    def mark_stale(self, frames: NDArray[np.bool_]) -> _RoundState:
+        """Return the state in which the given frames (n,) are stale too."""
+        return replace(self, stale=self.stale | frames)
 
 
 def solve_shot(data: SolverInput, shot: slice, first: Float | None = None) -> Float:
-    """Return the crop poses (n, 4) of a shot of at least two frames. Raises SolveError if there is no solution.
+    """Find the crop poses that stabilise one shot within the crop or fill limit.
 
-    `first` (n, 2, 4) replaces the first solution, which ignores the wobble.
+    Args:
+        data: The camera path and the settings of the whole video.
+        shot: The n frames to solve; at least two.
+        first: A solution (n, 2, 4) that ignores the wobble. If it is given, the first round uses it instead of solving.
+
+    Returns:
+        The crop poses (n, 4).
+
+    Raises:
+        SolveError: No crop fits inside the frame, or the optimiser did not converge.
     """
-    frames, cropped = shot.stop - shot.start, data.config.output_border == "crop"
-    state = _Round(first_balance(data, shot), np.zeros((frames, 4)), np.zeros(frames, bool), None if cropped else 1.0)
-    windows, stale = shot_windows(shot), np.ones(frames, bool)
-    parts: dict[int, Float] = {}
-    is_static = data.config.zoom == "static"
-    for done in range(ROUNDS):
-        poses, room = None if done else first, _room(data, state)
-        locked = locked_poses(data, shot, room) if data.config.tripod else None
-        if locked is not None:
-            poses = np.stack([locked, locked], axis=1)
-        elif poses is None:
-            due = [one for one in windows if one.start not in parts or stale[_within(one, shot)].any()]
-            solved = map_windows(partial(_solve_window, data, shot, state, room), due)
-            parts |= {one.start: part for one, part in zip(due, solved, strict=True)}
-            poses = cross_fade([parts[one.start] for one in windows])
-        old, may_balance = state, done < BALANCE_ROUNDS
-        state, stale = _revise(data, shot, old, poses, may_balance=may_balance, is_locked=locked is not None)
-        # A margin holds for one roll. The solver may evade a wider one by rolling, and then it gets worse.
-        if done > BALANCE_ROUNDS + is_static and state.outside > max(old.outside, 0):
-            break
-        pose = np.ascontiguousarray(poses[:, 0])
-        if not stale.any():
-            break
-    if not cropped:
+    pose, state = _run_rounds(data, shot, first)
+    if not data.is_cropped:
         return at_full_scale(data, pose)
-    if is_static:
-        least = float(np.hypot(pose[:, 0], pose[:, 1]).min())
-        pose = _scaled(pose, least if state.scale is None else min(state.scale, least + SCALE_ROOM))
-    if is_static or stale.any():
-        pose = shrink_into_frame(data.camera, shot, pose, is_static, data.window)
-    return pose if is_static else _with_calmer_zoom(data, shot, pose)
+    if data.config.zoom == "static":
+        pose = _apply_static_zoom(pose, state.fixed_scale)
+        return shrink_into_frame(data.camera, shot, pose, True, data.output_margin)
+    if state.stale.any():  # The rounds did not converge, so the warp may still leave the frame.
+        pose = shrink_into_frame(data.camera, shot, pose, False, data.output_margin)
+    return _flatten_zoom_if_cheap(data, shot, pose)
 
 
-def _room(data: SolverInput, state: _Round) -> Float:
-    """Return how far (n, 4) from the centre of the frame the output may reach."""
-    if data.config.output_border != "crop":
-        return np.tile(fill_room(data), (len(state.margin), 2))
-    return np.asarray(np.tile(half_span(data.camera.geometry), 2) - (state.margin + SAFETY_UNITS))
+def _run_rounds(data: SolverInput, shot: slice, first: Float | None) -> tuple[Float, _RoundState]:
+    """Alternate between solving and revising. Return the last accepted crop poses (n, 4) and the final state."""
+    parameters = data.parameters.reweighting
+    state = _initial_state(data, shot)
+    window_solutions: dict[int, Float] = {}
+    outcome = "the limit on rounds was reached"
+    for index in range(parameters.rounds_max):
+        room = _available_room(data, state)
+        locked = locked_poses(data, shot, room) if data.config.tripod else None
+        if locked is not None:  # A view that never moves is its own smooth path.
+            solution = np.stack([locked, locked], axis=1)
+        elif index == 0 and first is not None:
+            solution = first
+        else:
+            window_solutions |= _solve_stale_windows(data, shot, state, room, solved=window_solutions)
+            solution = cross_fade([window_solutions[window.start] for window in shot_windows(shot)])
 
-
-def _solve_window(data: SolverInput, shot: slice, state: _Round, room: Float, window: slice) -> Float:
-    """Return the poses (m, 2, 4) of the crop and its smooth path in one window."""
-    part, cropped = _within(window, shot), data.config.output_border == "crop"
-    balance = state.balance.part(part)
-    terms = drift_terms(data, window) if cropped else (reach_term(data, window),)
+        previous = state
+        may_reweight = index < parameters.reweighting_rounds
+        state = _revise_state(data, shot, previous, solution, may_reweight=may_reweight, is_locked=locked is not None)
+        _log_round(data, shot, index, state)
+        if _is_diverging(data, index, previous, state):
+            outcome = "the last one left the frame by more than its predecessor, and was discarded"
+            break
+        pose = np.ascontiguousarray(solution[:, 0])
+        if not state.stale.any():
+            outcome = "margins and weights have converged"
+            break
     if data.config.tripod:
-        terms += (hold_term(data, window, None if state.held is None else state.held[part.start : part.stop - 1]),)
-    if state.scale is None and state.pose is not None and state.too_fast[part].any():
-        terms += zoom_limit_terms(data, window, state.pose[part])
-    real_scale = None if state.scale is None else state.scale * np.cos(balance.roll)
-    poses = solve(crop_problem(data, window, room[part], balance, real_scale, terms))
-    if state.scale is None:
-        poses[:, 0] = within_max_crop(data, window, room[part], poses[:, 0])
-    return poses
+        outcome += "; the view is locked" if locked is not None else "; no single locked view meets the constraints"
+    logger.info("%s: stopped after %d rounds: %s", describe_shot(shot), index + 1, outcome)
+    return pose, state
 
 
-def _revise(
-    data: SolverInput, shot: slice, old: _Round, poses: Float, *, may_balance: bool, is_locked: bool
-) -> tuple[_Round, NDArray[np.bool_]]:
-    """Return the state after a solution, and the frames (n,) in which it differs enough to solve again."""
-    config, pose, is_first = data.config, poses[:, 0], old.pose is None
-    roll, stale = np.arctan2(pose[:, 1], pose[:, 0]), np.full(len(pose), is_first)
-    balance = (
-        with_calm(old.balance, poses, data.interval_s, parameters=data.parameters.reweighting)
-        if is_first
-        else replace(old.balance, roll=roll)
+def _initial_state(data: SolverInput, shot: slice) -> _RoundState:
+    """Return the state before the first round, in which the wobble has no margin yet."""
+    count = shot.stop - shot.start
+    return _RoundState(
+        weights=initial_weights(data, shot),
+        wobble_margin=np.zeros((count, 4)),
+        zoomed_too_fast=np.zeros(count, bool),
+        stale=np.ones(count, bool),
+        fixed_scale=None if data.is_cropped else 1.0,
     )
-    new = replace(old, balance=balance, pose=pose, held=holding(data, shot, pose) if is_first else old.held)
-    if config.output_border == "crop":
-        needed, outside = margins(data.camera, pose, shot, data.window)
-        reaches_out = outside > -SAFETY_UNITS / 2
-        wider = np.where(reaches_out[:, None], np.maximum(old.margin, needed + SAFETY_UNITS), old.margin)
-        new = replace(new, margin=needed if is_first else wider, outside=float(outside.max()))
-        stale |= reaches_out
+
+
+def _available_room(data: SolverInput, state: _RoundState) -> Float:
+    """Return the room (n, 4): the frame less the margins, or the fill limit if the output is not cropped."""
+    if not data.is_cropped:
+        return np.tile(fill_room(data), (len(state.wobble_margin), 2))
+    frame_edges = np.tile(half_span(data.camera.geometry), 2)
+    return np.asarray(frame_edges - (state.wobble_margin + SAFETY_UNITS))
+
+
+def _is_diverging(data: SolverInput, index: int, previous: _RoundState, state: _RoundState) -> bool:
+    """Return whether round `index` left the frame by more than the round before, although the weights were final.
+
+    A margin is valid only for the roll at which it was measured. The solver can evade a wider margin by rolling the
+    crop, and further rounds then make the overshoot worse.
+    """
+    settling_rounds = data.parameters.reweighting.reweighting_rounds
+    if data.config.zoom == "static":
+        settling_rounds += 1  # Fixing the scale changes the problem once more.
+    return index > settling_rounds and state.overshoot > max(previous.overshoot, 0)
+
+
+def _solve_stale_windows(
+    data: SolverInput, shot: slice, state: _RoundState, room: Float, *, solved: Container[int]
+) -> dict[int, Float]:
+    """Solve the time windows that have a stale frame or are not yet `solved`. Their first frames identify them."""
+    windows = [
+        window
+        for window in shot_windows(shot)
+        if window.start not in solved or state.stale[relative_to_shot(window, shot)].any()
+    ]
+    solutions = map_windows(partial(_solve_window, data, shot, state, room), windows)
+    return {window.start: solution for window, solution in zip(windows, solutions, strict=True)}
+
+
+def _solve_window(data: SolverInput, shot: slice, state: _RoundState, room: Float, window: slice) -> Float:
+    """Build the convex problem of one time window with m frames, and return its solution (m, 2, 4)."""
+    frames = relative_to_shot(window, shot)
+    weights = state.weights.part(frames)
+    extra_terms = drift_terms(data, window) if data.is_cropped else (full_frame_centring_term(data, window),)
+    if data.config.tripod:
+        stillness = None if state.stillness is None else state.stillness[frames.start : frames.stop - 1]
+        extra_terms += (tripod_speed_term(data, window, stillness),)
+    # The zoom limit slows the optimiser down, so only windows that have exceeded it get its terms.
+    if state.fixed_scale is None and state.previous_pose is not None and state.zoomed_too_fast[frames].any():
+        extra_terms += zoom_limit_terms(data, window, state.previous_pose[frames])
+
+    fixed_a = None if state.fixed_scale is None else state.fixed_scale * np.cos(weights.roll)
+    solution = solve(crop_problem(data, window, room[frames], weights, fixed_a, extra_terms))
+    if state.fixed_scale is None:
+        solution[:, 0] = enlarge_to_crop_limit(data, window, room[frames], solution[:, 0])
+    return solution
+
+
+def _revise_state(
+    data: SolverInput, shot: slice, previous: _RoundState, solution: Float, *, may_reweight: bool, is_locked: bool
+) -> _RoundState:
+    """Measure a solution, and return the state for the next round. `is_locked` marks a tripod's motionless view."""
+    pose = solution[:, 0]
+    state = _record_solution(data, shot, previous, solution)
+    if data.is_cropped:
+        state = _revise_margins(data, shot, state, pose, is_first=previous.previous_pose is None)
     if is_locked:
-        return new, stale
-    if old.scale is not None:  # the scale was exact only along the previous roll
-        return new, stale | (np.abs(np.cos(roll) - np.cos(old.balance.roll)) > SCALE_ROOM)
-    # A lock or a level horizon is worth its crop, whatever the shake.
-    if may_balance and not config.tripod and config.horizon_deg is None and data.max_crop(shot).any():
-        revised = _rebalanced(data, shot, balance, pose)
-        grown = np.maximum(revised.view / balance.view, revised.zoom / balance.zoom) > CHANGE_MIN
-        new, stale = replace(new, balance=revised), stale | grown
-    too_fast = zooms_too_fast(data, shot, pose)
-    for window in shot_windows(shot):
-        part = _within(window, shot)
-        stale[part] |= too_fast[part] & ~old.too_fast[part].any()
-    new = replace(new, too_fast=old.too_fast | too_fast)
-    if config.zoom == "static" and not (stale.any() and may_balance):
-        return replace(new, scale=float(np.hypot(pose[:, 0], pose[:, 1]).min())), np.ones(len(pose), bool)
-    return new, stale
+        return state
+    if state.fixed_scale is not None:
+        # The constraint fixed a = scale * cos(roll) at the previous roll, so the scale is off where the roll changed.
+        scale_error = np.abs(np.cos(state.weights.roll) - np.cos(previous.weights.roll))
+        return state.mark_stale(scale_error > SCALE_TOLERANCE)
+
+    if may_reweight and not data.holds_view_or_horizon and data.max_crop(shot).any():
+        state = _revise_weights(data, shot, state, pose)
+    state = _activate_zoom_limit(data, shot, state, pose)
+
+    # A static zoom is first solved as a dynamic one. Once that has settled, its smallest scale is fixed for all frames.
+    has_settled = not (may_reweight and state.stale.any())
+    if data.config.zoom == "static" and has_settled:
+        return replace(state, fixed_scale=float(_crop_scale(pose).min()), stale=np.ones(len(pose), bool))
+    return state
 
 
-def _rebalanced(data: SolverInput, shot: slice, balance: Balance, pose: Float) -> Balance:
-    """Return `after_solution` of a shot, window by window, because it needs several hundred bytes per frame."""
+def _record_solution(data: SolverInput, shot: slice, state: _RoundState, solution: Float) -> _RoundState:
+    """Store a solution's poses and roll, and reset the stale frames.
+
+    The first solution also determines the weight of shake and where a tripod is still, so it leaves every frame stale.
+    """
+    pose = solution[:, 0]
+    is_first = state.previous_pose is None
+    if is_first:
+        weights = upweight_light_shake(state.weights, solution, data.interval_s, parameters=data.parameters.reweighting)
+        state = replace(state, stillness=measure_stillness(data, shot, pose))
+    else:
+        weights = replace(state.weights, roll=np.arctan2(pose[:, 1], pose[:, 0]))
+    return replace(state, weights=weights, previous_pose=pose, stale=np.full(len(pose), is_first))
+
+
+def _revise_margins(data: SolverInput, shot: slice, state: _RoundState, pose: Float, *, is_first: bool) -> _RoundState:
+    """Widen the margins of the frames whose full warp, including the wobble, touches or crosses the frame's edge.
+
+    The first round sets all margins. After that they only grow, so that they cannot oscillate.
+    """
+    needed, overshoot = margins(data.camera, pose, shot, data.output_margin)
+    touches_edge = overshoot > -SAFETY_UNITS / 2
+    widened = np.maximum(state.wobble_margin, needed + SAFETY_UNITS)
+    margin = needed if is_first else np.where(touches_edge[:, None], widened, state.wobble_margin)
+    return replace(state, wobble_margin=margin, overshoot=float(overshoot.max())).mark_stale(touches_edge)
+
+
+def _revise_weights(data: SolverInput, shot: slice, state: _RoundState, pose: Float) -> _RoundState:
+    """Reweight the objective for the crop poses (n, 4), and mark the frames whose weights grew noticeably as stale."""
+    weights = state.weights
     factors = []
-    for window in shot_windows(shot):
-        part = _within(window, shot)
-        revised = after_solution(balance.part(part), data, window, pose[part])
+    for window in shot_windows(shot):  # Windows bound the memory, which is several hundred bytes per frame.
+        frames = relative_to_shot(window, shot)
+        revised = reweight_objective(weights.part(frames), data, window, pose[frames])
         factors.append(np.column_stack([revised.view, revised.zoom]))
     view, zoom = cross_fade(factors).T
-    return replace(balance, view=view, zoom=zoom)
+    growth = np.maximum(view / weights.view, zoom / weights.zoom)
+    state = replace(state, weights=replace(weights, view=view, zoom=zoom))
+    return state.mark_stale(growth > data.parameters.reweighting.weight_growth_min)
 
 
-def _with_calmer_zoom(data: SolverInput, shot: slice, pose: Float) -> Float:
-    """Shrink all crops to the smallest if that costs little. Solving again would spend the new room on easing pans."""
-    scale = np.hypot(pose[:, :1], pose[:, 1:2])
-    amount = np.interp(np.mean(scale**2) - scale.min() ** 2, data.parameters.reweighting.constant_zoom_loss, (1, 0))
-    if not amount or data.framing is not None or data.config.tripod or np.ptp(data.max_crop(shot)):
+def _activate_zoom_limit(data: SolverInput, shot: slice, state: _RoundState, pose: Float) -> _RoundState:
+    """Record the frames that zoom too fast. They are stale unless their window was already solved with the limit."""
+    too_fast = zooms_too_fast(data, shot, pose)
+    stale = state.stale.copy()
+    for window in shot_windows(shot):
+        frames = relative_to_shot(window, shot)
+        if not state.zoomed_too_fast[frames].any():
+            stale[frames] |= too_fast[frames]
+    return replace(state, zoomed_too_fast=state.zoomed_too_fast | too_fast, stale=stale)
+
+
+def _apply_static_zoom(pose: Float, fixed_scale: float | None) -> Float:
+    """Give all crop poses (n, 4) exactly the same scale, which the solver meets only within a tolerance."""
+    smallest = float(_crop_scale(pose).min())
+    scale = smallest if fixed_scale is None else min(fixed_scale, smallest + SCALE_TOLERANCE)
+    return _set_scale(pose, scale)
+
+
+def _flatten_zoom_if_cheap(data: SolverInput, shot: slice, pose: Float) -> Float:
+    """Shrink all crops (n, 4) towards the smallest one, if a constant zoom loses little of the field of view.
+
+    The shot is not solved again, because the solver would use the additional room to round off deliberate pans.
+    """
+    limit_varies = np.ptp(data.max_crop(shot)) > 0
+    if data.framing is not None or data.config.tripod or limit_varies:
         return pose
-    return _scaled(pose, scale + amount * (scale.min() - scale))
+    scale = _crop_scale(pose)
+    area_loss = np.mean(scale**2) - scale.min() ** 2
+    amount = np.interp(area_loss, data.parameters.reweighting.constant_zoom_loss, (1, 0))
+    logger.debug(
+        "%s: a constant zoom costs %.3f of the cropping ratio, so %.0f %% of the zoom's variation is removed",
+        describe_shot(shot),
+        area_loss,
+        100 * amount,
+    )
+    return _set_scale(pose, scale + amount * (scale.min() - scale)) if amount else pose
 
 
-def _scaled(pose: Float, scale: Float | float) -> Float:
-    """Return crop poses (n, 4) with other scales (n, 1). A crop that shrinks about its own centre stays inside."""
-    return np.hstack([pose[:, :2] * (scale / np.hypot(pose[:, :1], pose[:, 1:2])), pose[:, 2:]])
+def _crop_scale(pose: Float) -> Float:
+    """Return the scale (n, 1) of crop poses (n, 4), which is the retained fraction of the width."""
+    return np.asarray(np.hypot(pose[:, :1], pose[:, 1:2]))
 
 
-def shot_windows(shot: slice) -> list[slice]:
-    """Divide a shot into windows that overlap by OVERLAP_FRAMES."""
-    starts = range(shot.start, max(shot.stop - OVERLAP_FRAMES, shot.start + 1), WINDOW_FRAMES)
-    return [slice(start, min(start + WINDOW_FRAMES + OVERLAP_FRAMES, shot.stop)) for start in starts]
+def _set_scale(pose: Float, scale: Float | float) -> Float:
+    """Resize crops (n, 4) about their own centres to a scale (n, 1). A crop that shrinks stays inside the frame."""
+    return np.hstack([pose[:, :2] * (scale / _crop_scale(pose)), pose[:, 2:]])
 
 
-def _within(window: slice, shot: slice) -> slice:
-    return slice(window.start - shot.start, window.stop - shot.start)
-
-
-def map_windows(function: Callable[[slice], Float], windows: list[slice]) -> list[Float]:
-    """Apply a function to some windows in parallel."""
-
-    def call(window: slice) -> Float:
-        result = function(window)
-        heap.trim()  # or the freed memory of each window would stay with the process
-        return result
-
-    with ThreadPoolExecutor(max_workers=min(cores(), len(windows))) as pool:
-        return list(pool.map(call, windows))
-
-
-def cross_fade(parts: list[Float]) -> Float:
-    """Join the results (m, ...) of all `shot_windows`. A blend of two poses inside the frame is inside it too."""
-    joined = np.concatenate([parts[0], *(part[OVERLAP_FRAMES:] for part in parts[1:])])
-    fade = smoothstep(np.arange(OVERLAP_FRAMES, dtype=float), -1, OVERLAP_FRAMES).reshape(-1, *[1] * (joined.ndim - 1))
-    for index, part in enumerate(parts[1:], start=1):
-        shared = joined[index * WINDOW_FRAMES :][:OVERLAP_FRAMES]
-        shared += fade * (part[:OVERLAP_FRAMES] - shared)
-    return joined
+def _log_round(data: SolverInput, shot: slice, index: int, state: _RoundState) -> None:
+    """Log the state after a round at DEBUG level."""
+    if not logger.isEnabledFor(logging.DEBUG):
+        return
+    overshoot_px = max(state.overshoot, 0) * data.camera.geometry.half_long_px if data.is_cropped else 0
+    logger.debug(
+        "%s, round %d: %d frames to solve again; the warp exceeds its limit by %.2f px; "
+        "largest weights: field of view %.1f, zoom %.1f, shake %.1f",
+        describe_shot(shot),
+        index + 1,
+        state.stale.sum(),
+        overshoot_px,
+        state.weights.view.max(),
+        state.weights.zoom.max(),
+        state.weights.shake.max(),
+    )

@@ -1,7 +1,11 @@
-"""The convex problem for some frames of one shot: the best poses of the crop and of its smooth path.
+"""Assemble the convex problem of one round: the objective, the constraints and a feasible starting point.
 
-The objective is that of `crop_solver.terms` and `prepare.framing`, less a reward for the retained width. The
-constraints are hard: the corners of the crop stay within its room, and its scale above the limit.
+The objective is the sum of the penalties of `crop_solver.terms` and `prepare.framing`, minus a reward for the retained
+width. The constraints are hard: the crop's corners stay within the room, and its scale stays above the crop limit.
+
+The *room* (n, 4) is how far the crop may extend from the frame's centre to the right, bottom, left and top, in units of
+half the long side. The scale hypot(a, b) of a crop pose (a, b, x, y) is not linear, so the reward and the bounds apply
+to a = scale * cos(roll) instead, with the roll of the previous solution.
 """
 
 from __future__ import annotations
@@ -11,65 +15,92 @@ import numpy as np
 from stabilize.core import Float
 from stabilize.errors import SolveError
 from stabilize.geometry.crop import IDENTITY, corner_rows, output_span
-from stabilize.path.crop_solver.balance import Balance
+from stabilize.path.crop_solver.balance import ObjectiveWeights
+from stabilize.path.crop_solver.inputs import SolverInput
 from stabilize.path.crop_solver.interior_point import Problem, Term
 from stabilize.path.crop_solver.shrink import LESS_WOBBLE
-from stabilize.path.crop_solver.terms import SolverInput, objective_terms
+from stabilize.path.crop_solver.terms import objective_terms
 from stabilize.path.prepare.framing import framing_terms
+from stabilize_aliases.old_names import keep_old_names, takes_old_keywords
+from stabilize_system.messages import Message
 
-SAFETY_UNITS = 4e-4  # kept free at each side (0.13 px of 640): the field between the points that are checked
-SCALE_MIN = 0.3  # of a crop: where the margins leave less, there is no solution
-SCALE_ROOM = 2e-4  # between the bounds of a given scale, and for a start strictly inside
+# Space kept free at each side of the frame (0.13 px of 640), because the warp is checked only at sample points.
+SAFETY_UNITS = 4e-4
+# Smallest usable scale of the crop. If the wobble's margins leave less, the shot has no solution.
+SCALE_MIN = 0.3
+# Relative gap between the lower and upper bound of a fixed scale. An interior-point method must start between them.
+SCALE_TOLERANCE = 2e-4
+# Fraction by which the lower bound of the scale stays below the largest crop that fits. It exceeds SCALE_TOLERANCE.
+FEASIBILITY_GAP = 5e-4
 
 
+@takes_old_keywords
 def crop_problem(  # noqa: PLR0917
     data: SolverInput,
     frames: slice,
     room: Float,
-    balance: Balance,
-    real_scale: Float | None = None,
-    further: tuple[Term, ...] = (),
+    weights: ObjectiveWeights,
+    fixed_a: Float | None = None,
+    extra_terms: tuple[Term, ...] = (),
 ) -> Problem:
-    """Return the problem of n frames whose crop may reach `room` (n, 4) from the centre to each of `crop.SIDES`.
+    """Build the optimisation problem for the poses of the crop and of the smooth path.
 
-    The scale is bounded by the crop limit, or fixed. A fixed scale is not a linear constraint, so `real_scale` (n,)
-    gives its real part at the previous solution's roll. `further` terms are added to the objective. Raises SolveError
-    if a crop of SCALE_MIN does not fit.
+    Args:
+        data: The camera path and the settings of the whole video.
+        frames: n consecutive frames of one shot.
+        room: (n, 4) bounds on the crop's corners.
+        weights: The per-frame weights, and the roll of the previous solution.
+        fixed_a: (n,) required value of each pose's component a, to fix the scale. With None, the scale is free within
+            the crop limit.
+        extra_terms: Penalties to add to the objective.
+
+    Raises:
+        SolveError: Not even a crop of SCALE_MIN fits into the room.
     """
-    span = output_span(data.camera.geometry, data.window)
-    rows, sides = corner_rows(span)
-    given = (1 - data.max_crop(frames)) * np.cos(balance.roll) if real_scale is None else real_scale
-    scale_min = _feasible_scale(given, room, span)
-    limit = np.concatenate([room[:, sides], -scale_min[:, None]], axis=1)
-    if real_scale is not None:
+    output_half_size = output_span(data.camera.geometry, data.output_margin)
+    requested_a_min = (1 - data.max_crop(frames)) * np.cos(weights.roll) if fixed_a is None else fixed_a
+    a_min = np.minimum(requested_a_min, _largest_centred_scale(room, output_half_size))
+
+    # The constraints are rows @ pose <= limit: eight for the corners' coordinates, then -a <= -a_min.
+    rows, side_of_row = corner_rows(output_half_size)
+    limit = np.concatenate([room[:, side_of_row], -a_min[:, None]], axis=1)
+    if fixed_a is not None:  # Bound a from above as well.
         rows = np.concatenate([rows, [[1.0, 0, 0, 0]]])
-        limit = np.concatenate([limit, real_scale[:, None] * (1 + SCALE_ROOM)], axis=1)
-    cost = np.zeros((len(room), 4))
-    cost[:, 0] = -balance.view
-    start = IDENTITY * scale_min[:, None] * (1 + SCALE_ROOM / 2)
-    terms = objective_terms(data, frames, balance.shake, balance.zoom, balance.roll)
+        limit = np.concatenate([limit, fixed_a[:, None] * (1 + SCALE_TOLERANCE)], axis=1)
+    feasible_start = IDENTITY * a_min[:, None] * (1 + SCALE_TOLERANCE / 2)
+
+    linear_cost = np.zeros((len(room), 4))
+    linear_cost[:, 0] = -weights.view
+    terms = objective_terms(data, frames, weights.shake, weights.zoom, weights.roll)
     if data.framing is not None:
         terms += framing_terms(
-            data.framing, frames, data.camera.geometry, balance.view, parameters=data.parameters.framing
+            data.framing, frames, data.camera.geometry, weights.view, parameters=data.parameters.framing
         )
-    return Problem((*terms, *further), cost, rows, limit, start)
+    return Problem((*terms, *extra_terms), linear_cost, rows, limit, feasible_start)
 
 
-def within_max_crop(data: SolverInput, frames: slice, room: Float, pose: Float) -> Float:
-    """Enlarge the solved poses (n, 4) that exceed the crop limit because they roll less than the previous solution.
+def enlarge_to_crop_limit(data: SolverInput, frames: slice, room: Float, pose: Float) -> Float:
+    """Enlarge those of the solved crops (n, 4) that are smaller than the crop limit allows.
 
-    They move towards the largest upright crop in their `room` (n, 4), so they stay inside it.
+    That happens where a crop rolls less than in the previous solution, at which the bound was linearised. It is blended
+    with the largest centred crop without roll. Both lie inside the room (n, 4), so the blend does too.
     """
-    largest = _feasible_scale(np.ones(len(pose)), room, output_span(data.camera.geometry, data.window))
+    output_half_size = output_span(data.camera.geometry, data.output_margin)
+    largest_scale = np.minimum(1.0, _largest_centred_scale(room, output_half_size))
     scale = np.hypot(pose[:, 0], pose[:, 1])
-    lacking, gain = 1 - data.max_crop(frames) - scale, largest * pose[:, 0] / scale - scale
-    fraction = np.divide(lacking, gain, out=np.zeros_like(gain), where=(lacking > 0) & (gain > lacking))
-    return np.asarray(pose + fraction[:, None] * (largest[:, None] * IDENTITY - pose))
+    deficit = 1 - data.max_crop(frames) - scale
+    scale_slope = largest_scale * pose[:, 0] / scale - scale  # derivative of the scale by the blend fraction
+    is_correctable = (deficit > 0) & (scale_slope > deficit)
+    blend = np.divide(deficit, scale_slope, out=np.zeros_like(scale_slope), where=is_correctable)
+    return np.asarray(pose + blend[:, None] * (largest_scale[:, None] * IDENTITY - pose))
 
 
-def _feasible_scale(scale_min: Float, room: Float, span: Float) -> Float:
-    """Return the lower bound (n,) of each frame's scale, reduced where it would not fit the room."""
-    largest = (room / np.tile(span, 2)).min(axis=1) * (1 - 5e-4)
+def _largest_centred_scale(room: Float, output_half_size: Float) -> Float:
+    """Return the largest scale (n,) at which a centred crop without roll lies strictly inside the room (n, 4)."""
+    largest = (room / np.tile(output_half_size, 2)).min(axis=1) * (1 - FEASIBILITY_GAP)
     if largest.min() < SCALE_MIN:
-        raise SolveError(f"the mesh correction leaves less than a third of the frame: {LESS_WOBBLE}")
-    return np.asarray(np.minimum(scale_min, largest))
+        raise SolveError(Message("the mesh correction leaves less than a third of the frame: ", LESS_WOBBLE))
+    return np.asarray(largest)
+
+
+keep_old_names(__name__)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import logging
 from collections.abc import Callable
 
 import numpy as np
@@ -11,11 +12,20 @@ from stabilize.core import CameraPath, Float
 from stabilize.errors import SolveError
 from stabilize.geometry.crop import margins
 from stabilize.geometry.warp import Margin
+from stabilize_system.messages import Message, Option
+
+logger = logging.getLogger(__name__)
 
 SHRINK_FACTORS = (0.999, 0.995, 0.99, 0.98, 0.95, 0.9, 0.8)  # applied in turn; few frames need a second
 FADE_FRAMES = 30  # on each side of a frame that shrinks
-LESS_WOBBLE = (
-    "raise --max-crop, or turn it off with --set fuse.wobble_limit=0 (with a gyro log, also --set gyro.use=off)"
+LESS_WOBBLE = Message(
+    "raise ",
+    Option("--max-crop"),
+    ", or turn it off with ",
+    Option("--set", "fuse.wobble_limit=0"),
+    " (with a gyro log, also ",
+    Option("--set", "gyro.use=off"),
+    ")",
 )
 
 
@@ -35,10 +45,13 @@ def shrink_until_inside(pose: Float, leaves_frame: Callable[[Float], NDArray[np.
         outside = leaves_frame(pose)
         if not outside.any():
             return pose
+        logger.info(
+            "the warp leaves the frame in %d frames: shrinking the crop by a factor of %g", outside.sum(), factor
+        )
         amount = np.ones(len(pose)) if uniform else _faded(outside)
         pose = pose * (1 - amount[:, None] * (1 - factor))
     if leaves_frame(pose).any():
-        raise SolveError(f"the mesh correction is too large for the crop: {LESS_WOBBLE}")
+        raise SolveError(Message("the mesh correction is too large for the crop: ", LESS_WOBBLE))
     return pose
 
 

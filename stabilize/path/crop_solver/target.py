@@ -10,9 +10,9 @@ import numpy as np
 from stabilize.core import CameraPath, Float
 from stabilize.geometry.crop import IDENTITY, with_yielding_edges
 from stabilize.geometry.similarity import compose, inverse, to_complex, to_real
+from stabilize.path.crop_solver.inputs import apply_strength, solver_input, stored_strength
 from stabilize.path.crop_solver.loop import solve_shot
 from stabilize.path.crop_solver.shrink import shrink_into_frame
-from stabilize.path.crop_solver.terms import scaled, solver_input, stored_strength
 from stabilize.path.parameters import DEFAULT_PARAMETERS, PathParameters
 from stabilize.path.similarity import SimilarityPath
 from stabilize.runtime.progress import SolverProgress
@@ -35,7 +35,7 @@ def solve_towards(
     if border == "crop":
         camera = with_yielding_edges(camera)
     strength, time_s = stored_strength(config.strength, camera.geometry), camera.timeline.time_s
-    aim = scaled(np.concatenate([target(shot) for shot in camera.shots]), strength, time_s)
+    aim = apply_strength(np.concatenate([target(shot) for shot in camera.shots]), strength, time_s)
     data = solver_input(camera, replace(config, strength=AxisStrength()), parameters=parameters)
     data = replace(data, camera=still_at(data.camera, aim), target=aim)
     pose = np.tile(IDENTITY, (len(aim), 1))
@@ -43,10 +43,10 @@ def solve_towards(
         if shot.stop - shot.start > 1:
             pose[shot] = solve_shot(data, shot)
         elif border == "crop":
-            pose[shot] = shrink_into_frame(camera, shot, pose[shot], window=data.window)
+            pose[shot] = shrink_into_frame(camera, shot, pose[shot], window=data.output_margin)
         if progress:
             progress(shot.stop, len(aim))
-    return SimilarityPath(camera, pose, border=border, margin=data.window)
+    return SimilarityPath(camera, pose, border=border, margin=data.output_margin)
 
 
 def still_at(camera: CameraPath, aim: Float) -> CameraPath:

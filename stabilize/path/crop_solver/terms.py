@@ -1,245 +1,193 @@
-"""The objective of the default solver: the output's shake, the crop's breathing, and the tilt of the horizon.
+"""The penalties in the objective of the default solver: shake, breathing, horizon tilt and distance from a target.
 
-Shake is the distance of the output's path from a smooth path that is solved for jointly. That path is unconstrained,
-but its acceleration is penalised. Together they form a banded second-order Butterworth high-pass: at a smoothing time
-of 1 s, swings above about 0.4 Hz count, and a pan of any speed does not. The differences are those of Grundmann, Kwatra
-and Essa 2011, with the zoom as a variable.
+*Shake* is the distance of the output's path from a smooth path that is optimised together with it. The smooth path has
+no constraints, but its acceleration is penalised. Together these two penalties act as a second-order Butterworth
+high-pass filter: at a smoothing time of 1 s, oscillations above about 0.4 Hz are penalised, and a steady pan of any
+speed is not. *Breathing* is the same measure for the scale of the crop.
+
+A `Difference` is an affine function of the crop poses (a, b, x, y) of a few neighbouring frames, such as the output's
+velocity (Grundmann, Kwatra and Essa 2011). A `Term` sums its weighted squares or absolute values. `Difference.times`
+multiplies it by a complex factor: after a rotation by minus the crop's roll, its components mean (scale, roll, x, y).
+In complex form, a pose or step is the pair (a + ib, x + iy).
 """
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
-from functools import partial
+from dataclasses import replace
 
 import numpy as np
 from numpy.typing import NDArray
 
-from stabilize.core import CameraPath, Float, FrameGeometry
-from stabilize.geometry.capture_time import capture_intervals
+from stabilize.core import Float
 from stabilize.geometry.crop import half_span
-from stabilize.geometry.similarity import Complex, to_complex, to_real
-from stabilize.geometry.warp import Margin, window_margin
+from stabilize.geometry.similarity import Complex, to_complex
 from stabilize.path.crop_solver.differences import Difference, Tap, between_paths, differences, distance_from
+from stabilize.path.crop_solver.inputs import SolverInput, steps_to_stabilise
 from stabilize.path.crop_solver.interior_point import Term
-from stabilize.path.parameters import DEFAULT_PARAMETERS, PathParameters
-from stabilize.path.prepare.framing import Framing, framing_of
-from stabilize.path.prepare.subject import with_subject
-from stabilize.path.prepare.sweeps import without_sweeps
-from stabilize.settings import AxisStrength, PathConfig
 from stabilize.settings.keyframes import values_at
+from stabilize_aliases.old_names import keep_old_names, takes_old_keywords
 
-HORIZON_FRAMES_MAX = 3000  # of smoothing: the weights grow with its fourth power
-ZOOM, PATH, SHIFT = np.array([[1.0, 0, 0, 0], [0, 1, 1, 1], [0, 0, 1, 1]])  # what a penalty is of
-
-
-@dataclass(frozen=True, slots=True)
-class SolverInput:
-    """A camera path, the settings, and the times of the whole video, computed once rather than for every shot."""
-
-    camera: CameraPath
-    """The motion to stabilise in n frames, without the sweeps that no crop can follow."""
-    config: PathConfig
-    """Settings of the path."""
-    time_s: Float
-    """(n,) time of each frame, seconds since the first."""
-    intervals: Float
-    """(n-1,) between the captures of frames, in units of the median interval."""
-    interval_s: float
-    """Median time between frames, seconds."""
-    window: Margin
-    """(x, y) px at each side of the output; negative if it has another aspect ratio than the frame."""
-    target: Float | None = None
-    """(n, 4) poses that the crop is drawn to, whatever its scale."""
-    background: CameraPath | None = None
-    """Like `camera`, of the background alone, where that is held together with a subject."""
-    framing: Framing | None = None
-    """Where the window has to be, with `aspect` or `center`."""
-    error: Float | None = None
-    """(n-1,) standard error of each step, units; infinite where it is unknown. None: all are exact."""
-    chosen_s: Float | None = None
-    """(n,) smoothing time at each frame, where it replaces that of the settings."""
-    unswept: Float | None = None
-    """(n-1, 4) the steps of `camera` with their sweeps."""
-    jitter: Float | None = None
-    """(n-1,) acceleration of the tracks that the camera path does not explain, so that no crop removes it; units."""
-    parameters: PathParameters = DEFAULT_PARAMETERS
-
-    def smoothness_s(self, frames: slice) -> Float:
-        """Return the smoothing time (n,) at some frames."""
-        if self.chosen_s is None:
-            return values_at(self.config.smoothness_s, self.time_s[frames])
-        return self.chosen_s[frames]
-
-    def max_crop(self, frames: slice) -> Float:
-        """Return the crop limit (n,) of some frames, as a fraction of the width."""
-        return values_at(self.config.max_crop, self.time_s[frames])
-
-    def follows(self, frames: slice) -> NDArray[np.bool_]:
-        """Return the frames (n,) in which the window follows a subject, even if the background then moves more."""
-        return np.zeros(frames.stop - frames.start, bool) if self.framing is None else self.framing.presence[frames] > 0
-
-
-def solver_input(
-    camera: CameraPath, config: PathConfig, *, parameters: PathParameters = DEFAULT_PARAMETERS
-) -> SolverInput:
-    """Prepare the input of the solver for all shots of a video."""
-    timeline = camera.timeline
-    intervals = capture_intervals(camera, parameters.capture_time)
-    followed = partial(without_sweeps, intervals=intervals, parameters=parameters.sweeps)
-    held = with_subject(camera, config, parameters=parameters.subject)
-    steadied = followed(held)
-    window = window_margin(camera.geometry, config.width_over_height)
-    background = followed(camera) if camera.subject is not None and config.steady == "auto" else None
-    times = timeline.time_s, intervals, timeline.interval_s
-    framing = framing_of(camera, config, window, parameters=parameters.framing)
-    return SolverInput(
-        steadied,
-        config,
-        *times,
-        window,
-        background=background,
-        framing=framing,
-        unswept=held.step,
-        parameters=parameters,
-    )
+# Longest smoothing time, in frames. Weights grow with its fourth power, which would make the system ill-conditioned.
+SMOOTHING_FRAMES_MAX = 3000
+# Index of the smooth path among the two paths that are solved for. The crop has index 0.
+SMOOTH_PATH = 1
+# Masks that select the components of (scale, roll, x, y) to which a penalty applies.
+SCALE = np.array([1.0, 0, 0, 0])
+ROLL_AND_SHIFT = np.array([0.0, 1, 1, 1])
+SHIFT = np.array([0.0, 0, 1, 1])
 
 
 def objective_terms(data: SolverInput, frames: slice, shake: Float, zoom: Float, roll: Float) -> tuple[Term, ...]:
-    """Return the penalties for some frames of one shot.
+    """Return the penalties that apply in every round.
 
-    `shake` and `zoom` (n,) multiply the penalties of the output's shake and of the crop's breathing. The crop's scale
-    is measured along a `roll` (n,), that of the solution before: a crop that turns does not zoom.
+    Args:
+        data: The camera path and the settings of the whole video.
+        frames: n consecutive frames of one shot.
+        shake: (n,) factors for the penalties on the output's roll and shift.
+        zoom: (n,) factors for the penalties on the crop's scale.
+        roll: (n,) roll of the crop in the previous solution, in radians. The scale is linearised at it.
     """
-    camera, config, time_s = data.camera, data.config, data.time_s[frames]
-    pairs = slice(frames.start, frames.stop - 1)
-    steps = wanted_steps(data, frames)
-    of_path = differences(steps, data.intervals[pairs], orders=2)
-    of_crop, upright = _own_differences(data.intervals[pairs], roll), np.exp(-1j * roll)
-    horizon_frames = np.minimum(data.smoothness_s(frames) / data.interval_s, HORIZON_FRAMES_MAX)
-    of_shake = shake[:, None] * PATH * data.parameters.objective.shake
-    of_zoom = zoom[:, None] * ZOOM * data.parameters.objective.zoom
-    terms = [_squares(between_paths(len(time_s)).times(upright), of_shake + of_zoom)]
-    slow = (data.parameters.objective.zoom_times[0] * horizon_frames[:-1, None]) ** 2
-    terms.append(_squares(of_crop[0], slow * of_zoom[:-1]))
-    if len(time_s) > 2:
-        inner = slice(1, -1)
-        smooth = (data.parameters.objective.smooth_sigma * horizon_frames[inner, None]) ** 4 / 4
-        # Along the axes of the middle frame's crop: along any others, noise of the zoom would count as roll.
-        acceleration = of_path[1].times(steps[:-1, 0] * upright[inner])
-        terms += [
-            _squares(acceleration.on_path(1), smooth * of_shake[inner]),
-            _squares(
-                acceleration,
-                (data.parameters.objective.acceleration_time * horizon_frames[inner, None]) ** 4 * of_shake[inner],
-            ),
-            _squares(of_crop[1].on_path(1), smooth * of_zoom[inner]),
-            _squares(
-                of_crop[1],
-                (data.parameters.objective.zoom_times[1] * horizon_frames[inner, None]) ** 4 * of_zoom[inner],
-            ),
-        ]
+    camera, config, parameters = data.camera, data.config, data.parameters.objective
+    terms = _smoothing_terms(data, frames, shake, zoom, roll)
     if config.horizon_deg is not None and camera.level is not None:
-        terms += _horizon_terms(
-            camera.level[frames], np.radians(values_at(config.horizon_deg, time_s)), data.parameters
-        )
+        tilt_limit = np.radians(values_at(config.horizon_deg, data.time_s[frames]))
+        terms += _horizon_terms(camera.level[frames], tilt_limit, parameters.horizon)
     if data.target is not None:
-        terms.append(_target_term(data.target[frames], half_span(camera.geometry), data.parameters))
+        half_short_side = half_span(camera.geometry).min()
+        terms.append(_target_term(data.target[frames], parameters.target / half_short_side))
     return tuple(terms)
 
 
-def _own_differences(intervals: Float, roll: Float) -> list[Difference]:
-    """Return the first and second differences of the crop itself along its `roll` (n,); column 0 is its scale."""
-    turning = np.column_stack([np.exp(1j * np.diff(roll)), np.zeros(len(intervals))])
-    return [one.times(np.exp(-1j * roll[: len(one.offset)])) for one in differences(turning, intervals, orders=2)]
+def _smoothing_terms(data: SolverInput, frames: slice, shake: Float, zoom: Float, roll: Float) -> list[Term]:
+    """Return the squared penalties on shake and breathing. The arguments are those of `objective_terms`."""
+    parameters = data.parameters.objective
+    intervals = data.intervals[frames.start : frames.stop - 1]
+    smoothing_frames = np.minimum(data.smoothness_s(frames) / data.interval_s, SMOOTHING_FRAMES_MAX)[:, None]
+    shake_weight = shake[:, None] * ROLL_AND_SHIFT * parameters.shake
+    zoom_weight = zoom[:, None] * SCALE * parameters.zoom
+    zoom_speed_time, zoom_acceleration_time = parameters.zoom_times
+    undo_roll = np.exp(-1j * roll)
+
+    distance_from_smooth_path = between_paths(len(roll)).times(undo_roll)
+    scale_differences = _scale_differences(intervals, roll)
+    zoom_speed = scale_differences[0]
+    terms = [
+        _squared_term(distance_from_smooth_path, shake_weight + zoom_weight),
+        _squared_term(zoom_speed, (zoom_speed_time * smoothing_frames[:-1]) ** 2 * zoom_weight[:-1]),
+    ]
+    if len(roll) < 3:  # An acceleration needs three frames.
+        return terms
+
+    steps = steps_to_stabilise(data, frames)
+    inner = slice(1, -1)
+    # Use the axes of the crop in the middle one of the three frames. In any others, noise in scale would count as roll.
+    to_middle_crop = steps[:-1, 0] * undo_roll[inner]
+    acceleration = differences(steps, intervals, orders=2)[1].times(to_middle_crop)
+    zoom_acceleration = scale_differences[1]
+    stiffness = (parameters.smooth_sigma * smoothing_frames[inner]) ** 4 / 4
+    acceleration_factor = (parameters.acceleration_time * smoothing_frames[inner]) ** 4
+    zoom_acceleration_factor = (zoom_acceleration_time * smoothing_frames[inner]) ** 4
+    return [
+        *terms,
+        _squared_term(acceleration.on_path(SMOOTH_PATH), stiffness * shake_weight[inner]),
+        _squared_term(acceleration, acceleration_factor * shake_weight[inner]),
+        _squared_term(zoom_acceleration.on_path(SMOOTH_PATH), stiffness * zoom_weight[inner]),
+        _squared_term(zoom_acceleration, zoom_acceleration_factor * zoom_weight[inner]),
+    ]
+
+
+def _scale_differences(intervals: Float, roll: Float) -> list[Difference]:
+    """Return differences whose first components are the speed and the acceleration of the crop's scale.
+
+    They ignore the camera's motion. The crop's `roll` (n,) is compensated, so a crop that only rotates does not zoom.
+    """
+    roll_steps = np.column_stack([np.exp(1j * np.diff(roll)), np.zeros(len(intervals))])
+    return [
+        difference.times(np.exp(-1j * roll[: len(difference.offset)]))
+        for difference in differences(roll_steps, intervals, orders=2)
+    ]
 
 
 def zooms_too_fast(data: SolverInput, frames: slice, pose: Float) -> NDArray[np.bool_]:
-    """Return the frames (n,) into which crop poses (n, 4) zoom faster than the limit."""
-    speed = np.abs(np.diff(np.log(np.hypot(pose[:, 0], pose[:, 1])))) / data.intervals[frames.start : frames.stop - 1]
+    """Return for each crop pose (n, 4) whether its scale has changed faster than the limit since the previous frame."""
+    log_scale = np.log(np.hypot(pose[:, 0], pose[:, 1]))
+    speed = np.abs(np.diff(log_scale)) / data.intervals[frames.start : frames.stop - 1]
     return np.append(False, speed > data.parameters.objective.zoom_speed_max * data.interval_s)
 
 
 def zoom_limit_terms(data: SolverInput, frames: slice, pose: Float) -> tuple[Term, ...]:
-    """Return the crop's zoom speed beyond its limit, linearised at the poses (n, 4) of a solution.
+    """Return a penalty on the zoom speed beyond its limit, linearised at the previous crop poses (n, 4).
 
-    |speed - limit| + |speed + limit| is constant within the limit, so a path that keeps to it stays as it is.
+    The sum |speed - limit| + |speed + limit| is constant within the limit, so it does not affect a slower zoom.
     """
-    intervals, turn = data.intervals[frames.start : frames.stop - 1], to_complex(pose)[:, 0]
-    limit = data.parameters.objective.zoom_speed_max * data.interval_s * (np.abs(turn[1:]) + np.abs(turn[:-1])) / 2
-    speed, offset = _own_differences(intervals, np.angle(turn))[0], to_complex(limit[:, None] * ZOOM)
-    weight = data.parameters.objective.zoom_limit_s / data.interval_s / 2 * ZOOM
+    parameters = data.parameters.objective
+    rotation_scale = to_complex(pose)[:, 0]
+    scale = np.abs(rotation_scale)
+    speed_limit = parameters.zoom_speed_max * data.interval_s * (scale[1:] + scale[:-1]) / 2
+    speed = _scale_differences(data.intervals[frames.start : frames.stop - 1], np.angle(rotation_scale))[0]
+    offset = to_complex(speed_limit[:, None] * SCALE)
+    weight = parameters.zoom_limit_s / data.interval_s / 2 * SCALE
     return tuple(Term(replace(speed, offset=sign * offset), weight) for sign in (-1, 1))
 
 
 def drift_terms(data: SolverInput, frames: slice) -> tuple[Term, ...]:
-    """Return the squared speed of the output in a shot that is shorter than a swing; nothing for other frames.
+    """Return a penalty on the output's squared speed if the frames are a whole, very short shot; otherwise nothing.
 
-    Half a swing is as smooth as a pan, and differs from one only by how little it moves the image.
+    Such a shot may contain only half a period of the camera's sway. That is as smooth as a pan, so the penalty on shake
+    misses it. Only the distance travelled tells the two apart, so the weight falls steeply with that distance.
     """
-    pairs = slice(frames.start, frames.stop - 1)
-    horizon_s = min(float(data.smoothness_s(frames).mean()), data.parameters.objective.short_shot_s / 2)
-    shortness = min(2 - data.intervals[pairs].sum() * data.interval_s / horizon_s, 1)
+    parameters = data.parameters.objective
+    intervals = data.intervals[frames.start : frames.stop - 1]
+    smoothing_s = min(float(data.smoothness_s(frames).mean()), parameters.short_shot_s / 2)
+    duration_s = intervals.sum() * data.interval_s
+    shortness = min(2 - duration_s / smoothing_s, 1)  # 1 up to one smoothing time, and 0 at two
     if shortness <= 0 or frames not in data.camera.shots:
         return ()
-    steps = wanted_steps(data, frames)
-    halfway = np.sqrt(steps[:, 0])  # between the axes of both frames
-    drift = abs((steps[:, 1] / halfway).sum())
-    weight = (
-        shortness
-        * (horizon_s / data.interval_s) ** 2
-        / (1 + (drift / data.parameters.objective.short_pan_distance) ** 6)
-    )
-    speed = differences(steps, data.intervals[pairs], orders=1)[0].times(halfway)
-    return (_squares(speed, weight * SHIFT * data.parameters.objective.shake),)
+    steps = steps_to_stabilise(data, frames)
+    half_rotation = np.sqrt(steps[:, 0])  # gives axes halfway between those of a pair's two frames
+    travel = abs((steps[:, 1] / half_rotation).sum())
+    pan_attenuation = 1 + (travel / parameters.short_pan_distance) ** 6
+    weight = shortness * (smoothing_s / data.interval_s) ** 2 / pan_attenuation
+    velocity = differences(steps, intervals, orders=1)[0].times(half_rotation)
+    return (_squared_term(velocity, weight * SHIFT * parameters.shake),)
 
 
-def wanted_steps(data: SolverInput, frames: slice, *, with_sweeps: bool = False) -> Complex:
-    """Return the part of the steps (n-1, 2) between some frames that the strengths ask to stabilise."""
-    pairs, strength = slice(frames.start, frames.stop - 1), stored_strength(data.config.strength, data.camera.geometry)
-    step = data.unswept if with_sweeps and data.unswept is not None else data.camera.step
-    return to_complex(scaled(step[pairs], strength, data.time_s[pairs]))
+def _horizon_terms(level_roll: Float, tilt_limit: Float, weight_per_radian: float) -> list[Term]:
+    """Return a penalty on the tilt of the horizon beyond a limit (n,), in radians.
 
-
-def _target_term(target: Float, span: Float, parameters: PathParameters) -> Term:
-    """Return the rotation and shift of the crop relative to target poses (n, 4)."""
-    turn, shift = to_complex(target).T
-    back = turn.conj() / np.abs(turn)
-    offset = np.stack([np.zeros_like(back), -back * shift], axis=1)
-    return Term(Difference(back[None], offset, (Tap(0),)), parameters.objective.target / span.min() * PATH)
-
-
-def towards(target: Float, curvature: Float) -> Term:
-    """Return the squared distance of the crop from target poses (m, 4), in the first m frames."""
-    return _squares(distance_from(target), curvature)
-
-
-def _squares(difference: Difference, curvature: Float) -> Term:
-    return Term(difference, curvature, squared=True)
-
-
-def stored_strength(strength: AxisStrength, geometry: FrameGeometry) -> AxisStrength:
-    """Convert the strengths from the axes of the displayed frame to those of the stored one."""
-    return AxisStrength(strength.y, strength.x, strength.roll) if geometry.lies_on_its_side else strength
-
-
-def scaled(step: Float, strength: AxisStrength, time_s: Float) -> Float:
-    """Scale steps or poses (n, 4) by the strength of each axis. The zoom is unchanged."""
-    if strength == AxisStrength():
-        return step
-    x, y, roll = (values_at(share, time_s) for share in (strength.x, strength.y, strength.roll))
-    z = np.exp(1j * np.angle(to_complex(step)[:, 0]) * roll) * np.abs(to_complex(step)[:, 0])
-    w = step[:, 2] * x + 1j * step[:, 3] * y
-    return to_real(np.stack([z, w], axis=1))
-
-
-def _horizon_terms(level: Float, limit: Float, parameters: PathParameters) -> list[Term]:
-    """Return the tilt r beyond a limit (n,) in radians: |r| for a limit of 0, else (|r - limit| + |r + limit|) / 2.
-
-    The latter is constant within the limit. Frames whose level (n,) is NaN have no such term.
+    The tilt is the crop's roll minus `level_roll` (n,), which is NaN in frames without a known horizon. The penalty
+    (|tilt - limit| + |tilt + limit|) / 2 is constant within the limit. A limit of 0 needs only the term |tilt|.
     """
-    offsets = (-limit, limit) if limit.any() else (limit,)
-    weight = np.zeros((len(level), 4))
-    weight[np.isfinite(level), 1] = parameters.objective.horizon / len(offsets)
-    upright = np.nan_to_num(level)
-    zero = np.zeros((len(level), 2), complex)
-    return [Term(Difference(np.exp(-1j * (upright + offset))[None], zero, (Tap(0),)), weight) for offset in offsets]
+    bounds = (-tilt_limit, tilt_limit) if tilt_limit.any() else (tilt_limit,)
+    weight = np.zeros((len(level_roll), 4))
+    weight[np.isfinite(level_roll), 1] = weight_per_radian / len(bounds)
+    no_offset = np.zeros((len(level_roll), 2), complex)
+    rotations = (np.exp(-1j * (np.nan_to_num(level_roll) + bound)) for bound in bounds)
+    return [Term(_rotated_pose(rotation, no_offset), weight) for rotation in rotations]
+
+
+def _target_term(target: Float, weight: float) -> Term:
+    """Return a penalty on the absolute roll and shift of the crop relative to target poses (n, 4)."""
+    rotation_scale, shift = to_complex(target).T
+    undo_roll = rotation_scale.conj() / np.abs(rotation_scale)
+    offset = np.stack([np.zeros_like(undo_roll), -undo_roll * shift], axis=1)
+    return Term(_rotated_pose(undo_roll, offset), weight * ROLL_AND_SHIFT)
+
+
+def _rotated_pose(rotation: Complex, offset: Complex) -> Difference:
+    """Return the function that multiplies each frame's crop pose by `rotation` (n,) and adds `offset` (n, 2)."""
+    return Difference(rotation[None], offset, (Tap(frames_ahead=0),))
+
+
+@takes_old_keywords
+def squared_distance_term(target: Float, weight: Float) -> Term:
+    """Return a penalty on the squared distance of the first m crop poses from target poses (m, 4)."""
+    return _squared_term(distance_from(target), weight)
+
+
+def _squared_term(difference: Difference, weight: Float) -> Term:
+    """Return the penalty weight * difference**2 / 2, summed over frames and components."""
+    return Term(difference, weight, squared=True)
+
+
+keep_old_names(__name__)

@@ -9,9 +9,10 @@ from stabilize.geometry.crop import half_size, output_span
 from stabilize.geometry.similarity import Complex, to_real
 from stabilize.geometry.smoothing import gaussian_mean, in_frames, running_sum
 from stabilize.path.crop_solver.differences import differences
+from stabilize.path.crop_solver.inputs import SolverInput, steps_to_stabilise
 from stabilize.path.crop_solver.interior_point import Term
-from stabilize.path.crop_solver.terms import SolverInput, wanted_steps
 from stabilize.path.shake import SHAKE_SIGMA_S, output_steps
+from stabilize_aliases.old_names import keep_old_names
 
 CENTRINGS = 12  # each leaves an error of about the roll times the previous one
 LOG_ZOOM_MAX = 3.0  # no crop follows more, and a long shot's product could overflow
@@ -25,8 +26,8 @@ def locked_poses(data: SolverInput, shot: slice, room: Float) -> Float | None:
     config, level = data.config, None if data.config.horizon_deg is None else data.camera.level
     if data.framing is not None or data.target is not None or level is not None:
         return None  # these have their own say in the view, so the solver weighs them
-    cropped, span = config.output_border == "crop", output_span(data.camera.geometry, data.window)
-    steps = wanted_steps(data, shot, with_sweeps=True)
+    cropped, span = config.output_border == "crop", output_span(data.camera.geometry, data.output_margin)
+    steps = steps_to_stabilise(data, shot, with_sweeps=True)
     pose = largest_still_view(steps, room, span, follows_zoom=cropped and config.zoom != "static")
     scale = np.hypot(pose[:, :1], pose[:, 1:2])
     if (scale[:, 0] < (1 - data.max_crop(shot) if cropped else 1)).any() or not scale.all():
@@ -54,22 +55,25 @@ def largest_still_view(steps: Complex, room: Float, span: Float, *, follows_zoom
     return to_real(np.column_stack([max(scale, 0) * shape, centre]))
 
 
-def holding(data: SolverInput, shot: slice, pose: Float) -> Float | None:
+def measure_stillness(data: SolverInput, shot: slice, pose: Float) -> Float | None:
     """Return how nearly still (n-1,), from 0 to 1, the output of crop poses (n, 4) is; None without `--tripod`."""
     if not data.config.tripod:
         return None
-    shift = output_steps(to_real(wanted_steps(data, shot)), pose)[:, 1]
+    shift = output_steps(to_real(steps_to_stabilise(data, shot)), pose)[:, 1]
     speed = gaussian_mean(np.abs(shift), in_frames(SHAKE_SIGMA_S, data.interval_s)) / data.interval_s
     return np.asarray(np.interp(speed / data.parameters.objective.tripod_creep_speed, (1, 2), (1, 0)))
 
 
-def hold_term(data: SolverInput, frames: slice, held: Float | None) -> Term:
+def tripod_speed_term(data: SolverInput, frames: slice, held: Float | None) -> Term:
     """Return the absolute speed of the output. Where it is `held` (n-1,), no gain in view outweighs it; a pan is free.
 
     This is one step of reweighted L1 minimisation (Candes, Wakin and Boyd 2008), which turns a creep into a hold.
     """
-    steps = wanted_steps(data, frames)
+    steps = steps_to_stabilise(data, frames)
     first = np.minimum(data.smoothness_s(frames)[:-1] / data.interval_s, len(steps))
     weight = data.parameters.objective.tripod_speed_weight * (first if held is None else len(steps) * held)
     speed = differences(steps, data.intervals[frames.start : frames.stop - 1], orders=1)[0]
     return Term(speed, weight[:, None])
+
+
+keep_old_names(__name__)

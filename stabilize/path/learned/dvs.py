@@ -29,11 +29,13 @@ from stabilize.path.rotation.path import RotationPath
 from stabilize.path.rotation.solver import NO_ROTATION, solve_rotation
 from stabilize.runtime.progress import SolverProgress
 from stabilize.settings import PathConfig
+from stabilize_system.messages import Message, Option
 
 FLOW_PX = (480, 270)  # width, height
-NO_PUBLISHED_WEIGHTS = (
-    "the solver 'dvs-compat' reproduces the authors' program and needs their weights: "
-    "run `stabilize weights fetch dvs`, or use --solver dvs"
+NO_PUBLISHED_WEIGHTS = Message(
+    "the solver 'dvs-compat' reproduces the authors' program and needs their weights: ",
+    "run `stabilize weights fetch dvs`, or use ",
+    Option("--solver", "dvs"),
 )
 Flow = Callable[[], Float]
 """flow(): forward and backward optical flow (4, 270, 480), computed only if a network needs it."""
@@ -66,7 +68,13 @@ def solve_dvs(
     if narrow and config.solver == "dvs-compat":
         raise UsageError(NO_PUBLISHED_WEIGHTS)
     if flow_code and not with_flow:
-        raise UsageError(f"the installed weights '{name}' need optical flow: use --solver dvs instead of dvs-gyro")
+        raise UsageError(
+            Message(
+                f"the installed weights '{name}' need optical flow: use ",
+                Option("--solver", "dvs"),
+                " instead of dvs-gyro",
+            )
+        )
     time_s = camera.timeline.time_s
     virtual_turns = turns_by_frame if config.solver == "dvs-compat" else turns_by_time
 

@@ -22,6 +22,7 @@ from stabilize.settings import FuseConfig, PathConfig
 from stabilize.video.decode.active_area import within
 from stabilize.video.decode.reader import read_luma
 from stabilize.video.probe import MediaInfo
+from stabilize_system.messages import Message, Option
 
 Predictor = tuple[tuple[int, int], Callable[[Iterator[UInt8]], Iterator[Float]]]
 """The width and height of a network's input, and a function from the gray frames of a shot to their mesh offsets."""
@@ -41,9 +42,16 @@ def solve_by_frames(
     The other arguments and the errors are those of `solve_by_flow`. It also raises InputError for an unreadable video.
     """
     if video is None:
-        raise UsageError(f"the solver '{config.solver}' needs the frames: give the video with --video")
+        raise UsageError(
+            Message(f"the solver '{config.solver}' needs the frames: give the video with ", Option("--video"))
+        )
     if video.video.stereo is not None:
-        raise UsageError(f"the solver '{config.solver}' does not support 3-D video: change it, or add --stereo off")
+        raise UsageError(
+            Message(
+                f"the solver '{config.solver}' does not support 3-D video: change it, or add ",
+                Option("--stereo", "off"),
+            )
+        )
     require_torch(f"the solver '{config.solver}'")
     size, predict = {"stabnet": _stabnet, "xu2018": _xu2018}[config.solver](camera.geometry.half_extent)
     with read_luma(within(video, camera.geometry.bars), size) as reader:

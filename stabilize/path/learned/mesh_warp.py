@@ -58,11 +58,11 @@ def solve_meshes(
     for shot in camera.shots:
         _move_scale_jitter(target[shot], wobble[shot], extent, in_frames(fuse.wobble_s, interval_s))
         if camera.subject is not None:
-            spare_subject(wobble, camera.step, camera.subject, shot, interval_s)
+            spare_subject(wobble, camera.step, camera.subject, shot, interval_s, parameters=parameters.network_subject)
     limit_wobble(wobble, fuse.wobble_limit if fuse.wobble_s else 0.0)
     for part in spool.chunks(len(wobble), wobble, size=CHUNK_FRAMES):
         field = wobble[part].astype(np.float32).view(np.complex64)[..., 0]
-        wobble[part] = limit_strain(field, extent)[..., None].view(np.float32)
+        wobble[part] = limit_strain(field, extent, parameters.network_strain)[..., None].view(np.float32)
     path = solve_towards(
         _with_wobble(camera, wobble), lambda shot: to_real(target[shot]), config, parameters=parameters
     )

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import logging
 from collections import deque
 from collections.abc import Callable
 from dataclasses import dataclass, replace
@@ -24,6 +25,9 @@ from stabilize.runtime import spool
 from stabilize.runtime.progress import SolverProgress
 from stabilize.settings import PathConfig
 from stabilize.settings.keyframes import settings_at
+from stabilize_system.messages import Message, Option
+
+logger = logging.getLogger(__name__)
 
 PAST_FRAMES = (2, 60)  # bounds on the number of frames in `OnlineParameters.past_s`
 FRAMES_PER_WINDOW = 8  # of look-ahead for each further frame that is decided from one window; preparing it is slow
@@ -71,10 +75,15 @@ class RecedingHorizon:
         parameters: PathParameters = DEFAULT_PARAMETERS,
     ) -> None:
         if config.output_border != "crop":
-            raise UsageError("the solver 'online' always crops: use --solver least-squares for a full frame")
+            raise UsageError(
+                Message(
+                    "the solver 'online' always crops: use ", Option("--solver", "least-squares"), " for a full frame"
+                )
+            )
         self._camera_of, self._tick_s, self._config, self._first_pts = camera_of, float(time_base), config, first_pts
         self._look_ahead = split_look_ahead(config.look_ahead)
         self._parameters = parameters
+        logger.info("online solver: %d frames of look-ahead for the motion, and %d for the path", *self._look_ahead)
         self.first = 0
         """Index of the oldest frame that is still needed."""
         self._frames: deque[tuple[int, bool]] = deque()  # from that one on: pts, and whether a shot starts there
@@ -117,6 +126,7 @@ class RecedingHorizon:
         """Drop the frames before a cut, or too far back."""
         past = len(self._shown)
         if past and self._frames[past][1]:
+            logger.debug("frame %d: the online path restarts after a cut", self.first + past)
             self._planner = Planner(parameters=self._parameters)
         else:
             interval_s = (self._frames[past][0] - self._frames[0][0]) * self._tick_s / max(past, 1)
@@ -148,5 +158,8 @@ def solve_causally(
         pose[index], wobble[index], step[index] = steady.pose, steady.wobble, steady.step
         if progress:
             progress(index + 1, frames)
+    if logger.isEnabledFor(logging.INFO):
+        scale = np.hypot(pose[:, 0], pose[:, 1])
+        logger.info("online solver: retained width %.3f on average and %.3f at least", scale.mean(), scale.min())
     causal = CameraPath(timeline, camera.geometry, step[1:], wobble, camera.shots, subject=camera.subject)
     return SimilarityPath(causal, pose, margin=window_margin(camera.geometry, config.width_over_height))

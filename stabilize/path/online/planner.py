@@ -14,7 +14,7 @@ from stabilize.core import Float, Float16
 from stabilize.geometry.crop import half_span
 from stabilize.geometry.similarity import to_complex
 from stabilize.geometry.subject import moved_by
-from stabilize.path.crop_solver.terms import scaled, stored_strength
+from stabilize.path.crop_solver.inputs import apply_strength, stored_strength
 from stabilize.path.online.controller import AxisProblem, plan_axis
 from stabilize.path.online.forecast import forecast_motion, in_samples
 from stabilize.path.online.room import fitting_wobble, roll_room, shift_room, without_reserve
@@ -193,6 +193,6 @@ class Planner:
 
 def _moves(step: Float, window: Window, centre: Float) -> Float:
     """Return the motion (3, m) that the strengths ask to stabilise, of steps (m, 4) at the crop's `centre` (2,)."""
-    step = scaled(step, stored_strength(window.config.strength, window.camera.geometry), np.zeros(len(step)))
+    step = apply_strength(step, stored_strength(window.config.strength, window.camera.geometry), np.zeros(len(step)))
     shift = moved_by(step, centre[None])
     return np.array([shift.real, shift.imag, np.arctan2(step[:, 1], step[:, 0])])

@@ -31,6 +31,7 @@ from stabilize.path.similarity import SimilarityPath
 from stabilize.settings import PathConfig
 from stabilize.settings.keyframes import values_at
 from stabilize_aliases.added_parameters import released_without_parameters
+from stabilize_system.messages import Message, Option
 
 ANYWHERE_UNITS = 2.0  # a half width of the corridor that is too large to restrict the window
 MAX_CROP_ADVISED, MAX_FILL = 0.6, 0.5  # the largest limits that a note suggests
@@ -275,7 +276,8 @@ def center_notes(
     crop = float((1 - (frame - needed) / output).max())
     fill = float(((needed + output) / frame - 1).max() / 2)
     suffices = config.output_border == "crop" and crop <= MAX_CROP_ADVISED
-    option = f"--border fill --max-fill {min(np.ceil(20 * fill) / 20, MAX_FILL):.2g}"
+    max_fill = min(np.ceil(20 * fill) / 20, MAX_FILL)
+    option: str = Message(Option("--border", "fill"), " ", Option("--max-fill", f"{max_fill:.2g}"))
     if suffices:
-        option = f"--max-crop {np.ceil(20 * crop) / 20:.2g}"
+        option = Option("--max-crop", f"{np.ceil(20 * crop) / 20:.2g}")
     return (subject_off_centre(50 * float(np.percentile(lacking, 90)), option, suffices=suffices),)

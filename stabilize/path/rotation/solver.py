@@ -7,6 +7,7 @@ is shorter, as far as needed and smoothly in time.
 
 from __future__ import annotations
 
+import logging
 from collections.abc import Callable
 from dataclasses import dataclass
 from functools import partial
@@ -26,9 +27,13 @@ from stabilize.notes.path import rotation_extrapolated
 from stabilize.path.parameters import DEFAULT_PARAMETERS, PathParameters
 from stabilize.path.rotation.parameters import RotationParameters
 from stabilize.path.rotation.path import RotationPath
+from stabilize.path.shot_names import describe_shot
 from stabilize.runtime.progress import SolverProgress
 from stabilize.settings import AxisStrength, PathConfig
 from stabilize.settings.keyframes import values_at
+from stabilize_system.messages import Message, Option
+
+logger = logging.getLogger(__name__)
 
 SAFETY_UNITS = 2e-3  # kept free at each side: the field between the points that are checked
 BORDER_NODES = 17  # along each edge of the output where it is checked
@@ -118,6 +123,13 @@ def solve_rotation(
         virtual_at = partial(_virtual, shot, config, time_s[part], interval_s)
         inside = _turn_into_frame(shot, virtual_at if target is None else partial(_towards, shot.real, target(part)))
         virtual[part], zoom[part] = inside.as_rotvec(), _zoom(shot, inside, config)
+        logger.info(
+            "%s: the virtual camera zooms by %.3f to %.3f; the limit is %.3f",
+            describe_shot(part),
+            zoom[part].min(),
+            zoom[part].max(),
+            limit.max(),
+        )
         if progress:
             progress(part.stop, frames)
     return RotationPath(
@@ -144,8 +156,11 @@ def _notes(rotation: CameraRotation, time_s: Float, parameters: RotationParamete
     if len(unknown) > parameters.uncovered_fraction_max * len(time_s):
         ends = f"{time_s[unknown[0]]:.2f} and {time_s[unknown[-1]]:.2f} s"
         raise UsageError(
-            f"the gyroscope log does not cover {len(unknown)} of {len(time_s)} frames, between {ends}: "
-            "use --solver least-squares"
+            Message(
+                f"the gyroscope log does not cover {len(unknown)} of {len(time_s)} frames, between {ends}: ",
+                "use ",
+                Option("--solver", "least-squares"),
+            )
         )
     ranges_s = [(time_s[part.start], time_s[part.stop - 1]) for part in stretches(~rotation.known)]
     return (*rotation.notes, rotation_extrapolated(ranges_s))
@@ -228,15 +243,22 @@ def _turn_into_frame(shot: _Shot, virtual: Callable[[Float], Rotation]) -> Rotat
 
     if is_outside(none).any():
         raise SolveError(
-            "rolling shutter and lens correction exceed the crop limit: raise --max-crop, or use --solver least-squares"
+            Message(
+                "rolling shutter and lens correction exceed the crop limit: raise ",
+                Option("--max-crop"),
+                ", or use ",
+                Option("--solver", "least-squares"),
+            )
         )
     most = _bisect(lambda effort: ~is_outside(effort), none, whole)
+    logger.info("%s: the crop limit reduces the smoothing in %d frames", describe_shot(shot.frames), np.sum(most < 1))
     for _ in range(ROUNDS_MAX):
         effort = _smooth_below(most, shot.fade_frames)
         outside = is_outside(effort)
         if not outside.any():
             return virtual(effort)
         most = np.where(outside, np.minimum(effort * shot.parameters.effort_factor, most), most)
+    logger.info("%s: %d frames fit only without smoothing", describe_shot(shot.frames), outside.sum())
     most[outside] = 0  # without smoothing these frames are inside
     effort = _smooth_below(most, shot.fade_frames)
     return virtual(np.where(is_outside(effort), 0.0, effort))

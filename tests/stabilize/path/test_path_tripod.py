@@ -7,7 +7,7 @@ import pytest
 from scipy.spatial.transform import Rotation
 
 from stabilize.config import Config, with_settings
-from stabilize.path.crop_solver import loop
+from stabilize.path.crop_solver import windows
 from stabilize.pipeline import solve_with
 from stabilize.reporting.summary import verdict
 from tests.stabilize.fusion.test_fusion_fuse import motion
@@ -62,8 +62,8 @@ def test_every_point_stays_within_a_pixel_if_the_motion_fits(setting):
 
 @pytest.mark.slow
 def test_a_lock_spans_the_windows_of_a_long_shot(monkeypatch):
-    monkeypatch.setattr(loop, "WINDOW_FRAMES", 60)
-    monkeypatch.setattr(loop, "OVERLAP_FRAMES", 20)
+    monkeypatch.setattr(windows, "WINDOW_FRAMES", 60)
+    monkeypatch.setattr(windows, "OVERLAP_FRAMES", 20)
     filmed, to_world = turning_camera(np.linspace(0, 0.1, 240))
     assert drift_px(solved(filmed).path, to_world, range(0, 240, 6)) < 1
 

@@ -9,9 +9,10 @@ from stabilize.geometry.crop import half_span, margins
 from stabilize.geometry.similarity import to_complex
 from stabilize.path.crop_solver.differences import differences
 from stabilize.path.crop_solver.interior_point import Problem, solve
-from stabilize.path.crop_solver.loop import OVERLAP_FRAMES, ROUNDS, WINDOW_FRAMES
 from stabilize.path.crop_solver.shrink import shrink_into_frame
 from stabilize.path.crop_solver.solve import solve_path
+from stabilize.path.crop_solver.windows import OVERLAP_FRAMES, WINDOW_FRAMES
+from stabilize.path.parameters import PathParameters
 from stabilize.path.similarity import SimilarityPath
 from stabilize.runtime.parallel import THREADS_MAX, cores
 from stabilize.settings import PathConfig
@@ -57,7 +58,7 @@ def test_a_window_is_solved_until_it_lies_inside_and_not_again(
     path = solve_path(camera, PathConfig(max_crop=0.2, horizon_deg=0.0))  # levelled: one attempt at the balance
     outside = [margins(path.camera, pose, slice(0, 60))[1].max() > 0 for pose in solves[1:]]
     assert outside == [True] * (len(solves) - 2) + [False]
-    assert 2 <= len(solves) < ROUNDS
+    assert 2 <= len(solves) < PathParameters().reweighting.rounds_max
     allowed = np.hypot(*solves[-1][:, :2].T) >= 0.8  # the others are enlarged to that
     np.testing.assert_array_equal(path.crop_pose[allowed, 2:], solves[-1][allowed, 2:])
     np.testing.assert_allclose(path.width_share, 0.8, atol=1e-6)  # so near the limit, a constant zoom is cheap
@@ -126,6 +127,6 @@ def test_a_path_does_not_depend_on_the_number_of_cores(monkeypatch: pytest.Monke
     assert 1 <= cores() <= THREADS_MAX
     camera, poses = camera_of(shaky_steps(WINDOW_FRAMES + 2 * OVERLAP_FRAMES, 3)), []
     for count in (1, 4):
-        monkeypatch.setattr("stabilize.path.crop_solver.loop.cores", lambda count=count: count)
+        monkeypatch.setattr("stabilize.path.crop_solver.windows.cores", lambda count=count: count)
         poses.append(solve_path(camera, PathConfig()).crop_pose)
     np.testing.assert_array_equal(poses[0], poses[1])

@@ -1,0 +1,164 @@
+"""A parameter that is passed to an entry point of the path reaches the code that uses it."""
+
+from dataclasses import replace
+from fractions import Fraction
+from functools import cache
+
+import numpy as np
+import pytest
+
+from stabilize.core import Subject, Timeline
+from stabilize.path.crop_solver.hyperlapse import solve_hyperlapse
+from stabilize.path.crop_solver.solve import solve_path
+from stabilize.path.crop_solver.target import solve_towards
+from stabilize.path.crop_solver.transitions import join_transitions
+from stabilize.path.diagnose import diagnose
+from stabilize.path.online.horizon import solve_causally
+from stabilize.path.parameters import PathParameters
+from stabilize.path.prepare.sweeps import without_sweeps
+from stabilize.path.repair import Sources, repaired_path
+from stabilize.path.residual import residual_motion
+from stabilize.path.rotation.solver import solve_rotation
+from stabilize.path.similarity import SimilarityPath
+from stabilize.settings import PathConfig
+from stabilize_aliases.old_names import OldNameWarning
+from tests.stabilize.path.shaking_camera import camera_of, shaky_steps
+from tests.stabilize.path.test_path_result_check import FAULT, FRAMES, motion_of, wrong_gyro
+
+# An inner function warns if its caller has not passed the parameters on.
+pytestmark = pytest.mark.filterwarnings("error::stabilize_aliases.old_names.OldNameWarning")
+CAMERA = camera_of(shaky_steps(20))
+IDENTITY = np.array([1.0, 0, 0, 0])
+
+
+def with_value(parameters, dotted_name, value):
+    name, _, rest = dotted_name.partition(".")
+    return replace(parameters, **{name: with_value(getattr(parameters, name), rest, value) if rest else value})
+
+
+def default_solver(parameters):
+    return solve_path(CAMERA, PathConfig(), parameters=parameters).crop_pose
+
+
+def uneven_timestamps(parameters):
+    timeline = Timeline(np.cumsum([2, 3] * 10), Fraction(1, 75))
+    return solve_path(replace(CAMERA, timeline=timeline), PathConfig(), parameters=parameters).crop_pose
+
+
+def fast_pan(parameters):
+    camera = camera_of(CAMERA.step + np.array([0, 0, 0.2, 0]))
+    return solve_path(camera, PathConfig(), parameters=parameters).crop_pose
+
+
+def tripod(parameters):
+    return solve_path(CAMERA, PathConfig(tripod=True, max_crop=0.02), parameters=parameters).crop_pose
+
+
+def reframed_subject(parameters):
+    subject = Subject(shaky_steps(20, 1), np.full((20, 2), 0.3), np.full(20, 0.3), np.ones(19))
+    return solve_path(replace(CAMERA, subject=subject), PathConfig(aspect="9:16"), parameters=parameters).crop_pose
+
+
+def network_target(parameters):
+    target = np.tile([1, 0, 0.05, 0], (20, 1))
+    return solve_towards(CAMERA, lambda shot: target, PathConfig(), parameters=parameters).crop_pose
+
+
+def hyperlapse(parameters):
+    return solve_hyperlapse(CAMERA, 3, PathConfig(), parameters=parameters).timeline.pts
+
+
+def dissolve(parameters):
+    camera = replace(CAMERA, shots=(slice(0, 10), slice(10, 20)))
+    path = SimilarityPath(camera, np.repeat([0.8 * IDENTITY, IDENTITY], 10, axis=0))
+    return join_transitions(path, np.ones(19, np.float32), parameters=parameters).crop_pose
+
+
+def online(parameters):
+    def window_camera(frames, pending):
+        return camera_of(CAMERA.step[frames.start : frames.stop - 1])
+
+    return solve_causally(CAMERA, window_camera, PathConfig(look_ahead=4), parameters=parameters).crop_pose
+
+
+def rotation(parameters):
+    return solve_rotation(camera_of(shaky_steps(FRAMES)), wrong_gyro()[1], PathConfig(), parameters=parameters).zoom
+
+
+def centred_path(jump=0.0):
+    pose = np.tile(0.8 * IDENTITY, (FRAMES, 1))
+    pose[FAULT, 2] = jump
+    return SimilarityPath(camera_of(np.tile(IDENTITY, (FRAMES - 1, 1))), pose)
+
+
+def repair(parameters):
+    path, _ = repaired_path(Sources(*wrong_gyro()), centred_path(0.1), lambda _: centred_path(), parameters=parameters)
+    return path.crop_pose
+
+
+def diagnosis(parameters):
+    motion, path = motion_of(), centred_path(0.1)
+    return len(
+        diagnose(motion, path, residual_motion(motion, path), PathConfig(tripod=True), (), parameters=parameters)
+    )
+
+
+@cache
+def default_result(run):
+    return run(PathParameters())
+
+
+@pytest.mark.slow_after_first
+@pytest.mark.parametrize(
+    ("run", "name", "value"),
+    [
+        (default_solver, "objective.acceleration_time", 0.01),
+        (default_solver, "reweighting.rounds_max", 1),
+        (default_solver, "smoothness.clear_gain", 1e-6),
+        (uneven_timestamps, "capture_time.passes", 0),
+        (fast_pan, "sweeps.whip_pan_speed_min", 100.0),
+        (tripod, "objective.tripod_speed_weight", 0.0),
+        (reframed_subject, "subject.full_weight_area", 1.0),
+        (reframed_subject, "subject.acceleration_limit.input_fraction", 0.0),
+        (reframed_subject, "framing.head_padding", 0.3),
+        (reframed_subject, "framing.head.default_half_size", 0.3),
+        (network_target, "objective.target", 0.1),
+        (hyperlapse, "hyperlapse.view_speed_weight", 1e4),
+        (dissolve, "transitions.fade_s", 0.1),
+        (online, "online.control.hold_s", 0.2),
+        (online, "online.forecast.horizon_s", 0.1),
+        (online, "online.zoom.travel_s", 0.01),
+        (rotation, "rotation.zoom_fade_s", 0.1),
+        (repair, "repair.excess_jerk_min", 1.0),
+        (diagnosis, "diagnosis.lock_tolerance", 1.0),
+    ],
+)
+def test_a_parameter_changes_the_result(run, name, value):
+    assert not np.array_equal(run(with_value(PathParameters(), name, value)), default_result(run))
+
+
+def test_a_released_call_without_parameters_gets_the_defaults_and_a_warning():
+    with pytest.warns(OldNameWarning, match="without_sweeps now takes the keyword parameters") as caught:
+        camera = without_sweeps(CAMERA, np.ones(19))
+    assert caught[0].filename == __file__
+    np.testing.assert_array_equal(camera.step, CAMERA.step)
+
+
+@pytest.mark.slow_after_first
+@pytest.mark.parametrize(
+    ("run", "phrases"),
+    [
+        (default_solver, ["frames 0-19: chose a smoothing time", "have converged", "retained width"]),
+        (fast_pan, ["fast pans of up to"]),
+        (tripod, ["no single locked view", "fixed smoothing time"]),
+        (online, ["look-ahead", "retained width"]),
+        (repair, ["the gyro log", "repair accepted"]),
+    ],
+)
+def test_the_decisions_are_logged_in_a_few_lines(run, phrases, caplog):
+    with caplog.at_level("DEBUG", "stabilize.path"):
+        result = run(PathParameters())
+    lines = [record.getMessage() for record in caplog.records if record.levelname == "INFO"]
+    assert len(lines) <= 5
+    assert [phrase for phrase in phrases if phrase not in "\n".join(lines)] == []
+    np.testing.assert_array_equal(result, default_result(run))
