@@ -6,6 +6,7 @@ moved module, the import of its old path does so.
 
 from stabilize_aliases.names import (
     application,
+    depth,
     fusion,
     fusion_gyro,
     geometry,
@@ -20,5 +21,18 @@ from stabilize_aliases.names import (
 from stabilize_aliases.names.rows import Table
 from stabilize_aliases.names.rows import Today as Today
 
-_AREAS = (application, fusion, fusion_gyro, geometry, handover, libraries, motion, networks, path, rendering, video)
+_AREAS = (
+    application,
+    depth,
+    fusion,
+    fusion_gyro,
+    geometry,
+    handover,
+    libraries,
+    motion,
+    networks,
+    path,
+    rendering,
+    video,
+)
 OLD_NAMES: Table = {owner: names for area in _AREAS for owner, names in area.NAMES.items()}

@@ -1,42 +1,39 @@
-"""The depth-aware correction: show each frame from a point of the smoothed trajectory.
+"""The depth-aware correction: show each frame as seen from the camera's smoothed trajectory.
 
-A camera that is off that trajectory by `t` sees a point `p` of inverse depth `r` displaced by `-r (f t_xy - p t_z)`.
-The mesh and the path have already removed this for some depth at each point, so what is needed is the inverse depth
-*relative* to that. It is the slope of each track's measured acceleration against the one that the trajectory predicts.
-Where the two do not correlate, the slope is 0 and nothing changes: in a flat scene, for a camera that only rotates or
-zooms, and for a wrong trajectory.
+The *bob* is the fast part of the camera's translation, such as the rise and fall with each step of a walk.
+
+A camera with focal length `f` that is offset by `t` sees a point `p` of inverse depth `r` displaced by `-r (f t_xy - p
+t_z)`. The mesh and the path have already removed this displacement for some depth at each point, so only the inverse
+depth *relative* to that one is needed. It is the slope of a regression of each track's measured acceleration on the
+acceleration that the bob predicts. Where the two do not correlate, the slope is 0 and nothing changes: in a flat scene,
+for a camera that only rotates or zooms, and for a wrong trajectory.
 """
 
 from __future__ import annotations
 
+import logging
 from dataclasses import dataclass
 
 import cv2
 import numpy as np
 
 from stabilize.core import Float, Float32
-from stabilize.fusion.depth.refinement.flow import PX, Complex64
+from stabilize.fusion.depth.parameters import (
+    PX,
+    BobParameters,
+    ParallaxParameters,
+)
+from stabilize.fusion.depth.refinement.flow import Complex64
 from stabilize.fusion.depth.refinement.tracks import FRAMES_MIN, NodeTracks
 from stabilize.fusion.depth.structure.trajectory import Trajectory
 from stabilize.geometry import banded
 from stabilize.geometry.grid import node_positions
 from stabilize.geometry.smoothing import gaussian_mean, in_frames, running_maximum
 
-# Chosen on the tuning clips of docs/benchmarks/depth.md.
-CUT_OFF_HZ = 1.3  # the bob of a walk is faster. A lower one also removes sway, which bends lines at depth edges more
-JITTER_FRAMES = 0.6  # standard deviation that removes the noise of the trajectory; the dense correction does the rest
-TRACK_S = 0.2  # time constant of the regression along a track: longer ones blur the depth edges
-FADE_S = 0.15  # standard deviation with which the correction sets in
-TRAVEL_S = 0.7  # standard deviation of the camera's mean velocity, and of the scene's mean depth, which sets the unit
-CONFIDENCE_RANGE = 0.1, 0.4  # of the trajectory; the regression checks it again
-BOB_RANGE = 0.3 * PX, 0.6 * PX  # RMS at the mean depth: a smaller bob is invisible, and its depth mostly noise
-STRAIGHTNESS_RANGE = 0.7, 0.85  # walks have more than 0.9
-ACCELERATION_MAX = 2 * PX  # per frame squared; larger ones are mostly mismatches
-NOISE = 0.3 * PX  # of an acceleration; where more is left unexplained, the object moves by itself
-PRIOR = (0.015 * PX) ** 2  # weight of a slope of 0, as the square of a predicted acceleration
-LAYER_WEIGHT, LAYER_STEP = 1.0, 0.12  # of the smoothness within a depth layer, and the step in slope that ends a layer
-LAYER_ITERATIONS = 20
-TINY = 1e-3
+logger = logging.getLogger(__name__)
+
+CYCLES_PER_FRAME_MIN = 1e-3  # lower bound of the low-pass filter's cut-off, which keeps its equations solvable
+WEIGHT_EPSILON = 1e-3  # added to a sum of weights before dividing by it
 
 
 @dataclass(frozen=True, slots=True)
@@ -50,114 +47,185 @@ class Bob:
     amount: Float
     """(n,) from 0 to 1: how much of it is removed."""
     focal: float
+    """Focal length, in units of half the frame's long side."""
 
     def part(self, frames: slice) -> Bob:
-        """Return the same for some of the frames."""
+        """Return the bob of a range of frames."""
         return Bob(self.offset[frames], self.acceleration[frames], self.amount[frames], self.focal)
 
 
-def bob_of(trajectory: Trajectory, shot: slice, interval_s: float) -> Bob:
-    """Split the trajectory of a shot with at least three frames."""
-    offset, amount = np.zeros((shot.stop - shot.start, 3)), np.zeros(shot.stop - shot.start)
-    fade, slow = in_frames(FADE_S, interval_s), in_frames(TRAVEL_S, interval_s)
-    for segment in trajectory.segments:
-        if not shot.start <= segment.start <= segment.stop - FRAMES_MIN < shot.stop:
+def extract_bob(trajectory: Trajectory, shot: slice, interval_s: float, parameters: BobParameters | None = None) -> Bob:
+    """Return the bob of a shot with at least three frames, and decide how much of it to remove."""
+    parameters = parameters or BobParameters()
+    count = shot.stop - shot.start
+    offset, amount = np.zeros((count, 3)), np.zeros(count)
+    for segment in trajectory.segments:  # each has its own scale
+        is_usable = shot.start <= segment.start <= segment.stop - FRAMES_MIN < shot.stop
+        if not is_usable:  # it belongs to another shot, or is too short
             continue
-        frames, position = slice(segment.start - shot.start, segment.stop - shot.start), trajectory.position[segment]
-        scale = gaussian_mean(trajectory.inverse_depth[segment, None], slow)
-        offset[frames] = scale * (position - low_pass(position, interval_s))
-        amount[frames] = np.interp(trajectory.confidence[segment], CONFIDENCE_RANGE, (0, 1))
-        amount[frames] *= np.interp(_straightness(position, slow), STRAIGHTNESS_RANGE, (0, 1))
-        size = np.sqrt(gaussian_mean(np.sum(offset[frames, :2] ** 2, axis=1), slow))
-        amount[frames] *= np.interp(trajectory.focal * size, BOB_RANGE, (0, 1))
-        amount[frames.start] *= not frames.start  # the offset may jump where the scale restarts
-    offset = gaussian_mean(offset, JITTER_FRAMES)
+        frames = slice(segment.start - shot.start, segment.stop - shot.start)
+        offset[frames], amount[frames] = _segment_bob(trajectory, segment, interval_s, parameters)
+        if frames.start > 0:
+            amount[frames.start] = 0  # the offset may jump where a new scale starts
+    offset = gaussian_mean(offset, parameters.denoise_sigma_frames)
     acceleration = np.pad(np.diff(offset, 2, axis=0), ((1, 1), (0, 0)))
+    # Rotate both from world axes to camera axes.
     offset, acceleration = np.einsum("nij,kni->knj", trajectory.R_world_cam[shot], [offset, acceleration])
-    amount = gaussian_mean(-running_maximum(-amount, 2 * round(2 * fade) + 1), fade)
-    return Bob(offset, acceleration, amount, trajectory.focal)
+    # A running minimum before the smoothing lets the correction fade out before an unreliable frame is reached.
+    fade_sigma = in_frames(parameters.fade_sigma_s, interval_s)
+    lowest = -running_maximum(-amount, 2 * round(2 * fade_sigma) + 1)
+    return Bob(offset, acceleration, gaussian_mean(lowest, fade_sigma), trajectory.focal)
+
+
+def _segment_bob(
+    trajectory: Trajectory, segment: slice, interval_s: float, parameters: BobParameters
+) -> tuple[Float, Float]:
+    """Return the bob (n, 3) of a segment of the trajectory in world axes, and the fraction (n,) of it to remove.
+
+    It is removed where the translation is reliable, the camera travels, and the bob is large enough to be visible.
+    """
+    sigma = in_frames(parameters.travel_sigma_s, interval_s)
+    position, confidence = trajectory.position[segment], trajectory.confidence[segment]
+    mean_inverse_depth = gaussian_mean(trajectory.inverse_depth[segment, None], sigma)
+    offset = mean_inverse_depth * (position - low_pass(position, interval_s, parameters))
+    straightness = _straightness(position, sigma)
+    size = trajectory.focal * np.sqrt(gaussian_mean(np.sum(offset[:, :2] ** 2, axis=1), sigma))
+    amount = np.interp(confidence, parameters.confidence_range, (0, 1))
+    amount *= np.interp(straightness, parameters.straightness_range, (0, 1))
+    amount *= np.interp(size, parameters.size_range, (0, 1))
+    if logger.isEnabledFor(logging.INFO):
+        logger.info(
+            "frames %d-%d: parallax correction at %.0f %% strength, from a confidence of %.2f (full at %g), "
+            "a straightness of %.2f (full at %g) and a bob of %.2f px at 640 px (full at %g)",
+            segment.start,
+            segment.stop - 1,
+            100 * amount.mean(),
+            confidence.mean(),
+            parameters.confidence_range[1],
+            straightness.mean(),
+            parameters.straightness_range[1],
+            size.mean() / PX,
+            parameters.size_range[1] / PX,
+        )
+    return offset, amount
 
 
 def _straightness(position: Float, sigma: float) -> Float:
-    """Return the distance over the path's length (n,) around each position (n, 3).
+    """Return the net distance divided by the path length (n,), within `sigma` frames of each position (n, 3).
 
-    A hand that waves an object before a distant wall looks like a camera that moves back and forth. It does not travel.
+    It is near 1 for a walk. An object that is waved in front of a distant wall can be mistaken for a camera that moves
+    back and forth, but then the straightness is low.
     """
     velocity = np.gradient(position, axis=0)
     length = gaussian_mean(np.linalg.norm(velocity, axis=1), sigma)
     return np.asarray(np.linalg.norm(gaussian_mean(velocity, sigma), axis=1) / np.maximum(length, 1e-12))
 
 
-def low_pass(signal: Float, interval_s: float) -> Float:
-    """Return what is slower than CUT_OFF_HZ in a signal (n, ...), n >= 3. A steady motion passes, up to both ends."""
-    stiffness = (2 * np.sin(np.pi * np.clip(CUT_OFF_HZ * interval_s, TINY, 0.5))) ** -4
+def low_pass(signal: Float, interval_s: float, parameters: BobParameters | None = None) -> Float:
+    """Low-pass filter a signal (n, ...), n >= 3, with a gain of 0.5 at `cut_off_hz`.
+
+    This is a Whittaker smoother: it solves `(I + stiffness D^T D) result = signal`, where D is the second difference. A
+    constant velocity passes unchanged, also at both ends.
+    """
+    parameters = parameters or BobParameters()
+    cycles_per_frame = np.clip(parameters.cut_off_hz * interval_s, CYCLES_PER_FRAME_MIN, 0.5)
+    stiffness = (2 * np.sin(np.pi * cycles_per_frame)) ** -4
     inner = np.ones(len(signal) - 2)
-    band = np.zeros((3, len(signal)))  # of D'D for the second difference D
-    band[0], band[1, :-1], band[2, :-2] = np.convolve(inner, (1, 4, 1)), np.convolve(inner, (-2, -2)), inner
+    band = np.zeros((3, len(signal)))  # the main and the two lower diagonals of D^T D
+    band[0] = np.convolve(inner, (1, 4, 1))
+    band[1, :-1] = np.convolve(inner, (-2, -2))
+    band[2, :-2] = inner
     band *= stiffness
     band[0] += 1
     return banded.solve(banded.factorise(band), signal.reshape(len(signal), -1).T).T.reshape(signal.shape)
 
 
-def slow_bending(wobble: Float, extent: tuple[float, float], interval_s: float) -> Float:
-    """Return the part of a mesh's wobble (n, rows, cols, 2) that is slow and no homography.
+def slow_bending(
+    wobble: Float, extent: tuple[float, float], interval_s: float, parameters: BobParameters | None = None
+) -> Float:
+    """Return the low-frequency part of a wobble (n, rows, cols, 2) that no homography explains.
 
-    In a scene with depth this is the mesh's blurred attempt to undo the sway, and most of its distortion.
+    In a scene with depth, this part corrects the parallax of slow sideways motion. The mesh is too coarse to follow
+    depth edges, so it mostly bends straight lines. `extent` is half the frame's width and height, in units.
     """
     x, y = node_positions(wobble.shape[1], wobble.shape[2], extent).reshape(-1, 2).T
     one, zero = np.ones_like(x), np.zeros_like(x)
-    affine = [pair for term in (one, x, y) for pair in ((term, zero), (zero, term))]
-    basis = np.array([np.column_stack(pair).ravel() for pair in (*affine, (x * x, x * y), (x * y, y * y))])
+    # These eight displacement fields (dx, dy) span the homographies near the identity.
+    affine = [field for term in (one, x, y) for field in ((term, zero), (zero, term))]
+    perspective = [(x * x, x * y), (x * y, y * y)]
+    basis = np.array([np.column_stack(field).ravel() for field in (*affine, *perspective)])
     flat = wobble.reshape(len(wobble), -1)
-    return low_pass(flat - flat @ np.linalg.pinv(basis) @ basis, interval_s).reshape(wobble.shape)
+    bending = flat - flat @ np.linalg.pinv(basis) @ basis
+    return low_pass(bending, interval_s, parameters).reshape(wobble.shape)
 
 
-def parallax_correction(tracks: NodeTracks, bob: Bob, interval_s: float) -> Complex64:
-    """Return the correction (n, rows, cols) that removes the bob from the tracks."""
-    predicted, displacement = (_image_motion(one, bob.focal, tracks.nodes) for one in (bob.acceleration, bob.offset))
-    slope = _layered(*_regression(tracks, predicted / PX, np.exp(-1 / in_frames(TRACK_S, interval_s))))
-    return np.asarray(bob.amount.astype(np.float32)[:, None, None] * slope * displacement, np.complex64)
+def parallax_correction(
+    tracks: NodeTracks, bob: Bob, interval_s: float, parameters: ParallaxParameters | None = None
+) -> Complex64:
+    """Return the displacement x + iy (n, rows, cols) that the bob causes at each node, which is to be subtracted."""
+    parameters = parameters or ParallaxParameters()
+    predicted_acceleration = _image_motion(bob.acceleration, bob.focal, tracks.nodes)
+    decay = np.exp(-1 / in_frames(parameters.track_s, interval_s))
+    covariance, variance = _regression_moments(tracks, predicted_acceleration / PX, decay, parameters)
+    inverse_depth = _edge_preserving_slope(covariance, variance, parameters)
+    displacement = _image_motion(bob.offset, bob.focal, tracks.nodes)
+    return np.asarray(bob.amount.astype(np.float32)[:, None, None] * inverse_depth * displacement, np.complex64)
 
 
 def _image_motion(translation: Float, focal: float, nodes: Complex64) -> Complex64:
-    """How far (n, rows, cols) points of inverse depth 1 move when the camera moves by translations (n, 3)."""
+    """Return how far (n, rows, cols) points of inverse depth 1 move when the camera is translated by (n, 3)."""
     x, y, z = translation.astype(np.float32).T[..., None, None]
     return np.asarray(nodes * z - focal * (x + 1j * y), np.complex64)
 
 
-def _regression(tracks: NodeTracks, predicted_px: Complex64, decay: float) -> tuple[Float32, Float32]:
-    """Return covariance and variance (n, rows, cols) of the prediction along each track; their ratio is the slope.
+def _regression_moments(
+    tracks: NodeTracks, predicted_px: Complex64, decay: float, parameters: ParallaxParameters
+) -> tuple[Float32, Float32]:
+    """Regress the measured acceleration a on the predicted acceleration u along each track, both in pixels.
 
-    Both are small where the fit is poor. The intercept takes the steady acceleration of an approaching object.
+    The weight of other frames falls by the factor `decay` per frame. The regression has an intercept, which absorbs the
+    steady acceleration of an approaching object.
+
+    Returns:
+        The covariance of a and u, and the variance of u, each (n, rows, cols). Their ratio is the slope. Both are
+            scaled down where the fit is poor.
     """
     a, u = tracks.acceleration / PX, predicted_px
-    weight = tracks.weight / (1 + np.abs(tracks.acceleration / ACCELERATION_MAX) ** 2)
+    weight = tracks.weight / (1 + np.abs(tracks.acceleration / parameters.outlier_acceleration) ** 2)
     terms = np.ones_like(weight), (a * u.conj()).real, np.abs(u) ** 2, np.abs(a) ** 2, a.real, a.imag, u.real, u.imag
     sums = tracks.summed(weight[..., None] * np.stack(terms, axis=-1), decay)
+    # Weighted sums of 1, of the dot products a.u, u.u and a.a, and of the components of a and u.
     total, au, uu, aa, ax, ay, ux, uy = np.moveaxis(sums, -1, 0)
-    total = total + TINY
+    total = total + WEIGHT_EPSILON
     covariance = au - (ax * ux + ay * uy) / total
     variance = np.maximum(uu - (ux**2 + uy**2) / total, 0)
-    unexplained = (aa - (ax**2 + ay**2) / total - covariance**2 / (variance + PRIOR / PX**2)) / total
-    trust = 1 / (1 + np.maximum(unexplained, 0) / (NOISE / PX) ** 2)
+    measured_variance = aa - (ax**2 + ay**2) / total
+    explained = covariance**2 / (variance + parameters.ridge / PX**2)
+    unexplained = (measured_variance - explained) / total
+    trust = 1 / (1 + np.maximum(unexplained, 0) / (parameters.noise / PX) ** 2)
     return trust * covariance, trust * variance
 
 
-def _layered(covariance: Float32, variance: Float32) -> Float32:
-    """Return slopes (n, rows, cols) that are smooth within each depth layer, so that it keeps its shape."""
-    stiffness = LAYER_WEIGHT * variance.mean(axis=(1, 2), keepdims=True)
-    variance = variance + np.float32(PRIOR / PX**2)
-    slope = _blurred(covariance) / _blurred(variance)
-    for _ in range(LAYER_ITERATIONS):
-        above, below = covariance.copy(), variance.copy()
+def _edge_preserving_slope(covariance: Float32, variance: Float32, parameters: ParallaxParameters) -> Float32:
+    """Return the slopes `covariance / variance` (n, rows, cols), smoothed within each surface so that it stays rigid.
+
+    Each Jacobi iteration averages a node's own data with the slopes of its four neighbours. A neighbour with a very
+    different slope lies across a depth edge, and gets little weight.
+    """
+    stiffness = parameters.layer_weight * variance.mean(axis=(1, 2), keepdims=True)
+    variance = variance + np.float32(parameters.ridge / PX**2)
+    slope = _blur_frames(covariance) / _blur_frames(variance)
+    for _ in range(parameters.layer_iterations):
+        numerator, denominator = covariance.copy(), variance.copy()
         for first, second in ((np.s_[:, 1:], np.s_[:, :-1]), (np.s_[:, :, 1:], np.s_[:, :, :-1])):
-            link = stiffness / (1 + ((slope[first] - slope[second]) / LAYER_STEP) ** 2)
-            for own, other in ((first, second), (second, first)):
-                above[own] += link * slope[other]
-                below[own] += link
-        slope = above / below
+            coupling = stiffness / (1 + ((slope[first] - slope[second]) / parameters.layer_step) ** 2)
+            for node, neighbour in ((first, second), (second, first)):
+                numerator[node] += coupling * slope[neighbour]
+                denominator[node] += coupling
+        slope = numerator / denominator
     return slope
 
 
-def _blurred(values: Float32) -> Float32:
-    return np.array([cv2.GaussianBlur(one, (0, 0), 0.8) for one in values], np.float32)
+def _blur_frames(values: Float32) -> Float32:
+    """Blur each grid of (n, rows, cols) slightly, for the initial estimate of the slopes."""
+    return np.array([cv2.GaussianBlur(frame, (0, 0), 0.8) for frame in values], np.float32)

@@ -1,4 +1,4 @@
-"""Whether the translation of a fit is real.
+"""Decide whether the camera translation that the bundle adjustment found is real.
 
 Rotation through a wrong lens, zoom, rolling shutter and motion in front of a plane all move the image by a smooth
 field, which some translation imitates. Only parallax proves translation: motion that depends on each point's depth.
@@ -6,43 +6,55 @@ field, which some translation imitates. Only parallax proves translation: motion
 
 from __future__ import annotations
 
+import logging
+
 import numpy as np
 
 from stabilize.core import Float
-from stabilize.fusion.depth.structure.bundle import Fit, weighted_quantile
+from stabilize.fusion.depth.structure.bundle import weighted_quantile
+from stabilize.fusion.depth.structure.gauss_newton import Fit
 from stabilize.fusion.depth.structure.model import Window, pose_jacobian
 
-PARALLAX_SIGMAS = 2.1, 3.0  # of the upper quartile of the tracks, at which the confidence leaves 0 and reaches 1
-INLIERS = 10.0, 30.0  # the same for the summed weight of a pair's matches
-NOISE_UNITS_MIN = 1.5e-4  # 0.05 px of 640: the tracker's systematic errors, which dominate in a nearly still video
-ISOTROPIC_NOISE = 1.3  # by which real matches seem noisier if the direction of their uncertainty is unknown
-REWEIGHTINGS = 3
+logger = logging.getLogger(__name__)
 
 
 def translation_confidence(window: Window, fit: Fit) -> Float:
-    """Return the confidence (m,), from 0 to 1, that each pair's translation is real and measured."""
-    support = np.interp(fit.weight.sum(axis=1), INLIERS, (0, 1))
-    sigmas = parallax_sigmas(window, fit) * (1 if window.edge.any() else ISOTROPIC_NOISE)
-    return np.asarray(support * np.interp(sigmas, PARALLAX_SIGMAS, (0, 1)))
+    """Return the confidence (m,) in the translation of each of a window's m pairs, from 0 to 1.
+
+    It requires enough inliers in the pair, and parallax above the noise in the window.
+    """
+    parameters = window.parameters.evidence
+    support = np.interp(fit.weight.sum(axis=1), parameters.inliers_range, (0, 1))
+    sigmas = parallax_sigmas(window, fit)
+    if not window.edge.any():  # the direction of each match's uncertainty is unknown, so the noise is overestimated
+        sigmas *= parameters.isotropic_noise
+    logger.debug(
+        "parallax is %.1f times the noise; translation needs more than %g", sigmas, parameters.parallax_range[0]
+    )
+    return np.asarray(support * np.interp(sigmas, parameters.parallax_range, (0, 1)))
 
 
 def parallax_sigmas(window: Window, fit: Fit) -> float:
-    """Return how far the fitted motion of the tracks is from a quadratic field: the upper quartile, in noise units.
+    """Return the parallax of a window in standard deviations of the noise. Depths that only fit noise give about 1.
 
-    Fitting a depth to noise gives about 1. Only the background counts, because one rigid object that moves
-    in front of a rotating camera cannot be told from parallax.
+    A quadratic field is fitted robustly to the image motion that each pair's translation causes. A track's parallax is
+    the norm of all its residuals from these fields, and the result is the upper quartile over the tracks. Only the
+    background counts, because a rigid object that moves in front of a rotating camera looks like parallax too.
     """
-    flow = pose_jacobian(window, fit.state, fit.inverse_depth)[1] * fit.inverse_depth[:, None]
+    parameters = window.parameters.evidence
+    noise = max(fit.noise, parameters.noise_min)
+    _, by_inverse_depth = pose_jacobian(window, fit.state, fit.inverse_depth)
+    flow = by_inverse_depth * fit.inverse_depth[:, None]  # the image motion that the translation causes
     x, y = window.points[:, 0], window.points[:, 1]
-    terms = np.stack([np.ones_like(x), x, y, x * x, x * y, y * y], axis=1).astype(np.float64)
-    trust = fit.weight * window.background
-    weight, square = trust, np.zeros_like(trust)
-    for _ in range(REWEIGHTINGS):
-        weighted = terms * weight[:, None]
-        normal = weighted @ terms.transpose(0, 2, 1) + 1e-9 * np.eye(6)
-        field = np.linalg.solve(normal, weighted @ flow.transpose(0, 2, 1)).transpose(0, 2, 1) @ terms
-        square = (window.whiten((flow - field).astype(np.float32)[:, None]) ** 2).sum(axis=(1, 2)) / max(
-            fit.noise, NOISE_UNITS_MIN
-        ) ** 2
-        weight = trust / np.sqrt(1 + square)
-    return float(np.sqrt(weighted_quantile(window.sums(square * fit.weight), window.sums(trust), 0.75)))
+    basis = np.stack([np.ones_like(x), x, y, x * x, x * y, y * y], axis=1).astype(np.float64)
+    background_weight = fit.weight * window.background
+    weight, squared_sigmas = background_weight, np.zeros_like(background_weight)
+    for _ in range(parameters.reweightings):
+        weighted = basis * weight[:, None]
+        normal = weighted @ basis.transpose(0, 2, 1) + 1e-9 * np.eye(6)
+        quadratic_field = np.linalg.solve(normal, weighted @ flow.transpose(0, 2, 1)).transpose(0, 2, 1) @ basis
+        parallax = window.whiten((flow - quadratic_field).astype(np.float32)[:, None])
+        squared_sigmas = (parallax**2).sum(axis=(1, 2)) / noise**2
+        weight = background_weight / np.sqrt(1 + squared_sigmas)
+    per_track = window.sums(squared_sigmas * fit.weight)
+    return float(np.sqrt(weighted_quantile(per_track, window.sums(background_weight), 0.75)))

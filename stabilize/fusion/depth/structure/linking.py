@@ -1,87 +1,126 @@
 """Link the matches that the analysis has stored into multi-frame tracks, so that no frame is tracked again.
 
-A track only ties one depth to several matches. So it may pause while the analysis stores other corners of its cell.
+The analysis stores only some of its matches in each pair, so a corner may be missing for a while. Its track then
+pauses, and its end moves with the background. This does no harm, since a track only says that its matches show the same
+point.
 """
 
 from __future__ import annotations
 
+import logging
+
 import numpy as np
+from numpy.typing import NDArray
 from scipy.spatial import KDTree
 
-from stabilize.core import Motion, PairStatus
-from stabilize.fusion.depth.structure.tracks import SLOTS, Tracks, is_on_subject, is_static
+from stabilize.core import Float, Motion, PairStatus
+from stabilize.fusion.depth.parameters import (
+    PX,
+    DepthParameters,
+    LinkingParameters,
+)
+from stabilize.fusion.depth.structure.tracks import Tracks, is_on_subject, is_static
 from stabilize.fusion.depth.structure.trajectory import Trajectory, solve_trajectory
 from stabilize.geometry.rotation import CameraRotation
 from stabilize.geometry.visual_motion import moved_points
 from stabilize.runtime import spool
 from stabilize.runtime.progress import StageProgress
 
-PX = 1 / 320  # a pixel at a long side of 640, in units
-LINK_UNITS = 2.5 * PX  # from the end of a match to the start of the next: the tracker puts it back on its corner
-PAUSE_PAIRS_MAX = 6
-LENGTHS_MIN = 3, 8  # matches of a track that is kept: where few are longer, and always
-ENOUGH_MATCHES = 100  # of a pair
-STORED_MIN = 0.95  # fraction of the measured pairs that must have matches
+logger = logging.getLogger(__name__)
 
 
-def has_tracks(motion: Motion) -> bool:
-    """Return whether a motion has stored the matches of tracks throughout.
+def has_tracks(motion: Motion, *, parameters: DepthParameters | None = None) -> bool:
+    """Return whether a motion has stored enough matches to link them into tracks throughout the video.
 
-    That of a long video has them only in some parts. Earlier versions, which stored no error, had no tracks.
+    For a long video, matches are stored only in some parts. A motion without `error` comes from an earlier version,
+    whose matches did not follow the same corners from pair to pair.
     """
+    parameters = parameters or DepthParameters()
     stored = np.bincount(motion.matches.pair, minlength=len(motion.status))[motion.status == PairStatus.OK] > 0
-    return motion.error is not None and bool(stored.sum() >= max(STORED_MIN * len(stored), 1))
+    count, needed = int(stored.sum()), max(parameters.linking.stored_fraction_min * len(stored), 1)
+    can_link = motion.error is not None and count >= needed
+    decision = "linking them into tracks" if can_link else "the frames must be tracked again"
+    logger.info("%d of %d measured pairs have stored matches: %s", count, len(stored), decision)
+    return can_link
 
 
 def linked_trajectory(
-    motion: Motion, rotation: CameraRotation | None, progress: StageProgress | None = None
+    motion: Motion,
+    rotation: CameraRotation | None,
+    progress: StageProgress | None = None,
+    *,
+    parameters: DepthParameters | None = None,
 ) -> Trajectory:
-    """Estimate the trajectory of a motion that `has_tracks`."""
-    return solve_trajectory(linked_tracks(motion), motion, rotation, progress)
+    """Estimate the camera's trajectory from the matches of a motion that `has_tracks`, and a gyro log's `rotation`."""
+    parameters = parameters or DepthParameters()
+    tracks = linked_tracks(motion, parameters=parameters)
+    return solve_trajectory(tracks, motion, rotation, progress, parameters=parameters)
 
 
-def linked_tracks(motion: Motion) -> Tracks:
-    """Return the tracks of the background from `Motion.matches`."""
+def linked_tracks(motion: Motion, *, parameters: DepthParameters | None = None) -> Tracks:
+    """Link `Motion.matches` into tracks of the static scene, leaving out overlays and the subject."""
+    parameters = parameters or DepthParameters()
+    tracking, linking = parameters.tracking, parameters.linking
     pairs, matches = len(motion.status), motion.matches
-    edges = np.searchsorted(matches.pair, np.arange(pairs + 1))
-    tracks, started = Tracks.zeros(pairs, min(int(np.diff(edges).max()), SLOTS)), 0
-    ends, numbers, paused = np.zeros((0, 2)), np.zeros(0, np.int32), np.zeros(0, np.int32)
-    for part in spool.chunks(pairs, tracks.track, tracks.points, tracks.deviation, motion.mesh):
-        for pair in range(part.start, part.stop):
-            rows = slice(edges[pair], min(edges[pair + 1], edges[pair] + SLOTS))
+    first_row = np.searchsorted(matches.pair, np.arange(pairs + 1))
+    slots = min(int(np.diff(first_row).max()), tracking.slots)
+    tracks = Tracks.zeros(pairs, slots)
+    next_id = 0
+    # For each track that can be continued: its latest position, its number, and the pairs since its last match.
+    ends, end_ids, paused = np.zeros((0, 2)), np.zeros(0, np.int32), np.zeros(0, np.int32)
+    for chunk in spool.chunks(pairs, tracks.track, tracks.points, tracks.deviation, motion.mesh):
+        for pair in range(chunk.start, chunk.stop):
+            rows = slice(first_row[pair], min(first_row[pair + 1], first_row[pair] + slots))
             before, after = (points[rows].astype(np.float64) for points in (matches.prev_unit, matches.next_unit))
             moved = moved_points(motion, slice(pair, pair + 1), np.vstack([before, ends])[None])[0]
-            expected, carried = moved[: len(before)], moved[len(before) :]
-            usable = (matches.weight[rows] >= 1) & ~is_static((after - before) / PX, (expected - before) / PX)
-            usable &= ~is_on_subject(motion, pair, before) & (motion.status[pair] != PairStatus.CUT)
-            before, after, expected, count = before[usable], after[usable], expected[usable], int(usable.sum())
-            nearest = np.asarray(KDTree(ends).query(before, distance_upper_bound=LINK_UNITS)[1])
-            continued, first = np.unique(nearest, return_index=True)
-            continued, first = continued[continued < len(ends)], first[continued < len(ends)]
-            own = np.full(count, -1, np.int32)
-            own[first] = numbers[continued]
-            own[own < 0] = np.arange(started, started := started + count - len(first))
-            tracks.track[pair] = np.pad(own, (0, tracks.track.shape[1] - count), constant_values=-1)
+            expected, moved_ends = moved[: len(before)], moved[len(before) :]
+            same_shot = motion.status[pair] != PairStatus.CUT
+            usable = (matches.weight[rows] >= 1) & same_shot
+            usable &= ~is_static((after - before) / PX, (expected - before) / PX, tracking)
+            usable &= ~is_on_subject(motion, pair, before, tracking)
+            before, after, expected = before[usable], after[usable], expected[usable]
+            count = len(before)
+
+            linked_ends, linked_matches = _link_nearest(ends, before, linking.distance_max)
+            new_count = count - len(linked_matches)
+            track_ids = np.full(count, -1, np.int32)
+            track_ids[linked_matches] = end_ids[linked_ends]
+            track_ids[track_ids < 0] = np.arange(next_id, next_id + new_count)
+            next_id += new_count
+            tracks.track[pair] = np.pad(track_ids, (0, slots - count), constant_values=-1)
             tracks.points[pair, :, :count] = np.hstack([before, after]).T
             tracks.deviation[pair, :count] = np.hypot(*(after - expected).T)
-            waits = (paused < PAUSE_PAIRS_MAX) & (motion.status[pair] != PairStatus.CUT)
-            waits[continued] = False
-            ends, numbers = np.vstack([after, carried[waits]]), np.append(own, numbers[waits])
-            paused = np.append(np.zeros(count, np.int32), paused[waits] + 1)
-    _drop_short(tracks, started)
+
+            waiting = (paused < linking.pause_pairs_max) & same_shot
+            waiting[linked_ends] = False
+            ends = np.vstack([after, moved_ends[waiting]])
+            end_ids = np.append(track_ids, end_ids[waiting])
+            paused = np.append(np.zeros(count, np.int32), paused[waiting] + 1)
+    _drop_short_tracks(tracks, next_id, linking)
     return tracks
 
 
-def _drop_short(tracks: Tracks, count: int) -> None:
-    """Empty the slots of short tracks, in place, as far as each pair keeps enough matches.
+def _link_nearest(ends: Float, starts: Float, distance_max: float) -> tuple[NDArray[np.intp], NDArray[np.intp]]:
+    """Link the start of each match to the nearest end of a track, and return the indices of those ends and starts.
 
-    Each would cost an unknown and say little about the translation, but a running camera has few others.
+    If several starts are nearest to the same end, the first one gets it.
     """
-    lengths = np.zeros(count + 1, np.int32)  # the last one is of the empty slots
-    for part in spool.chunks(len(tracks.track), tracks.track):
-        np.add.at(lengths, tracks.track[part], 1)
+    nearest = np.asarray(KDTree(ends).query(starts, distance_upper_bound=distance_max)[1])
+    end_index, start_index = np.unique(nearest, return_index=True)
+    found = end_index < len(ends)  # the tree returns its size where no point is near enough
+    return end_index[found], start_index[found]
+
+
+def _drop_short_tracks(tracks: Tracks, count: int, parameters: LinkingParameters) -> None:
+    """Remove the matches of the short ones among `count` tracks, in place, as long as each pair keeps enough.
+
+    A short track adds an unknown depth but says little about the translation. In fast motion, however, most are short.
+    """
+    lengths = np.zeros(count + 1, np.int32)  # empty slots have the number -1, and so count in the last entry
+    for chunk in spool.chunks(len(tracks.track), tracks.track):
+        np.add.at(lengths, tracks.track[chunk], 1)
     lengths[-1] = 0
-    for part in spool.chunks(len(tracks.track), tracks.track):
-        length = lengths[tracks.track[part]]
-        shortest = np.sort(length, axis=1)[:, -ENOUGH_MATCHES:][:, :1].clip(*LENGTHS_MIN)
-        tracks.track[part][length < shortest] = -1
+    for chunk in spool.chunks(len(tracks.track), tracks.track):
+        length = lengths[tracks.track[chunk]]
+        length_min = np.sort(length, axis=1)[:, -parameters.enough_matches :][:, :1].clip(*parameters.length_range)
+        tracks.track[chunk][length < length_min] = -1

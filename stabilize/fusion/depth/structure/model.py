@@ -4,25 +4,34 @@ A chained KLT track drifts like a random walk, so its errors are independent bet
 The model therefore predicts each match from its position in the earlier frame. The unknowns are a rotation and a
 translation per pair, and one inverse distance per track, which ties the pairs together.
 
-Arrays are (m, ..., s) for m pairs and s slots: numpy is slow along a short last axis.
+*Distance* is measured along a point's ray, and *depth* along the optical axis. Each pair has s *slots*, each of which
+holds one match or is empty. Arrays are (m, ..., s) for m pairs, because NumPy is slow along a short last axis.
 """
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 import numpy as np
 from numpy.lib.stride_tricks import sliding_window_view
 from numpy.typing import NDArray
 
 from stabilize.core import Float, Float32
+from stabilize.fusion.depth.parameters import (
+    DepthParameters,
+)
 from stabilize.geometry.rotation import rotate_rays
 
 LOG_FOCAL, DISTORTION, READOUT = 0, 1, slice(2, 4)
-"""Indices of the intrinsics (4,). A point `p` of the unit frame has the ray `(p (1 + distortion |p|^2), focal)`, and is
-exposed `readout . p` frame intervals after the centre."""
-RATE_KERNEL = np.array([-3, 29, -139, 533, 533, -139, 29, -3]) / 840  # tremor reaches a third of the frame rate
-DEPTH_RATIO_MIN = 0.2  # of a point's depth in two consecutive frames; keeps a wrong estimate in front of the camera
+"""Indices into the intrinsics (4,): the log of the focal length, radial distortion, and the readout along x and y.
+
+A point `p` of the unit frame has the ray `(p (1 + distortion |p|^2), focal)`. The rolling shutter exposes it `readout .
+p` frame intervals after the centre.
+"""
+# The filter that gives the velocity at a frame from the eight steps around it. It needs this high order because hand
+# tremor reaches a third of the frame rate.
+RATE_KERNEL = np.array([-3, 29, -139, 533, 533, -139, 29, -3]) / 840
+DEPTH_RATIO_MIN = 0.2  # smallest ratio of a point's depth to that in the previous frame; it stays before the camera
 
 
 @dataclass(frozen=True, slots=True)
@@ -30,21 +39,26 @@ class Window:
     """The observations of m consecutive frame pairs, with k tracks in s slots."""
 
     track: NDArray[np.intp]
-    """(m, s) from 0 to k - 1; k in an empty slot."""
+    """(m, s) index of the track that each match belongs to, from 0 to k - 1; k in an empty slot."""
     count: int
     """The number of tracks, k."""
     points: Float32
-    """(m, 4, s) as in `Tracks`; with a gyro log, without lens distortion and the rolling shutter's rotation."""
+    """(m, 4, s) x and y in the earlier frame, then in the later one, in the unit frame.
+
+    With a gyro log, lens distortion and the rotation during the readout have been removed from them.
+    """
     edge: Float32
-    """(m, 2, s) as in `Tracks`."""
+    """(m, 2, s) direction of the image edge along which a match is uncertain; its length is 0 at a corner."""
     background: Float32
     """(m, s) how well each match's track follows the background of the `Motion`, from 0 to 1; 0 in an empty slot."""
     intervals: Float
     """(m,) duration of each pair, relative to the median."""
     gyro_rotvec: Float
-    """(m, 3) rotation vectors of `R_next_prev` from the log."""
+    """(m, 3) rotation vectors of `R_next_prev` from the gyro log."""
     gyro_weight: Float
     """(m,) confidence in them, from 0 to 1."""
+    parameters: DepthParameters = field(default_factory=DepthParameters, kw_only=True)
+    """The thresholds with which the window is fitted."""
 
     @property
     def valid(self) -> NDArray[np.bool_]:
@@ -66,11 +80,11 @@ class State:
     """The unknowns of a window."""
 
     R_next_prev: Float
-    """(m, 3, 3)."""
+    """(m, 3, 3) rotations from the camera's axes in the earlier frame of each pair to those in the later one."""
     translation: Float
-    """(m, 3) of the camera, in the axes of the earlier frame."""
+    """(m, 3) motion of the camera in each pair, in the axes of the earlier frame."""
     inverse_distance: Float
-    """(k + 1,) of each track where the camera is closest to it; 0 is infinitely far."""
+    """(k + 1,) inverse distance of each track's point when the camera is closest; the last is for empty slots."""
     intrinsics: Float
     """(4,) see `LOG_FOCAL`."""
 
@@ -94,42 +108,61 @@ def frame_rates(steps: Float, intervals: Float) -> Float:
 
 
 def depth_factors(window: Window, state: State) -> tuple[Float32, Float32]:
-    """Return the inverse depth (m, s) of each match in its earlier frame, and its derivative by the track's unknown."""
+    """Convert the inverse distance of each track to the inverse depths of its matches.
+
+    Returns:
+        The inverse depth (m, s) of each match in its earlier frame, and its derivative (m, s) with respect to the
+            track's inverse distance.
+    """
     focal, pairs = float(np.exp(state.intrinsics[LOG_FOCAL])), np.arange(len(window.track))[:, None]
-    x, y = _undistorted(window.points[:, :2], state.intrinsics).transpose(1, 0, 2) / focal
-    length = np.sqrt(1 + x * x + y * y)
+    x, y = _undistort(window.points[:, :2], state.intrinsics).transpose(1, 0, 2) / focal
+    ray_length = np.sqrt(1 + x * x + y * y)
     tx, ty, tz = state.translation.astype(np.float32).T[..., None]
+    # Sum the camera's translation along each track's ray, to find how much closer it has come by each frame.
     approach = np.zeros((len(pairs) + 1, window.count + 1), np.float32)
-    approach[pairs + 1, window.track] = (x * tx + y * ty + tz) / length
+    approach[pairs + 1, window.track] = (x * tx + y * ty + tz) / ray_length
     approach = np.cumsum(approach, axis=0)
-    farther = (approach.max(axis=0) - approach)[pairs, window.track]
-    closest = state.inverse_distance.astype(np.float32)[window.track]
-    ratio = 1 / (1 + closest * farther)
-    return closest * ratio * length, ratio * ratio * length
+    extra_distance = (approach.max(axis=0) - approach)[pairs, window.track]
+    closest_inverse_distance = state.inverse_distance.astype(np.float32)[window.track]
+    distance_ratio = 1 / (1 + closest_inverse_distance * extra_distance)
+    return closest_inverse_distance * distance_ratio * ray_length, distance_ratio * distance_ratio * ray_length
 
 
 def residuals(window: Window, state: State, inverse_depth: Float32) -> Float32:
     """Return the predicted minus the observed position (m, 2, s) of each match in its later frame, whitened."""
     focal, distortion = float(np.exp(state.intrinsics[LOG_FOCAL])), float(state.intrinsics[DISTORTION])
     before, after = window.points[:, :2], window.points[:, 2:]
-    steps = np.hstack([rotation_vectors(state.R_next_prev), state.translation])
-    rates = frame_rates(steps, window.intervals).astype(np.float32)
-    # What the camera moves between the two exposures of a point, beyond its motion between the frames' centres.
-    velocities = np.stack([-rates[:-1], rates[1:]], axis=2)
-    velocities[:, :3] *= 1 - window.gyro_weight[:, None, None]
-    readout = state.intrinsics[READOUT].astype(np.float32)
-    extra = velocities @ np.stack([readout @ before, readout @ after], axis=1)
-    rays = np.concatenate([_undistorted(before, state.intrinsics) / focal, np.ones_like(before[:, :1])], axis=1)
-    rays -= inverse_depth[:, None] * (state.translation.astype(np.float32)[..., None] + extra[:, 3:])
+    shutter_motion = _rolling_shutter_motion(window, state)
+
+    # Translate and rotate the rays of the earlier frame into the later one.
+    rays = np.concatenate([_undistort(before, state.intrinsics) / focal, np.ones_like(before[:, :1])], axis=1)
+    rays -= inverse_depth[:, None] * (state.translation.astype(np.float32)[..., None] + shutter_motion[:, 3:])
     x, y, z = (state.R_next_prev.astype(np.float32) @ rays).transpose(1, 0, 2)
-    wx, wy, wz = extra[:, :3].transpose(1, 0, 2)
+    # Add the small rotation w of the rolling shutter as a cross product, and project.
+    wx, wy, wz = shutter_motion[:, :3].transpose(1, 0, 2)
     scale = focal / np.maximum(z + wx * y - wy * x, DEPTH_RATIO_MIN)
     error = np.stack([x + wy * z - wz * y, y + wz * x - wx * z], axis=1) * scale[:, None]
-    error -= _undistorted(after, state.intrinsics)
-    # Back to the distorted frame, where the noise is: otherwise a lens that shrinks the image would fit best.
-    bend = distortion * _dot(after, after)
-    error = (error - after * (2 * distortion * _dot(after, error) / (1 + 3 * bend))) / (1 + bend)
+    error -= _undistort(after, state.intrinsics)
+
+    # The inverse Jacobian of `_undistort` takes the error back to the input frame, where the noise arises. Otherwise a
+    # lens that shrinks the image would fit best.
+    radial = distortion * _dot(after, after)
+    error = (error - after * (2 * distortion * _dot(after, error) / (1 + 3 * radial))) / (1 + radial)
     return window.whiten(error[:, None])[:, 0]
+
+
+def _rolling_shutter_motion(window: Window, state: State) -> Float32:
+    """Return the additional rotation vector and translation (m, 6, s) that the rolling shutter gives each match.
+
+    A pair's pose refers to the times of the frames' centres, but both ends of a match are exposed earlier or later.
+    """
+    steps = np.hstack([rotation_vectors(state.R_next_prev), state.translation])
+    rates = frame_rates(steps, window.intervals).astype(np.float32)
+    velocities = np.stack([-rates[:-1], rates[1:]], axis=2)
+    velocities[:, :3] *= 1 - window.gyro_weight[:, None, None]  # a gyro log has already removed this rotation
+    readout = state.intrinsics[READOUT].astype(np.float32)
+    delays = np.stack([readout @ window.points[:, :2], readout @ window.points[:, 2:]], axis=1)
+    return np.asarray(velocities @ delays)
 
 
 def pose_jacobian(window: Window, state: State, inverse_depth: Float32) -> tuple[Float32, Float32]:
@@ -139,16 +172,19 @@ def pose_jacobian(window: Window, state: State, inverse_depth: Float32) -> tuple
         The derivatives (m, 6, 2, s) by rotation and translation, and (m, 2, s) by the inverse depth.
     """
     focal, after = float(np.exp(state.intrinsics[LOG_FOCAL])), window.points[:, 2:]
-    x, y = _undistorted(after, state.intrinsics).transpose(1, 0, 2) / focal
-    gain = focal / (1 + 2 * float(state.intrinsics[DISTORTION]) * _dot(after, after))
-    zero, q = np.zeros_like(x), inverse_depth
-    rows = [-x * y, -1 - y * y, 1 + x * x, x * y, -y, x, -q, zero, zero, -q, q * x, q * y]
-    by_pose = np.stack(rows, axis=1).reshape(len(x), 6, 2, -1) * gain[:, None]
+    x, y = _undistort(after, state.intrinsics).transpose(1, 0, 2) / focal
+    local_focal = focal / (1 + 2 * float(state.intrinsics[DISTORTION]) * _dot(after, after))
+    zero = np.zeros_like(x)
+    # Each list holds the image motion (dx, dy) for the camera's x, y and z axes in turn.
+    by_rotation = [-x * y, -1 - y * y, 1 + x * x, x * y, -y, x]
+    by_translation = [-inverse_depth, zero, zero, -inverse_depth, inverse_depth * x, inverse_depth * y]
+    by_pose = np.stack([*by_rotation, *by_translation], axis=1).reshape(len(x), 6, 2, -1) * local_focal[:, None]
     tx, ty, tz = (state.R_next_prev @ state.translation[..., None]).astype(np.float32).transpose(1, 0, 2)
-    return by_pose, np.stack([x * tz - tx, y * tz - ty], axis=1) * gain
+    return by_pose, np.stack([x * tz - tx, y * tz - ty], axis=1) * local_focal
 
 
-def _undistorted(points: Float32, intrinsics: Float) -> Float32:
+def _undistort(points: Float32, intrinsics: Float) -> Float32:
+    """Remove the radial lens distortion from points (m, 2, s)."""
     return np.asarray(points * (1 + float(intrinsics[DISTORTION]) * _dot(points, points)))
 
 

@@ -1,4 +1,7 @@
-"""Multi-frame KLT tracks. The known motion of the background tells where to search, and which tracks to trust."""
+"""Track corners of the static scene through many frames, with the Kanade-Lucas-Tomasi (KLT) tracker.
+
+The background motion that the analysis has measured tells where to search, and which tracks to trust.
+"""
 
 from __future__ import annotations
 
@@ -11,6 +14,9 @@ from numpy.typing import NDArray
 
 from stabilize.core import Float, Float32, Motion, PairStatus, UInt8
 from stabilize.errors import MotionError
+from stabilize.fusion.depth.parameters import (
+    TrackingParameters,
+)
 from stabilize.geometry.coherence import BLOCK_PX
 from stabilize.geometry.visual_motion import moved_points
 from stabilize.motion.sources import Picture, PicturePair, prepare
@@ -22,20 +28,12 @@ from stabilize.runtime import spool
 from stabilize.runtime.progress import FrameProgress
 
 Bool = NDArray[np.bool_]
-SLOTS = 320  # tracks at a time; the cost of tracking and of the bundle adjustment is proportional to it
-CELLS = 300  # over which new tracks are spread
-TRACKS_PER_CELL_MAX = 2  # tracks converge when the camera moves backwards, and would occupy all slots
-DETECT_EVERY_FRAMES = 4
-MARGIN_PX = WINDOW_PX // 2 + 1
-ERROR_MAX_PX = 0.2
-STATIC_RATIO, STATIC_PX_MIN = 0.1, 1.0  # a point that moves by this fraction of at least this motion is on an overlay
-EDGE_POWER = 0.5  # of the ratio of the structure tensor's eigenvalues, which gives that of the errors
-SUBJECT_COVER_MAX = 64  # of 255
+MARGIN_PX = WINDOW_PX // 2 + 1  # distance from the image's edge that a tracking window needs
 
 
 @dataclass(frozen=True, slots=True)
 class Tracks:
-    """The matches of m consecutive frame pairs, in s slots per pair."""
+    """The matches of m consecutive frame pairs. Each pair has s slots, each of which holds one match or is empty."""
 
     track: NDArray[np.int32]
     """(m, s) number of the track that a match belongs to; -1 in an empty slot."""
@@ -66,42 +64,58 @@ class Tracks:
 
 
 def track_features(
-    images: Iterable[UInt8], motion: Motion, progress: FrameProgress | None = None, excluded: Bool | None = None
+    images: Iterable[UInt8],
+    motion: Motion,
+    progress: FrameProgress | None = None,
+    excluded: Bool | None = None,
+    parameters: TrackingParameters | None = None,
 ) -> Tracks:
-    """Track corners through gray images, one per frame of `motion`, outside the `excluded` blocks (rows, cols).
+    """Track corners through a video. A track ends at a cut, on an overlay or a subject, and where it is imprecise.
 
-    Raises MotionError if the number of images differs.
+    Args:
+        images: One gray image per frame of `motion`.
+        motion: The result of the analysis of the same frames.
+        progress: Called with the number of frames done.
+        excluded: (rows, cols) mask of the blocks of `BLOCK_PX` pixels that must not be tracked.
+        parameters: Thresholds; None selects the defaults.
+
+    Raises:
+        MotionError: The number of images differs from the number of frames.
     """
+    parameters = parameters or TrackingParameters()
     pairs = len(motion.timeline) - 1
-    tracks = Tracks.zeros(pairs, SLOTS)
-    points_px, numbers = np.zeros((0, 2), np.float32), np.zeros(0, np.int32)
-    started = done = 0
-    prev: Picture | None = None
+    tracks = Tracks.zeros(pairs, parameters.slots)
+    points_px, track_ids = np.zeros((0, 2), np.float32), np.zeros(0, np.int32)
+    next_id = done = 0
+    previous: Picture | None = None
     for done, gray in enumerate(images, start=1):
         if done > pairs + 1:
             break
-        next_, pair = prepare(gray), done - 2
+        current = prepare(gray)
+        pair = done - 2  # the pair that ends at this frame
         px_per_unit, centre_px = _unit_frame(gray, motion)
-        if prev is not None:
+        if previous is not None:
             before = (points_px - centre_px) / px_per_unit
             expected = moved_points(motion, slice(pair, pair + 1), before[None])[0]
-            points_px, found = _follow(prev, next_, points_px, expected * px_per_unit + centre_px)
+            points_px, found = _track_points(
+                previous, current, points_px, expected * px_per_unit + centre_px, parameters
+            )
             after = (points_px - centre_px) / px_per_unit
-            found &= ~is_static((after - before) * px_per_unit, (expected - before) * px_per_unit)
-            found &= ~is_on_subject(motion, pair, before) & (motion.status[pair] != PairStatus.CUT)
+            found &= ~is_static((after - before) * px_per_unit, (expected - before) * px_per_unit, parameters)
+            found &= ~is_on_subject(motion, pair, before, parameters) & (motion.status[pair] != PairStatus.CUT)
             found &= ~_is_excluded(points_px, excluded)
-            points_px, numbers, count = points_px[found], numbers[found], int(found.sum())
-            tracks.track[pair] = np.pad(numbers, (0, SLOTS - count), constant_values=-1)
+            points_px, track_ids, count = points_px[found], track_ids[found], int(found.sum())
+            tracks.track[pair] = np.pad(track_ids, (0, parameters.slots - count), constant_values=-1)
             tracks.points[pair, :, :count] = np.hstack([before, after])[found].T
             tracks.deviation[pair, :count] = np.hypot(*(after - expected)[found].T)
-            tracks.edge[pair, :, :count] = _edges(gray, points_px)
-        if (done - 1) % DETECT_EVERY_FRAMES == 0 or len(numbers) < SLOTS // 4:
-            kept, new_px = _replenish(gray, points_px, excluded)
+            tracks.edge[pair, :, :count] = _edge_directions(gray, points_px, parameters)
+        if (done - 1) % parameters.detect_every_frames == 0 or len(track_ids) < parameters.slots // 4:
+            kept, new_px = _replenish_tracks(gray, points_px, excluded, parameters)
             points_px = np.vstack([points_px[kept], new_px])
-            numbers = np.append(numbers[kept], np.arange(started, started + len(new_px), dtype=np.int32))
-            started += len(new_px)
+            track_ids = np.append(track_ids[kept], np.arange(next_id, next_id + len(new_px), dtype=np.int32))
+            next_id += len(new_px)
             tracks.release()
-        prev = next_
+        previous = current
         if progress:
             progress(done)
     if done != pairs + 1:
@@ -115,61 +129,82 @@ def _unit_frame(gray: UInt8, motion: Motion) -> tuple[Float, Float]:
     return size / 2 / motion.geometry.half_extent, (size - 1) / 2
 
 
-def _follow(prev: Picture, next_: Picture, points_px: Float32, guess_px: Float) -> tuple[Float32, Bool]:
+def _track_points(
+    prev: Picture, next_: Picture, points_px: Float32, guess_px: Float, parameters: TrackingParameters
+) -> tuple[Float32, Bool]:
     """Return where points (k, 2) are in the next image, and which of them were found precisely."""
     found = klt(PicturePair(prev, next_, points_px), guess_px.astype(np.float32))
     assert found.error_px is not None
     inside = ((found.points >= MARGIN_PX) & (found.points < np.array(prev.gray.shape[::-1]) - MARGIN_PX)).all(axis=1)
-    return found.points, inside & (found.weight >= CELL_WEIGHT) & (found.error_px < ERROR_MAX_PX)
+    return found.points, inside & (found.weight >= CELL_WEIGHT) & (found.error_px < parameters.error_max_px)
 
 
-def _edges(gray: UInt8, points_px: Float32) -> Float:
-    """Return `Tracks.edge` (2, k) of points (k, 2) at least `MARGIN_PX` inside an image, from the structure tensor."""
+def _edge_directions(gray: UInt8, points_px: Float32, parameters: TrackingParameters) -> Float:
+    """Return `Tracks.edge` (2, k) for points (k, 2) that lie at least `MARGIN_PX` inside an image.
+
+    A match on an image edge is uncertain along that edge (the aperture problem). The structure tensor gives the
+    direction. The vector's length is 0 at a perfect corner and approaches 1 on a straight edge.
+    """
     if not len(points_px):
         return np.zeros((2, 0))
     left, top = (points_px.astype(np.intp) - MARGIN_PX).T
     patches = sliding_window_view(gray, (2 * MARGIN_PX + 1,) * 2)[top, left].astype(np.float32)
     gradient = patches[:, 1:-1, 2:] - patches[:, 1:-1, :-2] + 1j * (patches[:, 2:, 1:-1] - patches[:, :-2, 1:-1])
-    doubled = (gradient * gradient).sum(axis=(1, 2))  # its angle is twice that of the dominant gradient
-    coherence = np.abs(doubled) / ((gradient.real**2 + gradient.imag**2).sum(axis=(1, 2)) + 1)
-    ratio = ((1 - coherence) / (1 + coherence)).clip(0) ** EDGE_POWER
-    along = np.sqrt(1 - ratio) * np.exp(0.5j * np.angle(-doubled))
-    return np.array([along.real, along.imag])
+    squared_sum = (gradient * gradient).sum(axis=(1, 2))  # its angle is twice that of the dominant gradient
+    coherence = np.abs(squared_sum) / ((gradient.real**2 + gradient.imag**2).sum(axis=(1, 2)) + 1)
+    error_ratio = ((1 - coherence) / (1 + coherence)).clip(0) ** parameters.edge_power
+    along_edge = np.sqrt(1 - error_ratio) * np.exp(0.5j * np.angle(-squared_sum))
+    return np.array([along_edge.real, along_edge.imag])
 
 
-def is_static(moved_px: Float, expected_px: Float) -> Bool:
-    """Return which points hardly moved (k, 2), although the background did (k, 2)."""
+def is_static(moved_px: Float, expected_px: Float, parameters: TrackingParameters | None = None) -> Bool:
+    """Return which points lie on an overlay: their motion (k, 2) is far below that of the background (k, 2)."""
+    parameters = parameters or TrackingParameters()
     expected = np.hypot(*expected_px.T)
-    return np.asarray((expected > STATIC_PX_MIN) & (np.hypot(*moved_px.T) < STATIC_RATIO * expected))
+    return np.asarray(
+        (expected > parameters.static_px_min) & (np.hypot(*moved_px.T) < parameters.static_ratio * expected)
+    )
 
 
-def is_on_subject(motion: Motion, frame: int, points: Float) -> Bool:
-    """Return which points (k, 2) of a frame lie on its subject."""
+def is_on_subject(motion: Motion, frame: int, points: Float, parameters: TrackingParameters | None = None) -> Bool:
+    """Return which points (k, 2), in the unit frame, lie on the foreground subject of a frame."""
+    parameters = parameters or TrackingParameters()
     if motion.subject is None or motion.subject.cover is None:
         return np.zeros(len(points), bool)
     cover = motion.subject.cover[frame]
     cells = np.array(cover.shape[::-1])
     col, row = ((points / motion.geometry.half_extent + 1) / 2 * cells).astype(np.intp).clip(0, cells - 1).T
-    return np.asarray(cover[row, col] > SUBJECT_COVER_MAX)
+    return np.asarray(cover[row, col] > parameters.subject_cover_max)
 
 
 def _is_excluded(points_px: Float32, excluded: Bool | None) -> Bool:
+    """Return which points (k, 2) lie in an excluded block of the image."""
     if excluded is None:
         return np.zeros(len(points_px), bool)
     col, row = (points_px // BLOCK_PX).clip(0, np.array(excluded.shape[::-1]) - 1).astype(np.intp).T
     return np.asarray(excluded[row, col])
 
 
-def _replenish(gray: UInt8, points_px: Float32, excluded: Bool | None) -> tuple[Bool, Float32]:
-    """Return which points (k, 2), oldest first, to keep, and the best corners of cells without a point."""
-    side_px = np.sqrt(gray.size / CELLS)
-    found = corners(gray)
-    best_first = found.points[np.argsort(-found.strength, kind="stable")]
-    both = np.vstack([points_px, best_first[~_is_excluded(best_first, excluded)]])
-    col, row = (both / side_px).astype(np.intp).T
+def _replenish_tracks(
+    gray: UInt8, points_px: Float32, excluded: Bool | None, parameters: TrackingParameters
+) -> tuple[Bool, Float32]:
+    """Thin out crowded image cells, and start tracks in empty ones.
+
+    Returns:
+        Which of the points (k, 2), given oldest first, to keep; and the strongest corner of each cell without a point,
+            as far as there are free slots.
+    """
+    side_px = np.sqrt(gray.size / parameters.cells)
+    detected = corners(gray)
+    best_first = detected.points[np.argsort(-detected.strength, kind="stable")]
+    candidates = np.vstack([points_px, best_first[~_is_excluded(best_first, excluded)]])
+    col, row = (candidates / side_px).astype(np.intp).T
     cell = row * gray.shape[1] + col
+    # Rank the points within each cell: existing tracks by age, then new corners by strength.
     order = np.argsort(cell, kind="stable")
-    rank = np.empty(len(both), np.intp)
-    rank[order] = np.arange(len(both)) - np.searchsorted(cell[order], cell[order])
-    kept = rank[: len(points_px)] < TRACKS_PER_CELL_MAX
-    return kept, both[len(points_px) :][rank[len(points_px) :] == 0][: SLOTS - int(kept.sum())]
+    rank = np.empty(len(candidates), np.intp)
+    rank[order] = np.arange(len(candidates)) - np.searchsorted(cell[order], cell[order])
+    kept = rank[: len(points_px)] < parameters.tracks_per_cell_max
+    in_empty_cells = candidates[len(points_px) :][rank[len(points_px) :] == 0]
+    free_slots = parameters.slots - int(kept.sum())
+    return kept, in_empty_cells[:free_slots]

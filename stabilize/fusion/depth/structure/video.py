@@ -1,4 +1,4 @@
-"""Read the frames of a motion from its video again, and estimate the trajectory from them."""
+"""Decode the frames that a `Motion` was measured on again, and estimate the camera's trajectory from them."""
 
 from __future__ import annotations
 
@@ -8,6 +8,9 @@ from dataclasses import replace
 
 from stabilize.core import Motion, Timeline, UInt8
 from stabilize.errors import MotionError
+from stabilize.fusion.depth.parameters import (
+    DepthParameters,
+)
 from stabilize.fusion.depth.structure.trajectory import Trajectory, estimate_trajectory
 from stabilize.geometry.rotation import CameraRotation
 from stabilize.motion.layers.regions import excluded_blocks
@@ -24,7 +27,8 @@ from stabilize.video.metadata.stereo import one_eye
 from stabilize.video.probe import MediaInfo
 from stabilize.video.span import Span
 
-READ_AHEAD_FRAMES = 8
+READ_AHEAD_FRAMES = 8  # number of frames that another thread decodes in advance
+# A function that decodes a time range of a video at a size (width, height), and yields (timestamp, image).
 Read = Callable[[MediaInfo, tuple[int, int], Span], FrameReader[tuple[int, UInt8]]]
 
 
@@ -34,12 +38,28 @@ def video_trajectory(
     rotation: CameraRotation | None,
     config: MotionConfig,
     progress: StageProgress | None = None,
+    *,
+    parameters: DepthParameters | None = None,
 ) -> Trajectory:
-    """Estimate the trajectory in the frames of a motion. Raises like `analysis_images` and `excluded_blocks`."""
-    check_video(video, motion)  # it reads whole frames, so the motion of one eye does not fit
+    """Track corners through a video, and estimate the camera's trajectory in space.
+
+    Args:
+        video: The video that was analysed.
+        motion: The result of the analysis, which also selects the frames.
+        rotation: The rotation and the lens from a gyro log, or None.
+        config: Gives the resolution of the analysis, and the regions to ignore.
+        progress: Called for the stages "track" and "trajectory".
+        parameters: Thresholds; None selects the defaults.
+
+    Raises:
+        InputError: A file cannot be read.
+        MotionError: The motion belongs to another video.
+        UsageError: The regions to ignore are invalid.
+    """
+    check_video(video, motion)  # whole frames are tracked, so this also refuses the motion of one eye of a 3-D video
     excluded = excluded_blocks(motion.geometry, picture_size(motion.geometry, config), config)
     with analysis_images(video, motion, config) as images:
-        return estimate_trajectory(images, motion, rotation, progress, excluded=excluded)
+        return estimate_trajectory(images, motion, rotation, progress, excluded=excluded, parameters=parameters)
 
 
 def is_of_whole_frames(motion: Motion, video: MediaInfo) -> bool:
@@ -51,25 +71,33 @@ def is_of_whole_frames(motion: Motion, video: MediaInfo) -> bool:
 def analysis_images(
     video: MediaInfo, motion: Motion, config: MotionConfig, read: Read = read_luma
 ) -> Iterator[Iterator[UInt8]]:
-    """Provide one image of the active area per frame of a motion, at the size of the analysis.
+    """Provide one image per frame of a motion, without black bars and at the resolution of the analysis.
 
-    A saved motion may cover another part than `video.span`. If it is that of one eye of a 3-D video, `read` has to
-    allow for both. Raises InputError, and MotionError for another video.
+    The time range is that of the motion, which differs from `video.span` if it was saved by another run. If the motion
+    was measured on one eye of a stereoscopic video, `read` still gets the whole video and must handle its two views.
+
+    Raises:
+        InputError: The video cannot be read.
+        MotionError: The motion belongs to another video.
     """
-    check_video(video if is_of_whole_frames(motion, video) else replace(video, video=one_eye(video.video)), motion)
+    analysed = video if is_of_whole_frames(motion, video) else replace(video, video=one_eye(video.video))
+    check_video(analysed, motion)
     first, last = motion.timeline.pts[[0, -1]].tolist()
     size, span = picture_size(motion.geometry, config), Span(first, last + 1, video.span.times_repaired)
     with (
         read(within(video, motion.geometry.bars), size, span) as reader,
         prefetch(reader, READ_AHEAD_FRAMES) as decoded,
     ):
-        yield one_for_each(_checked_length(decoded, motion.timeline, video), motion.timeline)
+        yield one_for_each(_require_full_length(decoded, motion.timeline, video), motion.timeline)
 
 
-def _checked_length(
+def _require_full_length(
     frames: Iterable[tuple[int, UInt8]], timeline: Timeline, video: MediaInfo
 ) -> Iterator[tuple[int, UInt8]]:
-    """Pass the frames on. Two decodes of a damaged file may differ by a few frames, so only a larger gap is refused."""
+    """Pass (timestamp, image) on, and raise MotionError if they end more than `BEYOND_S` seconds before the timeline.
+
+    A smaller difference is accepted, because two decodes of a damaged file may differ by a few frames.
+    """
     pts = None
     for pts, image in frames:
         yield pts, image

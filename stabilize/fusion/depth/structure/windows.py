@@ -1,47 +1,52 @@
-"""Divide the tracks of a video into overlapping windows, and apply what a gyro log knows to their matches."""
+"""Divide a video's tracks into overlapping windows of frame pairs, which the bundle adjustment fits one at a time.
+
+With a gyro log, lens distortion, optical stabilisation and the rolling shutter's rotation are removed from the matches.
+"""
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from math import ceil
 
 import numpy as np
 
 from stabilize.core import Float, Float32
+from stabilize.fusion.depth.parameters import (
+    DepthParameters,
+)
 from stabilize.fusion.depth.structure.model import Window, rotation_matrices, rotation_vectors
 from stabilize.fusion.depth.structure.tracks import Tracks
 from stabilize.geometry.rotation import BANDS, CameraRotation, rotate_rays
 from stabilize.runtime import spool
 
-WINDOW_S = 1.6  # three steps of a walk
-WINDOW_PAIRS = 24, 96  # limits; the cost per frame grows with the square of the length
-OVERLAP = 0.25  # of a window, at least
-MATCHES_MIN = 12  # of a pair; with fewer, the tracks before and after it count as unconnected
-DEVIATION_UNITS_MIN = 1e-3  # 0.3 px of 640: a track that is this close to the background's motion belongs to it
-DEVIATION_MEDIANS = 3.0  # the same relative to the median track, which differs by parallax
 RAY_Z_MIN = 0.35  # rays more than 70 degrees off the axis are too distorted in a pinhole image
-INTERVAL_MIN = 0.25  # relative to the median; shorter ones are errors of the timestamps
+INTERVAL_MIN = 0.25  # shortest frame interval, relative to the median; shorter ones come from wrong timestamps
 
 
 @dataclass(frozen=True, slots=True)
 class Observations:
-    """Everything that is measured of a video."""
+    """The measurements of a video with n frames from which the camera's trajectory is estimated."""
 
     tracks: Tracks
+    """The matches of each pair, in a fixed number of slots; an empty slot has the track number -1."""
     interval_s: float
     """Median time between two frames."""
     intervals: Float
-    """(n-1,) relative to that."""
+    """(n-1,) duration of each pair, relative to `interval_s`."""
     rotation: CameraRotation | None
+    """The rotation and the lens from a gyro log, if there is one."""
+    parameters: DepthParameters = field(default_factory=DepthParameters, kw_only=True)
+    """The thresholds with which windows are made and fitted."""
 
     def spans(self) -> list[slice]:
         """Return the pairs of each window, in order. Windows overlap, except where the tracks are interrupted."""
-        track = self.tracks.track
+        parameters, track = self.parameters.windows, self.tracks.track
+        # Whether each pair has enough matches. The padding gives every run of such pairs a start and an end.
         connected = np.zeros(len(track) + 2, bool)
         for part in spool.chunks(len(track), track):
-            connected[1:-1][part] = np.count_nonzero(track[part] >= 0, axis=1) >= MATCHES_MIN
-        longest = int(np.clip(round(WINDOW_S / self.interval_s), *WINDOW_PAIRS))
-        overlap, spans = round(OVERLAP * longest), []
+            connected[1:-1][part] = np.count_nonzero(track[part] >= 0, axis=1) >= parameters.matches_min
+        longest = int(np.clip(round(parameters.duration_s / self.interval_s), *parameters.pairs_range))
+        overlap, spans = round(parameters.overlap * longest), []
         for start, stop in np.flatnonzero(np.diff(connected)).reshape(-1, 2).tolist():
             count = max(ceil((stop - start - overlap) / (longest - overlap)), 1)
             edges = np.linspace(start, stop - overlap, count + 1).round().astype(int).tolist()
@@ -52,23 +57,40 @@ class Observations:
         """Return the observations of one of the `spans`."""
         tracks, frames = self.tracks.part(pairs), slice(pairs.start, pairs.stop + 1)
         points, valid = tracks.points, tracks.track >= 0
-        rotvec, weight = np.zeros((len(points), 3)), np.zeros(len(points))
+        gyro_rotvec, gyro_weight = np.zeros((len(points), 3)), np.zeros(len(points))
         if self.rotation is not None:
             rotation = self.rotation.part(frames)
-            rotvec, weight = gyro_steps(rotation)
-            ends = (points[:, :2], slice(0, -1)), (points[:, 2:], slice(1, None))
-            ideal = np.concatenate([_rectified(at, rotation.part(part), weight) for at, part in ends], axis=1)
-            seen = valid & np.isfinite(ideal).all(axis=1)
-            if seen.any():
-                points, valid = np.nan_to_num(ideal), seen
-        numbers, index = np.unique(tracks.track[valid], return_inverse=True)
-        track = np.full(valid.shape, len(numbers), np.intp)
+            gyro_rotvec, gyro_weight = gyro_steps(rotation)
+            before = _to_pinhole(points[:, :2], rotation.part(slice(0, -1)), gyro_weight)
+            after = _to_pinhole(points[:, 2:], rotation.part(slice(1, None)), gyro_weight)
+            pinhole_points = np.concatenate([before, after], axis=1)
+            visible = valid & np.isfinite(pinhole_points).all(axis=1)
+            if visible.any():
+                points, valid = np.nan_to_num(pinhole_points), visible
+        # Number the window's tracks from 0 to count - 1. Empty slots get the number `count`.
+        track_ids, index = np.unique(tracks.track[valid], return_inverse=True)
+        count = len(track_ids)
+        track = np.full(valid.shape, count, np.intp)
         track[valid] = index
-        deviation = np.sqrt(np.bincount(index, tracks.deviation[valid] ** 2) / np.bincount(index))
-        scale = max(DEVIATION_MEDIANS * float(np.median(deviation[index])), DEVIATION_UNITS_MIN)
-        background = np.append(1 / (1 + (deviation / scale) ** 2) ** 2, 0).astype(np.float32)[track]
+
+        # A track that deviates from the background's motion much more than most do probably shows a moving object.
+        parameters = self.parameters.windows
+        rms_deviation = np.sqrt(np.bincount(index, tracks.deviation[valid] ** 2) / np.bincount(index))
+        scale = max(parameters.deviation_medians * float(np.median(rms_deviation[index])), parameters.deviation_min)
+        track_weight = 1 / (1 + (rms_deviation / scale) ** 2) ** 2
+        background = np.append(track_weight, 0).astype(np.float32)[track]
         intervals = self.intervals[pairs].clip(INTERVAL_MIN)
-        return Window(track, len(numbers), points, tracks.edge, background, intervals, rotvec, weight)
+        return Window(
+            track,
+            count,
+            points,
+            tracks.edge,
+            background,
+            intervals,
+            gyro_rotvec,
+            gyro_weight,
+            parameters=self.parameters,
+        )
 
 
 def gyro_steps(rotation: CameraRotation) -> tuple[Float, Float]:
@@ -77,13 +99,19 @@ def gyro_steps(rotation: CameraRotation) -> tuple[Float, Float]:
     return rotation_vectors(R_world_cam[1:].transpose(0, 2, 1) @ R_world_cam[:-1]), np.minimum(weight[1:], weight[:-1])
 
 
-def _rectified(points: Float32, rotation: CameraRotation, weight: Float) -> Float32:
-    """Return where a pinhole camera with the middle line's orientation sees points (m, 2, s); NaN if it does not."""
+def _to_pinhole(points: Float32, rotation: CameraRotation, weight: Float) -> Float32:
+    """Convert points (m, 2, s) of m frames to those of a pinhole camera with a global shutter.
+
+    `weight` (m,) is the confidence in the log, and scales the correction of the rolling shutter and the lens shift.
+    Points too far from the optical axis become NaN.
+    """
     xy, axis = points.transpose(0, 2, 1).astype(np.float64), 0 if rotation.by_columns else 1
+    # The log gives rotation and lens shift at `BANDS` scan lines. Interpolate them at the line of each point.
     line = ((xy[..., axis] / rotation.half_extent[axis] + 1) / 2 * (BANDS - 1)).clip(0, BANDS - 1)
     band, frame = np.minimum(line.astype(np.intp), BANDS - 2), np.arange(len(xy))[:, None]
     bands = np.concatenate([rotation.line_turn, rotation.line_shift], axis=2) * weight[:, None, None]
     at_line = bands[frame, band] + (line - band)[..., None] * np.diff(bands, axis=1)[frame, band]
-    rays = rotate_rays(-at_line[..., :3], rotation.lens.rays(xy - at_line[..., 3:]))
-    ideal = rotation.lens.focal * rays[..., :2] / np.where(rays[..., 2:] > RAY_Z_MIN, rays[..., 2:], np.nan)
-    return np.asarray(ideal.transpose(0, 2, 1), np.float32)
+    line_rotvec, lens_shift = at_line[..., :3], at_line[..., 3:]
+    rays = rotate_rays(-line_rotvec, rotation.lens.rays(xy - lens_shift))
+    projected = rotation.lens.focal * rays[..., :2] / np.where(rays[..., 2:] > RAY_Z_MIN, rays[..., 2:], np.nan)
+    return np.asarray(projected.transpose(0, 2, 1), np.float32)
