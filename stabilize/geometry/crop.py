@@ -120,10 +120,10 @@ def beyond_share(geometry: FrameGeometry, pose: Float, margin: Margin = (0, 0)) 
     return np.asarray((1 - inside_area / window_area).clip(0, 1))
 
 
-def with_yielding_edges(camera: CameraPath) -> CameraPath:
+def with_yielding_edges(camera: CameraPath, yield_units: float = YIELD_UNITS) -> CameraPath:
     """Return the camera path with slightly less outward wobble at the edges of the frame.
 
-    Wobble that points out of the frame forces a tighter crop. Up to `YIELD_UNITS` of it is therefore left uncorrected
+    Wobble that points out of the frame forces a tighter crop. Up to `yield_units` of it is therefore left uncorrected
     at the outermost nodes, and this reduction fades linearly towards the inside.
     """
     wobble = spool.resized(camera.wobble, len(camera.wobble))
@@ -132,8 +132,8 @@ def with_yielding_edges(camera: CameraPath) -> CameraPath:
     for chunk in spool.chunks(len(wobble), wobble):
         # The component normal to the edge: x for the left and right edges, then y for the top and bottom.
         for normal in (wobble[chunk, :, :, 0], wobble[chunk, :, :, 1].swapaxes(1, 2)):
-            normal[..., :cells] -= fade * normal[..., :1].clip(-YIELD_UNITS, 0)
-            normal[..., -cells:] -= fade[::-1] * normal[..., -1:].clip(0, YIELD_UNITS)
+            normal[..., :cells] -= fade * normal[..., :1].clip(-yield_units, 0)
+            normal[..., -cells:] -= fade[::-1] * normal[..., -1:].clip(0, yield_units)
     return replace(camera, wobble=wobble)
 
 

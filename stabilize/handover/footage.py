@@ -15,9 +15,9 @@ from stabilize.pipeline.clip import Clip, lazy
 from stabilize.pipeline.plan import plan_run
 from stabilize.pipeline.request import Request
 from stabilize.pipeline.source import Source
-from stabilize.rendering.frames.matching import check_video
 from stabilize.runtime.progress import StageProgress
 from stabilize.settings.config import Config
+from stabilize.video.analysed_video import check_video
 from stabilize.video.decode.active_area import area_text, check_area
 
 

@@ -17,7 +17,7 @@ from stabilize.notes.note import Note
 from stabilize.rendering.compose import COMPOSERS, Composer
 from stabilize.rendering.fill.mask import OWN, with_masks
 from stabilize.rendering.fill.networks import with_fill_network
-from stabilize.rendering.frames.matching import FrameMatcher, SourceFrame, check_video
+from stabilize.rendering.frames.matching import FrameMatcher, SourceFrame
 from stabilize.rendering.frames.window import Window, frames_ahead, sliding_windows
 from stabilize.rendering.overlays.bars import ActiveAreas, BarLayout, bar_layout, inside_bars, padded_mask
 from stabilize.rendering.overlays.pinning import with_pinned_overlays
@@ -46,6 +46,7 @@ from stabilize.rendering.warp.size import (
 from stabilize.runtime.parallel import cores, map_in_order, prefetch
 from stabilize.settings import RenderConfig
 from stabilize.settings.deprecated import deprecation_warnings
+from stabilize.video.analysed_video import check_video
 from stabilize.video.buffers import new_frame
 from stabilize.video.decode.active_area import align_bars, within
 from stabilize.video.decode.frame_reader import FrameFormat, FrameReader

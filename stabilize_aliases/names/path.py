@@ -69,5 +69,6 @@ NAMES: Table = {
     "stabilize.path.rotation": moved("stabilize.path.rotation.path", "RotationPath"),
     "stabilize.path.learned.frame_networks": {
         name: Today(f"stabilize.pipeline.legacy:{name}") for name in ("solve_dut", "solve_yu2020", "vertex_paths")
-    },
+    }
+    | {"one_for_each": Today("stabilize.video.analysed_video:images_on_timeline")},
 }

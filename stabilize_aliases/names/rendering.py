@@ -51,7 +51,9 @@ NAMES: Table = {
         lay="warp_and_blend", mix="blend_frame", tiles="covering_tiles", at_pixels="nodes_to_pixels"
     ),
     "stabilize.rendering.frames.luma": renamed(levels="downscaled_luma", shown_levels="warped_luma"),
-    "stabilize.rendering.frames.matching": renamed(Matching="FrameMatcher"),
+    "stabilize.rendering.frames.matching": renamed(
+        Matching="FrameMatcher", check_video="stabilize.video.analysed_video:check_video"
+    ),
     "stabilize.rendering.frames.network_view": renamed(View="NetworkView", run="run_network"),
     "stabilize.rendering.frames.rgb": renamed(
         levels_of="signal_levels", as_rgb="frame_to_rgb", as_frame="rgb_to_frame", change="add_difference"

@@ -10,7 +10,7 @@ from itertools import islice
 
 import numpy as np
 
-from stabilize.core import CameraPath, Float, Timeline, UInt8
+from stabilize.core import CameraPath, Float, UInt8
 from stabilize.errors import UsageError
 from stabilize.geometry.grid import node_positions
 from stabilize.nets.devices import require_torch
@@ -19,9 +19,11 @@ from stabilize.path.parameters import DEFAULT_PARAMETERS, PathParameters
 from stabilize.path.similarity import SimilarityPath
 from stabilize.runtime.progress import SolverProgress
 from stabilize.settings import FuseConfig, PathConfig
+from stabilize.video.analysed_video import images_on_timeline
 from stabilize.video.decode.active_area import within
 from stabilize.video.decode.reader import read_luma
 from stabilize.video.probe import MediaInfo
+from stabilize_aliases.old_names import keep_old_names
 from stabilize_system.messages import Message, Option
 
 Predictor = tuple[tuple[int, int], Callable[[Iterator[UInt8]], Iterator[Float]]]
@@ -55,7 +57,7 @@ def solve_by_frames(
     require_torch(f"the solver '{config.solver}'")
     size, predict = {"stabnet": _stabnet, "xu2018": _xu2018}[config.solver](camera.geometry.half_extent)
     with read_luma(within(video, camera.geometry.bars), size) as reader:
-        frames = one_for_each(reader, camera.timeline)
+        frames = images_on_timeline(reader, camera.timeline)
 
         def meshes(shot: slice) -> Iterator[Float]:
             return predict(islice(frames, shot.stop - shot.start))
@@ -95,10 +97,4 @@ def _xu2018(half_extent: tuple[float, float]) -> Predictor:
     return (width, height), predict
 
 
-def one_for_each(images: Iterator[tuple[int, UInt8]], timeline: Timeline) -> Iterator[UInt8]:
-    """Yield an image for each frame of a timeline, from (pts, image) in order. A missing one repeats the previous."""
-    (_, image), following = next(images), next(images, None)
-    for pts in timeline.pts.tolist():
-        while following is not None and following[0] <= pts:
-            image, following = following[1], next(images, None)
-        yield image
+keep_old_names(__name__)

@@ -12,21 +12,18 @@ from functools import cached_property
 
 import numpy as np
 
-from stabilize.core import Float32, Motion, StablePath, Timeline
+from stabilize.core import Float32, Timeline
 from stabilize.errors import MotionError
 from stabilize.notes import rendering as rendering_notes
 from stabilize.notes.note import Note
+from stabilize.video.analysed_video import BEYOND_S
 from stabilize.video.decode.downscale import downscale_plane
 from stabilize.video.frame import Frame
-from stabilize.video.probe import MediaInfo
-from stabilize_system.messages import Message, Option
+from stabilize_aliases.old_names import keep_old_names
 
-BEYOND_S = 1.0  # a frame further than this outside the analysed range belongs to another video
-UNMATCHED_FRAMES, UNMATCHED_FRACTION = (
-    30,
-    0.1,
-)  # more unmatched frames than this number plus this fraction mean the same
-OVERVIEW_PX = 241  # the least long side of the overview, on which frames are compared, unless a frame is smaller
+# If more frames than this number plus this fraction have no timestamp on the timeline, the video is another one.
+UNMATCHED_FRAMES, UNMATCHED_FRACTION = 30, 0.1
+OVERVIEW_PX = 241  # smallest long side of the downscaled copy on which frames are compared, unless a frame is smaller
 
 
 @dataclass(frozen=True)  # no slots: `cached_property` needs a __dict__
@@ -38,7 +35,7 @@ class SourceFrame:
     time_s: float
     """The time of that frame, in seconds since the first."""
     frame: Frame
-    """Its pixels; only the active area, if it has bars."""
+    """Its pixels; only the active area, if it has black bars."""
     whole: Frame | None = None
     """The decoded frame with its bars; None if it has none."""
 
@@ -61,34 +58,6 @@ class SourceFrame:
         return {}
 
 
-def check_video(info: MediaInfo, path: StablePath | Motion) -> None:
-    """Raise MotionError if a path or a motion clearly belongs to another video."""
-    analysed, video = path.geometry.whole, info.video
-    if (analysed.width, analysed.height) != (video.width, video.height):
-        raise MotionError(
-            Message(
-                f"{info.path}: is {video.width}x{video.height}, but the motion was measured on "
-                f"{analysed.width}x{analysed.height}; analyse it again, or give the same ",
-                Option("--stereo"),
-            )
-        )
-    if analysed.rotation not in (None, video.rotation):
-        raise MotionError(
-            f"{info.path}: is rotated by {video.rotation} degrees, but the motion was measured on a video rotated by "
-            f"{analysed.rotation}; analyse it again"
-        )
-    if path.timeline.time_base != video.time_base:
-        raise MotionError(
-            Message(
-                f"{info.path}: has a time base of {video.time_base} s, but the motion was measured with a time base "
-                f"of {path.timeline.time_base} s; analyse it again, or give the same ",
-                Option("--deinterlace"),
-                " and ",
-                Option("--hyperlapse"),
-            )
-        )
-
-
 class FrameMatcher:
     """Iterates over `frames` in order as SourceFrames; `warnings` is up to date at every step.
 
@@ -100,7 +69,7 @@ class FrameMatcher:
         self._timeline = timeline
         self._name = name
         self._beyond_ticks = BEYOND_S / float(timeline.time_base)
-        self.strays = 0
+        self.strays = 0  # number of unmatched frames: those whose timestamp is not on the timeline
 
     def __iter__(self) -> Iterator[SourceFrame]:
         pts = self._timeline.pts
@@ -112,6 +81,7 @@ class FrameMatcher:
             yield SourceFrame(index, self._timeline.time_at(index), frame)
 
     def _check_unmatched(self, pts: int, count: int) -> None:
+        """Raise MotionError if this frame lies far outside the timeline, or too many of `count` are unmatched."""
         first, last = (int(end) for end in self._timeline.pts[[0, -1]])
         beyond = max(first - pts, pts - last) > self._beyond_ticks
         if beyond or self.strays > UNMATCHED_FRAMES + UNMATCHED_FRACTION * count:
@@ -122,4 +92,8 @@ class FrameMatcher:
 
     @property
     def warnings(self) -> tuple[Note, ...]:
+        """A warning about the unmatched frames so far, if there are any."""
         return (rendering_notes.unmatched_frames(self.strays),) if self.strays else ()
+
+
+keep_old_names(__name__)

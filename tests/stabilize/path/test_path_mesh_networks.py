@@ -15,10 +15,10 @@ from stabilize.config import with_settings
 from stabilize.core import FrameGeometry, Motion, MotionModel, PairStatus, Timeline
 from stabilize.fusion.camera_path import vertex_flow
 from stabilize.path.learned import flow_networks
-from stabilize.path.learned.frame_networks import one_for_each
 from stabilize.path.residual import residual_motion
 from stabilize.pipeline.legacy import solve_dut, vertex_paths
 from stabilize.settings import PathConfig
+from stabilize.video.analysed_video import images_on_timeline
 from stabilize.video.probe import probe
 from tests.recordings import NO_TEST_DATA, TEST_DATA
 from tests.short_clips import copy_start, write_small
@@ -153,7 +153,7 @@ def test_vertices_move_back_as_the_picture_moves() -> None:
 
 def test_each_frame_has_its_picture_and_a_missing_one_that_before() -> None:
     camera = camera_of(shaky_steps(5))
-    found = one_for_each(((pts, np.full((1, 1), pts, np.uint8)) for pts in (0, 1, 3)), camera.timeline)
+    found = images_on_timeline(((pts, np.full((1, 1), pts, np.uint8)) for pts in (0, 1, 3)), camera.timeline)
     assert [int(one[0, 0]) for one in found] == [0, 1, 1, 3, 3]
 
 

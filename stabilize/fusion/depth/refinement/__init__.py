@@ -1,1 +1,1 @@
-"""`--quality high`: measure what still moves in the rectified frames, and remove it on a finer grid."""
+"""`--quality high`: measure the jitter that the mesh correction leaves, and remove it on a finer grid."""

@@ -1,1 +1,1 @@
-"""Structure from motion: frames and their `Motion` to the camera's trajectory in space."""
+"""Structure from motion: estimate the camera's trajectory in space from frames and their `Motion`."""

@@ -31,7 +31,8 @@ p` frame intervals after the centre.
 # The filter that gives the velocity at a frame from the eight steps around it. It needs this high order because hand
 # tremor reaches a third of the frame rate.
 RATE_KERNEL = np.array([-3, 29, -139, 533, 533, -139, 29, -3]) / 840
-DEPTH_RATIO_MIN = 0.2  # smallest ratio of a point's depth to that in the previous frame; it stays before the camera
+# The smallest ratio of a point's depth to its previous depth. It keeps a wrong estimate in front of the camera.
+DEPTH_RATIO_MIN = 0.2
 
 
 @dataclass(frozen=True, slots=True)

@@ -15,11 +15,10 @@ from stabilize.fusion.depth.structure.trajectory import Trajectory, estimate_tra
 from stabilize.geometry.rotation import CameraRotation
 from stabilize.motion.layers.regions import excluded_blocks
 from stabilize.motion.stream import picture_size
-from stabilize.path.learned.frame_networks import one_for_each
-from stabilize.rendering.frames.matching import BEYOND_S, check_video
 from stabilize.runtime.parallel import prefetch
 from stabilize.runtime.progress import StageProgress
 from stabilize.settings import MotionConfig
+from stabilize.video.analysed_video import BEYOND_S, check_video, images_on_timeline
 from stabilize.video.decode.active_area import within
 from stabilize.video.decode.frame_reader import FrameReader
 from stabilize.video.decode.reader import read_luma
@@ -88,7 +87,7 @@ def analysis_images(
         read(within(video, motion.geometry.bars), size, span) as reader,
         prefetch(reader, READ_AHEAD_FRAMES) as decoded,
     ):
-        yield one_for_each(_require_full_length(decoded, motion.timeline, video), motion.timeline)
+        yield images_on_timeline(_require_full_length(decoded, motion.timeline, video), motion.timeline)
 
 
 def _require_full_length(

@@ -9,6 +9,7 @@ import numpy as np
 import pytest
 
 from stabilize.core import CameraPath, FrameGeometry, Subject, Timeline
+from stabilize.fusion.depth.parameters import DepthParameters
 from stabilize.fusion.depth.refinement import refine as refining
 from stabilize.fusion.depth.refinement.flow import NodeFlow
 from stabilize.fusion.depth.refinement.parallax import low_pass, slow_bending
@@ -150,8 +151,8 @@ def test_a_subject_is_not_bent_with_the_background():
 
 def test_a_violent_correction_does_not_fold_the_frame():
     rng = np.random.default_rng(0)
-    field = refining._without_folds(
-        (40 * PX * rng.normal(size=(5, *SHAPE, 2)) @ (1, 1j)).astype(np.complex64), (1, 9 / 16)
+    field = refining._limit_correction(
+        (40 * PX * rng.normal(size=(5, *SHAPE, 2)) @ (1, 1j)).astype(np.complex64), (1, 9 / 16), DepthParameters()
     )
     nodes = X + 1j * Y + field
     across, down = np.diff(nodes, axis=2), np.diff(nodes, axis=1)

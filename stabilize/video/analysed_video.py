@@ -1,0 +1,53 @@
+"""Use a video again after its analysis: check that it is the same one, and align its frames with the analysed ones."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from stabilize.core import Motion, StablePath, Timeline, UInt8
+from stabilize.errors import MotionError
+from stabilize.video.probe import MediaInfo
+from stabilize_system.messages import Message, Option
+
+BEYOND_S = 1.0  # a video whose time range differs from the analysed one by more than this is another video
+
+
+def check_video(info: MediaInfo, path: StablePath | Motion) -> None:
+    """Raise MotionError if a path or a motion was made for another frame size, display rotation or time base."""
+    analysed, video = path.geometry.whole, info.video
+    if (analysed.width, analysed.height) != (video.width, video.height):
+        raise MotionError(
+            Message(
+                f"{info.path}: is {video.width}x{video.height}, but the motion was measured on "
+                f"{analysed.width}x{analysed.height}; analyse it again, or give the same ",
+                Option("--stereo"),
+            )
+        )
+    if analysed.rotation not in (None, video.rotation):
+        raise MotionError(
+            f"{info.path}: is rotated by {video.rotation} degrees, but the motion was measured on a video rotated by "
+            f"{analysed.rotation}; analyse it again"
+        )
+    if path.timeline.time_base != video.time_base:
+        raise MotionError(
+            Message(
+                f"{info.path}: has a time base of {video.time_base} s, but the motion was measured with a time base "
+                f"of {path.timeline.time_base} s; analyse it again, or give the same ",
+                Option("--deinterlace"),
+                " and ",
+                Option("--hyperlapse"),
+            )
+        )
+
+
+def images_on_timeline(images: Iterator[tuple[int, UInt8]], timeline: Timeline) -> Iterator[UInt8]:
+    """Yield exactly one image for each frame of a timeline, from decoded (timestamp, image) pairs in order.
+
+    Two decodes of a damaged file may give different frames. Each frame of the timeline therefore gets the latest image
+    at or before its timestamp, or else the first image.
+    """
+    (_, image), following = next(images), next(images, None)
+    for pts in timeline.pts.tolist():
+        while following is not None and following[0] <= pts:
+            image, following = following[1], next(images, None)
+        yield image
