@@ -28,6 +28,43 @@ NAMES: Table = {
     "stabilize_gyro.estimate.integrate.OrientationTrack": {"known": Today("covers")},
     "stabilize_gyro.estimate.result.self_calibrated_lens": {"prior_std": Today("width")},
     "stabilize_gyro.estimate.result.SyncResult": {"held": Today("unobservable")},
+    "stabilize_gyro.estimate.evidence": renamed(is_surely_steadied="is_clearly_stabilized"),
+    "stabilize_gyro.estimate.model": renamed(
+        Turns="MatchRotations", match_turns="match_rotations", normals_after="normals_from_rotations"
+    ),
+    "stabilize_gyro.estimate.model.MatchRotations": renamed(lever_s="since_middle_s", turned="rotation_rad"),
+    "stabilize_gyro.estimate.model.Normals": renamed(
+        turns="rotations", per_px="ray_per_px", n="normal", noise="normal_per_px"
+    ),
+    "stabilize_gyro.estimate.model.Observations": renamed(
+        flat="normalized", some="subsample_pairs", only="select_pairs", thinned="subsample_matches"
+    ),
+    "stabilize_gyro.estimate.model.normals_from_rotations": renamed(turns="rotations"),
+    "stabilize_gyro.estimate.model.observe": renamed(flat="normalized"),
+    "stabilize_gyro.estimate.model.undistort": renamed(flat="normalized"),
+    "stabilize_gyro.estimate.ois": renamed(estimate_shift="stabilize_gyro.estimate.ois_from_video:estimate_shift"),
+    "stabilize_gyro.estimate.problem": renamed(
+        Points="NormalizedMatches", picture_rates="visual_rates", turning_during="integrate_during"
+    ),
+    "stabilize_gyro.estimate.problem.NormalizedMatches": renamed(flat="normalized"),
+    "stabilize_gyro.estimate.residuals": renamed(
+        Point="Residuals", with_new_bend="update_direction_offsets", Kind="MotionModel"
+    ),
+    "stabilize_gyro.estimate.residuals.Residuals": renamed(
+        e="error_px", m="pair_direction", bend="direction_offset", with_pairs_moved="with_pair_step"
+    ),
+    "stabilize_gyro.estimate.residuals.jacobian": renamed(point="residuals"),
+    "stabilize_gyro.estimate.residuals.pair_jacobian": renamed(point="residuals"),
+    "stabilize_gyro.estimate.residuals.residual_px": renamed(m="direction"),
+    "stabilize_gyro.estimate.residuals.update_direction_offsets": renamed(point="residuals"),
+    "stabilize_gyro.estimate.solve": renamed(own_turns_noise_ratio="free_rotation_noise_ratio"),
+    "stabilize_gyro.estimate.solve.Fit": renamed(focal_off="focal_equations"),
+    "stabilize_gyro.estimate.turning": renamed(
+        Place="SplinePosition", Turning="GyroSpline", turning="integrate_to_spline"
+    ),
+    "stabilize_gyro.estimate.turning.GyroSpline": renamed(place="locate"),
+    "stabilize_gyro.estimate.turning.SplinePosition": renamed(share="fraction"),
+    "stabilize_gyro.estimate.visual.camera_rates": renamed(flat="normalized"),
     "stabilize_aliases.names": moved("stabilize_aliases.modules", "OLD_MODULES"),
     "stabilize_aliases.old_names": renamed(moved_module_spec="stabilize_aliases.importing:alias_spec"),
 }

@@ -5,7 +5,8 @@ from stabilize_aliases.old_names import keep_old_names
 from .compare import Match
 from .integrate import OrientationTrack, integrate
 from .match import match_logs
-from .ois import LensShift, estimate_shift, logged_shift, remove_lens_shift, synchronize_with_ois
+from .ois import LensShift, logged_shift, remove_lens_shift, synchronize_with_ois
+from .ois_from_video import estimate_shift
 from .orientation import camera_orientation
 from .places import Place, VideoTurns, choose_places, find_places, video_turns
 from .priors import check_priors, prior_settings

@@ -1,7 +1,13 @@
-"""Comparison of one log with a video whose timestamps may be wrong, from the most to the least likely explanation."""
+"""Synchronise one log with a video, allowing for wrong timestamps, frame rates and units.
+
+Hypotheses are tried from the most to the least likely, until one is accepted: the logged frame times, the offset that
+the file states, any offset, and another frame rate. If the video is too poor to confirm or contradict a camera's own
+log, the timing in its metadata is assumed.
+"""
 
 from __future__ import annotations
 
+import logging
 from collections.abc import Callable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass, replace
@@ -23,12 +29,15 @@ from .stabilized import image_sync
 from .stated import NOTE, can_assume, stated_offset_s, stated_sync
 from .tracks import Int, Tracks
 
-STATED_REACH_S = 0.25  # by which the offset that a file states may be wrong
-NOISE_RATIO_MAX = 1.02  # of the fit with corrected capture times over that with the timestamps
+logger = logging.getLogger("stabilize.gyro.estimate")
+
+STATED_REACH_S = 0.25  # largest error of an offset that a file states
+NOISE_RATIO_MAX = 1.02  # corrected capture times are kept unless they raise the residual noise by more than this factor
 # A clock that was searched for can fit by chance, the more so the shorter the clip: the correlation that it needs falls
 # from 1 to this value over this duration.
 SEARCHED_CORRELATION_MIN, SEARCHED_DURATION_S = 0.75, 10.0
-CLEAR_MATCHES_MIN, CLEAR_S_MIN = 40, 1.0  # of each pair, and for how long, for a video to overrule its own camera
+# A video can overrule its camera's metadata if it has this many matches per pair for this many seconds.
+CLEAR_MATCHES_MIN, CLEAR_S_MIN = 40, 1.0
 
 
 @dataclass(frozen=True, slots=True)
@@ -63,7 +72,9 @@ def compare(frames: Tracks, log: GyroLog, settings: SyncSettings) -> Match:
 
     Raises SyncError where there is nothing to compare.
     """
-    if log.image is not None and (of_image := _of_image(frames, replace(log.image, embedded=log.embedded), settings)):
+    if log.image is not None and (
+        of_image := _match_stabilized_image(frames, replace(log.image, embedded=log.embedded), settings)
+    ):
         return replace(of_image, of_image=True)
     tracks, image = without_duplicates(frames)
     refused: list[Match] = []
@@ -72,6 +83,7 @@ def compare(frames: Tracks, log: GyroLog, settings: SyncSettings) -> Match:
         try:
             match = attempt()
         except SyncError as error:
+            logger.debug("the attempt failed: %s", error)
             errors.append(error)
             continue
         if match is not None and match.sync.accepted:
@@ -100,8 +112,8 @@ def _stabilized_reason(log: GyroLog, settings: SyncSettings) -> str:
     )
 
 
-def _of_image(frames: Tracks, log: GyroLog, settings: SyncSettings) -> Match | None:
-    """Return the accepted synchronisation of a stabilised image's log, as stated or else by a search; or None."""
+def _match_stabilized_image(frames: Tracks, log: GyroLog, settings: SyncSettings) -> Match | None:
+    """Synchronise the orientations that a camera recorded for its stabilised image; return None if they do not fit."""
     settings, offset_s = replace(settings, readout_s=0.0, readout_std_s=0.0), stated_offset_s(frames, log)
     if offset_s is not None and can_assume(frames, log):
         tracks, image = without_duplicates(frames)
@@ -115,38 +127,45 @@ def _of_image(frames: Tracks, log: GyroLog, settings: SyncSettings) -> Match | N
 
 
 def _attempts(tracks: Tracks, image: Int, log: GyroLog, settings: SyncSettings) -> Iterator[Callable[[], Match | None]]:
+    """Yield one function per hypothesis, most likely first. `image` maps each frame to its index without duplicates."""
     offset_s = stated_offset_s(tracks, log)
     if offset_s is not None and settings.offset_range_s is None:
         near = replace(settings, offset_range_s=(offset_s - STATED_REACH_S, offset_s + STATED_REACH_S))
         logged_s = log.frame_time_s
         if logged_s is not None and len(logged_s) >= len(image) and tracks.start_s < tracks.interval_s / 2:
+            logger.debug("trying the frame times that the log states")
             first_frames = np.unique(image, return_index=True)[1]
-            yield partial(_synchronized, replace(tracks, time_s=logged_s[first_frames] - logged_s[0]), log, near)
-        yield partial(_synchronized, _covered(tracks, log.time_s[[0, -1]] - offset_s), log, near)
+            yield partial(
+                _synchronize_in_best_unit, replace(tracks, time_s=logged_s[first_frames] - logged_s[0]), log, near
+            )
+        logger.debug("trying offsets near the stated %.3f s", offset_s)
+        yield partial(_synchronize_in_best_unit, _restrict_to_span(tracks, log.time_s[[0, -1]] - offset_s), log, near)
         if log.camera_stabilization:  # that explains the refusal: a further search could only find a chance fit
             return
-    yield partial(_synchronized, tracks, log, settings)
-    yield partial(_on_another_clock, tracks, log, settings)
+    logger.debug("trying all offsets")
+    yield partial(_synchronize_in_best_unit, tracks, log, settings)
+    logger.debug("trying other frame rates and dropped frames")
+    yield partial(_search_frame_rate, tracks, log, settings)
 
 
-def _covered(tracks: Tracks, span_s: Float) -> Tracks:
+def _restrict_to_span(tracks: Tracks, span_s: Float) -> Tracks:
     """Return the tracks without the matches outside a span of video time: they would lower the correlation."""
     inside = (tracks.time_s[tracks.pair + 1] > span_s[0]) & (tracks.time_s[tracks.pair] < span_s[1])
     return replace(tracks, pair=tracks.pair[inside], prev_px=tracks.prev_px[inside], next_px=tracks.next_px[inside])
 
 
-def _synchronized(tracks: Tracks, given: GyroLog, settings: SyncSettings) -> Match:
-    """Synchronise on the clock of the tracks, in the unit of the rates that fits."""
+def _synchronize_in_best_unit(tracks: Tracks, given: GyroLog, settings: SyncSettings) -> Match:
+    """Synchronise at the frame times of `tracks`, and correct the unit of the angular rates if it is wrong."""
     log = in_unit_of_video(tracks, given, settings)
     sync = synchronize_with_ois(tracks, log, settings)
     if not sync.accepted and (other := in_other_unit(tracks, log, settings)):
-        again = synchronize_with_ois(tracks, other, settings)
-        log, sync = (other, again) if again.accepted else (log, sync)
+        retry = synchronize_with_ois(tracks, other, settings)
+        log, sync = (other, retry) if retry.accepted else (log, sync)
     return Match(log, tracks, settings, sync, notes=() if log.gyro_rad_s is given.gyro_rad_s else log.notes[-1:])
 
 
-def _on_another_clock(tracks: Tracks, log: GyroLog, settings: SyncSettings) -> Match | None:
-    """Synchronise at another frame rate, or with so many dropped frames that they hide the offset; None if in vain."""
+def _search_frame_rate(tracks: Tracks, log: GyroLog, settings: SyncSettings) -> Match | None:
+    """Synchronise a video with a wrong frame rate or many dropped frames; return None if neither explains the log."""
     found = fitting_time_scale(tracks, log, settings)
     if found is None:
         return None
@@ -156,7 +175,7 @@ def _on_another_clock(tracks: Tracks, log: GyroLog, settings: SyncSettings) -> M
     capture_s = capture_times(scaled, log, Alignment(seed.offset_s - seed.drift * seed.mid_s, seed.drift, mount))
     if capture_s is None and scale == 1:
         return None
-    match = _synchronized(scaled if capture_s is None else replace(scaled, time_s=capture_s), log, settings)
+    match = _synchronize_in_best_unit(scaled if capture_s is None else replace(scaled, time_s=capture_s), log, settings)
     length = min(match.sync.evidence.pairs * scaled.interval_s / SEARCHED_DURATION_S, 1.0)
     if match.sync.evidence.correlation < 1 - (1 - SEARCHED_CORRELATION_MIN) * length:
         return None
@@ -176,12 +195,13 @@ def _with_capture_times(match: Match) -> Match:
     ends_s = sync.log_time(match.tracks.time_s[[0, -1]]) - capture_s[[0, -1]]
     near = replace(match.settings, offset_range_s=(ends_s.min() - STATED_REACH_S, ends_s.max() + STATED_REACH_S))
     with suppress(SyncError):
-        again = synchronize_with_ois(tracks, match.log, near)
-        new, old = again.evidence, sync.evidence
+        retry = synchronize_with_ois(tracks, match.log, near)
+        new, old = retry.evidence, sync.evidence
         # A fit that took the wrong times for a lens shift has absorbed their error, so its noise says nothing.
         is_quieter = new.noise_px <= NOISE_RATIO_MAX * old.noise_px
-        if again.accepted and (new.correlation > old.correlation if old.steadied else is_quieter):
-            return replace(match, tracks=tracks, sync=again)
+        if retry.accepted and (new.correlation > old.correlation if old.steadied else is_quieter):
+            logger.info("the log shows dropped or unevenly stamped frames; their capture times were corrected")
+            return replace(match, tracks=tracks, sync=retry)
     return match
 
 

@@ -8,7 +8,7 @@ import numpy as np
 from stabilize_gyro.errors import SyncError
 from stabilize_gyro.log import GyroLog
 
-from .problem import PAIRS_MIN, SyncSettings, normalize_points, picture_rates
+from .problem import PAIRS_MIN, SyncSettings, normalize_points, visual_rates
 from .seed import Seed
 from .sync import search_offsets
 from .tracks import Tracks
@@ -28,7 +28,7 @@ def fitting_time_scale(tracks: Tracks, log: GyroLog, settings: SyncSettings) -> 
     """
     if len(np.unique(tracks.pair)) < PAIRS_MIN:
         return None
-    rate_cam, time_s = picture_rates(normalize_points(tracks, settings))
+    rate_cam, time_s = visual_rates(normalize_points(tracks, settings))
     found = []
     for scale in _scales(tracks, float(log.time_s[-1] - log.time_s[0]), settings.max_drift):
         try:

@@ -1,9 +1,11 @@
-"""How far the vertical may be off, where it is the mean of an accelerometer over some seconds.
+"""Estimate the standard error of a vertical that is measured by averaging an accelerometer over some seconds.
 
-That mean is gravity plus the change of velocity over the window, and the sensor cannot tell the two apart. What it does
-show is the velocity about its trend. A camera that travels turns its velocity as it turns itself, so a regression on
-the heading gives its speed, and with it the centripetal part of the trend. The rest of the trend is assumed to be as
-large as the variation that remains.
+That average is gravity plus the camera's mean acceleration, which is the linear trend of its velocity. The sensor
+cannot tell the two apart, but it does measure the variation of the velocity about that trend.
+
+The velocity of a travelling camera rotates with its heading, so regressing it on the heading gives the speed, and with
+it the centripetal part of the trend. The rest of the trend is assumed to be proportional to the variation that remains.
+Horizontal vectors are complex numbers x + iy.
 """
 
 from __future__ import annotations
@@ -13,10 +15,10 @@ from numpy.typing import NDArray
 
 from stabilize_gyro.log import Float
 
-WINDOW_S = 6.0  # over which the low-pass filter of attitude.py effectively averages
-STRIDE_S = 1.0
+WINDOW_S = 6.0  # effective averaging time of the low-pass filter in attitude.py
+STRIDE_S = 1.0  # time between the starts of two windows
 SPEED_STD_M_S = 1.5  # prior of the travelling speed: a walk, unless the log shows otherwise
-CORRELATION_S = 1.0  # of the velocity about its trend: a stride
+CORRELATION_S = 1.0  # correlation time of the velocity about its trend: one stride of a walker
 TREND_RATIO = 1.5  # change of velocity over a window along one axis, over its RMS about the trend, in hand-held logs
 TILT_STD_MAX_RAD = np.pi / 2
 Complex = NDArray[np.complex128]
@@ -52,4 +54,5 @@ def _detrended(values: Complex, step_s: float) -> tuple[Complex, Complex]:
 
 
 def _power(values: Complex) -> Float:
+    """Return the mean squared magnitude (k,) of each window (k, m)."""
     return np.asarray(np.mean(np.abs(values) ** 2, axis=1))

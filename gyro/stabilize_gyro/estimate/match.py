@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import logging
 from collections.abc import Callable, Iterable
 from dataclasses import replace
 from pathlib import Path
@@ -9,10 +10,16 @@ from pathlib import Path
 from stabilize_gyro.errors import SyncError
 from stabilize_gyro.lens.library import choose_lens, video_mode
 from stabilize_gyro.readers import Candidate
+from stabilize_system.messages import Message
 
 from .compare import Match, compare
+from .ois import SyncWithOis
 from .priors import priors_with_lens
+from .residuals import MotionModel
+from .result import SyncResult
 from .tracks import Tracks
+
+logger = logging.getLogger("stabilize.gyro.estimate")
 
 
 def match_logs(
@@ -45,6 +52,7 @@ def match_logs(
     notes: list[str] = []
     for candidate in candidates:
         if candidate.log is None:
+            logger.info("%s", candidate.problem)
             notes.append(candidate.problem)
             continue
         tracks = track_features() if tracks is None else tracks
@@ -54,11 +62,14 @@ def match_logs(
         try:
             match = compare(tracks, candidate.log, settings)
         except SyncError as error:
+            logger.info("could not compare %s with the video: %s", candidate.log.source, error)
             notes.append(f"the gyroscope log was not used: {error}")
             continue
         if choice.note and match.sync.accepted:
             match = replace(match, notes=(*match.notes, choice.note))
-        notes += [f"{Path(match.log.source).name}: {note}" for note in match.notes]
+        if logger.isEnabledFor(logging.INFO):
+            _log_decision(match)
+        notes += [Message(f"{Path(match.log.source).name}: ", note) for note in match.notes]
         if match.sync.accepted:
             return match, (*notes, *([_refusal_note(refused)] if refused else []))
         if refused:
@@ -69,3 +80,52 @@ def match_logs(
 
 def _refusal_note(match: Match) -> str:
     return f"the gyroscope log {match.log.source} was not used: {match.sync.refusal_text}"
+
+
+def _log_decision(match: Match) -> None:
+    """Tell the logger whether a gyro log was accepted, and on which evidence."""
+    source, sync = match.log.source, match.sync
+    if not sync.accepted:
+        logger.info("refused %s: %s", source, sync.refusal_text)
+        return
+    evidence = sync.evidence
+    if evidence.correlation:
+        logger.info(
+            "accepted %s: correlation %.3f (best rival offset %.3f); it explains %.0f%% of the rotation and "
+            "%.0f%% of the shake; residual noise %.2f px over %d pairs with the %s model",
+            source,
+            evidence.correlation,
+            evidence.rival,
+            100 * evidence.explained,
+            100 * evidence.explained_shake,
+            evidence.noise_px,
+            evidence.pairs,
+            MotionModel(sync.kind).name.lower(),
+        )
+    else:
+        logger.info("accepted %s on the timing and axes in the camera's metadata", source)
+    _log_calibration(sync)
+    for note in (*match.notes, *sync.notes):
+        logger.info("%s", note)
+
+
+def _log_calibration(sync: SyncResult) -> None:
+    """Tell the logger the estimated clock, axes, lens and shutter, with their standard errors."""
+
+    def with_error(name: str, unit: str, factor: float) -> str:
+        value = f"{getattr(sync, name) * factor:.2f}"
+        if name in sync.unobservable or not sync.std.get(name):
+            return f"{value} {unit} (assumed)"
+        return f"{value} +- {sync.std[name] * factor:.2f} {unit}"
+
+    logger.info(
+        "offset %s, drift %s, axes %s, focal length %s, readout of %s %s",
+        with_error("offset_s", "ms", 1e3),
+        with_error("drift", "ppm", 1e6),
+        sync.axes,
+        with_error("focal_px", "px", 1),
+        sync.readout_axis,
+        with_error("readout_s", "ms", 1e3),
+    )
+    if isinstance(sync, SyncWithOis):
+        logger.info("the angular rates lag the frame times and the OIS samples by %.2f ms", sync.gyro_delay_s * 1e3)

@@ -16,7 +16,7 @@ from stabilize_gyro.errors import SyncError
 from stabilize_gyro.log import Float, GyroLog
 
 from .duplicates import without_duplicates
-from .problem import PAIRS_MIN, SyncSettings, normalize_points, picture_rates
+from .problem import PAIRS_MIN, SyncSettings, normalize_points, visual_rates
 from .seed import find_seeds
 from .tracks import Tracks
 
@@ -91,7 +91,7 @@ def video_turns(
     tracks, _ = without_duplicates(tracks)
     if len(np.unique(tracks.pair)) < PAIRS_MIN:
         return None
-    rate, time_s = picture_rates(normalize_points(tracks, SyncSettings()))
+    rate, time_s = visual_rates(normalize_points(tracks, SyncSettings()))
     return VideoTurns(start_s + time_s, rate, tracks.interval_s, duration_s, recorded_s)
 
 

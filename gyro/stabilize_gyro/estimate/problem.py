@@ -1,4 +1,9 @@
-"""The input of the solver: selected matches, a start, and the prior of every parameter."""
+"""Set up the least-squares problem of the synchronisation: select matches, integrate the log, and build the priors.
+
+A seed is an initial time offset and drift from cross-correlation. The mount is the rotation from the gyro sensor's axes
+to the camera's. A log is improper if its axes are mirrored (left-handed); negating its rates makes the mount a
+rotation.
+"""
 
 from __future__ import annotations
 
@@ -7,7 +12,7 @@ from dataclasses import dataclass, replace
 import numpy as np
 from scipy.spatial.transform import Rotation
 
-from stabilize_aliases.old_names import positional_fields
+from stabilize_aliases.old_names import keep_old_names, positional_fields, takes_old_names
 from stabilize_gyro.errors import SyncError
 from stabilize_gyro.lens import Lens, resize_lens, undistort
 from stabilize_gyro.log import Float, GyroLog
@@ -19,18 +24,19 @@ from .seed import Seed
 from .slow_logs import with_more_samples
 from .solve import Prior
 from .tracks import Int, Tracks
-from .turning import Turning, turning
+from .turning import GyroSpline, integrate_to_spline
 from .visual import camera_rates
 
-MATCHES_MAX = 8000  # more cost time and gain little accuracy
-MATCHES_PER_PAIR_MIN = 8
-RATE_MATCHES_MAX = 60  # of each pair, for the search by correlation
-PAIRS_MIN = 12
-MARGIN_S = 2.0  # of the log before and after the video; the offset changes by less
-SQUARE_MOUNT_SHARE_MIN = 0.985  # of the motion explained by a signed permutation: the sensor is mounted square
-EQUAL_SHARE_TOLERANCE = 0.02  # difference of shares that is noise
-BLUR_STD = 0.5  # of `Camera.blur`: any exposure up to 33 ms
-STATED_AXES_SHARE_MIN = 0.9  # of the motion explained by the axes that the log states
+MATCHES_MAX = 8000  # target number of matches in a fit; more cost time and gain little accuracy
+MATCHES_PER_PAIR_MIN = 8  # frame pairs with fewer matches are not used
+RATE_MATCHES_MAX = 60  # matches per pair from which the angular rates for the cross-correlation are estimated
+PAIRS_MIN = 12  # fewest usable frame pairs for a synchronisation
+MARGIN_S = 2.0  # length of log that is kept before and after the video; the fit changes the offset by less
+BLUR_STD = 0.5  # prior standard deviation of `Camera.blur`, which allows exposure times up to 33 ms
+# Mounts are scored by their correlation of gyro and visual rates, as a fraction of that of the best possible mount.
+AXIS_ALIGNED_SCORE_MIN = 0.985  # above this score, the sensor is taken to be parallel to the camera's axes
+SCORE_TOLERANCE = 0.02  # mounts whose scores differ by less are all tried
+STATED_MOUNT_SCORE_MIN = 0.9  # above this score, the mount that the log file states is trusted
 
 
 @positional_fields(
@@ -91,118 +97,137 @@ class SyncSettings:
 
 @dataclass(frozen=True, slots=True)
 class Problem:
-    """The input of the solver for one seed."""
+    """The input of the solver for one seed and one initial mount."""
 
     obs: Observations
-    log: Turning
-    """With negated rates where the seed is improper."""
+    """The selected feature matches."""
+    log: GyroSpline
+    """The integrated log, with negated rates if the seed is improper."""
     clock_std_s: float
-    """That of the log."""
+    """Standard error that all timestamps of the log share if its clock is coarse."""
     prior: Prior
+    """The prior of the parameters. Its mean is also the starting point."""
     seed: Seed
     stated: bool
-    """Whether the mount is known."""
+    """Whether the mount comes from the settings or the log file, instead of from the video."""
 
 
+@takes_old_names
 @dataclass(frozen=True, slots=True)
-class Points:
-    """The matches of a video without their lens."""
+class NormalizedMatches:
+    """All m matches of a video with n frames, in normalised camera coordinates and ranked for subsampling."""
 
     tracks: Tracks
-    flat: Float
-    """(2, m, 2) around the centre in units of `focal_px`, undistorted by a known lens."""
+    normalized: Float
+    """(2, m, 2) previous and next position from the centre, in units of `focal_px`; undistorted if the lens is known.
+    """
     focal_px: float
-    """The prior one."""
+    """The prior focal length."""
     matches: Int
-    """(n - 1,) how many each pair of frames has within the lens's field of view."""
+    """(n - 1,) number of usable matches in each pair, which are those within the lens's field of view."""
     rank: Int
-    """(m,) their order within their pair if some are to be taken; those outside the field of view are last."""
+    """(m,) random rank within the pair, so that `rank < k` selects up to k usable matches of every pair."""
 
 
-def normalize_points(tracks: Tracks, settings: SyncSettings) -> Points:
-    """Return the matches without their lens."""
-    flat = _flat(tracks, settings)
+def normalize_points(tracks: Tracks, settings: SyncSettings) -> NormalizedMatches:
+    """Convert matches to normalised camera coordinates, and rank those of each pair in a seeded random order."""
+    normalized = _normalize_coordinates(tracks, settings)
     pairs = len(tracks.time_s) - 1
-    usable = np.asarray(np.isfinite(flat).all(axis=(0, 2)))
-    key = np.where(usable, np.random.default_rng(settings.seed).random(len(usable)), 1.0) / 2  # less than a pair
-    rank, count = np.empty(len(usable), np.int64), np.bincount(tracks.pair, minlength=pairs)
-    rank[np.argsort(tracks.pair + key)] = np.arange(len(usable)) - np.repeat(np.cumsum(count) - count, count)
+    usable = np.asarray(np.isfinite(normalized).all(axis=(0, 2)))
+    # The random key is below 1, so sorting by pair + key shuffles only within each pair. Unusable matches come last.
+    key = np.where(usable, np.random.default_rng(settings.seed).random(len(usable)), 1.0) / 2
+    count = np.bincount(tracks.pair, minlength=pairs)
+    first_of_pair = np.repeat(np.cumsum(count) - count, count)
+    rank = np.empty(len(usable), np.int64)
+    rank[np.argsort(tracks.pair + key)] = np.arange(len(usable)) - first_of_pair
     matches = np.bincount(tracks.pair[usable], minlength=pairs)
-    return Points(tracks, flat, settings.prior_focal_px(tracks), matches, np.where(usable, rank, np.iinfo(int).max))
+    return NormalizedMatches(
+        tracks, normalized, settings.prior_focal_px(tracks), matches, np.where(usable, rank, np.iinfo(int).max)
+    )
 
 
-def picture_rates(points: Points) -> tuple[Float, Float]:
-    """Return `visual.camera_rates` by some of the matches."""
-    some = points.rank < RATE_MATCHES_MAX
-    return camera_rates(points.tracks.time_s, points.tracks.pair[some], points.flat[:, some])
+def visual_rates(points: NormalizedMatches) -> tuple[Float, Float]:
+    """Estimate the camera's angular rates (k, 3) in rad/s from a sample of the matches, with their video times (k,)."""
+    is_selected = points.rank < RATE_MATCHES_MAX
+    return camera_rates(points.tracks.time_s, points.tracks.pair[is_selected], points.normalized[:, is_selected])
 
 
-def _flat(tracks: Tracks, settings: SyncSettings) -> Float:
-    both = np.stack([tracks.prev_px, tracks.next_px])
+def _normalize_coordinates(tracks: Tracks, settings: SyncSettings) -> Float:
+    """Return both ends (2, m, 2) of the matches in normalised coordinates; NaN outside a known lens's field of view."""
+    ends_px = np.stack([tracks.prev_px, tracks.next_px])
     if settings.lens is None:
-        return np.asarray((both - tracks.centre_px) / settings.prior_focal_px(tracks))
+        return np.asarray((ends_px - tracks.centre_px) / settings.prior_focal_px(tracks))
     lens: Lens = settings.lens
     if (lens.width, lens.height) != (tracks.width, tracks.height):
         lens = resize_lens(lens, tracks.width, tracks.height)
-    return undistort(lens, (both - lens.K[:2, 2]) / (lens.K[0, 0], lens.K[1, 1]))
+    return undistort(lens, (ends_px - lens.K[:2, 2]) / (lens.K[0, 0], lens.K[1, 1]))
 
 
 def make_problems(
-    points: Points, log: GyroLog, seed: Seed, settings: SyncSettings, pairs_min: int = PAIRS_MIN
+    points: NormalizedMatches, log: GyroLog, seed: Seed, settings: SyncSettings, pairs_min: int = PAIRS_MIN
 ) -> list[Problem]:
-    """Return the problems that start at a seed, one for every possible mount."""
+    """Build one problem for each plausible mount of a seed. Raises SyncError if the log covers too few pairs."""
     mounts, stated = _mount_candidates(log, seed, settings)
-    span_s = points.tracks.time_s[[0, -1]]
-    span_s = seed.offset_s + span_s + seed.drift * (span_s - seed.mid_s)
-    log = with_more_samples(log_during(log, span_s[0] - 2 * MARGIN_S, span_s[1] + 2 * MARGIN_S))
-    readout = np.array([log.readout_s or settings.readout_s, log.column_readout_s or 0.0])
-    mean = Camera(seed.offset_s, seed.drift, mounts[0], np.zeros(3), 0.0, readout, settings.k1, seed.mid_s)
-    obs = observe_during(points, log, mean, pairs_min)
-    mid = float(obs.time_s.mean())
-    mean = replace(mean, offset_s=seed.offset_s + seed.drift * (mid - seed.mid_s), mid_s=mid)
+    video_span_s = points.tracks.time_s[[0, -1]]
+    start_s, stop_s = seed.offset_s + video_span_s + seed.drift * (video_span_s - seed.mid_s)
+    log = log_during(log, start_s - 2 * MARGIN_S, stop_s + 2 * MARGIN_S)
+    log = with_more_samples(log)  # upsamples a log with a low sample rate
+    initial = Camera(
+        offset_s=seed.offset_s,
+        drift=seed.drift,
+        R_cam_gyro=mounts[0],
+        bias_rad_s=np.zeros(3),
+        log_focal=0.0,
+        readout_s=np.array([log.readout_s or settings.readout_s, log.column_readout_s or 0.0]),
+        k1=settings.k1,
+        mid_s=seed.mid_s,
+    )
+    obs = observe_during(points, log, initial, pairs_min)
+    # Refer the offset to the middle of the selected matches, where it is least correlated with the drift.
+    mid_s = float(obs.time_s.mean())
+    initial = replace(initial, offset_s=seed.offset_s + seed.drift * (mid_s - seed.mid_s), mid_s=mid_s)
+    spline = integrate_during(log, seed.improper, initial.log_time(obs.span_s))
     std = _prior_std(settings, stated)
-    turned = turning_during(log, seed.improper, mean.log_time(obs.time_s[[0, 1], [0, -1]]))
-    priors = [Prior(replace(mean, R_cam_gyro=mount), std) for mount in mounts]
-    return [Problem(obs, turned, log.clock_std_s, prior, seed, stated) for prior in priors]
+    priors = [Prior(replace(initial, R_cam_gyro=mount), std) for mount in mounts]
+    return [Problem(obs, spline, log.clock_std_s, prior, seed, stated) for prior in priors]
 
 
 def log_during(log: GyroLog, start_s: float, stop_s: float) -> GyroLog:
-    """Return the samples of a log between two of its times, and one more at each end: it may last for hours."""
+    """Cut a log to the samples between two times on its own clock, plus one sample at each end."""
     first, last = np.searchsorted(log.time_s, (start_s, stop_s))
     part = slice(int(np.clip(first - 1, 0, max(len(log.time_s) - 2, 0))), max(int(last) + 1, 2))
     accel = None if log.accel_m_s2 is None else log.accel_m_s2[part]
     return replace(log, time_s=log.time_s[part], gyro_rad_s=log.gyro_rad_s[part], accel_m_s2=accel)
 
 
-def turning_during(log: GyroLog, improper: bool, span_s: Float) -> Turning:
-    """Return how a log turns from the first to the last of two times and MARGIN_S around them: it may be much longer
-    than the video."""
+def integrate_during(log: GyroLog, improper: bool, span_s: Float) -> GyroSpline:
+    """Integrate the part of a log between the two log times `span_s`, with `MARGIN_S` on both sides."""
     start, stop = np.searchsorted(log.time_s, span_s + np.array([-MARGIN_S, MARGIN_S]))
     rate = log.gyro_rad_s[start:stop]
-    return turning(log.time_s[start:stop], -rate if improper else rate)
+    return integrate_to_spline(log.time_s[start:stop], -rate if improper else rate)
 
 
 def _mount_candidates(log: GyroLog, seed: Seed, settings: SyncSettings) -> tuple[list[Rotation], bool]:
-    """Return the initial values of R_cam_gyro, and whether it is known: from the settings, or from the log where the
-    video agrees. Otherwise these are all signed permutations that explain the motion equally well (several, where the
-    camera rotates about one axis), or the best free rotation."""
+    """Return the initial values of `R_cam_gyro` to try, and whether the mount was stated instead of estimated.
+
+    In order of preference, they are: the mount in the settings; the one in the log file, if the video agrees; the
+    axis-aligned mounts that fit, of which there are several if the camera rotates about one axis only; or the seed's
+    unconstrained rotation.
+    """
     if settings.R_cam_gyro is not None:
         return [settings.R_cam_gyro], True
     sign = -1 if seed.improper else 1
-    total = float(np.linalg.svd(seed.covariance, compute_uv=False).sum())
+    best_correlation = float(np.linalg.svd(seed.covariance, compute_uv=False).sum())
     stated = log.R_cam_gyro
     if (
         stated is not None
         and np.linalg.det(stated) * sign > 0
-        and np.sum(seed.covariance * stated) > STATED_AXES_SHARE_MIN * total
+        and np.sum(seed.covariance * stated) > STATED_MOUNT_SCORE_MIN * best_correlation
     ):
         return [Rotation.from_matrix(sign * stated)], True
     permutations = [axes for axes in rank_axes(seed.covariance) if axes.improper == seed.improper]
-    best = [
-        axes
-        for axes in permutations
-        if axes.share > max(SQUARE_MOUNT_SHARE_MIN, permutations[0].share - EQUAL_SHARE_TOLERANCE)
-    ]
+    score_min = max(AXIS_ALIGNED_SCORE_MIN, permutations[0].share - SCORE_TOLERANCE)
+    best = [axes for axes in permutations if axes.share > score_min]
     if best:
         return [Rotation.from_matrix(sign * axes.matrix) for axes in best], False
     return [seed.R_cam_gyro], False
@@ -217,19 +242,26 @@ def _prior_std(settings: SyncSettings, stated: bool) -> Float:
     return np.array([np.inf, settings.max_drift, *rotation, *bias, *lens])
 
 
-def observe_during(points: Points, log: GyroLog, camera: Camera, pairs_min: int = PAIRS_MIN) -> Observations:
-    """Return the matches that the log covers, about MATCHES_MAX at most, from pairs with enough of them."""
+def observe_during(points: NormalizedMatches, log: GyroLog, camera: Camera, pairs_min: int = PAIRS_MIN) -> Observations:
+    """Select about `MATCHES_MAX` matches from the frame pairs that the log covers under the camera's time offset.
+
+    Pairs near an end or a gap of the log, with too few matches, or across a pause of the video are left out. Raises
+    SyncError if fewer than `pairs_min` remain.
+    """
     tracks = points.tracks
-    centre = tracks.time_s[:-1] + np.diff(tracks.time_s) / 2
-    log_time_s = camera.log_time(centre)
-    margin = tracks.interval_s + 0.05
-    covered = (log_time_s > log.time_s[0] + margin) & (log_time_s < log.time_s[-1] - margin)
-    covered &= ~in_gaps(find_gaps(log), log_time_s, margin)
+    pair_time_s = tracks.time_s[:-1] + np.diff(tracks.time_s) / 2
+    log_time_s = camera.log_time(pair_time_s)
+    margin_s = tracks.interval_s + 0.05
+    covered = (log_time_s > log.time_s[0] + margin_s) & (log_time_s < log.time_s[-1] - margin_s)
+    covered &= ~in_gaps(find_gaps(log), log_time_s, margin_s)
     covered &= (points.matches >= MATCHES_PER_PAIR_MIN) & (np.diff(tracks.time_s) < 3 * tracks.interval_s)
     if covered.sum() < pairs_min:
         raise SyncError(
             f"{log.source}: only {covered.sum()} frame pairs with matches lie inside the log; {pairs_min} are needed"
         )
-    share = min(MATCHES_MAX / max(int(points.matches[covered].sum()), 1), 1.0)
-    most = np.where(covered, np.maximum(np.ceil(share * points.matches), MATCHES_PER_PAIR_MIN), 0)
-    return observe(tracks, points.flat, np.flatnonzero(points.rank < most[tracks.pair]), points.focal_px)
+    kept_fraction = min(MATCHES_MAX / max(int(points.matches[covered].sum()), 1), 1.0)
+    quota = np.where(covered, np.maximum(np.ceil(kept_fraction * points.matches), MATCHES_PER_PAIR_MIN), 0)
+    return observe(tracks, points.normalized, np.flatnonzero(points.rank < quota[tracks.pair]), points.focal_px)
+
+
+keep_old_names(__name__)

@@ -1,15 +1,24 @@
-"""Residuals of the matches under a camera that only rotates, that also translates, or whose lens shifts."""
+"""Residuals of the feature matches under three motion models, and their Jacobians.
+
+The gyro measures only rotation. To keep other motion from biasing the calibration, two of the models give each frame
+pair two nuisance parameters of its own: a direction of translation, or an image shift. They are re-estimated at every
+evaluation.
+
+In shapes, k is the number of matches, and r the number of residuals per match: 1 with translation, otherwise 2. `sigma`
+is the standard deviation of the tracking noise in pixels, which scales the robust loss.
+"""
 
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
-from typing import Literal
+from enum import StrEnum
 
 import numpy as np
 
+from stabilize_aliases.old_names import keep_old_names, takes_old_keywords, takes_old_names
 from stabilize_gyro.log import Float
 
-from .model import INDEX, Camera, Normals, Observations, normals, normals_after, residual_derivatives
+from .model import INDEX, Camera, Normals, Observations, normals, normals_from_rotations, residual_derivatives
 from .translation import (
     covariance_product,
     direction_changes,
@@ -19,175 +28,243 @@ from .translation import (
     normal_std,
     tangents,
 )
-from .turning import Turning
+from .turning import GyroSpline
 from .vectors import cross, dot, unit
 
 DIRECTION_REFINEMENTS = 2  # Gauss-Newton steps per evaluation
-DIRECTION_STEP_MAX_RAD = 0.3
+DIRECTION_STEP_MAX_RAD = 0.3  # largest change of a direction in one step
+DIRECTION_DAMPING = 0.01  # damping of those steps, relative to the trace of the Hessian
+SHIFT_ITERATIONS = 5  # reweighting steps for the robust mean shift
+LENS_DIFFERENCE_STEP = 1e-4  # step of the finite differences for the lens parameters
 
-# What each pair may do besides rotating: "turns": nothing; "moves": translate in one direction past a scene; "shifts":
-# shift as a whole, as by a stabilising lens.
-Kind = Literal["turns", "moves", "shifts"]
+
+class MotionModel(StrEnum):
+    """What moves the image between two frames. The values are those of `SyncResult.kind` and of the JSON output."""
+
+    ROTATION = "turns"
+    """Only the rotation that the gyro measures."""
+    TRANSLATION = "moves"
+    """The rotation, and a translation of the camera, which causes parallax."""
+    LENS_SHIFT = "shifts"
+    """The rotation, and a uniform shift of the image, as by optical image stabilisation (OIS)."""
 
 
+@takes_old_names
 @dataclass(frozen=True, slots=True)
-class Point:
-    """The residuals at one camera, at the optimum of the free parameters of each pair."""
+class Residuals:
+    """The residuals for one set of camera parameters, with the nuisance parameters that minimise them."""
 
-    kind: Kind
+    kind: MotionModel
     camera: Camera
     geometry: Normals
-    e: Float
+    error_px: Float
     """(r, k) residuals in pixels."""
-    m: Float | None = None
-    """(3, pairs) directions of translation, for "moves"."""
+    pair_direction: Float | None = None
+    """(3, pairs) unit direction of translation of each pair, in world axes. Only the translation model has it."""
     direction: Float | None = None
-    """(3, k) direction of translation of each match, for "moves"."""
-    bend: Float | None = None
-    """(3, k) by how much it differs from that of the pair, for "moves"."""
+    """(3, k) unit direction of translation at the exposure time of each match."""
+    direction_offset: Float | None = None
+    """(3, k) what is added to the pair's direction to get that of each match."""
     shift: Float | None = None
-    """(2, pairs) shifts in pixels, for "shifts"."""
+    """(2, pairs) image shift of each pair, in pixels. Only the lens-shift model has it."""
 
-    def with_pairs_moved(self, step: Float | None) -> Point:
-        """Return the point with the free parameters of each pair changed by (2, pairs), as a start for another."""
+    def with_pair_step(self, step: Float | None) -> Residuals:
+        """Update the nuisance parameters by `step` (2, pairs), as a start for `evaluate`. `error_px` stays as is."""
         if step is None:
             return self
-        m, shift = self.m, self.shift
-        return replace(
-            self, m=None if m is None else _moved(m, step), shift=None if shift is None else np.asarray(shift + step)
-        )
+        pair_direction = None if self.pair_direction is None else _step_directions(self.pair_direction, step)
+        shift = None if self.shift is None else np.asarray(self.shift + step)
+        return replace(self, pair_direction=pair_direction, shift=shift)
 
 
-def evaluate(obs: Observations, log: Turning, camera: Camera, kind: Kind, previous: Point | None = None) -> Point:
-    """Return the residuals under a camera; the free parameters of each pair start from `previous`, where given."""
+def evaluate(
+    obs: Observations, log: GyroSpline, camera: Camera, kind: MotionModel, previous: Residuals | None = None
+) -> Residuals:
+    """Compute the residuals of a camera under a motion model. The nuisance parameters start from `previous`, if given."""
     geometry = normals(obs, log, camera)
-    if kind == "moves":
-        return _evaluate_moves(obs, camera, geometry, previous)
+    if kind == MotionModel.TRANSLATION:
+        return _evaluate_translation(obs, camera, geometry, previous)
     displacement = residual_px(geometry, None)
-    if kind == "turns":
-        return Point(kind, camera, geometry, displacement)
-    sigma = noise_px(displacement if previous is None else previous.e)
-    shift = _shifts(obs, displacement, sigma, None if previous is None else previous.shift)
-    return Point(kind, camera, geometry, displacement - obs.pairs.spread(shift), shift=shift)
+    if kind == MotionModel.ROTATION:
+        return Residuals(kind, camera, geometry, displacement)
+    sigma = noise_px(displacement if previous is None else previous.error_px)
+    shift = _fit_shifts(obs, displacement, sigma, None if previous is None else previous.shift)
+    return Residuals(kind, camera, geometry, displacement - obs.pairs.spread(shift), shift=shift)
 
 
-def _evaluate_moves(obs: Observations, camera: Camera, geometry: Normals, previous: Point | None) -> Point:
-    if previous is None or previous.m is None or previous.bend is None:
-        m = directions(geometry.n, geometry.noise, obs.pairs)
-        sigma, bend = noise_px(residual_px(geometry, obs.pairs.spread(m))), _bend(obs, camera, m)
+def _evaluate_translation(
+    obs: Observations, camera: Camera, geometry: Normals, previous: Residuals | None
+) -> Residuals:
+    """Estimate each pair's direction of translation, and return the epipolar residuals."""
+    if previous is None or previous.pair_direction is None or previous.direction_offset is None:
+        pair_direction = directions(geometry.normal, geometry.normal_per_px, obs.pairs)
+        sigma = noise_px(residual_px(geometry, obs.pairs.spread(pair_direction)))
+        direction_offset = _direction_offsets(obs, camera, pair_direction)
     else:
-        sigma, m, bend = noise_px(previous.e), previous.m, previous.bend
-    point = _moving(obs, camera, geometry, m, bend)
+        sigma = noise_px(previous.error_px)
+        pair_direction, direction_offset = previous.pair_direction, previous.direction_offset
+    residuals = _translation_residuals(obs, camera, geometry, pair_direction, direction_offset)
     for _ in range(DIRECTION_REFINEMENTS):
-        point = _moving(obs, camera, geometry, _refined_directions(obs, point, sigma), bend)
-    return point
+        residuals = _translation_residuals(
+            obs, camera, geometry, _refine_directions(obs, residuals, sigma), direction_offset
+        )
+    return residuals
 
 
-def _moving(obs: Observations, camera: Camera, geometry: Normals, m: Float, bend: Float) -> Point:
-    """Return the point for given directions (3, pairs), from which those of the matches differ by `bend` (3, k)."""
-    direction = unit(obs.pairs.spread(m) + bend)
-    return Point("moves", camera, geometry, residual_px(geometry, direction), m, direction, bend)
+def _translation_residuals(
+    obs: Observations, camera: Camera, geometry: Normals, pair_direction: Float, direction_offset: Float
+) -> Residuals:
+    """Return the epipolar residuals for given directions (3, pairs) and per-match offsets (3, k)."""
+    direction = unit(obs.pairs.spread(pair_direction) + direction_offset)
+    return Residuals(
+        MotionModel.TRANSLATION,
+        camera,
+        geometry,
+        residual_px(geometry, direction),
+        pair_direction,
+        direction,
+        direction_offset,
+    )
 
 
-def _bend(obs: Observations, camera: Camera, m: Float) -> Float:
-    """Return how the direction of each match (3, k) differs from that of its pair, by the times of their lines."""
-    when = np.tensordot(camera.readout_s, obs.line.mean(axis=1), 1) / obs.interval_s
-    return np.asarray(obs.pairs.spread(direction_changes(m, obs.neighbours)) * when)
+def _direction_offsets(obs: Observations, camera: Camera, pair_direction: Float) -> Float:
+    """Return how the direction of translation at each match differs from that of its pair, as (3, k).
+
+    A walking camera changes its course during the readout of one frame. The direction is therefore extrapolated
+    linearly from the middle line to the line of the match.
+    """
+    delay_frames = np.tensordot(camera.readout_s, obs.line.mean(axis=1), 1) / obs.interval_s
+    return np.asarray(obs.pairs.spread(direction_changes(pair_direction, obs.neighbours)) * delay_frames)
 
 
-def with_new_bend(obs: Observations, point: Point) -> Point:
-    """Return the point with what follows from its directions and readout for those of the matches. It is the same for
-    all points that are compared: it comes from noisy directions, and a shorter readout would seem to fit better."""
-    if point.m is None:
-        return point
-    return _moving(obs, point.camera, point.geometry, point.m, _bend(obs, point.camera, point.m))
+@takes_old_keywords
+def update_direction_offsets(obs: Observations, residuals: Residuals) -> Residuals:
+    """Recompute the per-match direction offsets, and the residuals, from the current directions and readout time.
+
+    The solver calls this only between iterations. The offsets are noisy and proportional to the readout time, so if
+    they changed between two costs that are compared, a shorter readout would always seem to fit better.
+    """
+    if residuals.pair_direction is None:
+        return residuals
+    return _translation_residuals(
+        obs,
+        residuals.camera,
+        residuals.geometry,
+        residuals.pair_direction,
+        _direction_offsets(obs, residuals.camera, residuals.pair_direction),
+    )
 
 
-def _shifts(obs: Observations, displacement: Float, sigma: float, start: Float | None) -> Float:
+def _fit_shifts(obs: Observations, displacement: Float, sigma: float, start: Float | None) -> Float:
     """Return the robust mean displacement (2, pairs) of each pair, from `start` or else the median."""
     if start is None:
         edges = np.cumsum(obs.pairs.matches)[:-1]
         start = np.stack([np.median(part, axis=1) for part in np.split(displacement, edges, axis=1)], axis=1)
     shift = start
-    for _ in range(5):
+    for _ in range(SHIFT_ITERATIONS):
         weight = loss_weight(np.sum((displacement - obs.pairs.spread(shift)) ** 2, axis=0), sigma)
         total = np.maximum(obs.pairs.sum(weight), 1e-9)
         shift = obs.pairs.sum(weight * displacement) / total
     return np.asarray(shift)
 
 
-def _refined_directions(obs: Observations, point: Point, sigma: float) -> Float:
+def _refine_directions(obs: Observations, residuals: Residuals, sigma: float) -> Float:
     """Return the directions after one Gauss-Newton step on the cost that the solver minimises."""
-    assert point.m is not None and point.direction is not None
-    m, e = point.m, point.e
-    T = _direction_jacobian(obs, point.geometry, tangents(m), point.direction, e)[:, 0]
-    weight = loss_weight(e[0] ** 2, sigma)
-    C = obs.pairs.sum(weight * T[:, None] * T)
-    h = obs.pairs.sum(weight * e * T)
-    return _moved(m, -solve_pairs(C, h, 0.01))
+    assert residuals.pair_direction is not None and residuals.direction is not None
+    pair_direction, error_px = residuals.pair_direction, residuals.error_px
+    J = _direction_jacobian(obs, residuals.geometry, tangents(pair_direction), residuals.direction, error_px)[:, 0]
+    weight = loss_weight(error_px[0] ** 2, sigma)
+    hessian = obs.pairs.sum(weight * J[:, None] * J)
+    gradient = obs.pairs.sum(weight * error_px * J)
+    return _step_directions(pair_direction, -solve_pairs(hessian, gradient, DIRECTION_DAMPING))
 
 
-def _moved(m: Float, step: Float) -> Float:
-    """Return directions moved along their tangents by steps (2, pairs), rad, of limited length."""
+def _step_directions(pair_direction: Float, step: Float) -> Float:
+    """Move unit directions (3, pairs) within their tangent planes by `step` (2, pairs), in radians, up to a limit."""
     step = step * np.minimum(1, DIRECTION_STEP_MAX_RAD / np.maximum(np.hypot(*step), 1e-12))
-    return unit(m + np.einsum("iak,ak->ik", tangents(m), step))
+    return unit(pair_direction + np.einsum("iak,ak->ik", tangents(pair_direction), step))
 
 
 def solve_pairs(C: Float, h: Float, damping: float) -> Float:
-    """Return C^-1 h of the two free parameters of each pair: C (2, 2, pairs), h (2, ..., pairs). `damping`: what is
-    added to the diagonal, relative to the trace."""
-    more = damping * (C[0, 0] + C[1, 1]) + 1e-12
-    a, b, d = C[0, 0] + more, C[0, 1], C[1, 1] + more
+    """Solve the symmetric 2x2 system C x = h of every pair, for C (2, 2, pairs) and h (2, ..., pairs).
+
+    `damping` times the trace of C is added to its diagonal.
+    """
+    ridge = damping * (C[0, 0] + C[1, 1]) + 1e-12
+    a, b, d = C[0, 0] + ridge, C[0, 1], C[1, 1] + ridge
     return np.asarray(np.stack([d * h[0] - b * h[1], a * h[1] - b * h[0]]) / (a * d - b * b))
 
 
-def residual_px(geometry: Normals, m: Float | None) -> Float:
-    """Return, with m (3, k), the Sampson distance from the epipolar plane, (1, k); without, the displacement in the
-    next frame that rotation leaves, (2, k)."""
-    if m is not None:
-        return np.asarray(dot(geometry.n, m) / normal_std(geometry.noise, m))[None]
-    return dot(_px_per_normal(geometry), geometry.n[:, None])
+@takes_old_keywords
+def residual_px(geometry: Normals, direction: Float | None) -> Float:
+    """Convert epipolar normals to residuals in pixels.
+
+    Given directions of translation (3, k), the result is the Sampson distance (1, k) of each match from its epipolar
+    line. Given None, it is the displacement (2, k) in the next frame that the rotation does not explain.
+    """
+    if direction is not None:
+        return np.asarray(dot(geometry.normal, direction) / normal_std(geometry.normal_per_px, direction))[None]
+    return dot(_px_per_normal(geometry), geometry.normal[:, None])
 
 
 def _px_per_normal(geometry: Normals) -> Float:
-    """Return d displacement / d normal in pixels (3, 2, k): the dual basis of `noise` in the plane orthogonal to the
-    ray."""
-    x, y, ray = geometry.noise[:, 0], geometry.noise[:, 1], geometry.rays[:, 0]
+    """Return the vectors (3, 2, k) whose dot products with a normal give the displacement in pixels along x and y.
+
+    They invert `normal_per_px`: they are its dual basis in the plane orthogonal to the previous ray.
+    """
+    x, y, ray = geometry.normal_per_px[:, 0], geometry.normal_per_px[:, 1], geometry.rays[:, 0]
     return np.asarray(np.stack([cross(y, ray), cross(ray, x)], axis=1) / dot(cross(x, y), ray))
 
 
-def jacobian(obs: Observations, point: Point) -> Float:
-    """Return d e / d parameters, (14, r, k). For the lens the whole residual is differenced: it also changes the angle
-    of a pixel, and otherwise a longer focal length would shrink the noise."""
-    geometry, m = point.geometry, point.direction
-    displacement = point.e if point.shift is None else point.e + obs.pairs.spread(point.shift)
-    if m is None:
+@takes_old_keywords
+def jacobian(obs: Observations, residuals: Residuals) -> Float:
+    """Return the derivatives (14, r, k) of the residuals with respect to the camera parameters.
+
+    Focal length and distortion use finite differences of the whole residual, because they also change the angle that a
+    pixel spans. If that were ignored, a longer focal length would appear to reduce the noise.
+    """
+    geometry, direction = residuals.geometry, residuals.direction
+    displacement = (
+        residuals.error_px if residuals.shift is None else residuals.error_px + obs.pairs.spread(residuals.shift)
+    )
+    if direction is None:
         along, correction = _px_per_normal(geometry), displacement
     else:
-        distance = normal_std(geometry.noise, m)
-        along, correction = (m / distance)[:, None], displacement * dot(geometry.noise, m[:, None]) / distance
-    J = residual_derivatives(obs, point.camera, geometry, along, correction)
-    h = 1e-4
+        std = normal_std(geometry.normal_per_px, direction)
+        along, correction = (
+            (direction / std)[:, None],
+            displacement * dot(geometry.normal_per_px, direction[:, None]) / std,
+        )
+    J = residual_derivatives(obs, residuals.camera, geometry, along, correction)
     for name in ("log_focal", "k1"):
-        other = replace(point.camera, **{name: getattr(point.camera, name) + h})
-        shifted = normals_after(obs, geometry.turns, other)
-        J[INDEX[name]] = (residual_px(shifted, m) - displacement) / h
+        perturbed = replace(residuals.camera, **{name: getattr(residuals.camera, name) + LENS_DIFFERENCE_STEP})
+        perturbed_geometry = normals_from_rotations(obs, geometry.rotations, perturbed)
+        J[INDEX[name]] = (residual_px(perturbed_geometry, direction) - displacement) / LENS_DIFFERENCE_STEP
     return np.asarray(J)
 
 
-def pair_jacobian(obs: Observations, point: Point) -> Float | None:
-    """Return d e / d (the two free parameters of each pair), (2, r, k): tangents of m, or the shift."""
-    if point.shift is not None:
-        return np.broadcast_to(-np.eye(2)[:, :, None], (2, *point.e.shape))
-    if point.m is None or point.direction is None:
+@takes_old_keywords
+def pair_jacobian(obs: Observations, residuals: Residuals) -> Float | None:
+    """Return the derivatives (2, r, k) of the residuals with respect to their pair's nuisance parameters, if any."""
+    if residuals.shift is not None:
+        return np.broadcast_to(-np.eye(2)[:, :, None], (2, *residuals.error_px.shape))
+    if residuals.pair_direction is None or residuals.direction is None:
         return None
-    return _direction_jacobian(obs, point.geometry, tangents(point.m), point.direction, point.e)
+    return _direction_jacobian(
+        obs, residuals.geometry, tangents(residuals.pair_direction), residuals.direction, residuals.error_px
+    )
 
 
-def _direction_jacobian(obs: Observations, geometry: Normals, basis: Float, direction: Float, e: Float) -> Float:
-    """Return d e / d m along vectors of the pairs orthogonal to m, `basis` (3, t, pairs): (t, 1, k)."""
+def _direction_jacobian(obs: Observations, geometry: Normals, basis: Float, direction: Float, error_px: Float) -> Float:
+    """Return the derivatives (2, 1, k) of the Sampson distances as the directions move along `basis` (3, 2, pairs).
+
+    The distance is (normal . direction) / std, and both parts depend on the direction, hence the quotient rule.
+    """
     basis = obs.pairs.spread(basis)
-    distance = normal_std(geometry.noise, direction)
-    along = dot(geometry.n[:, None], basis) / distance
-    longer = dot(covariance_product(geometry.noise, direction)[:, None], basis) / distance**2
-    return np.asarray((along - e * longer)[:, None])
+    std = normal_std(geometry.normal_per_px, direction)
+    numerator_change = dot(geometry.normal[:, None], basis) / std
+    relative_std_change = dot(covariance_product(geometry.normal_per_px, direction)[:, None], basis) / std**2
+    return np.asarray((numerator_change - error_px * relative_std_change)[:, None])
+
+
+keep_old_names(__name__)

@@ -16,19 +16,23 @@ from .axes import nearest_axes
 from .evidence import ZOOM_MIN, Evidence, refusal_reason
 from .model import INDEX, PARAMETERS
 from .problem import Problem
-from .residuals import Kind
+from .residuals import MotionModel
 from .solve import Fit
 from .turning import BLUR_S
 
 UNOBSERVABLE_STD_RATIO = 0.5  # posterior over prior standard deviation above which a clip does not determine a value
 # Factors of the sandwich errors, calibrated on simulated recordings. With parallax the direction of translation
 # within a frame is modelled to first order only.
-STD_INFLATION: dict[Kind, float] = {"turns": 2.8, "moves": 3.0, "shifts": 4.2}
+STD_INFLATION: dict[MotionModel, float] = {
+    MotionModel.ROTATION: 2.8,
+    MotionModel.TRANSLATION: 3.0,
+    MotionModel.LENS_SHIFT: 4.2,
+}
 HIDDEN_TRANSLATION_SIGMAS = 0.5  # translation, in noise standard deviations, that stays undetected
 # A lens 0.3 m ahead of the axis of rotation, 5 to 10 m from the scene, biases the focal length by 3 to 6 %, unless the
 # parallax of other translation is many times stronger than the noise.
 LEVER_FOCAL_REL_STD = 0.03
-LEVER_PARALLAX = 10.0  # at which that is half as much
+LEVER_PARALLAX = 10.0  # strength of the parallax at which that bias is halved
 PUBLIC_NAMES = {"log_focal": "focal_px", "readout_rows_s": "readout_s", "readout_columns_s": "readout_s"}
 
 
@@ -75,7 +79,7 @@ class SyncResult:
     """Names of values that the clip does not determine; they stay near their prior."""
     evidence: Evidence
     """Statistics on which the log was accepted or refused, such as the correlation."""
-    kind: Kind
+    kind: str
     """The motion model that fits: rotation only ("turns"), with parallax ("moves"), or with lens shift ("shifts")."""
     mid_s: float
     """Video time of the middle of the clip, in seconds."""
@@ -110,10 +114,12 @@ class SyncResult:
 
 
 def make_result(problem: Problem, fit: Fit, evidence: Evidence, parallax: float) -> SyncResult:
-    """Convert the solver's variables to a result. `parallax`: energy that translation explains over that of the
-    noise."""
+    """Convert a fit to the public result, and decide whether the log is accepted.
+
+    `parallax` is the variance that the translation model explains, divided by that of the noise.
+    """
     camera = fit.camera
-    std = _errors(fit, evidence, parallax)
+    std = _standard_errors(fit, evidence, parallax)
     rows, columns = (fit.covariance[INDEX[name], INDEX[name]] > 0 for name in ("readout_rows_s", "readout_columns_s"))
     columns = columns and not rows
     focal_px = problem.obs.focal_px * float(np.exp(camera.log_focal))
@@ -135,7 +141,7 @@ def make_result(problem: Problem, fit: Fit, evidence: Evidence, parallax: float)
         std=names,
         unobservable=unobservable,
         evidence=evidence,
-        kind=fit.kind,
+        kind=str(fit.kind),
         mid_s=camera.mid_s,
         mid_offset_std_s=mid_std,
         refusal=refusal_reason(evidence, mid_std),
@@ -166,9 +172,12 @@ def self_calibrated_lens(result: SyncResult, width: int, height: int) -> Lens:
     return Lens(width, height, plain.K, "polynomial", (float(k1), float(k2), 0.0, 0.0, float(k3)))
 
 
-def _errors(fit: Fit, evidence: Evidence, parallax: float) -> Float:
-    """Return the standard errors (12,): inflated sandwich errors; for the focal length also the bias by undetected
-    translation that rotates with the camera, whose lens is never on the axis of rotation."""
+def _standard_errors(fit: Fit, evidence: Evidence, parallax: float) -> Float:
+    """Return the standard errors (14,) to report: those of the fit, inflated by the calibrated factor.
+
+    That of the focal length also covers two biases: translation hidden in the noise, and the lever arm between the axis
+    of rotation and the lens, which makes every rotation translate the camera too.
+    """
     std = STD_INFLATION[fit.kind] * np.sqrt(np.diag(fit.covariance))
     i = INDEX["log_focal"]
     hidden = HIDDEN_TRANSLATION_SIGMAS * fit.sigma_px / max(evidence.flow_px, 1e-6) / (1 + 10 * max(parallax, 0.0))
@@ -178,6 +187,7 @@ def _errors(fit: Fit, evidence: Evidence, parallax: float) -> Float:
 
 
 def _named_std(std: Float, columns: bool, focal_px: float) -> dict[str, float]:
+    """Key the standard errors by their public names, with that of the focal length converted to pixels."""
     unused = "readout_rows_s" if columns else "readout_columns_s"
     names = {PUBLIC_NAMES.get(name, name): float(std[i]) for i, name in enumerate(PARAMETERS[:-1]) if name != unused}
     names["focal_px"] *= focal_px
@@ -185,12 +195,12 @@ def _named_std(std: Float, columns: bool, focal_px: float) -> dict[str, float]:
 
 
 def _unobservable(problem: Problem, fit: Fit, evidence: Evidence) -> tuple[str, ...]:
-    """Names of values that the clip does not determine, or that are none: the focal length of a lens that zooms."""
+    """Name the values that were fixed or hardly improve on their prior, and the focal length if the lens zooms."""
     prior_std = problem.prior.std
     std = np.sqrt(np.diag(fit.covariance))
     names = (
         PUBLIC_NAMES.get(name, name)
-        for i, name in enumerate(PARAMETERS[:-1])  # a scale is either given or asked for
+        for i, name in enumerate(PARAMETERS[:-1])  # without `log_scale`, which is normally fixed
         if np.isfinite(prior_std[i]) and (prior_std[i] == 0 or std[i] > UNOBSERVABLE_STD_RATIO * prior_std[i])
     )
     return tuple(dict.fromkeys([*names, *(["focal_px"] if zooms(evidence) else [])]))
@@ -202,12 +212,13 @@ def zooms(evidence: Evidence) -> bool:
 
 
 def _notes(unobservable: tuple[str, ...], evidence: Evidence) -> tuple[str, ...]:
+    """Return messages for the user on an undetermined mount, in-camera stabilisation and zoom."""
     notes = []
-    turned = [name for name in unobservable if name.startswith("rotation")]
-    if turned:
+    mount_names = [name for name in unobservable if name.startswith("rotation")]
+    if mount_names:
         notes.append(
-            f"the clip does not rotate enough to determine how the sensor is mounted ({', '.join(turned)}); use a log "
-            "that states its axes, such as a .gcsv file"
+            f"the clip does not rotate enough to determine how the sensor is mounted ({', '.join(mount_names)}); "
+            "use a log that states its axes, such as a .gcsv file"
         )
     if evidence.steadied:
         notes.append(

@@ -1,5 +1,7 @@
-"""What a renderer needs of a frame whose lines are exposed one after the other, by bands of lines: the first is at the
-top, or at the left where `SyncResult.readout_axis` is "columns"."""
+"""Exposure time, orientation and OIS shift for bands of lines of a rolling-shutter frame, for use in a renderer.
+
+The first band is at the top of the frame, or at its left if `SyncResult.readout_axis` is "columns".
+"""
 
 from __future__ import annotations
 

@@ -11,7 +11,7 @@ from stabilize_gyro.log import Float, GyroLog
 
 from .evidence import CORRELATION_MIN
 from .integrate import integrals
-from .problem import SyncSettings, normalize_points, picture_rates
+from .problem import SyncSettings, normalize_points, visual_rates
 from .seed import Seed
 from .sync import search_offsets, synchronize
 from .tracks import Tracks
@@ -95,7 +95,7 @@ def measure_gain(tracks: Tracks, log: GyroLog, settings: SyncSettings) -> Gain |
     points = normalize_points(tracks, settings)
     if not points.matches.any():
         return None
-    rate_cam, time_s = picture_rates(points)
+    rate_cam, time_s = visual_rates(points)
     try:
         seed = search_offsets((rate_cam, time_s), tracks.interval_s, log, settings)[0]
     except SyncError:

@@ -1,30 +1,42 @@
-"""Robust least squares by iteratively reweighted Levenberg-Marquardt, the directions of translation eliminated."""
+"""Fit the 14 camera parameters to the feature matches by robust Levenberg-Marquardt, and estimate their covariance.
+
+Depending on the motion model, each frame pair has two nuisance parameters: a direction of translation or an image
+shift. They are eliminated from the normal equations by the Schur complement, as points are in bundle adjustment.
+
+`sigma` is the standard deviation of the tracking noise in pixels. In `einsum` subscripts, p and q are camera
+parameters, s and t nuisance parameters, r the components of a residual, and k the matches or the pairs.
+"""
 
 from __future__ import annotations
 
+import logging
 from dataclasses import dataclass
 
 import numpy as np
 from numpy.typing import NDArray
 
+from stabilize_aliases.old_names import keep_old_names, takes_old_names
 from stabilize_gyro.log import Float
 
 from .model import BIAS, INDEX, PARAMETERS, ROTATION, Camera, Normals, Observations
-from .residuals import Kind, Point, evaluate, jacobian, pair_jacobian, solve_pairs, with_new_bend
+from .residuals import MotionModel, Residuals, evaluate, jacobian, pair_jacobian, solve_pairs, update_direction_offsets
 from .translation import LOSS_SCALE_SIGMAS, loss_weight, noise_px
-from .turning import Turning
+from .turning import GyroSpline
 
-# Lengths of blocks of pairs whose errors may be correlated: through a feature's neighbours, or a step of a walker.
+logger = logging.getLogger("stabilize.gyro.estimate")
+
+# Numbers of consecutive pairs whose errors may be correlated, through shared features or the stride of a walker.
 SANDWICH_BLOCK_PAIRS = (6, 15, 30)
 ITERATIONS_MAX = 20
-TRIALS_MAX = 4  # of one iteration, with ever more damping
-DAMPING_START, DAMPING_MIN = 1e-3, 1e-6
-STRETCH_MAX = 3.0
-# Accuracies in standard errors of the model; those that are reported are several times as large.
-FINE = 0.2
-ROUGH = 1.0  # enough to tell the noise that is left
-CURVATURE_MIN = 0.2  # of the loss, relative to its weights
-PAIR_DAMPING = 0.01
+TRIALS_MAX = 4  # attempts per iteration to lower the cost, each with more damping
+DAMPING_START, DAMPING_MIN = 1e-3, 1e-6  # Levenberg-Marquardt damping, relative to the diagonal of the Hessian
+STRETCH_MAX = 3.0  # largest factor by which a step is lengthened
+# Convergence tolerances: the length of a step, in standard errors for independent noise. The standard errors that are
+# reported are several times as large.
+FINE = 0.2  # for final results
+ROUGH = 1.0  # for comparing the residual noise of hypotheses
+CURVATURE_MIN = 0.2  # lower bound of `_loss_curvature`
+PAIR_DAMPING = 0.01  # damping of the nuisance parameters' step, relative to the trace of their Hessian
 
 
 @dataclass(frozen=True, slots=True)
@@ -33,7 +45,7 @@ class Prior:
 
     mean: Camera
     std: Float
-    """(14,) in the order of PARAMETERS; 0 fixes a parameter, infinity leaves it free."""
+    """(14,) standard deviations in the order of `PARAMETERS`; 0 fixes a parameter, infinity leaves it unconstrained."""
 
     @property
     def free(self) -> NDArray[np.bool_]:
@@ -42,25 +54,26 @@ class Prior:
 
     @property
     def information(self) -> Float:
-        """(14,) inverse variances, zero where fixed or free."""
+        """(14,) inverse prior variances; zero for parameters that are fixed or unconstrained."""
         return np.where(self.free, 1 / np.where(self.free, self.std, 1.0) ** 2, 0.0)
 
     def deviation(self, camera: Camera) -> Float:
         """Return the deviation (14,) from the mean."""
-        away = camera.vector - self.mean.vector
-        away[ROTATION] = (camera.R_cam_gyro * self.mean.R_cam_gyro.inv()).as_rotvec()
-        return away
+        difference = camera.vector - self.mean.vector
+        difference[ROTATION] = (camera.R_cam_gyro * self.mean.R_cam_gyro.inv()).as_rotvec()
+        return difference
 
     def fixed(self, *names: str) -> Prior:
-        """Return the prior with some parameters fixed at the mean."""
+        """Return a copy in which the named parameters are not estimated, and keep their starting values."""
         std = self.std.copy()
         std[[INDEX[name] for name in names]] = 0
         return Prior(self.mean, std)
 
 
+@takes_old_names
 @dataclass(frozen=True, slots=True)
 class Fit:
-    """Optimum of the solver."""
+    """The estimated camera parameters and their quality."""
 
     camera: Camera
     covariance: Float
@@ -68,29 +81,29 @@ class Fit:
     sigma_px: float
     """Robust standard deviation of one component of a residual."""
     cost: float
-    kind: Kind
+    kind: MotionModel
     geometry: Normals
-    focal_off: Float
-    """(2, pairs) numerator and denominator of how far the logarithm of the focal length is off in each pair alone."""
+    focal_equations: Float
+    """(2, pairs) numerator and denominator of the Gauss-Newton step of `log_focal` per pair, for detecting a zoom."""
 
 
 @dataclass(frozen=True, slots=True)
 class _Equations:
-    """Normal equations in units of the noise, the free parameters of the pairs eliminated."""
+    """The normal equations of the camera parameters, after the nuisance parameters are eliminated."""
 
     H: Float
     """(14, 14) Hessian."""
-    score: Float
+    gradient: Float
     """(14, pairs) each pair's part of the gradient."""
     information: Float
     """(14, pairs) each pair's part of the diagonal of H."""
     pair_step: Float | None = None
-    """(2, pairs) by which each pair's own parameters are off at this camera, where it has any."""
+    """(2, pairs) negated step of the nuisance parameters if the camera stays fixed; None if there are none."""
     pair_slope: Float | None = None
-    """(2, 14, pairs) by how much less that is for each parameter of the camera."""
+    """(2, 14, pairs) derivative of `pair_step` with respect to the camera parameters."""
 
-    def pairs_after(self, delta: Float) -> Float | None:
-        """Return the step (2, pairs) of the pairs' own parameters that goes with one of the camera."""
+    def back_substitute(self, delta: Float) -> Float | None:
+        """Return the step (2, pairs) of the nuisance parameters that belongs to the camera's step `delta` (14,)."""
         if self.pair_step is None or self.pair_slope is None:
             return None
         return np.asarray(-self.pair_step - np.einsum("tpk,p->tk", self.pair_slope, delta))
@@ -98,159 +111,216 @@ class _Equations:
 
 def solve(
     obs: Observations,
-    log: Turning,
+    log: GyroSpline,
     start: Camera,
     prior: Prior,
     *,
-    kind: Kind,
+    kind: MotionModel,
     accuracy: float = FINE,
     iterations: int = ITERATIONS_MAX,
 ) -> Fit:
-    """Minimise the sum of Geman-McClure losses of residual / sigma plus the squares of the prior over the free
-    parameters, until a step is shorter than `accuracy`.
+    """Minimise the Geman-McClure loss of the residuals plus the squared deviation from the prior.
 
-    For "moves" the residual is the distance of each match from its epipolar plane; otherwise it is the displacement
-    that is left. The free parameters of each pair are eliminated (variable projection, Kaufman 1975).
+    The nuisance parameters are optimised again for every trial step (variable projection, Kaufman 1975).
+
+    Args:
+        obs: The feature matches.
+        log: The integrated gyro log.
+        start: The initial parameters.
+        prior: The prior, which also says which parameters are fixed.
+        kind: The motion model, which defines the residuals.
+        accuracy: The iteration ends when a step is shorter than this many standard errors.
+        iterations: The largest number of iterations.
     """
-    point, damping, last = evaluate(obs, log, start, kind), DAMPING_START, None
+    residuals = evaluate(obs, log, start, kind)
+    damping = DAMPING_START
+    previous_step: tuple[Float, Float] | None = None
     sigma = np.inf
     for _ in range(iterations):
-        point = with_new_bend(obs, point)
-        sigma = min(noise_px(point.e), sigma)  # to go up and down with the last matches would never end
-        equations = _normal_equations(obs, point, sigma)
-        cost = _cost(point, sigma, prior)
+        residuals = update_direction_offsets(obs, residuals)
+        sigma = min(noise_px(residuals.error_px), sigma)  # a scale that may grow again can oscillate forever
+        equations = _normal_equations(obs, residuals, sigma)
+        cost = _cost(residuals, sigma, prior)
         for _ in range(TRIALS_MAX):
-            step = _step(equations, prior, point.camera, damping)
-            taken = step.delta * _stretch(step, last)
-            before = point.with_pairs_moved(equations.pairs_after(taken))
-            moved = evaluate(obs, log, point.camera.plus(taken), kind, before)
-            lower = _cost(moved, sigma, prior) < cost
-            if lower or step.length < accuracy:
+            step = _damped_step(equations, prior, residuals.camera, damping)
+            taken = step.delta * _step_stretch(step, previous_step)
+            warm_start = residuals.with_pair_step(equations.back_substitute(taken))
+            trial = evaluate(obs, log, residuals.camera.plus(taken), kind, warm_start)
+            is_better = _cost(trial, sigma, prior) < cost
+            if is_better or step.length < accuracy:
                 break
-            damping, last = damping * 100, None
-        if not lower:
+            damping, previous_step = damping * 100, None
+        if not is_better:
             break
-        point, damping, last = moved, max(damping / 10, DAMPING_MIN), (taken, step.delta)
+        residuals = trial
+        damping = max(damping / 10, DAMPING_MIN)
+        previous_step = taken, step.delta
         if step.length < accuracy:
             break
-    return _finish(obs, point, prior)
+    fit = _make_fit(obs, residuals, prior)
+    logger.debug(
+        "fitted the %s model to %d pairs: mid-clip offset %.4f s, residual noise %.3f px",
+        MotionModel(kind).name.lower(),
+        len(obs.pairs),
+        fit.camera.offset_s,
+        fit.sigma_px,
+    )
+    return fit
 
 
-def _cost(point: Point, sigma: float, prior: Prior) -> float:
-    u2 = _loss_arguments(point, sigma)
-    data = LOSS_SCALE_SIGMAS**2 * np.sum(u2 / (1 + u2))
-    return float(data + np.sum(prior.deviation(point.camera) ** 2 * prior.information))
+def _cost(residuals: Residuals, sigma: float, prior: Prior) -> float:
+    """Return the objective: the robust loss of all matches plus the penalty of the prior."""
+    u_squared = _scaled_squares(residuals, sigma)
+    data = LOSS_SCALE_SIGMAS**2 * np.sum(u_squared / (1 + u_squared))
+    return float(data + np.sum(prior.deviation(residuals.camera) ** 2 * prior.information))
 
 
-def _loss_arguments(point: Point, sigma: float) -> Float:
-    """Return u^2 (k,) of `loss_weight`."""
-    return np.asarray(np.sum(point.e**2, axis=0) / (LOSS_SCALE_SIGMAS * sigma) ** 2)
+def _scaled_squares(residuals: Residuals, sigma: float) -> Float:
+    """Return u^2 (k,), the squared length of each residual relative to the scale of the loss u^2 / (1 + u^2)."""
+    return np.asarray(np.sum(residuals.error_px**2, axis=0) / (LOSS_SCALE_SIGMAS * sigma) ** 2)
 
 
-def _normal_equations(obs: Observations, point: Point, sigma: float) -> _Equations:
-    """Return the equations for a step. Reweighting alone would take the loss for steeper than it is, and each step
-    would be too short."""
-    J = jacobian(obs, point)
-    u2 = _loss_arguments(point, sigma)
-    bent = 4 / len(point.e) - 1  # along a residual the loss bends by 1 - 3 u^2, across it by 1 + u^2
-    curvature = max(float(np.sum((1 - bent * u2) / (1 + u2) ** 3) / np.sum(1 / (1 + u2) ** 2)), CURVATURE_MIN)
-    root = 1 / (1 + u2) / sigma
-    J, e = J * root, point.e * root
-    H = np.tensordot(J, J, ((1, 2), (1, 2)))
-    score = obs.pairs.sum(np.einsum("prk,rk->pk", J, e))
-    T = pair_jacobian(obs, point)
-    information = obs.pairs.sum(np.einsum("prk,prk->pk", J, J))
-    if T is None:
-        return _Equations(curvature * H, score, curvature * information)
-    T = T * root
-    B = obs.pairs.sum(np.einsum("trk,prk->tpk", T, J))
-    C = obs.pairs.sum(np.einsum("srk,trk->stk", T, T))
-    h = obs.pairs.sum(np.einsum("trk,rk->tk", T, e))
-    slope = solve_pairs(C, B, 1e-9)
-    H = H - np.tensordot(B, slope, ((0, 2), (0, 2)))
-    score = score - np.einsum("tpk,tk->pk", slope, h)
-    information -= np.einsum("tpk,tpk->pk", B, slope)
-    return _Equations(curvature * H, score, curvature * information, solve_pairs(C, h, PAIR_DAMPING) / curvature, slope)
+def _loss_curvature(u_squared: Float, components: int) -> float:
+    """Return the mean curvature of the robust loss, relative to the curvature that its weights imply.
+
+    Plain reweighting overestimates the curvature, so its steps are too short. The true curvature is proportional to
+    1 - 3 u^2 along a residual and to 1 + u^2 across it; this function averages over the residual's `components`.
+    """
+    coefficient = 4 / components - 1
+    true_curvature = np.sum((1 - coefficient * u_squared) / (1 + u_squared) ** 3)
+    total_weight = np.sum(1 / (1 + u_squared) ** 2)
+    return max(float(true_curvature / total_weight), CURVATURE_MIN)
+
+
+def _normal_equations(obs: Observations, residuals: Residuals, sigma: float) -> _Equations:
+    """Linearise the robust loss at the current parameters, and eliminate the nuisance parameters."""
+    J_camera = jacobian(obs, residuals)
+    u_squared = _scaled_squares(residuals, sigma)
+    curvature = _loss_curvature(u_squared, len(residuals.error_px))
+    sqrt_weight = 1 / (1 + u_squared) / sigma
+    J_camera = J_camera * sqrt_weight
+    error = residuals.error_px * sqrt_weight
+    H = np.tensordot(J_camera, J_camera, ((1, 2), (1, 2)))
+    gradient = obs.pairs.sum(np.einsum("prk,rk->pk", J_camera, error))
+    information = obs.pairs.sum(np.einsum("prk,prk->pk", J_camera, J_camera))
+    J_pair = pair_jacobian(obs, residuals)
+    if J_pair is None:
+        return _Equations(curvature * H, gradient, curvature * information)
+
+    J_pair = J_pair * sqrt_weight
+    coupling = obs.pairs.sum(np.einsum("trk,prk->tpk", J_pair, J_camera))
+    pair_hessian = obs.pairs.sum(np.einsum("srk,trk->stk", J_pair, J_pair))
+    pair_gradient = obs.pairs.sum(np.einsum("trk,rk->tk", J_pair, error))
+    pair_slope = solve_pairs(pair_hessian, coupling, 1e-9)
+    pair_step = solve_pairs(pair_hessian, pair_gradient, PAIR_DAMPING) / curvature
+    # The Schur complement removes what the nuisance parameters can explain.
+    H = H - np.tensordot(coupling, pair_slope, ((0, 2), (0, 2)))
+    gradient = gradient - np.einsum("tpk,tk->pk", pair_slope, pair_gradient)
+    information -= np.einsum("tpk,tpk->pk", coupling, pair_slope)
+    return _Equations(curvature * H, gradient, curvature * information, pair_step, pair_slope)
 
 
 @dataclass(frozen=True, slots=True)
 class _Step:
-    """A step of Levenberg and Marquardt."""
+    """One Levenberg-Marquardt step."""
 
     delta: Float
-    """(14,)"""
+    """(14,) update of the camera parameters."""
     metric: Float
     """(14, 14) the inverse covariance of the free parameters, by which steps are measured."""
 
     @property
     def length(self) -> float:
-        """In standard errors."""
+        """The Mahalanobis length of the step, in standard errors."""
         return float(np.sqrt(max(float(self.delta @ self.metric @ self.delta), 0.0)))
 
 
-def _step(equations: _Equations, prior: Prior, camera: Camera, damping: float) -> _Step:
-    A = (equations.H + np.diag(prior.information)) * np.outer(prior.free, prior.free)
-    b = (equations.score.sum(axis=1) + prior.information * prior.deviation(camera)) * prior.free
-    unit = 1 / np.sqrt(np.maximum(np.diag(A), 1e-30))
-    damped = A * unit[:, None] * unit + np.diag(np.where(prior.free, damping, 1.0))
-    return _Step(-unit * np.linalg.solve(damped, unit * b), A)
+def _damped_step(equations: _Equations, prior: Prior, camera: Camera, damping: float) -> _Step:
+    """Add the prior to the normal equations, scale them to a unit diagonal, and solve them with damping."""
+    hessian = (equations.H + np.diag(prior.information)) * np.outer(prior.free, prior.free)
+    gradient = (equations.gradient.sum(axis=1) + prior.information * prior.deviation(camera)) * prior.free
+    scaling = 1 / np.sqrt(np.maximum(np.diag(hessian), 1e-30))
+    damped = hessian * scaling[:, None] * scaling + np.diag(np.where(prior.free, damping, 1.0))
+    return _Step(-scaling * np.linalg.solve(damped, scaling * gradient), hessian)
 
 
-def _stretch(step: _Step, last: tuple[Float, Float] | None) -> float:
-    """Return by how much to lengthen a step, given the `last` one as taken and as computed: where steps shrink slowly,
-    they are all too short by the same ratio (Barzilai & Borwein 1988)."""
-    if last is None:
+def _step_stretch(step: _Step, previous_step: tuple[Float, Float] | None) -> float:
+    """Return the factor, from 1 to `STRETCH_MAX`, by which to lengthen a step (Barzilai and Borwein 1988).
+
+    If successive steps shrink only slowly, all of them are too short by the same ratio. `previous_step` holds the last
+    update as it was applied and as it was computed.
+    """
+    if previous_step is None:
         return 1.0
-    taken, computed = last
-    way = step.metric @ taken
-    ratio = float(way @ (computed - step.delta)) / max(float(way @ taken), 1e-300)
+    taken, computed = previous_step
+    direction = step.metric @ taken
+    ratio = float(direction @ (computed - step.delta)) / max(float(direction @ taken), 1e-300)
     return 1 / min(max(ratio, 1 / STRETCH_MAX), 1.0)
 
 
-def _finish(obs: Observations, point: Point, prior: Prior) -> Fit:
-    sigma = noise_px(point.e)
-    equations, i = _normal_equations(obs, point, sigma), INDEX["log_focal"]
-    focal_off = np.stack([-equations.score[i], equations.information[i]])
-    cost = _cost(point, sigma, prior)
-    return Fit(point.camera, _covariance(equations, prior), sigma, cost, point.kind, point.geometry, focal_off)
+def _make_fit(obs: Observations, residuals: Residuals, prior: Prior) -> Fit:
+    """Evaluate the noise, cost and covariance at the optimum."""
+    sigma = noise_px(residuals.error_px)
+    equations, i = _normal_equations(obs, residuals, sigma), INDEX["log_focal"]
+    focal_equations = np.stack([-equations.gradient[i], equations.information[i]])
+    cost = _cost(residuals, sigma, prior)
+    return Fit(
+        residuals.camera,
+        _covariance(equations, prior),
+        sigma,
+        cost,
+        residuals.kind,
+        residuals.geometry,
+        focal_equations,
+    )
 
 
 def _covariance(equations: _Equations, prior: Prior) -> Float:
-    """Return the sandwich covariance over blocks of pairs (White 1980; Liang & Zeger 1986): the largest variances over
-    several block lengths, for correlated errors, and at least those of the model."""
+    """Return the cluster-robust ("sandwich") covariance (14, 14) (White 1980; Liang and Zeger 1986).
+
+    The errors of consecutive pairs are correlated over an unknown time. Each variance is therefore the largest over
+    several block lengths, and at least that for independent errors. The correlations are those of the shortest blocks.
+    """
     free = prior.free
     information = np.diag(prior.information[free])
     inverse = np.linalg.pinv(equations.H[np.ix_(free, free)] + information, hermitian=True)
     sandwiches = [
-        inverse @ (_scatter(equations.score[free], block) + information) @ inverse for block in SANDWICH_BLOCK_PAIRS
+        inverse @ (_block_scatter(equations.gradient[free], block) + information) @ inverse
+        for block in SANDWICH_BLOCK_PAIRS
     ]
-    widest = np.maximum.reduce([np.diag(one) for one in (*sandwiches, inverse)])
-    grow = np.sqrt(widest / np.maximum(np.diag(sandwiches[0]), 1e-300))
+    largest_variance = np.maximum.reduce([np.diag(one) for one in (*sandwiches, inverse)])
+    inflation = np.sqrt(largest_variance / np.maximum(np.diag(sandwiches[0]), 1e-300))
     covariance = np.zeros((len(PARAMETERS), len(PARAMETERS)))
-    covariance[np.ix_(free, free)] = sandwiches[0] * grow[:, None] * grow
+    covariance[np.ix_(free, free)] = sandwiches[0] * inflation[:, None] * inflation
     return covariance
 
 
-def _scatter(score: Float, block: int) -> Float:
-    """Return the sum over blocks of the outer product of their scores, with the usual correction for few blocks."""
-    sums = np.add.reduceat(score, np.arange(0, score.shape[1], block), axis=1)
+def _block_scatter(gradient: Float, block: int) -> Float:
+    """Sum the gradients over blocks of `block` pairs, and return their scatter matrix with Bessel's correction."""
+    sums = np.add.reduceat(gradient, np.arange(0, gradient.shape[1], block), axis=1)
     blocks = sums.shape[1]
     return np.asarray(sums @ sums.T * (blocks / max(blocks - 1, 1)))
 
 
-def own_turns_noise_ratio(obs: Observations, log: Turning, fit: Fit) -> float:
-    """Return the noise that a fit leaves over that if each pair could turn by itself: about 1 where the log says
-    how the picture turned, more where something has moved it otherwise.
+def free_rotation_noise_ratio(obs: Observations, log: GyroSpline, fit: Fit) -> float:
+    """Return the fit's residual noise divided by the noise that remains if every pair gets a rotation of its own.
+
+    The ratio is about 1 if the log explains the rotation of the image. It is larger if something else, such as
+    in-camera stabilisation, has moved the image.
     """
-    point = evaluate(obs, log, fit.camera, fit.kind)
-    A = jacobian(obs, point)[BIAS]  # a rate of its own for each pair turns its frames against each other
-    T = pair_jacobian(obs, point)
-    A = A if T is None else np.concatenate([A, T])
-    weight = loss_weight(np.sum(point.e**2, axis=0), fit.sigma_px)
-    N = obs.pairs.sum(np.einsum("prk,qrk->pqk", A * weight, A)).transpose(2, 0, 1)
-    b = obs.pairs.sum(np.einsum("prk,rk->pk", A, point.e * weight))
-    N = N + (1e-6 * np.trace(N, axis1=1, axis2=2) + 1e-12)[:, None, None] * np.eye(len(A))
-    turn = np.linalg.solve(N, b.T[..., None])[..., 0].T
-    left = noise_px(point.e - np.einsum("prk,pk->rk", A, obs.pairs.spread(turn)))
-    freedom = max(1 - len(A) * len(obs.pairs) / (point.e.size), 0.1)
-    return float(fit.sigma_px / left * np.sqrt(freedom))
+    residuals = evaluate(obs, log, fit.camera, fit.kind)
+    J = jacobian(obs, residuals)[BIAS]  # a separate bias per pair acts as a free rotation
+    J_pair = pair_jacobian(obs, residuals)
+    J = J if J_pair is None else np.concatenate([J, J_pair])
+    weight = loss_weight(np.sum(residuals.error_px**2, axis=0), fit.sigma_px)
+    hessian = obs.pairs.sum(np.einsum("prk,qrk->pqk", J * weight, J)).transpose(2, 0, 1)
+    gradient = obs.pairs.sum(np.einsum("prk,rk->pk", J, residuals.error_px * weight))
+    hessian = hessian + (1e-6 * np.trace(hessian, axis1=1, axis2=2) + 1e-12)[:, None, None] * np.eye(len(J))
+    solution = np.linalg.solve(hessian, gradient.T[..., None])[..., 0].T
+    remaining_noise_px = noise_px(residuals.error_px - np.einsum("prk,pk->rk", J, obs.pairs.spread(solution)))
+    # The additional degrees of freedom (dof) also absorb some pure noise.
+    residual_dof_fraction = max(1 - len(J) * len(obs.pairs) / (residuals.error_px.size), 0.1)
+    return float(fit.sigma_px / remaining_noise_px * np.sqrt(residual_dof_fraction))
+
+
+keep_old_names(__name__)

@@ -17,7 +17,8 @@ from stabilize_gyro.log import Float, GyroLog
 
 from .evidence import EXPLAINED_SHARE_MIN, LOG_RATE_MIN_DEG_S, measure_evidence, shake_frames
 from .integrate import integrals
-from .problem import Points, SyncSettings, make_problems, normalize_points, picture_rates
+from .problem import NormalizedMatches, SyncSettings, make_problems, normalize_points, visual_rates
+from .residuals import MotionModel
 from .result import SyncResult, make_result
 from .seed import Seed
 from .smoothing import running_mean
@@ -51,11 +52,11 @@ def image_sync(tracks: Tracks, log: GyroLog, offset_s: float, settings: SyncSett
     except SyncError:
         return _accepted(assumed_sync(tracks, seed, settings))
     prior = problem.prior.fixed("offset_s", "blur")
-    fit = solve(problem.obs, problem.log, prior.mean, prior, kind="moves")
+    fit = solve(problem.obs, problem.log, prior.mean, prior, kind=MotionModel.TRANSLATION)
     evidence = measure_evidence(problem.obs, problem.log, fit, tracks.interval_s, 0.0)
     if evidence.explained < EXPLAINED_SHARE_MIN:  # parallax would drive the focal length anywhere
         prior = prior.fixed("log_focal", "k1")
-        fit = solve(problem.obs, problem.log, prior.mean, prior, kind="moves", iterations=1)
+        fit = solve(problem.obs, problem.log, prior.mean, prior, kind=MotionModel.TRANSLATION, iterations=1)
         evidence = measure_evidence(problem.obs, problem.log, fit, tracks.interval_s, 0.0)
     if evidence.explained_shake < EXPLAINED_SHAKE_MIN and evidence.log_deg_s >= LOG_RATE_MIN_DEG_S:
         return None
@@ -68,11 +69,11 @@ def _accepted(sync: SyncResult) -> SyncResult:
     return replace(sync, refusal=None, notes=(NOTE,), unobservable=unknown)
 
 
-def _seed(points: Points, log: GyroLog, offset_s: float) -> Seed:
+def _seed(points: NormalizedMatches, log: GyroLog, offset_s: float) -> Seed:
     """Return the stated offset and axes, moved by whole frames or quarter turns where that is clearly better."""
     if np.count_nonzero(points.matches) < SLIP_PAIRS_MIN:
         return Seed(offset_s, 0.0, 0.0, Rotation.identity(), False, np.eye(3), 0.0)
-    seen, time_s = (values[:SLIP_PAIRS_MAX] for values in picture_rates(points))
+    seen, time_s = (values[:SLIP_PAIRS_MAX] for values in visual_rates(points))
     interval_s = points.tracks.interval_s
     steps = min(int(SLIP_MAX_S / interval_s), SLIP_STEPS_MAX)
     slips_s = interval_s * np.arange(-steps, steps + 1)

@@ -17,6 +17,7 @@ from .axes import nearest_axes
 from .evidence import Evidence, measure_evidence
 from .model import INDEX
 from .problem import SyncSettings, make_problems, normalize_points
+from .residuals import MotionModel
 from .result import SyncResult, make_result
 from .seed import Seed
 from .solve import solve
@@ -88,7 +89,7 @@ def _refined(tracks: Tracks, log: GyroLog, seed: Seed, settings: SyncSettings) -
     std = problem.prior.fixed("drift", "readout_columns_s", "blur").std
     std[INDEX["offset_s"]] = OFFSET_STD_S
     problem = replace(problem, prior=replace(problem.prior, std=std))
-    fit = solve(problem.obs, problem.log, problem.prior.mean, problem.prior, kind="moves")
+    fit = solve(problem.obs, problem.log, problem.prior.mean, problem.prior, kind=MotionModel.TRANSLATION)
     return make_result(problem, fit, measure_evidence(problem.obs, problem.log, fit, tracks.interval_s, 0.0), 0.0)
 
 

@@ -1,4 +1,9 @@
-"""The log's orientation at the times of very many matches: quaternions that are cubic between its samples."""
+"""A fast spline of a gyro log's orientation, which the synchronisation evaluates at every feature match.
+
+It also models motion blur: a tracked feature lies at its mean position during the exposure, so a frame shows the
+orientation averaged over that time. Quaternions are plain arrays with the components x, y, z, w on the first axis.
+"Body" axes are those of the sensor.
+"""
 
 from __future__ import annotations
 
@@ -7,67 +12,75 @@ from dataclasses import dataclass
 import numpy as np
 from numpy.typing import NDArray
 
+from stabilize_aliases.old_names import keep_old_names, takes_old_names
 from stabilize_gyro.log import Float
 
 from .integrate import increments
 from .quaternions import running_quaternions
 
 BLUR_S = 1 / 30  # exposure time at which `Camera.blur` is 1
+# Half the span of the central difference for the angular acceleration. With the factor sqrt(3/40), the approximation in
+# `_blur_rotation` agrees with a true mean over BLUR_S up to the fourth order in frequency.
 BLUR_REACH_S = 0.274 * BLUR_S
 
 
+@takes_old_names
 @dataclass(frozen=True, slots=True)
-class Place:
-    """Times (...) among the samples of a log."""
+class SplinePosition:
+    """The positions of an array of times between the samples of a log."""
 
     left: NDArray[np.intp]
-    """The sample before each."""
-    share: Float
-    """How far it is to the next sample, 0 to 1."""
+    """Index of the sample before each time."""
+    fraction: Float
+    """Elapsed fraction of the interval from that sample to the next, from 0 to 1."""
 
 
+@takes_old_names
 @dataclass(frozen=True, slots=True)
-class Turning:
-    """How the body of a log turns, by its rates as they are. The world is the body at the first sample."""
+class GyroSpline:
+    """The integral of a log's uncorrected angular rates. The world axes are the sensor's at the first sample."""
 
     time_s: Float
-    """(n,) log clock."""
+    """(n,) sample times on the log's clock."""
     cubic: Float
-    """(4, 4, n - 1) quaternion from each sample to the next: by power of the share, by component x, y, z, w."""
+    """(4, 4, n - 1) polynomial coefficients of the quaternion, indexed by power, component and interval."""
     linear: Float
-    """(2, 9, n - 1) start and rise, from each sample to the next, of the rates, of their integrals and of `blur`."""
+    """(2, 9, n - 1) start value and increase, in each interval, of the three vectors that `rates` returns."""
 
-    def place(self, t_s: Float) -> Place:
-        """Return where log times (...) are; beyond the ends, at the ends."""
+    def locate(self, t_s: Float) -> SplinePosition:
+        """Find log times of any shape among the samples. Times outside the log are clamped to its ends."""
         index = np.interp(t_s, self.time_s, np.arange(len(self.time_s)))
         left = np.minimum(index.astype(np.intp), len(self.time_s) - 2)
-        return Place(left, index - left)
+        return SplinePosition(left, index - left)
 
-    def quaternions(self, place: Place) -> Float:
-        """Return R_world_body (4, ...)."""
+    def quaternions(self, place: SplinePosition) -> Float:
+        """Evaluate the orientation `R_world_body` as quaternions (4, ...)."""
         c0, c1, c2, c3 = np.take(self.cubic, place.left, axis=2, mode="clip")  # its default mode is slow
-        return np.asarray(c0 + place.share * (c1 + place.share * (c2 + place.share * c3)))
+        return np.asarray(c0 + place.fraction * (c1 + place.fraction * (c2 + place.fraction * c3)))
 
-    def rates(self, place: Place) -> tuple[Float, Float, Float]:
-        """Return the body rates (3, ...), their integrals since the first sample, and the rotation vectors from the
-        orientation at a time to its mean over BLUR_S around it."""
+    def rates(self, place: SplinePosition) -> tuple[Float, Float, Float]:
+        """Interpolate the rates, their integrals since the first sample, and `_blur_rotation`; each (3, ...)."""
         start, rise = np.take(self.linear, place.left, axis=2, mode="clip")
-        rate, integral, blur = np.split(start + rise * place.share, 3)
+        rate, integral, blur = np.split(start + rise * place.fraction, 3)
         return rate, integral, blur
 
 
-def turning(time_s: Float, rate_rad_s: Float) -> Turning:
-    """Integrate body rates (n, 3). Between two samples the quaternion meets the rates at both (Hermite): a 10 Hz shake
-    in a 100 Hz log is interpolated to 1e-4 rad."""
+def integrate_to_spline(time_s: Float, rate_rad_s: Float) -> GyroSpline:
+    """Integrate angular rates (n, 3) to a cubic Hermite spline, whose slope at each sample is the measured rate.
+
+    A 10 Hz shake in a 100 Hz log is interpolated to within 1e-4 rad.
+    """
     step_rad = increments(time_s, rate_rad_s)
     quat = running_quaternions(step_rad).T
     slope = multiply(quat, np.vstack([rate_rad_s.T / 2, np.zeros(len(time_s))]))
     step_s, step = np.diff(time_s), np.diff(quat)
-    first, last = slope[:, :-1] * step_s, slope[:, 1:] * step_s
-    cubic = np.array([quat[:, :-1], first, 3 * step - 2 * first - last, first + last - 2 * step])
+    start_slope, end_slope = slope[:, :-1] * step_s, slope[:, 1:] * step_s
+    cubic = np.array(
+        [quat[:, :-1], start_slope, 3 * step - 2 * start_slope - end_slope, start_slope + end_slope - 2 * step]
+    )
     integral = np.vstack([np.zeros(3), np.cumsum(step_rad, axis=0)])
-    samples = np.hstack([rate_rad_s, integral, _blur(time_s, rate_rad_s)]).T
-    return Turning(time_s, cubic, np.array([samples[:, :-1], np.diff(samples)]))
+    samples = np.hstack([rate_rad_s, integral, _blur_rotation(time_s, rate_rad_s)]).T
+    return GyroSpline(time_s, cubic, np.array([samples[:, :-1], np.diff(samples)]))
 
 
 def multiply(a: Float, b: Float) -> Float:
@@ -93,18 +106,19 @@ def matrices(quat: Float) -> Float:
     return 2 * np.array(half)
 
 
-def _blur(time_s: Float, rate_rad_s: Float) -> Float:
-    """Return the rotation vectors (n, 3), body axes, from the orientation at a time to its mean over BLUR_S around it.
+def _blur_rotation(time_s: Float, rate_rad_s: Float) -> Float:
+    """Return the rotation vectors (n, 3), in body axes, from each sample's orientation to its mean over `BLUR_S`.
 
-    A feature in a blurred frame lies where it was in the mean of its exposure. For an exposure of T that is T^2 / 24
-    times the angular acceleration away; it is taken over so long a time that faster motion is weakened as by the mean.
+    For an exposure time T, that rotation is T^2 / 24 times the angular acceleration.
     """
-    gain = _rates_at(time_s + BLUR_REACH_S, time_s, rate_rad_s) - _rates_at(time_s - BLUR_REACH_S, time_s, rate_rad_s)
-    return np.asarray(BLUR_S**2 / 24 * gain / (2 * BLUR_REACH_S))
+    rate_change = _rates_at(time_s + BLUR_REACH_S, time_s, rate_rad_s) - _rates_at(
+        time_s - BLUR_REACH_S, time_s, rate_rad_s
+    )
+    return np.asarray(BLUR_S**2 / 24 * rate_change / (2 * BLUR_REACH_S))
 
 
 def blurred_rates(time_s: Float, rate_rad_s: Float, blur_s2: float) -> Float:
-    """Return the rates (n, 3) of the mean orientation over the exposure: the derivative of `_blur`."""
+    """Return the angular rates (n, 3) of the orientation averaged over an exposure whose squared time is `blur_s2`."""
     if not blur_s2:
         return rate_rad_s
     reach_s = np.sqrt(2) * BLUR_REACH_S
@@ -113,4 +127,8 @@ def blurred_rates(time_s: Float, rate_rad_s: Float, blur_s2: float) -> Float:
 
 
 def _rates_at(t_s: Float, time_s: Float, rate_rad_s: Float) -> Float:
+    """Interpolate the rates (n, 3), sampled at `time_s`, linearly at the times `t_s`."""
     return np.stack([np.interp(t_s, time_s, column) for column in rate_rad_s.T], axis=1)
+
+
+keep_old_names(__name__)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import numpy as np
 
+from stabilize_aliases.old_names import takes_old_keywords
 from stabilize_gyro.log import Float
 
 from .model import components_first, undistort
@@ -15,11 +16,11 @@ IRLS_ITERATIONS = 8
 
 
 def pair_rotations(ray: Float, n: Float, pairs: Pairs) -> Float:
-    """Return the camera's rotation vectors (pairs, 3), a robust fit to the normals n = ray x ray_next (3, m) of each
-    pair.
+    """Fit the camera's rotation vector (pairs, 3) in each frame pair to its matches.
 
-    A camera that rotates by theta moves a static ray by -theta x ray, so n = -(1 - ray ray') theta. The loss is
-    Cauchy's at twice the noise of the clip. Parallax biases the rotation.
+    `ray` (3, m) holds the unit rays in the previous frame, and `n` (3, m) their cross products with those in the next.
+    A small rotation theta moves a ray by -theta x ray, so n = -(I - ray ray^T) theta, which is linear in theta. The fit
+    uses a Cauchy loss at twice the noise of the clip. Parallax biases the result.
     """
     row, column = UPPER
     terms = np.concatenate([(row == column)[:, None] - ray[row] * ray[column], n])
@@ -31,19 +32,27 @@ def pair_rotations(ray: Float, n: Float, pairs: Pairs) -> Float:
         A[:, row, column] = A[:, column, row] = sums[:, :6]
         A += (1e-6 * np.trace(A, axis1=1, axis2=2)[:, None, None] + 1e-12) * np.eye(3)
         theta = np.asarray(-np.linalg.solve(A, sums[:, 6:, None])[..., 0], float)
-        turned = pairs.spread(theta.T)
-        left = n + turned - ray * dot(ray, turned)
-        square = dot(left, left)
+        match_theta = pairs.spread(theta.T)
+        residual = n + match_theta - ray * dot(ray, match_theta)
+        square = dot(residual, residual)
         weight = 1 / (1 + square / max(2 * 0.85 * float(np.sqrt(np.median(square))), 1e-9) ** 2)
     return theta
 
 
-def camera_rates(time_s: Float, pair: Int, flat: Float) -> tuple[Float, Float]:
-    """Return the mean rate of the camera (k, 3), rad/s in camera axes, over each of the k pairs with matches, and the
-    middle time of each (k,). `time_s` of all frames, `pair` (m,) and normalised points `flat`
-    (2, m, 2) of the matches."""
-    number, matches = np.unique(pair, return_counts=True)
-    rays = undistort(components_first(flat), 0.0, 0.0)
+@takes_old_keywords
+def camera_rates(time_s: Float, pair: Int, normalized: Float) -> tuple[Float, Float]:
+    """Estimate the camera's angular rate in each of the k frame pairs that have matches.
+
+    Args:
+        time_s: (n,) times of all frames.
+        pair: (m,) index of each match's pair.
+        normalized: (2, m, 2) previous and next position of each match, from the centre and divided by the focal length.
+
+    Returns:
+        The mean rates (k, 3) in rad/s, in camera axes, and the times (k,) halfway between the frames.
+    """
+    pair_index, matches = np.unique(pair, return_counts=True)
+    rays = undistort(components_first(normalized), 0.0, 0.0)
     theta = pair_rotations(rays[:, 0], cross(rays[:, 0], rays[:, 1]), Pairs(matches))
-    interval = time_s[number + 1] - time_s[number]
-    return theta / interval[:, None], time_s[number] + interval / 2
+    interval = time_s[pair_index + 1] - time_s[pair_index]
+    return theta / interval[:, None], time_s[pair_index] + interval / 2

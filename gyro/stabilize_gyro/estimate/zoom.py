@@ -1,7 +1,7 @@
-"""Whether the lens zooms: the focal length by the beginning, the middle and the end of a video.
+"""Detect a zoom by estimating the focal length separately in each third of the video.
 
-A zoom enlarges how far a turn moves the picture. So does nothing that a camera does by moving: what its translation
-adds depends on depth, and is eliminated from each pair as in the fit of the whole video.
+Rotational flow scales with the focal length. Moving towards the scene also enlarges the image, but does not change the
+flow per degree of rotation, so it is not mistaken for a zoom.
 """
 
 from __future__ import annotations
@@ -12,35 +12,42 @@ import numpy as np
 
 from .model import INDEX, PARAMETERS, Observations
 from .solve import ROUGH, Fit, Prior, solve
-from .turning import Turning
+from .turning import GyroSpline
 
-PAIRS_MIN = 10  # of each third
-FOCAL_STD = 0.5  # prior, of the logarithm
-FIRST_STEP_MIN = 0.03  # of the change of the logarithm, for which it is measured: half of the least that is told
-SIGMAS_MIN = 3.0  # by which the first third must differ from the last
+PAIRS_MIN = 10  # fewest frame pairs in each third
+FOCAL_STD = 0.5  # prior standard deviation of the logarithm of the focal length
+# The thirds are fitted only if a linear estimate of the change of that logarithm reaches this value, which is about
+# half of the smallest zoom that is reported.
+LINEAR_CHANGE_MIN = 0.03
+SIGMAS_MIN = 3.0  # standard errors by which the first and the last third must differ
 
 
-def focal_change(obs: Observations, log: Turning, fit: Fit) -> float:
-    """Return the focal length of the last third of the video over that of the first; 1 where the difference is no more
-    than chance, or the third between them does not agree."""
+def focal_change(obs: Observations, log: GyroSpline, fit: Fit) -> float:
+    """Return the focal length in the last third of the video divided by that in the first.
+
+    The result is 1 if the difference is not significant, or if the value of the middle third is not between the two.
+    """
     edges = np.linspace(0, len(obs.pairs), 4).astype(int).tolist()
-    if len(obs.pairs) < 3 * PAIRS_MIN or abs(_first_step(fit, edges)) < FIRST_STEP_MIN:
+    if len(obs.pairs) < 3 * PAIRS_MIN or abs(_linear_focal_change(fit, edges)) < LINEAR_CHANGE_MIN:
         return 1.0
-    std = np.zeros(len(PARAMETERS))
+    std = np.zeros(len(PARAMETERS))  # fixes all other parameters
     std[INDEX["log_focal"]] = FOCAL_STD
     prior, pair = Prior(fit.camera, std), np.arange(len(obs.pairs))
     thirds = [
-        solve(obs.only((pair >= start) & (pair < stop)), log, fit.camera, prior, kind=fit.kind, accuracy=ROUGH)
+        solve(obs.select_pairs((pair >= start) & (pair < stop)), log, fit.camera, prior, kind=fit.kind, accuracy=ROUGH)
         for start, stop in pairwise(edges)
     ]
     first, middle, last = (third.camera.log_focal for third in thirds)
     variance = sum(third.covariance[INDEX["log_focal"], INDEX["log_focal"]] for third in (thirds[0], thirds[2]))
-    monotonic = min(first, last) < middle < max(first, last)
-    return float(np.exp(last - first)) if monotonic and abs(last - first) > SIGMAS_MIN * np.sqrt(variance) else 1.0
+    is_monotonic = min(first, last) < middle < max(first, last)
+    is_significant = abs(last - first) > SIGMAS_MIN * np.sqrt(variance)
+    return float(np.exp(last - first)) if is_monotonic and is_significant else 1.0
 
 
-def _first_step(fit: Fit, edges: list[int]) -> float:
-    """Return by how much the logarithm of the focal length of the last third is to differ from that of the first, to
-    first order."""
-    off, weight = np.add.reduceat(fit.focal_off, edges[:-1], axis=1)
-    return float(off[2] / weight[2] - off[0] / weight[0])
+def _linear_focal_change(fit: Fit, edges: list[int]) -> float:
+    """Estimate the logarithm of the focal ratio cheaply, by one Gauss-Newton step per third from the overall fit.
+
+    `edges` holds the four pair indices that delimit the thirds.
+    """
+    numerator, denominator = np.add.reduceat(fit.focal_equations, edges[:-1], axis=1)
+    return float(numerator[2] / denominator[2] - numerator[0] / denominator[0])

@@ -9,10 +9,10 @@ from scipy.spatial.transform import Rotation
 from stabilize_gyro.estimate.axes import align, handedness, nearest_axes, rank_axes, signed_permutations
 from stabilize_gyro.estimate.model import INDEX, PARAMETERS, Camera, Observations, observe
 from stabilize_gyro.estimate.problem import SyncSettings, normalize_points
-from stabilize_gyro.estimate.residuals import evaluate, jacobian
+from stabilize_gyro.estimate.residuals import MotionModel, evaluate, jacobian
 from stabilize_gyro.estimate.tracks import Pairs
 from stabilize_gyro.estimate.translation import directions
-from stabilize_gyro.estimate.turning import Turning, turning
+from stabilize_gyro.estimate.turning import GyroSpline, integrate_to_spline
 from stabilize_gyro.estimate.visual import pair_rotations
 from tests.gyro.estimate import simulate
 
@@ -86,21 +86,23 @@ def test_visual_rotation_in_spite_of_movers() -> None:
 
 
 @pytest.fixture(scope="module")
-def seen() -> tuple[Observations, Turning]:
+def seen() -> tuple[Observations, GyroSpline]:
     scene = simulate.Scene("action", duration_s=2.0, translate=False, noise_px=0.0, outliers=0.0, k1=0.0)
     tracks, log = simulate.tracks(scene), simulate.log(scene)
     points = normalize_points(tracks, SyncSettings(focal_px=520.0))
-    return observe(tracks, points.flat, np.arange(len(tracks.pair)), 520.0), turning(log.time_s, log.gyro_rad_s)
+    return observe(tracks, points.normalized, np.arange(len(tracks.pair)), 520.0), integrate_to_spline(
+        log.time_s, log.gyro_rad_s
+    )
 
 
 @pytest.mark.slow_after_first
 @pytest.mark.parametrize("name", PARAMETERS)
-def test_derivatives_by_every_parameter(seen: tuple[Observations, Turning], name: str) -> None:
+def test_derivatives_by_every_parameter(seen: tuple[Observations, GyroSpline], name: str) -> None:
     obs, log = seen
     camera = Camera(0.352, 1e-3, Rotation.identity(), np.array([1e-3, 0, 0]), 0.01, np.array([0.01, 0.002]), 0.01, 1.0)
-    J = jacobian(obs, evaluate(obs, log, camera, "turns"))[INDEX[name]]
+    J = jacobian(obs, evaluate(obs, log, camera, MotionModel.ROTATION))[INDEX[name]]
     delta = np.zeros(len(PARAMETERS))
     delta[INDEX[name]] = 1e-5
-    high, low = (evaluate(obs, log, camera.plus(sign * delta), "turns").e for sign in (1, -1))
+    high, low = (evaluate(obs, log, camera.plus(sign * delta), MotionModel.ROTATION).error_px for sign in (1, -1))
     numeric = (high - low) / 2e-5
     assert np.sqrt(np.mean((J - numeric) ** 2)) < 0.08 * np.sqrt(np.mean(numeric**2))

@@ -8,8 +8,9 @@ from scipy.spatial.transform import Rotation
 
 from stabilize_gyro.estimate.evidence import ZOOM_MIN
 from stabilize_gyro.estimate.model import INDEX, PARAMETERS, Camera, observe
+from stabilize_gyro.estimate.residuals import MotionModel
 from stabilize_gyro.estimate.solve import ROUGH, Prior, solve
-from stabilize_gyro.estimate.turning import turning
+from stabilize_gyro.estimate.turning import integrate_to_spline
 from stabilize_gyro.estimate.zoom import focal_change
 from tests.gyro.estimate import simulate
 
@@ -20,14 +21,16 @@ def change(**fields: object) -> float:
     """The change of the focal length that is found, where the clock and the mount are known."""
     scene = simulate.changed(SCENE, **fields)
     tracks, logged = simulate.tracks(scene), simulate.log(scene)
-    log = turning(logged.time_s, logged.gyro_rad_s)
+    log = integrate_to_spline(logged.time_s, logged.gyro_rad_s)
     flat = (np.stack([tracks.prev_px, tracks.next_px]) - tracks.centre_px) / scene.focal_px
     obs = observe(tracks, flat, np.arange(len(tracks.pair)), scene.focal_px)
     readout_s = np.array([scene.readout_s, 0.0])
     camera = Camera(scene.offset_s, 0.0, Rotation.identity(), np.zeros(3), 0.0, readout_s, 0.0)
     std = np.zeros(len(PARAMETERS))
     std[INDEX["log_focal"]] = 0.35
-    return focal_change(obs, log, solve(obs, log, camera, Prior(camera, std), kind="moves", accuracy=ROUGH))
+    return focal_change(
+        obs, log, solve(obs, log, camera, Prior(camera, std), kind=MotionModel.TRANSLATION, accuracy=ROUGH)
+    )
 
 
 @pytest.mark.slow
