@@ -21,11 +21,14 @@ from stabilize.geometry.rotation import UnitLens
 from stabilize.geometry.visual_motion import picture_motion
 from stabilize.runtime import spool
 from stabilize.settings import GyroConfig
+from stabilize_system.messages import Message, Option
 
 CHUNK_FRAMES = 256  # number of frames whose mesh nodes are converted at once
-NO_LENS = (
-    "--lens-correction needs a lens model: give a lens profile with --lens (`stabilize calibrate` creates one), or a "
-    "gyroscope log that matches the video"
+NO_LENS = Message(
+    Option("--lens-correction"),
+    " needs a lens model: give a lens profile with ",
+    Option("--lens"),
+    " (`stabilize calibrate` creates one), or a gyroscope log that matches the video",
 )
 
 
@@ -56,7 +59,7 @@ def correct_frames(
     elif known.lens is not None:
         lens, notes = lens_of_settings(known, motion, video)
         if lens is None:
-            raise UsageError(f"--lens-correction needs a lens model, and {notes[0].text}")
+            raise UsageError(Message(Option("--lens-correction"), " needs a lens model, and ", notes[0].text))
     if lens is None:
         raise UsageError(NO_LENS)
     correction = correct_lens(lens, geometry, share)

@@ -70,7 +70,7 @@ class Camera:
         return np.array([*head, self.log_focal, *self.readout_s, self.k1, self.blur, self.log_scale])
 
     def plus(self, delta: Float) -> Camera:
-        """Apply a parameter update (14,). The mount's part is a rotation vector in camera axes, applied from the left."""
+        """Apply an update (14,). The mount's part is a rotation vector in camera axes, applied from the left."""
         values = self.vector + delta
         return Camera(
             offset_s=values[INDEX["offset_s"]],

@@ -80,7 +80,7 @@ class Residuals:
 def evaluate(
     obs: Observations, log: GyroSpline, camera: Camera, kind: MotionModel, previous: Residuals | None = None
 ) -> Residuals:
-    """Compute the residuals of a camera under a motion model. The nuisance parameters start from `previous`, if given."""
+    """Compute the residuals of a camera under a motion model. The nuisance parameters start from `previous`."""
     geometry = normals(obs, log, camera)
     if kind == MotionModel.TRANSLATION:
         return _evaluate_translation(obs, camera, geometry, previous)

@@ -26,6 +26,7 @@ from stabilize_gyro.lens.modes import (
 from stabilize_gyro.lens.profiles import MALFORMED, MAX_BYTES, load_lens
 from stabilize_gyro.log import GyroLog
 from stabilize_system import read_text
+from stabilize_system.messages import Message, Option
 
 FOLDER_VARIABLE = "STABILIZE_LENSES"
 MAX_FILES = 50_000  # of any kind; Gyroflow's database has about 10,000
@@ -92,7 +93,7 @@ def choose_lens(given: Path | str | None, video: VideoMode) -> LensChoice:
             file = _select(Path(folder), video)
         lens = load_lens(file, video)
     except GyroError as error:
-        return LensChoice(None, f"no lens profile in {folder} was used: {error}")
+        return LensChoice(None, Message(f"no lens profile in {folder} was used: ", error))
     unchecked = "" if video.lens or video.profile else "; check its lens mode, which the video does not state"
     return LensChoice(lens, f"the lens profile {file.name} was selected for {video}{unchecked}")
 
@@ -104,15 +105,18 @@ def _select(folder: Path, video: VideoMode) -> Path:
     if named and (file := next((file for file in files if plain(file.stem) == named), None)):
         return file
     if video.camera is None:
-        raise LensError("the video does not name its camera; give the profile's file with --lens")
+        raise LensError(Message("the video does not name its camera; give the profile's file with ", Option("--lens")))
     found = [(file, mode) for file in files for mode in _fitting_modes(file, video)]
     if not found:
         raise LensError(f"none is for {video}{_unreadable(files)}")
     official = [(file, mode) for file, mode in found if mode.get("official")]
     if video.has_stated_lens and not official:
         raise LensError(
-            f"the lens that the video states is preferred to unofficial profiles such as {found[0][0].name}; to use "
-            "one, give its file with --lens"
+            Message(
+                f"the lens that the video states is preferred to unofficial profiles such as {found[0][0].name}; "
+                "to use one, give its file with ",
+                Option("--lens"),
+            )
         )
     if video.has_stated_lens or plain(video.camera) in CAMERA_ALIASES:
         found = official or found
@@ -120,7 +124,9 @@ def _select(folder: Path, video: VideoMode) -> Path:
     lenses = sorted({lens for lens, _ in kinds})
     if len(lenses if video.stabilization else kinds) > 1:
         listed = ", ".join(" ".join(kind).strip() or "unnamed" for kind in kinds[:LISTED_MAX])
-        raise LensError(f"{video} fits several modes, such as {listed}; give the profile's file with --lens")
+        raise LensError(
+            Message(f"{video} fits several modes, such as {listed}; give the profile's file with ", Option("--lens"))
+        )
     stated = [mode for _, mode in found if stabilization_mode(mode)]
     best = nearest(stated or [mode for _, mode in found], video)
     return next(file for file, mode in found if mode is best)

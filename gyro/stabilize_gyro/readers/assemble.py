@@ -18,6 +18,7 @@ from stabilize_gyro.readers.faults import are_swapped, check_motion, with_sign
 from stabilize_gyro.readers.glitches import repaired
 from stabilize_gyro.readers.options import ACCEL_UNITS, G_M_S2, GYRO_UNITS, TIME_UNITS, ReadOptions, unit_scale
 from stabilize_gyro.readers.table import Table, TextForm, keep_rows, read_table, rows_within
+from stabilize_system.messages import Message, Option
 
 _EPOCH_FROM_S = 1e8  # three years, longer than any camera runs: larger times are an epoch
 # Fractions of the rows that may be left out without a warning: of the gyroscope's own, and of a file with other rows
@@ -55,7 +56,7 @@ def add_from_file(log: GyroLog, path: Path, add: Callable[[GyroLog, Path], GyroL
     try:
         return add(log, path)
     except GyroError as error:
-        return replace(log, notes=(*log.notes, f"not used: {error}"))
+        return replace(log, notes=(*log.notes, Message("not used: ", error)))
 
 
 def build_log(
@@ -200,8 +201,10 @@ def _increasing_rows(path: Path, counts: Float) -> clock.Rows:
     rows = clock.increasing_rows(counts)
     if len(rows) < max(2, len(counts) / 2):
         raise LogError(
-            f"{path.name}: only {len(rows)} of {len(counts)} timestamps increase; select the time column with "
-            "--gyro-columns"
+            Message(
+                f"{path.name}: only {len(rows)} of {len(counts)} timestamps increase; select the time column with ",
+                Option("--gyro-columns"),
+            )
         )
     return rows
 
@@ -218,8 +221,10 @@ def _plausible_rates(path: Path, gyro_rad_s: Float) -> clock.Rows:
         return slice(None)
     if plausible.sum() < max(2, len(plausible) / 2):
         raise LogError(
-            f"{path.name}: most angular rates are above {units.RATE_MAX_RAD_S:g} rad/s; set their unit with "
-            "--gyro-units"
+            Message(
+                f"{path.name}: most angular rates are above {units.RATE_MAX_RAD_S:g} rad/s; set their unit with ",
+                Option("--gyro-units"),
+            )
         )
     return np.flatnonzero(plausible)
 

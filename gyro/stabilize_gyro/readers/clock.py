@@ -10,6 +10,7 @@ from numpy.typing import NDArray
 
 from stabilize_gyro.errors import LogError
 from stabilize_gyro.log import Damage, Float
+from stabilize_system.messages import Message, Option
 
 Index = NDArray[np.intp]
 Lines = NDArray[np.int32]
@@ -144,10 +145,17 @@ def check_clock(time_s: Float, name: str, *, is_unit_known: bool = False) -> Non
     """
     rate_hz = 1 / max(_median_step(time_s), 1e-300)
     if not RATE_MIN_HZ <= rate_hz <= RATE_MAX_HZ:
-        advice = "the log cannot be used" if is_unit_known else "set the unit of the timestamps with --time-unit"
+        advice = (
+            "the log cannot be used"
+            if is_unit_known
+            else Message("set the unit of the timestamps with ", Option("--time-unit"))
+        )
         raise LogError(
-            f"{name}: the sample rate would be {rate_hz:.7g} samples per second, outside {RATE_MIN_HZ:g} to "
-            f"{RATE_MAX_HZ:g}; {advice}"
+            Message(
+                f"{name}: the sample rate would be {rate_hz:.7g} samples per second, outside {RATE_MIN_HZ:g} to "
+                f"{RATE_MAX_HZ:g}; ",
+                advice,
+            )
         )
     if not _is_plausible_span(time_s):
         span_s = float(time_s[-1] - time_s[0])

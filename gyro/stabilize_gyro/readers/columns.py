@@ -11,6 +11,7 @@ from stabilize_gyro.errors import LogError, UsageError
 from stabilize_gyro.log import Float
 from stabilize_gyro.readers.labels import Label, Quantity, read_label
 from stabilize_gyro.readers.programs import Program
+from stabilize_system.messages import Message, Option
 
 Triple = tuple[int, int, int]
 Quadruple = tuple[int, int, int, int]
@@ -55,7 +56,10 @@ def _column_index(entry: str, names: list[str]) -> int:
     if entry.isdecimal() and 1 <= int(entry) <= 10_000:
         return int(entry) - 1
     raise UsageError(
-        f"--gyro-columns: no column {entry!r}; the file has {', '.join(names) or 'no header, so give numbers from 1'}"
+        Message(
+            Option("--gyro-columns"),
+            f": no column {entry!r}; the file has {', '.join(names) or 'no header, so give numbers from 1'}",
+        )
     )
 
 
@@ -82,7 +86,9 @@ def columns_by_name(
     if source is None:
         return None
     if time is None:
-        raise LogError("no column increases like a timestamp; name the columns with --gyro-columns")
+        raise LogError(
+            Message("no column increases like a timestamp; name the columns with ", Option("--gyro-columns"))
+        )
     accel = _triple(labels, "accel")
     names = [header[i] for i in (time, *source, *(accel or ()))]
     columns = Columns(
@@ -156,7 +162,7 @@ def _with_program(columns: Columns, program: Program | None) -> Columns:
         time_scale=columns.time_scale or program.time,
         gyro_scale=columns.gyro_scale or program.gyro,
         accel_scale=columns.accel_scale or program.accel,
-        note=f"{program.name}: {columns.note}",
+        note=Message(f"{program.name}: ", columns.note),
     )
 
 
@@ -182,7 +188,9 @@ def columns_by_value(header: list[str], sample: Float) -> Columns:
     counters = [i for i in rising if _counts_rows(sample[:, i])]
     times = [i for i in rising if i not in counters] or counters
     if not times:
-        raise LogError("no column increases like a timestamp; name the columns with --gyro-columns")
+        raise LogError(
+            Message("no column increases like a timestamp; name the columns with ", Option("--gyro-columns"))
+        )
     rest = [i for i in numeric if i != times[0] and i not in counters and not _is_second_clock(sample, i, times[0])]
     rest = [i for i in rest if not labels[i].quantity]
     triples = [(rest[i], rest[i + 1], rest[i + 2]) for i in range(0, len(rest) - 2, 3)]
@@ -208,10 +216,16 @@ def _alike(names: list[str]) -> bool:
 
 def _unclear(header: list[str], count: int) -> str:
     if not header:
-        return f"cannot identify the {count} unnamed columns besides the time; name the columns with --gyro-columns"
+        return Message(
+            f"cannot identify the {count} unnamed columns besides the time; name the columns with ",
+            Option("--gyro-columns"),
+        )
     names = ", ".join(header)
     shown = names if len(names) <= 200 else names[:200] + " ..."
-    return f"cannot identify the three gyroscope columns by name ({shown}); name the columns with --gyro-columns"
+    return Message(
+        f"cannot identify the three gyroscope columns by name ({shown}); name the columns with ",
+        Option("--gyro-columns"),
+    )
 
 
 def _is_second_clock(sample: Float, column: int, time: int) -> bool:
@@ -243,4 +257,6 @@ def _is_gravity(sample: Float, triple: Triple) -> bool:
 
 def _guess_note(what: str, *columns: int) -> str:
     numbers = ", ".join(str(column + 1) for column in columns)
-    return f"no column names: {what} detected in columns {numbers} (guess; override with --gyro-columns)"
+    return Message(
+        f"no column names: {what} detected in columns {numbers} (guess; override with ", Option("--gyro-columns"), ")"
+    )

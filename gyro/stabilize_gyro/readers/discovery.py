@@ -20,6 +20,7 @@ from stabilize_gyro.readers.assemble import file_beside
 from stabilize_gyro.readers.formats import READERS, detect_format, read_head, read_log, read_with_telemetry_parser
 from stabilize_gyro.readers.mp4_boxes import track_ids
 from stabilize_gyro.readers.options import ReadOptions
+from stabilize_system.messages import Message
 
 logger = logging.getLogger("stabilize.gyro.readers")
 
@@ -195,7 +196,7 @@ def _read_candidate(path: Path, options: ReadOptions | None) -> Candidate:
     try:
         return Candidate(read_log(path, options))
     except GyroError as error:
-        return Candidate(None, f"{path.name}, which was found for this video, was not used: {error}")
+        return Candidate(None, Message(f"{path.name}, which was found for this video, was not used: ", error))
 
 
 def _embedded_candidates(video: Path, has_data_track: bool, *, preview: bool = False) -> Iterator[Candidate]:
@@ -211,4 +212,4 @@ def _embedded_candidates(video: Path, has_data_track: bool, *, preview: bool = F
     except LogError as error:
         has_samples = isinstance(error, TooFewSamplesError) and error.stated and len(error.stated.time_s)
         if has_samples or not isinstance(error, NoLogError):
-            yield Candidate(None, f"the gyroscope log inside the video was not used: {error}")
+            yield Candidate(None, Message("the gyroscope log inside the video was not used: ", error))

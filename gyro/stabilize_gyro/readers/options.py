@@ -6,6 +6,7 @@ import math
 from dataclasses import dataclass, field
 
 from stabilize_gyro.errors import UsageError
+from stabilize_system.messages import Message, Option
 
 TIME_UNITS = {"s": 1.0, "ms": 1e-3, "us": 1e-6, "ns": 1e-9}
 GYRO_UNITS = {"rad/s": 1.0, "deg/s": math.pi / 180, "mrad/s": 1e-3, "mdeg/s": math.pi / 180e3}
@@ -41,7 +42,10 @@ class ReadOptions:
     def __post_init__(self) -> None:
         if self.columns is not None and len(self.columns) not in (4, 7):
             raise UsageError(
-                f"--gyro-columns needs 4 (t,gx,gy,gz) or 7 (and ax,ay,az) entries, not {len(self.columns)}"
+                Message(
+                    Option("--gyro-columns"),
+                    f" needs 4 (t,gx,gy,gz) or 7 (and ax,ay,az) entries, not {len(self.columns)}",
+                )
             )
         for unit, units in ((self.gyro_unit, GYRO_UNITS), (self.time_unit, TIME_UNITS), (self.accel_unit, ACCEL_UNITS)):
             if unit is not None:

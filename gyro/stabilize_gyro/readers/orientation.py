@@ -14,6 +14,7 @@ from stabilize_gyro.readers.assemble import build_log, time_finding
 from stabilize_gyro.readers.columns import Columns
 from stabilize_gyro.readers.options import ReadOptions
 from stabilize_gyro.readers.table import Table, TextForm, read_table
+from stabilize_system.messages import Message
 
 LENGTH_TOLERANCE = 0.05  # of a quaternion whose length is 1
 
@@ -44,6 +45,6 @@ def log_from_orientation(path: Path, name: str, table: Table, columns: Columns, 
     rate = turn[later] / step_s[later, None]
     between = Table(np.column_stack([(count[1:] + count[:-1])[later] / 2, rate]), line[1:][later], table.bad)
     plain = replace(
-        columns, accel=None, gyro_scale=1.0, note=f"angular rates derived from the orientation; {columns.note}"
+        columns, accel=None, gyro_scale=1.0, note=Message("angular rates derived from the orientation; ", columns.note)
     )
     return replace(build_log(path, name, between, plain, replace(options, gyro_unit=None)), from_orientations=True)

@@ -11,6 +11,7 @@ from stabilize_gyro.errors import LogError
 from stabilize_gyro.log import Float
 from stabilize_gyro.readers.clock import row_chunks
 from stabilize_gyro.readers.options import ACCEL_UNITS, COUNT_UNITS, G_M_S2, GYRO_UNITS, TIME_UNITS
+from stabilize_system.messages import Message, Option
 
 SAMPLES_MAX = 200_000
 READOUT_MAX_S = 0.2  # longer than the rolling-shutter readout of any camera
@@ -54,12 +55,15 @@ def time_unit(time: Float) -> UnitFinding:
         if EPOCH_S[0] <= time[0] * scale <= EPOCH_S[1] and step * scale <= EPOCH_STEP_MAX_S:
             return UnitFinding(scale, f"time in {name} since 1970")
     if step <= 0:
-        raise LogError("the timestamps do not increase; name the time column with --gyro-columns")
+        raise LogError(Message("the timestamps do not increase; name the time column with ", Option("--gyro-columns")))
     for name, scale in TIME_UNITS.items():
         if step * scale * 8000 >= 1 and step * scale <= 0.125:
             return UnitFinding(scale, f"time in {name}: {1 / (step * scale):.4g} Hz (guess)")
     raise LogError(
-        f"a time step of {step:.3g} gives no sample rate between 8 Hz and 8 kHz in any unit; set it with --time-unit"
+        Message(
+            f"a time step of {step:.3g} gives no sample rate between 8 Hz and 8 kHz in any unit; set it with ",
+            Option("--time-unit"),
+        )
     )
 
 
@@ -67,7 +71,9 @@ def accel_unit(accel: Float) -> UnitFinding:
     """Detect the unit of accelerations (n, 3), in which their median length is gravity; raw counts are scaled to it."""
     length = float(np.nanmedian(_lengths(accel[:SAMPLES_MAX])))
     if not length > 0:
-        raise LogError("the accelerometer is always zero; ignore it with --gyro-columns t,gx,gy,gz")
+        raise LogError(
+            Message("the accelerometer is always zero; ignore it with ", Option("--gyro-columns", "t,gx,gy,gz"))
+        )
     for name, scale in ACCEL_UNITS.items():
         if 0.6 < length * scale / G_M_S2 < 1.6:
             return UnitFinding(scale, f"acceleration in {name} (median length {length:.4g})")
@@ -149,12 +155,18 @@ def _gyro_unit_by_size(gyro: Float, counts: bool) -> UnitFinding:
     if counts and float(np.max(np.abs(gyro))) > 4000:
         return UnitFinding(
             math.radians(2000 / 32768),
-            "gyro in raw counts, assumed to be 16 bits for +-2000 deg/s (guess; override with --gyro-units)",
+            Message(
+                "gyro in raw counts, assumed to be 16 bits for +-2000 deg/s (guess; override with ",
+                Option("--gyro-units"),
+                ")",
+            ),
             possible,
         )
     name = "deg/s" if fast > 2.5 else "rad/s"
     return UnitFinding(
         GYRO_UNITS[name],
-        f"gyro in {name} (guess from the values, 95 % below {fast:.3g}; override with --gyro-units)",
+        Message(
+            f"gyro in {name} (guess from the values, 95 % below {fast:.3g}; override with ", Option("--gyro-units"), ")"
+        ),
         possible,
     )

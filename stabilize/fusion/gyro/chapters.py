@@ -14,6 +14,7 @@ from stabilize.video.chapters.manifest import read_manifest
 from stabilize_gyro.errors import LogError
 from stabilize_gyro.log import GyroLog
 from stabilize_gyro.readers import Candidate, ReadOptions, embedded_log, find_logs
+from stabilize_system.messages import Message
 
 # Largest timing error of one chapter's GPMF, GoPro's metadata track. A larger one means a pause between the chapters.
 CLOCK_ERROR_S_MAX = 0.1
@@ -39,7 +40,7 @@ def chapter_logs(video: Path, options: ReadOptions) -> Iterator[Candidate]:
         try:
             joined = concatenate_logs([log for log, _ in present], [start_s for _, start_s in present])
         except LogError as error:
-            yield Candidate(None, gyro_notes.chapter_logs_not_used(str(error)))
+            yield Candidate(None, gyro_notes.chapter_logs_not_used(Message(error)))
             continue
         if options.preview:  # the checks below need the complete logs
             yield Candidate(joined)

@@ -15,6 +15,7 @@ from stabilize.notes.note import Note
 from stabilize.settings import GyroConfig
 from stabilize.video.chapters.manifest import read_manifest
 from stabilize.video.probe import Track
+from stabilize_system.messages import Message
 
 if TYPE_CHECKING:
     from stabilize_gyro.log import GyroLog
@@ -121,4 +122,4 @@ def _read_given_log(log: Path, video: Path, options: ReadOptions) -> Candidate:
     try:
         return Candidate(replace(read_log(log, options), embedded=os.path.realpath(log) == os.path.realpath(video)))
     except NoMotionError as error:
-        return Candidate(None, gyro_notes.log_without_motion(str(error)))
+        return Candidate(None, gyro_notes.log_without_motion(Message(error)))

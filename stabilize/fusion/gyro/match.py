@@ -48,6 +48,7 @@ from stabilize_gyro.estimate.problem import log_during
 from stabilize_gyro.lens import Lens, refocus_lens
 from stabilize_gyro.log import GyroLog
 from stabilize_gyro.readers import Candidate
+from stabilize_system.messages import Message
 
 logger = logging.getLogger(__name__)
 
@@ -99,7 +100,7 @@ def compare_logs(
             return Comparison(notes, match, _estimate_unlogged_ois(match, parameters.matching))
     except SyncError as error:
         logger.info("no log is used: %s", error)
-        return Comparison((gyro_notes.log_not_used(str(error)),))
+        return Comparison((gyro_notes.log_not_used(Message(error)),))
     # A camera that stabilises its video embeds its log all the same, and the user can do nothing about that.
     is_expected = match.log.embedded and bool(match.log.camera_stabilization)
     refusal = gyro_notes.log_refused(match.log.source, match.sync.refusal_text, is_expected=is_expected)

@@ -20,6 +20,7 @@ from stabilize.runtime.progress import StageProgress
 from stabilize.settings import GyroConfig
 from stabilize_gyro.errors import SyncError
 from stabilize_gyro.readers import Candidate
+from stabilize_system.messages import Message
 
 
 def synchronised_rotation(
@@ -62,5 +63,5 @@ def rotation_by(
             motion, unweighted, parameters=parameters, uncertainty=uncertainty
         )
     except SyncError as error:
-        return None, (gyro_notes.log_not_used(str(error)),)
+        return None, (gyro_notes.log_not_used(Message(error)),)
     return rotation, (*comparison.notes, *agreement_notes)
