@@ -1,6 +1,7 @@
 """The robustness benchmark's ground truth agrees with the pixels of its disturbed frames."""
 
 from collections import Counter
+from dataclasses import replace
 
 import cv2
 import numpy as np
@@ -8,8 +9,9 @@ import pytest
 
 from benchmarks.quality.disturbances import DISTURBANCES, Footage
 from benchmarks.quality.jerk import jerks
-from benchmarks.quality.robustness import CLIPS, draw_cases, warped_tracks
+from benchmarks.quality.robustness import CLIPS, apply_assignment, draw_cases, warped_tracks
 from benchmarks.tracks import three_frame_tracks
+from stabilize.motion.parameters import PARAMETERS
 
 FRAMES = 45
 NOISE = np.random.default_rng(0).integers(0, 255, (2, 22, 40), np.uint8)
@@ -52,3 +54,24 @@ def test_cases_cover_each_disturbance_alone_and_in_pairs_on_separate_clips():
     assert Counter(one.disturbances for one in cases if len(one.disturbances) == 1) == {(n,): 2 for n in DISTURBANCES}
     assert sum(len(one.disturbances) == 2 for one in cases) == len(cases) / 2
     assert not set(CLIPS["tuning"]) & set(CLIPS["held-out"])
+
+
+def test_an_assignment_changes_one_parameter_and_keeps_its_type():
+    assert apply_assignment(PARAMETERS, "inlier_px=1.5") == replace(PARAMETERS, inlier_px=1.5)
+    expected = replace(PARAMETERS, transitions=replace(PARAMETERS.transitions, span_frames=(8, 16)))
+    assert repr(apply_assignment(PARAMETERS, "transitions.span_frames=8,16")) == repr(expected)
+
+
+@pytest.mark.parametrize(
+    ("assignment", "message"),
+    [
+        ("nothing=1", "choose from inlier_px"),
+        ("mesh=1", "choose from stiffness"),
+        ("inlier_px.x=1", "not a group"),
+        ("inlier_px", "like 0.8"),
+        ("homography.hypotheses=1.5", "like 32"),
+    ],
+)
+def test_a_wrong_assignment_is_explained(assignment, message):
+    with pytest.raises(ValueError, match=message):
+        apply_assignment(PARAMETERS, assignment)

@@ -18,14 +18,13 @@ import os
 import sys
 from collections.abc import Iterator, Sequence
 from concurrent.futures import ProcessPoolExecutor
-from dataclasses import asdict, dataclass, replace
-from functools import partial
+from dataclasses import asdict, dataclass, fields, is_dataclass, replace
+from functools import partial, reduce
 from itertools import groupby, islice
 from multiprocessing import get_context
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any
-from unittest.mock import patch
 
 import av
 import cv2
@@ -34,7 +33,9 @@ import numpy as np
 from stabilize import Config
 from stabilize.motion.parameters import PARAMETERS, MotionParameters
 from stabilize.notes.note import as_notes
-from stabilize.pipeline import analyse, solve_motion
+from stabilize.pipeline import analysis, solve_motion
+from stabilize.pipeline.source import select_video
+from stabilize.pipeline.source_check import with_source_video
 from stabilize.reporting.solution import Solution
 from stabilize.runtime.parallel import prepare_process
 
@@ -127,28 +128,25 @@ def draw_cases(clips: Sequence[str], count: int, seed: int) -> list[Case]:
 
 def measure(cases: Sequence[Case], parameters: MotionParameters = PARAMETERS) -> list[Result]:
     """Run some cases of the same clip and camera."""
-    with patch("stabilize.motion.stream.PARAMETERS", parameters):
-        return _measure(cases)
-
-
-def _measure(cases: Sequence[Case]) -> list[Result]:
     images = _images(cases[0].clip)
     images = [images[0]] * FRAMES if cases[0].tripod else images
     tracks = list(three_frame_tracks(images))
     clean = Footage.of(images, [], _camera_px(tracks))
-    clean_jerks, clean_zoom = output_jerks(tracks, _solve(clean).path)
+    clean_jerks, clean_zoom = output_jerks(tracks, _solve(clean, parameters).path)
     results = []
     for case in cases:
         other = [np.asarray(cv2.resize(image, images[0].shape[::-1]), np.uint8) for image in _images(case.other)]
         clip = Footage.of(images, other, clean.camera_px)
         for name in case.disturbances:
             clip = DISTURBANCES[name](clip, np.random.default_rng([case.seed, list(DISTURBANCES).index(name)]))
-        results.append(_judge(case, clip, tracks, clean_jerks * clean_zoom))
+        results.append(_judge(case, clip, tracks, clean_jerks * clean_zoom, parameters))
     return results
 
 
-def _judge(case: Case, clip: Footage, clean_tracks: Sequence[Float], clean_acceleration: Float) -> Result:
-    solution, tracks = _solve(clip), list(warped_tracks(clean_tracks, clip))
+def _judge(
+    case: Case, clip: Footage, clean_tracks: Sequence[Float], clean_acceleration: Float, parameters: MotionParameters
+) -> Result:
+    solution, tracks = _solve(clip, parameters), list(warped_tracks(clean_tracks, clip))
     before, (after, zoom) = jerks(tracks), output_jerks(tracks, solution.path, clip.frame)
     visible, present = (np.convolve(flags, np.ones(3), "same") == 0 for flags in (clip.hidden, clip.absent))
     input_px, output_px, clean_px = np.nanmean(np.array([before, after * zoom, clean_acceleration])[:, visible], axis=1)
@@ -184,7 +182,7 @@ def _camera_px(tracks: Sequence[Float]) -> Float:
     return np.asarray(path - smooth(path, 0.5 * RATE))
 
 
-def _solve(clip: Footage) -> Solution:
+def _solve(clip: Footage, parameters: MotionParameters) -> Solution:
     with TemporaryDirectory() as folder:
         video = Path(folder, "input.mp4")
         with av.open(str(video), "w") as output:
@@ -197,7 +195,10 @@ def _solve(clip: Footage) -> Solution:
             for image in clip.images:
                 output.mux(stream.encode(av.VideoFrame.from_ndarray(np.vstack([image, chroma]), "yuv420p")))
             output.mux(stream.encode())
-        return solve_motion(analyse(video), Config())
+        config = Config()
+        info = select_video(video, config)
+        motion, _ = analysis.measure(info, config, parameters=parameters)
+        return solve_motion(with_source_video(motion, info), config)
 
 
 def _groups(cases: Sequence[Case]) -> list[list[Case]]:
@@ -238,6 +239,31 @@ def pass_rates(results: Results) -> str:
 STUDY = Study([Path(clip).stem for clip in CLIPS["held-out"]], measure_recording, {"robustness": pass_rates})
 
 
+def apply_assignment(parameters: Any, assignment: str) -> Any:
+    """Return a copy of a parameter dataclass with `NAME=VALUE` or `GROUP.NAME=VALUE` applied.
+
+    The value gets the type of the one that it replaces; the items of a tuple are separated by commas.
+
+    Raises:
+        ValueError: There is no such parameter, or the value does not suit it.
+    """
+    path, _, text = assignment.partition("=")
+    name, _, inner_path = path.partition(".")
+    names = [field.name for field in fields(parameters)]
+    if name not in names:
+        raise ValueError(f"{type(parameters).__name__} has no field {name!r}; choose from {', '.join(names)}")
+    current = getattr(parameters, name)
+    if is_dataclass(current):
+        return replace(parameters, **{name: apply_assignment(current, f"{inner_path}={text}")})
+    if inner_path:
+        raise ValueError(f"{name} is not a group of parameters")
+    try:
+        value = tuple(map(type(current[0]), text.split(","))) if isinstance(current, tuple) else type(current)(text)
+    except ValueError:
+        raise ValueError(f"{name} takes a value like {str(current).strip('()')}, not {text!r}") from None
+    return replace(parameters, **{name: value})
+
+
 def main(arguments: Sequence[str]) -> int:
     """Print each case and a table; return 0 if 90 % pass and none is worse than its input without a warning."""
     parser = make_parser("quality.robustness", __doc__)
@@ -246,12 +272,18 @@ def main(arguments: Sequence[str]) -> int:
     parser.add_argument("--seed", type=int, default=0)
     parser.add_argument("--only", nargs="+", choices=DISTURBANCES, metavar="NAME", help="run only the cases with these")
     parser.add_argument("--jobs", type=int, default=os.cpu_count(), help="processes (default: %(default)s)")
-    parser.add_argument("--set", nargs="+", default=[], metavar="NAME=VALUE", help="change motion/parameters.py")
+    parser.add_argument(
+        "--set",
+        nargs="+",
+        default=[],
+        metavar="NAME=VALUE",
+        help="change fields of MotionParameters, such as inlier_px=1 mesh.stiffness=3 transitions.span_frames=12,24",
+    )
     args = parser.parse_args(arguments)
     try:
-        parameters = replace(PARAMETERS, **{name: float(value) for name, value in (one.split("=") for one in args.set)})
-    except (TypeError, ValueError):
-        parser.error(f"--set takes NAME=NUMBER, with one of these names: {', '.join(asdict(PARAMETERS))}")
+        parameters = reduce(apply_assignment, args.set, PARAMETERS)
+    except ValueError as error:
+        parser.error(f"--set: {error}")
     cases = draw_cases(CLIPS[args.clips], args.cases, args.seed)
     results = []
     chosen = [one for one in cases if {*one.disturbances} & {*(args.only or DISTURBANCES)}]

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import logging
 from collections.abc import Generator, Iterable, Iterator, Sequence
 from contextlib import ExitStack, closing
 from dataclasses import replace
@@ -13,23 +14,28 @@ from typing import TypeVar
 from stabilize.core import FrameGeometry, Motion
 from stabilize.motion.eyes import of_both_eyes, with_left_subject
 from stabilize.motion.observation import FrameMotion
+from stabilize.motion.parameters import PARAMETERS, MotionParameters
 from stabilize.motion.parts import in_parts, part_starts
-from stabilize.motion.records import Heard, collect
+from stabilize.motion.records import FrameCallback, collect
 from stabilize.motion.sources import SOURCES
 from stabilize.motion.stage_process import has_cores_for_process
-from stabilize.motion.stream import Keep, MotionStream
+from stabilize.motion.stream import Keep, MotionStream, picture_size
 from stabilize.motion.tracking.tracks import follow_views
 from stabilize.motion.tracking.view import Shown, View, prepare_view
 from stabilize.runtime.parallel import cores, map_in_order, prefetch
 from stabilize.runtime.progress import FrameProgress
 from stabilize.settings import MotionConfig
 from stabilize.video.stereo_packing import Packing
+from stabilize_aliases.old_names import takes_old_keywords
+
+logger = logging.getLogger(__name__)
 
 T = TypeVar("T")
 AHEAD_FRAMES = 16  # tracked before they are needed
 PREPARING_THREADS = 2  # find the corners of the next frames while the tracker works, if there are cores for them
 
 
+@takes_old_keywords
 def estimate_motion(
     pictures: Iterable[Shown],
     geometry: FrameGeometry,
@@ -39,8 +45,9 @@ def estimate_motion(
     progress: FrameProgress | None = None,
     keep: Keep | None = None,
     look_ahead_max: int | None = None,
-    heard: Heard | None = None,
+    on_frame: FrameCallback | None = None,
     eyes: Packing | None = None,
+    parameters: MotionParameters = PARAMETERS,
 ) -> Motion:
     """Estimate the motion between all consecutive frames.
 
@@ -52,17 +59,33 @@ def estimate_motion(
         progress: Called with the number of frames read.
         keep: Selects the frame pairs whose matches are stored; None: none.
         look_ahead_max: How many frames the motion of a frame may wait for; None: no limit.
-        heard: Called when a frame's motion is final.
+        on_frame: Called when a frame's motion is final.
         eyes: Stereo layout, if each image holds two views.
+        parameters: The thresholds of tracking, shot detection, masking, the camera fit and the subject.
 
     Raises:
         MotionError: There are no frames, or their timestamps cannot be used.
     """
     frames = estimate_frames(
-        pictures, geometry, time_base, config, progress=progress, keep=keep, look_ahead_max=look_ahead_max, eyes=eyes
+        pictures,
+        geometry,
+        time_base,
+        config,
+        progress=progress,
+        keep=keep,
+        look_ahead_max=look_ahead_max,
+        eyes=eyes,
+        parameters=parameters,
     )
     with closing(frames):
-        return collect((frame for _, frame in frames), geometry, time_base, heard, causal=look_ahead_max is not None)
+        return collect(
+            (frame for _, frame in frames),
+            geometry,
+            time_base,
+            on_frame,
+            causal=look_ahead_max is not None,
+            parameters=parameters,
+        )
 
 
 def estimate_frames(
@@ -76,18 +99,34 @@ def estimate_frames(
     look_ahead_max: int | None = None,
     eyes: Packing | None = None,
     first_pts: int | None = None,
+    parameters: MotionParameters = PARAMETERS,
 ) -> Generator[tuple[int, FrameMotion]]:
     """Yield the motion of each frame with the number of its part (`motion.parts`). See `estimate_motion`.
 
     With `first_pts`, the timestamp of the video's first frame, `pictures` may start at the warm-up of any part.
     """
+    logger.info(
+        "analysing %dx%d frames at %dx%d with %s, against %s",
+        geometry.width,
+        geometry.height,
+        *picture_size(geometry, config),
+        config.flow,
+        "key frames" if config.reference else "the previous frame",
+    )
     processes = ExitStack()
 
     def estimate(views: Iterable[View], of_eye: MotionConfig = config) -> Iterator[tuple[int, FrameMotion]]:
         def begin(first: int | None) -> MotionStream:
             owner = processes if has_cores_for_process() else None
             return MotionStream(
-                geometry, time_base, of_eye, keep, first_pts=first, look_ahead_max=look_ahead_max, process_owner=owner
+                geometry,
+                time_base,
+                of_eye,
+                keep,
+                first_pts=first,
+                look_ahead_max=look_ahead_max,
+                process_owner=owner,
+                parameters=parameters,
             )
 
         if config.is_undivided:
@@ -95,17 +134,17 @@ def estimate_frames(
         return in_parts(views, begin, time_base, first_pts)
 
     if eyes is None:
-        with processes, prefetch(_views(pictures, config, time_base, first_pts), AHEAD_FRAMES) as views:
+        with processes, prefetch(_views(pictures, config, time_base, first_pts, parameters), AHEAD_FRAMES) as views:
             yield from estimate(_counted(views, progress))
         return
     halves = ([(pts, half.copy()) for half in eyes.halves(picture)] for pts, picture in pictures)
-    followed = [_views(eye, config, time_base, first_pts) for eye in _apart(halves)]
+    followed = [_views(eye, config, time_base, first_pts, parameters) for eye in _apart(halves)]
     with processes, prefetch(zip(*followed, strict=True), AHEAD_FRAMES) as pairs:
         left, right = _apart(pairs)
         join = of_both_eyes if config.subject is None else with_left_subject
         both = estimate(_counted(left, progress)), estimate(right, replace(config, subject=None))
         for (number, one), (_, other) in zip(*both, strict=True):
-            yield number, join(one, other)
+            yield number, join(one, other, parameters)
 
 
 def _apart(pairs: Iterable[Sequence[T]]) -> list[Iterator[T]]:
@@ -124,25 +163,37 @@ def estimate_part(
     number: int,
     is_last: bool,
     look_ahead_max: int | None = None,
+    parameters: MotionParameters = PARAMETERS,
 ) -> list[FrameMotion]:
     """Return the motion of one part (`motion.parts`), the same as in `estimate_motion`.
 
     `pictures` start at its warm-up; `first_pts` is the timestamp of the video's first frame.
     """
     frames = estimate_frames(
-        pictures, geometry, time_base, config, keep=keep, look_ahead_max=look_ahead_max, first_pts=first_pts
+        pictures,
+        geometry,
+        time_base,
+        config,
+        keep=keep,
+        look_ahead_max=look_ahead_max,
+        first_pts=first_pts,
+        parameters=parameters,
     )
     with closing(frames):
         return [frame for _, frame in takewhile(lambda one: is_last or one[0] == number, frames)]
 
 
 def _views(
-    pictures: Iterable[Shown], config: MotionConfig, time_base: Fraction, first_pts: int | None
+    pictures: Iterable[Shown],
+    config: MotionConfig,
+    time_base: Fraction,
+    first_pts: int | None,
+    parameters: MotionParameters,
 ) -> Iterator[View]:
     """Detect and track features, which does not depend on the camera's motion."""
     restarts = None if config.is_undivided else part_starts(time_base, first_pts)
     views = map(prepare_view, pictures) if cores() <= 2 else map_in_order(prepare_view, pictures, PREPARING_THREADS)
-    return follow_views(views, SOURCES[config.flow], config.device, restarts)
+    return follow_views(views, SOURCES[config.flow], config.device, restarts, parameters)
 
 
 def _counted(views: Iterable[View], progress: FrameProgress | None) -> Iterator[View]:

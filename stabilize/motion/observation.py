@@ -8,6 +8,7 @@ from dataclasses import dataclass
 import numpy as np
 
 from stabilize.core import Float, Float16, Float32, MotionModel, PairMotion, PairStatus, UInt8
+from stabilize_aliases.old_names import keep_old_names
 
 
 @dataclass(frozen=True, slots=True)
@@ -23,42 +24,44 @@ class PairMatches:
 
 
 @dataclass(frozen=True, slots=True)
-class Followed:
-    """What may be the subject, in a frame."""
+class SubjectObservation:
+    """The position and motion of a possible subject in one frame."""
 
     step: Float
     """(4,) its similarity (a, b, x, y) from the frame before, units."""
     centre: Float
     """(2,) units."""
     share: float
-    """Of the picture that it covers; 0 while nothing is known of it."""
+    """Fraction of the frame that it covers; 0 while nothing is known of it."""
     weight: float
-    """Trust in the step, 0 to 1."""
+    """Confidence in the step, 0 to 1."""
     cover: UInt8 | None = None
     """How much of each cell of the mesh shows it, 0 to 255; None: its outline is not known."""
     confirmed: bool = True
-    """Whether it is known to be a subject; if so, it was one for as long as it has had a share without a break."""
-    backwards: Iterable[Followed] = ()
-    """Replaces what was followed in this frame and in those before it, latest first; computed as it is read, once."""
+    """Whether it is known to be a subject; if so, that also holds for the unbroken run of frames before."""
+    backwards: Iterable[SubjectObservation] = ()
+    """Revised observations of this frame and earlier ones, latest first. They are computed lazily, only once."""
 
 
-NOTHING = Followed(np.array([1.0, 0, 0, 0]), np.zeros(2), 0.0, 0.0)
+Followed = SubjectObservation
+NOTHING = SubjectObservation(np.array([1.0, 0, 0, 0]), np.zeros(2), 0.0, 0.0)
 
 
 @dataclass(frozen=True, slots=True)
 class FrameMotion:
-    """A frame, and how the camera came to it."""
+    """A frame's motion from its predecessor."""
 
     pts: int
     sharpness: float
     """Mean gradient, gray levels."""
     motion: PairMotion | None
-    """From the frame before; None for the first."""
+    """The camera's motion from the previous frame; None for the first."""
     matches: PairMatches | None = None
-    """None where none are kept."""
-    followed: Followed = NOTHING
+    """The matches with the previous frame; None if they are not stored."""
+    followed: SubjectObservation = NOTHING
+    """The possible subject."""
     match_residual: Float16 | None = None
-    """That of `Motion`, once the frame's motion is final."""
+    """This pair's `Motion.match_residual`, once the frame's motion is final."""
     texture: float = 0.0
     """Fraction of the visible scene that has clear corners."""
     overlay: float = 0.0
@@ -79,3 +82,6 @@ def unmeasured(status: PairStatus, shape: tuple[int, int]) -> PairMotion:
 def still_motion(shape: tuple[int, int]) -> PairMotion:
     """Return the motion between two copies of a frame."""
     return PairMotion(PairStatus.OK, MotionModel.STILL, np.eye(3), np.zeros((*shape, 2), np.float16), 1.0, 0.0)
+
+
+keep_old_names(__name__)

@@ -1,56 +1,158 @@
-"""The thresholds of camera motion estimation.
+"""The tunable thresholds of motion estimation.
 
-Sweep them with `python -m benchmarks.quality.robustness --set NAME=VALUE`.
+`estimate_motion` and `MotionStream` take them as `parameters`. To compare values, run for example
+`python -m benchmarks.quality.robustness --set inlier_px=1 mesh.stiffness=3`. docs/method.md has the equations.
 """
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
+
+from stabilize.motion.fitting.parameters import (
+    CameraParameters,
+    HomographyParameters,
+    MeshParameters,
+    VibrationParameters,
+)
+from stabilize.motion.layers.parameters import (
+    CandidateParameters,
+    DriftParameters,
+    LayerParameters,
+    OverlayParameters,
+    SubjectParameters,
+)
+from stabilize.motion.objects.parameters import BoxFlowParameters, BoxTrackParameters
+from stabilize.motion.tracking.parameters import LucasKanadeParameters, TrackingParameters
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ShotParameters:
+    """The detection of cuts and duplicate frames (`motion.shots`)."""
+
+    same_scene_correlation: float = 0.55
+    """Correlation from which two thumbnails show the same scene."""
+    other_scene_correlation: float = 0.4
+    """Correlation below which they show different scenes, whatever their histograms."""
+    histogram_change_min: float = 0.25
+    """Fraction of the histogram that must change at a cut, if the correlation lies between those two."""
+    flash_frames: int = 3
+    """Number of frames on each side of a cut that are compared, so that a shorter flash is no cut."""
+    duplicate_ratio: float = 0.1
+    """Largest displacement of a duplicate frame, as a fraction of that of the frames around it."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class TransitionParameters:
+    """The detection of dissolves and wipes (`motion.transitions`)."""
+
+    span_frames: tuple[int, ...] = (12, 24, 40)
+    """Lengths, ascending, of the spans that are tested for a transition. The short ones suit a shot that pans."""
+    stable_frames: int = 4
+    """Number of frames before and after a span in which the scene must stay the same."""
+    stable_correlation: float = 0.85
+    """Smallest motion-compensated correlation across those frames, averaged over both ends."""
+    changed_correlation: float = 0.3
+    """Largest motion-compensated correlation across the shortest span. Tracks drift, so longer spans need less."""
+    still_px: float = 0.3
+    """Median travel of the tracks in the stable frames below which the camera is still."""
+    travel_max: float = 0.2
+    """Largest travel of three quarters of the cells during a transition, as a fraction of the long side."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class LookAheadParameters:
+    """The number of later frames that each stage waits for (`motion.stream`)."""
+
+    smoother_frames: int = 30
+    """Look-ahead of the Kalman smoother of the camera fit."""
+    live_smoother_frames: int = 4
+    """The smoother's part of a limited look-ahead. The rest is left to the path solver."""
+    still_frames: int = 12
+    """Look-ahead of the detection of a still camera."""
+    overlay_frames: int = 24
+    """Look-ahead of the overlay mask. It covers four comparisons: two find an overlay, and two may fail."""
+    drift_frames: int = 150
+    """Look-ahead of the mask of drifting clouds: half of `drift.window_pairs`."""
 
 
 @dataclass(frozen=True, slots=True)
 class MotionParameters:
-    """Lengths are pixels of the analysed frames, in which the tracker's noise is constant.
+    """The main thresholds of the camera fit, followed by a group for each part of the analysis.
 
-    Support is counted in cells: a precise match counts as 1 (`PointMatches.weight`).
+    Lengths are pixels of the analysed frames, in which the tracker's noise is constant. The *support* of a motion is
+    the total weight of its inliers, where a precise match counts as 1. Values are not validated.
     """
 
     inlier_px: float = 0.8
-    """Distance from a motion beyond which a precise match probably has another one."""
+    """Residual beyond which a precise match is probably an outlier."""
     local_px: float = 4.0
-    """The most that parallax and rolling shutter add to a homography."""
+    """Largest displacement that parallax and rolling shutter add to a homography."""
     model_error_px: float = 0.15
     """Error of the motion model. A match that is more precise than this gets no more weight."""
     distortion: float = 0.05
     """Standard deviation of zoom, shear and perspective, as a fraction of the shift."""
     support_min: float = 8.0
-    """Support that is enough to speak for a layer."""
+    """Number of inliers that determines a motion."""
     consensus_min: float = 1.5
-    """Least square of a motion's support over that of all matches. Agreement by chance grows with their root."""
+    """Smallest squared support over the total weight. Agreement by chance grows with the total's square root."""
     sparse: float = 0.3
-    """Support per cell below which layers are compared by their extent: a plain wall has few tracks for its size."""
+    """Weight per cell below which a frame is sparse, so that layers are also compared by their extent."""
     row_gain: float = 0.45
     """Fraction of the outliers, or of the inliers if they are fewer, that a row term must turn into inliers."""
     foreground: float = 0.25
     """Probability of background below which a track counts against the motion that it supports."""
     learn_s: float = 0.15
-    """Time constant with which a track's layer follows the evidence."""
+    """Time constant with which a track's background probability follows the evidence."""
     forget_s: float = 2.2
     """Time constant with which it returns to the prior, so that a wrong choice cannot last."""
     hidden_s: float = 0.7
-    """Time constant with which a hidden background stops showing that what hides it is foreground."""
+    """Time constant with which, once the background is hidden, disagreement stops marking tracks as foreground."""
     steady_weight: float = 0.1
     """Weight of a track that moves uniformly, against 1 for the background, in measuring an acceleration."""
     drift_ratio: float = 4.0
-    """Error of a direct measurement over its standard error: matches do not show that they lie on another plane."""
+    """Factor on a direct fit's standard error in the smoother, for errors that its residuals do not show."""
     faint_px: float = 0.25
     """Standard error from which a pair is `FAINT`."""
     still_px: float = 0.1
     """Distance from its mean position within which a camera is still."""
     still_s: float = 0.33
-    """For how long it must stay there."""
+    """Time for which it must stay there."""
     duplicate_px: float = 0.08
     """Mean displacement of the tracks below which a frame may be a duplicate."""
 
+    tracking: TrackingParameters = field(default_factory=TrackingParameters, kw_only=True)
+    """Which matches are used, and when a track continues."""
+    lucas_kanade: LucasKanadeParameters = field(default_factory=LucasKanadeParameters, kw_only=True)
+    """The built-in tracker and its error model."""
+    camera: CameraParameters = field(default_factory=CameraParameters, kw_only=True)
+    """Frames with few tracks, and the reasons for a failure."""
+    homography: HomographyParameters = field(default_factory=HomographyParameters, kw_only=True)
+    """RANSAC and iteratively reweighted least squares."""
+    mesh: MeshParameters = field(default_factory=MeshParameters, kw_only=True)
+    """The regularisation of the mesh."""
+    vibration: VibrationParameters = field(default_factory=VibrationParameters, kw_only=True)
+    """The detection of rolling-shutter vibration."""
+    layers: LayerParameters = field(default_factory=LayerParameters, kw_only=True)
+    """The probability that a track is background."""
+    overlays: OverlayParameters = field(default_factory=OverlayParameters, kw_only=True)
+    """The detection of logos, captions and other things that are fixed to the frame."""
+    drift: DriftParameters = field(default_factory=DriftParameters, kw_only=True)
+    """The separation of the ground from drifting clouds or water in tripod mode."""
+    subject: SubjectParameters = field(default_factory=SubjectParameters, kw_only=True)
+    """The search for a subject that moves differently from the background."""
+    candidate: CandidateParameters = field(default_factory=CandidateParameters, kw_only=True)
+    """The confirmation of a moving region as the subject."""
+    box_track: BoxTrackParameters = field(default_factory=BoxTrackParameters, kw_only=True)
+    """Template tracking of the object's box."""
+    box_flow: BoxFlowParameters = field(default_factory=BoxFlowParameters, kw_only=True)
+    """The point tracks inside the object's box."""
+    shots: ShotParameters = field(default_factory=ShotParameters, kw_only=True)
+    """The detection of cuts and duplicate frames."""
+    transitions: TransitionParameters = field(default_factory=TransitionParameters, kw_only=True)
+    """The detection of dissolves and wipes."""
+    look_ahead: LookAheadParameters = field(default_factory=LookAheadParameters, kw_only=True)
+    """The number of later frames that each stage waits for."""
+
 
 PARAMETERS = MotionParameters()
+"""The defaults. Functions that can be called on their own default to it; an analysis passes its own to all of them."""

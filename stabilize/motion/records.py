@@ -15,8 +15,11 @@ from stabilize.core.matches import Matches
 from stabilize.errors import MotionError
 from stabilize.motion.fitting.mesh import mesh_shape
 from stabilize.motion.layers.subject import subject_as_seen, subject_of
+from stabilize.motion.log import log_summary
 from stabilize.motion.observation import FrameMotion
+from stabilize.motion.parameters import PARAMETERS, MotionParameters
 from stabilize.runtime import spool
+from stabilize_aliases.old_names import keep_old_names, takes_old_keywords
 
 FOLLOWED = np.dtype(
     [
@@ -56,7 +59,15 @@ class Records:
     If it is `causal`, the subject is recorded as it was known at each frame, without help from later ones.
     """
 
-    def __init__(self, geometry: FrameGeometry, time_base: Fraction, *, causal: bool = False) -> None:
+    def __init__(
+        self,
+        geometry: FrameGeometry,
+        time_base: Fraction,
+        *,
+        causal: bool = False,
+        parameters: MotionParameters = PARAMETERS,
+    ) -> None:
+        self._parameters = parameters
         self._geometry, self._time_base, self._causal = geometry, time_base, causal
         self._pts: list[int] = []
         self._sharpness: list[float] = []
@@ -97,7 +108,14 @@ class Records:
         if self._causal:
             subject = subject_as_seen(followed, covers)
         else:
-            subject = subject_of(followed, covers, timeline, shots_of(pairs["status"]), self._geometry.half_extent)
+            subject = subject_of(
+                followed,
+                covers,
+                timeline,
+                shots_of(pairs["status"]),
+                self._geometry.half_extent,
+                parameters=self._parameters,
+            )
         return Motion(
             timeline=timeline,
             geometry=self._geometry,
@@ -111,31 +129,48 @@ class Records:
         )
 
 
-Heard = Callable[[Records], None]
-"""Is called after each frame with all that is known."""
+FrameCallback = Callable[[Records], None]
+"""Called when a frame's motion is final, with the records of all frames so far."""
+Heard = FrameCallback
 
 
+@takes_old_keywords
 def collect(
     frames: Iterable[FrameMotion],
     geometry: FrameGeometry,
     time_base: Fraction,
-    heard: Heard | None = None,
+    on_frame: FrameCallback | None = None,
     *,
     causal: bool = False,
+    parameters: MotionParameters = PARAMETERS,
 ) -> Motion:
-    """The motion of all frames. Raises MotionError where there is none, or their times cannot be used."""
-    records = Records(geometry, time_base, causal=causal)
+    """Gather frames into a `Motion`. Raises MotionError if there are none, or if their timestamps are unusable."""
+    records = Records(geometry, time_base, causal=causal, parameters=parameters)
     for frame in frames:
         records.add(frame)
-        if heard:
-            heard(records)
-    return records.motion()
+        if on_frame:
+            on_frame(records)
+    motion = records.motion()
+    log_summary(motion)
+    return motion
 
 
-def subject_among(frames: Sequence[FrameMotion], timeline: Timeline, geometry: FrameGeometry) -> Subject | None:
+def subject_among(
+    frames: Sequence[FrameMotion],
+    timeline: Timeline,
+    geometry: FrameGeometry,
+    parameters: MotionParameters = PARAMETERS,
+) -> Subject | None:
     """What is followed through some frames of one shot."""
     followed = np.array([_followed_row(frame) for frame in frames[1:]], FOLLOWED)
-    return subject_of(followed, _covers(frames[1:], geometry), timeline, [slice(0, len(frames))], geometry.half_extent)
+    return subject_of(
+        followed,
+        _covers(frames[1:], geometry),
+        timeline,
+        [slice(0, len(frames))],
+        geometry.half_extent,
+        parameters=parameters,
+    )
 
 
 def _cells(geometry: FrameGeometry) -> tuple[int, int]:
@@ -144,7 +179,7 @@ def _cells(geometry: FrameGeometry) -> tuple[int, int]:
 
 
 def _covers(frames: Sequence[FrameMotion], geometry: FrameGeometry) -> UInt8:
-    """`Followed.cover` of each frame, 0 where it has none."""
+    """`SubjectObservation.cover` of each frame, 0 where it has none."""
     covers = np.zeros((len(frames), *_cells(geometry)), np.uint8)
     for cover, frame in zip(covers, frames, strict=True):
         if frame.followed.cover is not None:
@@ -211,3 +246,6 @@ class _Rows:
     def array(self) -> NDArray[Any]:
         """What has been added."""
         return self._rows[: self._count]
+
+
+keep_old_names(__name__)

@@ -6,6 +6,7 @@ thumbnail, not one or two frames later, as after a flash, and, where there is do
 
 from __future__ import annotations
 
+import logging
 from collections import deque
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
@@ -14,16 +15,14 @@ import cv2
 import numpy as np
 
 from stabilize.core import Float32, UInt8
-from stabilize.motion.parameters import MotionParameters
+from stabilize.motion.parameters import PARAMETERS, MotionParameters
 from stabilize.motion.sources.picture import FLAT_LEVELS
-from stabilize.motion.tracking.tracks import FOUND_MIN, found_fraction
+from stabilize.motion.tracking.tracks import found_fraction
 from stabilize.motion.tracking.view import View
 
-SAME_CORRELATION = 0.55  # from which two thumbnails show the same scene
-OTHER_CORRELATION = 0.4  # below which they show two, whatever their histograms
-TONE_CHANGE_MIN = 0.25  # fraction of the pixels that must change their tone, between those correlations
-FLASH_FRAMES = 3
-DUPLICATE_RATIO = 0.1  # of the displacement in the frames around a duplicate
+logger = logging.getLogger(__name__)
+
+FLASH_FRAMES = PARAMETERS.shots.flash_frames  # the default, for callers of `is_cut` outside the analysis
 
 
 def likeness(a: UInt8, b: UInt8) -> float:
@@ -48,17 +47,23 @@ def _tones(image: UInt8) -> Float32:
     return np.asarray(histogram / image.size, dtype=np.float32)
 
 
-def is_cut(before: Sequence[UInt8], after: Sequence[UInt8], tracked: float) -> bool:
-    """Return whether a cut lies between two runs of up to FLASH_FRAMES thumbnails; `tracked` is `found_fraction`."""
-    if tracked >= FOUND_MIN or not before or not after:
+def is_cut(
+    before: Sequence[UInt8], after: Sequence[UInt8], tracked: float, parameters: MotionParameters = PARAMETERS
+) -> bool:
+    """Return whether a cut lies between two runs of up to `flash_frames` thumbnails; `tracked` is `found_fraction`."""
+    thresholds = parameters.shots
+    if tracked >= parameters.tracking.found_fraction_min or not before or not after:
         return False
     alike = likeness(before[-1], after[0])
-    if alike >= SAME_CORRELATION:
+    if alike >= thresholds.same_scene_correlation:
         return False
-    if alike >= OTHER_CORRELATION and tone_change(before[-1], after[0]) < TONE_CHANGE_MIN:
+    if (
+        alike >= thresholds.other_scene_correlation
+        and tone_change(before[-1], after[0]) < thresholds.histogram_change_min
+    ):
         return False
     # After a flash the scene comes back; before the end of one, the scene before it is the scene after.
-    return all(likeness(b, a) < SAME_CORRELATION for b in before for a in after)
+    return all(likeness(b, a) < thresholds.same_scene_correlation for b in before for a in after)
 
 
 @dataclass(frozen=True, slots=True)
@@ -76,7 +81,7 @@ class ShotFilter:
     def __init__(self, parameters: MotionParameters, look_ahead: int) -> None:
         self.look_ahead = look_ahead
         self._parameters = parameters
-        self._past: deque[_Pair] = deque(maxlen=FLASH_FRAMES)
+        self._past: deque[_Pair] = deque(maxlen=parameters.shots.flash_frames)
         self._waiting: deque[_Pair] = deque()
         self._before: View | None = None
         self._moving_px = 0.0  # in the last pair that was no duplicate
@@ -86,7 +91,7 @@ class ShotFilter:
         before, self._before = self._before, view
         found, displacement_px = 1.0, 0.0
         if before is not None and view.matches is not None:
-            found, weight = found_fraction(before.corners, view.matches), view.matches.weight
+            found, weight = found_fraction(before.corners, view.matches, self._parameters), view.matches.weight
             lengths = np.minimum(np.hypot(*(view.matches.points - before.corners.points).T), self._parameters.local_px)
             is_tracked = weight.sum() >= self._parameters.support_min
             displacement_px = float(weight @ lengths / weight.sum()) if is_tracked else self._parameters.local_px
@@ -100,7 +105,11 @@ class ShotFilter:
     def _next(self) -> View:
         before, after = ([pair.view.thumbnail for pair in pairs] for pairs in (self._past, self._waiting))
         pair = self._waiting.popleft()
-        view = replace(pair.view, is_cut=is_cut(before, after, pair.found), is_duplicate=self._is_duplicate(pair))
+        starts_shot = is_cut(before, after, pair.found, self._parameters)
+        if pair.found < self._parameters.tracking.found_fraction_min:
+            decision = "a cut" if starts_shot else "no cut, because the thumbnails are similar or blank"
+            logger.debug("PTS %d: only %.1f %% of the corners found; %s", pair.view.pts, 100 * pair.found, decision)
+        view = replace(pair.view, is_cut=starts_shot, is_duplicate=self._is_duplicate(pair))
         self._past.append(pair)
         return view
 
@@ -111,9 +120,7 @@ class ShotFilter:
         """
         before_px = self._moving_px
         moving_px = min(before_px, max((one.displacement_px for one in self._waiting), default=0))
-        is_duplicate = (
-            pair.displacement_px < min(self._parameters.duplicate_px, DUPLICATE_RATIO * moving_px)
-            and moving_px > 2 * self._parameters.duplicate_px
-        )
+        limit_px = min(self._parameters.duplicate_px, self._parameters.shots.duplicate_ratio * moving_px)
+        is_duplicate = pair.displacement_px < limit_px and moving_px > 2 * self._parameters.duplicate_px
         self._moving_px = before_px if is_duplicate else pair.displacement_px
         return is_duplicate

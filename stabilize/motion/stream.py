@@ -9,17 +9,17 @@ from dataclasses import replace
 from fractions import Fraction
 
 from stabilize.core import FrameGeometry, UInt8
-from stabilize.motion.fitting.camera import SMOOTHER_FRAMES, CameraEstimator
-from stabilize.motion.fitting.still import STILL_FRAMES, StillFilter
-from stabilize.motion.layers.drift import DRIFT_LOOK_AHEAD_FRAMES, DriftFilter
+from stabilize.motion.fitting.camera import CameraEstimator
+from stabilize.motion.fitting.still import StillFilter
+from stabilize.motion.layers.drift import DriftFilter
 from stabilize.motion.layers.masking import SceneFilter
 from stabilize.motion.layers.outline import Outliner
-from stabilize.motion.layers.overlays import OVERLAY_LOOK_AHEAD_FRAMES
 from stabilize.motion.layers.subject import SubjectFollower
+from stabilize.motion.log import log_pair
 from stabilize.motion.objects.tracker import ObjectTracker
 from stabilize.motion.observation import FrameMotion
-from stabilize.motion.parameters import PARAMETERS
-from stabilize.motion.shots import FLASH_FRAMES, ShotFilter
+from stabilize.motion.parameters import PARAMETERS, MotionParameters
+from stabilize.motion.shots import ShotFilter
 from stabilize.motion.sources import SOURCES
 from stabilize.motion.stage import Stage, push_all
 from stabilize.motion.stage_process import ProcessStage
@@ -31,7 +31,6 @@ from stabilize.nets.person_segmentation import people_net
 from stabilize.settings import MotionConfig
 from stabilize_aliases.old_names import keep_old_names
 
-LIVE_SMOOTHER_FRAMES = 4  # of a limited look-ahead; the rest is left to the path
 Keep = Callable[[float], bool]  # whether to store the matches of a pair, given its end time in seconds
 
 
@@ -48,13 +47,21 @@ def picture_size(geometry: FrameGeometry, config: MotionConfig) -> tuple[int, in
 
 
 class MotionStream:
-    """The motion of a video of this geometry. `push` its frames in their order, then `finish`. `keep` counts from
-    `first_pts`; None: from the first frame.
+    """Estimates the motion of a video frame by frame: `push` the frames in their order, then call `finish`.
 
-    Both return the frames whose motion is final, in their order; none lags more than `look_ahead` frames behind the one
-    that was pushed. Whether their views were tracked before makes no difference.
-    With a `look_ahead_max`, no frame waits for more than so many; None: for as many as tell its motion best.
-    With a `process_owner`, a second process fits the camera's motion, unless that needs the pixels (`--tripod`).
+    Both return the frames whose motion is final, in their order and at most `look_ahead` frames late. The result is the
+    same whether or not the views have been tracked before they are pushed.
+
+    Args:
+        geometry: Size and orientation of the video's frames.
+        time_base: Unit of the timestamps, in seconds.
+        config: Settings of the analysis.
+        keep: Selects, by their time, the pairs whose matches are stored; None stores none.
+        first_pts: The timestamp of time 0; None for that of the first frame pushed.
+        look_ahead_max: Largest number of frames that a frame may wait for; None for no limit.
+        process_owner: If given, the camera is fitted in a second process that ends with this stack, except in tripod
+            mode, which needs the pixels.
+        parameters: The thresholds of all stages.
     """
 
     def __init__(
@@ -67,35 +74,39 @@ class MotionStream:
         first_pts: int | None = None,
         look_ahead_max: int | None = None,
         process_owner: ExitStack | None = None,
+        parameters: MotionParameters = PARAMETERS,
     ) -> None:
+        self._parameters = parameters
+        delays = parameters.look_ahead
         is_whole, size, tick_s = look_ahead_max is None, picture_size(geometry, config), float(time_base)
-        budget = FLASH_FRAMES + SMOOTHER_FRAMES if look_ahead_max is None else look_ahead_max
-        shots = ShotFilter(PARAMETERS, min(FLASH_FRAMES - 1, budget))
+        budget = parameters.shots.flash_frames + delays.smoother_frames if look_ahead_max is None else look_ahead_max
+        shots = ShotFilter(parameters, min(parameters.shots.flash_frames - 1, budget))
         self._view_stages: list[Stage[View, View]] = [
             shots,
-            *([TransitionFilter()] if is_whole else []),
-            SceneFilter(geometry, size, config, OVERLAY_LOOK_AHEAD_FRAMES * is_whole),
+            *([TransitionFilter(parameters)] if is_whole else []),
+            SceneFilter(geometry, size, config, delays.overlay_frames * is_whole, parameters),
         ]
-        smoothed = min(SMOOTHER_FRAMES if is_whole else LIVE_SMOOTHER_FRAMES, budget - shots.look_ahead)
-        self._camera: Stage[View, FrameMotion] = CameraEstimator(geometry, tick_s, config, PARAMETERS, smoothed)
+        smoothed = min(delays.smoother_frames if is_whole else delays.live_smoother_frames, budget - shots.look_ahead)
+        self._camera: Stage[View, FrameMotion] = CameraEstimator(geometry, tick_s, config, parameters, smoothed)
         if process_owner is not None and is_whole and not config.reference:
             self._camera = ProcessStage(self._camera, process_owner)
         self._motion_stages: list[Stage[FrameMotion, FrameMotion]] = []
         if config.reference:
-            self._view_stages.append(DriftFilter(DRIFT_LOOK_AHEAD_FRAMES * is_whole))
+            self._view_stages.append(DriftFilter(delays.drift_frames * is_whole, parameters))
         else:
-            still = StillFilter(geometry.half_extent, 2 / max(size), tick_s, PARAMETERS, STILL_FRAMES * is_whole)
+            still = StillFilter(geometry.half_extent, 2 / max(size), tick_s, parameters, delays.still_frames * is_whole)
             self._motion_stages.append(still)
         self._config = config
         self._point_tracker: Tracker | None = None  # for views that arrive without matches
         self._last: View | None = None
-        self._subject = SubjectFollower(geometry.half_extent, time_base, geometry.rotation)
+        self._subject = SubjectFollower(geometry.half_extent, time_base, geometry.rotation, parameters)
         point = config.subject_point
-        self._tracker = None if point is None else ObjectTracker(geometry, point, backwards=look_ahead_max is None)
+        self._tracker = None if point is None else ObjectTracker(geometry, point, is_whole, parameters)
         self._untracked: deque[UInt8] = deque()  # frames whose motion is not final
         net = people_net() if look_ahead_max is None else None  # live video has no time for it
-        self._outliner = None if net is None else Outliner(net, geometry.rotation)
+        self._outliner = None if net is None else Outliner(net, geometry.rotation, parameters)
         self._half_extent = geometry.half_extent
+        self._px_per_unit = geometry.half_long_px
         self._keep, self._time_base, self._first_pts = keep, time_base, first_pts
 
     @property
@@ -113,7 +124,8 @@ class MotionStream:
         if self._outliner is not None:
             self._outliner.see(one.picture.gray)
         if self._last is not None and one.matches is None:
-            self._point_tracker = self._point_tracker or Tracker(SOURCES[self._config.flow], self._config.device)
+            if self._point_tracker is None:
+                self._point_tracker = Tracker(SOURCES[self._config.flow], self._config.device, self._parameters)
             self._point_tracker.resume(self._last)
             one = replace(self._point_tracker.track([one])[0], picture=one.picture)
         self._last = one
@@ -131,6 +143,8 @@ class MotionStream:
         frames = push_all(self._camera, views, is_end)
         for motion_stage in self._motion_stages:
             frames = push_all(motion_stage, frames, is_end)
+        for frame in frames:
+            log_pair(frame, self._time_s(frame.pts), self._px_per_unit)
         return self._followed(frames)
 
     def _followed(self, frames: list[FrameMotion]) -> list[FrameMotion]:

@@ -7,6 +7,7 @@ moving ones the path goes on, which leaves less shake than a cut.
 
 from __future__ import annotations
 
+import logging
 from collections import deque
 from dataclasses import dataclass, replace
 from itertools import pairwise
@@ -16,19 +17,14 @@ import numpy as np
 
 from stabilize.core import Float32, UInt8
 from stabilize.motion.layers.overlays import cell_steps
-from stabilize.motion.shots import OTHER_CORRELATION, likeness
+from stabilize.motion.parameters import PARAMETERS, MotionParameters
+from stabilize.motion.shots import likeness
 from stabilize.motion.tracking.corners import Corners
 from stabilize.motion.tracking.lucas_kanade import LOGARITHM
-from stabilize.motion.tracking.tracks import FOUND_MIN, found_fraction
+from stabilize.motion.tracking.tracks import found_fraction
 from stabilize.motion.tracking.view import View
 
-SPANS = 12, 24, 40  # frames that may contain a transition; the short ones suit a shot that pans
-LASTING_FRAMES = 4  # before and after a span, in which the view must stay the same
-TRANSITION_FRAMES = SPANS[-1] + LASTING_FRAMES
-LASTING_CORRELATION = 0.85  # mean of both ends
-CHANGED_CORRELATION = 0.3  # over the shortest span; tracks drift, so a longer one must show less
-STILL_PX = 0.3  # median travel of the tracks in those frames
-TRAVEL_MAX = 0.2  # of the long side, for three quarters of the cells
+logger = logging.getLogger(__name__)
 
 
 @dataclass(slots=True)
@@ -46,12 +42,13 @@ class _Frame:
 
 
 class TransitionFilter:
-    """Marks the middle of each transition, TRANSITION_FRAMES late."""
+    """Marks the middle of each transition, `look_ahead` frames late."""
 
-    look_ahead = TRANSITION_FRAMES
-
-    def __init__(self) -> None:
-        self._frames: deque[_Frame] = deque(maxlen=TRANSITION_FRAMES + LASTING_FRAMES + 1)
+    def __init__(self, parameters: MotionParameters = PARAMETERS) -> None:
+        self._parameters = parameters
+        thresholds = parameters.transitions
+        self.look_ahead = thresholds.span_frames[-1] + thresholds.stable_frames
+        self._frames: deque[_Frame] = deque(maxlen=self.look_ahead + thresholds.stable_frames + 1)
         self._before: View | None = None
         self._count = 0
 
@@ -61,11 +58,13 @@ class TransitionFilter:
         travel_px = np.zeros((view.corners.grid[0] * view.corners.grid[1], 2), np.float32)
         is_lost = False
         if before is not None and view.matches is not None:
-            is_lost = found_fraction(before.corners, view.matches) < FOUND_MIN
-            travel_px = self._frames[-1].travel_px + _filled(cell_steps(before.corners, view.matches), view.corners)
+            found = found_fraction(before.corners, view.matches, self._parameters)
+            is_lost = found < self._parameters.tracking.found_fraction_min
+            steps_px = cell_steps(before.corners, view.matches, self._parameters)
+            travel_px = self._frames[-1].travel_px + _filled(steps_px, view.corners)
         self._frames.append(_Frame(view, _contrast(view.thumbnail), travel_px, not view.is_cut, is_lost))
         self._count += 1
-        if self._count % LASTING_FRAMES == 0:
+        if self._count % self._parameters.transitions.stable_frames == 0:
             self._search(view.corners)
         return self._take(len(self._frames) - self.look_ahead)
 
@@ -81,20 +80,22 @@ class TransitionFilter:
         return views
 
     def _search(self, corners: Corners) -> None:
-        """Test the spans that end LASTING_FRAMES before the newest frame."""
-        for span in SPANS:
-            frames = list(self._frames)[-span - 2 * LASTING_FRAMES - 1 :]
-            if len(frames) <= 3 * LASTING_FRAMES or not all(frame.is_free for frame in frames[1:]):
+        """Test the spans that end `stable_frames` before the newest frame."""
+        thresholds = self._parameters.transitions
+        for span in thresholds.span_frames:
+            frames = list(self._frames)[-span - 2 * thresholds.stable_frames - 1 :]
+            if len(frames) <= 3 * thresholds.stable_frames or not all(frame.is_free for frame in frames[1:]):
                 return
-            before, after = frames[: LASTING_FRAMES + 1], frames[-1 - LASTING_FRAMES :]
-            between = frames[LASTING_FRAMES:-LASTING_FRAMES]
+            before, after = frames[: thresholds.stable_frames + 1], frames[-1 - thresholds.stable_frames :]
+            between = frames[thresholds.stable_frames : -thresholds.stable_frames]
             if (
-                _travel_px(between, 0.75) < TRAVEL_MAX * max(corners.size)
-                and likeness(between[0].contrast, between[-1].contrast) < OTHER_CORRELATION
-                and _explained(between, corners) < CHANGED_CORRELATION * SPANS[0] / span
-                and _explained(before, corners) + _explained(after, corners) > 2 * LASTING_CORRELATION
+                _travel_px(between, 0.75) < thresholds.travel_max * max(corners.size)
+                and likeness(between[0].contrast, between[-1].contrast) < self._parameters.shots.other_scene_correlation
+                and _explained(between, corners) < thresholds.changed_correlation * thresholds.span_frames[0] / span
+                and _explained(before, corners) + _explained(after, corners) > 2 * thresholds.stable_correlation
             ):
-                _mark(between, ends_shot=min(_travel_px(end, 0.5) for end in (before, after)) < STILL_PX)
+                has_still_end = min(_travel_px(end, 0.5) for end in (before, after)) < thresholds.still_px
+                _mark(between, ends_shot=has_still_end, parameters=self._parameters)
                 return
 
 
@@ -122,7 +123,7 @@ def _travel_px(frames: list[_Frame], quantile: float) -> float:
     return float(lengths[int(quantile * len(lengths))])
 
 
-def _mark(frames: list[_Frame], *, ends_shot: bool) -> None:
+def _mark(frames: list[_Frame], *, ends_shot: bool, parameters: MotionParameters) -> None:
     """Drop the matches where the frames turn from resembling the first one to resembling the last."""
     old, new = (np.array([likeness(one.contrast, end.contrast) for one in frames]) for end in (frames[0], frames[-1]))
     progress = np.clip((new - old) / (1 - new[0]) / 2 + 0.5, 0, 1)
@@ -133,7 +134,9 @@ def _mark(frames: list[_Frame], *, ends_shot: bool) -> None:
         return
     reach = 2 * float(np.sum(progress * (1 - progress)))
     # Between moving shots, the resemblance also changes with the shake, and a long gap would leave that in.
-    reach = max(reach, LASTING_FRAMES) if ends_shot else np.clip(reach, LASTING_FRAMES / 2, LASTING_FRAMES)
+    stable = parameters.transitions.stable_frames
+    reach = max(reach, stable) if ends_shot else np.clip(reach, stable / 2, stable)
+    logger.debug("dissolve or wipe found: ignoring the matches within %d frames of its middle", reach)
     for index, frame in enumerate(frames):
         frame.is_free = False
         if frame.view is not None and frame.view.matches is not None and abs(index - middle) <= reach:

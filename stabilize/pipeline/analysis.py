@@ -11,7 +11,8 @@ from stabilize.core import FrameGeometry, Motion
 from stabilize.fusion.gyro.sync_ranges import compared_stretches
 from stabilize.motion.estimate import estimate_frames
 from stabilize.motion.observation import FrameMotion
-from stabilize.motion.records import Heard, collect
+from stabilize.motion.parameters import PARAMETERS, MotionParameters
+from stabilize.motion.records import FrameCallback, collect
 from stabilize.motion.sources import SOURCES, further_sources
 from stabilize.motion.stream import picture_size
 from stabilize.motion.tracking.view import Shown
@@ -31,6 +32,7 @@ from stabilize.video.metadata.stereo import one_eye
 from stabilize.video.probe import MediaInfo
 from stabilize.video.span import WHOLE, Span
 from stabilize.video.stereo_packing import packed_size
+from stabilize_aliases.old_names import takes_old_keywords
 
 logger = logging.getLogger(__name__)
 
@@ -38,27 +40,30 @@ READERS = {"gray": read_luma, "rgb": read_rgb}
 READ_AHEAD_FRAMES = 16  # decoded before the analysis needs them
 
 
+@takes_old_keywords
 def measure(
     source: MediaInfo | OpenInput,
     config: Config,
     progress: StageProgress | None = None,
     matches: bool = True,
-    heard: Heard | None = None,
+    on_frame: FrameCallback | None = None,
+    *,
+    parameters: MotionParameters = PARAMETERS,
 ) -> tuple[Motion, tuple[str, ...]]:
     """Measure the motion of a video; also returns warnings about damage in the file. Raises like `analyse`.
 
-    Without `matches` the motion cannot be synchronised with a gyroscope log later. `heard` is called when a frame's
-    motion is final.
+    Without `matches` the motion cannot be synchronised with a gyroscope log later. `on_frame` is called when a frame's
+    motion is final. `parameters` are the thresholds of the estimate. The cache is neither read nor written.
     """
     info = source.info if isinstance(source, OpenInput) else source
-    analyser = Analyser(info, config, matches)
-    on_frame = (lambda done: progress("analyse", done, info.video.frames)) if progress else None
+    analyser = Analyser(info, config, matches, parameters)
+    frame_progress = (lambda done: progress("analyse", done, info.video.frames)) if progress else None
     with (
         analyser.open_reader(source=source) as reader,
         prefetch(reader, READ_AHEAD_FRAMES) as images,
-        closing(analyser.estimate(images, on_frame)) as frames,
+        closing(analyser.estimate(images, frame_progress)) as frames,
     ):
-        motion = analyser.collect((frame for _, frame in frames), heard)
+        motion = analyser.collect((frame for _, frame in frames), on_frame)
     return motion, (*reader.report.warnings, *analyser.warnings(motion))
 
 
@@ -70,6 +75,8 @@ class Analyser:
     config: Config
     matches: bool
     """Whether the matches are stored, for the synchronisation with a gyroscope log and for high quality."""
+    parameters: MotionParameters = PARAMETERS
+    """The thresholds of the estimate."""
 
     def __post_init__(self) -> None:
         if not self.config.motion.flat:
@@ -101,12 +108,16 @@ class Analyser:
             look_ahead_max=motion_look_ahead(self.config),
             eyes=self.info.video.stereo,
             first_pts=first_pts,
+            parameters=self.parameters,
         )
 
-    def collect(self, frames: Iterable[FrameMotion], heard: Heard | None = None) -> Motion:
+    @takes_old_keywords
+    def collect(self, frames: Iterable[FrameMotion], on_frame: FrameCallback | None = None) -> Motion:
         """Return the motion of the estimated frames."""
         causal = motion_look_ahead(self.config) is not None
-        return collect(frames, self.geometry, self.info.video.time_base, heard, causal=causal)
+        return collect(
+            frames, self.geometry, self.info.video.time_base, on_frame, causal=causal, parameters=self.parameters
+        )
 
     def warnings(self, motion: Motion) -> tuple[str, ...]:
         """Return the warnings that are not about the input."""
@@ -114,10 +125,12 @@ class Analyser:
         return (*absent, *spool.memory_warning(motion.mesh))
 
 
-def analysis_key(info: MediaInfo, config: Config, matches: bool, *facts: object) -> str:
+def analysis_key(
+    info: MediaInfo, config: Config, matches: bool, *facts: object, parameters: MotionParameters = PARAMETERS
+) -> str:
     """Return the key (`storage.keys`) of the motion that `measure` would return. Raises InputError, OSError."""
     files = [fingerprint(file) for file in setting_files(config, "motion")]
-    return result_key(info, config.motion, files, motion_look_ahead(config), matches, facts)
+    return result_key(info, config.motion, parameters, files, motion_look_ahead(config), matches, facts)
 
 
 def motion_look_ahead(config: Config) -> int | None:

@@ -1,4 +1,8 @@
-"""Fit a field of motion to matches: a homography, a row term where the sensor vibrates, and a mesh."""
+"""Fit a motion field to k matches: a homography, a row term if the sensor vibrates, and a mesh for what remains.
+
+The row term is a shift that depends only on the sensor row (`fitting.rows`). The mesh is a coarse grid of
+displacements (`fitting.mesh`). Points are complex numbers x + iy in the unit frame.
+"""
 
 from __future__ import annotations
 
@@ -14,73 +18,105 @@ from stabilize.motion.fitting.mesh import fit_mesh, mesh_shape
 from stabilize.motion.fitting.models import as_complex, as_points, transfer
 from stabilize.motion.fitting.rows import RowTerm
 from stabilize.motion.parameters import MotionParameters
-
-EXTENT_POWER = 3.0  # in a frame with hardly any tracks
+from stabilize_aliases.old_names import takes_old_keywords, takes_old_names
 
 
 @dataclass(frozen=True, slots=True)
 class Field:
-    """A motion in the unit frame, `next = H(prev) + mesh(prev)`, and how it fits k matches."""
+    """A motion in the unit frame, `next = H(prev) + mesh(prev)`, and how well it fits k matches."""
 
     global_fit: RobustFit
-    """The homography with the row term."""
+    """The homography H, fitted together with the row term if there is one."""
     mesh: Float
-    """(rows, cols, 2), including the row term."""
+    """(rows, cols, 2) displacement of each node, including the row term."""
     row_term: Float | None
-    """(rows, cols, 2) the part of the mesh that depends only on the sensor's row, if there is one."""
+    """(rows, cols, 2) the part of the mesh that depends only on the sensor row; None without vibration."""
     agreement: Float
-    """(k,) of each match with `global_fit`, 0 to 1."""
+    """(k,) how well each match agrees with `global_fit`, from 0 (outlier) to 1 (inlier)."""
 
     @property
     def vector(self) -> Float:
-        """The entries of H - I and of the mesh. Small motions add up in this form."""
+        """The entries of H - I followed by those of the mesh. Small motions can be added in this form."""
         return np.concatenate([self.global_fit.H_next_prev - np.eye(3), self.mesh], axis=None)
 
 
+@takes_old_names
 @dataclass(frozen=True, slots=True)
 class FieldFitter:
-    """Fits fields in frames of one shape."""
+    """Fits motion fields in frames of one aspect ratio."""
 
     half_extent: tuple[float, float]
+    """Half the width and half the height of the frame, in units."""
     parameters: MotionParameters
+    """The thresholds of the fit."""
     has_mesh: bool = True
+    """False fits only the homography."""
 
+    @takes_old_keywords
     def fit(
-        self, matches: WeightedMatches, vote: Float, mesh_weight: Float, rows: RowTerm | None = None, sparse: float = 0
+        self,
+        matches: WeightedMatches,
+        vote: Float,
+        mesh_weight: Float,
+        rows: RowTerm | None = None,
+        sparsity: float = 0,
     ) -> Field | None:
-        """Return the motion with the most votes (k,), or None if no camera can move that way.
+        """Return the motion whose inliers have the most votes, or None if no camera can move that way.
 
-        `mesh_weight` (k,) is 0 for matches that must not bend the mesh. As `sparse` goes from 0 to 1, the extent
-        of a motion's support counts more than its votes.
+        Args:
+            matches: The k matches.
+            vote: (k,) the weight of each match in the choice between motions; it may be negative.
+            mesh_weight: (k,) the weight of each match in the mesh; 0 for one that must not bend it.
+            rows: The detector of sensor vibration, which this call updates; None fits no row term.
+            sparsity: From 0 for a frame with enough matches to 1 for a frame with none. The higher it is, the more a
+                motion is preferred for having inliers all over the frame.
         """
-        settings, mesh, row_term = self.parameters, np.zeros((*mesh_shape(self.half_extent), 2)), None
-        fit = self._best_homography(matches, vote, sparse)
-        if self.has_mesh and rows is not None and (bent := rows.fit(matches, fit)):
-            fit, row_term = bent
+        mesh = np.zeros((*mesh_shape(self.half_extent), 2))
+        row_term = None
+        global_fit = self._fit_best_homography(matches, vote, sparsity)
+        if self.has_mesh and rows is not None and (vibration := rows.fit(matches, global_fit)):
+            global_fit, row_term = vibration
             mesh += row_term
-        if not possible(fit.H_next_prev[None])[0]:
+        if not possible(global_fit.H_next_prev[None])[0]:
             return None
         if self.has_mesh:
-            weight = mesh_weight / (1 + matches.variance / (2 * settings.model_error_px * matches.pixel) ** 2)
-            points, residual = as_points(matches.prev), as_points(fit.residual)
-            mesh += fit_mesh(points, residual, weight, self.half_extent, settings.local_px * matches.pixel)
-        return Field(fit, mesh, row_term, matches.agreement(fit.residual, settings.inlier_px * matches.pixel))
+            mesh += self._fit_residual_mesh(matches, global_fit.residual, mesh_weight)
+        return Field(global_fit, mesh, row_term, self._agreement(matches, global_fit))
 
-    def moved(self, points: Complex, H_next_prev: Float, mesh: Float) -> Complex:
-        """Return where a homography and a mesh take points (k,)."""
-        at = as_points(points)
-        return as_complex(transfer(H_next_prev, at) + sample(mesh[None], at[None], self.half_extent)[0])
+    def map_points(self, points: Complex, H_next_prev: Float, mesh: Float) -> Complex:
+        """Return the positions to which a homography and a mesh move points (k,)."""
+        xy = as_points(points)
+        local_motion = sample(mesh[None], xy[None], self.half_extent)[0]
+        return as_complex(transfer(H_next_prev, xy) + local_motion)
 
-    def _best_homography(self, matches: WeightedMatches, vote: Float, sparse: float) -> RobustFit:
-        settings, hypotheses = self.parameters, Hypotheses(matches, vote, self.parameters)
-        tolerance = settings.inlier_px * matches.pixel
-        best = fit_homography(matches, hypotheses.best(vote), settings)
-        if not sparse:
+    def _fit_best_homography(self, matches: WeightedMatches, vote: Float, sparsity: float) -> RobustFit:
+        """Refine the best RANSAC hypothesis. In a sparse frame, compare it with the best motion of its outliers.
+
+        A plain wall has fewer tracks than a small textured object in front of it, but they are spread more widely.
+        """
+        hypotheses = Hypotheses(matches, vote, self.parameters)
+        best = fit_homography(matches, hypotheses.best(vote), self.parameters)
+        if not sparsity:
             return best
-        rival = hypotheses.best(np.maximum(vote, 0) * (1 - matches.agreement(best.residual, tolerance)))
+        outlier_vote = np.maximum(vote, 0) * (1 - self._agreement(matches, best))
+        runner_up = fit_homography(matches, hypotheses.best(outlier_vote), self.parameters)
+        exponent = self.parameters.camera.extent_exponent * sparsity
 
-        def merit(fit: RobustFit) -> float:
-            agreement = matches.agreement(fit.residual, tolerance)
-            return float(vote @ agreement * matches.extent2(agreement * matches.weight) ** (EXTENT_POWER * sparse))
+        def score(fit: RobustFit) -> float:
+            agreement = self._agreement(matches, fit)
+            squared_radius = matches.mean_squared_radius(agreement * matches.weight)
+            return float(vote @ agreement * squared_radius**exponent)
 
-        return max(best, fit_homography(matches, rival, settings), key=merit)
+        return max(best, runner_up, key=score)
+
+    def _fit_residual_mesh(self, matches: WeightedMatches, residual: Complex, mesh_weight: Float) -> Float:
+        """Fit a mesh (rows, cols, 2) to the residuals (k,) of the homography, with less weight on imprecise matches."""
+        half_weight_error = 2 * self.parameters.model_error_px * matches.pixel
+        weight = mesh_weight / (1 + matches.variance / half_weight_error**2)
+        outlier_distance = self.parameters.local_px * matches.pixel
+        points = as_points(matches.prev)
+        return fit_mesh(points, as_points(residual), weight, self.half_extent, outlier_distance, self.parameters)
+
+    def _agreement(self, matches: WeightedMatches, fit: RobustFit) -> Float:
+        """Return how well each match (k,) agrees with a fit, from 0 to 1."""
+        return matches.agreement(fit.residual, self.parameters.inlier_px * matches.pixel, self.parameters)

@@ -1,14 +1,19 @@
-"""A robust homography with its uncertainty, from matches of known variance.
+"""Fit a homography robustly to matches of known variance, and estimate its uncertainty.
 
-Points are complex numbers x + iy in the unit frame. Random similarities give the start, and iteratively reweighted
-least squares refine it. The equations are the linear ones of the DLT (Hartley & Zisserman 4.1) for the entries of
-H - I, with a prior that holds zoom, shear and perspective near zero where the matches do not determine them.
+Points are complex numbers x + iy in the unit frame, and k is the number of matches. RANSAC over similarities gives the
+initial motion, and iteratively reweighted least squares (IRLS) refines it. The equations are those of the direct linear
+transformation (Hartley & Zisserman, section 4.1), and the unknowns are the first eight entries of H - I, row by row. A
+prior holds zoom, shear and perspective near zero where the matches do not determine them.
+
+See "The camera fit" in docs/method.md.
 """
 
 from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import dataclass
+from functools import cache
+from typing import NamedTuple
 
 import numpy as np
 
@@ -16,87 +21,149 @@ from stabilize import kernels
 from stabilize.core import Float
 from stabilize.geometry.similarity import Complex
 from stabilize.motion.fitting.models import as_points, median
-from stabilize.motion.parameters import MotionParameters
+from stabilize.motion.parameters import PARAMETERS, MotionParameters
+from stabilize_aliases.old_names import takes_old_names
 
-SEEDS = np.random.default_rng(0).random((2, 32))  # fixed, so that a pair always gives the same result
-ITERATIONS_MAX, GROWTH = 8, 1.3  # a fit goes on while the weight of its inliers grows by this factor
-SIGMAS = 3.0  # of its own error, by which a match may miss a motion and still support it
-INDEPENDENT_MAX = 50  # matches: neighbours err alike
-ANCHOR, EXTENT2_MIN = 0.012, 0.06  # weight against bending, where the inliers' mean squared radius is smaller
-_SHEARS = np.array([[1, 0, 0, 0, -1, 0, 0, 0], [0, 1, 0, 1, 0, 0, 0, 0], *np.eye(8)[6:]])
-_DIAGONAL = np.array([1, 0, 0, 0, 1, 0, 0, 0])
-_BENDING, _ZOOM = _SHEARS.T @ _SHEARS, np.outer(_DIAGONAL, _DIAGONAL) / 3
+# Combinations of the eight unknowns that are zero for a similarity: stretch, shear and the two perspective entries.
+_DISTORTIONS = np.array([[1, 0, 0, 0, -1, 0, 0, 0], [0, 1, 0, 1, 0, 0, 0, 0], *np.eye(8)[6:]])
+_ZOOM = np.array([1, 0, 0, 0, 1, 0, 0, 0])  # the combination that changes the scale
+# Quadratic forms (8, 8) that penalise those combinations.
+_DISTORTION_PENALTY = _DISTORTIONS.T @ _DISTORTIONS
+_ZOOM_PENALTY = np.outer(_ZOOM, _ZOOM) / 3
 _IDENTITY = np.eye(3)
-_RIDGE, _TERM_RIDGE = 1e-6, 0.05  # a term without matches is zero
+_RIDGE = 1e-6  # added to the diagonal of the normal matrix, so that it can always be inverted
 
 
+@takes_old_names
 @dataclass(frozen=True, slots=True)
 class WeightedMatches:
-    """k matches, in units."""
+    """The positions of k points in two frames, in units."""
 
     prev: Complex
+    """(k,) positions in the earlier frame."""
     next: Complex
+    """(k,) positions in the later frame."""
     variance: Float
-    """(k,) of each position."""
+    """(k,) variance of each displacement."""
     weight: Float
-    """(k,) how much each counts, apart from its variance."""
+    """(k,) how much each match counts, regardless of its variance."""
     pixel: float
-    """The side of an analysed pixel."""
+    """The side of a pixel of the analysed frames, in units."""
 
-    def agreement(self, residual: Complex, tolerance: float) -> Float:
-        """Return how well each match (k,) agrees with a motion, 0 to 1, from its residual and a tolerance in units."""
-        return np.asarray(1 / (1 + (squared(residual) / (tolerance**2 + SIGMAS**2 * self.variance)) ** 2))
+    @property
+    def flow(self) -> Complex:
+        """(k,) displacement of each point."""
+        return self.next - self.prev
 
-    def extent2(self, weight: Float) -> float:
-        """Return the mean squared distance of the matches from their centre, with the given weights (k,)."""
+    def agreement(self, residual: Complex, tolerance: float, parameters: MotionParameters = PARAMETERS) -> Float:
+        """Return a soft inlier test (k,) of the matches' residuals from a motion, from 0 (outlier) to 1 (inlier).
+
+        An exact match gets 0.5 at the distance `tolerance`, in units. A less precise one may be further away.
+        """
+        squared_tolerance = tolerance**2 + parameters.homography.inlier_sigmas**2 * self.variance
+        return np.asarray(1 / (1 + (squared(residual) / squared_tolerance) ** 2))
+
+    def mean_squared_radius(self, weight: Float) -> float:
+        """Return the mean squared distance of the points from their centroid, with the given weights (k,)."""
         weight = (weight + 1e-12) / np.sum(weight + 1e-12)
-        return float(weight @ squared(self.prev - weight @ self.prev))
+        centroid = weight @ self.prev
+        return float(weight @ squared(self.prev - centroid))
 
 
 @dataclass(frozen=True, slots=True)
 class RobustFit:
-    """A homography, and optionally a linear term, fitted to k matches."""
+    """A homography, and optionally a linear combination of m basis functions, fitted to k matches."""
 
     H_next_prev: Float
+    """(3, 3) maps points of the earlier frame to the later one."""
     term: Complex
-    """(m,) coefficient of each basis function."""
+    """(m,) coefficient of each basis function, a displacement in units."""
     residual: Complex
-    """(k,) of the matches."""
+    """(k,) measured minus fitted displacement of each match."""
     spread: float
     """RMS residual of the inliers."""
     variance: float
-    """Of the homography's displacement, averaged over the frame."""
+    """Variance of the homography's displacement, averaged over the frame."""
 
 
 def squared(values: Complex) -> Float:
-    """Return the squared magnitudes."""
+    """Return the squared magnitudes of complex numbers."""
     return np.asarray(values.real**2 + values.imag**2)
 
 
 class Hypotheses:
-    """No motion, and the similarities through random pairs of matches (RANSAC), drawn by their votes (k,)."""
+    """The candidate motions of RANSAC: no motion, and similarities that each pass through two random matches.
+
+    A match is drawn in proportion to its precision and its `vote` (k,), the weight that it has in choosing a motion.
+    A similarity is stored as complex (slope, shift): its flow is slope * point + shift, so slope is zoom and rotation.
+    """
 
     def __init__(self, matches: WeightedMatches, vote: Float, parameters: MotionParameters) -> None:
-        prev, flow = self._prev, self._flow = matches.prev, matches.next - matches.prev
-        chance = np.cumsum(np.maximum(vote, 0) * _precision(matches, parameters) + 1e-9)
-        one, other = np.searchsorted(chance, SEEDS * chance[-1])
-        base = prev[one] - prev[other]
-        turn = (flow[one] - flow[other]) * base.conj() / (squared(base) + (parameters.local_px * matches.pixel) ** 2)
-        self._motions = np.zeros((1 + len(turn), 2), complex)  # the flow is turn * point + shift
-        self._motions[1:, 0], self._motions[1:, 1] = turn, flow[one] - turn * prev[one]
-        tolerance2 = (parameters.model_error_px * matches.pixel) ** 2 + SIGMAS**2 / 2 * matches.variance
-        self._nearness = np.empty((len(self._motions), len(prev)), np.float32)
+        points = self._points = matches.prev
+        flow = self._flow = matches.flow
+        cumulative_weight = np.cumsum(np.maximum(vote, 0) * _relative_precision(matches, parameters) + 1e-9)
+        draws = _uniform_draws(parameters.homography.hypotheses)
+        first, second = np.searchsorted(cumulative_weight, draws * cumulative_weight[-1])
+        baseline = points[first] - points[second]
+        damping = (parameters.local_px * matches.pixel) ** 2  # two nearby points determine only a shift
+        slope = (flow[first] - flow[second]) * baseline.conj() / (squared(baseline) + damping)
+        self._similarities = np.zeros((1 + len(slope), 2), complex)
+        self._similarities[1:, 0] = slope
+        self._similarities[1:, 1] = flow[first] - slope * points[first]
+
+        model_variance = (parameters.model_error_px * matches.pixel) ** 2
+        squared_tolerance = model_variance + parameters.homography.inlier_sigmas**2 / 2 * matches.variance
+        # How well each match fits each hypothesis, from 0 to 1.
+        self._scores = np.empty((len(self._similarities), len(points)), np.float32)
         if kernels.USED:
-            given = as_points(prev), as_points(flow), tolerance2[None], self._motions.view(np.float64)
-            kernels.compiled.score_similarities(*given, self._nearness)
+            inputs = as_points(points), as_points(flow), squared_tolerance[None], self._similarities.view(np.float64)
+            kernels.compiled.score_similarities(*inputs, self._scores)
         else:
-            off2 = squared(flow - self._motions[:, :1] * prev - self._motions[:, 1:])
-            np.divide(tolerance2, tolerance2 + off2, out=self._nearness)
+            squared_residual = squared(flow - self._similarities[:, :1] * points - self._similarities[:, 1:])
+            np.divide(squared_tolerance, squared_tolerance + squared_residual, out=self._scores)
 
     def best(self, vote: Float) -> Complex:
-        """Return the residuals (k,) of the hypothesis with the most votes; votes may be negative."""
-        turn, shift = self._motions[(self._nearness @ vote.astype(np.float32)).argmax()]
-        return np.asarray(self._flow - turn * self._prev - shift)
+        """Return the residuals (k,) of the hypothesis whose inliers have the most votes (k,), which may be negative."""
+        total_votes = self._scores @ vote.astype(np.float32)
+        slope, shift = self._similarities[total_votes.argmax()]
+        return np.asarray(self._flow - slope * self._points - shift)
+
+
+@cache
+def _uniform_draws(count: int) -> Float:
+    """Return random numbers (2, count) from 0 to 1. They are fixed, so that a pair always gives the same result."""
+    return np.random.default_rng(0).random((2, count))
+
+
+class _Problem(NamedTuple):
+    """The input of IRLS. The robust scale is the residual at which the weight of an exact match falls to a quarter."""
+
+    matches: WeightedMatches
+    basis: Float | None
+    """(m, k) values of additional basis functions at the matches."""
+    base_weight: Float
+    """(k,) weight of each match at a residual of zero."""
+    priors: Float
+    """(2, 8, 8) penalties: the first grows with the noise, and the second applies if the inliers are close together."""
+    squared_scales: Float
+    """The squared robust scale of each iteration; 0 lets it adapt to the residuals."""
+    squared_scale_range: tuple[float, float]
+    """The limits of the squared scale when it adapts."""
+    model_variance: float
+    """The squared error that the motion model has even with exact matches."""
+
+
+class _Solution(NamedTuple):
+    """The result of the last iteration of IRLS."""
+
+    unknowns: Float
+    """(8 + 2m,) the entries of H - I, then the x coefficients and the y coefficients of the basis."""
+    normal_matrix: Float
+    """(8, 8) the homography's block of the normal equations, including the priors."""
+    weight: Float
+    """(k,) robust weight of each match."""
+    residual: Complex
+    """(k,) measured minus fitted displacement."""
 
 
 def fit_homography(
@@ -106,90 +173,166 @@ def fit_homography(
     basis: Float | None = None,
     scales_px: Sequence[float] = (),
 ) -> RobustFit:
-    """Refine the motion that leaves these residuals (k,), with Geman-McClure weights.
+    """Refine an initial motion to a homography, by IRLS with Geman-McClure weights.
 
-    Their scale starts tight, which keeps a slow object apart, and then follows the spread of the inliers, so it becomes
-    wide on a deep scene. `scales_px` prescribes it instead. A `basis` (m, k) adds a linear term to the displacement.
+    Args:
+        matches: The k matches.
+        residual: (k,) their residuals from the initial motion.
+        parameters: The thresholds of the fit.
+        basis: (m, k) values at the matches of functions whose linear combination is fitted along with the homography.
+        scales_px: The robust scale of each iteration. By default it starts small, which excludes a slowly moving
+            object, and then follows the inliers' residuals, so that it grows in a scene with parallax.
     """
-    precision = _precision(matches, parameters)
-    solution, normal, weight, residual = _reweighted(matches, precision, residual, parameters, (basis, scales_px))
-    total = weight.sum()
-    spread2 = float(weight @ squared(residual) / total)
-    overlapping = 2 * weight @ (1 / precision)  # coarse windows share their pixels
-    independent = min(max(min(total**2 / (weight @ weight) - 6, overlapping), 0.5), 4 * INDEPENDENT_MAX)
-    noise2 = spread2 / 4 + weight @ matches.variance / total / SIGMAS**2
-    variance = noise2 * total / independent * np.vdot(np.linalg.inv(normal), _FRAME_MOMENTS)
-    H_next_prev, term = _IDENTITY.copy(), solution[8:].reshape(2, -1)
-    H_next_prev.flat[:8] += solution[:8]
-    return RobustFit(H_next_prev, term[0] + 1j * term[1], residual, spread2**0.5, float(variance))
+    thresholds, pixel = parameters.homography, matches.pixel
+    precision = _relative_precision(matches, parameters)
+    squared_inlier_distance = (parameters.inlier_px * pixel) ** 2
+    distortion_variance = squared_inlier_distance / 2 + parameters.distortion**2 * median(squared(matches.flow))
+    noise_prior = (_DISTORTION_PENALTY + _ZOOM_PENALTY) / (distortion_variance * thresholds.prior_matches)
+    squared_scale_min = squared_inlier_distance * thresholds.initial_scale_ratio**2
+    problem = _Problem(
+        matches,
+        basis,
+        base_weight=matches.weight * precision,
+        priors=np.array([noise_prior, thresholds.compact_penalty * _DISTORTION_PENALTY]),
+        squared_scales=(np.array(scales_px or (0.0,) * thresholds.iterations_max) * pixel) ** 2,
+        squared_scale_range=(squared_scale_min, (parameters.local_px * pixel) ** 2),
+        model_variance=(parameters.model_error_px * pixel) ** 2,
+    )
+    solution = _solve_with_kernel(problem, residual, parameters) if kernels.USED else None
+    if solution is None:
+        solution = _solve_with_numpy(problem, residual, parameters)
+
+    H_next_prev = _IDENTITY.copy()
+    H_next_prev.flat[:8] += solution.unknowns[:8]
+    term_x, term_y = solution.unknowns[8:].reshape(2, -1)
+    mean_squared_residual = float(solution.weight @ squared(solution.residual) / solution.weight.sum())
+    variance = _displacement_variance(matches, solution, precision, mean_squared_residual, parameters)
+    return RobustFit(H_next_prev, term_x + 1j * term_y, solution.residual, mean_squared_residual**0.5, variance)
 
 
-def _reweighted(
+def _displacement_variance(
     matches: WeightedMatches,
+    solution: _Solution,
     precision: Float,
-    residual: Complex,
+    mean_squared_residual: float,
     parameters: MotionParameters,
-    term: tuple[Float | None, Sequence[float]],
-) -> tuple[Float, Float, Float, Complex]:
-    """Return the unknowns, the homography's normal matrix (8, 8), and the weights and residuals (k,) of the matches."""
-    (basis, scales_px), pixel, precision = term, matches.pixel, matches.weight * precision
-    inlier2, model_error2 = (parameters.inlier_px * pixel) ** 2, (parameters.model_error_px * pixel) ** 2
-    scale2_min, scale2_max = inlier2 / 64, (parameters.local_px * pixel) ** 2
-    expected2 = inlier2 / 2 + parameters.distortion**2 * median(squared(matches.next - matches.prev))
-    priors = np.array([(_BENDING + _ZOOM) / (expected2 * INDEPENDENT_MAX), ANCHOR * _BENDING])
-    scales2 = (np.array(scales_px or (0.0,) * ITERATIONS_MAX) * pixel) ** 2
-    if kernels.USED:
-        trust = np.array([precision, matches.variance, *(() if basis is None else basis)])
-        unknowns, left, weight = 4 + 2 * len(trust), residual.copy(), np.empty(len(residual))
-        equations = np.empty((unknowns + 1, unknowns))
-        given = as_points(matches.prev), as_points(matches.next), trust, priors.reshape(-1, 8), scales2[None]
-        limits = GROWTH, SIGMAS, scale2_min, scale2_max, model_error2, EXTENT2_MIN, _RIDGE, _TERM_RIDGE
-        if kernels.compiled.fit_homography(*given, as_points(left), weight[None], equations, *limits):
-            return equations[-1], equations[:8, :8], weight, left
-    design = _design(matches.prev, matches.next, basis)
-    flat, tolerance2 = design.reshape(len(design), -1), SIGMAS**2 * matches.variance
-    ridge = np.diag(np.where(np.arange(len(design) - 1) < 8, _RIDGE, _TERM_RIDGE))
-    distance2, scale2, total = squared(residual), scale2_min, 0.0
-    for iteration, given2 in enumerate(scales2):
-        weight = precision / (1 + distance2 / ((given2 or scale2) + tolerance2)) ** 2 + 1e-12
-        product = (design[:-1] * weight).reshape(len(ridge), -1) @ flat.T
-        normal, before, total = product[:, :-1] + ridge, total, weight.sum()
-        # Whatever bends a small part of the frame is no evidence for the rest.
-        extent2 = (product[0, 0] + product[1, 1] - (product[0, 2] ** 2 + product[1, 2] ** 2) / total) / total
-        noise2, compact = weight @ matches.variance + total * model_error2, max(1 - extent2 / EXTENT2_MIN, 0)
-        normal[:8, :8] += noise2 * priors[0] + total * compact * priors[1]
-        solution = np.linalg.solve(normal, product[:, -1])
-        x, y = (flat[-1] - solution @ flat[:-1]).reshape(2, -1)
-        distance2 = x * x + y * y
-        scale2 = min(max(2 * SIGMAS * (weight @ distance2) / total, scale2_min), scale2_max)
-        if not given2 and iteration >= 2 and total < GROWTH * before:
+) -> float:
+    """Propagate the noise of the inliers to the homography's displacement, and average its variance over the frame."""
+    thresholds, weight = parameters.homography, solution.weight
+    total_weight = weight.sum()
+    # The errors of neighbouring matches are correlated, so fewer matches are independent than there are inliers.
+    degrees_of_freedom = total_weight**2 / (weight @ weight) - 6  # the effective sample size less an affine fit's 6
+    separate_windows = 2 * weight @ (1 / precision)  # tracking windows that overlap have shared their weight
+    independent_matches = min(max(min(degrees_of_freedom, separate_windows), 0.5), thresholds.independent_matches_max)
+    mean_match_variance = weight @ matches.variance / total_weight
+    noise_variance = mean_squared_residual / 4 + mean_match_variance / thresholds.inlier_sigmas**2
+    mean_leverage = np.vdot(np.linalg.inv(solution.normal_matrix), _FRAME_MOMENTS)
+    return float(noise_variance * total_weight / independent_matches * mean_leverage)
+
+
+def _solve_with_numpy(problem: _Problem, residual: Complex, parameters: MotionParameters) -> _Solution:
+    """Run IRLS from the residuals (k,) of an initial motion, until the total weight of the inliers stops growing."""
+    matches, thresholds = problem.matches, parameters.homography
+    design = _design_matrix(matches.prev, matches.next, problem.basis)
+    flat_design = design.reshape(len(design), -1)
+    unknown_count = len(design) - 1
+    ridge = np.diag(np.where(np.arange(unknown_count) < 8, _RIDGE, thresholds.basis_ridge))
+    squared_match_tolerance = thresholds.inlier_sigmas**2 * matches.variance
+    squared_scale_min, squared_scale_max = problem.squared_scale_range
+
+    squared_residual = squared(residual)
+    adaptive_squared_scale = squared_scale_min
+    previous_total_weight = 0.0
+    for iteration, fixed_squared_scale in enumerate(problem.squared_scales):
+        squared_scale = (fixed_squared_scale or adaptive_squared_scale) + squared_match_tolerance
+        weight = problem.base_weight / (1 + squared_residual / squared_scale) ** 2 + 1e-12
+        total_weight = weight.sum()
+        equations = (design[:-1] * weight).reshape(unknown_count, -1) @ flat_design.T  # last column: right-hand side
+        normal_matrix = equations[:, :-1] + ridge
+        normal_matrix[:8, :8] += _prior_matrix(problem, equations, weight, parameters)
+        unknowns = np.linalg.solve(normal_matrix, equations[:, -1])
+
+        residual_x, residual_y = (flat_design[-1] - unknowns @ flat_design[:-1]).reshape(2, -1)
+        squared_residual = residual_x * residual_x + residual_y * residual_y
+        adaptive_squared_scale = 2 * thresholds.inlier_sigmas * (weight @ squared_residual) / total_weight
+        adaptive_squared_scale = min(max(adaptive_squared_scale, squared_scale_min), squared_scale_max)
+        has_converged = iteration >= 2 and total_weight < thresholds.weight_growth_min * previous_total_weight
+        if has_converged and not fixed_squared_scale:
             break
-    return solution, normal[:8, :8], weight, x + 1j * y
+        previous_total_weight = total_weight
+    return _Solution(unknowns, normal_matrix[:8, :8], weight, residual_x + 1j * residual_y)
 
 
-def _precision(matches: WeightedMatches, parameters: MotionParameters) -> Float:
+def _prior_matrix(problem: _Problem, equations: Float, weight: Float, parameters: MotionParameters) -> Float:
+    """Return the penalty (8, 8) on zoom and distortion, given an iteration's normal equations and weights (k,)."""
+    total_weight = weight.sum()
+    total_noise = weight @ problem.matches.variance + total_weight * problem.model_variance
+    # A distortion of a small part of the frame is no evidence for the rest. The normal equations already contain the
+    # weighted sums of coordinates that give the size of that part.
+    sum_xx, sum_yy, sum_x, sum_y = equations[0, 0], equations[1, 1], equations[0, 2], equations[1, 2]
+    mean_squared_radius = (sum_xx + sum_yy - (sum_x**2 + sum_y**2) / total_weight) / total_weight
+    compactness = max(1 - mean_squared_radius / parameters.homography.compact_squared_radius, 0)
+    return np.asarray(total_noise * problem.priors[0] + total_weight * compactness * problem.priors[1])
+
+
+def _solve_with_kernel(problem: _Problem, residual: Complex, parameters: MotionParameters) -> _Solution | None:
+    """Run the compiled version of `_solve_with_numpy`. Return None if it cannot solve the equations."""
+    matches, thresholds = problem.matches, parameters.homography
+    basis = () if problem.basis is None else problem.basis
+    unknown_count = 8 + 2 * len(basis)
+    # The kernel writes into these three arrays.
+    residual = residual.copy()
+    weight = np.empty(len(residual))
+    equations = np.empty((unknown_count + 1, unknown_count))  # the normal matrix, and the unknowns in the last row
+    is_solved = kernels.compiled.fit_homography(
+        as_points(matches.prev),
+        as_points(matches.next),
+        np.array([problem.base_weight, matches.variance, *basis]),
+        problem.priors.reshape(-1, 8),
+        problem.squared_scales[None],
+        as_points(residual),
+        weight[None],
+        equations,
+        thresholds.weight_growth_min,
+        thresholds.inlier_sigmas,
+        *problem.squared_scale_range,
+        problem.model_variance,
+        thresholds.compact_squared_radius,
+        _RIDGE,
+        thresholds.basis_ridge,
+    )
+    return _Solution(equations[-1], equations[:8, :8], weight, residual) if is_solved else None
+
+
+def _relative_precision(matches: WeightedMatches, parameters: MotionParameters) -> Float:
+    """Return the inverse variance (k,) of each match, including the model's error, relative to an exact match."""
     return 1 / (1 + matches.variance / (parameters.model_error_px * matches.pixel) ** 2)
 
 
-def _design(prev: Complex, next_: Complex, basis: Float | None) -> Float:
-    """Return the derivatives (n, 2, k) of x and y by each unknown, and the displacement as one more row."""
-    terms = 0 if basis is None else len(basis)
-    design, before = np.zeros((9 + 2 * terms, 2, len(prev))), np.array([prev.real, prev.imag])
-    after = np.array([next_.real, next_.imag])
-    design[:2, 0] = design[3:5, 1] = before
-    design[2, 0] = design[5, 1] = 1
-    design[6:8], design[-1] = -before[:, None] * after, after - before
+def _design_matrix(prev: Complex, next_: Complex, basis: Float | None) -> Float:
+    """Return the linear equations (unknowns + 1, 2, k) for the x and y displacements of k matches.
+
+    Each row holds the coefficients of one unknown, and the last row holds the measured displacements.
+    """
+    basis_count = 0 if basis is None else len(basis)
+    prev_xy = np.array([prev.real, prev.imag])
+    next_xy = np.array([next_.real, next_.imag])
+    design = np.zeros((9 + 2 * basis_count, 2, len(prev)))
+    design[:2, 0] = design[3:5, 1] = prev_xy  # linear part
+    design[2, 0] = design[5, 1] = 1  # translation
+    design[6:8] = -prev_xy[:, None] * next_xy  # perspective
     if basis is not None:
-        design[8 : 8 + terms, 0] = design[8 + terms : -1, 1] = basis
+        design[8 : 8 + basis_count, 0] = design[8 + basis_count : -1, 1] = basis
+    design[-1] = next_xy - prev_xy
     return design
 
 
 def _frame_moments() -> Float:
-    """Return the matrix (8, 8) that turns a covariance of the entries into the mean variance over a frame."""
-    axis = np.linspace(-0.7, 0.7, 5)
-    points = np.asarray(axis[:, None] * 1j + axis, np.complex128).ravel()
-    rows = _design(points, points, None)[:8].reshape(8, -1)
-    return np.asarray(rows @ rows.T / len(points))
+    """Return M (8, 8) such that trace(C M) is the mean variance over a frame, for a covariance C of the unknowns."""
+    coordinates = np.linspace(-0.7, 0.7, 5)  # a square grid stands for frames of any aspect ratio
+    points = np.asarray(coordinates[:, None] * 1j + coordinates, np.complex128).ravel()
+    jacobian = _design_matrix(points, points, None)[:8].reshape(8, -1)
+    return np.asarray(jacobian @ jacobian.T / len(points))
 
 
 _FRAME_MOMENTS = _frame_moments()

@@ -17,8 +17,6 @@ from stabilize.motion.tracking.lucas_kanade import contrast_pyramid
 from stabilize.motion.tracking.stored_matches import weighted_matches
 from stabilize.motion.tracking.view import View
 
-SUPPORT_KEPT = 0.4  # fraction of a key frame's first support, below which the next one is taken
-
 
 class KeyFrames:
     """Replaces the motion of consecutive pairs by the difference of their motions since a key frame."""
@@ -39,20 +37,22 @@ class KeyFrames:
             picture = replace(before.picture, pyramid=contrast_pyramid(before.picture.gray))
             self._key, self._background, self._support = replace(before, picture=picture), background.copy(), 0.0
             self._H_last_key, self._mesh = np.eye(3), np.zeros(chained.mesh.shape)
-        at, settings = self._key.corners, self._fitter.parameters
+        at, parameters = self._key.corners, self._fitter.parameters
         H_expected = chained.H_next_prev @ self._H_last_key
         guesses = at.to_px(transfer(H_expected, at.to_unit(at.points)))
-        matches, cell = weighted_matches(at, klt(PicturePair(self._key.picture, view.picture, at.points), guesses))
+        pair = PicturePair(self._key.picture, view.picture, at.points, parameters=parameters)
+        matches, cell = weighted_matches(at, klt(pair, guesses), parameters)
         weight = matches.weight * self._background[cell] * ~np.isin(cell, view.corners.hidden)
-        expected = self._fitter.moved(matches.prev, H_expected, self._mesh + chained.mesh)
-        weight *= matches.agreement(matches.next - expected, settings.inlier_px * matches.pixel)  # the same layer
-        least = max(settings.support_min, SUPPORT_KEPT * self._support)
+        expected = self._fitter.map_points(matches.prev, H_expected, self._mesh + chained.mesh)
+        # Only matches on the layer that the tracks have followed count.
+        weight *= matches.agreement(matches.next - expected, parameters.inlier_px * matches.pixel, parameters)
+        least = max(parameters.support_min, parameters.camera.key_frame_support_ratio * self._support)
         field = self._fitter.fit(replace(matches, weight=weight), weight, weight) if weight.sum() >= least else None
         if field is None or (support := float(weight @ field.agreement)) < least:
             return chained
         H_view_key, mesh = field.global_fit.H_next_prev, field.mesh
-        shift2 = squared(self._fitter.moved(matches.prev, H_view_key, mesh) - matches.prev)
-        if np.average(shift2, weights=weight * field.agreement) < (settings.still_px * matches.pixel) ** 2:
+        shift2 = squared(self._fitter.map_points(matches.prev, H_view_key, mesh) - matches.prev)
+        if np.average(shift2, weights=weight * field.agreement) < (parameters.still_px * matches.pixel) ** 2:
             H_view_key, mesh = np.eye(3), np.zeros(mesh.shape)
         H_next_prev, step = H_view_key @ np.linalg.inv(self._H_last_key), mesh - self._mesh
         if not possible(H_next_prev[None])[0]:
@@ -60,5 +60,5 @@ class KeyFrames:
         self._last, self._support, self._H_last_key, self._mesh = view.pts, self._support or support, H_view_key, mesh
         if (H_next_prev == np.eye(3)).all():
             return replace(chained, model=MotionModel.STILL, H_next_prev=H_next_prev, mesh=flat_mesh(mesh.shape[:2]))
-        unfolded = unfold(step, self._fitter.half_extent).astype(np.float16)
+        unfolded = unfold(step, self._fitter.half_extent, parameters).astype(np.float16)
         return replace(chained, H_next_prev=H_next_prev / H_next_prev[2, 2], mesh=unfolded)

@@ -1,10 +1,12 @@
 """Combine two measurements of the camera's motion over time, in a Kalman smoother (Rauch, Tung & Striebel 1965).
 
-The state is the offset of the true motion from the direct fit (`fitting.camera`). The jump predicts it from pair to
-pair, and a direct fit of the background measures it as zero.
+The state is the *offset*: the true motion of a pair minus its direct fit (`fitting.pair`). It is a vector of the nine
+entries of a homography followed by those of the mesh, and all entries share one variance, in squared units. The
+acceleration fit predicts how the offset changes from pair to pair. A direct fit measures the offset as zero.
 
-A large offset means that the direct fit has moved to another layer, so it is then an outlier. Its variance grows with
-the square of the offset, and so does that of the prediction: if the other layer lasts, it takes over gradually.
+A large offset means that the direct fit has slipped onto another layer, such as a passing vehicle, and is an outlier.
+So its variance grows with the square of the offset. The variance of the prediction grows too, but slowly: if the other
+layer stays, it gradually becomes the background.
 """
 
 from __future__ import annotations
@@ -15,54 +17,81 @@ from dataclasses import dataclass
 import numpy as np
 
 from stabilize.core import Float
+from stabilize_aliases.old_names import keep_old_names, takes_old_keywords
+
+HOMOGRAPHY_ENTRIES = 9  # number of entries of an offset that come before those of the mesh
+# Approximate mean squared displacement of a 16:9 frame when one of the first eight entries of H changes by 1.
+_ENTRY_SENSITIVITIES = (0.3, 0.1, 1, 0.3, 0.1, 1, 0.2, 0.05)
 
 
 @dataclass(slots=True)
-class _Step:
+class _FilteredPair:
+    """What the backward pass needs from the forward pass of one pair."""
+
     offset: Float
-    innovation: Float
-    """Filtered less predicted offset."""
-    gain: float
-    """By which this step corrects the one before it."""
+    """The filtered offset, which depends only on this pair and earlier ones."""
+    update: Float
+    """The filtered offset minus the predicted one."""
+    smoother_gain: float
+    """Fraction of this pair's correction that is passed back to the previous pair."""
 
 
-def mean_square(offset: Float) -> float:
-    """Return roughly the mean square over a frame of the displacement by an offset's homography."""
-    return float(offset[:8] ** 2 @ (0.3, 0.1, 1, 0.3, 0.1, 1, 0.2, 0.05))
+def mean_squared_displacement(offset: Float) -> float:
+    """Return the approximate mean squared displacement of the frame by the homography entries of an offset."""
+    return float(offset[:8] ** 2 @ _ENTRY_SENSITIVITIES)
 
 
 class OffsetSmoother:
-    """Filters the offsets as the pairs arrive, and smooths each with the pairs that have come since."""
+    """Filters offsets of `size` entries as the pairs arrive, and smooths each with the pairs that have come since."""
 
     def __init__(self, size: int) -> None:
-        self.offset, self.variance = np.zeros(size), np.inf
-        self._steps: deque[_Step] = deque()
+        self.offset: Float = np.zeros(size)
+        """The filtered offset of the newest pair."""
+        self.variance = np.inf
+        """The variance of that offset."""
+        self._pairs: deque[_FilteredPair] = deque()
 
-    def add(self, jump: Float | None, jump_variance: float, direct_variance: float, elapsed: float = 0.0) -> None:
-        """Add a pair, and filter its `offset`. A missing measurement has an infinite variance.
+    @takes_old_keywords
+    def add(
+        self, acceleration: Float | None, acceleration_variance: float, direct_variance: float, elapsed: float = 0.0
+    ) -> None:
+        """Run one step of the Kalman filter for the next pair.
 
-        `elapsed` is the pair's duration over the time in which another layer takes over.
+        Args:
+            acceleration: The acceleration fit, in the layout of an offset. None restarts the filter at zero.
+            acceleration_variance: The variance of the acceleration fit.
+            direct_variance: The variance of the direct fit; infinite if there is none.
+            elapsed: The pair's duration, as a fraction of the time in which another layer becomes the background.
         """
-        if jump is None or not self.is_anchored:
-            self.offset, self.variance = np.zeros_like(self.offset), direct_variance
-            self._steps.append(_Step(self.offset, self.offset, 0.0))
+        if acceleration is None or not self.is_anchored:
+            self.offset = np.zeros_like(self.offset)
+            self.variance = direct_variance
+            self._pairs.append(_FilteredPair(self.offset, update=self.offset, smoother_gain=0.0))
             return
-        predicted = self.offset + jump
-        doubt = mean_square(predicted) / 4
-        predicted_variance = self.variance + jump_variance + doubt * elapsed**2
-        kept = 1 / (1 + predicted_variance / (direct_variance + doubt))
-        self._steps.append(_Step(kept * predicted, (kept - 1) * predicted, self.variance / predicted_variance))
-        self.offset, self.variance = kept * predicted, kept * predicted_variance
+        predicted = self.offset + acceleration
+        # With this added variance, the direct fit is never more than two standard deviations from the prediction.
+        outlier_variance = mean_squared_displacement(predicted) / 4
+        predicted_variance = self.variance + acceleration_variance + outlier_variance * elapsed**2
+        measurement_variance = direct_variance + outlier_variance
+        prediction_weight = 1 / (1 + predicted_variance / measurement_variance)  # 1 minus the Kalman gain
+        smoother_gain = self.variance / predicted_variance
+        self.offset = prediction_weight * predicted
+        self.variance = prediction_weight * predicted_variance
+        self._pairs.append(_FilteredPair(self.offset, (prediction_weight - 1) * predicted, smoother_gain))
 
     @property
     def is_anchored(self) -> bool:
-        """Whether a direct measurement is connected to the last pair, so that a jump can continue from it."""
+        """Whether there has been a direct fit since the last restart. Accelerations alone give no velocity."""
         return bool(np.isfinite(self.variance))
 
     def pop(self) -> Float:
-        """Remove the oldest pair, and return its smoothed offset."""
-        oldest, correction = self._steps.popleft(), np.zeros_like(self.offset)
-        for step in reversed(self._steps):
-            correction += step.innovation
-            correction *= step.gain
+        """Remove the oldest pair, and return its offset after a backward pass over all later pairs."""
+        oldest = self._pairs.popleft()
+        correction = np.zeros_like(self.offset)
+        for pair in reversed(self._pairs):
+            correction += pair.update
+            correction *= pair.smoother_gain
         return oldest.offset + correction
+
+
+keep_old_names(__name__)

@@ -15,8 +15,6 @@ from stabilize.motion.fitting.models import as_complex, median, transfer
 from stabilize.motion.observation import FrameMotion
 from stabilize.motion.parameters import MotionParameters
 
-STILL_FRAMES = 12
-
 
 class StillFilter:
     """Zeroes the motion of pairs in which the camera stayed in place, within the noise, for a while."""

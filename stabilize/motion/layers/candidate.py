@@ -12,14 +12,7 @@ from dataclasses import dataclass
 
 import numpy as np
 
-AREA_MIN = 0.04  # fraction of the frame
-SUPPORT_MIN = 8.0  # weighted matches that follow it and clearly not the camera, on average
-SIDE_MAX = 0.6  # fraction of its height along which it may touch the left or right edge of the frame
-DRIFT_MAX = 0.35  # units per second: faster, it crosses the frame within six seconds
-GROWTH_MAX = 0.25  # of its log scale per second: faster, the camera passes it within four seconds
-MEAN_S = 0.7  # time constant of the mean support, drift and growth; shake cancels within it
-CONFIRM_S = 1.0  # of evidence, from which a candidate is a subject
-CREDIT_S = 2.0  # the most evidence that is remembered: for so long a subject may look like background
+from stabilize.motion.parameters import PARAMETERS, MotionParameters
 
 
 @dataclass(frozen=True, slots=True)
@@ -41,9 +34,11 @@ class Sighting:
 class Candidate:
     """The evidence for one region, for as long as it is followed without a break."""
 
-    def __init__(self) -> None:
+    def __init__(self, parameters: MotionParameters = PARAMETERS) -> None:
+        self._parameters = parameters
         self.confirmed = False
-        self.area_max = AREA_MIN  # as it last looked like a subject; growth beyond is a leak into the background
+        # The area when it last looked like a subject. Growth beyond that is a leak into the background.
+        self.area_max = parameters.candidate.area_min
         self._evidence_s = self._support = self._growth = 0.0
         self._drift = 0j
         self._looks_like_background = False
@@ -55,18 +50,19 @@ class Candidate:
 
     def add(self, seen: Sighting, interval_s: float) -> None:
         """Weigh one more pair. A subject that pauses gives no evidence either way, and stays confirmed."""
-        gain = -float(np.expm1(-interval_s / MEAN_S))
+        thresholds = self._parameters.candidate
+        gain = -float(np.expm1(-interval_s / thresholds.averaging_s))
         rate = gain / max(interval_s, 1e-9)
         self._support += gain * (seen.support - self._support)
         self._drift += rate * seen.shift - gain * self._drift
         self._growth += rate * seen.growth - gain * self._growth
-        passes = abs(self._drift) > DRIFT_MAX or abs(self._growth) > GROWTH_MAX
-        self._looks_like_background = passes or seen.side > SIDE_MAX
+        passes = abs(self._drift) > thresholds.speed_max or abs(self._growth) > thresholds.growth_max
+        self._looks_like_background = passes or seen.side > thresholds.side_contact_max
         if not self._looks_like_background:
-            self.area_max = max(seen.area, AREA_MIN)
-        is_clear = seen.area >= AREA_MIN and self._support >= SUPPORT_MIN
+            self.area_max = max(seen.area, thresholds.area_min)
+        is_clear = seen.area >= thresholds.area_min and self._support >= thresholds.support_min
         if is_clear and not self._looks_like_background:
-            self._evidence_s = min(self._evidence_s + interval_s, CREDIT_S)
+            self._evidence_s = min(self._evidence_s + interval_s, thresholds.evidence_max_s)
         elif self._looks_like_background or not self.confirmed:
             self._evidence_s = max(self._evidence_s - interval_s, 0.0)
-        self.confirmed = self._evidence_s >= CONFIRM_S or (self.confirmed and self._evidence_s > 0)
+        self.confirmed = self._evidence_s >= thresholds.confirmation_s or (self.confirmed and self._evidence_s > 0)

@@ -9,6 +9,7 @@ travels sees a continuum of parallax instead of a rigid ground: in both cases no
 
 from __future__ import annotations
 
+import logging
 from collections import deque
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
@@ -22,28 +23,12 @@ from stabilize.geometry.smoothing import gaussian_mean
 from stabilize.motion.fitting.models import errors, robust_weight
 from stabilize.motion.layers.model import Index
 from stabilize.motion.layers.overlays import Mask
-from stabilize.motion.parameters import PARAMETERS
+from stabilize.motion.parameters import PARAMETERS, MotionParameters
 from stabilize.motion.sources import PointMatches
 from stabilize.motion.tracking.corners import Corners
-from stabilize.motion.tracking.tracks import WEIGHT_MIN
 from stabilize.motion.tracking.view import CellHider, View
 
-DRIFT_LOOK_AHEAD_FRAMES = 150
-WINDOW_PAIRS, WINDOW_PAIRS_MIN = 2 * DRIFT_LOOK_AHEAD_FRAMES, 10
-UPDATE_PAIRS = 30  # between two decisions
-MEASURED_MIN = 0.4  # fraction of the window's pairs in which a cell needs a match
-FIT_SCALES_PX = 8.0, 2.0, 0.5  # of the robust weights, from one round of the split to the next
-LAYERS_MAX = 6  # clouds in perspective make several
-LAYER_MIN = 0.06  # fraction of the cells
-SPAN_MIN = 0.6  # of the frame's width or height that the ground reaches across; a tracked subject does not
-DRIFT_MIN_PX = 1.0  # against the ground, over the window
-SPREAD_TOLERANCE = 0.03  # fraction of the differences between all trends that does not divide a layer
-PARALLAX = 0.25  # fraction of the camera's own travel that perspective, the lens and parallax may add to that
-NOISE_PX, BIAS_PX = 0.07, 0.007  # errors of a cell's matches: those that average out, and those that do not
-RIGID = 0.01  # fraction of the drift by which the ground's cells may move apart, beyond their noise
-WANDER_MAX = 0.15  # RMS distance from a straight, uniform path, as a fraction of the drift
-TREND_PER_WANDER = 4.0  # RMS trend of a random walk over the RMS of its slow distance from that trend
-TRAVEL_SIGMAS = 4.0  # a layer whose trend is more significant than this is no ground
+logger = logging.getLogger(__name__)
 
 
 @dataclass(frozen=True, slots=True)
@@ -58,9 +43,9 @@ class CellFlow:
     """(cells,) of the corner; 0 without a match."""
 
     @classmethod
-    def of(cls, corners: Corners, matches: PointMatches) -> CellFlow:
+    def of(cls, corners: Corners, matches: PointMatches, parameters: MotionParameters = PARAMETERS) -> CellFlow:
         """From the corners of a frame and their matches in the next one."""
-        cells, found = corners.grid[0] * corners.grid[1], matches.weight >= WEIGHT_MIN
+        cells, found = corners.grid[0] * corners.grid[1], matches.weight >= parameters.tracking.weight_min
         point, flow, strength = np.zeros(cells, complex), np.zeros(cells, complex), np.zeros(cells, np.float32)
         cell = corners.cell[found]
         point[cell] = corners.points[found] @ np.array([1, 1j])
@@ -72,10 +57,11 @@ class CellFlow:
 class DriftFilter:
     """Passes views on without the corners and matches of drifting cells, at most `look_ahead` frames late."""
 
-    def __init__(self, look_ahead: int) -> None:
+    def __init__(self, look_ahead: int, parameters: MotionParameters = PARAMETERS) -> None:
+        self._parameters = parameters
         self.look_ahead = look_ahead
         self._waiting: deque[View] = deque()
-        self._window: deque[CellFlow] = deque(maxlen=WINDOW_PAIRS)
+        self._window: deque[CellFlow] = deque(maxlen=parameters.drift.window_pairs)
         self._undecided = 0  # pairs since the last decision
         self._before: Corners | None = None
         self._drifting: Mask | None = None
@@ -88,12 +74,12 @@ class DriftFilter:
             if view.is_cut:
                 decided = self.finish()
             else:
-                self._window.append(CellFlow.of(self._before, view.matches))
+                self._window.append(CellFlow.of(self._before, view.matches, self._parameters))
                 self._undecided += 1
         self._before = view.corners
         self._waiting.append(view)
         if len(self._waiting) > self.look_ahead:
-            if self._undecided >= UPDATE_PAIRS:
+            if self._undecided >= self._parameters.drift.update_pairs:
                 self._decide()
             decided.append(self._next())
         return decided
@@ -108,7 +94,10 @@ class DriftFilter:
         return decided
 
     def _decide(self) -> None:
-        self._drifting, self._undecided = drifting_cells(self._window, self._waiting[0].corners), 0
+        self._drifting = drifting_cells(self._window, self._waiting[0].corners, self._parameters)
+        self._undecided = 0
+        if self._drifting is not None:
+            logger.debug("PTS %d: masking %d cells that drift steadily", self._waiting[0].pts, self._drifting.sum())
 
     def _next(self) -> View:
         return self._hider.hide(self._waiting.popleft(), self._drifting)
@@ -134,42 +123,48 @@ class _Trends:
     """Cells whose trends differ by less move together."""
 
 
-def drifting_cells(window: Sequence[CellFlow], corners: Corners) -> Mask | None:
+def drifting_cells(
+    window: Sequence[CellFlow], corners: Corners, parameters: MotionParameters = PARAMETERS
+) -> Mask | None:
     """The cells (rows * cols,) of the grid of `corners` that drift across the ground in consecutive pairs, and those
     around them; None where no large part does.
     """
-    least = max(LAYER_MIN * corners.visible_cells, PARAMETERS.support_min)
-    trends = _trends(window, corners, least) if len(window) >= WINDOW_PAIRS_MIN else None
+    thresholds = parameters.drift
+    least = max(thresholds.layer_fraction_min * corners.visible_cells, parameters.support_min)
+    trends = _trends(window, corners, least, parameters) if len(window) >= thresholds.window_pairs_min else None
     if trends is None:
         return None
-    layers = [layer for layer in _layers(trends, least) if _spans(trends.cell[layer[0]], corners.grid)]
+    layers = [
+        layer for layer in _layers(trends, least, parameters) if _spans(trends.cell[layer[0]], corners.grid, parameters)
+    ]
     if not layers:
         return None
     ground, drift_px = max(layers, key=lambda layer: _log_odds(trends, layer[0]))
     trend_px = _trend_px(trends, ground)
-    least_px = trends.tolerance_px + PARALLAX * np.hypot(trend_px, trends.sigma_px)
-    drifts = (drift_px > least_px) & (trends.wander_px < WANDER_MAX * drift_px)
-    if drifts.sum() < least or trend_px > TRAVEL_SIGMAS * trends.sigma_px:
+    least_px = trends.tolerance_px + thresholds.parallax_ratio * np.hypot(trend_px, trends.sigma_px)
+    drifts = (drift_px > least_px) & (trends.wander_px < thresholds.wander_max * drift_px)
+    if drifts.sum() < least or trend_px > thresholds.travel_sigmas * trends.sigma_px:
         return None
-    noise_px = max(NOISE_PX * np.sqrt(len(window)), BIAS_PX * len(window))
-    if np.median(drift_px[ground]) > noise_px + RIGID * np.median(drift_px[drifts]):
+    noise_px = max(thresholds.noise_px * np.sqrt(len(window)), thresholds.bias_px * len(window))
+    if np.median(drift_px[ground]) > noise_px + thresholds.ground_deformation_max * np.median(drift_px[drifts]):
         return None  # one slice of a scene in depth that the camera moves through
     to_ground, to_drift = (_distance_cells(trends.cell[cells], corners.grid) for cells in (ground, drifts))
     hidden = to_drift <= np.maximum(to_ground, 1)  # shake moves the horizon into the next cell
     return hidden if np.count_nonzero(~hidden[trends.cell[ground]]) >= least / 2 else None
 
 
-def _trends(window: Sequence[CellFlow], corners: Corners, least: float) -> _Trends | None:
+def _trends(window: Sequence[CellFlow], corners: Corners, least: float, parameters: MotionParameters) -> _Trends | None:
     """None where fewer than `least` cells have enough matches."""
+    thresholds = parameters.drift
     strength = np.array([pair.strength for pair in window])
-    cell = np.flatnonzero((strength > 0).mean(axis=0) >= MEASURED_MIN)
+    cell = np.flatnonzero((strength > 0).mean(axis=0) >= thresholds.measured_fraction_min)
     if len(cell) < least:
         return None
     point, flow = (np.array([getattr(pair, name)[cell] for pair in window]) for name in ("point", "flow"))
     measured = strength[:, cell] > 0
     place = point.sum(axis=0) / measured.sum(axis=0)
     centre = place.mean()
-    turn, shift, velocity = _split(point - centre, flow, measured)
+    turn, shift, velocity = _split(point - centre, flow, measured, parameters)
     own = (flow - turn[:, None] * (point - centre) - shift[:, None] - velocity) * measured
     path = _about_line(np.cumsum(shift)[:, None])
     slow = gaussian_mean(np.column_stack([path.real, path.imag]), len(window) / 10)
@@ -179,7 +174,7 @@ def _trends(window: Sequence[CellFlow], corners: Corners, least: float) -> _Tren
     trend = len(window) * (_local_median(velocity, cell, corners.grid) + mean_turn * (place - centre) + mean_shift)
     spread_px = np.quantile(np.abs(trend - trend.mean()), 0.9)
     wander_px = np.sqrt(np.mean(np.abs(_about_line(np.cumsum(own, axis=0))) ** 2, axis=0))
-    noise_px = TREND_PER_WANDER * np.median(wander_px)
+    noise_px = thresholds.trend_per_wander * np.median(wander_px)
     start, end = (np.column_stack([z.real, z.imag]) for z in (place, place + trend))
     return _Trends(
         cell,
@@ -187,15 +182,17 @@ def _trends(window: Sequence[CellFlow], corners: Corners, least: float) -> _Tren
         end,
         wander_px,
         np.sqrt(strength[:, cell].sum(axis=0) / measured.sum(axis=0)),
-        float(np.hypot(TREND_PER_WANDER * np.sqrt(np.mean(slow**2)), DRIFT_MIN_PX / 2)),
-        float(max(DRIFT_MIN_PX, SPREAD_TOLERANCE * spread_px, 2 * noise_px)),
+        float(np.hypot(thresholds.trend_per_wander * np.sqrt(np.mean(slow**2)), thresholds.drift_min_px / 2)),
+        float(max(thresholds.drift_min_px, thresholds.spread_tolerance * spread_px, 2 * noise_px)),
     )
 
 
-def _split(point: Complex, flow: Complex, measured: Mask) -> tuple[Complex, Complex, Complex]:
+def _split(
+    point: Complex, flow: Complex, measured: Mask, parameters: MotionParameters
+) -> tuple[Complex, Complex, Complex]:
     """Fit flow (m, k) = turn (m,) * point + shift (m,) + velocity (k,) by alternating, reweighted least squares."""
     velocity, weight = np.zeros(flow.shape[1], complex), measured + 1e-9
-    for scale_px in FIT_SCALES_PX:
+    for scale_px in parameters.drift.fit_scales_px:
         common, total = flow - velocity, weight.sum(axis=1)
         centre, shift = ((weight * values).sum(axis=1) / total for values in (point, common))
         lever = point - centre[:, None]
@@ -222,10 +219,10 @@ def _about_line(paths: Complex) -> Complex:
     return np.asarray(paths - paths.mean(axis=0) - np.outer(time, time @ paths / (time @ time)))
 
 
-def _layers(trends: _Trends, least: float) -> Iterator[tuple[Mask, Float]]:
+def _layers(trends: _Trends, least: float, parameters: MotionParameters) -> Iterator[tuple[Mask, Float]]:
     """The largest rigid groups of cells: which cells (k,) belong to each, and how far (k,) each moves against it."""
     free = np.ones(len(trends.cell), bool)
-    for _ in range(LAYERS_MAX):
+    for _ in range(parameters.drift.layers_max):
         if free.sum() < least:
             return
         A, _inliers = cv2.estimateAffinePartial2D(
@@ -241,9 +238,9 @@ def _layers(trends: _Trends, least: float) -> Iterator[tuple[Mask, Float]]:
         yield members, apart_px
 
 
-def _spans(cell: Index, grid: tuple[int, int]) -> bool:
+def _spans(cell: Index, grid: tuple[int, int], parameters: MotionParameters) -> bool:
     reach = (np.ptp(np.quantile(along, (0.05, 0.95))) + 1 for along in np.divmod(cell, grid[1]))
-    return any(cells >= SPAN_MIN * count for cells, count in zip(reach, grid, strict=True))
+    return any(cells >= parameters.drift.ground_span_min * count for cells, count in zip(reach, grid, strict=True))
 
 
 def _trend_px(trends: _Trends, layer: Mask) -> float:

@@ -19,23 +19,11 @@ from numpy.typing import NDArray
 from stabilize.core import Float, Motion, UInt8
 from stabilize.geometry.smoothing import stretches
 from stabilize.motion.fitting.models import transfer
-from stabilize.motion.layers.candidate import DRIFT_MAX
+from stabilize.motion.layers.focus_parameters import FOCUS_PARAMETERS, FocusParameters
 from stabilize.motion.layers.saliency import moving_pixels, person_pixels, salient_regions
 from stabilize.nets.person_segmentation import PeopleNet
 from stabilize.runtime.parallel import cores, map_in_order
 
-SAMPLE_S = 0.2  # between two samples; in less, a person who stands and gestures hardly moves
-SEARCHED_S = 2.0  # shortest time without a subject that is searched; the window waits that long anyway
-# Evidence is in seconds at a score of 1.
-START_COST = 1.0
-IDLE_SCORE = 0.1  # below which a track loses evidence
-PAUSE_S = 4.0  # longest time without a region within a track, and for which the window waits at its ends
-STAY_S = 4.0  # shortest track, unless it fills half of the searched time
-JUMP_UNITS, JUMP_UNITS_S = 0.15, 0.1  # distance between two regions of a track that costs START_COST, and its growth
-AREA_MIN = 0.015  # of the frame, that the box of a track reaches in a quarter of its samples, unless it is a person
-MOVING_MIN = 0.2  # of a region, that moves in a tenth of the samples: the network also takes trees for people
-STILL_AREA_MIN = 0.08  # like AREA_MIN, for a person who does not move
-SIDE = 0.6  # of the displayed half width, beyond which a track enters or leaves the frame
 Numbered = tuple[int, UInt8]  # a frame's index and its image
 
 
@@ -48,39 +36,45 @@ class Sample:
     """(k, 6) as from `salient_regions`."""
 
 
-def searched_parts(motion: Motion) -> list[slice]:
+def searched_parts(motion: Motion, parameters: FocusParameters = FOCUS_PARAMETERS) -> list[slice]:
     """Return the frame ranges, each within one shot, that lack a subject for long enough."""
     time_s = motion.timeline.time_s
     lacking = np.ones(len(time_s), bool) if motion.subject is None else motion.subject.share == 0
     parts = [
         slice(shot.start + p.start, shot.start + p.stop) for shot in motion.shots for p in stretches(lacking[shot])
     ]
-    return [part for part in parts if time_s[part.stop - 1] - time_s[part.start] >= SEARCHED_S]
+    return [part for part in parts if time_s[part.stop - 1] - time_s[part.start] >= parameters.linking.searched_min_s]
 
 
-def find_focus(motion: Motion, samples: Iterable[Sample]) -> Float:
+def find_focus(motion: Motion, samples: Iterable[Sample], parameters: FocusParameters = FOCUS_PARAMETERS) -> Float:
     """Return `Motion.focus` (n, 4) from the samples of `searched_parts`, in their order."""
     focus, samples = np.full((len(motion.timeline), 4), np.nan), list(samples)
     frames = np.array([sample.frame for sample in samples])
-    for part in searched_parts(motion):
+    for part in searched_parts(motion, parameters):
         within = samples[slice(*np.searchsorted(frames, [part.start, part.stop]))]
-        tracks = _without_passers_by(_best_tracks(within, motion), motion, (part.stop - part.start) / 2)
-        tracks = [track for track in tracks if _is_worth_following(track, motion)]
+        tracks = _best_tracks(within, motion, parameters)
+        tracks = _without_passers_by(tracks, motion, (part.stop - part.start) / 2, parameters)
+        tracks = [track for track in tracks if _is_worth_following(track, motion, parameters)]
         ends = [track[[0, -1], 0].astype(np.intp) for track in tracks]
         for track, (first, last) in zip(tracks, ends, strict=True):
             focus[first : last + 1] = _between(track[:, 1:5], track[:, 0].astype(np.intp), motion.H_next_prev)
         for _, last in ends:
-            _wait(focus, range(last, part.stop), motion)
+            _wait(focus, range(last, part.stop), motion, parameters)
         for first, _ in ends:
-            _wait(focus, range(first, part.start - 1, -1), motion)
+            _wait(focus, range(first, part.start - 1, -1), motion, parameters)
     return focus
 
 
 def sample_frames(
-    motion: Motion, images: Iterable[UInt8], net: PeopleNet | None, visible: NDArray[np.bool_] | None = None
+    motion: Motion,
+    images: Iterable[UInt8],
+    net: PeopleNet | None,
+    visible: NDArray[np.bool_] | None = None,
+    parameters: FocusParameters = FOCUS_PARAMETERS,
 ) -> Iterator[Sample]:
     """Return the samples of `searched_parts` from an RGB image of each frame. Only `visible` pixels (h, w) count."""
-    spacing, rotation = max(round(SAMPLE_S / motion.timeline.interval_s), 1), motion.geometry.rotation
+    spacing = max(round(parameters.linking.sample_s / motion.timeline.interval_s), 1)
+    rotation = motion.geometry.rotation
     measured, shown = motion.measured, True if visible is None else visible
 
     def sample(three: tuple[Numbered, ...]) -> Sample:
@@ -89,13 +83,17 @@ def sample_frames(
         if measured[first:last].all():
             earlier, gray, later = (np.asarray(cv2.cvtColor(one, cv2.COLOR_RGB2GRAY), np.uint8) for _, one in three)
             back = np.asarray(np.linalg.pinv(_camera_motion(motion.H_next_prev[first:frame])), np.float64)
-            moving = moving_pixels(gray, [(earlier, back), (later, _camera_motion(motion.H_next_prev[frame:last]))])
-        regions = [salient_regions(moving * shown, rotation)]
+            moving = moving_pixels(
+                gray, [(earlier, back), (later, _camera_motion(motion.H_next_prev[frame:last]))], parameters
+            )
+        regions = [salient_regions(moving * shown, rotation, parameters=parameters)]
         if net is not None:
-            regions.append(salient_regions(moving, rotation, person_pixels(net, rgb, rotation) * shown))
+            regions.append(
+                salient_regions(moving, rotation, person_pixels(net, rgb, rotation, parameters) * shown, parameters)
+            )
         return Sample(frame, np.concatenate(regions))
 
-    return map_in_order(sample, _triples(images, searched_parts(motion), spacing), cores())
+    return map_in_order(sample, _triples(images, searched_parts(motion, parameters), spacing), cores())
 
 
 def _triples(images: Iterable[UInt8], parts: list[slice], spacing: int) -> Iterator[tuple[Numbered, ...]]:
@@ -120,20 +118,21 @@ def _camera_motion(H_next_prev: Float) -> Float:
     return H
 
 
-def _best_tracks(samples: list[Sample], motion: Motion) -> list[Float]:
+def _best_tracks(samples: list[Sample], motion: Motion, parameters: FocusParameters) -> list[Float]:
     """Return the tracks, which do not overlap in time, each as rows (k, 7) of frame and region."""
+    thresholds = parameters.linking
     rows = [np.insert(sample.regions, 0, sample.frame, axis=1) for sample in samples]
     nodes = np.concatenate([np.zeros((0, 7)), *rows])
     clock_s = motion.timeline.time_s
     time_s, centre = clock_s[nodes[:, 0].astype(np.intp)], nodes[:, 1:3]
     carried = centre.copy()  # where each region would be now, had it stayed with the background
     evidence, before, is_first = np.zeros(len(nodes)), np.full(len(nodes), -1), np.ones(len(nodes), bool)
-    at_side, was_outside = _at_side(centre, motion), np.zeros(len(nodes), bool)
+    at_side, was_outside = _at_side(centre, motion, parameters), np.zeros(len(nodes), bool)
     best, best_evidence, done, frame = -1, 0.0, 0, samples[0].frame if samples else 0
     for sample in samples:
         now_s = clock_s[sample.frame]
         old, new = (
-            slice(int(np.searchsorted(time_s[:done], now_s - PAUSE_S)), done),
+            slice(int(np.searchsorted(time_s[:done], now_s - thresholds.pause_s)), done),
             done + np.arange(len(sample.regions)),
         )
         carried[old] = transfer(_camera_motion(motion.H_next_prev[frame : sample.frame]), carried[old])
@@ -141,18 +140,19 @@ def _best_tracks(samples: list[Sample], motion: Motion) -> list[Float]:
         is_outside = (np.abs(carried[old]) > motion.geometry.half_extent).any(axis=1)
         was_outside[old] |= is_outside
         # A track ends where it leaves the frame, or where the camera looks away and returns.
-        has_left = (at_side[old] | (was_outside[old] & ~is_outside)) & (gap_s > 2.5 * SAMPLE_S)
+        has_left = (at_side[old] | (was_outside[old] & ~is_outside)) & (gap_s > 2.5 * thresholds.sample_s)
         for node in new:
             # A subject either stays in the frame or, while it pauses, on the background.
             distance = np.fmin(*(np.hypot(*(places[old] - centre[node]).T) for places in (centre, carried)))
             # Often only a part of it is seen.
             distance = np.maximum(distance - np.abs(nodes[old, 3:5] - nodes[node, 3:5]).max(axis=1), 0)
-            cost = START_COST * (distance / (JUMP_UNITS + JUMP_UNITS_S * gap_s)) ** 4 + IDLE_SCORE * gap_s
+            tolerance = thresholds.jump_units + thresholds.jump_units_per_s * gap_s
+            cost = thresholds.start_cost * (distance / tolerance) ** 4 + thresholds.idle_score * gap_s
             continued = np.where(has_left, -np.inf, evidence[old] - cost)
-            evidence[node], before[node] = best_evidence - START_COST, best
+            evidence[node], before[node] = best_evidence - thresholds.start_cost, best
             if continued.max(initial=-np.inf) > evidence[node]:
                 evidence[node], before[node], is_first[node] = continued.max(), old.start + continued.argmax(), False
-        evidence[new] += SAMPLE_S * nodes[new, 5]
+        evidence[new] += thresholds.sample_s * nodes[new, 5]
         if evidence[new].max(initial=0) > best_evidence:
             best, best_evidence = int(new[evidence[new].argmax()]), float(evidence[new].max())
         done, frame = done + len(new), sample.frame
@@ -163,34 +163,39 @@ def _best_tracks(samples: list[Sample], motion: Motion) -> list[Float]:
     return np.split(nodes[chain], np.flatnonzero(is_first[chain]))[1:]
 
 
-def _at_side(centre: Float, motion: Motion) -> NDArray[np.bool_]:
+def _at_side(centre: Float, motion: Motion, parameters: FocusParameters) -> NDArray[np.bool_]:
     """Return which points (k, 2) are near the left or right edge of the displayed frame."""
     axis = int(motion.geometry.lies_on_its_side)
-    return np.asarray(np.abs(centre[:, axis]) > SIDE * motion.geometry.half_extent[axis])
+    return np.asarray(np.abs(centre[:, axis]) > parameters.linking.side_position * motion.geometry.half_extent[axis])
 
 
-def _without_passers_by(tracks: list[Float], motion: Motion, enough_frames: float) -> list[Float]:
+def _without_passers_by(
+    tracks: list[Float], motion: Motion, enough_frames: float, parameters: FocusParameters
+) -> list[Float]:
     """Drop what does not stay in view and, where several things come and go, all that comes or goes."""
-    ends = [_at_side(track[[0, -1], 1:3], motion) for track in tracks]
+    thresholds = parameters.linking
+    ends = [_at_side(track[[0, -1], 1:3], motion, parameters) for track in tracks]
     is_street = sum(at_side.all() for at_side in ends) > 1
     kept, interval_s = [], motion.timeline.interval_s
     for track, at_side in zip(tracks, ends, strict=True):
         frames = track[-1, 0] - track[0, 0]
         duration_s = frames * interval_s
-        is_fast = np.hypot(*(track[-1, 1:3] - track[0, 1:3])) > DRIFT_MAX * duration_s
-        stays = (duration_s >= STAY_S or frames >= enough_frames) and not is_fast
+        is_fast = np.hypot(*(track[-1, 1:3] - track[0, 1:3])) > thresholds.speed_max * duration_s
+        stays = (duration_s >= thresholds.duration_min_s or frames >= enough_frames) and not is_fast
         if stays and not (is_street and at_side.any()):
             kept.append(track)
     return kept
 
 
-def _is_worth_following(track: Float, motion: Motion) -> bool:
+def _is_worth_following(track: Float, motion: Motion, parameters: FocusParameters) -> bool:
     """Return whether a track shows a moving person, a large moving object, or a close person who keeps still."""
+    thresholds = parameters.linking
     area = np.percentile(track[:, 3] * track[:, 4], 75) / np.prod(motion.geometry.half_extent)
-    if np.percentile(track[:, 6], 90) >= MOVING_MIN:
-        return bool(area >= AREA_MIN or np.percentile(track[:, 5], 75) > 1)  # only a person scores more than 1
-    samples = (track[-1, 0] - track[0, 0]) * motion.timeline.interval_s / SAMPLE_S + 1
-    return bool(area >= STILL_AREA_MIN and track[:, 5].sum() > samples)
+    if np.percentile(track[:, 6], 90) >= thresholds.moving_fraction_min:
+        is_person = np.percentile(track[:, 5], 75) > 1  # only a person scores more than 1
+        return bool(area >= thresholds.area_min or is_person)
+    samples = (track[-1, 0] - track[0, 0]) * motion.timeline.interval_s / thresholds.sample_s + 1
+    return bool(area >= thresholds.still_area_min and track[:, 5].sum() > samples)
 
 
 def _between(boxes: Float, frames: NDArray[np.intp], H_next_prev: Float) -> Float:
@@ -207,12 +212,13 @@ def _between(boxes: Float, frames: NDArray[np.intp], H_next_prev: Float) -> Floa
     return result
 
 
-def _wait(focus: Float, frames: range, motion: Motion) -> None:
+def _wait(focus: Float, frames: range, motion: Motion, parameters: FocusParameters) -> None:
     """Continue the box of the first of `frames` through the others, in place, as if it stood still in the scene."""
-    for known, frame in pairwise(frames[: round(PAUSE_S / motion.timeline.interval_s)]):
+    for known, frame in pairwise(frames[: round(parameters.linking.pause_s / motion.timeline.interval_s)]):
         H = motion.H_next_prev[min(known, frame)]
         centre = transfer(H if frame > known else np.asarray(np.linalg.pinv(H), np.float64), focus[known, :2])
-        is_inside = (np.abs(centre) < motion.geometry.half_extent).all() and not _at_side(centre[None], motion)[0]
+        is_at_side = _at_side(centre[None], motion, parameters)[0]
+        is_inside = (np.abs(centre) < motion.geometry.half_extent).all() and not is_at_side
         if not is_inside or np.isfinite(focus[frame, 0]):
             return
         focus[frame] = *centre, *focus[known, 2:]

@@ -11,9 +11,9 @@ import numpy as np
 
 from stabilize.core import FrameGeometry
 from stabilize.geometry.coherence import BLOCK_PX
-from stabilize.motion.layers.overlays import MASKS_MIN, Mask, OverlayDetector, overlay_regions
+from stabilize.motion.layers.overlays import Mask, OverlayDetector, overlay_regions
 from stabilize.motion.layers.regions import excluded_blocks
-from stabilize.motion.parameters import PARAMETERS
+from stabilize.motion.parameters import PARAMETERS, MotionParameters
 from stabilize.motion.sources import PointMatches
 from stabilize.motion.tracking.corners import Corners
 from stabilize.motion.tracking.view import CellHider, View
@@ -26,15 +26,23 @@ class SceneFilter:
     The delay lets an overlay be masked from its first frame on. Raises like `regions.excluded_blocks`.
     """
 
-    def __init__(self, geometry: FrameGeometry, size: tuple[int, int], config: MotionConfig, look_ahead: int) -> None:
+    def __init__(
+        self,
+        geometry: FrameGeometry,
+        size: tuple[int, int],
+        config: MotionConfig,
+        look_ahead: int,
+        parameters: MotionParameters = PARAMETERS,
+    ) -> None:
+        self._parameters = parameters
         detects = config.overlays == "auto"
         self.look_ahead = look_ahead if detects else 0
-        self._detector = OverlayDetector(geometry.lies_on_its_side) if detects else None
-        self._excluded = excluded_blocks(geometry, size, config)
+        self._detector = OverlayDetector(geometry.lies_on_its_side, parameters) if detects else None
+        self._excluded = excluded_blocks(geometry, size, config, parameters)
         self._waiting: deque[tuple[View, Mask]] = deque()
         self._before: Corners | None = None
         self._regions, self._overlays = CellHider(), CellHider()
-        self._latest: deque[Mask] = deque(maxlen=MASKS_MIN)
+        self._latest: deque[Mask] = deque(maxlen=parameters.overlays.reported_masks_min)
         self._lasting = 0.0
         self._beside: tuple[Corners, Mask] | None = None  # the last view's corners, and its cells with an overlay
 
@@ -67,22 +75,24 @@ class SceneFilter:
         beside, self._beside = self._beside, None if cells is None or not cells.any() else (view.corners, cells)
         if beside is None or view.matches is None:
             return view
-        return replace(view, matches=replace(view.matches, weight=view.matches.weight * ~_held(*beside, view.matches)))
+        is_held = _held(*beside, view.matches, self._parameters)
+        return replace(view, matches=replace(view.matches, weight=view.matches.weight * ~is_held))
 
     def _count(self, mask: Mask) -> None:
         """Update the fraction of the frame that has been an overlay in each of the latest masks."""
         if not self._latest or mask is not self._latest[-1]:
             self._latest.append(mask)
             lasting = reduce(np.logical_and, self._latest)
-            self._lasting = sum(area for *_, area in overlay_regions(lasting)) / mask.size if lasting.any() else 0.0
+            regions = overlay_regions(lasting, self._parameters) if lasting.any() else []
+            self._lasting = sum(area for *_, area in regions) / mask.size
 
 
-def _held(corners: Corners, cells: Mask, matches: PointMatches) -> Mask:
+def _held(corners: Corners, cells: Mask, matches: PointMatches, parameters: MotionParameters) -> Mask:
     """Return which matches stand still because their coarse window shows one of the overlay's cells (rows * cols,)."""
     distance = cv2.distanceTransform((~cells).reshape(corners.grid).astype(np.uint8), cv2.DIST_L2, 3).ravel()
     # Overlapping windows share their weight, so the window of a match covers about 1 / weight cells.
     shows_overlay = 2 * matches.weight * distance[corners.cell] ** 2 < 1
-    return np.asarray(shows_overlay & (np.hypot(*(matches.points - corners.points).T) < PARAMETERS.inlier_px / 2))
+    return np.asarray(shows_overlay & (np.hypot(*(matches.points - corners.points).T) < parameters.inlier_px / 2))
 
 
 def _cells_in(corners: Corners, blocks: Mask) -> Mask:

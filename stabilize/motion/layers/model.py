@@ -1,4 +1,7 @@
-"""The layer of each track: how likely it is background, and how it moves against the camera.
+"""Keep for each track the probability that it is background, and how it moves relative to the camera.
+
+A *layer* is a set of tracks that move together. Each cell of the tracking grid has at most one track, so the state is
+stored by cell, and an argument `cell` (k,) selects k tracks.
 
 A track that is not background is *steady* if it keeps its velocity, like a vehicle, falling snow or the ground in
 parallax. It shakes with the camera, so it still measures the camera's acceleration. A dancer, a face in a selfie and
@@ -15,79 +18,100 @@ from numpy.typing import NDArray
 from stabilize.core import Float, FrameGeometry
 from stabilize.geometry.similarity import Complex
 from stabilize.motion.parameters import MotionParameters
+from stabilize_aliases.old_names import takes_old_names
 
 Index = NDArray[np.intp]
-PRIOR_CENTRE, PRIOR_BORDER = 0.3, 0.9  # people put what they film in the middle
-PRIOR_BOTTOM = 0.5  # less at the bottom edge, where bodies, bonnets and near ground are
-DISPUTED = 0.1  # fraction of the tracks that must move otherwise for a pair to tell layers apart in full
 
 
+@takes_old_names
 @dataclass(frozen=True, slots=True)
 class LayerEvidence:
-    """What one pair shows of the layers of k tracks. All values are 0 to 1."""
+    """What one pair of frames shows about the layers of k tracks. All values are from 0 to 1."""
 
     agreement: Float
-    """(k,) with the camera's motion."""
+    """(k,) how well each track agrees with the camera's motion."""
     weight: Float
-    """(k,) of the matches."""
-    visible: float
-    """Confidence that this motion was measured on the background."""
-    extensive: float
-    """How far the tracks that agree are spread like a background."""
+    """(k,) the weight of each track's match."""
+    background_confidence: float
+    """Confidence that the camera's motion was measured on the background; 0 while that is hidden."""
+    extensiveness: float
+    """1 if the tracks that agree are spread like a background, and less if they may be a compact object."""
 
 
+@takes_old_names
 class LayerModel:
-    """The state of the track in each cell of a grid, through one shot. A new track inherits the layer of its cell."""
+    """The state of the track in each cell of a `grid` of (rows, cols) cells, during one shot."""
 
     def __init__(self, grid: tuple[int, int], geometry: FrameGeometry, parameters: MotionParameters) -> None:
-        places = np.dstack(np.meshgrid(np.linspace(-1, 1, grid[1]), np.linspace(-1, 1, grid[0]))).reshape(-1, 2)
-        down = np.diff(geometry.displayed_to_unit(np.array([[0.0, 0], [0, 1]])), axis=0)[0]
-        lower = np.maximum(places @ down / np.hypot(*down), 0)
-        outer = (PRIOR_BORDER - PRIOR_CENTRE) * np.abs(places).max(axis=1) ** 2
-        self._prior = PRIOR_CENTRE + np.maximum(outer - PRIOR_BOTTOM * lower, 0)
-        self._parameters, self._visible = parameters, 0.0
+        self._parameters = parameters
+        self._prior = _background_prior(grid, geometry, parameters)
         self.background: Float = self._prior.copy()
-        """(cells,) probability."""
-        self.velocity: Complex = np.full(len(places), np.nan, complex)
-        """(cells,) against the motion that was fitted to the last pair, units; NaN for a new track."""
-        self._acceleration2: Float = np.full(len(places), np.nan)
+        """(cells,) probability that each track is background."""
+        self.velocity: Complex = np.full(len(self._prior), np.nan, complex)
+        """(cells,) residual flow x + iy in the last pair: displacement minus the fit, in units. NaN for a new track."""
+        self._mean_squared_acceleration: Float = np.full(len(self._prior), np.nan)  # px squared; NaN until measured
+        self._recent_confidence = 0.0  # decaying maximum of `LayerEvidence.background_confidence`
 
     def follow(self, origin: Index | None) -> None:
-        """Move the state along with the tracks; see `Corners.origin`."""
-        origin = np.full(len(self._prior), -1) if origin is None else origin
-        continues = origin >= 0
-        self.background = np.where(continues, self.background[origin], self.background)
-        self.velocity = np.where(continues, self.velocity[origin], np.nan)
-        self._acceleration2 = np.where(continues, self._acceleration2[origin], np.nan)
+        """Move the state of each track to its new cell. A new track inherits the background probability of its cell.
 
-    def rigid(self, cell: Index) -> Float:
-        """Return how far the tracks of some cells may bend the mesh, 0 to 1: foreground is no parallax."""
+        `origin` (cells,) is the cell that each track comes from, or -1 for a new track; None if all are new.
+        """
+        origin = np.full(len(self._prior), -1) if origin is None else origin
+        is_continued = origin >= 0
+        self.background = np.where(is_continued, self.background[origin], self.background)
+        self.velocity = np.where(is_continued, self.velocity[origin], np.nan)
+        self._mean_squared_acceleration = np.where(is_continued, self._mean_squared_acceleration[origin], np.nan)
+
+    def rigidity(self, cell: Index) -> Float:
+        """Return 1 for tracks on the rigid scene, whose parallax may bend the mesh, and down to 0 for foreground."""
         return np.clip(self.background[cell] / self._parameters.foreground - 0.5, 0, 1)
 
     def steadiness(self, cell: Index) -> Float:
-        """Return how uniformly the tracks of some cells have moved, 0 to 1; a new one counts as rather unsteady."""
-        ratio = self._acceleration2[cell] / (self._parameters.inlier_px / 2) ** 2
-        return np.asarray(1 / (1 + np.where(np.isnan(ratio), 2, ratio)))
+        """Return how uniformly some tracks have moved, from 0 to 1 (constant velocity). A new track gets a third."""
+        relative_acceleration = self._mean_squared_acceleration[cell] / (self._parameters.inlier_px / 2) ** 2
+        return np.asarray(1 / (1 + np.where(np.isnan(relative_acceleration), 2, relative_acceleration)))
 
     def observe_motion(self, cell: Index, velocity: Complex, interval_s: float) -> None:
-        """Record how the tracks of some cells moved against a pair's motion, and let the pair's time pass."""
+        """Store the residual flow (k,) of a pair, and decay all probabilities towards the prior for its duration."""
         self.velocity[:] = np.nan
         self.velocity[cell] = velocity
-        self.background -= np.expm1(-interval_s / self._parameters.forget_s) * (self._prior - self.background)
+        decay = -np.expm1(-interval_s / self._parameters.forget_s)
+        self.background += decay * (self._prior - self.background)
 
     def observe_acceleration(self, cell: Index, acceleration_px: Float, interval_s: float) -> None:
-        """Record by how much the velocity of some tracks changed, apart from the camera's."""
-        before, now = self._acceleration2[cell], np.minimum(acceleration_px, self._parameters.local_px) ** 2
-        self._acceleration2[cell] = np.where(np.isnan(before), now, before + self._rate(interval_s) * (now - before))
+        """Update the moving average of some tracks' own acceleration (k,), which excludes that of the camera."""
+        average = self._mean_squared_acceleration[cell]
+        observed = np.minimum(acceleration_px, self._parameters.local_px) ** 2
+        updated = average + self._learning_rate(interval_s) * (observed - average)
+        self._mean_squared_acceleration[cell] = np.where(np.isnan(average), observed, updated)
 
     def observe_layers(self, cell: Index, evidence: LayerEvidence, interval_s: float) -> None:
-        """Learn from some tracks. Disagreement counts only while the background is visible, or soon after."""
-        agreement, weight = evidence.agreement, evidence.weight
-        self._visible = max(evidence.visible, self._visible * np.exp(-interval_s / self._parameters.hidden_s))
-        disputed = min(float(weight @ (1 - agreement) / weight.sum()) / DISPUTED, 1)
-        change, rate = agreement - self.background[cell], self._rate(interval_s) * disputed * np.sqrt(weight)
-        self.background[cell] += rate * change * np.where(change > 0, evidence.extensive, self._visible)
+        """Move the background probability of some tracks towards their agreement with the camera's motion."""
+        decayed_confidence = self._recent_confidence * np.exp(-interval_s / self._parameters.hidden_s)
+        self._recent_confidence = max(evidence.background_confidence, decayed_confidence)
+        # A pair in which everything moves alike cannot tell layers apart.
+        outlier_fraction = float(evidence.weight @ (1 - evidence.agreement) / evidence.weight.sum())
+        informativeness = min(outlier_fraction / self._parameters.layers.informative_outlier_fraction, 1)
+        rate = self._learning_rate(interval_s) * informativeness * np.sqrt(evidence.weight)
+        change = evidence.agreement - self.background[cell]
+        # Agreement counts only with a widely spread layer, and disagreement only if the background was seen recently.
+        credibility = np.where(change > 0, evidence.extensiveness, self._recent_confidence)
+        self.background[cell] += rate * change * credibility
 
-    def _rate(self, interval_s: float) -> float:
-        """One pair never decides, however long it is."""
+    def _learning_rate(self, interval_s: float) -> float:
+        """Return the weight of one pair in a moving average. It is at most 0.5, so that no single pair decides."""
         return min(-float(np.expm1(-interval_s / self._parameters.learn_s)), 0.5)
+
+
+def _background_prior(grid: tuple[int, int], geometry: FrameGeometry, parameters: MotionParameters) -> Float:
+    """Return the prior probability (cells,) of background: high at the top and sides, low at the centre and bottom."""
+    priors = parameters.layers
+    rows, cols = grid
+    positions = np.dstack(np.meshgrid(np.linspace(-1, 1, cols), np.linspace(-1, 1, rows))).reshape(-1, 2)
+    # The stored frame may be rotated for display, so find the direction that the viewer sees as down.
+    down = np.diff(geometry.displayed_to_unit(np.array([[0.0, 0], [0, 1]])), axis=0)[0]
+    distance_below_centre = np.maximum(positions @ down / np.hypot(*down), 0)
+    border_bonus = (priors.border_prior - priors.centre_prior) * np.abs(positions).max(axis=1) ** 2
+    bottom_penalty = priors.bottom_penalty * distance_below_centre
+    return np.asarray(priors.centre_prior + np.maximum(border_bonus - bottom_penalty, 0))

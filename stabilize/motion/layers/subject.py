@@ -23,36 +23,26 @@ from stabilize.geometry.subject import moved_by
 from stabilize.motion.fitting.mesh import mesh_shape
 from stabilize.motion.fitting.models import errors, packed, robust_weight, similarity
 from stabilize.motion.layers.candidate import Candidate, Sighting
-from stabilize.motion.observation import NOTHING, Followed, FrameMotion, PairMatches
+from stabilize.motion.observation import NOTHING, FrameMotion, PairMatches, SubjectObservation
+from stabilize.motion.parameters import PARAMETERS, MotionParameters
 from stabilize.runtime import spool
-
-NOISE_UNITS = 0.002  # distance below which a match does not tell one motion from another: 0.6 px of 640
-APART_UNITS = 0.006  # distance from the camera's motion from which on a match surely has another
-FIXED_UNITS = 0.00125  # shift below which a match stands still in the frame: 0.4 px of 640
-GROUP_UNITS = 0.015, 0.006  # distance from the group's motion at which a match counts for a quarter, fit by fit
-SCALES = 0.8, 1.25  # of the group from frame to frame; others come from matches that agree on nothing
-LEARN_S = 0.5  # in which a cell that clearly moves with the group gains most of its belief
-FORGET_S = 4.0  # in which it loses it while nothing speaks for either motion
-FIRST = 0.1  # weight of what moves apart and is not yet believed: the largest group in the middle is followed first
-CANDIDATE = 0.15  # belief from which a cell is part of a candidate
-BELIEVED = 0.4, 0.75  # fractions of the best cell's belief from which a cell belongs to the subject in part, and wholly
-BEST_MIN = 0.75  # belief that the best cell is taken to have at least; limbs and thin shapes reach less
-COVERED = 0.1, 0.4  # the same, as beliefs, for its outline, which had better be too wide
-SHARE_MIN = 0.01, 0.03  # of the picture: a group below is none, and is one from the other on
-MATCHES_MIN = 12
-RECOGNISED_S = 1.2  # after which a subject is known: it was there before
-WHOLE = 0.6  # of the area that it has by then, from which on its outline is known
-FADE_S = 0.2  # standard deviation of the share's smoothing: it fades in and out within half a second
 
 
 class SubjectFollower:
     """Adds to each frame what is followed in it."""
 
-    def __init__(self, half_extent: tuple[float, float], time_base: Fraction, rotation: int | None = 0) -> None:
+    def __init__(
+        self,
+        half_extent: tuple[float, float],
+        time_base: Fraction,
+        rotation: int | None = 0,
+        parameters: MotionParameters = PARAMETERS,
+    ) -> None:
+        self._parameters = parameters
         rows, cols = mesh_shape(half_extent)
         self._cells = np.zeros((rows - 1, cols - 1))  # belief, 0 to 1, that each shows the subject
         self._region = np.zeros(self._cells.shape, bool)  # the cells of the candidate
-        self._candidate = Candidate()
+        self._candidate = Candidate(parameters)
         self._lies_on_its_side = (rotation or 0) % 180 != 0
         self._time_base = float(time_base)
         self._pts: int | None = None
@@ -76,38 +66,43 @@ class SubjectFollower:
         followed = self._advance(motion, frame.row_term, matches, (frame.pts - before) * self._time_base)
         return replace(frame, followed=followed)
 
-    def _advance(self, motion: PairMotion, row_term: Float | None, matches: PairMatches, interval_s: float) -> Followed:
+    def _advance(
+        self, motion: PairMotion, row_term: Float | None, matches: PairMatches, interval_s: float
+    ) -> SubjectObservation:
         """Learn from a pair."""
+        thresholds = self._parameters.subject
         prev, next_ = matches.prev_unit.astype(np.float64), matches.next_unit.astype(np.float64)
         local = sample(motion.mesh[None], prev[None], self._half_extent)[0]  # parallax is no subject
         from_camera, moved = errors(motion.H_next_prev, prev, next_ - local), np.hypot(*(next_ - prev).T)
-        weight = matches.weight * ((moved >= FIXED_UNITS) | (from_camera <= 2 * moved))
+        weight = matches.weight * ((moved >= thresholds.fixed_units) | (from_camera <= 2 * moved))
         if row_term is not None:  # nor is a vibration a part of its motion
             next_ -= sample(row_term[None], prev[None], self._half_extent)[0]
-        if np.count_nonzero(weight) < MATCHES_MIN:
+        if np.count_nonzero(weight) < thresholds.matches_min:
             return self._followed(NOTHING.step, 0.0)
         relative = np.ascontiguousarray(prev.T) / self._extent[:, None]
         cell = self._cell_of(relative)
-        apart = 1 - 1 / (1 + (from_camera / APART_UNITS) ** 4)  # small parallax is everywhere, and outweighs a person
+        # Small residuals get no weight: parallax is everywhere, and would outweigh a person.
+        apart = 1 - 1 / (1 + (from_camera / thresholds.outlier_units) ** 4)
         inner = 1 - np.minimum(np.maximum(*np.abs(relative)), 1) ** 2
         belief = self._cells.ravel()[cell]
-        H_group = _group_motion(prev, next_, weight * (belief**3 + FIRST * apart * inner) + 1e-9)
-        if not SCALES[0] < np.hypot(*H_group[:2, 0]) < SCALES[1]:
+        group_weight = weight * (belief**3 + thresholds.initial_weight * apart * inner) + 1e-9
+        H_group = _group_motion(prev, next_, group_weight, self._parameters)
+        if not thresholds.zoom_range[0] < np.hypot(*H_group[:2, 0]) < thresholds.zoom_range[1]:
             return self._followed(NOTHING.step, 0.0)
         from_group = errors(H_group, prev, next_)
-        self._learn(cell, _evidence(from_camera, from_group), weight, interval_s)
+        self._learn(cell, _evidence(from_camera, from_group, self._parameters), weight, interval_s)
         size = self._cells.shape[::-1]
         H_cells = self._T_cells_unit @ H_group @ self._T_unit_cells
         self._cells = np.asarray(cv2.warpPerspective(self._cells, H_cells, size, flags=cv2.INTER_LINEAR), np.float64)
         belonging = weight * belief
-        agreeing = belonging[from_group < GROUP_UNITS[-1]].sum()
+        agreeing = belonging[from_group < thresholds.fit_scales_units[-1]].sum()
         trust = min(float(agreeing / max(belonging.sum(), 1.0)), 1.0)  # rounding may differ between the sums
         step = np.array([H_group[0, 0], H_group[1, 0], H_group[0, 2], H_group[1, 2]])
-        before, self._region = self._region, _region(self._cells)
+        before, self._region = self._region, _region(self._cells, self._parameters)
         if not (before & self._region).any():  # another candidate, or none: a frame without a share parts the two
-            self._candidate = Candidate()
+            self._candidate = Candidate(self._parameters)
             return replace(NOTHING, step=step, weight=trust)
-        follows = self._region.ravel()[cell] & (from_camera > APART_UNITS) & (from_group < from_camera / 2)
+        follows = self._region.ravel()[cell] & (from_camera > thresholds.outlier_units) & (from_group < from_camera / 2)
         self._candidate.add(self._sighting(step, float(weight @ follows)), interval_s)
         return self._followed(step, trust)
 
@@ -119,16 +114,17 @@ class SubjectFollower:
 
     def _learn(self, cell: NDArray[np.intp], evidence: Float, weight: Float32, interval_s: float) -> None:
         """Move the belief of each cell by the mean evidence (k,), -1 to 1, of its matches."""
+        thresholds = self._parameters.subject
         count = self._cells.size
         total = np.bincount(cell, weight, count)
         mean = (np.bincount(cell, weight * evidence, count) / np.maximum(total, 1e-9)).reshape(self._cells.shape)
         towards = np.where(mean > 0, 1 - self._cells, self._cells)
-        self._cells += (1 - np.exp(-interval_s / LEARN_S)) * mean * towards
-        self._cells *= np.exp(-interval_s / FORGET_S)
+        self._cells += (1 - np.exp(-interval_s / thresholds.learn_s)) * mean * towards
+        self._cells *= np.exp(-interval_s / thresholds.forget_s)
 
     def _sighting(self, step: Float, support: float) -> Sighting:
         belief = self._cells * self._region
-        outline = _ramp(belief, COVERED)
+        outline = _ramp(belief, self._parameters.subject.outline_range)
         heights = outline.sum(axis=1 if self._lies_on_its_side else 0)
         side = max(heights[0], heights[-1]) / heights.max()
         turn = complex(*step[:2])
@@ -139,19 +135,22 @@ class SubjectFollower:
         """The weighted mean (2,) of the cells, units."""
         return np.asarray(self._places @ weight.ravel() / weight.sum())
 
-    def _followed(self, step: Float, trust: float) -> Followed:
+    def _followed(self, step: Float, trust: float) -> SubjectObservation:
+        thresholds = self._parameters.subject
         if self._candidate.rejected or not self._region.any():
             return replace(NOTHING, step=step, weight=trust)
         belief = self._cells * cv2.dilate(self._region.astype(np.uint8), np.ones((3, 3), np.uint8))
-        belonging = _ramp(belief / max(belief.max(), BEST_MIN), BELIEVED)
-        cover = np.rint(255 * _ramp(belief, COVERED)).astype(np.uint8)
-        share = float(np.clip(belonging.mean(), SHARE_MIN[0] / 2, self._candidate.area_max))  # 0 would be a break
-        return Followed(step, self._centre(belonging + 1e-3 * belief), share, trust, cover, self._candidate.confirmed)
+        belonging = _ramp(belief / max(belief.max(), thresholds.highest_belief_min), thresholds.membership_range)
+        cover = np.rint(255 * _ramp(belief, thresholds.outline_range)).astype(np.uint8)
+        area_min = thresholds.area_range[0] / 2  # an area of 0 would mark the end of this subject
+        area = float(np.clip(belonging.mean(), area_min, self._candidate.area_max))
+        centre = self._centre(belonging + 1e-3 * belief)
+        return SubjectObservation(step, centre, area, trust, cover, self._candidate.confirmed)
 
 
-def _region(belief: Float) -> NDArray[np.bool_]:
+def _region(belief: Float, parameters: MotionParameters) -> NDArray[np.bool_]:
     """Return the cells of the connected part with the most belief."""
-    believed = belief > CANDIDATE
+    believed = belief > parameters.subject.candidate_belief
     count, labels = cv2.connectedComponents(believed.view(np.uint8), connectivity=4)
     if count <= 2:
         return believed
@@ -163,15 +162,16 @@ def _ramp(values: Float, ends: tuple[float, float]) -> Float:
     return np.interp(values, ends, (0, 1))
 
 
-def _group_motion(prev: Float, next_: Float, weight: Float) -> Float:
+def _group_motion(prev: Float, next_: Float, weight: Float, parameters: MotionParameters) -> Float:
     """The similarity (3, 3) of the largest group among weighted matches."""
+    thresholds = parameters.subject
     H = np.eye(3)
     if kernels.USED:
         matches = packed(prev), packed(next_), packed(weight)[None]
-        kernels.compiled.fit_group(*matches, np.array([GROUP_UNITS]), H.reshape(1, 9))
+        kernels.compiled.fit_group(*matches, np.array([thresholds.fit_scales_units]), H.reshape(1, 9))
         return H
     H[:2, 2] = [_weighted_median(axis, weight) for axis in (next_ - prev).T]
-    for scale in GROUP_UNITS:
+    for scale in thresholds.fit_scales_units:
         H = similarity(prev, next_, weight * robust_weight(errors(H, prev, next_), scale) + 1e-12)
     return H
 
@@ -182,30 +182,40 @@ def _weighted_median(values: Float, weight: Float) -> float:
     return float(values[order][np.searchsorted(reached, reached[-1] / 2)])
 
 
-def _evidence(from_camera: Float, from_group: Float) -> Float:
+def _evidence(from_camera: Float, from_group: Float, parameters: MotionParameters) -> Float:
     """For the group's motion and against the camera's, -1 to 1, by the distances of matches from both."""
-    camera, group = from_camera**2 + NOISE_UNITS**2, from_group**2 + NOISE_UNITS**2
+    thresholds = parameters.subject
+    camera, group = from_camera**2 + thresholds.noise_units**2, from_group**2 + thresholds.noise_units**2
     return (camera - group) / (camera + group)
 
 
 def subject_of(
-    followed: NDArray[np.void], covers: UInt8, timeline: Timeline, shots: list[slice], half_extent: tuple[float, float]
+    followed: NDArray[np.void],
+    covers: UInt8,
+    timeline: Timeline,
+    shots: list[slice],
+    half_extent: tuple[float, float],
+    *,
+    parameters: MotionParameters = PARAMETERS,
 ) -> Subject | None:
-    """What was followed through a video, by the fields of `Followed` and its cover of each pair (n-1,): known from
-    where it began, and faded in and out. Only stretches that are confirmed somewhere count; None where there is none.
+    """Return the subject of a video, extended back to where it first appeared, and faded in and out.
+
+    `followed` (n-1,) holds the fields of each pair's `SubjectObservation`, and `covers` its outline. Only stretches in
+    which the subject is confirmed at some time count; without any, the result is None.
     """
+    thresholds = parameters.subject
     frames = len(timeline)
     share, centre = np.zeros(frames), np.zeros((frames, 2))
-    lead = round(in_frames(RECOGNISED_S, timeline.interval_s)) + 1
+    lead = round(in_frames(thresholds.detection_delay_s, timeline.interval_s)) + 1
     for shot in shots:
         one = followed[shot.start : max(shot.stop - 1, shot.start)]
         if not (one["confirmed"] & (one["share"] > 0)).any():
             continue
         is_subject = stretch_maximum(one["confirmed"].astype(np.float64), one["share"] > 0)
         known = np.flatnonzero(is_subject)
-        found = is_subject * one["share"] * _ramp(one["share"], SHARE_MIN)
+        found = is_subject * one["share"] * _ramp(one["share"], thresholds.area_range)
         sooner = running_maximum(np.append(found[:1], found), lead, before=0)
-        share[shot] = gaussian_mean(sooner, in_frames(FADE_S, timeline.interval_s)).clip(0, 1)
+        share[shot] = gaussian_mean(sooner, in_frames(thresholds.fade_s, timeline.interval_s)).clip(0, 1)
         for axis in (0, 1):
             centre[shot, axis] = np.interp(np.arange(len(sooner)), known + 1, one["centre"][known, axis])
     if not share.any():
@@ -216,7 +226,7 @@ def subject_of(
     for shot in shots:
         if share[shot].any():
             way_cells = _way(subject, shot) / half_extent / 2 * covers.shape[:0:-1]
-            _outline(cover[shot], covers[shot.start : shot.stop - 1], way_cells, lead)
+            _outline(cover[shot], covers[shot.start : shot.stop - 1], way_cells, lead, parameters)
     return subject
 
 
@@ -239,12 +249,13 @@ def _way(subject: Subject, shot: slice) -> Float:
     return np.column_stack([moved.real, moved.imag])
 
 
-def _outline(cover: UInt8, of_pairs: UInt8, way_cells: Float, lead: int) -> None:
+def _outline(cover: UInt8, of_pairs: UInt8, way_cells: Float, lead: int, parameters: MotionParameters) -> None:
     """Fill the cover of a shot's n frames from that of its pairs. Where much more of the subject is known within `lead`
     frames, that is moved back along its way (n, 2).
     """
     area = np.concatenate([of_pairs[part].mean(axis=(1, 2)) for part in spool.chunks(len(of_pairs), of_pairs)])
-    whole = np.flatnonzero(area >= WHOLE * running_maximum(area, lead, before=0))  # the last pair is one
+    complete_area = parameters.subject.complete_outline_ratio * running_maximum(area, lead, before=0)
+    whole = np.flatnonzero(area >= complete_area)  # always includes the last pair
     pair = whole[np.searchsorted(whole, np.arange(-1, len(area)))]
     back = way_cells - way_cells[pair + 1]
     for part in spool.chunks(len(cover), cover, of_pairs):

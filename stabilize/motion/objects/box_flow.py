@@ -10,17 +10,11 @@ import numpy as np
 
 from stabilize.core import Float, UInt8
 from stabilize.motion.fitting.models import robust_weight
+from stabilize.motion.parameters import PARAMETERS, MotionParameters
 from stabilize.motion.tracking.corners import BLOCK_PX
 
-CORNERS_MAX, CORNERS_MIN = 40, 3
-QUALITY = 0.03  # of the strongest corner in the box
-EDGE_RATIO = 0.005  # of the strongest corner to the strongest edge, below which corners are noise along that edge
 BORDER_PX = 20  # around the box, for the windows and for what the guess is wrong by
 LUCAS_KANADE: dict[str, Any] = {"winSize": (11, 11), "maxLevel": 1, "criteria": (3, 15, 0.01)}
-ROUND_TRIP_MAX_PX = 0.7
-AGREEMENT_PX, AGREEMENT_SIDES = 0.7, 0.02  # distance from the consensus at which a track counts for a quarter
-MIDDLE = 0.3  # standard deviation of the corners' weights, in box widths
-SCALE_CORNERS_MIN = 8.0
 
 
 @dataclass(frozen=True, slots=True)
@@ -35,18 +29,23 @@ class BoxFlow:
     """Weighted fraction of the corners that agree, 0 to 1."""
 
 
-def box_flow(prev: UInt8, next_: UInt8, centre: Float, size: Float, guess: Float) -> BoxFlow | None:
+def box_flow(
+    prev: UInt8, next_: UInt8, centre: Float, size: Float, guess: Float, *, parameters: MotionParameters = PARAMETERS
+) -> BoxFlow | None:
     """The motion, near a `guess` (2,), of the box of this centre and size (2,) in `prev`; None without corners."""
+    thresholds = parameters.box_flow
     half = np.rint(size / 2).astype(int) + BORDER_PX
     origin, offset = np.rint(centre) - half, np.rint(guess)
     first, second = (_crop(gray, np.rint(centre) + shift, half) for gray, shift in ((prev, 0), (next_, offset)))
     inner = np.s_[BORDER_PX:-BORDER_PX, BORDER_PX:-BORDER_PX]
     second = cv2.add(second, float(first[inner].mean() - second[inner].mean()))  # type: ignore[call-overload]
     weaker, stronger = np.sort(cv2.cornerEigenValsAndVecs(first[inner], BLOCK_PX, 3)[..., :2]).max(axis=(0, 1))
-    if weaker <= EDGE_RATIO * stronger:
+    if weaker <= thresholds.edge_ratio * stronger:
         return None
     spacing = max(float(np.sqrt(size.prod())) / 10, 2)
-    found = cv2.goodFeaturesToTrack(first[inner], CORNERS_MAX, QUALITY, spacing, blockSize=BLOCK_PX)
+    found = cv2.goodFeaturesToTrack(
+        first[inner], thresholds.corners_max, thresholds.corner_quality, spacing, blockSize=BLOCK_PX
+    )
     if found is None:
         return None
     points = found[:, 0] + np.float32(BORDER_PX)
@@ -55,16 +54,18 @@ def box_flow(prev: UInt8, next_: UInt8, centre: Float, size: Float, guess: Float
     both = np.array([points + origin, there + origin + offset])
     is_inside = ((both >= 0) & (both < prev.shape[::-1])).all(axis=(0, 2))
     is_tracked = np.logical_and(is_found, is_back).ravel()
-    is_good = is_inside & is_tracked & (np.hypot(*(back - points).T) < ROUND_TRIP_MAX_PX)
-    if is_good.sum() < CORNERS_MIN:
+    is_good = is_inside & is_tracked & (np.hypot(*(back - points).T) < thresholds.forward_backward_max_px)
+    if is_good.sum() < thresholds.corners_min:
         return None
-    weight = np.exp(-0.5 * (((both[0] - centre) / (MIDDLE * size)) ** 2).sum(axis=1))
-    tolerance = AGREEMENT_PX + AGREEMENT_SIDES * float(np.sqrt(size.prod()))
+    weight = np.exp(-0.5 * (((both[0] - centre) / (thresholds.weight_sigma_sides * size)) ** 2).sum(axis=1))
+    tolerance = thresholds.inlier_px + thresholds.inlier_sides * float(np.sqrt(size.prod()))
     arm, moved = (both[0] - centre)[is_good], (both[1] - both[0])[is_good]
-    return _consensus(arm, moved, weight[is_good] / weight.sum(), guess, tolerance)
+    return _consensus(arm, moved, weight[is_good] / weight.sum(), guess, tolerance, parameters=parameters)
 
 
-def _consensus(arm: Float, moved: Float, weight: Float, guess: Float, tolerance: float) -> BoxFlow:
+def _consensus(
+    arm: Float, moved: Float, weight: Float, guess: Float, tolerance: float, *, parameters: MotionParameters
+) -> BoxFlow:
     """The mode nearest to the guess of the shifts (k, 2) of points at `arm` (k, 2) from the centre."""
     shift = guess
     for _ in range(5):
@@ -74,7 +75,11 @@ def _consensus(arm: Float, moved: Float, weight: Float, guess: Float, tolerance:
     arm = arm - trust @ arm / trust.sum()
     growth = trust @ (arm * (moved - shift)).sum(axis=1) / max(trust @ (arm**2).sum(axis=1), 1e-9)
     support = weight[np.hypot(*(moved - shift).T) < tolerance].sum()
-    return BoxFlow(shift, 1 + float(growth) if agreement.sum() >= SCALE_CORNERS_MIN else 1.0, min(float(support), 1.0))
+    return BoxFlow(
+        shift,
+        1 + float(growth) if agreement.sum() >= parameters.box_flow.scale_corners_min else 1.0,
+        min(float(support), 1.0),
+    )
 
 
 def _crop(gray: UInt8, centre: Float, half: Float) -> UInt8:

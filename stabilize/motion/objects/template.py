@@ -8,12 +8,9 @@ import cv2
 import numpy as np
 
 from stabilize.core import Float, Float32, UInt8
+from stabilize.motion.parameters import PARAMETERS, MotionParameters
 
-MIDDLE = 0.2  # standard deviation of the weight of a template's pixels, in its widths: the object is in the middle
 VARIANCE_MIN = 1.0  # gray levels squared: less is noise
-PRIOR = 0.3  # of the score: what a position far from every prediction loses
-PRIOR_PX = 12.0  # distance from the nearest prediction at which it loses half of that
-RIVAL_SIDES = 0.25  # distance from the best match, in template widths, from which on another position is a rival
 
 
 @dataclass(frozen=True, slots=True)
@@ -34,35 +31,43 @@ def patch(gray: UInt8, at: Float, size: tuple[int, int]) -> Float32:
     return np.asarray(cv2.getRectSubPix(gray, size, (x, y), patchType=cv2.CV_32F), np.float32)
 
 
-def best_match(gray: UInt8, template: Float32, predictions: Float, reach: float) -> Peak:
+def best_match(
+    gray: UInt8, template: Float32, predictions: Float, reach: float, parameters: MotionParameters = PARAMETERS
+) -> Peak:
     """Search within `reach` px of the predicted positions (k, 2), and prefer what is near one of them.
 
     The template's sides are odd. Its centre stays inside the frame.
     """
+    thresholds = parameters.box_track
     last = np.array(gray.shape[::-1]) - 1
     low = np.rint(predictions.min(axis=0) - reach).clip(0, last).astype(int)
     high = np.rint(predictions.max(axis=0) + reach).clip(0, last).astype(int)
     width, height = (high - low + template.shape[::-1]).tolist()
-    scores = _likeness(patch(gray, (low + high) / 2, (width, height)), template)
+    scores = _likeness(patch(gray, (low + high) / 2, (width, height)), template, parameters)
     xs, ys = (np.arange(low[axis], high[axis] + 1, dtype=np.float32) for axis in (0, 1))
     squares = np.minimum.reduce([(xs - x) ** 2 + (ys[:, None] - y) ** 2 for x, y in predictions.tolist()])
     # Only local maxima compete: the prior chooses among them, and must not pull a broad peak aside.
     is_peak = scores >= cv2.dilate(scores, np.ones((3, 3), np.uint8))
-    ranked = np.where(is_peak, scores - PRIOR * squares / (squares + PRIOR_PX**2), -np.inf)
+    ranked = np.where(
+        is_peak, scores - thresholds.distance_penalty * squares / (squares + thresholds.half_penalty_px**2), -np.inf
+    )
     row, col = map(int, np.unravel_index(int(ranked.argmax()), scores.shape))
-    is_rival = (xs - xs[col]) ** 2 + (ys[:, None] - ys[row]) ** 2 > (RIVAL_SIDES * min(template.shape)) ** 2
+    is_rival = (xs - xs[col]) ** 2 + (ys[:, None] - ys[row]) ** 2 > (thresholds.rival_sides * min(template.shape)) ** 2
     score = float(scores[row, col])
     at = low + np.array([col + _vertex(scores[row], col), row + _vertex(scores[:, col], row)])
     return Peak(at, score, score - float(scores.max(where=is_rival, initial=0)))
 
 
-def _likeness(image: Float32, template: Float32) -> Float32:
+def _likeness(image: Float32, template: Float32, parameters: MotionParameters) -> Float32:
     """How much each window of an image is like the template, by what is near its middle: twice the covariance over the
     sum of both variances (the last two factors of SSIM, Wang et al. 2004), 1 where they are the same.
 
     Unlike a correlation it tells the object from a faint cloud of its shape.
     """
-    down, across = (cv2.getGaussianKernel(side, side * MIDDLE, cv2.CV_32F) for side in template.shape)
+    down, across = (
+        cv2.getGaussianKernel(side, side * parameters.box_track.template_sigma_sides, cv2.CV_32F)
+        for side in template.shape
+    )
     top, left = len(down) // 2, len(across) // 2
     weight = down @ across.T
 

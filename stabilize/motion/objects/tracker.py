@@ -15,14 +15,12 @@ from stabilize.core import Float, FrameGeometry, Motion, PairMotion, PairStatus,
 from stabilize.errors import UsageError
 from stabilize.motion.objects.box_track import BoxTrack, Fix
 from stabilize.motion.objects.frame_stack import FrameStack
-from stabilize.motion.observation import NOTHING, Followed
+from stabilize.motion.observation import NOTHING, SubjectObservation
+from stabilize.motion.parameters import PARAMETERS, MotionParameters
 from stabilize.notes.motion import subject_after_end, subject_in_one_shot, subject_lost, subject_untrackable
 from stabilize.settings import SubjectPoint
+from stabilize_system.messages import Message, Option
 
-PATCH_UNITS = 0.1  # side of the box around a point: with a larger one, a small car is lost to the road behind it
-PATCH_GROWTHS = 1.0, 1.5, 2.25  # of that side, tried in turn where the point is on a plain area or an edge
-PATCH_PX_MIN, BOX_PX_MIN = 24, 12  # fewer pixels look alike everywhere; a box is known to hold only the object
-SHARE_MIN = 0.05  # of the frame: later stages take a smaller subject for a doubtful one, but this one was asked for
 TIME_TOLERANCE_S = 1e-6  # of rounding, where the time is exactly that of a frame
 REPORTED_S = 0.3  # shortest stretch without a measured step that the user is told of
 
@@ -33,7 +31,14 @@ class ObjectTracker:
     Raises UsageError if that lies outside the frame.
     """
 
-    def __init__(self, geometry: FrameGeometry, point: SubjectPoint, backwards: bool = False) -> None:
+    def __init__(
+        self,
+        geometry: FrameGeometry,
+        point: SubjectPoint,
+        backwards: bool = False,
+        parameters: MotionParameters = PARAMETERS,
+    ) -> None:
+        self._parameters = parameters
         check_point(geometry, point)
         self._geometry, self._point = geometry, point
         self._earlier = FrameStack() if backwards else None
@@ -42,7 +47,7 @@ class ObjectTracker:
         self._time_s = 0.0
         self._T_px_unit = np.eye(3)
 
-    def push(self, gray: UInt8, time_s: float, motion: PairMotion | None = None) -> Followed:
+    def push(self, gray: UInt8, time_s: float, motion: PairMotion | None = None) -> SubjectObservation:
         """The object in the next frame, of any size, at a time since the first; `motion` is the camera's into it."""
         interval_s, self._time_s = time_s - self._time_s, time_s
         scale, (x, y) = max(gray.shape) / 2, (np.array(gray.shape[::-1]) - 1) / 2
@@ -64,18 +69,23 @@ class ObjectTracker:
         return first if earlier is None else replace(first, backwards=self._backwards(gray, into, earlier))
 
     def _new_track(self, gray: UInt8) -> BoxTrack:
+        thresholds = self._parameters.box_track
         scale, point = self._T_px_unit[0, 0], self._point
         centre = point_unit(self._geometry, point)
         at = centre * scale + self._T_px_unit[:2, 2]
         if point.size_px is None:
-            side = max(PATCH_UNITS * scale, PATCH_PX_MIN)
-            tracks = [BoxTrack(gray, at, np.full(2, growth * side)) for growth in PATCH_GROWTHS]
+            side = max(thresholds.patch_units * scale, thresholds.patch_min_px)
+            tracks = [
+                BoxTrack(gray, at, np.full(2, growth * side), self._parameters) for growth in thresholds.patch_growths
+            ]
             return next((track for track in tracks if track.is_distinct), tracks[0])
         corner = replace(point, x_px=point.x_px + point.size_px[0] / 2, y_px=point.y_px + point.size_px[1] / 2)
         size = 2 * scale * np.abs(point_unit(self._geometry, corner) - centre)
-        return BoxTrack(gray, at, np.maximum(np.minimum(size, gray.shape[::-1]), BOX_PX_MIN))
+        return BoxTrack(
+            gray, at, np.maximum(np.minimum(size, gray.shape[::-1]), thresholds.box_min_px), self._parameters
+        )
 
-    def _backwards(self, gray: UInt8, into: Float, earlier: FrameStack) -> Iterator[Followed]:
+    def _backwards(self, gray: UInt8, into: Float, earlier: FrameStack) -> Iterator[SubjectObservation]:
         """The object in the chosen frame and in those before it. `into` holds the interval and the camera's motion,
         zeros if not measured, that lead into a frame.
         """
@@ -88,11 +98,12 @@ class ObjectTracker:
             yield self._in_units(replace(later, step=-fix.step, weight=fix.weight))
             later, into = fix, into_frame
 
-    def _in_units(self, fix: Fix) -> Followed:
+    def _in_units(self, fix: Fix) -> SubjectObservation:
         scale, (width, height) = self._T_px_unit[0, 0], self._geometry.half_extent
-        share = float(np.clip(fix.area / scale**2 / (4 * width * height), SHARE_MIN, 1)) if fix.area else 0.0
+        fraction = fix.area / scale**2 / (4 * width * height)
+        share = float(np.clip(fraction, self._parameters.box_track.area_min, 1)) if fix.area else 0.0
         centre = (fix.at - self._T_px_unit[:2, 2]) / scale
-        return Followed(np.array([1.0, 0, *fix.step / scale]), centre, share, fix.weight)
+        return SubjectObservation(np.array([1.0, 0, *fix.step / scale]), centre, share, fix.weight)
 
 
 def point_unit(geometry: FrameGeometry, point: SubjectPoint) -> Float:
@@ -103,11 +114,13 @@ def point_unit(geometry: FrameGeometry, point: SubjectPoint) -> Float:
 def check_point(geometry: FrameGeometry, point: SubjectPoint) -> None:
     """Raises UsageError where the point lies outside the picture."""
     if (np.abs(point_unit(geometry, point)) > geometry.half_extent).any():
-        shown, place = geometry.displayed_size, f"{point.x_px:g},{point.y_px:g}"
-        place += "" if point.size_px is None else " (the centre of the box)"
+        shown = geometry.displayed_size
+        remark = "" if point.size_px is None else " (the centre of the box)"
+        place = Message(Option("--subject", f"{point.x_px:g},{point.y_px:g}"), remark)
         if point.x_px < shown[0] and point.y_px < shown[1] and geometry.bars:
-            raise UsageError(f"--subject {place} lies in a black bar: choose another point, or add --active-area off")
-        raise UsageError(f"--subject {place} lies outside the frame, which is {shown[0]:.0f}x{shown[1]:.0f}")
+            advice = Message("choose another point, or add ", Option("--active-area", "off"))
+            raise UsageError(Message(place, " lies in a black bar: ", advice))
+        raise UsageError(Message(place, f" lies outside the frame, which is {shown[0]:.0f}x{shown[1]:.0f}"))
 
 
 def lost_notes(motion: Motion, point: SubjectPoint, backwards: bool = True) -> tuple[str, ...]:

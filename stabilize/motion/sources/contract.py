@@ -10,6 +10,7 @@ import cv2
 import numpy as np
 
 from stabilize.core import Float32
+from stabilize.motion.parameters import PARAMETERS, MotionParameters
 from stabilize.motion.sources.picture import Picture
 from stabilize.settings import Device
 
@@ -38,6 +39,8 @@ class PicturePair:
     """The later frame."""
     points: Float32
     """(k, 2) pixel coordinates (x, y) in `prev`."""
+    parameters: MotionParameters = field(default=PARAMETERS, kw_only=True, repr=False)
+    """The thresholds of the analysis, which the built-in methods read."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -8,27 +8,26 @@ import cv2
 import numpy as np
 
 from stabilize.core import Float32
+from stabilize.motion.parameters import PARAMETERS, MotionParameters
 from stabilize.motion.sources.contract import MotionSource, PicturePair, PointMatches
 from stabilize.motion.sources.picture import COARSE, Picture
 from stabilize.motion.tracking.lucas_kanade import contrast_pyramid, track_points
-
-COMMON_SHIFT_MIN_RESPONSE = 0.1  # of phase correlation: no shift stands out below
 
 
 def klt(pair: PicturePair, guesses: Float32 | None = None) -> PointMatches:
     """Track the points of a pair, from `guesses` (k, 2) if their positions are roughly known."""
     first, second = (picture.pyramid or contrast_pyramid(picture.gray) for picture in (pair.prev, pair.next))
-    guesses = pair.points + common_shift(pair.prev, pair.next) if guesses is None else guesses
+    guesses = pair.points + common_shift(pair.prev, pair.next, pair.parameters) if guesses is None else guesses
     col, row = (pair.points / COARSE).astype(np.intp).T
     brightness = pair.prev.coarse.take(row * pair.prev.coarse.shape[1] + col, mode="clip")
-    return PointMatches(*track_points(first, second, pair.points, guesses, brightness))
+    return PointMatches(*track_points(first, second, pair.points, guesses, brightness, parameters=pair.parameters))
 
 
-def common_shift(prev: Picture, next_: Picture) -> Float32:
+def common_shift(prev: Picture, next_: Picture, parameters: MotionParameters = PARAMETERS) -> Float32:
     """Return the global shift (x, y) in pixels by phase correlation; zero if none stands out."""
     window = cv2.createHanningWindow((prev.coarse.shape[1], prev.coarse.shape[0]), cv2.CV_32F)
     shift, response = cv2.phaseCorrelate(prev.coarse - prev.mean, next_.coarse - next_.mean, window)
-    return np.array(shift, np.float32) * (COARSE if response > COMMON_SHIFT_MIN_RESPONSE else 0)
+    return np.array(shift, np.float32) * (COARSE if response > parameters.tracking.phase_response_min else 0)
 
 
 def _follow(pairs: Sequence[PicturePair]) -> list[PointMatches]:

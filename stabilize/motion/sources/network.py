@@ -1,4 +1,4 @@
-"""Dense optical flow by a network, there and back. PyTorch is loaded when a video needs it."""
+"""Dense optical flow by a network, with a forward-backward check. PyTorch is loaded when a video needs it."""
 
 from __future__ import annotations
 
@@ -11,7 +11,6 @@ import numpy as np
 from stabilize.core import Float32, UInt8
 from stabilize.geometry.flow import forward_backward_error
 from stabilize.motion.sources.contract import DenseField, Follow, MotionSource, PicturePair
-from stabilize.motion.sources.dis import DENSE_ROUND_TRIP_MAX_PX
 from stabilize.nets.devices import device_of, require_torch
 from stabilize.settings import Device
 
@@ -55,10 +54,10 @@ def exported_network(file: Path) -> MotionSource:
 
 
 def _field(estimator: BothWays, pair: PicturePair, reduction: int) -> DenseField:
-    """The flow, sure where it leads there and back."""
+    """Return the flow, with a confidence of 1 where it passes the forward-backward check."""
     there, back = estimator(*(_reduced(picture.gray, reduction) for picture in (pair.prev, pair.next)))
     error = forward_backward_error(there, back)
-    return DenseField(there * reduction, (error < DENSE_ROUND_TRIP_MAX_PX).astype(np.float32))
+    return DenseField(there * reduction, (error < pair.parameters.tracking.forward_backward_max_px).astype(np.float32))
 
 
 def _reduced(gray: UInt8, factor: int) -> UInt8:

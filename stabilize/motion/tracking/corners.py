@@ -11,13 +11,13 @@ from numpy.typing import NDArray
 from stabilize import kernels
 from stabilize.core import Float, Float32, UInt8
 from stabilize.motion.fitting.models import as_complex, as_points
+from stabilize.motion.parameters import PARAMETERS
 
 CELL_PX = 20
 MARGIN_PX = 6  # half a window of Lucas-Kanade: nearer to the border it is cut off
-# Smallest eigenvalue of the structure tensor (gray levels^2 per pixel) that can be told from sensor noise of about 2
-# levels.
-MIN_EIGENVALUE = 2.5e-5
-CLEAR_EIGENVALUE = 4 * MIN_EIGENVALUE  # the noise of a compressed plain sky reaches twice the minimum
+MIN_EIGENVALUE = PARAMETERS.tracking.corner_strength_min  # the default, for callers outside the analysis
+# Strength of a clear corner, which defines the stored `Motion.texture`. A compressed plain sky reaches half of it.
+CLEAR_EIGENVALUE = 1e-4
 BLOCK_PX = 5
 
 

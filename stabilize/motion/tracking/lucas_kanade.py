@@ -13,7 +13,8 @@ from numpy.typing import NDArray
 from stabilize import kernels
 from stabilize.core import Float32, UInt8
 from stabilize.motion.fitting.models import as_complex
-from stabilize.motion.tracking.levels import CORRELATION_MIN, RATIO_MAX_PX, combine_levels
+from stabilize.motion.parameters import PARAMETERS, MotionParameters
+from stabilize.motion.tracking.levels import combine_levels
 
 Level = NDArray[np.int16]
 Pyramid = tuple[Level, ...]
@@ -23,10 +24,7 @@ LIGHT_PX = 9, 9, 9, 9, 31  # side of the neighbourhood whose mean is the light, 
 EDGE_PX = 3, 3, 3, 3, 0  # in which that mean depends on mirrored pixels; on the top level it is nearly global
 LOG_SCALE, LOG_OFFSET = 8192, 16  # the offset, in gray levels, limits the gain of the noise in black
 LOGARITHM = np.rint(LOG_SCALE * np.log1p(np.arange(256) / LOG_OFFSET)).astype(np.int16)
-RETRY_LEVEL, RETRY_GAIN = 2, 0.1  # the correlation by which a second attempt must be better
-ITERATIONS, STEP_MIN_PX = 8, 0.01
-LOCKING_PX = 0.02  # by which bilinear interpolation draws a match to the middle between two pixels, at most
-NOISE_LEVELS = 0.8, 0.55, 0.35, 0.2, 0.1  # least residual: an encoder copies fainter detail, which then stands still
+RETRY_LEVEL = 2  # pyramid level on which a point that has moved far is searched for a second time
 
 
 def contrast_pyramid(gray: UInt8) -> Pyramid:
@@ -47,7 +45,13 @@ def _contrast(level: Level, side: int) -> Level:
 
 
 def track_points(
-    first: Pyramid, second: Pyramid, points: Float32, guesses: Float32, brightness: Float32
+    first: Pyramid,
+    second: Pyramid,
+    points: Float32,
+    guesses: Float32,
+    brightness: Float32,
+    *,
+    parameters: MotionParameters = PARAMETERS,
 ) -> tuple[Float32, Float32, Float32]:
     """Find points (k, 2) of one image in another, starting from `guesses` (k, 2).
 
@@ -59,57 +63,74 @@ def track_points(
     gain = np.asarray(LOG_SCALE / (brightness + LOG_OFFSET), np.float32)
     measured = np.empty((len(first), len(points), 5), np.float32)
     for level in reversed(range(len(first) if len(points) else 0)):
-        _measure(first[level], second[level], level, (points, gain, guesses), measured[level])
+        _measure(first[level], second[level], level, (points, gain, guesses), measured[level], parameters=parameters)
         if level == RETRY_LEVEL:
-            _retry(first[level], second[level], (points, gain, guesses), start, measured[level:])
-    matches = combine_levels(points, measured)
+            _retry(first[level], second[level], (points, gain, guesses), start, measured[level:], parameters=parameters)
+    matches = combine_levels(points, measured, parameters)
     found, (x, y, weight, error) = matches[:, :2], matches.T
     height, width = (side - 2 * BORDER_PX for side in first[0].shape)
     return found, weight * ((x >= 0) & (x <= width - 1) & (y >= 0) & (y <= height - 1)), error
 
 
-def _retry(prev: Level, next_: Level, tracked: _Tracked, start: Float32, measured: Float32) -> None:
+def _retry(
+    prev: Level, next_: Level, tracked: _Tracked, start: Float32, measured: Float32, *, parameters: MotionParameters
+) -> None:
     """Search again from the `start` (k, 2) where coarser levels have led far away, and keep the better results.
 
     Large windows follow light bands and nearby objects. `measured` holds RETRY_LEVEL and those above it.
     """
+    thresholds = parameters.lucas_kanade
     points, gain, guesses = tracked
     far = np.flatnonzero(np.abs(as_complex(guesses - start)) > WINDOW_PX // 2)
     if len(far):
         again, other = start[far], np.empty((len(far), 5), np.float32)
-        _measure(prev, next_, RETRY_LEVEL, (points[far], gain[far], again), other)
-        is_better = other[:, 4] > np.maximum(measured[0, far, 4] + RETRY_GAIN, CORRELATION_MIN)
-        is_better &= other[:, 2] < RATIO_MAX_PX**2
+        _measure(prev, next_, RETRY_LEVEL, (points[far], gain[far], again), other, parameters=parameters)
+        is_better = other[:, 4] > np.maximum(measured[0, far, 4] + thresholds.retry_gain, thresholds.correlation_min)
+        is_better &= other[:, 2] < thresholds.ratio_max_px**2
         measured[0, far[is_better]], guesses[far[is_better]] = other[is_better], again[is_better]
         measured[1:, far[is_better], 4] = 0
 
 
-def _measure(prev: Level, next_: Level, level: int, tracked: _Tracked, out: Float32) -> None:
+def _measure(
+    prev: Level, next_: Level, level: int, tracked: _Tracked, out: Float32, *, parameters: MotionParameters
+) -> None:
     """Fill `out` (k, 5) for `combine_levels`, and replace the guesses by the results that may guide the next level."""
+    thresholds = parameters.lucas_kanade
     (points, gain, guesses), scale = tracked, 2**level
-    correlation_min, ratio2_max = CORRELATION_MIN / 2, 2 * RATIO_MAX_PX**2
+    correlation_min, ratio2_max = thresholds.correlation_min / 2, 2 * thresholds.ratio_max_px**2
     if kernels.USED and max(prev.shape) <= kernels.compiled.SIDE_MAX:
-        search = ITERATIONS, EDGE_PX[level], STEP_MIN_PX * (1 + level), scale, LOCKING_PX
-        limits = NOISE_LEVELS[level], correlation_min, ratio2_max
+        search = (
+            thresholds.iterations_max,
+            EDGE_PX[level],
+            thresholds.step_min_px * (1 + level),
+            scale,
+            thresholds.pixel_locking_px,
+        )
+        limits = thresholds.noise_levels[level], correlation_min, ratio2_max
         kernels.compiled.refine_matches(prev, next_, points, gain[None], guesses, out, *search, *limits)
         return
     images, here, there = (prev.astype(np.float32), next_.astype(np.float32)), points / scale, guesses / scale
     parts = [slice(start, start + 1024) for start in range(0, len(points), 1024)]  # OpenCV's maps have under 2^15 rows
-    own, product, other, gradient2 = np.vstack([_refine(*images, here[part], there[part], level) for part in parts]).T
-    there -= LOCKING_PX * (np.sin(2 * np.pi * there) - np.sin(2 * np.pi * here))
+    own, product, other, gradient2 = np.vstack(
+        [_refine(*images, here[part], there[part], level, parameters=parameters) for part in parts]
+    ).T
+    there -= thresholds.pixel_locking_px * (np.sin(2 * np.pi * there) - np.sin(2 * np.pi * here))
     power, gradient2 = np.sqrt(own * other) + 1, np.maximum(gradient2, 1)
-    floor2, correlation = (gain * NOISE_LEVELS[level]) ** 2 / gradient2, product / power
+    floor2, correlation = (gain * thresholds.noise_levels[level]) ** 2 / gradient2, product / power
     ratio2 = 2 * (power - product) / gradient2 + floor2
     out[:] = np.column_stack([there * scale, ratio2, floor2, correlation])
     np.copyto(guesses, out[:, :2], where=((correlation > correlation_min) & (ratio2 < ratio2_max))[:, None])
 
 
-def _refine(prev: Float32, next_: Float32, points: Float32, there: Float32, level: int) -> Float32:
+def _refine(
+    prev: Float32, next_: Float32, points: Float32, there: Float32, level: int, *, parameters: MotionParameters
+) -> Float32:
     """Move `there` (k, 2) to the matches on one level.
 
     Returns the means (k, 4) over each window of the first image squared, of the product of both, of the second squared,
     and of the squared gradient in its weakest direction; zeros for a point that leaves the image.
     """
+    thresholds = parameters.lucas_kanade
     size = np.array(prev.shape[::-1]) - 2 * BORDER_PX
     wide = _windows(prev, points, WINDOW_PX + 2)
     across, down = (
@@ -122,11 +143,11 @@ def _refine(prev: Float32, next_: Float32, points: Float32, there: Float32, leve
     tensor = gradient @ gradient.transpose(0, 2, 1)
     to_step = np.linalg.inv(tensor + (4 * WINDOW_PX) ** 2 * np.eye(2, dtype=np.float32)) @ gradient
     other, active = np.zeros_like(own), np.arange(len(own))
-    for _ in range(ITERATIONS):
+    for _ in range(thresholds.iterations_max):
         other[active] = _windows(next_, there[active], WINDOW_PX)
         step = (to_step[active] @ (own[active] - other[active]).reshape(len(active), -1, 1))[..., 0]
         there[active] += step
-        if not len(active := active[np.hypot(*step.T) > STEP_MIN_PX * (1 + level)]):
+        if not len(active := active[np.hypot(*step.T) > thresholds.step_min_px * (1 + level)]):
             break
     own, other = own * inside, other * inside
     sums = [np.einsum("kij,kij->k", a, b) for a, b in ((own, own), (own, other), (other, other))]

@@ -9,31 +9,36 @@ from stabilize.core import MATCH_PARTS, Float, Float16, Float32
 from stabilize.motion.fitting.homography import WeightedMatches, squared
 from stabilize.motion.fitting.models import as_complex, transfer
 from stabilize.motion.observation import PairMatches
+from stabilize.motion.parameters import PARAMETERS, MotionParameters
 from stabilize.motion.sources import PointMatches
 from stabilize.motion.tracking.corners import Corners
-from stabilize.motion.tracking.tracks import WEIGHT_MIN
 
-KEPT_MAX = 240  # matches of a pair
-ERROR_PER_MOTION = 0.01  # from motion blur, and from the lens, which a homography ignores
-CELL_WEIGHT = 0.3  # from which a match fully describes its own cell
+KEPT_MAX = 240  # largest number of matches that are stored for a pair
+CELL_WEIGHT = PARAMETERS.tracking.cell_weight  # the default, for code that tracks outside the analysis
 
 
-def weighted_matches(corners: Corners, matches: PointMatches) -> tuple[WeightedMatches, NDArray[np.intp]]:
+def weighted_matches(
+    corners: Corners, matches: PointMatches, parameters: MotionParameters = PARAMETERS
+) -> tuple[WeightedMatches, NDArray[np.intp]]:
     """Return the matches that were found, and their cells."""
     assert matches.error_px is not None
     found, pixel = np.flatnonzero(matches.weight > 0), 2 / max(corners.size)
     prev, next_ = (as_complex(corners.to_unit(points))[found] for points in (corners.points, matches.points))
-    variance = (matches.error_px[found].astype(np.float64) * pixel) ** 2 + ERROR_PER_MOTION**2 * squared(next_ - prev)
+    tracking_variance = (matches.error_px[found].astype(np.float64) * pixel) ** 2
+    variance = tracking_variance + parameters.tracking.error_per_motion**2 * squared(next_ - prev)
     return WeightedMatches(prev, next_, variance, matches.weight[found].astype(np.float64), pixel), corners.cell[found]
 
 
-def kept_matches(corners: Corners, matches: PointMatches, half_extent: tuple[float, float]) -> PairMatches:
+def kept_matches(
+    corners: Corners, matches: PointMatches, half_extent: tuple[float, float], parameters: MotionParameters = PARAMETERS
+) -> PairMatches:
     """Return the matches of the strongest corners in each part of the frame, in the unit frame with this extent."""
+    thresholds = parameters.tracking
     (x, y), (width, height) = matches.points.T, corners.size
     inside = (x >= 0) & (x <= width - 1) & (y >= 0) & (y <= height - 1)
-    usable = np.flatnonzero(inside & (matches.weight >= CELL_WEIGHT))
+    usable = np.flatnonzero(inside & (matches.weight >= thresholds.cell_weight))
     if len(usable) < KEPT_MAX / 4:  # coarse matches blur outlines, but a dark frame has no others
-        usable = np.flatnonzero(inside & (matches.weight >= WEIGHT_MIN))
+        usable = np.flatnonzero(inside & (matches.weight >= thresholds.weight_min))
     chosen = usable[_strongest(corners.points.take(usable, axis=0), corners.strength[usable], corners.size)]
 
     def unit(points_px: Float32) -> Float32:
@@ -41,7 +46,7 @@ def kept_matches(corners: Corners, matches: PointMatches, half_extent: tuple[flo
         centred = as_complex(points_px)[chosen] - complex(width - 1, height - 1) / 2
         return np.stack([centred.real * scale[0], centred.imag * scale[1]], axis=1, dtype=np.float32)
 
-    weight = np.minimum(matches.weight[chosen] / CELL_WEIGHT, 1)
+    weight = np.minimum(matches.weight[chosen] / thresholds.cell_weight, 1)
     return PairMatches(unit(corners.points), unit(matches.points), weight)
 
 

@@ -1,4 +1,11 @@
-"""Follow points through a video. A point that is found again stays; a cell without one gets its best corner."""
+"""Chain the matches of consecutive frame pairs into tracks, with at most one track in each cell of a grid.
+
+A `View` is a frame with its `Corners`, the points to track from it. A motion source (Lucas-Kanade or an optical flow
+method) finds those points in the next frame. A point that is found continues its track there, and a cell that no track
+reaches starts a new one at its strongest corner. Positions are pixels of the analysed frames.
+
+See "Tracking" in docs/method.md.
+"""
 
 from __future__ import annotations
 
@@ -10,60 +17,69 @@ import numpy as np
 from numpy.typing import NDArray
 
 from stabilize.motion.fitting.models import as_complex, as_points
+from stabilize.motion.parameters import PARAMETERS, MotionParameters
 from stabilize.motion.sources import Follow, MotionSource, PicturePair, PointMatches, at_points, available_sources
-from stabilize.motion.tracking.corners import MARGIN_PX, MIN_EIGENVALUE, Corners
+from stabilize.motion.tracking.corners import MARGIN_PX, Corners
 from stabilize.motion.tracking.view import View
 from stabilize.settings import Device
-
-WEIGHT_MIN = 0.1  # of a match that says where its own point went; the tracker's coarsest windows have less
-CONTINUED_ERROR_PX = 1.0  # a track ends with a less precise match
-SNAP_PX = 6.0  # half a window
-ASSUMED_ERROR_PX = 0.1  # of a match on a clear corner, if its source gives no estimate
-FOUND_MIN = 0.05  # of the corners: chance gives up to 0.025 at a cut, and stage light leaves 0.1
+from stabilize_aliases.old_names import takes_old_keywords
 
 
 class Tracker:
-    """Adds to each view the matches that lead into it, and continues their tracks in its corners."""
+    """Adds to each view its matches from the previous view, and replaces its corners by the continued tracks."""
 
-    def __init__(self, source: MotionSource, device: Device = "auto") -> None:
-        self._follow = source.open(device)
-        self._device, self._continues = device, source.needs.batch == 1
-        self._fallbacks = available_sources(source.further, device)[0]
-        self._opened: dict[int, Follow] = {}
-        self._before: View | None = None
+    def __init__(
+        self, source: MotionSource, device: Device = "auto", parameters: MotionParameters = PARAMETERS
+    ) -> None:
+        self._match_pairs = source.open(device)
+        self._device = device
+        self._parameters = parameters
+        # A source that takes batches needs all points in advance, so it starts from new corners in every frame.
+        self._continues_tracks = source.needs.batch == 1
+        self._fallbacks, _ = available_sources(source.further, device)
+        self._opened_fallbacks: dict[int, Follow] = {}  # opened on first use, because one may load a network
+        self._previous_view: View | None = None
 
     def track(self, views: Sequence[View], restarts: Callable[[int, int], bool] | None = None) -> list[View]:
-        """Track into the next views, with one call of the source.
+        """Return the next views with their matches and tracks, using one call of the source.
 
-        All tracks end at a frame for which `restarts(previous pts, pts)` is true. A source that takes batches needs
-        its points in advance, so it starts from fresh corners in every frame.
+        All tracks end at a frame for which `restarts(previous timestamp, timestamp)` is true.
         """
-        known = list(views) if self._before is None else [self._before, *views]
-        pairs = [PicturePair(prev.picture, next_.picture, prev.corners.points) for prev, next_ in pairwise(known)]
-        answers = self._follow(pairs) if pairs else []
-        for index, (pair, answer) in enumerate(zip(pairs, answers, strict=True)):
-            prev, view = known[index : index + 2]
-            matches = self._or_fallback(_with_errors(at_points(answer, pair), prev.corners), pair, prev.corners)
-            continues = self._continues and not (restarts and restarts(prev.pts, view.pts))
-            at = continue_tracks(prev.corners, matches, view.corners) if continues else view.corners
-            known[index + 1] = replace(view, corners=at, matches=matches)
-        self._before = known[-1]
-        # The pyramid is three times the size of the frame, and the views wait in several stages.
-        return [replace(view, picture=replace(view.picture, pyramid=())) for view in known[-len(views) :]]
+        chain = list(views) if self._previous_view is None else [self._previous_view, *views]
+        pairs = [
+            PicturePair(previous.picture, view.picture, previous.corners.points, parameters=self._parameters)
+            for previous, view in pairwise(chain)
+        ]
+        flows = self._match_pairs(pairs) if pairs else []
+        for index, (pair, flow) in enumerate(zip(pairs, flows, strict=True)):
+            previous, view = chain[index : index + 2]
+            matches = _clean_matches(at_points(flow, pair), previous.corners, self._parameters)
+            matches = self._try_fallbacks(matches, pair, previous.corners)
+            corners = view.corners
+            if self._continues_tracks and not (restarts and restarts(previous.pts, view.pts)):
+                corners = continue_tracks(previous.corners, matches, corners, self._parameters)
+            chain[index + 1] = replace(view, corners=corners, matches=matches)
+        self._previous_view = chain[-1]
+        # Drop the image pyramids: each is three times the size of its frame, and later stages buffer many views.
+        return [replace(view, picture=replace(view.picture, pyramid=())) for view in chain[-len(views) :]]
 
     def resume(self, view: View) -> None:
-        """Continue from a view that was tracked elsewhere."""
-        self._before = view
+        """Make the next call of `track` start from this view, which another tracker may have produced."""
+        self._previous_view = view
 
-    def _or_fallback(self, matches: PointMatches, pair: PicturePair, at: Corners) -> PointMatches:
-        """Ask the source's fallback methods in turn while few corners are found."""
+    def _try_fallbacks(self, matches: PointMatches, pair: PicturePair, corners: Corners) -> PointMatches:
+        """Try the source's fallback methods in turn while few corners are found, and return the best matches."""
+        parameters = self._parameters
         for index, source in enumerate(self._fallbacks):
-            if not at.texture or found_fraction(at, matches) >= FOUND_MIN:
+            is_tracked = found_fraction(corners, matches, parameters) >= parameters.tracking.found_fraction_min
+            if is_tracked or not corners.texture:  # no method can track a frame without texture
                 break
-            if index not in self._opened:
-                self._opened[index] = source.open(self._device)
-            other = _with_errors(at_points(self._opened[index]([pair])[0], pair), at)
-            matches = max(matches, other, key=lambda one: float(one.weight.sum()))
+            if index not in self._opened_fallbacks:
+                self._opened_fallbacks[index] = source.open(self._device)
+            flow = self._opened_fallbacks[index]([pair])[0]
+            alternative = _clean_matches(at_points(flow, pair), corners, parameters)
+            if alternative.weight.sum() > matches.weight.sum():
+                matches = alternative
         return matches
 
 
@@ -72,52 +88,97 @@ def follow_views(
     source: MotionSource,
     device: Device = "auto",
     restarts: Callable[[int, int], bool] | None = None,
+    parameters: MotionParameters = PARAMETERS,
 ) -> Iterator[View]:
-    """Yield the views as `Tracker.track` returns them, in the batches that the source asks for."""
-    tracker, rest = Tracker(source, device), iter(views)
-    while batch := list(islice(rest, source.needs.batch)):
+    """Yield the views with their matches and tracks (`Tracker.track`), computed in the source's batch size."""
+    tracker = Tracker(source, device, parameters)
+    remaining = iter(views)
+    while batch := list(islice(remaining, source.needs.batch)):
         yield from tracker.track(batch, restarts)
 
 
-def found_fraction(at: Corners, matches: PointMatches) -> float:
-    """Return the weight of the matches that move like a neighbour, over the number of corners above the noise."""
-    is_found, flow = matches.weight > 0, matches.points - at.points
-    agrees = (_longer_axis(flow[1:] - flow[:-1]) < CONTINUED_ERROR_PX) & is_found[1:] & is_found[:-1]
-    return float(matches.weight[1:] @ agrees) / max(int(np.count_nonzero(at.strength > MIN_EIGENVALUE)), 1)
+@takes_old_keywords
+def found_fraction(corners: Corners, matches: PointMatches, parameters: MotionParameters = PARAMETERS) -> float:
+    """Return the total weight of the plausible matches, divided by the number of corners that are stronger than noise.
+
+    A match is plausible if it moves like the one before it in the grid, which a chance match rarely does.
+    """
+    is_found = matches.weight > 0
+    flow = matches.points - corners.points
+    moves_like_neighbour = _max_norm(flow[1:] - flow[:-1]) < parameters.tracking.error_max_px
+    is_plausible = moves_like_neighbour & is_found[1:] & is_found[:-1]
+    corner_count = int(np.count_nonzero(corners.strength > parameters.tracking.corner_strength_min))
+    return float(matches.weight[1:] @ is_plausible) / max(corner_count, 1)
 
 
-def continue_tracks(before: Corners, matches: PointMatches, fresh: Corners) -> Corners:
-    """Return the points of a frame: in each cell the most precise track that arrives there, or else its corner."""
-    assert matches.error_px is not None
-    (rows, cols), (width, height), (x, y) = fresh.grid, fresh.size, matches.points.T
-    inside = np.minimum(np.minimum(x, width - 1 - x), np.minimum(y, height - 1 - y)) >= MARGIN_PX / 2
-    found = np.flatnonzero(inside & (matches.weight > 0) & (matches.error_px < CONTINUED_ERROR_PX))
-    found = found[np.argsort(matches.error_px[found], kind="stable")]
-    col, row = (x[found].astype(np.intp) // (width // cols), y[found].astype(np.intp) // (height // rows))
-    reached, first = np.unique(np.minimum(row, rows - 1) * cols + np.minimum(col, cols - 1), return_index=True)
-    points, strength = np.zeros(rows * cols, np.complex64), np.zeros(rows * cols, np.float32)
-    origin = np.full(rows * cols, -1)
-    points[fresh.cell], strength[fresh.cell] = as_complex(fresh.points), fresh.strength
-    arrived, origin[reached] = as_complex(matches.points)[found[first]], before.cell[found[first]]
-    # A track slides off its corner over time, so it is put back on a corner that is found nearby.
-    corner = points[reached]
-    is_near = (strength[reached] > MIN_EIGENVALUE) & (_longer_axis(as_points(corner - arrived)) < SNAP_PX)
-    points[reached] = np.where(is_near, corner, arrived)
+def continue_tracks(
+    before: Corners, matches: PointMatches, fresh: Corners, parameters: MotionParameters = PARAMETERS
+) -> Corners:
+    """Return the points to track from a frame: in each cell the track that arrives there, or else the cell's corner.
+
+    Args:
+        before: The points of the previous frame.
+        matches: Their positions in this frame.
+        fresh: The corners that were detected in this frame.
+        parameters: The thresholds of tracking.
+    """
+    cell_count = fresh.grid[0] * fresh.grid[1]
+    points = np.zeros(cell_count, np.complex64)  # x + iy
+    points[fresh.cell] = as_complex(fresh.points)
+    strength = np.zeros(cell_count, np.float32)
+    strength[fresh.cell] = fresh.strength
+
+    reached_cell, best_match = _best_match_per_cell(matches, fresh, parameters)
+    origin = np.full(cell_count, -1)  # the cell that each track comes from; -1 for a new track
+    origin[reached_cell] = before.cell[best_match]
+
+    # A track slides off its corner over time, so it is put back on a corner that was detected nearby.
+    tracked = as_complex(matches.points)[best_match]
+    detected = points[reached_cell]
+    is_corner = strength[reached_cell] > parameters.tracking.corner_strength_min
+    is_near = _max_norm(as_points(detected - tracked)) < parameters.tracking.snap_px
+    points[reached_cell] = np.where(is_corner & is_near, detected, tracked)
+
     cell = np.flatnonzero((strength > 0) | (origin >= 0))
     return replace(fresh, points=points[cell, None].view(np.float32), cell=cell, strength=strength[cell], origin=origin)
 
 
-def _longer_axis(vectors: NDArray[np.floating]) -> NDArray[np.floating]:
+def _best_match_per_cell(
+    matches: PointMatches, corners: Corners, parameters: MotionParameters
+) -> tuple[NDArray[np.intp], NDArray[np.intp]]:
+    """Return the cells of the grid of `corners` in which usable matches end, and the most precise match of each."""
+    assert matches.error_px is not None
+    rows, cols = corners.grid
+    width, height = corners.size
+    x, y = matches.points.T
+    border_distance = np.minimum(np.minimum(x, width - 1 - x), np.minimum(y, height - 1 - y))
+    is_precise = (matches.weight > 0) & (matches.error_px < parameters.tracking.error_max_px)
+    usable = np.flatnonzero(is_precise & (border_distance >= MARGIN_PX / 2))
+    usable = usable[np.argsort(matches.error_px[usable], kind="stable")]
+    col = np.minimum(x[usable].astype(np.intp) // (width // cols), cols - 1)
+    row = np.minimum(y[usable].astype(np.intp) // (height // rows), rows - 1)
+    cells, first_in_cell = np.unique(row * cols + col, return_index=True)
+    return cells, usable[first_in_cell]
+
+
+def _max_norm(vectors: NDArray[np.floating]) -> NDArray[np.floating]:
+    """Return max(|x|, |y|) of vectors (k, 2)."""
     return np.asarray(np.maximum(*np.abs(vectors).T))
 
 
-def _with_errors(matches: PointMatches, at: Corners) -> PointMatches:
-    """Drop impossible matches. Without errors from the source, derive them from confidence and texture."""
-    weight, error = matches.weight, matches.error_px
-    if error is None:
-        weight = np.where(weight >= WEIGHT_MIN, weight, 0) * np.minimum(at.strength / MIN_EIGENVALUE, 1) ** 2
-        error = ASSUMED_ERROR_PX / np.sqrt(np.maximum(weight, WEIGHT_MIN**2))
-    is_valid = np.isfinite(weight + error) & (_longer_axis(matches.points) < 2 * max(at.size))
-    points = as_points(np.where(is_valid & (weight > 0), as_complex(matches.points), as_complex(at.points)))
-    weight, error = np.where(is_valid, weight, 0), np.where(is_valid, error, CONTINUED_ERROR_PX)
-    return PointMatches(*(np.asarray(values, np.float32) for values in (points, weight, error)))
+def _clean_matches(matches: PointMatches, corners: Corners, parameters: MotionParameters) -> PointMatches:
+    """Give every match of the `corners` a standard error, and give impossible matches zero weight and zero motion.
+
+    If the source reports no errors, they are derived from its confidence and from the strength of the corners.
+    """
+    thresholds = parameters.tracking
+    weight, error_px = matches.weight, matches.error_px
+    if error_px is None:
+        texture = np.minimum(corners.strength / thresholds.corner_strength_min, 1)
+        weight = np.where(weight >= thresholds.weight_min, weight, 0) * texture**2
+        error_px = thresholds.assumed_error_px / np.sqrt(np.maximum(weight, thresholds.weight_min**2))
+    is_valid = np.isfinite(weight + error_px) & (_max_norm(matches.points) < 2 * max(corners.size))
+    points = as_points(np.where(is_valid & (weight > 0), as_complex(matches.points), as_complex(corners.points)))
+    weight = np.where(is_valid, weight, 0)
+    error_px = np.where(is_valid, error_px, thresholds.error_max_px)
+    return PointMatches(*(np.asarray(values, np.float32) for values in (points, weight, error_px)))

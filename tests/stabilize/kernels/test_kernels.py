@@ -303,7 +303,9 @@ def test_the_largest_group_is_found_as_by_numpy(count):
     prev, weight = rng.uniform(-1, 1, (count, 2)), rng.uniform(0, 1, count)
     next_ = prev * 1.01 + rng.choice([0.03, -0.02], (count, 1), p=[0.7, 0.3]) + rng.normal(0, 1e-3, prev.shape)
     next_[1::3] = prev[1::3]  # equal shifts
-    np.testing.assert_allclose(*with_and_without(lambda: _group_motion(prev, next_, weight)), atol=1e-4 / count**3)
+    np.testing.assert_allclose(
+        *with_and_without(lambda: _group_motion(prev, next_, weight, PARAMETERS)), atol=1e-4 / count**3
+    )
 
 
 @built

@@ -18,7 +18,7 @@ from stabilize.errors import UsageError
 from stabilize.motion.estimate import estimate_motion
 from stabilize.motion.objects import frame_stack
 from stabilize.motion.objects.tracker import ObjectTracker, check_point, lost_notes, point_unit
-from stabilize.motion.observation import Followed, unmeasured
+from stabilize.motion.observation import SubjectObservation, unmeasured
 from stabilize.pipeline import solve
 from stabilize.settings import MotionConfig, SubjectPoint
 from stabilize.video.stereo_packing import Packing
@@ -54,13 +54,13 @@ def drawn(frame: int, hidden: bool = False) -> UInt8:
     return np.asarray(picture.clip(0, 255).round(), np.uint8)
 
 
-def followed(frames: int, hidden: range = range(0), begin_s: float = 0.0) -> list[Followed]:
+def followed(frames: int, hidden: range = range(0), begin_s: float = 0.0) -> list[SubjectObservation]:
     x, y = place(round(begin_s * RATE)).tolist()
     tracker = ObjectTracker(GEOMETRY, SubjectPoint(x, y, begin_s))
     return [tracker.push(drawn(i, i in hidden), i / RATE) for i in range(frames)]
 
 
-def off_px(one: Followed, frame: int) -> float:
+def off_px(one: SubjectObservation, frame: int) -> float:
     return float(np.linalg.norm(GEOMETRY.to_px(one.centre) - place(frame)))
 
 

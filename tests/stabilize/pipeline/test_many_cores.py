@@ -14,9 +14,11 @@ import pytest
 from stabilize import Config
 from stabilize.config import with_settings
 from stabilize.motion import parts as motion_parts
-from stabilize.motion import stage_process, stream
+from stabilize.motion import stage_process
 from stabilize.motion.fitting import camera
+from stabilize.motion.parameters import LookAheadParameters, MotionParameters, TransitionParameters
 from stabilize.pipeline import analyse, helper_processes, parts, stabilize_video
+from stabilize.pipeline.analysis import measure
 from stabilize.pipeline.source import select_video
 from stabilize.pipeline.source_check import with_source_video
 from stabilize.runtime import parallel
@@ -116,11 +118,12 @@ def test_helpers_measure_the_motion_of_one_process(long_clip, tmp_path, pretend_
 @pytest.mark.slow
 def test_a_second_process_fits_the_same_motion(long_clip, pretend_cores, monkeypatch):
     pretend_cores(1)
-    alone = analyse(long_clip, Config())
+    info, parameters = probe(long_clip), MotionParameters(inlier_px=0.6)
+    alone, _ = measure(info, Config(), parameters=parameters)
     pretend_cores(16)
     monkeypatch.setattr(stage_process.ProcessStage, "_is_child_ready", True)  # the clip would be over before it is
     monkeypatch.setattr(camera.FieldFitter, "fit", None)  # only another process can do the work
-    np.testing.assert_equal(asdict(analyse(long_clip, Config())), asdict(alone))
+    np.testing.assert_equal(asdict(measure(info, Config(), parameters=parameters)[0]), asdict(alone))
 
 
 @pytest.mark.slow
@@ -129,13 +132,19 @@ def test_the_second_process_of_a_part_ends_with_that_part(long_clip, pretend_cor
     pretend_cores(16)
     for name, value in {"PART_S": 24.0, "WARM_UP_S": 8.0}.items():  # six parts, which overlap by eight frames
         monkeypatch.setattr(motion_parts, name, value)
-    for name in ("OVERLAY_LOOK_AHEAD_FRAMES", "SMOOTHER_FRAMES", "STILL_FRAMES"):
-        monkeypatch.setattr(stream, name, 0)
-    monkeypatch.setattr(stream, "TransitionFilter", lambda: stream.ShotFilter(stream.PARAMETERS, 0))
+    parameters = MotionParameters(
+        look_ahead=LookAheadParameters(smoother_frames=0, still_frames=0, overlay_frames=0),
+        transitions=TransitionParameters(span_frames=(0,), stable_frames=1),
+    )
     monkeypatch.setattr(stage_process.ProcessStage, "_is_child_ready", False)
     counts = []
     before = len(psutil.Process().children())
-    analyse(long_clip, Config(), lambda *_: counts.append(len(psutil.Process().children()) - before))
+    measure(
+        probe(long_clip),
+        Config(),
+        lambda *_: counts.append(len(psutil.Process().children()) - before),
+        parameters=parameters,
+    )
     assert max(counts) == 2
 
 

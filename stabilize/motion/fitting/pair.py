@@ -1,0 +1,291 @@
+"""Measure the camera's motion between two consecutive frames, with its standard error.
+
+A *layer* is a set of tracks that move together, such as the background or a passing vehicle. Each pair is fitted twice:
+
+- The *direct fit* is the motion of the tracks that are believed to be background. A track's *residual flow* is its
+  displacement minus the direct fit.
+- The *acceleration fit* is the common change of the residual flow since the previous pair. It is near zero while the
+  direct fit stays on one layer, and shows the difference if it slips onto another. While the background is hidden, the
+  direct fit counts as zero, and tracks that move uniformly give the camera's acceleration itself.
+
+`fitting.smoother` combines both into the *offset*: the true motion minus the direct fit. Points are complex numbers
+x + iy in the unit frame, k is the number of matches, and `matches.pixel` converts pixels to units.
+
+See "The camera fit" in docs/method.md.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+
+import numpy as np
+from numpy.typing import NDArray
+
+from stabilize.core import Float, MotionModel, PairMotion, PairStatus
+from stabilize.geometry.similarity import Complex
+from stabilize.motion.fitting.field import Field, FieldFitter
+from stabilize.motion.fitting.homography import WeightedMatches
+from stabilize.motion.fitting.mesh import flat_mesh, mesh_shape
+from stabilize.motion.fitting.models import as_complex, as_points, transfer
+from stabilize.motion.fitting.rows import RowTerm
+from stabilize.motion.fitting.smoother import HOMOGRAPHY_ENTRIES, OffsetSmoother, mean_squared_displacement
+from stabilize.motion.layers.model import Index, LayerEvidence, LayerModel
+from stabilize.motion.parameters import MotionParameters
+
+
+@dataclass(frozen=True, slots=True)
+class TrackedPair:
+    """The k matches between two consecutive frames, and what is known about their tracks."""
+
+    matches: WeightedMatches
+    """The points in both frames."""
+    cell: Index
+    """(k,) index of the cell of the tracking grid in which each match starts."""
+    layers: LayerModel
+    """The state of the track in each cell. Measuring the pair updates it."""
+    visible_cells: int
+    """Number of cells that are not masked."""
+    interval_s: float
+    """Time between the frames."""
+
+
+@dataclass(frozen=True, slots=True)
+class _PairFits:
+    """The two fits of a pair."""
+
+    direct_fit: Field | None
+    """The motion of the background; None if it was not found."""
+    background_confidence: float
+    """Confidence from 0 to 1 that the direct fit lies on the background."""
+    residual_flow: Complex
+    """(k,) displacement of each match minus the direct fit; all of it if there is no direct fit."""
+    acceleration_fit: Field | None
+    """The common change of the residual flow of the continued tracks; None if it was not found."""
+    is_continued: NDArray[np.bool_]
+    """(k,) whether each match continues a track of the previous pair."""
+
+    @property
+    def H_direct(self) -> Float:
+        """The homography of the direct fit, or the identity without one."""
+        return np.eye(3) if self.direct_fit is None else self.direct_fit.global_fit.H_next_prev
+
+    @property
+    def direct_variance(self) -> float:
+        """The variance of the direct fit, which is larger if it may not lie on the background."""
+        if self.direct_fit is None:
+            return np.inf
+        return self.direct_fit.global_fit.variance / self.background_confidence**2
+
+    @property
+    def acceleration_variance(self) -> float:
+        """The variance of the acceleration fit."""
+        return np.inf if self.acceleration_fit is None else self.acceleration_fit.global_fit.variance
+
+
+class PairEstimator:
+    """Measures consecutive pairs in their order, and adds one entry to the `smoother` for each."""
+
+    def __init__(self, fitter: FieldFitter, smoother: OffsetSmoother, parameters: MotionParameters) -> None:
+        self._fitter = fitter
+        self._smoother = smoother
+        self._parameters = parameters
+        self._row_term = RowTerm(fitter.half_extent, parameters)
+        self._was_still = False  # whether the direct fit of the previous pair showed no motion
+
+    def measure(self, pair: TrackedPair) -> tuple[PairMotion, Float | None] | None:
+        """Measure the next pair, and update the smoother and the layer model with the result.
+
+        Returns:
+            The motion without the smoother's offset, and its row term (rows, cols, 2) if the sensor vibrates.
+            None if both fits have failed.
+        """
+        fits = self._fit_pair(pair)
+        fits = self._reject_wrong_direct_fit(pair, fits)
+        self._update_smoother(pair, fits)
+        pair.layers.observe_motion(pair.cell, fits.residual_flow, pair.interval_s)
+        main_fit = fits.direct_fit or fits.acceleration_fit
+        if main_fit is None:
+            return None
+        self._update_layers(pair, fits)
+        return self._build_motion(pair, fits, main_fit), main_fit.row_term
+
+    def _fit_pair(self, pair: TrackedPair) -> _PairFits:
+        """Compute the direct fit, and then the acceleration fit of the flow that it leaves."""
+        matches = pair.matches
+        is_continued = np.isfinite(pair.layers.velocity[pair.cell])
+        direct_fit, confidence = self._fit_background(pair)
+        if direct_fit is None:
+            residual_flow = matches.flow
+        else:
+            predicted = self._fitter.map_points(matches.prev, direct_fit.global_fit.H_next_prev, direct_fit.mesh)
+            residual_flow = matches.next - predicted
+            # In a sparse frame an object has most of the tracks, and its own acceleration would outvote the camera's.
+            outlier_penalty = self._saturate(self._sparsity(pair)) * (1 - direct_fit.agreement)
+            pair = replace(pair, matches=replace(matches, weight=matches.weight * (1 - outlier_penalty)))
+        acceleration_fit = self._fit_acceleration(pair, residual_flow, is_continued)
+        return _PairFits(direct_fit, confidence, residual_flow, acceleration_fit, is_continued)
+
+    def _fit_background(self, pair: TrackedPair) -> tuple[Field | None, float]:
+        """Return the direct fit and the confidence, 0 to 1, that it lies on the background; (None, 0) on failure."""
+        weight = pair.matches.weight
+        if weight.sum() < self._parameters.consensus_min:
+            return None, 0.0
+        background_probability = pair.layers.background[pair.cell]
+        background_matches = replace(pair.matches, weight=weight * background_probability)
+        # A track that is known to be foreground has a negative vote: it counts against the motion that it follows.
+        vote = weight * (background_probability - self._parameters.foreground)
+        rigidity = pair.layers.rigidity(pair.cell)
+        mesh_weight = weight * rigidity * self._mesh_weight_factor(pair, rigidity)
+        fit = self._fitter.fit(background_matches, vote, mesh_weight, self._row_term, self._sparsity(pair))
+        if fit is None or not self._has_consensus(fit, weight):
+            return None, 0.0
+        mean_probability_of_inliers = background_matches.weight @ fit.agreement / (weight @ fit.agreement)
+        confidence = float(mean_probability_of_inliers / self._parameters.foreground - 1)
+        return (fit, min(confidence, 1.0)) if confidence > 0 else (None, 0.0)
+
+    def _fit_acceleration(
+        self, pair: TrackedPair, residual_flow: Complex, is_continued: NDArray[np.bool_]
+    ) -> Field | None:
+        """Fit the change of the continued tracks' residual flow (k,) since the previous pair; None on failure."""
+        matches, layers = pair.matches, pair.layers
+        weight = matches.weight[is_continued]
+        if not self._smoother.is_anchored or weight.sum() < self._parameters.consensus_min:
+            return None
+        cell = pair.cell[is_continued]
+        steadiness = layers.steadiness(cell)
+        vote = weight * (layers.background[cell] ** 2 + self._parameters.steady_weight * steadiness)
+
+        # The change is fitted like a motion, as matches from each point to that point plus its change. It is the
+        # difference of two measurements, so it has twice their variance.
+        start = matches.prev[is_continued]
+        end = start + residual_flow[is_continued] - layers.velocity[cell]
+        changes = WeightedMatches(start, end, 2 * matches.variance[is_continued], vote, matches.pixel)
+
+        rigidity = layers.rigidity(pair.cell)
+        mesh_weight = 2 * weight * np.maximum(rigidity[is_continued], steadiness)  # 2 makes up for that variance
+        fit = self._fitter.fit(changes, vote, mesh_weight * self._mesh_weight_factor(pair, rigidity))
+        return fit if fit is not None and self._has_consensus(fit, weight) else None
+
+    def _reject_wrong_direct_fit(self, pair: TrackedPair, fits: _PairFits) -> _PairFits:
+        """Drop the direct fit if the acceleration fit is poor with it, and more precise than it without it.
+
+        A badly wrong direct fit distorts the residual flow. The acceleration fit would then fail too, and the smoother
+        would lose its connection to the earlier pairs.
+        """
+        inlier_distance = self._parameters.inlier_px * pair.matches.pixel
+        is_poor = fits.acceleration_variance > inlier_distance**2
+        if fits.direct_fit is None or not is_poor:
+            return fits
+        flow = pair.matches.flow
+        refit = self._fit_acceleration(pair, flow, fits.is_continued)
+        if refit is not None and refit.global_fit.variance < fits.direct_fit.global_fit.variance:
+            return _PairFits(None, 0.0, flow, refit, fits.is_continued)
+        return fits
+
+    def _update_smoother(self, pair: TrackedPair, fits: _PairFits) -> None:
+        """Give the smoother both measurements of the pair."""
+        still_distance = self._parameters.still_px * pair.matches.pixel
+        is_still = (
+            fits.direct_fit is not None
+            and fits.direct_fit.row_term is None
+            and mean_squared_displacement(fits.direct_fit.vector) < still_distance**2
+        )
+        # A fit that stays exactly in place has not slipped, whatever passes in front of the background.
+        stays_still = is_still and self._was_still and self._is_offset_small(pair)
+        self._was_still = is_still
+        acceleration = None if fits.acceleration_fit is None or stays_still else fits.acceleration_fit.vector
+        direct_variance = fits.direct_variance * self._parameters.drift_ratio**2
+        elapsed = pair.interval_s / self._parameters.forget_s
+        self._smoother.add(acceleration, fits.acceleration_variance, direct_variance, elapsed)
+
+    def _update_layers(self, pair: TrackedPair, fits: _PairFits) -> None:
+        """Tell the layer model how uniformly each track has moved, and how well it agrees with the camera."""
+        matches = pair.matches
+        if fits.acceleration_fit is not None:
+            own_acceleration_px = np.abs(fits.acceleration_fit.global_fit.residual) / matches.pixel
+            pair.layers.observe_acceleration(pair.cell[fits.is_continued], own_acceleration_px, pair.interval_s)
+
+        if fits.direct_fit is not None and self._is_offset_small(pair):
+            agreement = self._agreement_with_direct_fit(pair, fits.direct_fit)
+            background_confidence = fits.background_confidence
+        else:
+            agreement = self._agreement_with_prediction(matches, fits.H_direct)
+            background_confidence = 0.0
+
+        # In a sparse frame, inliers that lie close together may be an object in front of a plain background.
+        squared_radius = matches.mean_squared_radius(agreement * matches.weight**2)
+        compactness = 1 - min(squared_radius / self._parameters.camera.full_frame_squared_radius, 1) ** 2
+        extensiveness = 1 - self._saturate(self._sparsity(pair)) * compactness
+        evidence = LayerEvidence(agreement, matches.weight, background_confidence, extensiveness)
+        pair.layers.observe_layers(pair.cell, evidence, pair.interval_s)
+
+    def _agreement_with_direct_fit(self, pair: TrackedPair, direct_fit: Field) -> Float:
+        """Return how well each match (k,) agrees with the visible background, from 0 to 1."""
+        parameters, pixel = self._parameters, pair.matches.pixel
+        inlier_distance = parameters.inlier_px * pixel
+        # The tolerance is three times the RMS residual, but within a factor of 2 of the usual inlier distance.
+        tolerance = min(max(3 * direct_fit.global_fit.spread, inlier_distance / 2), 2 * inlier_distance)
+        sparse_tolerance_px = self._sparsity(pair) * parameters.camera.sparse_tolerance_ratio * parameters.local_px
+        tolerance = max(tolerance, sparse_tolerance_px * pixel)
+        return pair.matches.agreement(direct_fit.global_fit.residual, tolerance, parameters)
+
+    def _agreement_with_prediction(self, matches: WeightedMatches, H_direct: Float) -> Float:
+        """Return how well each match (k,) agrees with the smoother's estimate of the hidden background, from 0 to 1."""
+        H_filtered = H_direct + self._smoother.offset[:HOMOGRAPHY_ENTRIES].reshape(3, 3)
+        predicted = as_complex(transfer(H_filtered, as_points(matches.prev)))
+        # The prediction drifts. The tolerance grows with it, so that the background is recognised when it reappears.
+        inlier_distance = self._parameters.inlier_px * matches.pixel
+        drift = self._parameters.homography.inlier_sigmas * np.sqrt(self._smoother.variance)
+        return matches.agreement(matches.next - predicted, np.hypot(2 * inlier_distance, drift), self._parameters)
+
+    def _build_motion(self, pair: TrackedPair, fits: _PairFits, main_fit: Field) -> PairMotion:
+        """Return the direct fit with its quality. `main_fit` is the direct fit, or else the acceleration fit."""
+        if fits.direct_fit is None:
+            mesh = flat_mesh(mesh_shape(self._fitter.half_extent))
+            weight = pair.matches.weight[fits.is_continued]
+        else:
+            mesh = fits.direct_fit.mesh.astype(np.float16)
+            weight = pair.matches.weight
+        standard_error = float(np.sqrt(min(fits.direct_variance, fits.acceleration_variance)))
+        is_precise = standard_error < self._parameters.faint_px * pair.matches.pixel
+        supporting_cells = float(main_fit.agreement @ np.minimum(weight / self._parameters.tracking.cell_weight, 1))
+        return PairMotion(
+            status=PairStatus.OK if is_precise else PairStatus.FAINT,
+            model=MotionModel.HOMOGRAPHY,
+            H_next_prev=fits.H_direct,
+            mesh=mesh,
+            coverage=min(supporting_cells / pair.visible_cells, 1.0),
+            residual=main_fit.global_fit.spread,
+            error=standard_error,
+        )
+
+    def _sparsity(self, pair: TrackedPair) -> float:
+        """Return 0 if the frame has enough matches, and up to 1 with none. With few, a fit can bridge two layers."""
+        cell_count = len(pair.layers.background)
+        sufficient_weight = self._parameters.sparse * cell_count
+        return max(1 - float(pair.matches.weight.sum()) / sufficient_weight, 0)
+
+    def _saturate(self, fraction: float) -> float:
+        """Amplify a fraction of missing or foreground tracks, and limit the result to 1."""
+        return min(self._parameters.camera.sparsity_gain * fraction, 1)
+
+    def _mesh_weight_factor(self, pair: TrackedPair, rigidity: Float) -> float:
+        """Return a factor from 0 to 1 that weakens the mesh in a sparse frame with foreground.
+
+        A plain background is matched with large windows, which follow a nearby object and would bend the mesh with it.
+        `rigidity` (k,) is 1 for a background track and 0 for a foreground track.
+        """
+        weight = pair.matches.weight
+        foreground_fraction = float(weight @ (1 - rigidity) / (weight.sum() + 1e-9))
+        return max(1 - 2 * self._sparsity(pair) * self._saturate(foreground_fraction), 0) ** 2
+
+    def _has_consensus(self, fit: Field, weight: Float) -> bool:
+        """Return whether a fit has enough inliers to be determined, and more than would agree by chance."""
+        is_determined = fit.agreement.sum() >= self._parameters.support_min
+        support = weight @ fit.agreement
+        return bool(is_determined and support**2 >= self._parameters.consensus_min * weight.sum())
+
+    def _is_offset_small(self, pair: TrackedPair) -> bool:
+        """Return whether parallax can explain the offset, so that the smoother and the direct fit are on one layer."""
+        parallax_max = self._parameters.local_px * pair.matches.pixel
+        return mean_squared_displacement(self._smoother.offset) < parallax_max**2

@@ -1,0 +1,86 @@
+"""The thresholds of the camera fit.
+
+These are groups of `MotionParameters`. Pixels are those of the analysed frames; a unit is half their long side.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class CameraParameters:
+    """Frames with few tracks, and the reasons for a failure (`fitting.pair`, `fitting.camera`)."""
+
+    sparsity_gain: float = 3.0
+    """Gain on the fraction of missing or foreground tracks. With 3, a third of the tracks has the full effect."""
+    full_frame_squared_radius: float = 0.4
+    """Mean squared distance from their centroid of tracks that cover the whole frame, in squared units."""
+    extent_exponent: float = 3.0
+    """Power of the inliers' mean squared radius in the score of a motion, in a frame with hardly any tracks."""
+    sparse_tolerance_ratio: float = 1.25
+    """Residual that a background track may have in such a frame, as a multiple of `local_px`."""
+    dark_mean_level: float = 28.0
+    """Mean gray level below which an unmeasured frame of low contrast is `DARK`."""
+    dark_deviation_levels: float = 5.0
+    """Standard deviation of the gray levels below which that contrast is low."""
+    blurred_sharpness_ratio: float = 0.45
+    """Fraction of the usual sharpness below which an unmeasured frame is `BLURRED`."""
+    sharpness_frames: int = 60
+    """Number of recent frames whose median sharpness is the usual one."""
+    key_frame_support_ratio: float = 0.4
+    """Fraction of a key frame's initial support below which a new key frame is taken."""
+    stereo_difference_max_units: float = 0.01
+    """Difference between the shifts of two stereo views beyond which they follow different layers: 3 px of 640."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class HomographyParameters:
+    """RANSAC and iteratively reweighted least squares (`fitting.homography`)."""
+
+    hypotheses: int = 32
+    """Number of random similarities that RANSAC compares."""
+    iterations_max: int = 8
+    """Largest number of reweighting iterations."""
+    weight_growth_min: float = 1.3
+    """Factor by which the inliers' total weight must grow for the iteration to continue."""
+    initial_scale_ratio: float = 0.125
+    """First and smallest robust scale, as a fraction of `inlier_px`."""
+    inlier_sigmas: float = 3.0
+    """Number of its own standard errors by which a match may miss a motion and still support it."""
+    prior_matches: int = 50
+    """Number of independent measurements that the inliers count as, against the prior on zoom and distortion."""
+    independent_matches_max: int = 200
+    """Largest number of matches that count as independent in the standard error."""
+    compact_squared_radius: float = 0.06
+    """Mean squared radius of the inliers, in squared units, below which the fit is drawn towards a similarity."""
+    compact_penalty: float = 0.012
+    """Weight of that penalty, relative to the inliers' total weight, if they all lie at one point."""
+    basis_ridge: float = 0.05
+    """Weight, in matches, that draws each coefficient of the row term to zero."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class MeshParameters:
+    """The regularisation of the mesh (`fitting.mesh`)."""
+
+    stiffness: float = 1.5
+    """Weight, in matches, of each squared second difference between nodes."""
+    slope_ratio: float = 0.4
+    """Factor on the first differences, which are penalised along with the second ones."""
+    ridge: float = 0.02
+    """Weight, in matches, that draws each node to the global motion."""
+    area_ratio_min: float = 0.3
+    """Smallest fraction of its area that a cell may shrink to; less than 1."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class VibrationParameters:
+    """The detection of rolling-shutter vibration (`fitting.rows`)."""
+
+    scale_ratios: tuple[float, ...] = (3.0, 1.2, 0.5, 0.3)
+    """Robust scale of each iteration over `local_px`. It starts wide: the homography may lie on one wave's slope."""
+    outlier_fraction_min: float = 0.15
+    """Fraction of outliers from which a vibration is searched for."""
+    evidence_rate: float = 0.4
+    """Weight of each pair in the evidence, which must exceed 0.5. With 0.4, that takes two vibrating pairs."""

@@ -1,0 +1,172 @@
+"""The thresholds that separate the background from foreground, overlays, drifting clouds and the subject.
+
+These are groups of `MotionParameters`. Pixels are those of the analysed frames; a unit is half their long side.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class LayerParameters:
+    """The probability that a track is background (`layers.model`)."""
+
+    centre_prior: float = 0.3
+    """Prior probability at the centre of the frame, where people put what they film."""
+    border_prior: float = 0.9
+    """Prior probability at the top and at the sides."""
+    bottom_penalty: float = 0.5
+    """Amount by which it is lower at the bottom edge, which shows bodies, bonnets and nearby ground."""
+    informative_outlier_fraction: float = 0.1
+    """Fraction of outliers from which a pair updates the probabilities at the full rate."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class OverlayParameters:
+    """The detection of logos, captions and other things that are fixed to the frame (`layers.overlays`)."""
+
+    comparison_frames: int = 6
+    """Smallest number of frames between two comparisons."""
+    baseline_frames_max: int = 60
+    """Largest number of frames over which slow motion is summed. Over more, tracking noise would pass for motion."""
+    moved_px: float = 2.5
+    """Distance that a corner must move for its block to lose its coherence."""
+    coherence_min: float = 0.25
+    """Gradient coherence of a fixed block. A moving scene stays below 0.15; text of 30 % opacity has 0.3 to 0.8."""
+    moved_fraction_min: float = 0.08
+    """Fraction of the cells that must have moved before frames are compared."""
+    spread_width: float = 0.8
+    """Fraction of the frame's width that moving cells must span to be the scene, unless they span `spread_area`."""
+    spread_area: float = 0.5
+    """Fraction of the frame's area that their bounding box must otherwise cover."""
+    stray_fraction: float = 0.03
+    """Fraction of the moving cells that is left out at each side of that box."""
+    small_area: float = 0.08
+    """Fraction of the frame below which a fixed region is unlikely to be the background."""
+    side_width_cells: int = 2
+    """Width of the strips that count as the left and the right side of the frame."""
+    side_cells_min: int = 3
+    """Number of cells that must move on each side."""
+    shake_px: float = 0.25
+    """RMS acceleration per frame from which a common motion is shake instead of tracking noise."""
+    reported_masks_min: int = 3
+    """Number of masks that a block must be in before it is reported to the user. It is masked regardless."""
+    reported_blocks_min: int = 6
+    """Number of blocks in the smallest region that is reported."""
+    word_gap_blocks: int = 3
+    """Size of the morphological closing that joins the words of a caption into one region."""
+    excluded_margin_px: int = 10
+    """Margin around the regions that the user excludes: half a tracking window plus half a block."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class DriftParameters:
+    """The separation of the ground from drifting clouds or water in tripod mode (`layers.drift`).
+
+    A cell's *trend* is its displacement along a straight line fitted to its path; its *wander* is the rest.
+    """
+
+    window_pairs: int = 300
+    """Number of frame pairs over which trends are measured."""
+    window_pairs_min: int = 10
+    """Number of pairs below which nothing is masked."""
+    update_pairs: int = 30
+    """Number of pairs between two decisions."""
+    measured_fraction_min: float = 0.4
+    """Fraction of the window's pairs in which a cell needs a match."""
+    fit_scales_px: tuple[float, ...] = (8.0, 2.0, 0.5)
+    """Robust scale of each iteration that separates the camera's motion from the cells' velocities."""
+    layers_max: int = 6
+    """Largest number of rigid layers. Clouds in perspective form several."""
+    layer_fraction_min: float = 0.06
+    """Fraction of the cells in the smallest layer."""
+    ground_span_min: float = 0.6
+    """Fraction of the frame's width or height that the ground spans, unlike a subject that the camera follows."""
+    drift_min_px: float = 1.0
+    """Smallest displacement relative to the ground, over the window, that counts as drift."""
+    spread_tolerance: float = 0.03
+    """Fraction of the spread of all trends by which the trends within one layer may differ."""
+    parallax_ratio: float = 0.25
+    """Fraction of the camera's own travel that perspective, lens distortion and parallax may add to that."""
+    noise_px: float = 0.07
+    """Random error of a cell's match in each pair."""
+    bias_px: float = 0.007
+    """Systematic error of a cell's match in each pair, which does not average out."""
+    ground_deformation_max: float = 0.01
+    """Fraction of the drift by which the ground's cells may move apart, beyond their noise."""
+    wander_max: float = 0.15
+    """Largest RMS wander of a drifting cell, as a fraction of its drift."""
+    trend_per_wander: float = 4.0
+    """RMS trend of a random walk divided by its RMS low-frequency wander."""
+    travel_sigmas: float = 4.0
+    """Trend, in standard deviations, beyond which a layer cannot be the ground under a stationary camera."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class SubjectParameters:
+    """The search for a subject that moves differently from the background (`layers.subject`).
+
+    A cell's *belief*, from 0 to 1, says how likely it shows the subject. A range gives the ends of a linear ramp.
+    """
+
+    noise_units: float = 0.002
+    """Residual below which a match cannot tell two motions apart: 0.6 px of 640."""
+    outlier_units: float = 0.006
+    """Residual from the camera's motion from which a match clearly has another motion."""
+    fixed_units: float = 0.00125
+    """Displacement below which a match is fixed to the frame: 0.4 px of 640."""
+    fit_scales_units: tuple[float, ...] = (0.015, 0.006)
+    """Robust scale of each iteration of the fit of the subject's motion."""
+    zoom_range: tuple[float, float] = (0.8, 1.25)
+    """Limits of the subject's change of scale in one pair. Other values come from matches without a consensus."""
+    learn_s: float = 0.5
+    """Time constant with which a cell that moves with the subject gains belief."""
+    forget_s: float = 4.0
+    """Time constant with which belief decays without evidence."""
+    initial_weight: float = 0.1
+    """Weight of an outlier without belief. It makes the search start at the largest group near the centre."""
+    candidate_belief: float = 0.15
+    """Belief from which a cell is part of a candidate."""
+    membership_range: tuple[float, float] = (0.4, 0.75)
+    """Fractions of the highest belief between which a cell becomes part of the subject."""
+    highest_belief_min: float = 0.75
+    """Lower limit of that highest belief. Limbs and thin shapes reach less."""
+    outline_range: tuple[float, float] = (0.1, 0.4)
+    """Beliefs between which a cell becomes part of the outline, which should be too wide rather than too narrow."""
+    area_range: tuple[float, float] = (0.01, 0.03)
+    """Fractions of the frame between which a region becomes large enough for a subject."""
+    matches_min: int = 12
+    """Number of matches below which a pair is skipped."""
+    detection_delay_s: float = 1.2
+    """Time that it takes to detect a subject. The result is extended backwards by this time."""
+    complete_outline_ratio: float = 0.6
+    """Fraction of the area reached within that time from which an outline counts as complete."""
+    fade_s: float = 0.2
+    """Standard deviation of the Gaussian that fades a subject in and out."""
+    person_overlap_min: float = 0.25
+    """Fraction of a segmented person that must move with the subject for the person to be part of it."""
+    people_fraction_min: float = 0.5
+    """Fraction of the subject that people must cover for the segmentation to replace its outline."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class CandidateParameters:
+    """The confirmation of a moving region as the subject (`layers.candidate`)."""
+
+    area_min: float = 0.04
+    """Smallest fraction of the frame that the region must cover."""
+    support_min: float = 8.0
+    """Smallest mean total weight of the matches that follow the region and clearly not the camera."""
+    side_contact_max: float = 0.6
+    """Largest fraction of its height along which it may touch the left or right edge of the frame."""
+    speed_max: float = 0.35
+    """Largest speed in units per second. A faster region crosses the frame within six seconds."""
+    growth_max: float = 0.25
+    """Largest change of its log scale per second. Beyond it, the camera passes the region within four seconds."""
+    averaging_s: float = 0.7
+    """Time constant of the mean support, speed and growth. Shake cancels within it."""
+    confirmation_s: float = 1.0
+    """Duration of evidence from which the region is a subject."""
+    evidence_max_s: float = 2.0
+    """Most evidence that is remembered. A subject may look like background for this long."""

@@ -1,0 +1,77 @@
+"""The thresholds of feature tracking.
+
+These are groups of `MotionParameters`. Pixels are those of the analysed frames; a unit is half their long side.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class TrackingParameters:
+    """Which matches are used, and when a track continues (`tracking.tracks`)."""
+
+    corner_strength_min: float = 2.5e-05
+    """Smallest eigenvalue of the structure tensor that can be told from sensor noise of about 2 gray levels."""
+    weight_min: float = 0.1
+    """Smallest weight of a match that describes its own point. The coarsest tracking windows have less."""
+    cell_weight: float = 0.3
+    """Weight from which a match fully describes the motion of its own cell."""
+    error_max_px: float = 1.0
+    """Standard error from which a match ends its track. Neighbours that differ by less move alike."""
+    snap_px: float = 6.0
+    """Distance within which a track is put back on a detected corner: half a tracking window."""
+    assumed_error_px: float = 0.1
+    """Standard error of a match on a clear corner, if the motion source reports none."""
+    found_fraction_min: float = 0.05
+    """Fraction of the corners that a tracked pair finds. Chance gives 0.025 at a cut; stage lighting leaves 0.1."""
+    error_per_motion: float = 0.01
+    """Additional error of a match, as a fraction of its displacement, from motion blur and lens distortion."""
+    phase_response_min: float = 0.1
+    """Peak of the phase correlation from which its global shift is used as the initial guess."""
+    forward_backward_max_px: float = 1.0
+    """Largest forward-backward error of usable dense optical flow."""
+    noise_laplacian_ratio: float = 0.3
+    """Laplacian at half size over that at full size, below which a frame is too noisy for DIS. Pure noise has 0.2."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class LucasKanadeParameters:
+    """The built-in tracker and its error model (`tracking.lucas_kanade`, `tracking.levels`).
+
+    The *ratio* of a window is its RMS residual divided by its weakest gradient, in pixels of its pyramid level.
+    """
+
+    iterations_max: int = 8
+    """Largest number of iterations on each pyramid level."""
+    step_min_px: float = 0.01
+    """Update below which the iteration on the finest level has converged."""
+    retry_gain: float = 0.1
+    """Correlation by which a second search, from the initial guess, must beat the first."""
+    pixel_locking_px: float = 0.02
+    """Amplitude of the bias with which bilinear interpolation draws a match to the middle between two pixels."""
+    noise_levels: tuple[float, ...] = (0.8, 0.55, 0.35, 0.2, 0.1)
+    """Noise floor of each of the five pyramid levels, in gray levels. Encoders do not move fainter detail."""
+    correlation_min: float = 0.5
+    """Smallest normalised correlation between the two windows of a match."""
+    half_weight_ratio_px: float = 1.5
+    """Ratio at which a match has half of its weight."""
+    ratio_max_px: float = 3.0
+    """Ratio from which a match is rejected."""
+    error_per_ratio: float = 0.1
+    """Standard error of a good match on the finest level, as a fraction of its ratio."""
+    error_per_level: float = 1.5
+    """Factor by which that error grows with each coarser level."""
+    mixed_motion_error_px: float = 0.035
+    """Additional error of a coarse level, in its own pixels, because a large window holds several motions."""
+    copied_block_px: float = 0.12
+    """Displacement below which a match may lie on a block that the encoder copied although the scene moved."""
+    copied_noise_ratio: float = 3.0
+    """Noise that is added to such a match while the scene moves, as a multiple of the noise floor."""
+    still_fraction_max: float = 0.33
+    """Largest fraction of the points that stand still on the middle level while the scene counts as moving."""
+    moving_px: float = 2.0
+    """Displacement from which a strong corner counts as moving."""
+    moving_spread_min: float = 0.3
+    """Variance of the moving corners' positions over that of all points, from which they are the scene."""
