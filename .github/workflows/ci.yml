@@ -72,8 +72,11 @@ jobs:
         run: python -c 'from stabilize import kernels; assert kernels.USED'
       # Many other tests need /proc, resource limits, POSIX signals or Linux's devices.
       # CI=false allows the tests that need PyTorch to be skipped; the summary lists them.
+      # The deselected test expects the POSIX wording of a system error.
       - name: Run the portable tests
-        run: CI=false python -m pytest -m "not slow" -n auto --dist loadfile @.ci/portable-tests.txt
+        run: |
+          CI=false python -m pytest -m "not slow" -n auto --dist loadfile @.ci/portable-tests.txt \
+            --deselect tests/gyro/lens/test_lens_profiles.py::test_absent_and_unwritable
       - name: Stabilise and score a clip
         run: |
           stabilize run samples/clips/walk.mp4 --gyro samples/clips/walk.csv -o stabilized.mp4
