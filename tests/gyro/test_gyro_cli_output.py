@@ -9,7 +9,6 @@ import subprocess
 from collections.abc import Callable
 from dataclasses import replace
 from pathlib import Path
-from typing import Any
 
 import cv2
 import numpy as np
@@ -19,6 +18,7 @@ from scipy.spatial.transform import Rotation
 from stabilize.cli.boundary import run
 from stabilize_gyro.errors import UsageError
 from stabilize_gyro.estimate import Match, SyncResult, SyncSettings, Tracks, prior_settings
+from stabilize_gyro.estimate.evidence import Evidence
 from stabilize_gyro.export import write_gcsv
 from stabilize_gyro.log import GyroLog
 from stabilize_gyro.plot import GAP, LEFT, PANEL, RIGHT, TOP, WIDTH, plot_sync, ticks
@@ -98,7 +98,7 @@ SCENE = Scene(
 
 def _true(scene: Scene) -> SyncResult:
     """Return the result of a synchronisation without error."""
-    evidence: Any = None
+    evidence = Evidence(1.0, 0.0, 1.0, 1.0, (1.0, 1.0, 1.0), 10.0, 10.0, 0.0, 3.0, 0.0, 100.0, False, 1.0, 100, 1000)
     return SyncResult(
         offset_s=scene.offset_s,
         drift=scene.drift,

@@ -114,8 +114,8 @@ def _log_calibration(sync: SyncResult) -> None:
 
     def with_error(name: str, unit: str, factor: float) -> str:
         value = f"{getattr(sync, name) * factor:.2f}"
-        if name in sync.unobservable or not sync.std.get(name):
-            return f"{value} {unit} (assumed)"
+        if not sync.std.get(name):
+            return f"{value} {unit} (fixed)"
         return f"{value} +- {sync.std[name] * factor:.2f} {unit}"
 
     logger.info(
