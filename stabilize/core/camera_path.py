@@ -5,14 +5,17 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 
 import numpy as np
+from numpy.typing import NDArray
 
 from stabilize.core.arrays import Float, Float16, check_mesh
 from stabilize.core.checks import check_array, check_shots, require
 from stabilize.core.geometry import FrameGeometry
+from stabilize.core.pickling import accepts_older_pickles
 from stabilize.core.subject import Subject
 from stabilize.core.timeline import Timeline
 
 
+@accepts_older_pickles
 @dataclass(frozen=True, slots=True)
 class CameraPath:
     """The motion of the input camera over n frames, as passed to a path solver.
@@ -44,6 +47,13 @@ class CameraPath:
     """The foreground subject in the rectified frames, if there is one."""
     focus: Float | None = field(default=None, kw_only=True)
     """As in `Motion`. It places a reframed window, and has no other influence on the path."""
+    error: Float | None = field(default=None, kw_only=True)
+    """(n-1,) standard error of each step in the unit frame, from the image and the gyro log together.
+
+    It is infinite where neither measured the step. None for a motion without errors, and in a path loaded from a file.
+    """
+    duplicate: NDArray[np.bool_] | None = field(default=None, kw_only=True)
+    """(n-1,) whether the later frame of each pair repeats the earlier one and should get its warp; None if never."""
 
     def __post_init__(self) -> None:
         frames = len(self.timeline)
@@ -54,3 +64,7 @@ class CameraPath:
         require(bool(np.hypot(self.step[:, 0], self.step[:, 1]).all()), "a step must have a scale above 0")
         require(self.level is None or self.level.shape == (frames,), f"level must be ({frames},)")
         check_shots(self.shots, frames)
+        for name in ("error", "duplicate"):
+            if (values := getattr(self, name)) is not None and len(values) != pairs:
+                # A program that predates this field has cut the other arrays with `dataclasses.replace`.
+                object.__setattr__(self, name, None)

@@ -1,86 +1,63 @@
-"""Leave duplicate frames out of a camera path, and put them back.
+"""Leave duplicate frames out of the inputs of fusion.
 
-A path that is smooth through a duplicate shifts the copy to where the camera should be, which makes a subject jump. So
-the path is solved for the distinct frames, and each copy is shown like its original.
+A duplicate frame repeats the one before it, so the camera seems to stop for one pair. Fusion and the default solver
+work on the distinct frames, and each duplicate is warped like its original. A path that was smooth through the
+duplicate would shift it to where the camera should be, which makes a moving subject jump.
+
+Where a gyro log has samples, duplicates stay in: the blend accounts for them by their capture times, and the solver
+shifts them along the path. Action cameras repeat every other frame in low light, and their pans would judder otherwise.
 """
 
 from __future__ import annotations
 
 from dataclasses import replace
-from typing import Any, TypeVar
+from typing import Any
 
-import numpy as np
-from numpy.typing import NDArray
-
-from stabilize.core import PAIR_FRACTIONS, CameraPath, Float, Motion, Subject, Timeline
+from stabilize.core import PAIR_FRACTIONS, Motion, Timeline
 from stabilize.core.matches import no_matches
-from stabilize.runtime import spool
+from stabilize.fusion.gyro.rotation_fields import RotationFields
+from stabilize.geometry.frame_selection import Index, frames_without, select_subject, take_rows
+from stabilize.geometry.rotation import HorizonError
 
-Index = NDArray[np.intp]
-T = TypeVar("T", bound=np.generic)
-
-
-def distinct_frames(motion: Motion) -> Index | None:
-    """Return the frames that do not repeat the one before them; None if that is all of them."""
-    if motion.duplicate is None or not motion.duplicate.any():
-        return None
-    return np.flatnonzero(np.append(0, motion.duplicate) == 0)
+MOTION_PAIR_ARRAYS = ("H_next_prev", "mesh", "status", "model", "coverage", "residual", *PAIR_FRACTIONS)
+ROTATION_FRAME_ARRAYS = ("orientation", "line_turn", "line_shift", "known", "wobble", "agreement", "capture_s")
 
 
-def originals(distinct: Index, count: int) -> Index:
-    """Return for each of `count` frames the position of its original among the `distinct` ones."""
-    return np.searchsorted(distinct, np.arange(count), "right") - 1
+def distinct_frames(motion: Motion, rotation: RotationFields | None = None) -> Index | None:
+    """Return the indices of the frames to fuse: all but the duplicates outside a gyro log. None if that is all."""
+    if motion.duplicate is None or rotation is None:
+        return frames_without(motion.duplicate)
+    return frames_without((motion.duplicate > 0) & ~rotation.known)
 
 
 def without_duplicates(motion: Motion, distinct: Index) -> Motion:
-    """Return the motion of the distinct frames, without its matches."""
-    pairs = distinct[1:] - 1
-    arrays: dict[str, Any] = {
-        name: _rows(values, pairs)
-        for name in ("H_next_prev", "mesh", "status", "model", "coverage", "residual", *PAIR_FRACTIONS)
-        if (values := getattr(motion, name)) is not None
-    }
+    """Return the motion of the distinct frames, without its point matches."""
+    pairs_into_distinct = distinct[1:] - 1
     return replace(
         motion,
         timeline=Timeline(motion.timeline.pts[distinct], motion.timeline.time_base),
         sharpness=motion.sharpness[distinct] if len(motion.sharpness) else motion.sharpness,
         matches=no_matches(),
-        match_residual=None,
-        subject=_subject(motion.subject, distinct),
+        subject=select_subject(motion.subject, distinct),
         focus=None if motion.focus is None else motion.focus[distinct],
-        **arrays,
+        **_take_fields(motion, (*MOTION_PAIR_ARRAYS, "match_residual"), pairs_into_distinct),
     )
 
 
-def select_frames(camera: CameraPath, frames: Index, timeline: Timeline) -> CameraPath:
-    """Return the path of the given frames, in ascending order. A frame may be repeated, and a duplicate left out."""
-    starts = np.searchsorted(frames, [shot.start for shot in camera.shots]).tolist()
+def rotation_without_duplicates(rotation: RotationFields, distinct: Index) -> RotationFields:
+    """Return a gyro log's rotation in the distinct frames."""
+    horizon_error = rotation.camera.horizon_error
+    if horizon_error is not None:
+        horizon_error = HorizonError(horizon_error.roll_rad[distinct], horizon_error.std_rad[distinct])
+    arrays = _take_fields(rotation.camera, ROTATION_FRAME_ARRAYS, distinct)
     return replace(
-        camera,
-        timeline=timeline,
-        step=_steps(camera.step, frames),
-        wobble=_rows(camera.wobble, frames),
-        shots=tuple(map(slice, starts, [*starts[1:], len(frames)])),
-        level=None if camera.level is None else camera.level[frames],
-        subject=_subject(camera.subject, frames),
-        focus=None if camera.focus is None else camera.focus[frames],
+        rotation,
+        camera=replace(rotation.camera, horizon_error=horizon_error, **arrays),
+        known=rotation.known[distinct[1:] - 1],
+        **_take_fields(rotation, ("level", "shutter_weight"), distinct),
     )
 
 
-def _subject(subject: Subject | None, frames: Index) -> Subject | None:
-    if subject is None:
-        return None
-    cover = None if subject.cover is None else _rows(subject.cover, frames)
-    weight = subject.weight[np.maximum(frames[1:] - 1, 0)]
-    return Subject(_steps(subject.step, frames), subject.centre[frames], subject.share[frames], weight, cover)
-
-
-def _steps(step: Float, frames: Index) -> Float:
-    return np.where(np.diff(frames)[:, None] > 0, step[frames[1:] - 1], (1.0, 0, 0, 0))
-
-
-def _rows(values: NDArray[T], index: Index) -> NDArray[T]:
-    rows: NDArray[T] = spool.zeros((len(index), *values.shape[1:]), values.dtype)
-    for part in spool.chunks(len(index), rows, values):
-        rows[part] = values[index[part]]
-    return rows
+def _take_fields(owner: object, names: tuple[str, ...], rows: Index) -> dict[str, Any]:
+    """Return the given rows of each named array of a dataclass, except for fields that are None."""
+    return {name: take_rows(values, rows) for name in names if (values := getattr(owner, name)) is not None}

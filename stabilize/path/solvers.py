@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from contextvars import ContextVar
 from dataclasses import dataclass, field, replace
 
 import numpy as np
 
-from stabilize.core import CameraPath, Float, Float32
+from stabilize.core import CameraPath, Float, Float32, Timeline
 from stabilize.errors import UsageError
+from stabilize.geometry.frame_selection import frames_without, originals, select_frames
 from stabilize.geometry.lens_correction import LensCorrection
 from stabilize.geometry.rotation import CameraRotation
 from stabilize.notes.path import ignored_by_network
@@ -18,6 +20,7 @@ from stabilize.path.crop_solver.transitions import join_transitions
 from stabilize.path.expand import expanded
 from stabilize.path.measure import SolvedPath
 from stabilize.path.online.horizon import WindowCamera, solve_causally
+from stabilize.path.parameters import DEFAULT_PARAMETERS, PathParameters
 from stabilize.path.similarity import SimilarityPath
 from stabilize.runtime import spool
 from stabilize.runtime.plugins import Registry
@@ -25,6 +28,7 @@ from stabilize.runtime.progress import SolverProgress
 from stabilize.settings import FuseConfig, PathConfig, SolverName
 from stabilize.settings.keyframes import values_at
 from stabilize.video.probe import MediaInfo
+from stabilize_system.messages import Message, Option
 
 Solver = Callable[
     [CameraPath, CameraRotation | None, LensCorrection | None, PathConfig, SolverProgress | None], SolvedPath
@@ -36,38 +40,52 @@ A solver raises SolveError if there is no path, and UsageError if it lacks an in
 
 @dataclass(frozen=True, slots=True)
 class SolverTask:
-    """Everything that a solver may use. The built-in ones also work without the optional fields, where they can."""
+    """Everything that a path solver may use, for a video of n frames."""
 
     camera: CameraPath
-    """It already includes what a gyro log says about the rotation."""
+    """The motion to stabilise. It already includes what a gyro log says about the rotation."""
     rotation: CameraRotation | None
-    """Given if there is a gyro log, or the solver is one of ROTATION_SOLVERS."""
+    """The camera's rotation and lens, if there is a gyro log or a built-in solver needs them."""
     correction: LensCorrection | None
-    """Between the frames of the camera path and those of the input."""
+    """The map between the frames of the camera path and those of the input, if lens distortion is corrected."""
     config: PathConfig
+    """The user's settings."""
     progress: SolverProgress | None
+    """To be called with the number of finished frames and their total."""
     error: Float | None = None
-    """(n-1,) standard error of each step, in units."""
+    """(n-1,) standard error of each step, in the unit frame; the same as `camera.error`."""
     jitter: Float | None = None
-    """(n-1,) acceleration of the tracks that the camera path does not explain, in units."""
+    """(n-1,) acceleration of the tracks that the camera path does not explain, in the unit frame."""
     transition: Float32 | None = None
-    """As in `Motion`."""
+    """(n-1,) 1 for a cut that is the middle of a dissolve or a wipe, else 0."""
     fuse: FuseConfig = field(default_factory=FuseConfig)
-    """Limits the mesh of a network."""
+    """The settings of the wobble correction, which also limit the mesh that a network predicts."""
     flow: Callable[[], Float32] | None = None
-    """Returns the measured flow of the mesh vertices."""
+    """Computes the flow (n-1, rows, cols, 2) of the mesh nodes, in the unit frame."""
     window_camera: WindowCamera | None = None
-    """For a solver that must not use later frames."""
+    """Computes the camera path of a range of frames alone, for a solver that must not use later frames."""
     video: MediaInfo | None = None
+    """The input video, if the caller gave it."""
     hyperlapse: tuple[int, float | None] | None = None
     """Speed-up factor and output frame rate."""
+    parameters: PathParameters = DEFAULT_PARAMETERS
+    """The tunable thresholds."""
+
+
+# The task of the plug-in that is running. Its five arguments cannot carry the rest to a solver that it calls.
+_running_task: ContextVar[SolverTask | None] = ContextVar("running_task", default=None)
 
 
 @dataclass(frozen=True, slots=True)
 class TaskSolver:
-    """A `Solver` that can use the whole task."""
+    """A solver whose function takes the whole `SolverTask`. Use this class as a decorator.
+
+    A plug-in can call such a solver with the first five fields of a task. The solver then gets the other fields from
+    the plug-in's own task, as far as they apply to the camera path that it is given.
+    """
 
     solve: Callable[[SolverTask], SolvedPath]
+    """The function that solves a task."""
 
     def __call__(
         self,
@@ -77,17 +95,41 @@ class TaskSolver:
         config: PathConfig,
         progress: SolverProgress | None,
     ) -> SolvedPath:
-        return self.solve(SolverTask(camera, rotation, correction, config, progress))
+        task = SolverTask(camera, rotation, correction, config, progress, error=camera.error)
+        outer = _running_task.get()
+        return self.solve(task if outer is None else _complete_task(task, outer))
+
+
+def _complete_task(task: SolverTask, outer: SolverTask) -> SolverTask:
+    """Add to a plug-in's call of another solver what still applies of the plug-in's own task, `outer`."""
+    task = replace(task, fuse=outer.fuse, parameters=outer.parameters)
+    if np.array_equal(task.camera.timeline.pts, outer.camera.timeline.pts):
+        task = replace(task, jitter=outer.jitter, transition=outer.transition, video=outer.video)
+    if task.camera is outer.camera:  # these two would ignore the plug-in's changes to the motion
+        task = replace(task, flow=outer.flow, window_camera=outer.window_camera)
+    return task
 
 
 def run_solver(task: SolverTask) -> SolvedPath:
     """Call the solver that the settings name."""
-    if task.hyperlapse is not None and task.config.solver != "l1":
-        raise UsageError(f"--hyperlapse needs the default solver: remove --solver {task.config.solver}")
-    solver = SOLVERS[task.config.solver]
-    if isinstance(solver, TaskSolver):
-        return solver.solve(task)
-    return solver(task.camera, task.rotation, task.correction, task.config, task.progress)
+    name = task.config.solver
+    if task.hyperlapse is not None and name != "l1":
+        raise UsageError(
+            Message(Option("--hyperlapse"), " needs the default solver: remove ", Option("--solver", name))
+        )
+    solver = SOLVERS[name]
+    token = _running_task.set(task)
+    try:
+        if isinstance(solver, TaskSolver):
+            return solver.solve(task)
+        return solver(task.camera, task.rotation, task.correction, task.config, task.progress)
+    finally:
+        _running_task.reset(token)
+
+
+def is_default_or_plugin(name: str) -> bool:
+    """Return whether a solver gets the default solver's input. A plug-in does, because it may build on that solver."""
+    return name == "l1" or "." in name
 
 
 def finished(path: SimilarityPath, correction: LensCorrection | None, config: PathConfig) -> SimilarityPath:
@@ -97,53 +139,70 @@ def finished(path: SimilarityPath, correction: LensCorrection | None, config: Pa
 
 
 def _least_squares(task: SolverTask) -> SolvedPath:
+    """Solve the distinct frames, and give each duplicate the warp of its original."""
+    distinct = frames_without(task.camera.duplicate)
+    if distinct is None:
+        return _solve_distinct_frames(task)
+    timeline, pairs = task.camera.timeline, distinct[1:] - 1
+    distinct_task = replace(
+        task,
+        camera=select_frames(task.camera, distinct, Timeline(timeline.pts[distinct], timeline.time_base)),
+        error=None if task.error is None else task.error[pairs],
+        jitter=None if task.jitter is None else task.jitter[pairs],
+        transition=None if task.transition is None else task.transition[pairs],
+    )
+    path = _solve_distinct_frames(distinct_task)
+    original = originals(distinct, len(timeline))
+    return replace(path, camera=select_frames(path.camera, original, timeline), crop_pose=path.crop_pose[original])
+
+
+def _solve_distinct_frames(task: SolverTask) -> SimilarityPath:
+    camera, config, parameters = task.camera, task.config, task.parameters
     if task.hyperlapse is not None:
-        path = solve_hyperlapse(task.camera, task.hyperlapse[0], task.config, task.progress, fps=task.hyperlapse[1])
+        speed_up, fps = task.hyperlapse
+        path = solve_hyperlapse(camera, speed_up, config, task.progress, fps=fps, parameters=parameters)
     else:
-        path = solve_path(task.camera, task.config, task.progress, error=task.error, jitter=task.jitter)
-        same_zoom = task.config.zoom == "static" and not np.ptp(values_at(task.config.max_crop, path.timeline.time_s))
-        path = join_transitions(path, task.transition, task.error, same_zoom=same_zoom)
-    return finished(path, task.correction, task.config)
+        path = solve_path(camera, config, task.progress, error=task.error, jitter=task.jitter, parameters=parameters)
+        same_zoom = config.zoom == "static" and not np.ptp(values_at(config.max_crop, path.timeline.time_s))
+        path = join_transitions(path, task.transition, task.error, same_zoom=same_zoom, parameters=parameters)
+    return finished(path, task.correction, config)
 
 
 def _online(task: SolverTask) -> SolvedPath:
     if task.window_camera is None:
         raise UsageError("the solver 'online' needs the motion of each frame pair: call it through stabilize.solve")
-    return finished(
-        solve_causally(task.camera, task.window_camera, task.config, task.progress), task.correction, task.config
-    )
+    path = solve_causally(task.camera, task.window_camera, task.config, task.progress, parameters=task.parameters)
+    return finished(path, task.correction, task.config)
 
 
 # The other solvers are imported on demand, because they load SciPy or PyTorch.
 def _rotation(task: SolverTask) -> SolvedPath:
     from stabilize.path.rotation.solver import solve_rotation
 
-    return solve_rotation(task.camera, task.rotation, task.config, task.progress)
+    return solve_rotation(task.camera, task.rotation, task.config, task.progress, parameters=task.parameters)
 
 
 def _dvs(task: SolverTask) -> SolvedPath:
     from stabilize.path.learned.dvs import solve_dvs
 
-    return solve_dvs(task.camera, task.rotation, task.config, task.progress)
+    return solve_dvs(task.camera, task.rotation, task.config, task.progress, parameters=task.parameters)
 
 
 def _flow_network(task: SolverTask) -> SolvedPath:
     from stabilize.path.learned.flow_networks import solve_by_flow
 
     flow = None if task.flow is None else task.flow()
-    return finished(
-        solve_by_flow(task.camera, task.config, task.progress, flow=flow, fuse=task.fuse), task.correction, task.config
-    )
+    path = solve_by_flow(task.camera, task.config, task.progress, flow=flow, fuse=task.fuse, parameters=task.parameters)
+    return finished(path, task.correction, task.config)
 
 
 def _frame_network(task: SolverTask) -> SolvedPath:
     from stabilize.path.learned.frame_networks import solve_by_frames
 
-    return finished(
-        solve_by_frames(task.camera, task.video, task.config, task.progress, fuse=task.fuse),
-        task.correction,
-        task.config,
+    path = solve_by_frames(
+        task.camera, task.video, task.config, task.progress, fuse=task.fuse, parameters=task.parameters
     )
+    return finished(path, task.correction, task.config)
 
 
 def check_solver(name: SolverName) -> None:
@@ -162,9 +221,9 @@ def check_solver(name: SolverName) -> None:
 
 def ignored_settings(config: PathConfig) -> tuple[str, ...]:
     """Return a warning if the solver is a network, which chooses the smoothing itself, and settings ask for another."""
-    options = {"tripod": "--tripod", "smoothness_s": "--smoothness"}
+    options = {"tripod": Option("--tripod"), "smoothness_s": Option("--smoothness")}
     if config.solver in ROTATION_SOLVERS:
-        options |= {"strength": "--strength", "horizon_deg": "--horizon"}
+        options |= {"strength": Option("--strength"), "horizon_deg": Option("--horizon")}
     default = PathConfig()
     ignored = [option for name, option in options.items() if getattr(config, name) != getattr(default, name)]
     if config.solver not in NETWORKS or not ignored:

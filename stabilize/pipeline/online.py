@@ -22,6 +22,7 @@ from stabilize.core import (
 )
 from stabilize.fusion.camera_path import camera_path
 from stabilize.fusion.gyro.rotation_fields import RotationFields
+from stabilize.fusion.parameters import DEFAULT_FUSION, FusionParameters
 from stabilize.motion.fitting.mesh import mesh_shape
 from stabilize.motion.observation import NOTHING as NOTHING_FOLLOWED
 from stabilize.motion.observation import Followed, FrameMotion, unmeasured
@@ -80,17 +81,27 @@ class OnlinePath:
         known = list(islice(self._frames, count))
         arrived = [*(frame.pts for frame in islice(self._frames, count, None)), *self._arrived][:pending]
         rotation = None if self._rotation is None else self._rotation(self._first, count + len(arrived))
-        return _camera_path(known, arrived, rotation, (self._geometry, self._time_base), self._fuse)
+        return _camera_path(
+            known, arrived, rotation, (self._geometry, self._time_base), self._fuse, parameters=DEFAULT_FUSION
+        )
 
 
 def window_camera(
-    motion: Motion, config: FuseConfig, rotation: RotationFields | None, frames: slice, pending: int = 0
+    motion: Motion,
+    config: FuseConfig,
+    rotation: RotationFields | None,
+    frames: slice,
+    pending: int = 0,
+    *,
+    parameters: FusionParameters = DEFAULT_FUSION,
 ) -> CameraPath:
     """Return the camera path of some frames of one shot, as live video would compute it; see `WindowCamera`."""
     known = [_frame(motion, index) for index in range(frames.start, frames.stop)]
     arrived = motion.timeline.pts[frames.stop : frames.stop + pending].tolist()
     part = None if rotation is None else rotation.part(frames.start, len(known) + len(arrived))
-    return _camera_path(known, arrived, part, (motion.geometry, motion.timeline.time_base), config)
+    return _camera_path(
+        known, arrived, part, (motion.geometry, motion.timeline.time_base), config, parameters=parameters
+    )
 
 
 def _camera_path(
@@ -99,6 +110,8 @@ def _camera_path(
     rotation: RotationFields | None,
     video: tuple[FrameGeometry, Fraction],
     config: FuseConfig,
+    *,
+    parameters: FusionParameters,
 ) -> CameraPath:
     """Return the path of the `known` frames, and of those with the timestamps `arrived` that the rotation covers."""
     if rotation is not None:
@@ -107,7 +120,7 @@ def _camera_path(
         followed = replace(known[-1].followed, weight=0.0)
         known = [*known, *(FrameMotion(pts, known[-1].sharpness, unknown, None, followed) for pts in arrived[:covered])]
         rotation = rotation.part(0, len(known))
-    return camera_path(_motion(known, *video), config, rotation, is_window=True)
+    return camera_path(_motion(known, *video), config, rotation, is_window=True, parameters=parameters)
 
 
 def _is_cut(frame: FrameMotion) -> bool:

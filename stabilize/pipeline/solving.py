@@ -9,9 +9,8 @@ from pathlib import Path
 
 import numpy as np
 
-from stabilize.core import CameraPath, Float, Motion
+from stabilize.core import CameraPath, Motion
 from stabilize.fusion.camera_path import camera_path, vertex_flow
-from stabilize.fusion.duplicates import distinct_frames, originals, select_frames, without_duplicates
 from stabilize.fusion.gyro.horizon import horizon_notes
 from stabilize.fusion.gyro.rotation_fields import rotation_fields
 from stabilize.geometry.lens_correction import LensCorrection
@@ -32,11 +31,13 @@ from stabilize.path.solvers import (
     ROTATION_SOLVERS,
     SolverTask,
     ignored_settings,
+    is_default_or_plugin,
     run_solver,
 )
 from stabilize.pipeline.analysis import motion_look_ahead
 from stabilize.pipeline.focus import focus_remedies, with_focus
 from stabilize.pipeline.online import window_camera
+from stabilize.pipeline.parameters import DEFAULT_PARAMETERS, Parameters
 from stabilize.pipeline.rules import check_quality, pinning_conflict, quality_conflict
 from stabilize.pipeline.tracking_notes import overlay_notes, untracked_warnings
 from stabilize.rendering.warp.size import reframed_geometry, with_output_aspect
@@ -48,10 +49,9 @@ from stabilize.settings.config import Config
 from stabilize.settings.keyframes import values_at
 from stabilize.video.decode.active_area import area_notes
 from stabilize.video.probe import MediaInfo
+from stabilize_system.messages import Option
 
 Refine = Callable[[CameraPath, LensCorrection | None], CameraPath]
-# The online solver must not use later frames, and a network's result is to be seen as it is.
-REPAIRED_SOLVERS = ("l1", "rotation")
 
 
 def solve_with(
@@ -60,6 +60,8 @@ def solve_with(
     config: Config,
     progress: StageProgress | None = None,
     video: MediaInfo | None = None,
+    *,
+    parameters: Parameters = DEFAULT_PARAMETERS,
 ) -> Solution:
     """Solve the path and collect the evidence for a report. `rotation` is from `rotation_of`. Raises like `solve`."""
     seconds: dict[str, float] = {}
@@ -70,16 +72,22 @@ def solve_with(
         notes += (subject_ignored(),) if unused else lost_notes(motion, config.motion.subject_point, backwards)
     with timed(seconds, "solve"):
         motion = with_focus(motion, config, video, progress)
-        path, used = checked_path(motion, rotation, config, progress, video)
-        path = refined_path(path, used, config, progress, video)
+        path, used = checked_path(motion, rotation, config, progress, video, parameters=parameters)
+        path = refined_path(path, used, config, progress, video, parameters=parameters)
         residual = None if config.render.hyperlapse else residual_motion(motion, path)
     stereo = video is not None and video.video.stereo is not None
     if residual is not None:
         settings = replace(config.held_path, tripod=config.path.tripod and config.path.solver not in NETWORKS)
-        notes += diagnose(motion, path, residual, settings, _unused_options(config, stereo))
+        notes += diagnose(motion, path, residual, settings, _unused_options(config, stereo), parameters=parameters.path)
     can_pin = pinning_conflict(config.render, stereo=stereo, reshaped=any(path.margin)) is None
     notes += untracked_warnings(motion, used.rotation, config.motion) + overlay_notes(motion, can_pin=can_pin)
-    notes += center_notes(path, config.path, config.render.hyperlapse is not None, focus_remedies(motion, config))
+    notes += center_notes(
+        path,
+        config.path,
+        config.render.hyperlapse is not None,
+        focus_remedies(motion, config),
+        parameters=parameters.path,
+    )
     notes += () if config.render.remove_bars else area_notes(path.geometry)
     max_crop = values_at(config.path.max_crop, path.timeline.time_s)
     tracking, subject = tracking_of(motion, used.rotation, path.timeline), subject_shake(path)
@@ -95,23 +103,27 @@ def _unused_lens_notes(config: Config, rotation: CameraRotation | None) -> tuple
     """Return a note for each lens setting that is given although the path does not depend on a lens model."""
     if rotation is not None or config.path.lens_correction > 0 or config.path.solver in ROTATION_SOLVERS:
         return ()
-    values = {"--lens": config.gyro.lens, "--focal": config.gyro.focal_px}
+    values = {Option("--lens"): config.gyro.lens, Option("--focal"): config.gyro.focal_px}
     return tuple(lens_not_used(option) for option, value in values.items() if value is not None)
 
 
 def _unused_options(config: Config, stereo: bool) -> list[str]:
     """Return the options that the diagnosis may suggest."""
     unused = {
-        "--quality high": config.fuse.quality == "standard" and quality_conflict(config, stereo) is None,
-        "--deblur": not config.render.deblur and not config.render.restore,
-        "--subject": config.motion.subject_point is None and config.path.solver == "l1",
+        Option("--quality", "high"): config.fuse.quality == "standard" and quality_conflict(config, stereo) is None,
+        Option("--deblur", True): not config.render.deblur and not config.render.restore,
+        Option("--subject"): config.motion.subject_point is None and config.path.solver == "l1",
     }
     return [option for option, is_unused in unused.items() if is_unused]
 
 
 def may_solve_again(config: Config) -> bool:
-    """Return whether a path with a new jerk may be repaired by solving it again with fewer sources."""
-    return config.path.solver in REPAIRED_SOLVERS and config.render.hyperlapse is None
+    """Return whether a path with a new jerk may be repaired by solving it again with fewer sources.
+
+    The online solver must not use later frames, and a network's result is to be seen as it is.
+    """
+    solver = config.path.solver
+    return (is_default_or_plugin(solver) or solver == "rotation") and config.render.hyperlapse is None
 
 
 def checked_path(
@@ -120,6 +132,8 @@ def checked_path(
     config: Config,
     progress: StageProgress | None,
     video: MediaInfo | None,
+    *,
+    parameters: Parameters = DEFAULT_PARAMETERS,
 ) -> tuple[SolvedPath, Sources]:
     """Solve the path, and repair jerks that the input does not have. Also returns what is left of the sources.
 
@@ -128,17 +142,26 @@ def checked_path(
     is_final = config.fuse.quality == "standard"
     if not is_final:
         check_quality(config, None if video is None else video.video.stereo is not None)
-    path = solved_path(motion, gyro, config, progress if is_final else None, video)
-    if not may_solve_again(config):
+    path = solved_path(motion, gyro, config, progress if is_final else None, video, parameters=parameters)
+    can_take_notes = isinstance(path, SimilarityPath) or config.path.solver == "rotation"  # unlike a plug-in's own type
+    if not (may_solve_again(config) and can_take_notes):
         return path, Sources(motion, gyro)
-    path, used = repaired_path(
-        Sources(motion, gyro), path, lambda one: solved_path(one.motion, one.rotation, config, None, video)
-    )
+
+    def solve_again(sources: Sources) -> SolvedPath:
+        return solved_path(sources.motion, sources.rotation, config, None, video, parameters=parameters)
+
+    path, used = repaired_path(Sources(motion, gyro), path, solve_again, parameters=parameters.path)
     return with_notes(path, used), used
 
 
 def refined_path(
-    path: SolvedPath, used: Sources, config: Config, progress: StageProgress | None, video: MediaInfo | None
+    path: SolvedPath,
+    used: Sources,
+    config: Config,
+    progress: StageProgress | None,
+    video: MediaInfo | None,
+    *,
+    parameters: Parameters = DEFAULT_PARAMETERS,
 ) -> SolvedPath:
     """Return the result of `checked_path`, or with high quality solve it again with the finer corrections."""
     if config.fuse.quality == "standard" or video is None:
@@ -147,7 +170,9 @@ def refined_path(
 
     motion, rotation = used.motion, used.rotation
     refine = partial(refine_camera, motion=motion, rotation=rotation, config=config, video=video, progress=progress)
-    return with_notes(solved_path(motion, rotation, config, progress, refine=refine), used)
+    return with_notes(
+        solved_path(motion, rotation, config, progress, video, refine=refine, parameters=parameters), used
+    )
 
 
 def solved_path(
@@ -158,54 +183,49 @@ def solved_path(
     video: MediaInfo | None = None,
     *,
     refine: Refine | None = None,
+    parameters: Parameters = DEFAULT_PARAMETERS,
 ) -> SolvedPath:
     """Solve the path once, without the check. Only `refine` applies the corrections of `--quality high`."""
     config = replace(config, path=with_output_aspect(config.held_path, config.render, motion.geometry))
     if motion.geometry.bars:
         motion = replace(motion, geometry=reframed_geometry(motion.geometry, config.path))
     file = None if video is None else video.path
-    rotation, correction = _camera_rotation(motion, config, gyro, file), None
+    rotation = _camera_rotation(motion, config, gyro, file)
     fields = None if gyro is None else rotation_fields(gyro, motion.mesh_shape)
+    correction = None
     if config.path.lens_correction > 0:
         from stabilize.fusion.corrected_frames import correct_frames  # imported late: most runs do not need it
 
         motion, fields, correction = correct_frames(motion, fields, config.gyro, config.path.lens_correction, file)
-    times, timeline = config.render.hyperlapse, motion.timeline
-    fuse = config.fuse if times is None else scale_wobble_window(config.fuse, times)
-    is_default = config.path.solver == "l1" and times is None
-    # Without a log, the default solver gets the distinct frames, and a duplicate copies its original.
-    distinct = distinct_frames(motion) if is_default and fields is None else None
-    motion = motion if distinct is None else without_duplicates(motion, distinct)
-    camera = camera_path(motion, fuse, fields, tripod=is_default and config.path.tripod)
-    if refine is not None and distinct is not None:  # it reads every frame of the video
-        every = select_frames(camera, originals(distinct, len(timeline)), timeline)
-        camera = select_frames(refine(every, correction), distinct, motion.timeline)
-    elif refine is not None:
+
+    speed_up = config.render.hyperlapse
+    fuse = config.fuse if speed_up is None else scale_wobble_window(config.fuse, speed_up, parameters=parameters.path)
+    # The other built-in solvers, and a hyperlapse, neither skip duplicates nor hold the perspective of a tripod.
+    is_default_task = is_default_or_plugin(config.path.solver) and speed_up is None
+    tripod = is_default_task and config.path.tripod
+    camera = camera_path(
+        motion, fuse, fields, tripod=tripod, hold_duplicates=is_default_task, parameters=parameters.fusion
+    )
+    if refine is not None:
         camera = refine(camera, correction)
+
     task = SolverTask(
         camera,
         rotation,
         correction,
         config.path,
         partial(progress, "solve") if progress else None,
-        error=_step_errors(motion) if fields is None else None,
+        error=camera.error,
         jitter=np.sqrt(2) * motion.residual.astype(np.float64),  # an acceleration has the errors of two pairs
         transition=motion.transition,
         fuse=fuse,
-        flow=partial(vertex_flow, motion, fields),
-        window_camera=partial(window_camera, motion, fuse, fields),
+        flow=partial(vertex_flow, motion, fields, parameters=parameters.fusion),
+        window_camera=partial(window_camera, motion, fuse, fields, parameters=parameters.fusion),
         video=video,
-        hyperlapse=None if times is None else (times, config.render.fps),
+        hyperlapse=None if speed_up is None else (speed_up, config.render.fps),
+        parameters=parameters.path,
     )
-    path = run_solver(task)
-    if distinct is None or not isinstance(path, SimilarityPath):
-        return path
-    original = originals(distinct, len(timeline))
-    return replace(path, camera=select_frames(path.camera, original, timeline), crop_pose=path.crop_pose[original])
-
-
-def _step_errors(motion: Motion) -> Float | None:
-    return None if motion.error is None else np.where(motion.measured, motion.error, np.inf).astype(np.float64)
+    return run_solver(task)
 
 
 def _camera_rotation(

@@ -1,4 +1,4 @@
-"""How a camera's rotation moves the nodes of its frames, computed for the frames that are asked for."""
+"""The displacement of the mesh nodes that a camera's rotation causes, computed on demand for a range of frames."""
 
 from __future__ import annotations
 
@@ -15,53 +15,54 @@ from stabilize.geometry.rotation import CameraRotation, UnitLens
 from stabilize.geometry.smoothing import KERNEL_SIGMAS, gaussian_mean, running_maximum
 from stabilize_aliases.old_names import keep_old_names
 
-EDGE_FACTOR = 1.05  # of a point's distance from the middle, at which a ray must be left: the camera turns
-DRAWN_IN = np.linspace(1, 0, 51)[:, None, None]  # shares of a node's distance from the middle
-OUT_OF_SIGHT_UNITS = 100.0  # no camera turns so far between two frames: such a pair is bridged
-SHUTTER_FADE_FRAMES = 3  # half the length of a transition between the log's rolling shutter and none
-Mask = NDArray[np.bool_]
+# The lens model must still be valid at this multiple of a point's radius, which leaves room for the rotation.
+RADIUS_MARGIN = 1.05
+RADIUS_FRACTIONS = np.linspace(1, 0, 51)[:, None, None]  # The radii that are tried for a point outside that range.
+# The displacement of a pair in which all nodes leave the lens. It is so large that fusion rejects the pair.
+OUT_OF_SIGHT_UNITS = 100.0
+SHUTTER_FADE_FRAMES = 3  # Half the length of the fade where the log's rolling-shutter correction starts or ends.
 
 
 @dataclass(frozen=True, slots=True)
 class RotationFields:
-    """What a camera's rotation says of n frames, on nodes spread edge to edge, in units.
+    """The rotation of n frames as displacements, in units, of mesh nodes that span the frame from edge to edge.
 
-    A node of which the lens has no ray moves like the outermost point towards the middle that has one, and a node that
-    leaves the lens like the mean of the others.
+    A lens model may have no ray for the corners of a frame. A node there moves like the outermost point on its radius
+    that has one. A node that the rotation carries beyond the lens moves like the mean of the other nodes.
     """
 
     camera: CameraRotation
-    """The rotation."""
-    known: Mask
-    """(n-1,) whether it is known of each pair."""
+    """The rotation and the lens."""
+    known: NDArray[np.bool_]
+    """(n-1,) whether the log covers both frames of each pair."""
     mesh_shape: tuple[int, int]
     """Rows and columns of the nodes."""
     level: Float | None = None
-    """As in `CameraPath`."""
+    """(n,) the roll that levels the horizon, in radians; None if the direction of gravity is unknown."""
     shutter_weight: Float | None = None
-    """(n,) fraction of each frame's rolling shutter that is corrected by the log, not left to the mesh; None: all."""
+    """(n,) the fraction of each frame's rolling shutter that the log corrects, instead of the mesh; None for all."""
     correction: LensCorrection | None = None
-    """Of the frames that the nodes are spread over; None: they are the filmed ones."""
+    """If given, the nodes span the frames after this correction of lens distortion, instead of the input frames."""
 
     @property
     def trust(self) -> Float:
-        """(n-1,) in the rotation of each pair, 0 to 1."""
+        """(n-1,) weight of the log in each pair: 0 where it has no samples or the image contradicts it, and up to 1."""
         weight = self.camera.weight
         return np.asarray(self.known * np.minimum(weight[1:], weight[:-1]))
 
     def displacement(self, pairs: slice) -> Float:
-        """(m, rows, cols, 2) of the nodes from frame to frame, by rotation alone and without rolling shutter."""
-        points = self._points()
-        return self._displacement(points, self.camera.next_points(pairs, points))
+        """Return how rotation and lens shift move the nodes (m, rows, cols, 2) in m pairs, with a global shutter."""
+        points = self._nodes_in_input()
+        return self._to_node_displacement(points, self.camera.next_points(pairs, points))
 
     def shutter(self, frames: slice) -> Float:
-        """(m, rows, cols, 2) displacement by rolling shutter, from rectified to real frames."""
-        points = self._points()
-        moved = self._displacement(points, self.camera.filmed_points(frames, points))
+        """Return how the rolling shutter displaces the nodes (m, rows, cols, 2) within each of m frames."""
+        points = self._nodes_in_input()
+        moved = self._to_node_displacement(points, self.camera.filmed_points(frames, points))
         return moved if self.shutter_weight is None else moved * self.shutter_weight[frames, None, None, None]
 
     def part(self, first: int, frames: int) -> RotationFields:
-        """The fields of some frames alone."""
+        """Return the fields of a number of `frames`, starting at the index `first`."""
         pairs, chosen = slice(first, first + frames - 1), slice(first, first + frames)
         return replace(
             self,
@@ -74,44 +75,49 @@ class RotationFields:
     def _nodes(self) -> Float:
         return node_positions(*self.mesh_shape, self.camera.half_extent).reshape(-1, 2)
 
-    def _points(self) -> Float:
-        """Where the nodes (k, 2) are in the filmed frame."""
+    def _nodes_in_input(self) -> Float:
+        """Return the points (k, 2) of the input frame at which the nodes' motion is computed."""
         nodes = self._nodes()
         return within_lens(self.camera.lens, nodes if self.correction is None else self.correction.to_frame(nodes))
 
-    def _displacement(self, points: Float, moved: Float) -> Float:
+    def _to_node_displacement(self, points: Float, moved: Float) -> Float:
+        """Convert the motion of input points (k, 2) to positions (m, k, 2) into displacements of the mesh."""
         if self.correction is None:
             displacement = moved - points
         else:
             nodes = self._nodes()
             displacement = self.correction.from_frame(moved, nodes) - nodes
-        return _filled(displacement).reshape(-1, *self.mesh_shape, 2)
+        return _fill_missing_nodes(displacement).reshape(-1, *self.mesh_shape, 2)
 
 
 def rotation_fields(camera: CameraRotation, mesh_shape: tuple[int, int]) -> RotationFields:
-    """The fields of all frames."""
-    # A correction that ends abruptly would bend the image between two frames.
-    lowest = -running_maximum(-camera.weight, 2 * SHUTTER_FADE_FRAMES + 1)
-    faded = gaussian_mean(lowest, SHUTTER_FADE_FRAMES / KERNEL_SIGMAS)
-    return RotationFields(camera, camera.known[1:] & camera.known[:-1], mesh_shape, level_roll(camera), faded)
+    """Return the fields of all frames of a rotation, on a mesh with the given rows and columns of nodes."""
+    # A rolling-shutter correction that ended abruptly would bend the image between two frames. Taking a running minimum
+    # before smoothing keeps the fade inside the frames that the log covers.
+    lowest_weight = -running_maximum(-camera.weight, 2 * SHUTTER_FADE_FRAMES + 1)
+    shutter_weight = gaussian_mean(lowest_weight, SHUTTER_FADE_FRAMES / KERNEL_SIGMAS)
+    return RotationFields(camera, camera.known[1:] & camera.known[:-1], mesh_shape, level_roll(camera), shutter_weight)
 
 
 def within_lens(lens: UnitLens, points: Float) -> Float:
-    """The points (k, 2), those at or beyond the edge of the lens drawn in towards the middle as far as it takes."""
-    if np.isfinite(lens.rays(EDGE_FACTOR * points)).all():
+    """Return the points (k, 2), with those outside the lens model's valid range moved towards the centre into it."""
+    if np.isfinite(lens.rays(RADIUS_MARGIN * points)).all():
         return points
-    nearer = DRAWN_IN * points
-    inside = np.isfinite(lens.rays(EDGE_FACTOR * nearer)).all(axis=-1)
-    return np.asarray(nearer[inside.argmax(axis=0), np.arange(len(points))])
+    candidates = RADIUS_FRACTIONS * points
+    is_valid = np.isfinite(lens.rays(RADIUS_MARGIN * candidates)).all(axis=-1)
+    outermost_valid = is_valid.argmax(axis=0)
+    return np.asarray(candidates[outermost_valid, np.arange(len(points))])
 
 
-def _filled(displacement: Float) -> Float:
-    """Displacements (m, k, 2), the mean of the others where there is none; out of sight if all nodes leave the lens."""
-    there = np.isfinite(displacement).all(axis=-1, keepdims=True)
-    if there.all():
+def _fill_missing_nodes(displacement: Float) -> Float:
+    """Replace each NaN in displacements (m, k, 2) by the mean over the valid nodes of its pair."""
+    is_valid = np.isfinite(displacement).all(axis=-1, keepdims=True)
+    if is_valid.all():
         return displacement
-    count, total = there.sum(axis=1, keepdims=True), np.where(there, displacement, 0).sum(axis=1, keepdims=True)
-    return np.where(there, displacement, np.where(count > 0, total / np.maximum(count, 1), OUT_OF_SIGHT_UNITS))
+    count = is_valid.sum(axis=1, keepdims=True)
+    total = np.where(is_valid, displacement, 0).sum(axis=1, keepdims=True)
+    mean = np.where(count > 0, total / np.maximum(count, 1), OUT_OF_SIGHT_UNITS)
+    return np.where(is_valid, displacement, mean)
 
 
 keep_old_names(__name__)

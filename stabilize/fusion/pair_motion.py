@@ -1,0 +1,150 @@
+"""Estimate one motion and one standard error for each frame pair, from the image, a gyro log and a prior.
+
+The log has a weight, its *trust*, in each pair. Where that is 0, the result is the same as without a log.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import dataclass
+
+import numpy as np
+from numpy.typing import NDArray
+
+from stabilize.core import Float, Float16, Float32, Motion, MotionModel
+from stabilize.fusion.gyro.blend import blend_sources, influence_pairs, pair_fields
+from stabilize.fusion.gyro.rotation_fields import RotationFields
+from stabilize.fusion.parameters import FusionParameters
+from stabilize.fusion.prior import smooth_uncertain
+from stabilize.fusion.uncertainty import image_error
+from stabilize.geometry.crop import IDENTITY
+from stabilize.geometry.grid import node_positions
+from stabilize.geometry.similarity import nearest_similarity, to_real
+from stabilize.geometry.visual_motion import bridge_gaps, picture_motion
+from stabilize.geometry.wobble import LOCAL_UNITS_MAX
+from stabilize.runtime import spool
+
+# No camera moves this much between two frames, but a damaged mesh or log may say so.
+SCALE_MIN, SCALE_MAX, SHIFT_UNITS_MAX = 0.1, 10.0, 16.0
+CHUNK_FRAMES = 256  # The number of frames whose fields are in memory at once.
+
+
+@dataclass(frozen=True, slots=True)
+class PairMeasurements:
+    """What the image and the log together measure of the n-1 frame pairs."""
+
+    step: Float
+    """(n-1, 4) the similarity nearest to each pair's motion; the identity where it is not known."""
+    is_known: NDArray[np.bool_]
+    """(n-1,) whether either source gave a plausible step."""
+    trust: Float
+    """(n-1,) weight of the log, from 0 to 1."""
+    error: Float | None
+    """(n-1,) standard error in units, infinite where nothing was measured; None if the motion records no errors."""
+
+
+def measure_pairs(
+    motion: Motion, rotation: RotationFields | None, local: Float16 | Float32, parameters: FusionParameters
+) -> PairMeasurements:
+    """Combine image and log, and split the motion of each pair into a step and the local motion around it.
+
+    The local motion is written to `local` (n-1, rows, cols, 2), which is on disk for a long video.
+    """
+    nodes = mesh_nodes(motion)
+    step, log_precision = np.zeros((len(local), 4)), np.zeros(len(local))
+    chunks = _visual_chunks(motion) if rotation is None else _blended_chunks(motion, rotation, parameters)
+    for pairs, moved_nodes, precision in chunks:
+        similarity, remainder = nearest_similarity(moved_nodes, nodes)
+        remainder_xy = np.stack([remainder.real, remainder.imag], axis=-1)
+        step[pairs] = to_real(similarity)
+        local[pairs] = remainder_xy.clip(-LOCAL_UNITS_MAX, LOCAL_UNITS_MAX).reshape(local[pairs].shape)
+        log_precision[pairs] = precision
+        spool.release(local)
+
+    trust = np.zeros(len(step)) if rotation is None else rotation.trust
+    is_known = (motion.measured | (trust > 0)) & _is_plausible(step)
+    step[~is_known] = IDENTITY
+    local[~is_known] = 0
+    return PairMeasurements(step, is_known, trust * is_known, _combined_error(motion, log_precision * is_known))
+
+
+def apply_prior(
+    motion: Motion,
+    measurements: PairMeasurements,
+    local: Float16 | Float32,
+    parameters: FusionParameters,
+    *,
+    interpolate_gaps: bool = True,
+) -> Float:
+    """Return the steps (n-1, 4) with the unknown ones interpolated and the uncertain ones smoothed.
+
+    The local motion is smoothed too, in place. Without `interpolate_gaps`, the camera is assumed to rest in a gap.
+    """
+    step, interval_s = measurements.step.copy(), motion.timeline.interval_s
+    for pairs in map(pairs_of_shot, motion.shots):
+        is_known = measurements.is_known[pairs]
+        if interpolate_gaps:
+            bridge_gaps(step[pairs], is_known, interval_s, parameters=parameters.gaps)
+        if motion.error is None:
+            continue
+        is_still = motion.model[pairs] == MotionModel.STILL
+        error = np.where(is_still, 0.0, motion.error[pairs]).astype(np.float64)
+        # A step that the image did not measure is no better than its worst measurement.
+        error[~(is_known & motion.measured[pairs])] = error.max(initial=0)
+        # The log and the prior both predict how the steps change. The prior takes the part that the log leaves.
+        error *= 1 - measurements.trust[pairs]
+        smooth_uncertain(step[pairs], local[pairs], error, interval_s, parameters.prior)
+    return step
+
+
+def pairs_of_shot(shot: slice) -> slice:
+    """Return the range of the pairs within a range of frames."""
+    return slice(shot.start, max(shot.stop - 1, shot.start))
+
+
+def mesh_nodes(motion: Motion) -> Float:
+    """Return the positions (k, 2) of the mesh nodes, in the unit frame."""
+    return node_positions(*motion.mesh_shape, motion.geometry.half_extent).reshape(-1, 2)
+
+
+def _visual_chunks(motion: Motion) -> Iterator[tuple[slice, Float, Float]]:
+    """Yield ranges of m pairs, where their nodes move to (m, k, 2), and the log's precision (m,), which is 0."""
+    nodes = mesh_nodes(motion)
+    for pairs in spool.chunks(len(motion.mesh), motion.mesh, size=CHUNK_FRAMES):
+        moved_nodes = picture_motion(motion, pairs, nodes)
+        yield pairs, moved_nodes, np.zeros(len(moved_nodes))
+
+
+def _blended_chunks(
+    motion: Motion, rotation: RotationFields, parameters: FusionParameters
+) -> Iterator[tuple[slice, Float, Float]]:
+    """Yield the same as `_visual_chunks`, with a log. Each chunk is blended in a wider window, so it has no seams."""
+    nodes, interval_s = mesh_nodes(motion), motion.timeline.interval_s
+    error, trust = image_error(motion, parameters.uncertainty), rotation.trust
+    overlap = influence_pairs(interval_s, parameters.blend)
+    chunk_size = max(CHUNK_FRAMES, 4 * overlap)
+    for shot_pairs in map(pairs_of_shot, motion.shots):
+        for start in range(shot_pairs.start, shot_pairs.stop, chunk_size):
+            stop = min(start + chunk_size, shot_pairs.stop)
+            window = slice(max(start - overlap, shot_pairs.start), min(stop + overlap, shot_pairs.stop))
+            fields = pair_fields(motion, rotation, window, parameters.uncertainty)
+            displacement, precision = blend_sources(fields, error[window], trust[window], interval_s, parameters.blend)
+            in_window = slice(start - window.start, stop - window.start)
+            yield slice(start, stop), nodes + displacement[in_window], precision[in_window]
+            spool.release(motion.mesh)
+
+
+def _combined_error(motion: Motion, log_precision: Float) -> Float | None:
+    """Return the standard error (n-1,) of each step. The sources are independent, so their precisions add."""
+    if motion.error is None:
+        return None
+    visual_error = np.where(motion.measured, motion.error, np.inf).astype(np.float64)
+    with np.errstate(divide="ignore"):
+        combined = 1 / np.sqrt(1 / visual_error**2 + log_precision)
+    return np.where(log_precision > 0, combined, visual_error)
+
+
+def _is_plausible(step: Float) -> NDArray[np.bool_]:
+    """Return which of the steps (m, 4) a camera can have made."""
+    scale, shift = np.hypot(step[:, 0], step[:, 1]), np.hypot(step[:, 2], step[:, 3])
+    return np.asarray((scale > SCALE_MIN) & (scale < SCALE_MAX) & (shift < SHIFT_UNITS_MAX))

@@ -1,0 +1,35 @@
+"""The tunable thresholds of the fusion stage. Each group is described beside the code that uses it."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+
+from stabilize.fusion.anchoring import AnchoringParameters
+from stabilize.fusion.gyro.blend import BlendParameters
+from stabilize.fusion.prior import PriorParameters
+from stabilize.fusion.pumping import PumpingParameters
+from stabilize.fusion.uncertainty import UncertaintyParameters
+from stabilize.geometry.parameters import GapParameters, SubjectProtectionParameters
+
+
+@dataclass(frozen=True, slots=True)
+class FusionParameters:
+    """The thresholds by which the visual motion, a gyro log and the prior are combined."""
+
+    uncertainty: UncertaintyParameters = field(default_factory=UncertaintyParameters)
+    """The error model of the visual motion."""
+    blend: BlendParameters = field(default_factory=BlendParameters)
+    """The weights of image and log."""
+    gaps: GapParameters = field(default_factory=GapParameters)
+    """The interpolation across pairs that neither source measures."""
+    prior: PriorParameters = field(default_factory=PriorParameters)
+    """The smoothing of uncertain steps."""
+    pumping: PumpingParameters = field(default_factory=PumpingParameters)
+    """Which changes of scale count as wobble."""
+    anchoring: AnchoringParameters = field(default_factory=AnchoringParameters)
+    """When the perspective of a tripod shot is held."""
+    subject: SubjectProtectionParameters = field(default_factory=SubjectProtectionParameters)
+    """How a foreground subject is protected from the correction of the wobble."""
+
+
+DEFAULT_FUSION = FusionParameters()

@@ -1,0 +1,28 @@
+"""The tunable thresholds of all stages."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+
+from stabilize.fusion.parameters import FusionParameters
+from stabilize.motion.parameters import MotionParameters
+from stabilize.path.parameters import PathParameters
+
+
+@dataclass(frozen=True, slots=True)
+class Parameters:
+    """The thresholds of the algorithms, for experiments with `analyse`, `gyro_rotation` and `solve`.
+
+    Unlike the settings in `Config`, their values are not validated, and the fields of each stage may change together
+    with its algorithm.
+    """
+
+    motion: MotionParameters = field(default_factory=MotionParameters)
+    """Tracking and the camera fit."""
+    fusion: FusionParameters = field(default_factory=FusionParameters)
+    """The combination of image, gyro log and prior."""
+    path: PathParameters = field(default_factory=PathParameters)
+    """The path solvers."""
+
+
+DEFAULT_PARAMETERS = Parameters()
