@@ -25,6 +25,7 @@ if TYPE_CHECKING:
     from stabilize.path.measure import cropping_ratio, kept, shake
     from stabilize.path.whole_frame import ActiveAreaWarning, whole_frame_field
     from stabilize.pipeline import analyse, analyze, gyro_rotation, render, rotation_of, solve, stabilize_video
+    from stabilize.pipeline.parameters import Parameters
     from stabilize.reporting.report import Report
     from stabilize.settings.config import Config
     from stabilize.settings.options.calls import with_options
@@ -37,6 +38,7 @@ __all__ = [
     "Config",
     "Job",
     "Note",
+    "Parameters",
     "Report",
     "__version__",
     "analyse",
@@ -63,6 +65,7 @@ _WHERE = {
     "Config": "stabilize.settings.config",
     "Job": "stabilize.batches.jobs",
     "Note": "stabilize.notes.note",
+    "Parameters": "stabilize.pipeline.parameters",
     "Report": "stabilize.reporting.report",
     "analyse": "stabilize.pipeline",
     "analyze": "stabilize.pipeline",

@@ -3,15 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass, field, fields
+from dataclasses import dataclass, field
 from fractions import Fraction
-from itertools import zip_longest
 from math import floor
 
 import numpy as np
 from numpy.typing import NDArray
 
 from stabilize.core.checks import require
+from stabilize.core.pickling import accepts_older_pickles
 from stabilize.core.source import SourceVideo
 from stabilize.notes.note import describe_ranges
 
@@ -23,6 +23,7 @@ INTERVAL_S_MIN = 1e-4  # a clock with more than 10,000 frames per second is dama
 INTERVAL_RATIOS = 1e-4, 1e4  # of an interval to the median one
 
 
+@accepts_older_pickles
 @dataclass(frozen=True, slots=True)
 class Timeline:
     """The presentation timestamps (PTS) of n frames."""
@@ -96,13 +97,3 @@ class Timeline:
     @property
     def _median_s(self) -> float:
         return float(np.median(np.diff(self.pts)) * float(self.time_base)) if len(self.pts) > 1 else DEFAULT_INTERVAL_S
-
-
-def _restore_pickle(timeline: Timeline, state: list[object]) -> None:
-    """Set the fields of an unpickled timeline. One of version 0.4 or earlier has no `source`."""
-    for entry, value in zip_longest(fields(timeline), state):
-        object.__setattr__(timeline, entry.name, value)
-
-
-# In early releases of Python 3.11, `dataclass` would replace a method of this name in the class itself.
-Timeline.__setstate__ = _restore_pickle  # type: ignore[attr-defined]

@@ -5,17 +5,21 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 
 from stabilize.fusion.anchoring import AnchoringParameters
+from stabilize.fusion.depth.parameters import DepthParameters
 from stabilize.fusion.gyro.blend import BlendParameters
+from stabilize.fusion.gyro.parameters import LogParameters
 from stabilize.fusion.prior import PriorParameters
 from stabilize.fusion.pumping import PumpingParameters
 from stabilize.fusion.uncertainty import UncertaintyParameters
-from stabilize.geometry.parameters import GapParameters, SubjectProtectionParameters
+from stabilize.geometry.parameters import GapParameters, SubjectProtectionParameters, VisualRotationParameters
 
 
 @dataclass(frozen=True, slots=True)
 class FusionParameters:
     """The thresholds by which the visual motion, a gyro log and the prior are combined."""
 
+    log: LogParameters = field(default_factory=LogParameters)
+    """How a gyro log is compared with the image, and how the horizon and the focal length are estimated."""
     uncertainty: UncertaintyParameters = field(default_factory=UncertaintyParameters)
     """The error model of the visual motion."""
     blend: BlendParameters = field(default_factory=BlendParameters)
@@ -30,6 +34,10 @@ class FusionParameters:
     """When the perspective of a tripod shot is held."""
     subject: SubjectProtectionParameters = field(default_factory=SubjectProtectionParameters)
     """How a foreground subject is protected from the correction of the wobble."""
+    visual_rotation: VisualRotationParameters = field(default_factory=VisualRotationParameters)
+    """The fit of a rotation to the visual motion, for the solvers that need one."""
+    depth: DepthParameters = field(default_factory=DepthParameters)
+    """The corrections of `--quality high`."""
 
 
 DEFAULT_FUSION = FusionParameters()

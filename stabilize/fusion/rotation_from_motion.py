@@ -15,11 +15,8 @@ import numpy as np
 from stabilize.core import Float, FrameGeometry, Motion, MotionModel, PairStatus
 from stabilize.fusion.gyro.find import read_camera_metadata
 from stabilize.fusion.gyro.lens import UnitFrameLens
-from stabilize.fusion.gyro.parameters import (
-    DEFAULT_LOG_PARAMETERS,
-    LogParameters,
-)
 from stabilize.fusion.gyro.rotation_fields import rotation_fields
+from stabilize.fusion.parameters import DEFAULT_FUSION, FusionParameters
 from stabilize.fusion.self_calibration import FocalEstimate, estimate_focal
 from stabilize.geometry.rotation import CameraRotation
 from stabilize.geometry.smoothing import gaussian_mean, in_frames
@@ -42,7 +39,7 @@ def rotation_from_picture(
     config: FuseConfig,
     video: Path | None = None,
     *,
-    parameters: LogParameters = DEFAULT_LOG_PARAMETERS,
+    parameters: FusionParameters = DEFAULT_FUSION,
 ) -> CameraRotation:
     """Estimate the rotation of every frame from the visual motion alone.
 
@@ -51,7 +48,7 @@ def rotation_from_picture(
         known: The settings that may give a lens profile or a focal length. Otherwise the focal length is estimated.
         config: The settings for the wobble, which is the motion that the rotation does not explain.
         video: The video file, whose metadata helps to select a lens profile.
-        parameters: The thresholds of the self-calibration.
+        parameters: The thresholds of the self-calibration and of the fit.
 
     Returns:
         The rotation, with notes that say where its focal length comes from.
@@ -62,17 +59,17 @@ def rotation_from_picture(
     lens, lens_notes = lens_of_settings(known, motion, video)
     source_note, basis = gyro_notes.rotation_from_video(), "settings"
     if lens is None:
-        estimate = estimate_focal(motion.H_next_prev, _calibration_weights(motion), parameters=parameters)
+        estimate = estimate_focal(motion.H_next_prev, _calibration_weights(motion), parameters=parameters.log)
         lens = pinhole(motion.geometry, estimate.focal)
         source_note, basis = _focal_note(estimate, motion.geometry), f"self-calibration: {estimate.basis}"
     logger.info(
         "rotation from the visual motion, with a focal length of %.0f px (%s)", lens.focal * lens.half_long_px, basis
     )
-    return picture_rotation(motion, lens, config, (source_note, *lens_notes))
+    return picture_rotation(motion, lens, config, (source_note, *lens_notes), parameters=parameters.visual_rotation)
 
 
 def with_picture(
-    motion: Motion, log: CameraRotation, config: FuseConfig, *, parameters: LogParameters = DEFAULT_LOG_PARAMETERS
+    motion: Motion, log: CameraRotation, config: FuseConfig, *, parameters: FusionParameters = DEFAULT_FUSION
 ) -> CameraRotation:
     """Blend a logged rotation with the visual rotation where the log is missing or contradicted.
 
@@ -80,13 +77,13 @@ def with_picture(
     """
     if (log.weight == 1).all():
         return log
-    visual = picture_rotation(motion, log.lens, config)
-    fields = rotation_fields(log, motion.mesh_shape)
+    visual = picture_rotation(motion, log.lens, config, parameters=parameters.visual_rotation)
+    fields = rotation_fields(log, motion.mesh_shape, parameters=parameters.log)
     log_weight = fields.trust[:, None]
     pair_rotation = log_weight * _pair_rotations(log) + (1 - log_weight) * _pair_rotations(visual)
 
     has_gravity = log.gravity and all(log.in_use[shot].any() for shot in motion.shots)
-    sigma_frames = in_frames(parameters.horizon.realignment_sigma_s, motion.timeline.interval_s)
+    sigma_frames = in_frames(parameters.log.horizon.realignment_sigma_s, motion.timeline.interval_s)
     orientation = np.empty_like(log.orientation)
     for shot in motion.shots:
         orientation[shot] = accumulated(pair_rotation[shot.start : shot.stop - 1])

@@ -31,7 +31,7 @@ def takes_rotation(solve: Callable[P, T]) -> Callable[P, T]:
             named["rotation"] = values[PLACE]
             values = (*values[:PLACE], *values[PLACE + 1 :])
         if "rotation" in named:
-            name_today("stabilize.pipeline.solve", "rotation")
+            name_today("stabilize.pipeline.stages.solve", "rotation")
             motion = displayed(motion, named.pop("rotation"))
         return cast("Callable[..., T]", solve)(motion, *values, **named)
 

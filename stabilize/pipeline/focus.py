@@ -11,12 +11,15 @@ import numpy as np
 from stabilize.core import Float, Motion, UInt8
 from stabilize.geometry.warp import window_margin
 from stabilize.motion.layers.focus import find_focus, sample_frames, searched_parts
+from stabilize.motion.layers.focus_parameters import FocusParameters
 from stabilize.motion.layers.regions import excluded_blocks
 from stabilize.motion.layers.saliency import LONG_SIDE_PX, SHORT_SIDE_MIN_PX
 from stabilize.motion.stream import picture_size
 from stabilize.nets.person_segmentation import people_net
 from stabilize.notes.path import GIVE_VIDEO, INSTALL_SEGMENTATION
 from stabilize.path.prepare.framing import is_narrow
+from stabilize.path.solvers import is_default_or_plugin
+from stabilize.pipeline.parameters import DEFAULT_PARAMETERS, Parameters
 from stabilize.rendering.warp.size import with_output_aspect
 from stabilize.runtime.progress import StageProgress
 from stabilize.settings import MotionConfig
@@ -28,41 +31,50 @@ from stabilize.video.span import Span
 from stabilize.video.stereo_packing import packed_size
 
 
-def needs_focus(motion: Motion, config: Config) -> bool:
+def needs_focus(motion: Motion, config: Config, *, parameters: Parameters = DEFAULT_PARAMETERS) -> bool:
     """Return whether the window is narrow, free to move, and without a subject for some time.
 
     The online solver must not use later frames, and an object that the user chose is not replaced by another.
     """
     path, geometry = with_output_aspect(config.path, config.render, motion.geometry), motion.geometry
-    if path.solver != "l1" or path.tripod or config.render.hyperlapse or config.motion.subject is not None:
+    can_follow = is_default_or_plugin(path.solver) and not path.tripod and not config.render.hyperlapse
+    if not can_follow or config.motion.subject is not None:
         return False
-    return is_narrow(geometry, window_margin(geometry, path.width_over_height)) and bool(searched_parts(motion))
+    margin = window_margin(geometry, path.width_over_height)
+    return is_narrow(geometry, margin, parameters=parameters.path) and bool(searched_parts(motion, parameters.focus))
 
 
 def with_focus(
-    motion: Motion, config: Config, video: MediaInfo | None, progress: StageProgress | None = None
+    motion: Motion,
+    config: Config,
+    video: MediaInfo | None,
+    progress: StageProgress | None = None,
+    *,
+    parameters: Parameters = DEFAULT_PARAMETERS,
 ) -> Motion:
     """Return the motion with a `focus` if the settings need one, and otherwise without. An existing one is reused.
 
     Raises InputError, and MotionError if the motion is not that of the video.
     """
-    if not needs_focus(motion, config):
+    if not needs_focus(motion, config, parameters=parameters):
         return motion if motion.focus is None else replace(motion, focus=None)
     if motion.focus is not None or video is None:
         return motion
-    return replace(motion, focus=_search(motion, config.motion, video, progress))
+    return replace(motion, focus=_search(motion, config.motion, video, progress, parameters.focus))
 
 
-def focus_remedies(motion: Motion, config: Config) -> tuple[str, ...]:
+def focus_remedies(motion: Motion, config: Config, *, parameters: Parameters = DEFAULT_PARAMETERS) -> tuple[str, ...]:
     """Return what would help to find something to follow in a result of `with_focus`, apart from --subject."""
-    if not needs_focus(motion, config):
+    if not needs_focus(motion, config, parameters=parameters):
         return ()
     if motion.focus is None:
         return (GIVE_VIDEO,)
     return (INSTALL_SEGMENTATION,) if people_net() is None else ()
 
 
-def _search(motion: Motion, config: MotionConfig, video: MediaInfo, progress: StageProgress | None) -> Float:
+def _search(
+    motion: Motion, config: MotionConfig, video: MediaInfo, progress: StageProgress | None, parameters: FocusParameters
+) -> Float:
     from stabilize.fusion.depth.structure.video import (  # imported late: it loads SciPy
         analysis_images,
         is_of_whole_frames,
@@ -72,7 +84,7 @@ def _search(motion: Motion, config: MotionConfig, video: MediaInfo, progress: St
     stereo = None if is_of_whole_frames(motion, video) else video.video.stereo
     size = picture_size(motion.geometry, small)
     if min(size) < SHORT_SIDE_MIN_PX:
-        return find_focus(motion, ())
+        return find_focus(motion, (), parameters)
     excluded, visible = excluded_blocks(motion.geometry, picture_size(motion.geometry, config), config), None
     if excluded is not None:
         visible = cv2.resize(excluded.astype(np.uint8), size, interpolation=cv2.INTER_NEAREST) == 0
@@ -87,7 +99,8 @@ def _search(motion: Motion, config: MotionConfig, video: MediaInfo, progress: St
             yield image if stereo is None else stereo.halves(image)[0]
 
     with analysis_images(video, motion, small, read) as images:
-        focus = find_focus(motion, sample_frames(motion, of_one_eye(images), people_net(), visible))
+        samples = sample_frames(motion, of_one_eye(images), people_net(), visible, parameters=parameters)
+        focus = find_focus(motion, samples, parameters)
     if progress:
         progress("reframe", frames, frames)
     return focus

@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 
 from stabilize.fusion.parameters import FusionParameters
+from stabilize.motion.layers.focus_parameters import FocusParameters
 from stabilize.motion.parameters import MotionParameters
 from stabilize.path.parameters import PathParameters
 
@@ -23,6 +24,8 @@ class Parameters:
     """The combination of image, gyro log and prior."""
     path: PathParameters = field(default_factory=PathParameters)
     """The path solvers."""
+    focus: FocusParameters = field(default_factory=FocusParameters)
+    """The search for something that a reframed window can follow where there is no subject."""
 
 
 DEFAULT_PARAMETERS = Parameters()

@@ -6,11 +6,13 @@ from collections.abc import Callable
 from functools import partial
 
 from stabilize.core import CameraPath, Motion
+from stabilize.fusion.depth.parameters import DepthParameters
 from stabilize.fusion.depth.refinement.flow import FlowMeter
 from stabilize.fusion.depth.refinement.refine import refine
 from stabilize.fusion.depth.structure.linking import has_tracks, linked_trajectory
 from stabilize.fusion.depth.structure.trajectory import Trajectory
 from stabilize.fusion.depth.structure.video import analysis_images, video_trajectory
+from stabilize.fusion.parameters import DEFAULT_FUSION
 from stabilize.geometry.lens_correction import LensCorrection
 from stabilize.geometry.rotation import CameraRotation
 from stabilize.motion.layers.regions import excluded_blocks
@@ -32,6 +34,7 @@ def refine_camera(
     config: Config,
     video: MediaInfo,
     progress: StageProgress | None,
+    parameters: DepthParameters = DEFAULT_FUSION.depth,
 ) -> CameraPath:
     """Return the camera path with the depth-aware and the dense correction.
 
@@ -39,13 +42,13 @@ def refine_camera(
     """
     source, frames = SOURCES[config.motion.flow], len(motion.timeline)
     trajectory: Trajectory | Callable[[], Trajectory] | None = None
-    if config.fuse.depth and has_tracks(motion):
-        trajectory = partial(linked_trajectory, motion, rotation, progress)
+    if config.fuse.depth and has_tracks(motion, parameters=parameters):
+        trajectory = partial(linked_trajectory, motion, rotation, progress, parameters=parameters)
     elif config.fuse.depth:
-        trajectory = video_trajectory(video, motion, rotation, config.motion, progress)
+        trajectory = video_trajectory(video, motion, rotation, config.motion, progress, parameters=parameters)
     excluded = excluded_blocks(motion.geometry, picture_size(motion.geometry, config.motion), config.motion)
     threads = cores() if config.motion.flow in PARALLEL_SOURCES else 1
-    meter = FlowMeter(camera, source.open(config.motion.device), correction, excluded, threads)
+    meter = FlowMeter(camera, source.open(config.motion.device), correction, excluded, threads, parameters=parameters)
     on_frame = (lambda done: progress("refine", done, frames)) if progress else None
     with analysis_images(video, motion, config.motion, READERS[source.needs.pixels]) as images:
-        return refine(meter, images, trajectory, dense=config.fuse.dense, progress=on_frame)
+        return refine(meter, images, trajectory, dense=config.fuse.dense, progress=on_frame, parameters=parameters)

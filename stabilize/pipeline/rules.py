@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator
 
 from stabilize.errors import UsageError
-from stabilize.path.solvers import FRAME_SOLVERS
+from stabilize.path.solvers import FRAME_SOLVERS, is_default_or_plugin
 from stabilize.pipeline.request import Purpose, Request
 from stabilize.settings import Border, RenderConfig
 from stabilize.settings.config import Config, entries
@@ -142,7 +142,7 @@ def quality_conflict(config: Config, stereo: bool | None) -> str | None:
     """Return why `--quality high` cannot be used, or None if it can."""
     solver, fuse = config.path.solver, config.fuse
     rules = (
-        (solver != "l1", Message("needs the default solver: remove ", Option("--solver", solver))),
+        (not is_default_or_plugin(solver), Message("needs the default solver: remove ", Option("--solver", solver))),
         (
             config.render.hyperlapse is not None,
             Message("smooths frames that ", Option("--hyperlapse"), " skips: remove one of them"),

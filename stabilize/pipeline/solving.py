@@ -13,6 +13,7 @@ from stabilize.core import CameraPath, Motion
 from stabilize.fusion.camera_path import camera_path, vertex_flow
 from stabilize.fusion.gyro.horizon import horizon_notes
 from stabilize.fusion.gyro.rotation_fields import rotation_fields
+from stabilize.fusion.parameters import FusionParameters
 from stabilize.geometry.lens_correction import LensCorrection
 from stabilize.geometry.rotation import CameraRotation
 from stabilize.motion.objects.tracker import lost_notes
@@ -65,13 +66,14 @@ def solve_with(
 ) -> Solution:
     """Solve the path and collect the evidence for a report. `rotation` is from `rotation_of`. Raises like `solve`."""
     seconds: dict[str, float] = {}
-    notes = horizon_notes(config.path, rotation) + ignored_settings(config.path) + _unused_lens_notes(config, rotation)
+    notes = horizon_notes(config.path, rotation, parameters=parameters.fusion.log)
+    notes += ignored_settings(config.path) + _unused_lens_notes(config, rotation)
     if config.motion.subject_point is not None:
         unused = config.path.solver in ROTATION_SOLVERS or config.render.hyperlapse is not None
         backwards = motion_look_ahead(config) is None
         notes += (subject_ignored(),) if unused else lost_notes(motion, config.motion.subject_point, backwards)
     with timed(seconds, "solve"):
-        motion = with_focus(motion, config, video, progress)
+        motion = with_focus(motion, config, video, progress, parameters=parameters)
         path, used = checked_path(motion, rotation, config, progress, video, parameters=parameters)
         path = refined_path(path, used, config, progress, video, parameters=parameters)
         residual = None if config.render.hyperlapse else residual_motion(motion, path)
@@ -81,11 +83,12 @@ def solve_with(
         notes += diagnose(motion, path, residual, settings, _unused_options(config, stereo), parameters=parameters.path)
     can_pin = pinning_conflict(config.render, stereo=stereo, reshaped=any(path.margin)) is None
     notes += untracked_warnings(motion, used.rotation, config.motion) + overlay_notes(motion, can_pin=can_pin)
+    remedies = focus_remedies(motion, config, parameters=parameters)
     notes += center_notes(
         path,
         config.path,
         config.render.hyperlapse is not None,
-        focus_remedies(motion, config),
+        remedies,
         parameters=parameters.path,
     )
     notes += () if config.render.remove_bars else area_notes(path.geometry)
@@ -169,7 +172,15 @@ def refined_path(
     from stabilize.pipeline.refining import refine_camera  # imported late: it loads SciPy
 
     motion, rotation = used.motion, used.rotation
-    refine = partial(refine_camera, motion=motion, rotation=rotation, config=config, video=video, progress=progress)
+    refine = partial(
+        refine_camera,
+        motion=motion,
+        rotation=rotation,
+        config=config,
+        video=video,
+        progress=progress,
+        parameters=parameters.fusion.depth,
+    )
     return with_notes(
         solved_path(motion, rotation, config, progress, video, refine=refine, parameters=parameters), used
     )
@@ -190,8 +201,8 @@ def solved_path(
     if motion.geometry.bars:
         motion = replace(motion, geometry=reframed_geometry(motion.geometry, config.path))
     file = None if video is None else video.path
-    rotation = _camera_rotation(motion, config, gyro, file)
-    fields = None if gyro is None else rotation_fields(gyro, motion.mesh_shape)
+    rotation = _camera_rotation(motion, config, gyro, file, parameters.fusion)
+    fields = None if gyro is None else rotation_fields(gyro, motion.mesh_shape, parameters=parameters.fusion.log)
     correction = None
     if config.path.lens_correction > 0:
         from stabilize.fusion.corrected_frames import correct_frames  # imported late: most runs do not need it
@@ -229,7 +240,7 @@ def solved_path(
 
 
 def _camera_rotation(
-    motion: Motion, config: Config, gyro: CameraRotation | None, video: Path | None
+    motion: Motion, config: Config, gyro: CameraRotation | None, video: Path | None, parameters: FusionParameters
 ) -> CameraRotation | None:
     """Return the rotation for a solver that needs one: from the log, and from the visual motion where it has gaps."""
     if config.path.solver not in ROTATION_SOLVERS:
@@ -237,5 +248,5 @@ def _camera_rotation(
     from stabilize.fusion.rotation_from_motion import rotation_from_picture, with_picture  # imported late: like above
 
     if gyro is None:
-        return rotation_from_picture(motion, config.gyro, config.fuse, video)
-    return with_picture(motion, gyro, config.fuse)
+        return rotation_from_picture(motion, config.gyro, config.fuse, video, parameters=parameters)
+    return with_picture(motion, gyro, config.fuse, parameters=parameters)

@@ -19,6 +19,7 @@ from stabilize.path.measure import SolvedPath
 from stabilize.pipeline.analysis import measure
 from stabilize.pipeline.clip import Clip
 from stabilize.pipeline.focus import with_focus
+from stabilize.pipeline.parameters import DEFAULT_PARAMETERS, Parameters
 from stabilize.pipeline.plan import plan_run
 from stabilize.pipeline.request import Request
 from stabilize.pipeline.sinks import check_files_of
@@ -39,6 +40,8 @@ def analyse(
     source: Source,
     config: Config | None = None,
     progress: StageProgress | None = None,
+    *,
+    parameters: Parameters = DEFAULT_PARAMETERS,
     **options: Unpack[AnalyseOptions],
 ) -> Motion:
     """Estimate the motion between consecutive frames of a video.
@@ -49,6 +52,7 @@ def analyse(
         source: Path of the video, or the `MediaInfo` that `stabilize.video.probe.probe` returned for it.
         config: Settings; None for the defaults. The sections `motion`, `decode` and `part` control the analysis.
         progress: Called as `progress(stage, done, total)`, with counts of frames.
+        parameters: The thresholds of the algorithms, for experiments.
         **options: Options of `stabilize analyze`, such as `flow="dis"`. They override `config`; see `with_options`.
 
     Returns:
@@ -67,7 +71,7 @@ def analyse(
     """
     config = with_options(config, **options)
     info = select_video(source, config)
-    motion, _ = measure(info, config, progress)
+    motion, _ = measure(info, config, progress, parameters=parameters.motion)
     return with_source_video(motion, info)  # records which video this is, so that `render` can refuse another
 
 
@@ -82,6 +86,8 @@ def solve(
     progress: StageProgress | None = None,
     gyro: CameraRotation | None = None,
     video: MediaInfo | None = None,
+    *,
+    parameters: Parameters = DEFAULT_PARAMETERS,
     **options: Unpack[SolveOptions],
 ) -> SolvedPath:
     """Compute the stabilised camera path from the estimated motion.
@@ -96,6 +102,7 @@ def solve(
         gyro: Camera rotation from `gyro_rotation`; None to use visual motion alone.
         video: The result of `stabilize.video.probe.probe` for the video. High quality and the solvers "stabnet" and
             "xu2018" need it, because they read the frames. Reframing uses it to find a small subject.
+        parameters: The thresholds of the algorithms, for experiments.
         **options: Options of `stabilize solve`, such as `max_crop=0.1`. They override `config`; see `with_options`.
 
     Returns:
@@ -116,9 +123,9 @@ def solve(
     """
     config = with_options(config, **options)
     # Reframing follows a subject. If the motion has none, the frames are searched for one.
-    motion = with_focus(motion, config, video, progress)
-    # `checked_path` solves the path and removes the jerks described above. `refined_path` applies quality="high".
-    return refined_path(*checked_path(motion, gyro, config, progress, video), config, progress, video)
+    motion = with_focus(motion, config, video, progress, parameters=parameters)
+    path, sources = checked_path(motion, gyro, config, progress, video, parameters=parameters)
+    return refined_path(path, sources, config, progress, video, parameters=parameters)  # applies quality="high"
 
 
 @takes_options(GyroOptions)
@@ -128,6 +135,8 @@ def gyro_rotation(
     log: PathLike | None = None,
     config: Config | None = None,
     progress: StageProgress | None = None,
+    *,
+    parameters: Parameters = DEFAULT_PARAMETERS,
     **options: Unpack[GyroOptions],
 ) -> tuple[CameraRotation | None, tuple[str, ...]]:
     """Synchronise a gyroscope log with a video and return the camera's rotation.
@@ -140,6 +149,7 @@ def gyro_rotation(
         log: Path of the log. None searches for a log beside the video, then for one embedded in it.
         config: Settings; None for the defaults. The section `gyro` controls reading and synchronisation.
         progress: Called as `progress(stage, done, total)`, with counts of frames.
+        parameters: The thresholds of the algorithms, for experiments.
         **options: Options of the log and the lens, such as `focal=900`. They override `config`; see `with_options`.
 
     Returns:
@@ -157,15 +167,21 @@ def gyro_rotation(
         ```
     """
     config = with_options(config, **options)
-    rotation, notes = _synchronise_log(motion, source, log, config, progress)
-    return rotation, (*notes, *horizon_notes(config.path, rotation))
+    rotation, notes = _synchronise_log(motion, source, log, config, progress, parameters=parameters)
+    return rotation, (*notes, *horizon_notes(config.path, rotation, parameters=parameters.fusion.log))
 
 
 rotation_of = gyro_rotation  # its name in earlier releases
 
 
 def _synchronise_log(
-    motion: Motion, video: PathLike, log: PathLike | None, config: Config, progress: StageProgress | None
+    motion: Motion,
+    video: PathLike,
+    log: PathLike | None,
+    config: Config,
+    progress: StageProgress | None,
+    *,
+    parameters: Parameters,
 ) -> tuple[CameraRotation | None, tuple[str, ...]]:
     """Find the video's log and synchronise it. Returns the rotation (None without a usable log) and the notes."""
     logs = candidate_logs(Path(video), None if log is None else Path(log), config.gyro)
@@ -173,7 +189,10 @@ def _synchronise_log(
         return None, switched_off_notes(Path(video), config.gyro)
     from stabilize.fusion.gyro.synchronised import synchronised_rotation  # imported late: most videos have no log
 
-    return synchronised_rotation(motion, logs, config.gyro, progress)
+    fusion = parameters.fusion
+    return synchronised_rotation(
+        motion, logs, config.gyro, progress, parameters=fusion.log, uncertainty=fusion.uncertainty
+    )
 
 
 @takes_options(RenderOptions)
@@ -237,6 +256,7 @@ def solve_motion(
     video: PathLike | None = None,
     gyro: PathLike | None = None,
     progress: StageProgress | None = None,
+    parameters: Parameters = DEFAULT_PARAMETERS,
 ) -> Solution:
     """Synchronise a gyroscope log, if there is one, and solve the camera path, as `stabilize solve` does.
 
@@ -246,6 +266,7 @@ def solve_motion(
         video: Path of the analysed video. It is needed to find a log, and by the solvers that read frames.
         gyro: Path of the log. None searches beside `video` and inside it; without a video, no log is used.
         progress: Called as `progress(stage, done, total)`, with counts of frames.
+        parameters: The thresholds of the algorithms, for experiments.
 
     Returns:
         The stabilised path, with the measurements, timings and warnings that a report needs.
@@ -257,6 +278,10 @@ def solve_motion(
     stage_times_s: dict[str, float] = {}
     with timed(stage_times_s, "gyro"):
         may_have_log = gyro is not None or video is not None
-        rotation, notes = _synchronise_log(motion, video or "", gyro, config, progress) if may_have_log else (None, ())
-    solution = solve_with(motion, rotation, config, progress, info)
+        rotation, notes = (
+            _synchronise_log(motion, video or "", gyro, config, progress, parameters=parameters)
+            if may_have_log
+            else (None, ())
+        )
+    solution = solve_with(motion, rotation, config, progress, info, parameters=parameters)
     return solution.after(stage_times_s, notes)  # adds the timing and the notes of the synchronisation

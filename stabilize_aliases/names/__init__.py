@@ -21,7 +21,7 @@ from stabilize_aliases.names import (
 from stabilize_aliases.names.rows import Table
 from stabilize_aliases.names.rows import Today as Today
 
-_AREAS = (
+AREAS = (
     application,
     depth,
     fusion,
@@ -35,4 +35,4 @@ _AREAS = (
     rendering,
     video,
 )
-OLD_NAMES: Table = {owner: names for area in _AREAS for owner, names in area.NAMES.items()}
+OLD_NAMES: Table = {owner: names for area in AREAS for owner, names in area.NAMES.items()}

@@ -42,7 +42,7 @@ NAMES: Table = {
     },
     "stabilize.streaming.arrays": {"solved": Today("stabilize.pipeline.legacy:solved")},
     "stabilize.streaming.arrays.live": renamed(turns="rotations"),
-    "stabilize.pipeline.solve": {
+    "stabilize.pipeline.stages.solve": {
         "rotation": Today("", "is no longer needed: the motion includes the display rotation"),
     },
     "stabilize.cli.inverse": renamed(shake_again="run_inverse"),

@@ -9,7 +9,7 @@ import sys
 import pytest
 
 from stabilize_aliases.modules import OLD_MODULES, OLD_PACKAGES
-from stabilize_aliases.names import OLD_NAMES
+from stabilize_aliases.names import AREAS, OLD_NAMES
 from stabilize_aliases.packages import own_name
 from tests.released.public_names import module_paths
 from tests.released.records import (
@@ -57,6 +57,10 @@ def test_released_modules_keep_their_names(package):
     modules = {module for module in INTERNAL if package_of(module) == package}
     paths = modules | {f"{module}.{name}" for module in modules for name in INTERNAL[module]}
     assert [path for path in sorted(paths - LOST) if not is_removed(path) and not exists(path)] == [], REMEDY
+
+
+def test_no_table_of_names_replaces_the_rows_of_another():
+    assert sum(len(area.NAMES) for area in AREAS) == len(OLD_NAMES)
 
 
 def test_every_release_lists_its_definitions():

@@ -9,6 +9,7 @@ from numpy.typing import NDArray
 
 from stabilize.core import Float
 from stabilize.fusion.gyro.horizon import level_roll
+from stabilize.fusion.gyro.parameters import DEFAULT_LOG_PARAMETERS, LogParameters
 from stabilize.geometry.grid import node_positions
 from stabilize.geometry.lens_correction import LensCorrection
 from stabilize.geometry.rotation import CameraRotation, UnitLens
@@ -90,13 +91,16 @@ class RotationFields:
         return _fill_missing_nodes(displacement).reshape(-1, *self.mesh_shape, 2)
 
 
-def rotation_fields(camera: CameraRotation, mesh_shape: tuple[int, int]) -> RotationFields:
+def rotation_fields(
+    camera: CameraRotation, mesh_shape: tuple[int, int], *, parameters: LogParameters = DEFAULT_LOG_PARAMETERS
+) -> RotationFields:
     """Return the fields of all frames of a rotation, on a mesh with the given rows and columns of nodes."""
     # A rolling-shutter correction that ended abruptly would bend the image between two frames. Taking a running minimum
     # before smoothing keeps the fade inside the frames that the log covers.
     lowest_weight = -running_maximum(-camera.weight, 2 * SHUTTER_FADE_FRAMES + 1)
     shutter_weight = gaussian_mean(lowest_weight, SHUTTER_FADE_FRAMES / KERNEL_SIGMAS)
-    return RotationFields(camera, camera.known[1:] & camera.known[:-1], mesh_shape, level_roll(camera), shutter_weight)
+    level = level_roll(camera, parameters=parameters)
+    return RotationFields(camera, camera.known[1:] & camera.known[:-1], mesh_shape, level, shutter_weight)
 
 
 def within_lens(lens: UnitLens, points: Float) -> Float:
