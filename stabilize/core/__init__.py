@@ -25,10 +25,13 @@ from stabilize.core.motion import Motion as Motion
 from stabilize.core.motion import MotionModel as MotionModel
 from stabilize.core.motion import PairMotion as PairMotion
 from stabilize.core.motion import PairStatus as PairStatus
-from stabilize.core.motion import possible as possible
+from stabilize.core.motion import is_plausible_motion as is_plausible_motion
 from stabilize.core.motion import shots_of as shots_of
 from stabilize.core.stable_path import StablePath as StablePath
 from stabilize.core.subject import Subject as Subject
 from stabilize.core.timeline import Timeline as Timeline
 from stabilize.core.warp_field import WarpField as WarpField
 from stabilize.core.warp_field import field_nodes as field_nodes
+from stabilize_aliases.old_names import keep_old_names
+
+keep_old_names(__name__)

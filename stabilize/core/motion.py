@@ -27,7 +27,7 @@ AREA_RATIO_MIN, AREA_RATIO_MAX = 1e-3, 1e3  # limits of the factor by which a pl
 SHIFT_UNITS_MAX = 16.0  # largest distance by which a plausible motion moves a corner of the frame
 
 
-def possible(H_next_prev: Float) -> NDArray[np.bool_]:
+def is_plausible_motion(H_next_prev: Float) -> NDArray[np.bool_]:
     """Return which homographies (n, 3, 3) are plausible camera motions between two frames.
 
     No corner of the unit frame may move to infinity or far away, and the frame may neither fold nor collapse.
@@ -198,7 +198,7 @@ class Motion:
             values = getattr(self, name)
             valid = np.isfinite(values) & (values >= 0) & (values <= most)
             require(bool(valid.all()), f"{name} must be finite, and 0 to {most}")
-        wrong = np.flatnonzero(~possible(self.H_next_prev)).tolist()
+        wrong = np.flatnonzero(~is_plausible_motion(self.H_next_prev)).tolist()
         require(not wrong, f"H_next_prev of pair {wrong[:1]} is not a plausible camera motion")
 
     @property

@@ -18,7 +18,7 @@ import numpy as np
 from stabilize.core import Float, Float16
 from stabilize.geometry.grid import node_positions, sample
 from stabilize.geometry.similarity import Complex, compose, inverse, nearest_similarity, to_complex, to_real
-from stabilize.geometry.smoothing import from_smooth, running_sum
+from stabilize.geometry.smoothing import high_pass, running_sum
 from stabilize.runtime import spool
 
 logger = logging.getLogger(__name__)
@@ -71,7 +71,7 @@ def anchor_shot(
     basis = _quadratic_basis(probes.view(np.complex128)[:, 0])
     raw_drift = _fit_drift(S_frame_reference, wobble, measured, extent, basis)
     # Subtracting its high-pass part and its mean leaves the slow variation of each coefficient.
-    drift = np.column_stack([series - from_smooth(series, sigma) - series.mean() for series in raw_drift.T])
+    drift = np.column_stack([series - high_pass(series, sigma) - series.mean() for series in raw_drift.T])
 
     # The part of the drift that is a similarity goes into the steps, and the rest into the wobble.
     basis_fields = np.stack([basis.T.real, basis.T.imag], axis=-1)

@@ -27,7 +27,7 @@ from stabilize.fusion.pumping import pumping, scale_jitter
 from stabilize.geometry.frame_selection import originals, select_frames
 from stabilize.geometry.similarity import to_complex
 from stabilize.geometry.smoothing import in_frames
-from stabilize.geometry.subject import spare_subject
+from stabilize.geometry.subject import protect_subject
 from stabilize.geometry.wobble import accumulate_wobble, limit_wobble, window_wobble
 from stabilize.runtime import spool
 from stabilize.settings import FuseConfig
@@ -90,7 +90,7 @@ def camera_path(
             wobble[frames] += _rolling_shutter(rotation, frames).astype(np.float16)
     if motion.subject is not None:
         for shot in motion.shots:
-            spare_subject(wobble, step, motion.subject, shot, interval_s, parameters=parameters.subject)
+            protect_subject(wobble, step, motion.subject, shot, interval_s, parameters=parameters.subject)
     if not is_window:
         _log_decisions(motion, measurements, kept_fraction)
     return CameraPath(

@@ -18,7 +18,7 @@ from stabilize.fusion.rotation_from_motion import lens_of_settings
 from stabilize.geometry.grid import node_positions, sample
 from stabilize.geometry.lens_correction import LensCorrection, correct_lens
 from stabilize.geometry.rotation import UnitLens
-from stabilize.geometry.visual_motion import picture_motion
+from stabilize.geometry.visual_motion import nodes_in_next_frame
 from stabilize.runtime import spool
 from stabilize.settings import GyroConfig
 from stabilize_system.messages import Message, Option
@@ -72,7 +72,7 @@ def _undistort_motion(motion: Motion, correction: LensCorrection) -> Motion:
     nodes = node_positions(*motion.mesh_shape, motion.geometry.half_extent).reshape(-1, 2)
     mesh = spool.zeros(motion.mesh.shape, np.float16)
     for pairs in spool.chunks(len(mesh), mesh, motion.mesh, size=CHUNK_FRAMES):
-        displacement = (picture_motion(motion, pairs, nodes) - nodes).reshape(mesh[pairs].shape)
+        displacement = (nodes_in_next_frame(motion, pairs, nodes) - nodes).reshape(mesh[pairs].shape)
         corrected_mesh = (
             motion.mesh[pairs] + _undistort_displacement(displacement, correction, motion.geometry) - displacement
         )

@@ -20,7 +20,7 @@ from stabilize.fusion.uncertainty import image_error
 from stabilize.geometry.crop import IDENTITY
 from stabilize.geometry.grid import node_positions
 from stabilize.geometry.similarity import nearest_similarity, to_real
-from stabilize.geometry.visual_motion import bridge_gaps, picture_motion
+from stabilize.geometry.visual_motion import bridge_gaps, nodes_in_next_frame
 from stabilize.geometry.wobble import LOCAL_UNITS_MAX
 from stabilize.runtime import spool
 
@@ -111,7 +111,7 @@ def _visual_chunks(motion: Motion) -> Iterator[tuple[slice, Float, Float]]:
     """Yield ranges of m pairs, where their nodes move to (m, k, 2), and the log's precision (m,), which is 0."""
     nodes = mesh_nodes(motion)
     for pairs in spool.chunks(len(motion.mesh), motion.mesh, size=CHUNK_FRAMES):
-        moved_nodes = picture_motion(motion, pairs, nodes)
+        moved_nodes = nodes_in_next_frame(motion, pairs, nodes)
         yield pairs, moved_nodes, np.zeros(len(moved_nodes))
 
 

@@ -12,7 +12,7 @@ import numpy as np
 from stabilize.core import Float, Float16, Float32
 from stabilize.geometry import banded
 from stabilize.geometry.smoothing import in_frames, running_median
-from stabilize.geometry.wobble import neighbourhoods
+from stabilize.geometry.wobble import overlapping_chunks
 
 REACH_PAIRS = 30  # Pairs that are further apart have no noticeable effect on each other.
 # The mean squared displacement of a frame's points, per squared change of each component (a, b, x, y) of a step.
@@ -49,7 +49,7 @@ def smooth_uncertain(
     coupling = 1 / (_random_walk_variance(step, error, interval_s, parameters) + 1e-12)
     for values in (step, local):
         # A long shot is solved in chunks, each within a window that extends it on both sides.
-        for chunk, chunk_in_window, window in neighbourhoods(values, REACH_PAIRS):
+        for chunk, chunk_in_window, window in overlapping_chunks(values, REACH_PAIRS):
             start = chunk.start - chunk_in_window.start
             stop = start + len(window)
             to_next = np.append(coupling[start : stop - 1], 0)

@@ -20,7 +20,7 @@ from stabilize.fusion.parameters import DEFAULT_FUSION, FusionParameters
 from stabilize.fusion.self_calibration import FocalEstimate, estimate_focal
 from stabilize.geometry.rotation import CameraRotation
 from stabilize.geometry.smoothing import gaussian_mean, in_frames
-from stabilize.geometry.visual_rotation import accumulated, picture_rotation
+from stabilize.geometry.visual_rotation import chain_rotations, fit_visual_rotation
 from stabilize.notes import gyro as gyro_notes
 from stabilize.notes.note import Note
 from stabilize.runtime import spool
@@ -33,7 +33,7 @@ logger = logging.getLogger(__name__)
 UP = np.array([0.0, 0.0, 1.0])  # the direction opposite to gravity, in world axes
 
 
-def rotation_from_picture(
+def estimate_visual_rotation(
     motion: Motion,
     known: GyroConfig,
     config: FuseConfig,
@@ -65,10 +65,10 @@ def rotation_from_picture(
     logger.info(
         "rotation from the visual motion, with a focal length of %.0f px (%s)", lens.focal * lens.half_long_px, basis
     )
-    return picture_rotation(motion, lens, config, (source_note, *lens_notes), parameters=parameters.visual_rotation)
+    return fit_visual_rotation(motion, lens, config, (source_note, *lens_notes), parameters=parameters.visual_rotation)
 
 
-def with_picture(
+def blend_with_visual_rotation(
     motion: Motion, log: CameraRotation, config: FuseConfig, *, parameters: FusionParameters = DEFAULT_FUSION
 ) -> CameraRotation:
     """Blend a logged rotation with the visual rotation where the log is missing or contradicted.
@@ -77,7 +77,7 @@ def with_picture(
     """
     if (log.weight == 1).all():
         return log
-    visual = picture_rotation(motion, log.lens, config, parameters=parameters.visual_rotation)
+    visual = fit_visual_rotation(motion, log.lens, config, parameters=parameters.visual_rotation)
     fields = rotation_fields(log, motion.mesh_shape, parameters=parameters.log)
     log_weight = fields.trust[:, None]
     pair_rotation = log_weight * _pair_rotations(log) + (1 - log_weight) * _pair_rotations(visual)
@@ -86,7 +86,7 @@ def with_picture(
     sigma_frames = in_frames(parameters.log.horizon.realignment_sigma_s, motion.timeline.interval_s)
     orientation = np.empty_like(log.orientation)
     for shot in motion.shots:
-        orientation[shot] = accumulated(pair_rotation[shot.start : shot.stop - 1])
+        orientation[shot] = chain_rotations(pair_rotation[shot.start : shot.stop - 1])
         if has_gravity:
             orientation[shot] = _align_with_gravity(orientation[shot], log.part(shot), sigma_frames)
 

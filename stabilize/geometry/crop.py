@@ -99,7 +99,7 @@ def extents(points: Float) -> Float:
     return np.concatenate([high, -low], axis=1)
 
 
-def beyond_share(geometry: FrameGeometry, pose: Float, margin: Margin = (0, 0)) -> Float:
+def fraction_outside(geometry: FrameGeometry, pose: Float, margin: Margin = (0, 0)) -> Float:
     """Return the fraction (n,) of the output's area that lies outside the frame, for crop poses (n, 4).
 
     The window's outline gets a vertex wherever it crosses the line through a side of the frame. Clamping all vertices
@@ -120,7 +120,7 @@ def beyond_share(geometry: FrameGeometry, pose: Float, margin: Margin = (0, 0)) 
     return np.asarray((1 - inside_area / window_area).clip(0, 1))
 
 
-def with_yielding_edges(camera: CameraPath, yield_units: float = YIELD_UNITS) -> CameraPath:
+def relax_edge_wobble(camera: CameraPath, yield_units: float = YIELD_UNITS) -> CameraPath:
     """Return the camera path with slightly less outward wobble at the edges of the frame.
 
     Wobble that points out of the frame forces a tighter crop. Up to `yield_units` of it is therefore left uncorrected

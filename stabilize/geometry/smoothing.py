@@ -47,7 +47,7 @@ def local_mean(signal: Float, sigma: float, known: NDArray[np.bool_] | None = No
     return np.asarray(sums[:, :-1] / sums[:, -1:])
 
 
-def from_smooth(path: Signal, sigma: float) -> Signal:
+def high_pass(path: Signal, sigma: float) -> Signal:
     """High-pass filter a path (n,) by subtracting its Gaussian mean over `sigma` samples.
 
     The ends are extended by point reflection, so a straight line gives 0 everywhere.
@@ -100,7 +100,7 @@ def stretch_maximum(signal: Float, within: NDArray[np.bool_]) -> Float:
     return np.asarray(run_maximum[run_index] * within)
 
 
-def stretches(values: NDArray[np.bool_]) -> list[slice]:
+def true_runs(values: NDArray[np.bool_]) -> list[slice]:
     """Return a slice for each run of consecutive true values in an array (n,)."""
     edges = np.flatnonzero(np.diff(np.concatenate([[False], values, [False]])))
     return [slice(int(start), int(stop)) for start, stop in edges.reshape(-1, 2)]

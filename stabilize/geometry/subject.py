@@ -17,18 +17,18 @@ from stabilize.geometry.grid import node_positions
 from stabilize.geometry.parameters import SubjectProtectionParameters
 from stabilize.geometry.similarity import Complex, to_complex
 from stabilize.geometry.smoothing import KERNEL_SIGMAS, gaussian_mean, in_frames
-from stabilize.geometry.wobble import neighbourhoods
+from stabilize.geometry.wobble import overlapping_chunks
 from stabilize.runtime import spool
 
 
-def moved_by(step: Float, points: Float) -> Complex:
+def displacement_at(step: Float, points: Float) -> Complex:
     """Return the displacement x + iy (m,) that each similarity (m, 4) gives to the corresponding point (m, 2)."""
     scaled_rotation, shift = to_complex(step).T
     position = points[:, 0] + 1j * points[:, 1]
     return np.asarray(scaled_rotation * position + shift - position)
 
 
-def spare_subject(
+def protect_subject(
     wobble: Float16,
     step: Float,
     subject: Subject,
@@ -56,7 +56,7 @@ def spare_subject(
     wobble, cover = wobble[shot], subject.cover[shot]
     sigma = in_frames(parameters.tremor_sigma_s, interval_s)
     # `padded` is the chunk with enough frames around it for the filter, and `padded[inner]` is the chunk itself.
-    for chunk, inner, padded in neighbourhoods(wobble, int(KERNEL_SIGMAS * sigma) + 2):
+    for chunk, inner, padded in overlapping_chunks(wobble, int(KERNEL_SIGMAS * sigma) + 2):
         padded_cover = cover[chunk.start - inner.start :][: len(padded)]
         mask = gaussian_mean(_node_mask(padded_cover, parameters.edge_cells), sigma)[inner, ..., None]
         swings = gaussian_mean(padded.astype(np.float64), sigma)[inner]
@@ -92,8 +92,8 @@ def _shake_gains(
     """
     pairs = slice(shot.start, shot.stop - 1)
     confidence, centre = subject.weight[pairs], subject.centre[pairs]
-    background = moved_by(step[pairs], centre)
-    foreground = np.where(confidence > 0, moved_by(subject.step[pairs], centre), background)
+    background = displacement_at(step[pairs], centre)
+    foreground = np.where(confidence > 0, displacement_at(subject.step[pairs], centre), background)
     velocity = np.column_stack([foreground, background]).view(np.float64).reshape(-1, 2, 2)
     without_tremor = gaussian_mean(velocity, in_frames(parameters.tremor_sigma_s, interval_s))
     without_swings = gaussian_mean(velocity, in_frames(parameters.swing_sigma_s, interval_s))

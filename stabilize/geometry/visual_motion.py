@@ -16,7 +16,7 @@ from stabilize.geometry.smoothing import in_frames, local_mean
 CORRELATION_MAX = 0.99  # limit of the correlation between neighbouring steps; at 1, the interpolation divides by zero
 
 
-def picture_motion(motion: Motion, part: slice, nodes: Float) -> Float:
+def nodes_in_next_frame(motion: Motion, part: slice, nodes: Float) -> Float:
     """Return the positions (m, k, 2) of all k mesh nodes (k, 2) in the next frame, for the m pairs in `part`."""
     homogeneous = np.column_stack([nodes, np.ones(len(nodes))]) @ motion.H_next_prev[part].transpose(0, 2, 1)
     return np.asarray(homogeneous[..., :2] / homogeneous[..., 2:] + motion.mesh[part].reshape(-1, len(nodes), 2))
@@ -25,10 +25,10 @@ def picture_motion(motion: Motion, part: slice, nodes: Float) -> Float:
 def moved_points(motion: Motion, pairs: slice, points: Float) -> Float:
     """Return the positions in the next frame of k arbitrary background points (m, k, 2) for each of m pairs."""
     local = sample(motion.mesh[pairs], points, motion.geometry.half_extent)
-    return transferred(motion.H_next_prev[pairs], points) + local
+    return apply_homographies(motion.H_next_prev[pairs], points) + local
 
 
-def transferred(H_next_prev: Float, points: Float) -> Float:
+def apply_homographies(H_next_prev: Float, points: Float) -> Float:
     """Map each of m sets of points (m, k, 2) by its homography (m, 3, 3)."""
     homogeneous = points @ H_next_prev[:, :, :2].transpose(0, 2, 1) + H_next_prev[:, None, :, 2]
     return np.asarray(homogeneous[..., :2] / homogeneous[..., 2:])

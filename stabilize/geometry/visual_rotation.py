@@ -16,7 +16,7 @@ from stabilize.geometry.grid import node_positions
 from stabilize.geometry.parameters import VisualRotationParameters
 from stabilize.geometry.rotation import BANDS, CameraRotation, UnitLens, nearest_rotations
 from stabilize.geometry.smoothing import in_frames
-from stabilize.geometry.visual_motion import bridge_gaps, picture_motion
+from stabilize.geometry.visual_motion import bridge_gaps, nodes_in_next_frame
 from stabilize.geometry.wobble import LOCAL_UNITS_MAX, accumulate_wobble, limit_wobble
 from stabilize.runtime import spool
 from stabilize.settings import FuseConfig
@@ -24,7 +24,7 @@ from stabilize.settings import FuseConfig
 CHUNK_PAIRS = 256  # number of pairs whose rays are in memory at once
 
 
-def picture_rotation(
+def fit_visual_rotation(
     motion: Motion,
     lens: UnitLens,
     config: FuseConfig,
@@ -51,7 +51,7 @@ def picture_rotation(
     for shot in motion.shots:
         pairs = slice(shot.start, shot.stop - 1)
         bridge_gaps(rotvec[pairs], known[pairs], motion.timeline.interval_s, parameters.gaps)
-        orientation[shot] = accumulated(rotvec[pairs])
+        orientation[shot] = chain_rotations(rotvec[pairs])
         accumulate_wobble(wobble[shot], sigma)
     limit_wobble(wobble, config.wobble_limit)
     # The wobble includes the rolling shutter, so the scan lines get no rotation or shift of their own.
@@ -83,7 +83,7 @@ def _pair_rotations(
     rotvec = np.zeros((len(motion.H_next_prev), 3))
     for start in range(0, len(rotvec), CHUNK_PAIRS):
         chunk = slice(start, start + CHUNK_PAIRS)
-        next_nodes = picture_motion(motion, chunk, nodes)
+        next_nodes = nodes_in_next_frame(motion, chunk, nodes)
         R_next_prev = _align_rays(rays, lens.rays(next_nodes), parameters)
         rotvec[chunk] = Rotation.from_matrix(R_next_prev).as_rotvec()
         residual = np.nan_to_num(next_nodes - lens.points(rays @ R_next_prev.transpose(0, 2, 1)))
@@ -105,7 +105,7 @@ def _align_rays(prev_rays: Float, next_rays: Float, parameters: VisualRotationPa
     return R_next_prev
 
 
-def accumulated(turn: Float) -> Float:
+def chain_rotations(turn: Float) -> Float:
     """Chain the rotations between frames to orientations, starting at the identity.
 
     `turn` (n-1, 3) holds the rotation vectors of R_next_prev, and the result (n, 3) those of R_world_cam.

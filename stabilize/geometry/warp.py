@@ -66,7 +66,7 @@ def _node_counts(geometry: FrameGeometry, margin: Margin, nodes: Shape) -> Shape
     return rows, cols
 
 
-def on_frame(source: Float) -> Float:
+def finite_points(source: Float) -> Float:
     """Make source points finite, as a `WarpField` requires. NaN becomes a point far outside the frame."""
     return np.nan_to_num(source, nan=OFF_FRAME_UNITS).clip(-OFF_FRAME_UNITS, OFF_FRAME_UNITS)
 

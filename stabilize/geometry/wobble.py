@@ -22,7 +22,7 @@ from stabilize.runtime import spool
 LOCAL_UNITS_MAX = 20.0
 
 
-def neighbourhoods(fields: NDArray[np.floating], reach: int) -> Iterator[tuple[slice, slice, NDArray[np.floating]]]:
+def overlapping_chunks(fields: NDArray[np.floating], reach: int) -> Iterator[tuple[slice, slice, NDArray[np.floating]]]:
     """Split an array into overlapping chunks along time, so that it can be filtered in place with little memory.
 
     Yields:
@@ -51,7 +51,7 @@ def accumulate_wobble(wobble: Float16, sigma: float) -> None:
         wobble[:] = 0
         return
     wobble[0] = 0
-    for chunk, inner, local in neighbourhoods(wobble, int(KERNEL_SIGMAS * sigma) + 2):
+    for chunk, inner, local in overlapping_chunks(wobble, int(KERNEL_SIGMAS * sigma) + 2):
         profile = np.cumsum(local, axis=0, dtype=np.float64)
         profile -= gaussian_mean(profile, sigma)
         wobble[chunk] = profile[inner]

@@ -13,11 +13,11 @@ import numpy as np
 from scipy.spatial.transform import Rotation, RotationSpline
 
 from stabilize.core import Float, Motion, Timeline
-from stabilize.fusion.gyro.lens import lens_from_facts
+from stabilize.fusion.gyro.lens import lens_from_json
 from stabilize.fusion.gyro.match import SyncedGyro, synced_gyro
-from stabilize.fusion.rotation_from_motion import rotation_from_picture
+from stabilize.fusion.rotation_from_motion import estimate_visual_rotation
 from stabilize.geometry.rotation import CameraRotation
-from stabilize.geometry.visual_rotation import picture_rotation
+from stabilize.geometry.visual_rotation import fit_visual_rotation
 from stabilize.handover.footage import Footage
 from stabilize_gyro.estimate import Match
 from stabilize_gyro.lens import Lens, project, unproject
@@ -43,7 +43,7 @@ def image_motion_log(footage: Footage) -> tuple[GyroLog, Lens]:
         return _log_from_visual_motion(footage)
     log = _resample_log(match, synced, motion.timeline)
     if (rotation.weight < 1).any():
-        visual_rates = _angular_rates(picture_rotation(motion, rotation.lens, config.fuse), motion, log.time_s)
+        visual_rates = _angular_rates(fit_visual_rotation(motion, rotation.lens, config.fuse), motion, log.time_s)
         log_weight = np.interp(log.time_s, motion.timeline.time_s, rotation.weight)[:, None]
         log = replace(log, gyro_rad_s=log_weight * log.gyro_rad_s + (1 - log_weight) * visual_rates)
     return log, synced.lens
@@ -95,12 +95,12 @@ def _rotation_per_shift(lens: Lens) -> Float:
 def _log_from_visual_motion(footage: Footage) -> tuple[GyroLog, Lens]:
     """Derive the rates from the visual motion alone, with the lens of the settings or an estimated one."""
     motion = footage.motion
-    rotation = rotation_from_picture(motion, footage.config.gyro, footage.config.fuse, footage.info.path)
+    rotation = estimate_visual_rotation(motion, footage.config.gyro, footage.config.fuse, footage.info.path)
     footage.notes += rotation.notes
     time_s = _sample_times(motion.timeline, SAMPLES_PER_FRAME_MIN)
     rates = _angular_rates(rotation, motion, time_s)
     log = GyroLog(str(footage.info.path), "visual motion", time_s, rates, R_cam_gyro=np.eye(3))
-    return log, lens_from_facts(rotation.lens.facts(), motion.geometry).lens
+    return log, lens_from_json(rotation.lens.facts(), motion.geometry).lens
 
 
 def _angular_rates(rotation: CameraRotation, motion: Motion, time_s: Float) -> Float:

@@ -10,7 +10,7 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
-from stabilize.core import Float, FrameGeometry, Int, Motion, MotionModel, PairMotion, PairStatus, possible
+from stabilize.core import Float, FrameGeometry, Int, Motion, MotionModel, PairMotion, PairStatus, is_plausible_motion
 from stabilize.errors import MotionError, UsageError
 from stabilize.geometry.grid import node_positions, sample
 from stabilize.geometry.similarity import Complex, inverse
@@ -162,7 +162,7 @@ def _measured_pair(
     geometry: FrameGeometry, model: MotionModel, H: Float, coverage: float, residual: float
 ) -> PairMotion:
     """Return a pair with the homography `H` and no mesh motion, or an unmeasured one if `H` is implausible."""
-    if not possible(H[None])[0]:
+    if not is_plausible_motion(H[None])[0]:
         return _unmeasured_pair(geometry)
     return PairMotion(PairStatus.OK, model, H, flat_mesh(mesh_shape(geometry.half_extent)), coverage, residual)
 

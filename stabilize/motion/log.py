@@ -11,7 +11,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from stabilize.core import Float, Motion, MotionModel, PairStatus
-from stabilize.geometry.smoothing import stretches
+from stabilize.geometry.smoothing import true_runs
 from stabilize.motion.observation import FrameMotion
 
 logger = logging.getLogger(__name__)
@@ -102,7 +102,7 @@ def _log_subject(motion: Motion) -> None:
 
 def _format_times(is_selected: NDArray[np.bool_], time_s: Float) -> str:
     """Return the times of the selected frames as text, such as "0.50 s, 1.20-1.80 s"."""
-    runs = list(stretches(is_selected))
+    runs = list(true_runs(is_selected))
     texts = []
     for run in runs[:LISTED_TIMES_MAX]:
         first_s, last_s = time_s[run.start], time_s[run.stop - 1]

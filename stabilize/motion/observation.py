@@ -43,7 +43,6 @@ class SubjectObservation:
     """Revised observations of this frame and earlier ones, latest first. They are computed lazily, only once."""
 
 
-Followed = SubjectObservation
 NOTHING = SubjectObservation(np.array([1.0, 0, 0, 0]), np.zeros(2), 0.0, 0.0)
 
 

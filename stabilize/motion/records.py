@@ -131,7 +131,6 @@ class Records:
 
 FrameCallback = Callable[[Records], None]
 """Called when a frame's motion is final, with the records of all frames so far."""
-Heard = FrameCallback
 
 
 @takes_old_keywords

@@ -11,7 +11,7 @@ import numpy as np
 from stabilize.core import Float, Motion
 from stabilize.geometry.crop import half_span, output_span
 from stabilize.geometry.similarity import Complex, to_complex
-from stabilize.geometry.smoothing import gaussian_mean, in_frames, running_maximum, stretches
+from stabilize.geometry.smoothing import gaussian_mean, in_frames, running_maximum, true_runs
 from stabilize.notes import path as notes
 from stabilize.notes.note import Note
 from stabilize.notes.path import AT_LIMIT_FRAMES, MAX_CROP_MOST, larger_max_crop
@@ -153,7 +153,7 @@ def _unlocked(motion: Motion, path: SolvedPath, config: PathConfig, parameters: 
         if _largest_travel(change[pairs]) > _lock_tolerance(path, config.strength, pairs, thresholds):
             speed = np.linalg.norm(change[pairs], axis=1)
             speed = gaussian_mean(speed, in_frames(thresholds.window_s, timeline.interval_s))
-            parts = stretches(speed >= min(thresholds.lock_tolerance * timeline.interval_s, speed.max() / 2))
+            parts = true_runs(speed >= min(thresholds.lock_tolerance * timeline.interval_s, speed.max() / 2))
             moving += [slice(pairs.start + part.start, pairs.start + part.stop + 1) for part in parts]
             zooms = np.ptp(np.cumsum(change[pairs, 0].real)) > thresholds.lock_tolerance
             can_lock = config.solver == "l1" and not drifts and not (zooms and config.zoom == "static")
@@ -187,7 +187,7 @@ def _poor_stretches(residual: Residual, interval_s: float, parameters: PathParam
     excess = excess_jerk(residual, interval_s, parameters=parameters.repair)
     for part in jerky_stretches(excess, interval_s, parameters=parameters.repair):
         shaky[part] = True
-    return stretches(shaky)
+    return true_runs(shaky)
 
 
 def _shakes_apart(residual: Residual, part: slice, interval_s: float, parameters: DiagnosisParameters) -> bool:

@@ -13,8 +13,8 @@ import numpy as np
 from stabilize.core import Float, Motion, PairStatus, StablePath
 from stabilize.geometry.grid import node_positions, sample
 from stabilize.geometry.similarity import Complex, nearest_similarity
-from stabilize.geometry.smoothing import in_frames, running_maximum, stretches
-from stabilize.geometry.visual_motion import moved_points, transferred
+from stabilize.geometry.smoothing import in_frames, running_maximum, true_runs
+from stabilize.geometry.visual_motion import apply_homographies, moved_points
 from stabilize.path.parameters import RepairParameters
 from stabilize.path.similarity import SimilarityPath
 from stabilize.runtime import spool
@@ -64,7 +64,7 @@ def excess_jerk(residual: Residual, interval_s: float, *, parameters: RepairPara
 @released_without_parameters(RepairParameters)
 def jerky_stretches(excess: Float, interval_s: float, *, parameters: RepairParameters) -> list[slice]:
     """Return the frames around each excess jerk (n,)."""
-    return stretches(
+    return true_runs(
         running_maximum(excess, 2 * max(round(in_frames(parameters.jerk_radius_s, interval_s)), 1) + 1) > 0
     )
 
@@ -121,7 +121,9 @@ def _tracked(motion: Motion, pairs: slice, points: Float) -> Float:
         residual = motion.match_residual[pairs]
         cells = np.array(residual.shape[2:0:-1])
         col, row = np.moveaxis(((points / extent + 1) / 2 * cells).astype(np.intp).clip(0, cells - 1), -1, 0)
-        arrived = transferred(motion.H_next_prev[pairs], points) + residual[np.arange(len(points))[:, None], row, col]
+        arrived = (
+            apply_homographies(motion.H_next_prev[pairs], points) + residual[np.arange(len(points))[:, None], row, col]
+        )
     known = (np.abs(points) <= extent).all(axis=-1) & (motion.status[pairs] == PairStatus.OK)[:, None]
     return np.where(known[..., None], arrived, np.nan)
 

@@ -12,7 +12,7 @@ import numpy as np
 
 from stabilize.core import Float
 from stabilize.geometry.similarity import Complex, compose, inverse, to_complex
-from stabilize.geometry.smoothing import Signal, from_smooth, gaussian_mean, in_frames, running_sum
+from stabilize.geometry.smoothing import Signal, gaussian_mean, high_pass, in_frames, running_sum
 
 SHAKE_SIGMA_S = 0.5  # standard deviation of that Gaussian, as in the package `metrics`
 ROLL_RADIUS_UNITS = 0.65  # RMS distance of a frame's points from its centre
@@ -47,7 +47,7 @@ def frame_shake(steps: Complex, interval_s: float, intervals: Float | None = Non
 
     def deviation(changes: Signal) -> Signal:
         resampled = np.interp(even, time, running_sum(changes)).astype(changes.dtype)
-        return np.interp(time, even, from_smooth(resampled, sigma)).astype(changes.dtype)
+        return np.interp(time, even, high_pass(resampled, sigma)).astype(changes.dtype)
 
     acceleration = np.zeros(len(time), np.complex128)
     acceleration[1:-1] = np.diff(steps[:, 1] / intervals)

@@ -9,11 +9,11 @@ import numpy as np
 
 from stabilize.core import SHIFT_UNITS_MAX, CameraPath, Float, FrameGeometry, Timeline, WarpField
 from stabilize.core.checks import check_array
-from stabilize.geometry.crop import beyond_share, edge_crop, edge_middles, place
+from stabilize.geometry.crop import edge_crop, edge_middles, fraction_outside, place
 from stabilize.geometry.grid import sample
 from stabilize.geometry.lens_correction import LensCorrection
 from stabilize.geometry.similarity import Complex, compose, inverse, to_complex, to_real
-from stabilize.geometry.warp import nodes_for, on_frame, output_nodes, warp_field
+from stabilize.geometry.warp import finite_points, nodes_for, output_nodes, warp_field
 from stabilize.path.neighbours import frames_around
 from stabilize.path.whole_frame import warn_of_active_area
 from stabilize.runtime import spool
@@ -96,14 +96,14 @@ class SimilarityPath:
     def filled(self) -> Float:
         """(n,) share of the output's area that its own frame does not show, wobble aside."""
         parts = spool.chunks(len(self.crop_pose))
-        return np.concatenate([beyond_share(self.geometry, self.crop_pose[part], self.margin) for part in parts])
+        return np.concatenate([fraction_outside(self.geometry, self.crop_pose[part], self.margin) for part in parts])
 
     @property
     def edge_crop(self) -> Float:
         """(n, 4) shares of the width or height that the left, right, top and bottom edge lose, wobble aside."""
         middles = place(edge_middles(self.geometry, self.margin), self.crop_pose)
         if self.correction is not None:
-            middles = on_frame(self.correction.to_frame(middles))
+            middles = finite_points(self.correction.to_frame(middles))
         return edge_crop(middles, self.geometry)
 
     @property
@@ -149,7 +149,7 @@ class SimilarityPath:
     def _filmed(self, frames: slice, rectified: Float) -> Float:
         """Where points (m, k, 2) of rectified frames are in the real ones."""
         points = rectified + sample(self.camera.wobble[frames], rectified, self.geometry.half_extent)
-        return points if self.correction is None else on_frame(self.correction.to_frame(points))
+        return points if self.correction is None else finite_points(self.correction.to_frame(points))
 
     def _pose(self, source: int, time_s: float) -> Complex:
         """The pose (2,) of the output at a time in rectified frame `source`.

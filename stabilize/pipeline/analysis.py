@@ -8,7 +8,7 @@ from contextlib import closing
 from dataclasses import dataclass
 
 from stabilize.core import FrameGeometry, Motion
-from stabilize.fusion.gyro.sync_ranges import compared_stretches
+from stabilize.fusion.gyro.sync_ranges import sync_time_filter
 from stabilize.motion.estimate import estimate_frames
 from stabilize.motion.observation import FrameMotion
 from stabilize.motion.parameters import PARAMETERS, MotionParameters
@@ -52,7 +52,7 @@ def measure(
 ) -> tuple[Motion, tuple[str, ...]]:
     """Measure the motion of a video; also returns warnings about damage in the file. Raises like `analyse`.
 
-    Without `matches` the motion cannot be synchronised with a gyroscope log later. `on_frame` is called when a frame's
+    Without `matches` the motion cannot be synchronised with a gyroscope log later. `finite_points` is called when a frame's
     motion is final. `parameters` are the thresholds of the estimate. The cache is neither read nor written.
     """
     info = source.info if isinstance(source, OpenInput) else source
@@ -104,7 +104,7 @@ class Analyser:
             self.info.video.time_base,
             self.config.motion,
             progress=progress,
-            keep=compared_stretches(duration_s(self.info)) if self.matches else None,
+            keep=sync_time_filter(duration_s(self.info)) if self.matches else None,
             look_ahead_max=motion_look_ahead(self.config),
             eyes=self.info.video.stereo,
             first_pts=first_pts,

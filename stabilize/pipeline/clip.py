@@ -14,7 +14,7 @@ from stabilize.core import Motion, StablePath, Timeline
 from stabilize.errors import UsageError
 from stabilize.fusion.gyro.find import candidate_logs, switched_off_notes
 from stabilize.geometry.rotation import CameraRotation
-from stabilize.motion.records import Heard
+from stabilize.motion.records import FrameCallback
 from stabilize.notes.path import summary_at_input_speed, summary_of_whole_path
 from stabilize.pipeline import networks, sinks
 from stabilize.pipeline.analysis import measure
@@ -80,7 +80,7 @@ class Clip:
         motion: Motion | None = None,
         solution: Solution | None = None,
         analysis: Analysis | None = None,
-        on_frame: Heard | None = None,
+        on_frame: FrameCallback | None = None,
         executor: Executor | None = None,
     ) -> None:
         self.plan, self.info, self.config, self.progress = plan, plan.info, plan.config, progress
@@ -137,10 +137,10 @@ class Clip:
             if self.logs is None:
                 self.notes += switched_off_notes(self.info.path, self.config.gyro)
                 return None
-            from stabilize.fusion.gyro.synchronised import rotation_by
+            from stabilize.fusion.gyro.synchronised import rotation_from_comparison
 
             report("gyro", 0, len(motion.timeline))
-            rotation, notes = rotation_by(motion, self.comparison, self.config.gyro.nudge_ms)
+            rotation, notes = rotation_from_comparison(motion, self.comparison, self.config.gyro.nudge_ms)
             report("gyro", len(motion.timeline), len(motion.timeline))
         self.notes += tuple(note for note in notes if note not in self.notes)
         return rotation

@@ -11,7 +11,7 @@ from pathlib import Path
 
 from stabilize.core import Motion
 from stabilize.errors import InputError, MotionError, OutputError
-from stabilize.motion.records import Heard
+from stabilize.motion.records import FrameCallback
 from stabilize.pipeline.analysis import analysis_key, measure
 from stabilize.runtime.caches import cache_folder
 from stabilize.runtime.progress import StageProgress
@@ -37,7 +37,7 @@ def measure_cached(
     config: Config,
     progress: StageProgress | None = None,
     matches: bool = True,
-    heard: Heard | None = None,
+    heard: FrameCallback | None = None,
 ) -> tuple[Motion, tuple[str, ...]]:
     """Return the cached motion, or else call `analysis.measure` with these arguments and cache its result."""
     info = source.info if isinstance(source, OpenInput) else source

@@ -25,7 +25,7 @@ from stabilize.fusion.gyro.rotation_fields import RotationFields
 from stabilize.fusion.parameters import DEFAULT_FUSION, FusionParameters
 from stabilize.motion.fitting.mesh import mesh_shape
 from stabilize.motion.observation import NOTHING as NOTHING_FOLLOWED
-from stabilize.motion.observation import Followed, FrameMotion, unmeasured
+from stabilize.motion.observation import FrameMotion, SubjectObservation, unmeasured
 from stabilize.motion.records import subject_among
 from stabilize.path.online.budget import split_look_ahead
 from stabilize.path.online.horizon import RecedingHorizon, SteadyFrame
@@ -166,12 +166,12 @@ def _frame(motion: Motion, index: int) -> FrameMotion:
     )
 
 
-def _followed(subject: Subject | None, index: int) -> Followed:
+def _followed(subject: Subject | None, index: int) -> SubjectObservation:
     if subject is None:
         return NOTHING_FOLLOWED
     share, weight = float(subject.share[index]), float(subject.weight[index - 1])
     cover = None if subject.cover is None else np.array(subject.cover[index])
-    return Followed(subject.step[index - 1], subject.centre[index], share, weight, cover)
+    return SubjectObservation(subject.step[index - 1], subject.centre[index], share, weight, cover)
 
 
 keep_old_names(__name__)

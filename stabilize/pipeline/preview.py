@@ -11,7 +11,7 @@ import numpy as np
 
 from stabilize.core import Motion
 from stabilize.errors import MotionError, StabilizeError, UsageError
-from stabilize.geometry.smoothing import from_smooth, in_frames
+from stabilize.geometry.smoothing import high_pass, in_frames
 from stabilize.motion.estimate import estimate_motion
 from stabilize.motion.layers.overlay_boxes import EXCERPT_FRAMES, Box, overlay_boxes
 from stabilize.motion.stream import picture_size
@@ -152,5 +152,5 @@ def _worst_moment_s(motion: Motion) -> float:
     sigma = in_frames(0.5, motion.timeline.interval_s)
     path = np.concatenate([np.zeros(1), np.cumsum(shift @ [1, 1j])])
     window = max(round(1 / motion.timeline.interval_s), 1)
-    shake = np.convolve(np.abs(from_smooth(path, sigma)), np.ones(window), "same")
+    shake = np.convolve(np.abs(high_pass(path, sigma)), np.ones(window), "same")
     return float(motion.timeline.time_s[int(np.argmax(shake))])

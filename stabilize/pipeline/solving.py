@@ -245,8 +245,11 @@ def _camera_rotation(
     """Return the rotation for a solver that needs one: from the log, and from the visual motion where it has gaps."""
     if config.path.solver not in ROTATION_SOLVERS:
         return gyro
-    from stabilize.fusion.rotation_from_motion import rotation_from_picture, with_picture  # imported late: like above
+    from stabilize.fusion.rotation_from_motion import (  # imported late: like above
+        blend_with_visual_rotation,
+        estimate_visual_rotation,
+    )
 
     if gyro is None:
-        return rotation_from_picture(motion, config.gyro, config.fuse, video, parameters=parameters)
-    return with_picture(motion, gyro, config.fuse, parameters=parameters)
+        return estimate_visual_rotation(motion, config.gyro, config.fuse, video, parameters=parameters)
+    return blend_with_visual_rotation(motion, gyro, config.fuse, parameters=parameters)

@@ -7,7 +7,7 @@ from numpy.typing import NDArray
 
 from stabilize.core import Motion, PairStatus
 from stabilize.geometry.rotation import CameraRotation
-from stabilize.geometry.smoothing import gaussian_mean, in_frames, stretches
+from stabilize.geometry.smoothing import gaussian_mean, in_frames, true_runs
 from stabilize.notes.motion import blank, mostly_untracked, overlay_moves, regions_too_small, untracked
 from stabilize.notes.note import Note
 from stabilize.reporting.tracking import UNTRACKED_MAX, known_pairs
@@ -39,7 +39,7 @@ def untracked_warnings(motion: Motion, rotation: CameraRotation | None, config: 
 def _frame_ranges(lost: NDArray[np.bool_], interval_s: float) -> list[slice]:
     """Return the frame ranges in which most pairs (n-1,) are lost."""
     mostly = gaussian_mean(lost.astype(np.float64), in_frames(WINDOW_S, interval_s)) > UNTRACKED_MAX
-    return [slice(pairs.start, pairs.stop + 1) for pairs in stretches(mostly)]
+    return [slice(pairs.start, pairs.stop + 1) for pairs in true_runs(mostly)]
 
 
 def overlay_notes(motion: Motion, *, can_pin: bool) -> tuple[Note, ...]:

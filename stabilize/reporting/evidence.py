@@ -12,7 +12,7 @@ import numpy as np
 
 from stabilize.core import Float
 from stabilize.geometry.similarity import inverse, to_complex
-from stabilize.geometry.smoothing import from_smooth, in_frames
+from stabilize.geometry.smoothing import high_pass, in_frames
 from stabilize.notes.motion import Unmeasurable, tracking_unreliable
 from stabilize.path.measure import (
     Shake,
@@ -155,7 +155,7 @@ def crop_breathing(path: SolvedPath) -> float:
     """RMS of the crop's log scale about its own Gaussian smooth, percent: the zoom that the input did not have."""
     sigma = in_frames(SHAKE_SIGMA_S, path.timeline.interval_s)
     log_scale = np.log(path.width_share)
-    return 100 * rms(np.concatenate([from_smooth(log_scale[shot], sigma) for shot in path.shots]))
+    return 100 * rms(np.concatenate([high_pass(log_scale[shot], sigma) for shot in path.shots]))
 
 
 def crop_speed(path: SolvedPath) -> float:

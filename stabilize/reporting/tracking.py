@@ -10,7 +10,7 @@ from numpy.typing import NDArray
 
 from stabilize.core import Motion, PairStatus, Timeline
 from stabilize.geometry.rotation import CameraRotation
-from stabilize.geometry.smoothing import stretches
+from stabilize.geometry.smoothing import true_runs
 from stabilize.notes.motion import Unmeasurable
 
 Mask = NDArray[np.bool_]
@@ -53,7 +53,7 @@ class Tracking:
             return "fast"
         if pair_count(self.runs(parts, interval_s)) >= (1 - UNTRACKED_MAX) * possible:
             return None
-        gaps = len(stretches(~self.known)) - (len(shots) - 1)  # a cut is none
+        gaps = len(true_runs(~self.known)) - (len(shots) - 1)  # a cut is none
         return "interrupted" if gaps > 1 else "short"
 
 
@@ -85,7 +85,7 @@ def _logged_pairs(motion: Motion, rotation: CameraRotation | None) -> Mask:
 def long_runs(pairs: Mask, interval_s: float) -> list[slice]:
     """Return the unbroken ranges of the chosen pairs (n-1,) whose frames are shown for at least RUN_S_MIN."""
     frames_min = max(round(RUN_S_MIN / interval_s), 3)  # two frames always lie on a smooth path
-    return [run for run in stretches(pairs) if run.stop - run.start + 1 >= frames_min]
+    return [run for run in true_runs(pairs) if run.stop - run.start + 1 >= frames_min]
 
 
 def pair_count(runs: list[slice]) -> int:

@@ -21,7 +21,7 @@ from stabilize.core.geometry import NO_BARS, Bars
 from stabilize.core.matches import COORDINATE_UNITS_MAX, Matches
 from stabilize.core.source import SourceVideo
 from stabilize.errors import InputError, file_errors
-from stabilize.fusion.gyro.sync_ranges import compared_stretches
+from stabilize.fusion.gyro.sync_ranges import sync_time_filter
 from stabilize.geometry.grid import node_positions, sample
 from stabilize.motion.fitting.mesh import mesh_shape
 from stabilize.runtime import spool
@@ -98,7 +98,7 @@ def _matches_of_nodes(
     H_next_prev = archive.array("H_next_prev", np.float64, (pairs, 3, 3))
     measured = np.isin(archive.array("status", np.uint8, (pairs,)), (PairStatus.OK, PairStatus.FAINT))
     time_s = timeline.time_s
-    compared = compared_stretches(float(time_s[-1]))
+    compared = sync_time_filter(float(time_s[-1]))
     pair = np.flatnonzero(measured & [compared(float(start_s)) for start_s in time_s[:-1]])
     nodes = node_positions(*SCHEMA_1_MESH, geometry.half_extent).reshape(-1, 2)
     with np.errstate(all="ignore"):  # the motion itself is checked later

@@ -13,7 +13,7 @@ import numpy as np
 
 from stabilize.core import MATCH_PARTS, FrameGeometry, MotionModel, PairMotion, PairStatus
 from stabilize.motion.fitting.mesh import mesh_shape
-from stabilize.motion.observation import Followed, FrameMotion, PairMatches
+from stabilize.motion.observation import FrameMotion, PairMatches, SubjectObservation
 from stabilize.motion.records import FOLLOWED, MATCH, NO_MATCHES, PAIR, match_rows, pair_row
 from stabilize.storage.archive import FileKind, read_archive, write_archive
 
@@ -61,7 +61,7 @@ def _frame(row: Any, matches: Any) -> FrameMotion:
         sharpness,
         PairMotion(*kind, pair["H_next_prev"], row["mesh"], pair["coverage"], pair["residual"], pair["error"]),
         PairMatches(matches["prev_unit"], matches["next_unit"], matches["weight"]) if len(matches) else None,
-        Followed(**{name: pair["followed"][name] for name in FOLLOWED.names or ()}, cover=row["cover"]),
+        SubjectObservation(**{name: pair["followed"][name] for name in FOLLOWED.names or ()}, cover=row["cover"]),
         row["match_residual"],
         pair["texture"],
         pair["overlay"],

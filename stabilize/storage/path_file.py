@@ -190,10 +190,10 @@ def _correction_facts(correction: LensCorrection) -> dict[str, Any]:
 
 
 def _read_correction(facts: Any, geometry: FrameGeometry) -> LensCorrection:
-    from stabilize.fusion.gyro.lens import lens_from_facts  # most paths need nothing of `gyro`
+    from stabilize.fusion.gyro.lens import lens_from_json  # most paths need nothing of `gyro`
 
     share, focal = (msgspec.convert(facts[name], float) for name in ("share", "focal"))
-    return LensCorrection(lens_from_facts(facts["lens"], geometry), share, focal)
+    return LensCorrection(lens_from_json(facts["lens"], geometry), share, focal)
 
 
 def _rotation_arrays(path: RotationPath) -> Arrays:

@@ -10,7 +10,7 @@ import numpy as np
 from stabilize.core import Float, FrameGeometry
 from stabilize.fusion.gyro.rotation_fields import RotationFields
 from stabilize.geometry.rotation import BANDS, CameraRotation
-from stabilize.geometry.visual_rotation import accumulated
+from stabilize.geometry.visual_rotation import chain_rotations
 from stabilize.motion.fitting.mesh import mesh_shape
 
 
@@ -36,7 +36,7 @@ class Turns:
         turns = [*islice(self._turns, 1, frames)]
         turn = np.array([np.zeros(3) if turn is None else turn for turn in turns]).reshape(-1, 3)
         camera = CameraRotation(
-            orientation=accumulated(-turn),
+            orientation=chain_rotations(-turn),
             line_turn=np.zeros((frames, BANDS, 3)),
             line_shift=np.zeros((frames, BANDS, 2)),
             by_columns=False,

@@ -8,7 +8,7 @@ from functools import partial
 from pathlib import Path
 
 from stabilize.errors import InputError, UsageError
-from stabilize.fusion.gyro.recordings import recorded_turns
+from stabilize.fusion.gyro.recordings import load_orientations
 from stabilize.nets.flow import multigrid, pwc_small
 from stabilize.nets.frame_network import KINDS
 from stabilize.nets.path.dvs import is_narrow
@@ -71,7 +71,7 @@ def _dvs_task(job: TrainingJob, start: State | None, warn: Say) -> Task:
         raise UsageError("dvs is trained on gyro logs (--logs), not on clips; for clips, use --net xu2018 or yu2020")
     narrow = is_narrow(start) if start else not job.loss.keys() & dvs.LOSS_WEIGHTS.keys()
     weights = job.loss_weights(dvs_narrow.LOSS_WEIGHTS if narrow else dvs.LOSS_WEIGHTS)
-    recordings = recorded_turns(job.logs, cameras.STEP_S, dvs.RECORDING_STEPS, warn) if job.logs else []
+    recordings = load_orientations(job.logs, cameras.STEP_S, dvs.RECORDING_STEPS, warn) if job.logs else []
     return (dvs_narrow.narrow_task if narrow else dvs.dvs_task)(cameras.camera_maker(recordings), weights)
 
 

@@ -8,8 +8,8 @@ from typing import Any
 
 import numpy as np
 
-from stabilize.fusion.gyro.match import nudged
-from stabilize.fusion.gyro.synchronised import rotation_by
+from stabilize.fusion.gyro.match import adjust_offset
+from stabilize.fusion.gyro.synchronised import rotation_from_comparison
 from stabilize.pipeline.clip import Clip
 from stabilize.tuning.text import page_text
 from stabilize_gyro.plot import log_rates, video_rates
@@ -23,7 +23,7 @@ class Log:
     def __init__(self, clip: Clip) -> None:
         motion, comparison = clip.motion, clip.comparison
         self._skipped_s = clip.start_s(motion.timeline)
-        self.rotation = lru_cache(maxsize=2)(partial(rotation_by, motion, comparison))
+        self.rotation = lru_cache(maxsize=2)(partial(rotation_from_comparison, motion, comparison))
         """For a nudge in ms: the camera's rotation or None, and notes for the user."""
         self._match = match = comparison.match
         if match is not None:
@@ -33,7 +33,7 @@ class Log:
         """What the page shows: rates (3, n-1) in degrees a second, null where there are none. Empty without a log."""
         if self._match is None:
             return {}
-        match = nudged(self._match, nudge_ms)
+        match = adjust_offset(self._match, nudge_ms)
         picture, log = np.degrees(self._picture_rad_s), np.degrees(log_rates(match, self._time_s))
         logged_s = match.sync.log_time(self._time_s)
         picture[np.bincount(match.tracks.pair, minlength=len(picture)) == 0] = np.nan

@@ -7,7 +7,7 @@ from typing import Any
 import numpy as np
 
 from stabilize.core import Float, Motion, PairStatus, StablePath
-from stabilize.geometry.smoothing import stretches
+from stabilize.geometry.smoothing import true_runs
 from stabilize.path.measure import SolvedPath, kept, shake_along, steadied_parts
 from stabilize.reporting.path_plot import scene_motion
 from stabilize.reporting.solution import Solution
@@ -36,8 +36,8 @@ def facts(solution: Solution, motion: Motion, first: int = 0) -> dict[str, Any]:
     return outline(path, first) | {
         "pts": motion.timeline.pts.tolist(),
         "cuts": [shot.start for shot in path.shots[1:]],
-        "unsteadied": [[part.start, part.stop] for part in stretches(_as_filmed(path, shake[0]))],
-        "unmeasured": [[part.start, part.stop + 1] for part in stretches(unmeasured)],
+        "unsteadied": [[part.start, part.stop] for part in true_runs(_as_filmed(path, shake[0]))],
+        "unmeasured": [[part.start, part.stop + 1] for part in true_runs(unmeasured)],
         "curves": {name: lines.round(DIGITS).tolist() for name, lines in curves.items()},
         "verdict": advice_text(summary_message(solution.evidence)),
         "smoothing": chosen_s and smoothing_text(chosen_s),

@@ -63,7 +63,8 @@ NAMES: Table = {
     "stabilize.path.crop_solver.hyperlapse": renamed(hastened="scale_wobble_window"),
     "stabilize.path.learned": moved("stabilize.path.learned.dvs", "solve_dvs poses_between turns_by_time picture_flow"),
     "stabilize.path.measure": moved("stabilize.reporting.evidence", "Evidence evidence crop_breathing crop_speed")
-    | moved("stabilize.geometry.smoothing", "running_sum from_smooth"),
+    | moved("stabilize.geometry.smoothing", "running_sum")
+    | renamed(from_smooth="stabilize.geometry.smoothing:high_pass"),
     "stabilize.path.online": moved("stabilize.pipeline.legacy", "next_poses"),
     "stabilize.path.prepare.subject": moved("stabilize.reporting.evidence", "subject_shake"),
     "stabilize.path.rotation": moved("stabilize.path.rotation.path", "RotationPath"),

@@ -28,8 +28,8 @@ from stabilize.fusion.gyro.rotation_fields import rotation_fields
 from stabilize.fusion.uncertainty import DEFAULT_UNCERTAINTY, UncertaintyParameters, image_error
 from stabilize.geometry.grid import node_positions
 from stabilize.geometry.rotation import CameraRotation
-from stabilize.geometry.smoothing import gaussian_mean, in_frames, stretches
-from stabilize.geometry.visual_motion import picture_motion
+from stabilize.geometry.smoothing import gaussian_mean, in_frames, true_runs
+from stabilize.geometry.visual_motion import nodes_in_next_frame
 from stabilize.notes import gyro as gyro_notes
 from stabilize.notes.note import Note
 from stabilize.runtime import spool
@@ -73,7 +73,7 @@ def weigh_by_agreement(
         return None, (note,)
     long_disagreements = [
         frames
-        for frames in stretches(is_contradicted)
+        for frames in true_runs(is_contradicted)
         if (frames.stop - frames.start) * timeline.interval_s >= thresholds.note_duration_min_s
     ]
     if not long_disagreements:
@@ -99,7 +99,7 @@ def _squared_accelerations(
         pairs = slice(chunk.start, chunk.stop + 1)
         frames = slice(chunk.start + 1, chunk.stop + 1)  # the frames that lie between two of these pairs
         fields = pair_fields(motion, log_fields, pairs, uncertainty)
-        visual_acceleration = np.diff(picture_motion(motion, pairs, nodes), axis=0)
+        visual_acceleration = np.diff(nodes_in_next_frame(motion, pairs, nodes), axis=0)
         residual_acceleration = np.diff(fields.image - fields.log, axis=0)
         visual[frames] = fields.mean(np.sum(visual_acceleration**2, axis=-1))
         unexplained[frames] = fields.mean(np.sum(residual_acceleration**2, axis=-1))
@@ -130,7 +130,7 @@ def _shot_evidence(
 
 def _describe_frames(is_selected: NDArray[np.bool_], timeline: Timeline) -> str:
     """Format the number and the time ranges of the selected frames, as in "30 of 90 frames (1.00-1.97 s)"."""
-    ranges_s = timeline.ranges_s(stretches(is_selected))
+    ranges_s = timeline.ranges_s(true_runs(is_selected))
     if not ranges_s:
         return "no frame"
     listed = [f"{start_s:.2f}-{end_s:.2f} s" for start_s, end_s in ranges_s[:LOGGED_RANGES_MAX]]

@@ -25,7 +25,7 @@ from stabilize.fusion.uncertainty import DEFAULT_UNCERTAINTY, PX, UncertaintyPar
 from stabilize.geometry import banded
 from stabilize.geometry.grid import node_positions, sample
 from stabilize.geometry.smoothing import gaussian_mean, in_frames, running_median
-from stabilize.geometry.visual_motion import moved_points, picture_motion
+from stabilize.geometry.visual_motion import moved_points, nodes_in_next_frame
 
 REACH_MEMORIES = 5.0  # Pairs that are this many parallax memories apart have no noticeable effect on each other.
 DURATION_RANGE = 0.5, 4.0  # Bounds on a pair's duration in typical frame intervals, which guard against bad timestamps.
@@ -98,7 +98,7 @@ def _image_displacement(motion: Motion, rotation: RotationFields, pairs: slice) 
     nodes = node_positions(*motion.mesh_shape, extent).reshape(-1, 2)
     shutter = rotation.shutter(slice(pairs.start, pairs.stop + 1))
     if not shutter.any():
-        return picture_motion(motion, pairs, nodes) - nodes
+        return nodes_in_next_frame(motion, pairs, nodes) - nodes
     in_previous = nodes + shutter[:-1].reshape(-1, len(nodes), 2)
     in_next = moved_points(motion, pairs, in_previous)
     # Two fixed-point iterations invert the next frame's rolling shutter.

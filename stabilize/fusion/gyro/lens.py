@@ -46,7 +46,7 @@ class UnitFrameLens:
         return np.array([(self.lens.width - 1) / 2, (self.lens.height - 1) / 2])
 
 
-def lens_from_facts(facts: Mapping[str, Any], geometry: FrameGeometry) -> UnitFrameLens:
+def lens_from_json(facts: Mapping[str, Any], geometry: FrameGeometry) -> UnitFrameLens:
     """Rebuild a lens from the JSON values of `UnitFrameLens.facts`. Raises ValueError if they are invalid."""
     K = np.array(facts["K"], np.float64)
     coefficients = tuple(float(value) for value in facts["coefficients"])

@@ -26,7 +26,7 @@ from stabilize.fusion.gyro.sync_ranges import END_S
 from stabilize.fusion.uncertainty import DEFAULT_UNCERTAINTY, UncertaintyParameters, misleading_pairs
 from stabilize.geometry.grid import node_positions
 from stabilize.geometry.similarity import nearest_similarity
-from stabilize.geometry.visual_motion import picture_motion
+from stabilize.geometry.visual_motion import nodes_in_next_frame
 from stabilize.notes import gyro as gyro_notes
 from stabilize.notes.note import Note
 from stabilize.runtime import spool
@@ -116,7 +116,7 @@ def _classify_message(message: str, match: Match | None) -> Note:
     return gyro_notes.log_passed_over(message)
 
 
-def nudged(match: Match, nudge_ms: float) -> Match:
+def adjust_offset(match: Match, nudge_ms: float) -> Match:
     """Add the user's adjustment to the time offset. A positive value pairs each frame with a later part of the log."""
     return replace(match, sync=replace(match.sync, offset_s=match.sync.offset_s + nudge_ms / 1000))
 
@@ -127,7 +127,7 @@ def synced_gyro(
     """Integrate the accepted log on the video's clock, with `nudge_ms` added to its offset; None without such a log."""
     if comparison.match is None or not comparison.match.sync.accepted:
         return None
-    match = nudged(comparison.match, nudge_ms)
+    match = adjust_offset(comparison.match, nudge_ms)
     log, sync = match.log, match.sync
     size = match.tracks.width, match.tracks.height
     shift = comparison.estimated_shift
@@ -177,7 +177,7 @@ def _image_motion_px(motion: Motion) -> Float:
     nodes = node_positions(*motion.mesh_shape, motion.geometry.half_extent).reshape(-1, 2)
     for pairs in spool.chunks(len(displacement), motion.mesh):
         # The similarity is z -> scaled_rotation * z + shift, with points z = x + iy.
-        scaled_rotation, shift = nearest_similarity(picture_motion(motion, pairs, nodes), nodes)[0].T
+        scaled_rotation, shift = nearest_similarity(nodes_in_next_frame(motion, pairs, nodes), nodes)[0].T
         displacement[pairs] = np.column_stack([shift.imag, -shift.real, -np.angle(scaled_rotation) / 2])
     return displacement * motion.geometry.half_long_px
 

@@ -20,7 +20,7 @@ from stabilize_gyro.readers.folders import folder_log, walk
 REPEATS_MAX = 3
 
 
-def recorded_turns(folder: Path, step_s: float, steps_min: int, complain: Callable[[str], None]) -> list[Float]:
+def load_orientations(folder: Path, step_s: float, steps_min: int, complain: Callable[[str], None]) -> list[Float]:
     """Integrate every gyro log in a folder and its subfolders to evenly spaced orientations.
 
     Args:

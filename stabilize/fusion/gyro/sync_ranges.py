@@ -13,7 +13,7 @@ END_S = 20.0  # duration of the excerpt at each end
 WHOLE_MAX_S = MIDDLE_S + 4 * END_S  # shorter videos are compared throughout: each gap would be shorter than END_S
 
 
-def compared_stretches(duration_s: float) -> Callable[[float], bool]:
+def sync_time_filter(duration_s: float) -> Callable[[float], bool]:
     """Return a predicate that tells, for a time in seconds since the first frame, whether its matches are kept.
 
     `duration_s` is the video's approximate duration. If it is 0 (unknown), the first `WHOLE_MAX_S` seconds are kept.

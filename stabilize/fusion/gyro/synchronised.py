@@ -37,12 +37,14 @@ def synchronised_rotation(
     frames = len(motion.timeline)
     report("gyro", 0, frames)
     comparison = compare_logs(motion, logs, config, parameters=parameters, uncertainty=uncertainty)
-    rotation, notes = rotation_by(motion, comparison, config.nudge_ms, parameters=parameters, uncertainty=uncertainty)
+    rotation, notes = rotation_from_comparison(
+        motion, comparison, config.nudge_ms, parameters=parameters, uncertainty=uncertainty
+    )
     report("gyro", frames, frames)
     return rotation, notes
 
 
-def rotation_by(
+def rotation_from_comparison(
     motion: Motion,
     comparison: Comparison,
     nudge_ms: float,

@@ -15,7 +15,7 @@ from dataclasses import replace
 
 import numpy as np
 
-from stabilize.core import Float, FrameGeometry, PairMotion, PairStatus, possible
+from stabilize.core import Float, FrameGeometry, PairMotion, PairStatus, is_plausible_motion
 from stabilize.motion.fitting.field import FieldFitter
 from stabilize.motion.fitting.key_frames import KeyFrames
 from stabilize.motion.fitting.mesh import mesh_shape, unfold
@@ -126,7 +126,7 @@ class CameraEstimator:
     def _add_offset(self, motion: PairMotion, offset: Float) -> PairMotion:
         """Add an offset to a homography and its mesh. A sum that no camera can produce makes the pair unmeasured."""
         H_next_prev = motion.H_next_prev + offset[:HOMOGRAPHY_ENTRIES].reshape(3, 3)
-        if not possible(H_next_prev[None])[0]:
+        if not is_plausible_motion(H_next_prev[None])[0]:
             return unmeasured(PairStatus.NO_CONSENSUS, self._mesh_shape)
         mesh = motion.mesh + offset[HOMOGRAPHY_ENTRIES:].reshape(motion.mesh.shape)
         mesh = unfold(mesh, self._geometry.half_extent, self._parameters)

@@ -10,7 +10,7 @@ from dataclasses import dataclass
 
 import numpy as np
 
-from stabilize.core import Float, possible
+from stabilize.core import Float, is_plausible_motion
 from stabilize.geometry.grid import sample
 from stabilize.geometry.similarity import Complex
 from stabilize.motion.fitting.homography import Hypotheses, RobustFit, WeightedMatches, fit_homography
@@ -77,7 +77,7 @@ class FieldFitter:
         if self.has_mesh and rows is not None and (vibration := rows.fit(matches, global_fit)):
             global_fit, row_term = vibration
             mesh += row_term
-        if not possible(global_fit.H_next_prev[None])[0]:
+        if not is_plausible_motion(global_fit.H_next_prev[None])[0]:
             return None
         if self.has_mesh:
             mesh += self._fit_residual_mesh(matches, global_fit.residual, mesh_weight)

@@ -6,7 +6,7 @@ from dataclasses import replace
 
 import numpy as np
 
-from stabilize.core import Float, MotionModel, PairMotion, possible
+from stabilize.core import Float, MotionModel, PairMotion, is_plausible_motion
 from stabilize.motion.fitting.field import FieldFitter
 from stabilize.motion.fitting.homography import squared
 from stabilize.motion.fitting.mesh import flat_mesh, unfold
@@ -55,7 +55,7 @@ class KeyFrames:
         if np.average(shift2, weights=weight * field.agreement) < (parameters.still_px * matches.pixel) ** 2:
             H_view_key, mesh = np.eye(3), np.zeros(mesh.shape)
         H_next_prev, step = H_view_key @ np.linalg.inv(self._H_last_key), mesh - self._mesh
-        if not possible(H_next_prev[None])[0]:
+        if not is_plausible_motion(H_next_prev[None])[0]:
             return chained
         self._last, self._support, self._H_last_key, self._mesh = view.pts, self._support or support, H_view_key, mesh
         if (H_next_prev == np.eye(3)).all():

@@ -17,7 +17,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from stabilize.core import Float, Motion, UInt8
-from stabilize.geometry.smoothing import stretches
+from stabilize.geometry.smoothing import true_runs
 from stabilize.motion.fitting.models import transfer
 from stabilize.motion.layers.focus_parameters import FOCUS_PARAMETERS, FocusParameters
 from stabilize.motion.layers.saliency import moving_pixels, person_pixels, salient_regions
@@ -41,7 +41,7 @@ def searched_parts(motion: Motion, parameters: FocusParameters = FOCUS_PARAMETER
     time_s = motion.timeline.time_s
     lacking = np.ones(len(time_s), bool) if motion.subject is None else motion.subject.share == 0
     parts = [
-        slice(shot.start + p.start, shot.start + p.stop) for shot in motion.shots for p in stretches(lacking[shot])
+        slice(shot.start + p.start, shot.start + p.stop) for shot in motion.shots for p in true_runs(lacking[shot])
     ]
     return [part for part in parts if time_s[part.stop - 1] - time_s[part.start] >= parameters.linking.searched_min_s]
 

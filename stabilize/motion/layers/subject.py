@@ -19,7 +19,7 @@ from stabilize import kernels
 from stabilize.core import Float, Float32, PairMotion, PairStatus, Subject, Timeline, UInt8
 from stabilize.geometry.grid import sample
 from stabilize.geometry.smoothing import gaussian_mean, in_frames, running_maximum, stretch_maximum
-from stabilize.geometry.subject import moved_by
+from stabilize.geometry.subject import displacement_at
 from stabilize.motion.fitting.mesh import mesh_shape
 from stabilize.motion.fitting.models import errors, packed, robust_weight, similarity
 from stabilize.motion.layers.candidate import Candidate, Sighting
@@ -245,7 +245,7 @@ def subject_as_seen(followed: NDArray[np.void], covers: UInt8) -> Subject | None
 def _way(subject: Subject, shot: slice) -> Float:
     """How far (n, 2) its middle has moved since the first frame of a shot, units."""
     pairs = slice(shot.start, shot.stop - 1)
-    moved = np.append(0, np.cumsum(moved_by(subject.step[pairs], subject.centre[pairs])))
+    moved = np.append(0, np.cumsum(displacement_at(subject.step[pairs], subject.centre[pairs])))
     return np.column_stack([moved.real, moved.imag])
 
 

@@ -17,7 +17,7 @@ import numpy as np
 
 from stabilize.core import CameraPath, Float
 from stabilize.geometry.similarity import Complex, to_complex
-from stabilize.geometry.smoothing import from_smooth, gaussian_mean, in_frames, local_mean, running_maximum
+from stabilize.geometry.smoothing import gaussian_mean, high_pass, in_frames, local_mean, running_maximum
 from stabilize.path.crop_solver.inputs import SolverInput
 from stabilize.path.crop_solver.parameters import ReweightingParameters
 from stabilize.path.shake import SHAKE_SIGMA_S, FrameShake, frame_shake, local_rms, output_steps
@@ -183,7 +183,7 @@ def _ineffective_crop_response(
 
 def _breathing_response(scale: Float, interval_s: float, parameters: ReweightingParameters) -> Float:
     """Return how visibly (n,) the crop's scale (n,) oscillates about its smoothed version."""
-    oscillation = from_smooth(np.log(scale), in_frames(SHAKE_SIGMA_S, interval_s))
+    oscillation = high_pass(np.log(scale), in_frames(SHAKE_SIGMA_S, interval_s))
     breathing = local_rms(oscillation, parameters.comparison_sigma_s, interval_s)
     return np.asarray(np.interp(breathing, parameters.visible_breathing, (0, 1)))
 

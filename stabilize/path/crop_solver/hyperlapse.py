@@ -21,7 +21,7 @@ from stabilize.core import CameraPath, Float, Int, Timeline
 from stabilize.core.timeline import TIME_BASE_MAX
 from stabilize.errors import SolveError, UsageError
 from stabilize.geometry.similarity import compose, to_complex, to_real
-from stabilize.geometry.smoothing import from_smooth, in_frames, running_sum
+from stabilize.geometry.smoothing import high_pass, in_frames, running_sum
 from stabilize.path.crop_solver.parameters import HyperlapseParameters
 from stabilize.path.crop_solver.solve import solve_path
 from stabilize.path.parameters import DEFAULT_PARAMETERS, PathParameters
@@ -95,7 +95,7 @@ def _without_slow_roll(camera: CameraPath, parameters: HyperlapseParameters) -> 
     step, sigma = to_complex(camera.step).copy(), in_frames(parameters.slow_roll_sigma_s, camera.timeline.interval_s)
     for shot in camera.shots:
         turn = step[shot.start : shot.stop - 1, 0]
-        turn[:] = np.abs(turn) * np.exp(1j * np.diff(from_smooth(running_sum(np.angle(turn)), sigma)))
+        turn[:] = np.abs(turn) * np.exp(1j * np.diff(high_pass(running_sum(np.angle(turn)), sigma)))
     return replace(camera, step=to_real(step))
 
 

@@ -21,8 +21,8 @@ from stabilize.errors import SolveError
 from stabilize.geometry.crop import half_span
 from stabilize.geometry.similarity import Complex
 from stabilize.geometry.smoothing import (
-    from_smooth,
     gaussian_mean,
+    high_pass,
     in_frames,
     local_mean,
     running_maximum,
@@ -162,7 +162,7 @@ def _detect_pan_ends(data: SolverInput, frames: slice, parameters: SmoothnessPar
     pans = running_median(position.real, length, "symmetric") + 1j * running_median(position.imag, length, "symmetric")
     squared_sway = np.abs(position - pans)[:, None] ** 2
     sway_rms = np.sqrt(local_mean(squared_sway, in_frames(parameters.comparison_sigma_s, interval_s))[:, 0])
-    pan_displacement = np.abs(from_smooth(pans, in_frames(parameters.rounding_s, interval_s)))
+    pan_displacement = np.abs(high_pass(pans, in_frames(parameters.rounding_s, interval_s)))
     is_pan_end = np.interp(pan_displacement / (sway_rms + parameters.invisible_shake), parameters.pan_ratios, (0, 1))
     # The remainder of a sweep needs a tight crop. With a long smoothing time, that zoom would last for seconds.
     is_pan_end[1:][find_sweep_pairs(data, frames)] = 1

@@ -12,8 +12,8 @@ import numpy as np
 
 from stabilize.core import CameraPath, Float, Float16
 from stabilize.errors import SolveError
-from stabilize.geometry.crop import IDENTITY, with_yielding_edges
-from stabilize.geometry.smoothing import stretches
+from stabilize.geometry.crop import IDENTITY, relax_edge_wobble
+from stabilize.geometry.smoothing import true_runs
 from stabilize.notes import path as path_notes
 from stabilize.path.crop_solver.inputs import SolverInput, find_sweep_pairs, solver_input
 from stabilize.path.crop_solver.loop import solve_shot
@@ -57,7 +57,7 @@ def solve_path(
     """
     if config.output_border == "crop" and not config.tripod:
         # Leave a little wobble at the frame's edges instead of cropping more. A locked view would reveal it.
-        camera = with_yielding_edges(camera)
+        camera = relax_edge_wobble(camera)
     data = replace(solver_input(camera, config, parameters=parameters), error=error, jitter=jitter)
     frame_count = len(camera.timeline)
     # These start as the configured times. Each shot's choice is written into them before that shot is solved.
@@ -141,7 +141,7 @@ def _log_sweeps(data: SolverInput, shot: slice) -> None:
         return
     pairs = slice(shot.start, shot.stop - 1)
     speed = np.linalg.norm(data.step_with_sweeps[pairs, 2:], axis=1) / (data.intervals[pairs] * data.interval_s)
-    sweeps = [slice(shot.start + run.start, shot.start + run.stop + 1) for run in stretches(in_sweep)]
+    sweeps = [slice(shot.start + run.start, shot.start + run.stop + 1) for run in true_runs(in_sweep)]
     logger.info(
         "%s: fast pans of up to %.0f px/s are left in the output %s",
         describe_shot(shot),

@@ -8,7 +8,7 @@ from dataclasses import replace
 import numpy as np
 
 from stabilize.core import CameraPath, Float
-from stabilize.geometry.crop import IDENTITY, with_yielding_edges
+from stabilize.geometry.crop import IDENTITY, relax_edge_wobble
 from stabilize.geometry.similarity import compose, inverse, to_complex, to_real
 from stabilize.path.crop_solver.inputs import apply_strength, solver_input, stored_strength
 from stabilize.path.crop_solver.loop import solve_shot
@@ -33,7 +33,7 @@ def solve_towards(
     """Return the path that is nearest to a target, and smooth where it departs from it. Raises SolveError."""
     border = config.output_border
     if border == "crop":
-        camera = with_yielding_edges(camera)
+        camera = relax_edge_wobble(camera)
     strength, time_s = stored_strength(config.strength, camera.geometry), camera.timeline.time_s
     aim = apply_strength(np.concatenate([target(shot) for shot in camera.shots]), strength, time_s)
     data = solver_input(camera, replace(config, strength=AxisStrength()), parameters=parameters)

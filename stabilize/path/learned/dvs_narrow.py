@@ -17,7 +17,7 @@ from stabilize.geometry.crop import half_span, place
 from stabilize.geometry.grid import node_positions, sample
 from stabilize.geometry.lens_correction import correct_lens
 from stabilize.geometry.rotation import CameraRotation, UnitLens, rotate_rays
-from stabilize.geometry.visual_rotation import accumulated
+from stabilize.geometry.visual_rotation import chain_rotations
 from stabilize.path.learned.dvs_compat import STEP_S
 from stabilize.path.rotation.solver import CHUNK_FRAMES, SAFETY_UNITS
 from stabilize.runtime import spool
@@ -47,7 +47,7 @@ def steer_camera(
     apparent = real
     if flow:
         turns = real[:-1].inv() * real[1:] * Rotation.from_rotvec(residual_flow(camera, rotation, frames))
-        apparent = Rotation.from_rotvec(accumulated(-turns.as_rotvec()))
+        apparent = Rotation.from_rotvec(chain_rotations(-turns.as_rotvec()))
     virtual = _steer(time_s, apparent, *_crop_limits(camera, rotation, frames, config), net)
     return real * apparent.inv() * virtual
 

@@ -20,7 +20,7 @@ from stabilize.geometry.crop import place
 from stabilize.geometry.grid import node_positions, sample
 from stabilize.geometry.similarity import Complex, inverse, nearest_similarity, to_real
 from stabilize.geometry.smoothing import gaussian_mean, in_frames
-from stabilize.geometry.subject import spare_subject
+from stabilize.geometry.subject import protect_subject
 from stabilize.geometry.wobble import limit_strain, limit_wobble
 from stabilize.path.crop_solver.shrink import shrink_until_inside
 from stabilize.path.crop_solver.target import solve_towards
@@ -58,7 +58,9 @@ def solve_meshes(
     for shot in camera.shots:
         _move_scale_jitter(target[shot], wobble[shot], extent, in_frames(fuse.wobble_s, interval_s))
         if camera.subject is not None:
-            spare_subject(wobble, camera.step, camera.subject, shot, interval_s, parameters=parameters.network_subject)
+            protect_subject(
+                wobble, camera.step, camera.subject, shot, interval_s, parameters=parameters.network_subject
+            )
     limit_wobble(wobble, fuse.wobble_limit if fuse.wobble_s else 0.0)
     for part in spool.chunks(len(wobble), wobble, size=CHUNK_FRAMES):
         field = wobble[part].astype(np.float32).view(np.complex64)[..., 0]

@@ -12,7 +12,7 @@ import numpy as np
 
 from stabilize.core import CameraPath, Float, Float16, FrameGeometry, Timeline
 from stabilize.errors import UsageError
-from stabilize.geometry.crop import IDENTITY, with_yielding_edges
+from stabilize.geometry.crop import IDENTITY, relax_edge_wobble
 from stabilize.geometry.smoothing import in_frames
 from stabilize.geometry.warp import window_margin
 from stabilize.path.online.budget import split_look_ahead
@@ -114,7 +114,7 @@ class RecedingHorizon:
         known = min(len(self._frames), position + self._look_ahead.path + 1)
         stop = next((index for index in range(position + 1, known) if self._frames[index][1]), known)
         pending = self._look_ahead.motion if stop == known else 0
-        camera = with_yielding_edges(self._camera_of(slice(self.first, self.first + stop), pending))
+        camera = relax_edge_wobble(self._camera_of(slice(self.first, self.first + stop), pending))
         time_s = (self._frames[position][0] - (self._first_pts or 0)) * self._tick_s
         config, uses = settings_at(self._config, time_s), 1 + self._look_ahead.path // FRAMES_PER_WINDOW
         if config is not self._config:  # it has keyframes

@@ -13,7 +13,7 @@ import numpy as np
 from stabilize.core import Float, Float16
 from stabilize.geometry.crop import half_span
 from stabilize.geometry.similarity import to_complex
-from stabilize.geometry.subject import moved_by
+from stabilize.geometry.subject import displacement_at
 from stabilize.path.crop_solver.inputs import apply_strength, stored_strength
 from stabilize.path.online.controller import AxisProblem, plan_axis
 from stabilize.path.online.forecast import forecast_motion, in_samples
@@ -194,5 +194,5 @@ class Planner:
 def _moves(step: Float, window: Window, centre: Float) -> Float:
     """Return the motion (3, m) that the strengths ask to stabilise, of steps (m, 4) at the crop's `centre` (2,)."""
     step = apply_strength(step, stored_strength(window.config.strength, window.camera.geometry), np.zeros(len(step)))
-    shift = moved_by(step, centre[None])
+    shift = displacement_at(step, centre[None])
     return np.array([shift.real, shift.imag, np.arctan2(step[:, 1], step[:, 0])])

@@ -17,7 +17,7 @@ from stabilize.core import CameraPath, Float, FrameGeometry
 from stabilize.geometry.crop import half_span, output_span
 from stabilize.geometry.similarity import to_complex
 from stabilize.geometry.smoothing import gaussian_mean, in_frames, local_mean, running_maximum, running_sum
-from stabilize.geometry.subject import moved_by
+from stabilize.geometry.subject import displacement_at
 from stabilize.geometry.warp import Margin
 from stabilize.notes.path import center_ignored, no_subject_to_center, no_subject_to_frame, subject_off_centre
 from stabilize.path.crop_solver.differences import distance_from
@@ -119,7 +119,7 @@ def _target(camera: CameraPath, shot: slice, parameters: FramingParameters) -> _
         boxes = np.column_stack(
             [subject.centre[shot], *head_boxes(subject, camera.geometry, shot, parameters=parameters.head)]
         )
-        moved = np.where(subject.weight[pairs] > 0, moved_by(subject.step[pairs], boxes[:-1, 2:4]), 0)
+        moved = np.where(subject.weight[pairs] > 0, displacement_at(subject.step[pairs], boxes[:-1, 2:4]), 0)
     if camera.focus is not None and has_focus.any():
         focus = camera.focus[shot][has_focus]
         half = np.minimum(focus[:, 2:] + parameters.focus_padding, parameters.focus_half_size_max)
@@ -127,7 +127,7 @@ def _target(camera: CameraPath, shot: slice, parameters: FramingParameters) -> _
         known = np.flatnonzero(seen)
         boxes = np.column_stack([np.interp(np.arange(len(seen)), known, column) for column in boxes[known].T])
         # It has no tracked motion. It shakes with the background, and its own motion is taken to be smooth.
-        carried = moved_by(camera.step[pairs], boxes[:-1, 2:4]).view(np.float64).reshape(-1, 2)
+        carried = displacement_at(camera.step[pairs], boxes[:-1, 2:4]).view(np.float64).reshape(-1, 2)
         own = local_mean(
             np.diff(boxes[:, 2:4], axis=0) - carried, in_frames(parameters.focus_velocity_sigma_s, interval_s)
         )
@@ -183,7 +183,7 @@ def _without_jerks(position: Float, step: Float, interval_s: float, parameters: 
     if len(step) < 2:
         return position
     at = position @ np.array([1, 1j])
-    against = np.diff(at) - moved_by(step, position[:-1])
+    against = np.diff(at) - displacement_at(step, position[:-1])
     limit = allowed_acceleration(to_complex(step)[:, 1], interval_s, parameters=parameters.acceleration_limit)
     limited = limit_acceleration(against, limit, parameters=parameters.acceleration_limit)
     at = at + running_sum(limited - against)

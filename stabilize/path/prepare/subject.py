@@ -15,7 +15,7 @@ import numpy as np
 from stabilize.core import CameraPath, Float, Subject
 from stabilize.geometry.similarity import Complex, to_complex, to_real
 from stabilize.geometry.smoothing import in_frames, running_maximum
-from stabilize.geometry.subject import moved_by
+from stabilize.geometry.subject import displacement_at
 from stabilize.path.prepare.acceleration_limit import allowed_acceleration, limit_acceleration
 from stabilize.path.prepare.parameters import SubjectParameters
 from stabilize.path.shake import frame_shake, local_rms
@@ -38,7 +38,9 @@ def with_subject(camera: CameraPath, config: PathConfig, *, parameters: SubjectP
         if not present[pairs].any():
             continue
         background, own = to_complex(camera.step[pairs]), displacement(subject, pairs)
-        apart = _interpolate_gaps(own - moved_by(camera.step[pairs], subject.centre[pairs]), subject.weight[pairs])
+        apart = _interpolate_gaps(
+            own - displacement_at(camera.step[pairs], subject.centre[pairs]), subject.weight[pairs]
+        )
         weight = np.ones(len(own))
         if config.steady == "auto":
             weight = _subject_weight(
@@ -65,7 +67,7 @@ def _blend_steps(background: Complex, apart: Complex, centre: Float, fraction: F
 
 def displacement(subject: Subject, pairs: slice) -> Complex:
     """Return the displacement (m,) of the subject's centre in each pair, in units."""
-    return moved_by(subject.step[pairs], subject.centre[:-1][pairs])
+    return displacement_at(subject.step[pairs], subject.centre[:-1][pairs])
 
 
 def _presence(subject: Subject, interval_s: float, parameters: SubjectParameters) -> Float:

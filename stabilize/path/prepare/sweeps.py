@@ -25,7 +25,7 @@ from stabilize.geometry.smoothing import (
     running_maximum,
     smoothstep,
     stretch_maximum,
-    stretches,
+    true_runs,
 )
 from stabilize.path.prepare.parameters import SweepParameters
 from stabilize_aliases.added_parameters import released_without_parameters
@@ -126,7 +126,7 @@ def between_sweeps(shift: Complex, shot: slice, timeline: Timeline, *, parameter
         return [shot]
     padding_frames = max(round(in_frames(WHIP_PAN_PADDING_S, interval_s)), 1)
     is_outside = running_maximum(hides_shake.astype(np.float64), 2 * padding_frames + 1) == 0
-    return [slice(shot.start + pairs.start, shot.start + pairs.stop + 1) for pairs in stretches(is_outside)]
+    return [slice(shot.start + pairs.start, shot.start + pairs.stop + 1) for pairs in true_runs(is_outside)]
 
 
 def _peak_speeds(velocity: Float, parameters: SweepParameters) -> Float:

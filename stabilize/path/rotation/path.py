@@ -13,7 +13,7 @@ from stabilize.geometry.crop import edge_crop, edge_middles
 from stabilize.geometry.lens_correction import LensCorrection
 from stabilize.geometry.rotation import ROTVEC_RAD_MAX, CameraRotation, rotate_rays
 from stabilize.geometry.similarity import Complex
-from stabilize.geometry.warp import on_frame, output_nodes, warp_field
+from stabilize.geometry.warp import finite_points, output_nodes, warp_field
 from stabilize.path.neighbours import frames_around
 from stabilize.path.similarity import poses_along
 from stabilize.path.whole_frame import warn_of_active_area
@@ -89,7 +89,7 @@ class RotationPath:
         for part in spool.chunks(len(self.timeline), self.camera.line_turn):
             rays = self.correction.rays(edge_middles(self.geometry) / self.zoom[part, None, None])
             middles.append(self.camera.project(part, rotate_rays(back[part, None], rays)))
-        return edge_crop(on_frame(np.concatenate(middles)), self.geometry)
+        return edge_crop(finite_points(np.concatenate(middles)), self.geometry)
 
     def resized(self, geometry: FrameGeometry) -> RotationPath:
         """Return the same path for another frame size."""
@@ -125,4 +125,4 @@ class RotationPath:
         rays = self.correction.rays(output_nodes(self.geometry)[None] / zoom)
         turn_back = np.broadcast_to(R_source_virtual.as_rotvec(), rays.shape)
         source_units = self.camera.project(slice(source, source + 1), rotate_rays(turn_back, rays))
-        return warp_field(on_frame(source_units[0]), self.geometry)
+        return warp_field(finite_points(source_units[0]), self.geometry)

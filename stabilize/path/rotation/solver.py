@@ -22,7 +22,7 @@ from stabilize.errors import SolveError, UsageError
 from stabilize.geometry.crop import border_points, half_span
 from stabilize.geometry.lens_correction import LensCorrection, correct_lens
 from stabilize.geometry.rotation import CameraRotation, nearest_rotations, rotate_rays
-from stabilize.geometry.smoothing import gaussian_mean, in_frames, running_maximum, stretches
+from stabilize.geometry.smoothing import gaussian_mean, in_frames, running_maximum, true_runs
 from stabilize.notes.path import rotation_extrapolated
 from stabilize.path.parameters import DEFAULT_PARAMETERS, PathParameters
 from stabilize.path.rotation.parameters import RotationParameters
@@ -162,7 +162,7 @@ def _notes(rotation: CameraRotation, time_s: Float, parameters: RotationParamete
                 Option("--solver", "least-squares"),
             )
         )
-    ranges_s = [(time_s[part.start], time_s[part.stop - 1]) for part in stretches(~rotation.known)]
+    ranges_s = [(time_s[part.start], time_s[part.stop - 1]) for part in true_runs(~rotation.known)]
     return (*rotation.notes, rotation_extrapolated(ranges_s))
 
 

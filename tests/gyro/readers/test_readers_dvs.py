@@ -7,7 +7,7 @@ import pytest
 from scipy.spatial.transform import Rotation
 
 from stabilize.fusion.gyro.find import candidate_logs
-from stabilize.fusion.gyro.recordings import recorded_turns
+from stabilize.fusion.gyro.recordings import load_orientations
 from stabilize.settings import GyroConfig
 from stabilize_gyro.errors import InputError, NoLogError
 from stabilize_gyro.readers import find_log, read_log
@@ -67,13 +67,13 @@ def test_a_dataset_gives_each_video_its_log_and_training_all_of_them(tmp_path):
     with pytest.raises(InputError, match="logs of 2 recordings; give the folder of one"):
         candidate_logs(tmp_path / "other.mp4", tmp_path, GyroConfig())
     complaints = []
-    assert len(recorded_turns(tmp_path, 0.04, 10, complaints.append)) == 2
+    assert len(load_orientations(tmp_path, 0.04, 10, complaints.append)) == 2
     assert complaints == []
 
 
 def test_a_short_clip_is_extended_for_training_without_a_jerk(tmp_path):
     write_clip(tmp_path)
-    own, extended = (Rotation.from_quat(recorded_turns(tmp_path, 0.01, steps, print)[0]) for steps in (100, 250))
+    own, extended = (Rotation.from_quat(load_orientations(tmp_path, 0.01, steps, print)[0]) for steps in (100, 250))
     assert (len(own), len(extended)) == (100, 250)
     assert np.max((extended[:100] * own.inv()).magnitude()) < 1e-9
     jerks = [np.abs(np.diff((turns[1:] * turns[:-1].inv()).as_rotvec(), axis=0)).max() for turns in (own, extended)]

@@ -8,7 +8,7 @@ from fractions import Fraction
 import numpy as np
 import pytest
 
-from stabilize.core import CameraPath, FrameGeometry, Timeline, possible
+from stabilize.core import CameraPath, FrameGeometry, Timeline, is_plausible_motion
 from stabilize.path.similarity import SimilarityPath
 
 
@@ -29,7 +29,7 @@ def _turn(degrees: float) -> np.ndarray:
     ],
 )
 def test_a_homography_that_a_camera_can_make_is_possible(H: np.ndarray) -> None:
-    assert possible(H[None]).tolist() == [True]
+    assert is_plausible_motion(H[None]).tolist() == [True]
 
 
 @pytest.mark.parametrize(
@@ -48,7 +48,7 @@ def test_a_homography_that_a_camera_can_make_is_possible(H: np.ndarray) -> None:
     ],
 )
 def test_a_homography_that_no_camera_can_make_is_not_possible(H: np.ndarray) -> None:
-    assert possible(np.stack([np.eye(3), H])).tolist() == [True, False]
+    assert is_plausible_motion(np.stack([np.eye(3), H])).tolist() == [True, False]
 
 
 @pytest.mark.parametrize(

@@ -11,7 +11,7 @@ from stabilize import Config, solve
 from stabilize.core import MotionModel, PairStatus
 from stabilize.fusion.gyro.agreement import weigh_by_agreement
 from stabilize.fusion.gyro.rotation_fields import rotation_fields
-from stabilize.fusion.rotation_from_motion import with_picture
+from stabilize.fusion.rotation_from_motion import blend_with_visual_rotation
 from stabilize.settings import FuseConfig, PathConfig, SolverName
 from tests.stabilize.fusion.test_fusion_fuse import COLS, FRAMES, ROWS, FarLens, log, motion, shake
 
@@ -76,7 +76,7 @@ def test_the_rotation_solver_follows_the_image_through_a_spike_and_a_gap() -> No
     wrong[50:70] = 0
     camera = log(wrong)
     camera.known[50:71] = False
-    found = with_picture(motion(TURNED), weigh_by_agreement(motion(TURNED), camera)[0], FuseConfig())
+    found = blend_with_visual_rotation(motion(TURNED), weigh_by_agreement(motion(TURNED), camera)[0], FuseConfig())
     assert found.known.all()
     np.testing.assert_allclose(found.orientation, log(TURNED).orientation, atol=0.1 / 320 / FarLens.FOCAL)
 

@@ -20,7 +20,7 @@ from stabilize.fusion.camera_path import camera_path
 from stabilize.fusion.gyro.agreement import weigh_by_agreement
 from stabilize.fusion.gyro.match import compare_logs
 from stabilize.fusion.gyro.rotation_fields import rotation_fields
-from stabilize.fusion.gyro.synchronised import rotation_by
+from stabilize.fusion.gyro.synchronised import rotation_from_comparison
 from stabilize.settings import FuseConfig, GyroConfig
 from stabilize_gyro.readers import Candidate, read_log
 
@@ -113,7 +113,7 @@ def test_frames_get_their_capture_times(defects, tmp_path):
     assert np.abs(error_s + match.log.origin_s).max() < 0.004
     adjusted = [note for note in comparison.notes if (note.kind, note.severity) == ("gyro_adjusted", "note")]
     assert any("at 30 frames" in note for note in adjusted) == (defects.stated_fps == 24)
-    assert_bridges_the_dark(truth, motion, rotation_by(motion, comparison, 0)[0])
+    assert_bridges_the_dark(truth, motion, rotation_from_comparison(motion, comparison, 0)[0])
 
 
 @pytest.mark.slow
@@ -130,7 +130,7 @@ def test_frames_get_their_capture_times(defects, tmp_path):
 def test_a_defect_of_the_log_costs_only_its_own_frames(defect, used, tmp_path):
     spec = replace(CLIP, gyro=replace(GYRO, **defect))
     motion = true_motion(spec)
-    rotation, _ = rotation_by(motion, compared(motion, logged(spec, tmp_path)), 0)
+    rotation, _ = rotation_from_comparison(motion, compared(motion, logged(spec, tmp_path)), 0)
     assert rotation.in_use.mean() >= used
     assert acceleration_error_px(motion, motion, rotation).max() < 0.3
     if "range_deg_s" not in defect:  # the other defects leave this second of the log intact
@@ -146,7 +146,7 @@ def test_a_dark_clip_is_stabilised_by_the_stated_timing_if_the_camera_did_not(st
     stated = {"first_frame_s": GYRO.offset_s - log.origin_s + 0.01, "R_cam_gyro": np.eye(3), "embedded": True}
     log = replace(log, camera_stabilization=stabilised, camera_stabilization_name="HyperSmooth", **stated)
     motion = darkened(truth, slice(None))
-    rotation, notes = rotation_by(motion, compared(motion, log), 0)
+    rotation, notes = rotation_from_comparison(motion, compared(motion, log), 0)
     assert (rotation is not None) == (stabilised is False)
     assert notes[0].kind == ("gyro_adjusted" if stabilised is False else "gyro_unused")
     assert {False: "the camera states", None: "0 frame pairs", True: "HyperSmooth"}[stabilised] in notes[0]
@@ -185,7 +185,7 @@ def test_no_clock_makes_the_log_of_another_clip_fit(duration_s, tmp_path):
     log = replace(log, first_frame_s=1.0, R_cam_gyro=np.eye(3), camera_stabilization=False, embedded=True)
     motion = true_motion(replace(CLIP, duration_s=duration_s))
     comparison = compared(motion, log)
-    rotation, (note,) = rotation_by(motion, comparison, 0)
+    rotation, (note,) = rotation_from_comparison(motion, comparison, 0)
     assert rotation is None and comparison.match.sync.refusal.startswith("contradictory: ")
     assert (note.kind, note.severity) == ("gyro_unused", "warning") and "contradictory" not in note
     # In-camera stabilisation explains why a camera's own log does not fit, and leaves nothing to do.

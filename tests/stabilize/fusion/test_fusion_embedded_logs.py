@@ -18,7 +18,7 @@ from stabilize.cli import info
 from stabilize.cli.boundary import run
 from stabilize.config import Config
 from stabilize.fusion.gyro.match import compare_logs
-from stabilize.fusion.gyro.synchronised import rotation_by
+from stabilize.fusion.gyro.synchronised import rotation_from_comparison
 from stabilize.settings import GyroConfig, MotionConfig
 from stabilize_gyro.readers import find_logs
 from tests import generated
@@ -135,7 +135,7 @@ def errors_with_and_without_log(folder, write, capture):
     logs = list(find_logs(write(generated.generated_clip(SPEC), folder / "clip.mp4", capture)))
     for name, pairs in DARKNESS.items():
         motion = darkened(truth, pairs)
-        rotation, notes = rotation_by(motion, compare_logs(motion, logs, GyroConfig()), 0.0)
+        rotation, notes = rotation_from_comparison(motion, compare_logs(motion, logs, GyroConfig()), 0.0)
         errors = (np.sqrt(np.mean(acceleration_error_px(truth, motion, one) ** 2)) for one in (rotation, None))
         yield name, rotation, notes, *errors
 

@@ -16,8 +16,8 @@ from stabilize.fusion.gyro.parameters import (
     MatchingParameters,
     SelfCalibrationParameters,
 )
-from stabilize.fusion.gyro.synchronised import rotation_by, synchronised_rotation
-from stabilize.fusion.rotation_from_motion import rotation_from_picture
+from stabilize.fusion.gyro.synchronised import rotation_from_comparison, synchronised_rotation
+from stabilize.fusion.rotation_from_motion import estimate_visual_rotation
 from stabilize.settings import FuseConfig, GyroConfig, PathConfig
 from stabilize_gyro.log import OisLog
 from stabilize_gyro.readers import Candidate
@@ -46,23 +46,23 @@ def test_no_log_is_accepted_if_no_match_has_the_required_weight(motion, comparis
 
 def test_a_wide_tolerance_keeps_a_log_with_a_wrong_offset(motion, comparison):
     parameters = LogParameters(agreement=AgreementParameters(tolerance_units=1, prior_log_odds=4))
-    by_default, _ = rotation_by(motion, comparison, 100)
+    by_default, _ = rotation_from_comparison(motion, comparison, 100)
     assert by_default is None or not by_default.in_use.all()
-    assert (rotation_by(motion, comparison, 100, parameters=parameters)[0].agreement == 1).all()
+    assert (rotation_from_comparison(motion, comparison, 100, parameters=parameters)[0].agreement == 1).all()
 
 
 def test_the_horizon_is_out_of_view_below_the_required_length(motion, comparison):
     parameters = LogParameters(horizon=HorizonParameters(up_length_min=2))
-    rotation, _ = rotation_by(motion, comparison, 0)
+    rotation, _ = rotation_from_comparison(motion, comparison, 0)
     assert rotation.horizon_error is not None
-    assert rotation_by(motion, comparison, 0, parameters=parameters)[0].horizon_error is None
+    assert rotation_from_comparison(motion, comparison, 0, parameters=parameters)[0].horizon_error is None
     level = PathConfig(horizon_deg=0.0)
     assert horizon_notes(level, rotation, parameters=parameters) != horizon_notes(level, rotation)
 
 
 def test_self_calibration_falls_back_to_the_given_focal_length(motion):
     parameters = LogParameters(self_calibration=SelfCalibrationParameters(pairs_min=1000, focal_typical_units=3.0))
-    assert rotation_from_picture(motion, GyroConfig(), FuseConfig(), parameters=parameters).lens.focal == 3.0
+    assert estimate_visual_rotation(motion, GyroConfig(), FuseConfig(), parameters=parameters).lens.focal == 3.0
 
 
 def test_frames_far_from_an_ois_sample_are_not_covered(motion, comparison, caplog):
@@ -70,7 +70,7 @@ def test_frames_far_from_an_ois_sample_are_not_covered(motion, comparison, caplo
     ois = OisLog(GYRO.offset_s + np.linspace(0, 0.98, 50), np.zeros((50, 2)))
     match = replace(comparison.match, log=replace(comparison.match.log, ois=ois))
     parameters = LogParameters(matching=MatchingParameters(ois_gap_max_s=0.5))
-    rotation_by(motion, replace(comparison, match=match), 0, parameters=parameters)
+    rotation_from_comparison(motion, replace(comparison, match=match), 0, parameters=parameters)
     assert "OIS is logged: 50 samples" in caplog.text
     assert "the log has samples in 45 of 60 frames (0.00-1.47 s); the image disagrees in no frame" in caplog.text
 

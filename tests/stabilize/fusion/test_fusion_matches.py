@@ -14,7 +14,7 @@ from stabilize.config import Config
 from stabilize.core import FrameGeometry, Motion
 from stabilize.core.matches import Matches, no_matches
 from stabilize.fusion.gyro.match import covers_video, motion_tracks
-from stabilize.fusion.gyro.sync_ranges import compared_stretches
+from stabilize.fusion.gyro.sync_ranges import sync_time_filter
 from stabilize.pipeline import measure, rotation_of
 from stabilize.settings import MotionConfig
 from stabilize.video.probe import probe
@@ -108,12 +108,12 @@ def test_clock_shutter_and_lens_are_those_of_the_clip(walked: Motion) -> None:
 
 @pytest.mark.parametrize("duration_s", [1.0, 90.0, 199.0])
 def test_all_of_a_short_video_is_compared(duration_s: float) -> None:
-    keep = compared_stretches(duration_s)
+    keep = sync_time_filter(duration_s)
     assert all(keep(t) for t in np.linspace(0, duration_s, 50))
 
 
 def test_the_middle_and_ends_of_a_long_video_are_compared() -> None:
-    keep, t = compared_stretches(3600.0), np.arange(0, 3600.0, 0.5)
+    keep, t = sync_time_filter(3600.0), np.arange(0, 3600.0, 0.5)
     kept = np.array([keep(s) for s in t])
     assert kept.sum() / 2 == pytest.approx(160, abs=1)
     assert kept[0] and kept[-1] and kept[len(t) // 2] and not kept[len(t) // 4]
@@ -121,7 +121,7 @@ def test_the_middle_and_ends_of_a_long_video_are_compared() -> None:
 
 
 def test_the_beginning_of_a_video_of_unknown_duration_is_compared() -> None:
-    keep = compared_stretches(0.0)
+    keep = sync_time_filter(0.0)
     assert keep(0.0) and keep(199.0) and not keep(1000.0)
 
 

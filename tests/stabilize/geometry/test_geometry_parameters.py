@@ -14,7 +14,7 @@ from stabilize.geometry.parameters import (
     StrainParameters,
     SubjectProtectionParameters,
 )
-from stabilize.geometry.subject import spare_subject, subject_weight
+from stabilize.geometry.subject import protect_subject, subject_weight
 from stabilize.geometry.visual_motion import bridge_gaps
 from stabilize.geometry.wobble import limit_strain
 from tests.stabilize.fusion.depth.test_refinement_corrections import camera
@@ -42,6 +42,6 @@ def test_a_subject_is_protected_from_the_given_size(area_range, protected):
     path, parameters = camera(5), SubjectProtectionParameters(area_range=area_range)
     subject = Subject(path.step, np.zeros((5, 2)), np.full(5, 0.5), np.ones(4), np.full((5, 4, 7), 255, np.uint8))
     path.wobble[:, 2, 3] = 0.01
-    spare_subject(path.wobble, path.step, subject, slice(0, 5), 1 / 30, parameters=parameters)
+    protect_subject(path.wobble, path.step, subject, slice(0, 5), 1 / 30, parameters=parameters)
     assert (path.wobble.max() < 0.005) == protected
     assert (subject_weight(subject, slice(0, 5), 1 / 30, parameters) is not None) == protected

@@ -17,7 +17,7 @@ from stabilize.fusion.gyro.lens import UnitFrameLens
 from stabilize.geometry.crop import border_points, half_span
 from stabilize.geometry.grid import node_positions
 from stabilize.geometry.lens_correction import correct_lens
-from stabilize.geometry.visual_motion import picture_motion
+from stabilize.geometry.visual_motion import nodes_in_next_frame
 from stabilize.path.crop_solver.solve import solve_path
 from stabilize.settings import GyroConfig, PathConfig
 from stabilize_gyro.lens import Lens, save_lens
@@ -115,7 +115,7 @@ def test_corrected_frames_move_as_those_of_a_pinhole_camera(tmp_path: Path) -> N
     rays = turn.apply(np.column_stack([nodes / correction.focal, np.ones(len(nodes))]))
     pinhole = correction.focal * rays[:, :2] / rays[:, 2:]
     as_filmed, error = (
-        HALF_PX * np.abs(picture_motion(m, slice(0, 1), nodes)[0] - pinhole) for m in (motion, corrected)
+        HALF_PX * np.abs(nodes_in_next_frame(m, slice(0, 1), nodes)[0] - pinhole) for m in (motion, corrected)
     )
     assert np.median(as_filmed) > 0.3 and as_filmed.max() > 5
     assert np.median(error) < 0.03 and error.max() < 0.5  # of 17 px; in the corners, where a mesh is coarse for a lens

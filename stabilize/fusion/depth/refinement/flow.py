@@ -23,7 +23,7 @@ from stabilize.geometry.crop import IDENTITY, place
 from stabilize.geometry.grid import node_positions, sample
 from stabilize.geometry.lens_correction import LensCorrection
 from stabilize.geometry.similarity import inverse, to_complex, to_real
-from stabilize.geometry.warp import on_frame
+from stabilize.geometry.warp import finite_points
 from stabilize.motion.sources import Follow, Picture, PicturePair, at_points, prepare
 
 Complex64 = NDArray[np.complex64]
@@ -115,7 +115,7 @@ class FlowMeter:
         extent = self.camera.geometry.half_extent
         points = place(node_positions(*self.shape, extent).reshape(-1, 2), pose[None])
         points += sample(self.camera.wobble[index : index + 1], points, extent)
-        source = (points if self.correction is None else on_frame(self.correction.to_frame(points)))[0]
+        source = (points if self.correction is None else finite_points(self.correction.to_frame(points)))[0]
         source = source.reshape(*self.shape, 2)
         warped = _warp_image(image, ((source / extent + 1) / 2 * image.shape[1::-1] - 0.5).astype(np.float32))
         if warped.ndim == 2:
