@@ -59,7 +59,7 @@ def camera_path(
             wobble and no motion, and is marked in `CameraPath.duplicate`.
         parameters: The tunable thresholds.
     """
-    if hold_duplicates and (distinct := distinct_frames(motion, rotation)) is not None:
+    if hold_duplicates and (distinct := distinct_frames(motion, rotation, parameters)) is not None:
         frame_count = len(motion.timeline)
         logger.info("%d of %d frames are duplicates, and are left out", frame_count - len(distinct), frame_count)
         distinct_motion = without_duplicates(motion, distinct)

@@ -6,6 +6,7 @@ duplicate would shift it to where the camera should be, which makes a moving sub
 
 Where a gyro log has samples, duplicates stay in: the blend accounts for them by their capture times, and the solver
 shifts them along the path. Action cameras repeat every other frame in low light, and their pans would judder otherwise.
+A brief gap in the log does not interrupt this, because the change of cadence would be seen.
 """
 
 from __future__ import annotations
@@ -13,21 +14,35 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Any
 
+import numpy as np
+
 from stabilize.core import PAIR_FRACTIONS, Motion, Timeline
 from stabilize.core.matches import no_matches
 from stabilize.fusion.gyro.rotation_fields import RotationFields
+from stabilize.fusion.parameters import DEFAULT_FUSION, FusionParameters
 from stabilize.geometry.frame_selection import Index, frames_without, select_subject, take_rows
 from stabilize.geometry.rotation import HorizonError
+from stabilize.geometry.smoothing import true_runs
 
 MOTION_PAIR_ARRAYS = ("H_next_prev", "mesh", "status", "model", "coverage", "residual", *PAIR_FRACTIONS)
 ROTATION_FRAME_ARRAYS = ("orientation", "line_turn", "line_shift", "known", "wobble", "agreement", "capture_s")
 
 
-def distinct_frames(motion: Motion, rotation: RotationFields | None = None) -> Index | None:
+def distinct_frames(
+    motion: Motion, rotation: RotationFields | None = None, parameters: FusionParameters = DEFAULT_FUSION
+) -> Index | None:
     """Return the indices of the frames to fuse: all but the duplicates outside a gyro log. None if that is all."""
     if motion.duplicate is None or rotation is None:
         return frames_without(motion.duplicate)
-    return frames_without((motion.duplicate > 0) & ~rotation.known)
+    brief_pairs = min(
+        parameters.brief_log_gap_s / motion.timeline.interval_s,
+        parameters.brief_log_gap_fraction * len(rotation.known),
+    )
+    is_left_out = np.zeros(len(rotation.known), bool)
+    for gap in true_runs(~rotation.known):
+        if gap.stop - gap.start > brief_pairs:
+            is_left_out[gap] = motion.duplicate[gap] > 0
+    return frames_without(is_left_out)
 
 
 def without_duplicates(motion: Motion, distinct: Index) -> Motion:

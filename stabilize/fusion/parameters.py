@@ -38,6 +38,10 @@ class FusionParameters:
     """The fit of a rotation to the visual motion, for the solvers that need one."""
     depth: DepthParameters = field(default_factory=DepthParameters)
     """The corrections of `--quality high`."""
+    brief_log_gap_s: float = 1.0
+    """In a gap up to this long, duplicate frames are treated as within the log. A GoPro's log can end 1 s early."""
+    brief_log_gap_fraction: float = 0.25
+    """Such a gap must also be at most this fraction of the video."""
 
 
 DEFAULT_FUSION = FusionParameters()

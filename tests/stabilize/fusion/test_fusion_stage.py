@@ -82,6 +82,34 @@ def test_a_duplicate_gets_the_warp_of_its_original_where_no_log_covers_it(noisy,
     np.testing.assert_array_equal(~changes.any(axis=1), DUPLICATE & ~is_covered)
 
 
+def test_a_log_that_ends_just_before_the_video_does_not_change_the_cadence(noisy, true_shift):
+    assert fuse(noisy, log_until(true_shift, PAIRS - 12)).duplicate is None
+
+
+@pytest.mark.slow_after_first
+@pytest.mark.parametrize(
+    "group, change",
+    [
+        ("prior", {"signal_fraction_min": 1.0}),
+        ("gaps", {"pan_sigma_s": 0.05}),
+        ("blend", {"parallax_memory_s": 0.1}),
+        ("uncertainty", {"local_error_ratio": 0.1}),
+    ],
+)
+def test_parameters_of_solve_reach_fusion_and_the_solver(noisy, true_shift, group, change, monkeypatch):
+    def capture(task):
+        raise InterruptedError(task)
+
+    monkeypatch.setitem(SOLVERS, "test.capture", TaskSolver(capture))
+    default, rotation = stabilize.Parameters(), log_until(true_shift, 60)
+    fusion = replace(default.fusion, **{group: replace(getattr(default.fusion, group), **change)})
+    with pytest.raises(InterruptedError) as caught:
+        stabilize.solve(noisy, gyro=rotation, solver="test.capture", parameters=replace(default, fusion=fusion))
+    [task] = caught.value.args
+    assert task.parameters is default.path
+    assert np.abs(task.camera.step - fuse(noisy, rotation).step).max() > 0.01 * PX
+
+
 def pass_through(camera, rotation, correction, config, progress):
     assert len(camera.timeline) == PAIRS + 1, "a released plug-in gets every frame"
     return SOLVERS["least-squares"](replace(camera), rotation, correction, config, progress)
