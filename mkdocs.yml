@@ -95,5 +95,6 @@ nav:
       - Neural networks: benchmarks/networks.md
   - Design:
       - How it works: how-it-works.md
+      - Method: method.md
       - Architecture: architecture.md
       - Decisions: decisions.md

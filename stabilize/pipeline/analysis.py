@@ -52,7 +52,7 @@ def measure(
 ) -> tuple[Motion, tuple[str, ...]]:
     """Measure the motion of a video; also returns warnings about damage in the file. Raises like `analyse`.
 
-    Without `matches` the motion cannot be synchronised with a gyroscope log later. `finite_points` is called when a frame's
+    Without `matches` the motion cannot be synchronised with a gyroscope log later. `on_frame` is called when a frame's
     motion is final. `parameters` are the thresholds of the estimate. The cache is neither read nor written.
     """
     info = source.info if isinstance(source, OpenInput) else source
