@@ -93,7 +93,7 @@ def _may_be_users(folder: str) -> bool:
 
 
 def _is_ours(spec: ModuleSpec) -> bool:
-    locations = spec.submodule_search_locations or [spec.origin]
+    locations = spec.submodule_search_locations or [spec.origin or ""]
     return any(_holds_project(os.path.dirname(location)) for location in locations if location)
 
 

@@ -1,7 +1,7 @@
-"""Names of released versions that have changed since: they go on working, and each use gives one warning.
+"""Keep the functions, classes, fields and keywords of released versions working after they are renamed.
 
-A name is looked up here only where there is none like it today. The warning is given for the caller's own line, so that
-Python shows it to those who can change it.
+A name is looked up in the alias tables only if it does not exist today. Each use gives one warning, which is attributed
+to the caller's line, so that Python shows it to those who can change it.
 """
 
 from __future__ import annotations
@@ -28,7 +28,10 @@ class OldNameWarning(DeprecationWarning):
 
 
 def name_today(owner: type | str, name: str, shown: str = "") -> str | None:
-    """Today's name for an old one, with a warning that calls it `shown`; None if it is none of an earlier version."""
+    """Return the current name for a released one, with a warning; None if `name` is not an alias.
+
+    `owner` is the class, or the key of `OLD_NAMES`, that has the name. `shown` replaces the name in the warning.
+    """
     group = owner if isinstance(owner, str) else f"{owner.__module__}.{owner.__qualname__}"
     today = OLD_NAMES.get(group, {}).get(name)
     if today is None:
@@ -39,8 +42,8 @@ def name_today(owner: type | str, name: str, shown: str = "") -> str | None:
 
 
 @contextmanager
-def told(tell: Callable[[str], None]) -> Iterator[None]:
-    """Have each old name told once, by `tell`, instead of the warning."""
+def redirect_deprecations(tell: Callable[[str], None]) -> Iterator[None]:
+    """Within the block, pass the text of each distinct `OldNameWarning` to the callback instead of printing it."""
     names: set[str] = set()
     with warnings.catch_warnings():
         warnings.simplefilter("always", OldNameWarning)
@@ -61,8 +64,9 @@ def keep_old_names(module: str) -> None:
     """Give a module an `__getattr__` for its old names. Type checkers do not see it, and know only today's."""
 
     def get(name: str) -> Any:
-        asks_twice = sys._getframe(1).f_code.co_name == "_handle_fromlist"  # `from PACKAGE import NAME`
-        if asks_twice and name in OLD_NAMES.get(module, {}):
+        # `from PACKAGE import NAME` first checks that the name exists, which must not give a second warning.
+        is_existence_check = sys._getframe(1).f_code.co_name == "_handle_fromlist"
+        if is_existence_check and name in OLD_NAMES.get(module, {}):
             return None
         today = name_today(module, name)
         if today is None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import ast
+import re
 from collections.abc import Iterator
 from functools import cache
 from graphlib import TopologicalSorter
@@ -26,7 +27,12 @@ LAYERS = [
     {"__main__", "config", "gyro", "metrics"},  # entry points, which our own code does not import
 ]
 RANK = {name: rank for rank, layer in enumerate(LAYERS) for name in layer}
-APART = {"motion", "path", "rendering"}
+STAGES = {"motion", "fusion", "path", "rendering"}
+# The parts of `stabilize` that may import the other packages, as docs/architecture.md lists them.
+IMPORTERS_OF = {
+    "stabilize_gyro": {"gyro", "fusion", "cli", "handover", "batches", "pipeline", "settings", "storage", "tuning"},
+    "stabilize_metrics": {"metrics", "cli"},
+}
 IMPORTERS = {"import_module", "__import__"}  # functions that import by name
 COMPUTED = "?"  # a module whose name is not written where it is imported
 MAY_COMPUTE = {"__init__", "cli", "old_names", "importing", "generic_names"}  # they import by tables of names
@@ -105,16 +111,17 @@ def _fault(own: str, name: str) -> str | None:
     if name == COMPUTED:
         return None if own in MAY_COMPUTE else "imports a module that is not named there"
     words = name.split(".")
-    if words[0] != "stabilize" or own == "__init__":
+    if words[0] in IMPORTERS_OF and own not in IMPORTERS_OF[words[0]]:
+        return f"imports {name}"
+    if words[0] != "stabilize" or own == "__init__" or name == "stabilize.__version__":
         return None
     target = words[1] if len(words) > 1 else ""
-    if target == "__version__":
-        return None
     if target not in RANK:
         return f"imports {name}, which names no module of a layer"
     if RANK[target] > RANK[own]:
         return f"imports {name} from a layer above"
-    return f"{own} and {target} must not know each other" if target != own and {own, target} <= APART else None
+    crosses_stages = target != own and {own, target} <= STAGES and (own, target) != ("fusion", "motion")
+    return f"{own} must not import {target}" if crosses_stages else None
 
 
 @pytest.mark.parametrize("file", source_files("stabilize"), ids=lambda f: str(f.relative_to(ROOT)))
@@ -137,6 +144,14 @@ def test_no_modules_import_each_other_in_a_cycle(package: str) -> None:
         for module, file in files.items()
     }
     TopologicalSorter(graph).prepare()
+
+
+@pytest.mark.parametrize("page", ["architecture.md", "method.md"])
+def test_the_files_that_the_design_pages_name_exist(page: str) -> None:
+    files = [*source_files(*PACKAGES, "tests", "pretraining", "samples"), *ROOT.glob("*.py")]
+    paths = "".join(f"/{file.relative_to(ROOT).as_posix()}\n" for file in files)
+    named = re.findall(r"`(?:\.\./)?([\w/]+(?:\.py|/))`", (ROOT / "docs" / page).read_text("utf-8"))
+    assert named and {name for name in named if f"/{name}" not in paths} == set()
 
 
 @pytest.mark.parametrize("name", stabilize.__all__)
@@ -225,6 +240,9 @@ def test_this_test_sees_every_form_of_import(source: str, found: str) -> None:
         ("path", "stabilize.core.Motion", False),
         ("path", "stabilize.path.crop", False),
         ("path", "stabilize_system", False),
+        ("path", "stabilize_gyro.log", True),
+        ("fusion", "stabilize.path.solvers", True),
+        ("fusion", "stabilize.motion.stream", False),
         ("cli", COMPUTED, False),
         ("cli", "stabilize.pipeline", False),
     ],

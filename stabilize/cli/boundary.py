@@ -56,7 +56,7 @@ def run(arguments: Sequence[str], debug: bool = False) -> int:
         _check_arguments(arguments)
         from stabilize.cli.app import command
 
-        with old_names.told(lambda text: complain(f"warning: {text}")):
+        with old_names.redirect_deprecations(lambda text: complain(f"warning: {text}")):
             result = command().main(args=list(arguments), prog_name="stabilize", standalone_mode=False)
         return result if isinstance(result, int) else 0
     except Exception as error:  # the one place where all errors are caught

@@ -79,9 +79,8 @@ def diagnose(
             return  # both of the others need the motion
         if "--deblur" in available and (blurred := _blurred_fraction(motion, thresholds)) >= thresholds.blurred_frames:
             yield notes.sharpness_flickers(blurred)
-        if "--quality high" in available and _has_fine_jitter(
-            motion, residual, _path_acceleration(path, residual), thresholds
-        ):
+        can_refine = Option("--quality", "high") in available
+        if can_refine and _has_fine_jitter(motion, residual, _path_acceleration(path, residual), thresholds):
             yield notes.fine_jitter()
 
     return (*warnings, *islice(advice(), ADVICE_MAX))

@@ -83,7 +83,7 @@ def check_rules(
          Message(Option("--restore", "nafssr"), " needs both views of a 3-D video: add ", Option("--stereo", "sbs"),
                  " or ", Option("--stereo", "tab"))),
         (RENDER, render.pin_overlays and conflict,
-         Message(Option("--pin-overlays", True), " is not possible with ", conflict, "; remove one of them")),
+         Message(Option("--pin-overlays", True), " is not possible with ", conflict or "", "; remove one of them")),
         (("tune",), hyperlapse,
          Message("`tune` cannot preview a hyperlapse: use ", Option("--hyperlapse"), " with `stabilize run`")),
         (("handover",), hyperlapse,

@@ -66,7 +66,7 @@ def solve_with(
 ) -> Solution:
     """Solve the path and collect the evidence for a report. `rotation` is from `rotation_of`. Raises like `solve`."""
     seconds: dict[str, float] = {}
-    notes = horizon_notes(config.path, rotation, parameters=parameters.fusion.log)
+    notes: tuple[str, ...] = horizon_notes(config.path, rotation, parameters=parameters.fusion.log)
     notes += ignored_settings(config.path) + _unused_lens_notes(config, rotation)
     if config.motion.subject_point is not None:
         unused = config.path.solver in ROTATION_SOLVERS or config.render.hyperlapse is not None

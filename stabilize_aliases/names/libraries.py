@@ -66,5 +66,7 @@ NAMES: Table = {
     "stabilize_gyro.estimate.turning.SplinePosition": renamed(share="fraction"),
     "stabilize_gyro.estimate.visual.camera_rates": renamed(flat="normalized"),
     "stabilize_aliases.names": moved("stabilize_aliases.modules", "OLD_MODULES"),
-    "stabilize_aliases.old_names": renamed(moved_module_spec="stabilize_aliases.importing:alias_spec"),
+    "stabilize_aliases.old_names": renamed(
+        told="redirect_deprecations", moved_module_spec="stabilize_aliases.importing:alias_spec"
+    ),
 }

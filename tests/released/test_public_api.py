@@ -60,7 +60,7 @@ def test_public_names_are_those_that_are_documented_or_exported():
     names = public_names()
     assert {"live", "Report.frames"} <= names["stabilize"]  # exported
     assert {"Motion.H_next_prev", "StablePath.field"} <= names["stabilize.core"]  # in the reference
-    assert names["stabilize.path.solvers"] == {"SOLVERS"}  # imported by an example
+    assert names["stabilize.rendering.warp.backends"] == {"BACKENDS"}  # imported by an example
     assert "SimilarityPath.crop_pose" in names["stabilize.path.similarity"]
     assert "SimilarityPath.poses" not in names["stabilize.path.similarity"]  # the reference lists its members
     assert "CameraRotation.project" not in names["stabilize.geometry.rotation"]  # the reference filters it out
