@@ -46,11 +46,14 @@ class CameraPath:
     subject: Subject | None = None
     """The foreground subject in the rectified frames, if there is one."""
     focus: Float | None = field(default=None, kw_only=True)
-    """As in `Motion`. It places a reframed window, and has no other influence on the path."""
+    """(n, 4) centre (x, y) and half size (x, y) of the salient region of each frame, as in `Motion.focus`.
+
+    The crop window follows it when the video is reframed to another aspect ratio. It has no other effect on the path.
+    """
     error: Float | None = field(default=None, kw_only=True)
     """(n-1,) standard error of each step in the unit frame, from the image and the gyro log together.
 
-    It is infinite where neither measured the step. None for a motion without errors, and in a path loaded from a file.
+    It is infinite where neither measured the step. None if `Motion.error` is None, and in a path loaded from a file.
     """
     duplicate: NDArray[np.bool_] | None = field(default=None, kw_only=True)
     """(n-1,) whether the later frame of each pair repeats the earlier one and should get its warp; None if never."""
@@ -66,5 +69,6 @@ class CameraPath:
         check_shots(self.shots, frames)
         for name in ("error", "duplicate"):
             if (values := getattr(self, name)) is not None and len(values) != pairs:
-                # A program that predates this field has cut the other arrays with `dataclasses.replace`.
+                # Code that predates this field may shorten only the other arrays, with `dataclasses.replace`.
+                # The field then no longer matches the frames, so it is dropped.
                 object.__setattr__(self, name, None)

@@ -1,4 +1,7 @@
-"""The geometry of a frame: its size, its display rotation, its black bars, and the unit frame of its active area."""
+"""The geometry of a frame: its size, its display rotation, its black bars, and the unit frame of its active area.
+
+*Stored* pixels are those that the decoder returns, before the display rotation and the pixel aspect ratio are applied.
+"""
 
 from __future__ import annotations
 
@@ -11,10 +14,10 @@ from stabilize.core.checks import require
 
 Float = NDArray[np.float64]
 Sides = tuple[int, int, int, int]  # px at the left, top, right and bottom
-SIDE_PX_MAX = 1 << 16
+SIDE_PX_MAX = 1 << 16  # largest width or height of a frame
 QUARTER_TURNS_DEG = (0, 90, 180, 270)
-ASPECT_MAX = 1e10  # more than any ratio of two numbers of 32 bits
-AREA_PX_MIN = 32  # of each side of an active area
+ASPECT_MAX = 1e10  # largest pixel aspect ratio; it allows every ratio of two 32-bit integers
+AREA_PX_MIN = 32  # smallest width or height of an active area
 
 
 def turned_sides(sides: Sides, rotation_deg: int) -> Sides:
@@ -28,11 +31,11 @@ class Bars:
     """The black bars around the active area of a stored frame. An instance without bars is false."""
 
     sides: Sides = (0, 0, 0, 0)
-    """Stored px outside the active area."""
+    """Thickness of the left, top, right and bottom bar, in stored pixels."""
     rim: Sides = (0, 0, 0, 0)
     """How many of those px, next to the area, still show the image: a soft edge or part of a chroma sample."""
     kept: bool = True
-    """False in a path whose output has another aspect ratio, so that the bars no longer fit around it."""
+    """Whether the bars can be put back around the output. False if the output has another aspect ratio."""
 
     def __post_init__(self) -> None:
         values = (*self.sides, *self.rim)
@@ -134,7 +137,7 @@ class FrameGeometry:
 
     @property
     def half_long_px(self) -> float:
-        """Half the long side, in square pixels (stored rows)."""
+        """Half the long side, in square pixels that are as high as a stored pixel."""
         return max(self.width * self.pixel_aspect, self.height) / 2
 
     @property

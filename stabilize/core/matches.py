@@ -1,4 +1,4 @@
-"""Point matches between adjacent frames, which a `Motion` keeps for gyro synchronisation."""
+"""Point matches between adjacent frames, which a `Motion` keeps for gyro synchronisation and depth estimation."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from numpy.typing import NDArray
 
 from stabilize.core.checks import check_array, require
 
-COORDINATE_UNITS_MAX = 16.0  # the corners of the frame are within sqrt(2) of its centre
+COORDINATE_UNITS_MAX = 16.0  # largest valid coordinate; a generous limit, as those inside the frame are at most 1
 
 
 @dataclass(frozen=True, slots=True)
@@ -23,7 +23,7 @@ class Matches:
     next_unit: NDArray[np.float32]
     """(m, 2) in the later frame, unit frame."""
     weight: NDArray[np.float32]
-    """(m,) above 0, up to 1: the confidence of the motion source."""
+    """(m,) confidence of the tracker or optical flow, above 0 and up to 1. Coarse or poor matches have less than 1."""
 
     def __post_init__(self) -> None:
         m = len(self.pair)

@@ -88,7 +88,7 @@ class PairMotion:
     residual: float
     """Typical reprojection error of the inliers, in units."""
     error: float = 0.0
-    """Standard error of the motion, units; 0 if it is unknown or there is no motion."""
+    """Standard error of the motion, in units; 0 if it is unknown. An unmeasured or still pair may also have 0."""
 
     @property
     def measured(self) -> bool:
@@ -129,14 +129,14 @@ class Motion:
     sharpness: Float32 = field(default_factory=lambda: np.zeros(0, np.float32))
     """(n,) mean image gradient of each frame."""
     matches: Matches = field(default_factory=no_matches)
-    """Point matches for synchronisation with a gyro log; a long video keeps only some of them."""
+    """Point matches for gyro synchronisation and depth estimation; a long video keeps only some of them."""
     subject: Subject | None = None
     """The foreground subject; None if there is none, or if an old file does not record one."""
     match_residual: Float16 | None = field(default=None, kw_only=True)
     """(n-1, 6, 8, 2) median offset of the matches from the homography in each cell of the frame.
 
-    It includes the foreground and is NaN for cells without matches. Only the check of the solved path reads it. None in
-    old files.
+    It includes the foreground and is NaN for cells without matches. Fusion reads from it where the matches lie, and the
+    path stage uses it to measure the motion that remains in the output. None in old files.
     """
     texture: Float32 | None = field(default=None, kw_only=True)
     """(n-1,) fraction of the visible scene that has clear corners, in the later frame. None in old files."""
@@ -172,7 +172,8 @@ class Motion:
             check_array(self.subject.cover, "cover", np.uint8, (frames, *(nodes - 1 for nodes in self.mesh_shape)))
         for name in ("match_residual", *PAIR_FRACTIONS):
             if getattr(self, name) is not None and len(getattr(self, name)) != pairs:
-                # A program that predates this field has cut the other arrays with `dataclasses.replace`.
+                # Code that predates this field may shorten only the other arrays, with `dataclasses.replace`.
+                # The field then no longer matches the frames, so it is dropped.
                 object.__setattr__(self, name, None)
         require(self.focus is None or self.focus.shape == (frames, 4), f"focus must be ({frames}, 4)")
         for name in PAIR_FRACTIONS:

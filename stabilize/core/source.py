@@ -13,7 +13,7 @@ class SourceVideo:
     """What is known about an analysed video, to recognise it when a path is rendered."""
 
     sha256: str
-    """The hash of the file's fingerprint (`storage.motion_file.fingerprint`)."""
+    """Hash of the file's size and of its first and last bytes (`storage.motion_file.fingerprint`)."""
     first_pts: int
     """Timestamp of the first analysed frame, in the time base of the video."""
     thumbnails: tuple[NDArray[np.uint8], ...] = ()

@@ -26,7 +26,7 @@ class Subject:
     weight: Float
     """(n-1,) confidence in each step, from 0 to 1."""
     cover: UInt8 | None = None
-    """(n, rows - 1, cols - 1) its coverage of each mesh cell, from 0 to 255; None if its outline is unknown."""
+    """(n, rows - 1, cols - 1) how much of each mesh cell it covers, from 0 to 255; None if its outline is unknown."""
 
     def __post_init__(self) -> None:
         frames = len(self.share)

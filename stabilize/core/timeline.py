@@ -15,12 +15,12 @@ from stabilize.core.pickling import accepts_older_pickles
 from stabilize.core.source import SourceVideo
 from stabilize.notes.note import describe_ranges
 
-ROUNDING_TICKS = 1e-3  # by which a time in seconds may differ from the pts that it was computed from
-PTS_RANGE_MAX = 1 << 62  # so that differences of two fit in 64 bits
-TIME_BASE_MAX = 1 << 31  # of its numerator and denominator, as in every container
-DEFAULT_INTERVAL_S = 1 / 30  # of a single frame, or a damaged clock
-INTERVAL_S_MIN = 1e-4  # a clock with more than 10,000 frames per second is damaged
-INTERVAL_RATIOS = 1e-4, 1e4  # of an interval to the median one
+ROUNDING_TICKS = 1e-3  # rounding error that is tolerated when seconds are converted back to a timestamp
+PTS_RANGE_MAX = 1 << 62  # limit of the difference between two timestamps, so that it fits in 64 bits
+TIME_BASE_MAX = 1 << 31  # largest numerator or denominator of a time base
+DEFAULT_INTERVAL_S = 1 / 30  # frame interval that is assumed for a single frame, or if the timestamps are damaged
+INTERVAL_S_MIN = 1e-4  # a shorter median interval (above 10,000 fps) means that the timestamps are damaged
+INTERVAL_RATIOS = 1e-4, 1e4  # limits of a frame interval, relative to the median
 
 
 @accepts_older_pickles
@@ -81,12 +81,13 @@ class Timeline:
         before = int(np.searchsorted(self.pts, int(self.pts[0]) + floor(ticks), side="right")) - 1
         if not 0 <= before < len(self) - 1:
             return min(max(before, 0), len(self) - 1), 0.0
-        past, span = ticks - int(self.pts[before] - self.pts[0]), int(self.pts[before + 1] - self.pts[before])
-        return before, past / span
+        elapsed_ticks = ticks - int(self.pts[before] - self.pts[0])
+        interval_ticks = int(self.pts[before + 1] - self.pts[before])
+        return before, elapsed_ticks / interval_ticks
 
     @property
     def interval_s(self) -> float:
-        """Median time between two frames; 1/30 s for a single frame or a damaged clock."""
+        """Median time between two frames; 1/30 s for a single frame, or if the timestamps imply over 10,000 fps."""
         return self._median_s if self._median_s >= INTERVAL_S_MIN else DEFAULT_INTERVAL_S
 
     @property

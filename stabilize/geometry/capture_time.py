@@ -68,12 +68,12 @@ def _probability_of_stated(evidence: Float, sigma_frames: float, parameters: Cap
     amount of the neighbours' evidence is added to each pair's own.
     """
     bounded = evidence.clip(-parameters.pair_evidence_max, parameters.pair_evidence_max)
-    radius = round(4 * sigma_frames)
+    radius = round(4 * sigma_frames)  # the Gaussian is negligible beyond four standard deviations
     kernel = np.exp(-0.5 * (np.arange(-radius, radius + 1) / sigma_frames) ** 2)
     from_neighbours = np.convolve(np.pad(bounded, radius), kernel, "valid") - bounded
     from_neighbours = from_neighbours.clip(-parameters.window_evidence_max, parameters.window_evidence_max)
     log_odds = parameters.prior_log_odds + evidence + from_neighbours
-    return np.asarray(1 / (1 + np.exp(-log_odds.clip(-50, 50))))
+    return np.asarray(1 / (1 + np.exp(-log_odds.clip(-50, 50))))  # the logistic function, clipped against overflow
 
 
 def _log_likelihood_ratio(

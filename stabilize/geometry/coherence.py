@@ -1,8 +1,9 @@
 """Measure which blocks of two frames show the same structure at the same position, as a static overlay does.
 
-The measure is the smaller eigenvalue of the cross structure tensor of both frames, relative to that of each frame with
-itself. It is 1 where a corner has stayed in place, and about 0 where it has moved by a few pixels, even along one of
-its edges. A translucent overlay lies in between. Brightness changes do not affect it, since it uses only gradients.
+The *cross structure tensor* is the symmetric part of the local mean of `g1 g2^T`, for the gradients g1 and g2 of the
+two frames. The measure is its smaller eigenvalue, divided by that of the ordinary structure tensor of the frame with
+the stronger corner. It is 1 where a corner has stayed in place, and about 0 where it has moved by a few pixels, even
+along one of its edges. A translucent overlay lies in between. An offset in brightness does not affect it.
 """
 
 from __future__ import annotations

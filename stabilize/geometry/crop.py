@@ -30,6 +30,7 @@ BORDER_NODES = 33  # default number of points along each edge of an outline
 def half_span(geometry: FrameGeometry) -> Float:
     """Return the frame's span (2,) up to the centres of its outermost pixels, within which it can be interpolated."""
     pixels = np.array([(geometry.width - 1) * geometry.pixel_aspect, geometry.height - 1.0])
+    # The lower bound keeps the span positive for a side of a single pixel.
     return np.asarray(np.maximum(pixels, 1e-3) / 2 / geometry.half_long_px)
 
 
@@ -39,7 +40,10 @@ def output_span(geometry: FrameGeometry, margin: Margin = (0, 0)) -> Float:
 
 
 def half_size(turn: Float, span: Float) -> Float:
-    """Return the spans (n, 2) of a window's bounding boxes, when it is rotated and scaled by `turn` (n, 2) = (a, b)."""
+    """Return the spans (n, 2) of a window's bounding boxes under n crop poses.
+
+    `turn` (n, 2) holds the rotation and scale (a, b) of each pose; it is not a rotation vector.
+    """
     return np.asarray(np.abs(turn) @ np.array([span, span[::-1]]))
 
 
@@ -54,9 +58,9 @@ def corner_rows(span: Float) -> tuple[Float, Float]:
     for sign_x in (-1, 1):
         for sign_y in (-1, 1):
             rows.append(np.array([sign_x * span[0], -sign_y * span[1], 1, 0]) * sign_x)
-            sides.append(0 if sign_x > 0 else 2)
+            sides.append(SIDES.index("right" if sign_x > 0 else "left"))
             rows.append(np.array([sign_y * span[1], sign_x * span[0], 0, 1]) * sign_y)
-            sides.append(1 if sign_y > 0 else 3)
+            sides.append(SIDES.index("bottom" if sign_y > 0 else "top"))
     return np.array([*rows, [-1.0, 0, 0, 0]]), np.array(sides)
 
 

@@ -74,7 +74,7 @@ class LensCorrection:
         return np.where(converged, estimate, first_estimate)
 
     def width_share(self, geometry: FrameGeometry) -> float:
-        """Return the retained fraction of the frame's width, as the square root of that of its area."""
+        """Return the retained fraction of the frame's width, defined as the square root of the area ratio."""
         border = border_points(half_span(geometry))
         return float(np.sqrt(_polygon_area(self.to_frame(border)) / _polygon_area(border)))
 
@@ -85,6 +85,7 @@ class LensCorrection:
         J = np.stack([self.to_frame(estimate + along) - mapped for along in step], axis=-1) / NEWTON_STEP_UNITS
         det = J[..., 0, 0] * J[..., 1, 1] - J[..., 0, 1] * J[..., 1, 0]
         x, y = np.moveaxis(targets - mapped, -1, 0)
+        # Cramer's rule gives the solution as `move / det`.
         move = np.stack([J[..., 1, 1] * x - J[..., 0, 1] * y, J[..., 0, 0] * y - J[..., 1, 0] * x], axis=-1)
         with np.errstate(divide="ignore", invalid="ignore"):
             return np.nan_to_num(move / det[..., None], posinf=0.0, neginf=0.0)
@@ -110,7 +111,8 @@ def correct_lens(lens: UnitLens, geometry: FrameGeometry, share: float) -> LensC
     # Far from the centre, a distortion polynomial turns back into the frame. To exclude that range, the border must
     # move outwards from each candidate to the next.
     outwards = np.diff(np.sum(in_frame * border, axis=2), axis=0) > 0
-    shortest = int(np.argmin(np.append((inside[1:] & outwards).all(axis=1), False)))  # last before a failure
+    is_valid = (inside[1:] & outwards).all(axis=1)  # entry i is for candidate i + 1
+    shortest = int(np.argmin(np.append(is_valid, False)))  # the candidate before the first invalid one
     if shortest == 0:
         problem = "the undistorted image cannot fill the frame with this lens profile"
         raise SolveError(Message(f"{problem}: check ", Option("--lens")))

@@ -188,11 +188,11 @@ class CameraRotation:
     def _interpolate_lines(self, line_rotvec: Float, line_shift: Float, points: Float) -> tuple[Float, Float]:
         """Interpolate the rotation vectors (n, k, 3) and lens shifts (n, k, 2) at the lines of points (n, k, 2)."""
         axis, last = (0 if self.by_columns else 1), BANDS - 1
+        # `line` is each point's position along the readout as a fractional band index, and `band` the band before it.
         line = np.nan_to_num((points[..., axis] / self.half_extent[axis] + 1) / 2 * last).clip(0, last)
         band = np.minimum(line.astype(np.intp), last - 1)
-        bands = (
-            np.concatenate([line_rotvec, line_shift], axis=2).reshape(-1, 5).T
-        )  # numpy is slow along a short last axis
+        # Three rows of rotation and two of shift, with a column per frame and band. NumPy is slow on a short last axis.
+        bands = np.concatenate([line_rotvec, line_shift], axis=2).reshape(-1, 5).T
         index = band + BANDS * np.arange(len(line_rotvec))[:, None]
         values = np.moveaxis(bands.take(index, 1) + (line - band) * np.diff(bands).take(index, 1), 0, -1)
         return values[..., :3], values[..., 3:]

@@ -43,6 +43,7 @@ def local_mean(signal: Float, sigma: float, known: NDArray[np.bool_] | None = No
     """
     known = np.ones(len(signal), bool) if known is None else known
     weighted = np.column_stack([np.where(known[:, None], signal, 0), known])
+    # The filter repeats the end values, so a row of zeros at each end gives no weight to anything beyond the signal.
     sums = gaussian_mean(np.pad(weighted, ((1, 1), (0, 0))), sigma)[1:-1][known]
     return np.asarray(sums[:, :-1] / sums[:, -1:])
 

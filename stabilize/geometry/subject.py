@@ -99,7 +99,8 @@ def _shake_gains(
     without_swings = gaussian_mean(velocity, in_frames(parameters.swing_sigma_s, interval_s))
     # The axes are: pair, tremor or swings, subject or background, x or y.
     bands = np.stack([velocity - without_tremor, without_tremor - without_swings], axis=1)
-    products = confidence[:, None, None] * (bands * bands[:, :, 1:]).sum(axis=3)
+    background_bands = bands[:, :, 1:]
+    products = confidence[:, None, None] * (bands * background_bands).sum(axis=3)
     moments = gaussian_mean(products, in_frames(parameters.window_sigma_s, interval_s))
     covariance, background_variance = moments[..., 0], moments[..., 1]
     gain = covariance / (background_variance + parameters.shake_floor_units**2)
@@ -110,13 +111,13 @@ def nearest_affine(fields: Float, weight: Float) -> Float:
     """Return the affine least-squares fit of each mesh (n, rows, cols, 2), with node weights (n, rows, cols, 1)."""
     frames, rows, cols, _ = fields.shape
     design = np.column_stack([node_positions(rows, cols, (1, 1)).reshape(-1, 2), np.ones(rows * cols)])
-    weighted = (weight.reshape(frames, 1, -1) + 1e-6) * design.T
+    weighted = (weight.reshape(frames, 1, -1) + 1e-6) * design.T  # the offset keeps a frame without weights solvable
     coefficients = np.linalg.solve(weighted @ design, weighted @ fields.reshape(frames, -1, 2))
     return np.asarray(design @ coefficients).reshape(fields.shape)
 
 
 def _node_mask(cover: UInt8, edge_cells: int) -> Float:
-    """Convert the subject's coverage of each mesh cell, from 0 to 255, to a soft mask (n, rows, cols) of the nodes.
+    """Convert the subject's cover of each mesh cell, from 0 to 255, to a soft mask (n, rows, cols) of the nodes.
 
     The mask is 1 at the corners of cells that are at least half covered, and falls to 0 within `edge_cells` cells.
     """

@@ -50,8 +50,10 @@ def output_nodes(geometry: FrameGeometry, margin: Margin = (0, 0), nodes: Shape 
 
 
 def nodes_for(wobble: Float16) -> Shape:
-    """Return the grid size for rendering a wobble (n, rows, cols, 2): twice its resolution, or `NODES` if that is
-    finer.
+    """Return the grid size for rendering a wobble (n, rows, cols, 2).
+
+    It has twice the wobble's cells along each axis if its larger count then exceeds that of `NODES`. Otherwise it is
+    `NODES`, also for a portrait frame.
     """
     rows, cols = (2 * count - 1 for count in wobble.shape[1:3])
     return NODES if max(rows, cols) <= max(NODES) else (rows, cols)

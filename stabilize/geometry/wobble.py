@@ -68,6 +68,7 @@ def window_wobble(wobble: Float16, sigma: float) -> None:
         wobble[:] = 0
         return
     profile = np.cumsum(wobble.reshape(len(wobble), -1).astype(np.float32), axis=0)
+    # Rounding lets windows with slightly different frame rates share a cached matrix.
     smoothed = _local_regression_matrix(len(wobble), round(sigma, 1)) @ profile
     wobble[:] = (profile - smoothed).reshape(wobble.shape)
 
@@ -76,7 +77,7 @@ def window_wobble(wobble: Float16, sigma: float) -> None:
 def _local_regression_matrix(frames: int, sigma: float) -> Float32:
     """Return the matrix (n, n) of local linear regression with a Gaussian of `sigma` frames."""
     distance = np.arange(frames) - np.arange(frames)[:, None]
-    weight = np.exp(-0.5 * (distance / max(sigma, 0.2)) ** 2)
+    weight = np.exp(-0.5 * (distance / max(sigma, 0.2)) ** 2)  # to fit a line, the neighbours need some weight
     first_moment, second_moment = ((weight * distance**power).sum(axis=1, keepdims=True) for power in (1, 2))
     weight *= second_moment - distance * first_moment
     return np.asarray(weight / weight.sum(axis=1, keepdims=True), np.float32)

@@ -34,7 +34,7 @@ class TrackingParameters:
     error_max_px: float = 0.2
     """Standard error of a match at which its track ends."""
     edge_power: float = 0.5
-    """Exponent from the ratio of the structure tensor's eigenvalues to that of a match's errors."""
+    """A match's error across an edge, over that along it, is the structure tensor's eigenvalue ratio to this power."""
     static_ratio: float = 0.1
     """A point that moves less than this fraction of the background's motion lies on an overlay."""
     static_px_min: float = 1.0
@@ -50,13 +50,13 @@ class LinkingParameters:
     stored_fraction_min: float = 0.95
     """Fraction of the measured pairs that must have stored matches. With fewer, the frames are tracked again."""
     distance_max: float = 2.5 * PX
-    """Largest distance from the end of one match to the start of the next. The tracker re-centres it in between."""
+    """Largest distance from the end of one match to the start of the next, for both to belong to the same track."""
     pause_pairs_max: int = 6
     """Number of consecutive pairs without a match that a track survives."""
     length_range: tuple[int, int] = (3, 8)
     """Matches per track: below the first number a track is always dropped, and from the second it is always kept."""
     enough_matches: int = 100
-    """Tracks of a length in between are kept as far as a pair needs them to have this many matches."""
+    """Within `length_range`, each pair keeps its longest tracks until it has this many matches."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -72,7 +72,7 @@ class WindowParameters:
     matches_min: int = 12
     """A pair with fewer matches interrupts the tracks, and belongs to no window."""
     deviation_medians: float = 3.0
-    """Deviation from the background's motion at which a track keeps a quarter of its weight, in medians."""
+    """RMS deviation from the background's motion that quarters a track's weight, in multiples of the median one."""
     deviation_min: float = 1e-3
     """Lower bound of that deviation in units: 0.3 px."""
     gyro_pull_s: float = 1.0
@@ -86,7 +86,7 @@ class BundleParameters:
     rotation_iterations: int = 3
     """Gauss-Newton steps of the fit without depth."""
     start_iterations: int = 2
-    """Steps on the background alone, after each initial guess of the depths."""
+    """Steps after each initial guess of the depths in which tracks count only as far as they follow the background."""
     intrinsics_iterations: int = 4
     """Steps in which the intrinsics are estimated too."""
     iterations_max: int = 12
@@ -108,7 +108,10 @@ class BundleParameters:
     gyro_std_rad: float = 1e-4
     """Standard error of a gyro log's rotation per pair, including errors of synchronisation."""
     forward_ratio: float = 1.0
-    """Ratio of forward to sideways translation above which near and far cannot be confused."""
+    """Ratio of forward to sideways translation below which a fit with the depth order reversed is considered.
+
+    Sideways motion looks almost the same as the opposite motion with near and far exchanged.
+    """
 
 
 @dataclass(frozen=True, slots=True)
@@ -160,7 +163,7 @@ class BobParameters:
     """How the bob, the fast part of the camera's translation, is extracted, and when it is corrected."""
 
     cut_off_hz: float = 1.3
-    """Frequency above which translation is bob. A lower one also removes sway, but bends lines at depth edges."""
+    """Frequency above which translation is bob. A lower one removes slower motion, but bends lines at depth edges."""
     denoise_sigma_frames: float = 0.6
     """Gaussian filter that removes the noise of the trajectory."""
     fade_sigma_s: float = 0.15
@@ -168,11 +171,14 @@ class BobParameters:
     travel_sigma_s: float = 0.7
     """Gaussian window for the camera's mean velocity, the bob's RMS and the scene's mean inverse depth."""
     confidence_range: tuple[float, float] = (0.1, 0.4)
-    """Confidence in the trajectory over which the correction sets in. It is low, as the regression checks again."""
+    """Confidence in the trajectory over which the correction sets in.
+
+    The range can be low, because a wrong trajectory does not correlate with the flow and so gives no correction.
+    """
     size_range: tuple[float, float] = (0.3 * PX, 0.6 * PX)
     """RMS image motion at the mean depth over which it sets in. A smaller bob is invisible and gives noisy depths."""
     straightness_range: tuple[float, float] = (0.7, 0.85)
-    """Straightness of the trajectory over which it sets in. Walks have more than 0.9."""
+    """Ratio of the camera's net displacement to its path length over which it sets in. Walks have more than 0.9."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -206,7 +212,10 @@ class DenseParameters:
     untracked_fraction: float = 0.05
     """Fraction of `magnitude_weight` at nodes without a track. It is small, so the field continues without a bend."""
     interval_ratio_range: tuple[float, float] = (0.5, 2.0)
-    """Frame intervals, relative to 1/30 s, to which the weights adapt. Tracking noise does not scale with them."""
+    """Limits of the frame interval, relative to 1/30 s, by which the weights are scaled.
+
+    Real accelerations per frame depend on the frame rate, but tracking noise does not, so the scaling is limited.
+    """
     outlier_medians: tuple[float, ...] = (14.0, 10.0, 7.0)
     """For each round, the acceleration at which a track is rejected, in multiples of its frame's median."""
     median_min: float = 0.1 * PX

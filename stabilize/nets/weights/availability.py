@@ -62,17 +62,21 @@ def installation_advice(entry: Checkpoint) -> str:
         return "they are part of the package, so reinstall it"
     if isinstance(entry.origin, Page | Trained):
         return manual_instructions(entry, entry.origin)
-    own = f"import a local file: `stabilize weights import {entry.name} FILE`"
-    return f"run `stabilize weights fetch {entry.name}`, or {own}"
+    import_advice = f"import a local file: `stabilize weights import {entry.name} FILE`"
+    return f"run `stabilize weights fetch {entry.name}`, or {import_advice}"
 
 
 def manual_instructions(entry: Checkpoint, origin: Page | Trained) -> str:
-    """Return instructions for obtaining weights that cannot be downloaded automatically."""
-    then = f"then run `stabilize weights import {entry.name} FILE`"
+    """Return instructions for obtaining weights that cannot be downloaded automatically.
+
+    For weights that the user trains, `origin.words` holds the arguments of `stabilize train`.
+    """
+    import_step = f"then run `stabilize weights import {entry.name} FILE`"
     if isinstance(origin, Trained) and (bundled := [one.name for one in BUNDLED if one.network == entry.network]):
-        own = f"to use your own, run `stabilize train {origin.words} -o FILE`"
-        return f"the network works without them, because {bundled[0]} comes with the package; {own}, {then}"
+        train_step = f"to use your own, run `stabilize train {origin.words} -o FILE`"
+        reason = f"{bundled[0]} comes with the package"
+        return f"the network works without them, because {reason}; {train_step}, {import_step}"
     if isinstance(origin, Trained):
-        return f"train them with `stabilize train {origin.words} -o FILE`, {then}"
+        return f"train them with `stabilize train {origin.words} -o FILE`, {import_step}"
     extract = f", extract {origin.member}" if origin.unpack else ""
-    return f"download {origin.file or 'the file'} from {origin.url} in a browser{extract}, {then}"
+    return f"download {origin.file or 'the file'} from {origin.url} in a browser{extract}, {import_step}"

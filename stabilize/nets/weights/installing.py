@@ -26,7 +26,9 @@ _CHECKPOINT_STARTS = (ZIP_START, b"\x80")
 
 
 def store(entry: Checkpoint, file: Path, *, exact: bool) -> str | None:
-    """Install a checkpoint from a file or archive, without loading it. Return how it differs from the published file.
+    """Install a checkpoint from a file or archive, without loading it.
+
+    Returns a description of how it differs from the published file, or None if the known size and hashes match.
 
     With `exact`, a difference is an InputError and nothing is stored. Raises InputError and OutputError for I/O
     failures. `importing.import_file` also checks that the weights fit their network.
@@ -42,7 +44,8 @@ def store(entry: Checkpoint, file: Path, *, exact: bool) -> str | None:
 def read_source(entry: Checkpoint, file: Path) -> bytes:
     """Return the checkpoint in a file or archive that is to be installed.
 
-    Raises InputError if it holds none, and UsageError if installing it would overwrite it or bundled weights.
+    Raises InputError if the file holds no checkpoint. Raises UsageError if the entry is bundled with the package, or if
+    the file is itself the destination in the weights folder.
     """
     if isinstance(entry.origin, Bundled):
         own = weights_name(entry.network)
@@ -53,7 +56,7 @@ def read_source(entry: Checkpoint, file: Path) -> bytes:
         if not known_format and hashlib.sha256(data).hexdigest() != entry.sha256:
             raise InputError(f"{file}: is not a PyTorch checkpoint; check that the download is not a web page")
         target = make_folder() / f"{entry.name}.pth"
-        check_files([file], [target, hash_file(target)], overwrite=True)
+        check_files([file], [target, hash_file(target)], overwrite=True)  # both must be writable, and not `file`
     return data
 
 

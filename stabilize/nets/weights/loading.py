@@ -1,4 +1,7 @@
-"""Read an installed checkpoint, and verify its hash on every use. Only `load` needs PyTorch."""
+"""Read an installed checkpoint. Only `load` needs PyTorch.
+
+Every read verifies the hash that was recorded at installation. Bundled weights are not verified.
+"""
 
 from __future__ import annotations
 
@@ -43,7 +46,10 @@ def has_published_file(entry: Checkpoint) -> bool:
 
 
 def load(name: str, part: str | None = None) -> dict[str, Tensor]:
-    """Load the state dict of a checkpoint on the CPU, without the `module.` prefix. No code in the file is executed.
+    """Load the state dict of a checkpoint on the CPU. No code in the file is executed.
+
+    The prefix `module.`, which PyTorch's `DataParallel` adds, is removed from the keys. If the catalogue marks the
+    checkpoint as `pickled`, the file may hold a whole module instead of a state dict.
 
     `part` selects one network of a file that holds several; the result is empty if it is absent. Raises UsageError if
     the checkpoint or PyTorch is missing, and InputError if the file was modified or is not a checkpoint.

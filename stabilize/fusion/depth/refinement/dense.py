@@ -39,7 +39,8 @@ TYPICAL_WEIGHT = 0.7  # usual weight of a track after outliers have been weighte
 def dense_correction(tracks: NodeTracks, interval_s: float, parameters: DenseParameters | None = None) -> Complex64:
     """Return the correction (n, rows, cols) for frames `interval_s` apart, by iteratively reweighted least squares."""
     parameters = parameters or DenseParameters()
-    # Adapt the weights to the frame rate and to the size of the grid.
+    # Adapt the weights to the frame rate and to the size of the grid. A squared second difference scales with the
+    # fourth power of the sample spacing, in time as in space. The bending weight follows the frame rate only in part.
     interval_ratio = float(np.clip(interval_s / REFERENCE_S, *parameters.interval_ratio_range))
     cell_ratio = (max(tracks.nodes.shape) - 1) / REFERENCE_CELLS
     magnitude_weight = parameters.magnitude_weight * interval_ratio**4
@@ -72,6 +73,7 @@ def dense_correction(tracks: NodeTracks, interval_s: float, parameters: DensePar
         steady = _steady_acceleration(remaining, weight * trust, steady_sigma, parameters.steady_prior_weight)
         jitter = np.asarray(trust * (tracks.acceleration - steady), np.complex64)
 
+        # The first and the last frame have no tracks, so they take the damping of their neighbours.
         relative_weight = np.concatenate([weight[1:2], weight[1:-1], weight[-2:-1]]) / TYPICAL_WEIGHT
         damping = np.asarray(magnitude_weight * (parameters.untracked_fraction + relative_weight), np.float32)
         equations = _NormalEquations(tracks, weight, damping, bending_weight, preconditioner, parameters.iterations)

@@ -55,7 +55,7 @@ class FlowMeter:
     correction: LensCorrection | None = None
     """The map to the input frames, if the camera path refers to frames without lens distortion."""
     excluded: Mask | None = None
-    """(rows, cols) equal blocks of the input frame that must not be tracked."""
+    """(rows, cols) mask that divides the input frame into blocks of equal size; true where nothing may be tracked."""
     threads: int = 1
     """Number of threads that may call `follow` at once."""
     parameters: DepthParameters = field(default_factory=DepthParameters, kw_only=True)
@@ -85,6 +85,7 @@ class FlowMeter:
             aligned, neighbour_source = self._rectify(index + direction, neighbour, step)
             flow, match_weight = self._track_nodes(rectified, aligned)
             result[:] = flow @ (1, 1j)
+            # The two square roots multiply to the geometric mean of the forward and the backward weight.
             weight *= np.sqrt(match_weight) * self._is_usable(neighbour_source + flow)
             camera_motion = np.linalg.norm(neighbour_source - source, axis=2)
             point_motion = np.linalg.norm(neighbour_source - source + flow, axis=2)
@@ -162,14 +163,15 @@ def _warp_image(image: UInt8, source_px: Float32) -> UInt8:
 
 def _upsample_nodes(nodes: Float32, size: tuple[int, int]) -> Float32:
     """Interpolate a grid (rows, cols, 2) that spans an image of `size` (width, height) at each of its pixels."""
-    x, y = (np.array(nodes.shape[1::-1]) - 1) / size
-    to_nodes, flags = np.array([[x, 0, x / 2], [0, y, y / 2]]), cv2.INTER_LINEAR | cv2.WARP_INVERSE_MAP
+    scale_x, scale_y = (np.array(nodes.shape[1::-1]) - 1) / size  # cells per pixel
+    to_nodes = np.array([[scale_x, 0, scale_x / 2], [0, scale_y, scale_y / 2]])
+    flags = cv2.INTER_LINEAR | cv2.WARP_INVERSE_MAP
     return np.asarray(cv2.warpAffine(nodes, to_nodes, size, flags=flags, borderMode=cv2.BORDER_REPLICATE), np.float32)
 
 
 def _texture_weight(gray: UInt8, shape: tuple[int, int], half_weight_energy: float) -> Float32:
     """Return how well (rows, cols) each node can be tracked, from 0 to 1, by the squared gradients around it."""
-    x, y = (cv2.Sobel(gray, cv2.CV_32F, dx, 1 - dx, scale=1 / 8) for dx in (1, 0))
+    x, y = (cv2.Sobel(gray, cv2.CV_32F, dx, 1 - dx, scale=1 / 8) for dx in (1, 0))  # in gray levels per pixel
     energy = x * x + y * y
     cells = cv2.resize(
         energy / (energy + half_weight_energy), (shape[1] - 1, shape[0] - 1), interpolation=cv2.INTER_AREA

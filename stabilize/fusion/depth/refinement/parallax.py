@@ -2,11 +2,11 @@
 
 The *bob* is the fast part of the camera's translation, such as the rise and fall with each step of a walk.
 
-A camera with focal length `f` that is offset by `t` sees a point `p` of inverse depth `r` displaced by `-r (f t_xy - p
-t_z)`. The mesh and the path have already removed this displacement for some depth at each point, so only the inverse
-depth *relative* to that one is needed. It is the slope of a regression of each track's measured acceleration on the
-acceleration that the bob predicts. Where the two do not correlate, the slope is 0 and nothing changes: in a flat scene,
-for a camera that only rotates or zooms, and for a wrong trajectory.
+A camera with focal length `f` that is offset by `t` sees a point `p` of inverse depth `r` displaced by
+`r (p t_z - f t_xy)`. The mesh and the path already remove this displacement as if the point had some inverse depth
+`r0`, so only the difference `r - r0`, the *relative inverse depth*, is needed. It is the slope of a regression of each
+track's measured acceleration on the acceleration that the bob predicts. Where the two do not correlate, the slope is 0
+and nothing changes: in a flat scene, for a camera that only rotates or zooms, and for a wrong trajectory.
 """
 
 from __future__ import annotations
@@ -60,8 +60,9 @@ def extract_bob(trajectory: Trajectory, shot: slice, interval_s: float, paramete
     count = shot.stop - shot.start
     offset, amount = np.zeros((count, 3)), np.zeros(count)
     for segment in trajectory.segments:  # each has its own scale
-        is_usable = shot.start <= segment.start <= segment.stop - FRAMES_MIN < shot.stop
-        if not is_usable:  # it belongs to another shot, or is too short
+        is_in_shot = shot.start <= segment.start and segment.stop - FRAMES_MIN < shot.stop  # no segment spans a cut
+        is_long_enough = segment.stop - segment.start >= FRAMES_MIN
+        if not (is_in_shot and is_long_enough):
             continue
         frames = slice(segment.start - shot.start, segment.stop - shot.start)
         offset[frames], amount[frames] = _segment_bob(trajectory, segment, interval_s, parameters)
@@ -130,7 +131,7 @@ def low_pass(signal: Float, interval_s: float, parameters: BobParameters | None 
     parameters = parameters or BobParameters()
     cycles_per_frame = np.clip(parameters.cut_off_hz * interval_s, CYCLES_PER_FRAME_MIN, 0.5)
     stiffness = (2 * np.sin(np.pi * cycles_per_frame)) ** -4
-    inner = np.ones(len(signal) - 2)
+    inner = np.ones(len(signal) - 2)  # one entry for each row (1, -2, 1) of D
     band = np.zeros((3, len(signal)))  # the main and the two lower diagonals of D^T D
     band[0] = np.convolve(inner, (1, 4, 1))
     band[1, :-1] = np.convolve(inner, (-2, -2))

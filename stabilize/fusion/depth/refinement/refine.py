@@ -59,7 +59,7 @@ def refine(
             the depth-aware correction out.
         dense: Whether the dense correction is applied.
         progress: Called with the number of frames done.
-        parameters: Thresholds; None selects the defaults. The meter takes its own.
+        parameters: Thresholds; None selects the defaults. The flow is measured with `meter.parameters` instead.
     """
     parameters = parameters or DepthParameters()
     # A window of flows is measured ahead, while this thread computes the trajectory and the corrections.
@@ -198,6 +198,7 @@ class _Corrector:
         if coarse_mask is None:
             return None
         parameters = self.parameters.correction
+        # `_upsample_mesh` needs two components, so the mask is passed as both and one result is kept.
         mask = _upsample_mesh(np.stack([coarse_mask, coarse_mask], axis=-1), tracks.nodes.shape).real
         weight = mask * tracks.weight
         static_weight = weight * np.interp(np.abs(tracks.acceleration), parameters.own_motion_range, (1, 0))

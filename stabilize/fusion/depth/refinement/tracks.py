@@ -57,7 +57,7 @@ class NodeTracks:
             future[-1 - frame] += decay * _interpolate(future[-frame], self.following[-1 - frame])
         past += future  # in place, to save memory
         past -= values  # both sums contain the frame itself
-        past *= (1 - decay) / (1 + decay)
+        past *= (1 - decay) / (1 + decay)  # divide by the sum of the weights, a two-sided geometric series
         return past
 
 

@@ -55,7 +55,8 @@ def fit_structure(window: Window, rotation: Fit, guess: Float | None = None) -> 
     forward, sideways = np.abs(translation[:, 2]).sum(), np.hypot(*translation[:, :2].T).sum()
     is_ambiguous = forward < parameters.forward_ratio * sideways
     covariance = np.cov(first.state.inverse_distance, rough, aweights=window.sums(first.weight), ddof=0)[0, 1]
-    # The reversed depths are worth trying if the first fit already has the order of the rough ones.
+    # A positive covariance means that the first fit agrees with `rough` on what is near and far, so a start from
+    # `rough` would add little. The reversed order is then tried, if sideways motion makes it plausible.
     try_reversed = guess is None or (covariance > 0 and is_ambiguous)
     second = fit_from(reversed_rough if try_reversed else rough)
     noise = min(first.noise, second.noise)
@@ -73,6 +74,7 @@ def _rough_depths(window: Window, rotation: Fit) -> tuple[Float, Float]:
     inverse_distance, track_weight = fit.state.inverse_distance, window.sums(fit.weight)
     far, near = (weighted_quantile(inverse_distance, track_weight, fraction) for fraction in (0.05, 0.95))
     stretched = 2 * (inverse_distance - far) / max(near - far, 1e-6)
+    # The 5 % beyond each quantile are limited to between infinity (0) and half the distance of the near points (4).
     return stretched.clip(0, 4), (2 - stretched).clip(0, 4)
 
 
@@ -123,8 +125,8 @@ def _evaluate(window: Window, state: State, prior_weight: Float32 | None = None)
     squared_error /= noise**2
 
     # A moving object can fit in single frames, so each track is also weighted by its mean error (Geman-McClure).
-    clipped = np.minimum(squared_error, 100 * parameters.track_sigmas**2)
-    track_variance = window.sums(clipped) / np.maximum(window.sums(valid), 1) / 2
+    clipped = np.minimum(squared_error, 100 * parameters.track_sigmas**2)  # cap errors at 10 times `track_sigmas`
+    track_variance = window.sums(clipped) / np.maximum(window.sums(valid), 1) / 2  # per coordinate
     track_weight = (1 / (1 + track_variance / parameters.track_sigmas**2) ** 2).astype(np.float32)
     weight = (valid if prior_weight is None else prior_weight) * track_weight[window.track]
     weight = weight / (1 + squared_error / parameters.match_sigmas**2)  # Cauchy's weight for each match

@@ -28,14 +28,15 @@ def calibrate(observations: Observations) -> Float:
     if observations.rotation is not None:
         return _intrinsics_from_log(observations.rotation, observations.intervals)
     parameters = observations.parameters.calibration
-    spans = observations.spans()
+    spans = observations.spans()  # the range of pairs of each window
     longest = max((span.stop - span.start for span in spans), default=0)
     spans = [span for span in spans if 2 * (span.stop - span.start) > longest]
     count = min(parameters.windows, (len(spans) + 1) // 2)  # at most every other window, to save time
     # The fits overstate their precision, so the prior is strengthened by the same factor.
     belief = Prior(PRIOR_MEAN, np.diag((parameters.overconfidence / np.array(parameters.prior_std)) ** 2))
     for index in range(count):
-        window = observations.window(spans[(2 * index + 1) * len(spans) // (2 * count)])
+        middle = (2 * index + 1) * len(spans) // (2 * count)  # the middle of one of `count` equal parts of the list
+        window = observations.window(spans[middle])
         fit = fit_structure(window, fit_rotation(window, belief.mean))
         fit, information = fit_intrinsics(window, fit, belief)
         belief = Prior(fit.state.intrinsics, belief.information + information)

@@ -24,14 +24,14 @@ def translation_confidence(window: Window, fit: Fit) -> Float:
     It requires enough inliers in the pair, and parallax above the noise in the window.
     """
     parameters = window.parameters.evidence
-    support = np.interp(fit.weight.sum(axis=1), parameters.inliers_range, (0, 1))
+    inlier_confidence = np.interp(fit.weight.sum(axis=1), parameters.inliers_range, (0, 1))
     sigmas = parallax_sigmas(window, fit)
     if not window.edge.any():  # the direction of each match's uncertainty is unknown, so the noise is overestimated
         sigmas *= parameters.isotropic_noise
     logger.debug(
         "parallax is %.1f times the noise; translation needs more than %g", sigmas, parameters.parallax_range[0]
     )
-    return np.asarray(support * np.interp(sigmas, parameters.parallax_range, (0, 1)))
+    return np.asarray(inlier_confidence * np.interp(sigmas, parameters.parallax_range, (0, 1)))
 
 
 def parallax_sigmas(window: Window, fit: Fit) -> float:
@@ -43,8 +43,8 @@ def parallax_sigmas(window: Window, fit: Fit) -> float:
     """
     parameters = window.parameters.evidence
     noise = max(fit.noise, parameters.noise_min)
-    _, by_inverse_depth = pose_jacobian(window, fit.state, fit.inverse_depth)
-    flow = by_inverse_depth * fit.inverse_depth[:, None]  # the image motion that the translation causes
+    _, J_inverse_depth = pose_jacobian(window, fit.state, fit.inverse_depth)
+    flow = J_inverse_depth * fit.inverse_depth[:, None]  # the image motion that the translation causes
     x, y = window.points[:, 0], window.points[:, 1]
     basis = np.stack([np.ones_like(x), x, y, x * x, x * y, y * y], axis=1).astype(np.float64)
     background_weight = fit.weight * window.background
@@ -55,6 +55,6 @@ def parallax_sigmas(window: Window, fit: Fit) -> float:
         quadratic_field = np.linalg.solve(normal, weighted @ flow.transpose(0, 2, 1)).transpose(0, 2, 1) @ basis
         parallax = window.whiten((flow - quadratic_field).astype(np.float32)[:, None])
         squared_sigmas = (parallax**2).sum(axis=(1, 2)) / noise**2
-        weight = background_weight / np.sqrt(1 + squared_sigmas)
+        weight = background_weight / np.sqrt(1 + squared_sigmas)  # the weight of the Charbonnier (smooth L1) loss
     per_track = window.sums(squared_sigmas * fit.weight)
     return float(np.sqrt(weighted_quantile(per_track, window.sums(background_weight), 0.75)))

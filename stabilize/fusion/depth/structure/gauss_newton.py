@@ -76,11 +76,11 @@ def gauss_newton_step(
     """
     state = fit.state
     pose_count = 6 * len(window.track)
-    rows, by_distance = _weighted_jacobians(window, fit, with_intrinsics=prior is not None)
-    system = _normal_equations(rows)
+    J_augmented, J_distance = _weighted_jacobians(window, fit, with_intrinsics=prior is not None)
+    system = _normal_equations(J_augmented)
     _add_pose_priors(system, window, state, sideways)
     if depths:
-        coupling, root_diagonal = _depth_terms(window, fit, rows, by_distance)
+        coupling, root_diagonal = _depth_terms(window, fit, J_augmented, J_distance)
         system -= coupling @ coupling.T  # the Schur complement
         _fix_scale(system, state.translation)
     information = np.zeros((4, 4))
@@ -92,7 +92,8 @@ def gauss_newton_step(
 
     inverse_distance, scale = state.inverse_distance, 1.0
     if depths:
-        # Back-substitute, then rescale the scene so that its mean inverse distance is 1 again.
+        # Back-substitute, then rescale the scene so that its mean inverse distance is 1 again. The appended 1
+        # multiplies the last row of `coupling`, which holds the gradient.
         inverse_distance = inverse_distance - np.append(change, 1) @ coupling / root_diagonal
         inverse_distance = inverse_distance.clip(0, window.parameters.bundle.inverse_distance_max)
         scale = max(float(np.average(inverse_distance, weights=window.sums(fit.weight))), 1e-3)
@@ -112,22 +113,22 @@ def _weighted_jacobians(window: Window, fit: Fit, with_intrinsics: bool) -> tupl
         `[J r]` of each pair (m, c, 2, s), whose c columns are its own pose, the intrinsics if wanted, and the residual;
             and the derivatives (m, 2, s) with respect to the inverse distance of each match's track.
     """
-    by_pose, by_depth = pose_jacobian(window, fit.state, fit.inverse_depth)
-    columns = [window.whiten(by_pose)]
+    J_pose, J_depth = pose_jacobian(window, fit.state, fit.inverse_depth)
+    columns = [window.whiten(J_pose)]
     if with_intrinsics:
         columns.append(_intrinsics_jacobian(window, fit))
     columns.append(fit.error[:, None])
     root_weight = (np.sqrt(fit.weight) / fit.noise)[:, None]
-    rows = (np.concatenate(columns, axis=1) * root_weight[:, None]).astype(np.float64)
-    by_distance = window.whiten(by_depth[:, None])[:, 0] * fit.depth_slope[:, None] * root_weight
-    return rows, np.asarray(by_distance)
+    J_augmented = (np.concatenate(columns, axis=1) * root_weight[:, None]).astype(np.float64)
+    J_distance = window.whiten(J_depth[:, None])[:, 0] * fit.depth_slope[:, None] * root_weight
+    return J_augmented, np.asarray(J_distance)
 
 
-def _normal_equations(rows: Float) -> Float:
+def _normal_equations(J_augmented: Float) -> Float:
     """Assemble the augmented matrix from `[J r]` (m, c, 2, s). All pairs share the columns after the first six."""
-    pairs, columns = rows.shape[:2]
+    pairs, columns = J_augmented.shape[:2]
     pose_count = 6 * pairs
-    flat = rows.reshape(pairs, columns, -1)
+    flat = J_augmented.reshape(pairs, columns, -1)
     blocks = flat @ flat.transpose(0, 2, 1)
     system = np.zeros((pose_count + columns - 6,) * 2)
     pose_index = np.arange(pose_count).reshape(pairs, 6)
@@ -156,19 +157,19 @@ def _intrinsics_information(system: Float, pose_count: int) -> Float:
     return np.asarray(system[intrinsics, intrinsics] - mixed.T @ np.linalg.solve(system[poses, poses], mixed))
 
 
-def _depth_terms(window: Window, fit: Fit, rows: Float, by_distance: Float) -> tuple[Float, Float]:
+def _depth_terms(window: Window, fit: Fit, J_augmented: Float, J_distance: Float) -> tuple[Float, Float]:
     """Return the blocks of the normal equations that belong to the inverse distances, including their prior.
 
     Returns:
         The block that couples each row of the augmented matrix to each track, divided by the square root of the track's
             diagonal element; and those square roots (k + 1,). The last track stands for the empty slots.
     """
-    state, pairs, tracks = fit.state, len(rows), window.count + 1
-    products = rows[:, :, 0] * by_distance[:, None, 0] + rows[:, :, 1] * by_distance[:, None, 1]
-    coupling = np.zeros((6 * pairs + rows.shape[1] - 6, tracks))
+    state, pairs, tracks = fit.state, len(J_augmented), window.count + 1
+    products = J_augmented[:, :, 0] * J_distance[:, None, 0] + J_augmented[:, :, 1] * J_distance[:, None, 1]
+    coupling = np.zeros((6 * pairs + J_augmented.shape[1] - 6, tracks))
     coupling[np.arange(6 * pairs).reshape(pairs, 6, 1), window.track[:, None]] = products[:, :6]
     coupling[6 * pairs :] = [window.sums(column) for column in products[:, 6:].transpose(1, 0, 2)]
-    diagonal = window.sums(by_distance[:, 0] ** 2 + by_distance[:, 1] ** 2)
+    diagonal = window.sums(J_distance[:, 0] ** 2 + J_distance[:, 1] ** 2)
     # The prior of an outlier is as weak as its matches, so that it can still find its depth and become an inlier.
     mean_weight = window.sums(fit.weight) / np.maximum(window.sums(window.valid), 1)
     prior = (mean_weight + 1e-12) / window.parameters.bundle.inverse_distance_std**2
@@ -186,7 +187,7 @@ def _add_pose_priors(system: Float, window: Window, state: State, sideways: bool
     translation_std = parameters.translation_std * np.maximum(window.intervals[:, None], 1)
     translation_precision = np.repeat(1 / translation_std**2, 3, axis=1)
     if not sideways:
-        translation_precision[:, :2] *= 1e12
+        translation_precision[:, :2] *= 1e12  # a prior this strong holds x and y at zero
     from_gyro = rotation_vectors(state.R_next_prev) - window.gyro_rotvec
     index = np.arange(6 * len(gyro_precision))
     system[index, index] += np.hstack([gyro_precision + 1 / ROTATION_RAD_STD**2, translation_precision]).ravel()

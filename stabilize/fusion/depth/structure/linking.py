@@ -75,7 +75,7 @@ def linked_tracks(motion: Motion, *, parameters: DepthParameters | None = None) 
             moved = moved_points(motion, slice(pair, pair + 1), np.vstack([before, ends])[None])[0]
             expected, moved_ends = moved[: len(before)], moved[len(before) :]
             same_shot = motion.status[pair] != PairStatus.CUT
-            usable = (matches.weight[rows] >= 1) & same_shot
+            usable = (matches.weight[rows] >= 1) & same_shot  # a weight below 1 marks a coarse or poor match
             usable &= ~is_static((after - before) / PX, (expected - before) / PX, tracking)
             usable &= ~is_on_subject(motion, pair, before, tracking)
             before, after, expected = before[usable], after[usable], expected[usable]
@@ -122,5 +122,7 @@ def _drop_short_tracks(tracks: Tracks, count: int, parameters: LinkingParameters
     lengths[-1] = 0
     for chunk in spool.chunks(len(tracks.track), tracks.track):
         length = lengths[tracks.track[chunk]]
-        length_min = np.sort(length, axis=1)[:, -parameters.enough_matches :][:, :1].clip(*parameters.length_range)
+        # In each pair, the shortest of the `enough_matches` longest tracks sets the threshold.
+        longest = np.sort(length, axis=1)[:, -parameters.enough_matches :]
+        length_min = longest[:, :1].clip(*parameters.length_range)
         tracks.track[chunk][length < length_min] = -1

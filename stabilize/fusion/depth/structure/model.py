@@ -1,6 +1,7 @@
 """The motion of tracked points that a moving camera predicts, and its derivatives.
 
-A chained KLT track drifts like a random walk, so its errors are independent between frame pairs, not between frames.
+A point that is tracked from frame to frame drifts like a random walk: the errors of its matches are independent, but
+those of its positions are not.
 The model therefore predicts each match from its position in the earlier frame. The unknowns are a rotation and a
 translation per pair, and one inverse distance per track, which ties the pairs together.
 
@@ -159,6 +160,7 @@ def _rolling_shutter_motion(window: Window, state: State) -> Float32:
     """
     steps = np.hstack([rotation_vectors(state.R_next_prev), state.translation])
     rates = frame_rates(steps, window.intervals).astype(np.float32)
+    # A later exposure in the first frame shortens the motion of a match, and one in the second frame lengthens it.
     velocities = np.stack([-rates[:-1], rates[1:]], axis=2)
     velocities[:, :3] *= 1 - window.gyro_weight[:, None, None]  # a gyro log has already removed this rotation
     readout = state.intrinsics[READOUT].astype(np.float32)
@@ -174,14 +176,15 @@ def pose_jacobian(window: Window, state: State, inverse_depth: Float32) -> tuple
     """
     focal, after = float(np.exp(state.intrinsics[LOG_FOCAL])), window.points[:, 2:]
     x, y = _undistort(after, state.intrinsics).transpose(1, 0, 2) / focal
+    # With distortion k, `_undistort` magnifies by 1 + 3 k |p|^2 radially and 1 + k |p|^2 tangentially. Use the mean.
     local_focal = focal / (1 + 2 * float(state.intrinsics[DISTORTION]) * _dot(after, after))
     zero = np.zeros_like(x)
     # Each list holds the image motion (dx, dy) for the camera's x, y and z axes in turn.
-    by_rotation = [-x * y, -1 - y * y, 1 + x * x, x * y, -y, x]
-    by_translation = [-inverse_depth, zero, zero, -inverse_depth, inverse_depth * x, inverse_depth * y]
-    by_pose = np.stack([*by_rotation, *by_translation], axis=1).reshape(len(x), 6, 2, -1) * local_focal[:, None]
+    J_rotation = [-x * y, -1 - y * y, 1 + x * x, x * y, -y, x]
+    J_translation = [-inverse_depth, zero, zero, -inverse_depth, inverse_depth * x, inverse_depth * y]
+    J_pose = np.stack([*J_rotation, *J_translation], axis=1).reshape(len(x), 6, 2, -1) * local_focal[:, None]
     tx, ty, tz = (state.R_next_prev @ state.translation[..., None]).astype(np.float32).transpose(1, 0, 2)
-    return by_pose, np.stack([x * tz - tx, y * tz - ty], axis=1) * local_focal
+    return J_pose, np.stack([x * tz - tx, y * tz - ty], axis=1) * local_focal
 
 
 def _undistort(points: Float32, intrinsics: Float) -> Float32:

@@ -109,7 +109,8 @@ def track_features(
             tracks.points[pair, :, :count] = np.hstack([before, after])[found].T
             tracks.deviation[pair, :count] = np.hypot(*(after - expected)[found].T)
             tracks.edge[pair, :, :count] = _edge_directions(gray, points_px, parameters)
-        if (done - 1) % parameters.detect_every_frames == 0 or len(track_ids) < parameters.slots // 4:
+        has_few_tracks = len(track_ids) < parameters.slots // 4
+        if (done - 1) % parameters.detect_every_frames == 0 or has_few_tracks:
             kept, new_px = _replenish_tracks(gray, points_px, excluded, parameters)
             points_px = np.vstack([points_px[kept], new_px])
             track_ids = np.append(track_ids[kept], np.arange(next_id, next_id + len(new_px), dtype=np.int32))
@@ -136,6 +137,7 @@ def _track_points(
     found = klt(PicturePair(prev, next_, points_px), guess_px.astype(np.float32))
     assert found.error_px is not None
     inside = ((found.points >= MARGIN_PX) & (found.points < np.array(prev.gray.shape[::-1]) - MARGIN_PX)).all(axis=1)
+    # A weight below `CELL_WEIGHT` marks a poor match, or one from a coarse pyramid level, which blurs depth edges.
     return found.points, inside & (found.weight >= CELL_WEIGHT) & (found.error_px < parameters.error_max_px)
 
 
@@ -152,7 +154,8 @@ def _edge_directions(gray: UInt8, points_px: Float32, parameters: TrackingParame
     gradient = patches[:, 1:-1, 2:] - patches[:, 1:-1, :-2] + 1j * (patches[:, 2:, 1:-1] - patches[:, :-2, 1:-1])
     squared_sum = (gradient * gradient).sum(axis=(1, 2))  # its angle is twice that of the dominant gradient
     coherence = np.abs(squared_sum) / ((gradient.real**2 + gradient.imag**2).sum(axis=(1, 2)) + 1)
-    error_ratio = ((1 - coherence) / (1 + coherence)).clip(0) ** parameters.edge_power
+    eigenvalue_ratio = ((1 - coherence) / (1 + coherence)).clip(0)  # the tensor's smaller eigenvalue over its larger
+    error_ratio = eigenvalue_ratio**parameters.edge_power  # the error across the edge over the error along it
     along_edge = np.sqrt(1 - error_ratio) * np.exp(0.5j * np.angle(-squared_sum))
     return np.array([along_edge.real, along_edge.imag])
 

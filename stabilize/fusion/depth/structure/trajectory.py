@@ -42,7 +42,7 @@ class Trajectory:
     """
 
     R_world_cam: Float
-    """(n, 3, 3). The world of a shot is that of the gyro log, or else the camera's axes in its first frame."""
+    """(n, 3, 3) orientations. World axes are the gyro log's, or else the camera's in the first frame of each shot."""
     position: Float
     """(n, 3) in the world. It is 0 at the start of each shot, and constant where no translation was observed."""
     focal: float
@@ -293,5 +293,6 @@ def _split_segments(shots: list[slice], restarts: list[int]) -> tuple[slice, ...
     """Divide the shots where a new scale starts; the first scale of a shot holds from its beginning."""
     starts = [shot.start for shot in shots]
     shot_of = np.searchsorted(starts, restarts, side="right")
-    starts += [frame for frame, same in zip(restarts[1:], np.diff(shot_of) == 0, strict=True) if same]
+    is_later_in_shot = np.diff(shot_of) == 0  # whether the restart before each one lies in the same shot
+    starts += [frame for frame, is_later in zip(restarts[1:], is_later_in_shot, strict=True) if is_later]
     return tuple(slice(start, stop) for start, stop in pairwise([*sorted(starts), shots[-1].stop]))
