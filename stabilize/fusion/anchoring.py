@@ -27,12 +27,12 @@ PROBE_GRID = (6, 8)  # Rows and columns of the probe points.
 
 @dataclass(frozen=True, slots=True)
 class AnchoringParameters:
-    """When, and from which points, the perspective of a tripod shot is held."""
+    """Where the drift of perspective in a tripod shot is measured, and the limits within which it is removed."""
 
     probe_spread: float = 0.75
     """The fraction of the frame's width and height that the probe points span."""
     travel_max: float = 0.4
-    """A shot is left alone if its shift (units), or its roll (radians) and log zoom together, exceed this."""
+    """A shot is not corrected if its accumulated shift in units, or hypot(roll in radians, ln zoom), exceeds this."""
     limit_ratio: float = 4.0
     """The largest correction, as a multiple of the wobble limit. It may be larger because it bends nothing locally."""
 
@@ -77,6 +77,7 @@ def anchor_shot(
     basis_fields = np.stack([basis.T.real, basis.T.imag], axis=-1)
     basis_similarities, _ = nearest_similarity(basis_fields, probes)
     identity = (1, 0)
+    # `S_a_b` maps from b to a. An anchored frame is a rectified frame without the additional wobble computed below.
     S_anchored_reference = compose(S_frame_reference, drift @ basis_similarities + identity)
     nodes = node_positions(wobble.shape[1], wobble.shape[2], extent).reshape(-1, 2) @ (1, 1j)
 
@@ -119,7 +120,7 @@ def _fit_drift(
 ) -> Complex:
     """Return the coefficients (n, 6) of the probes' drift in the reference view. `basis` is evaluated at the probes."""
     raw_step, local = to_complex(measured[0]), measured[1]
-    probes = basis[:, 1] + 1j * basis[:, 2]
+    probes = basis[:, 1] + 1j * basis[:, 2]  # these two monomials are x and y
     least_squares = np.linalg.pinv(basis)
     drift = np.zeros((len(S_frame_reference), basis.shape[1]), np.complex128)
 

@@ -52,8 +52,8 @@ def camera_path(
         motion: The visual motion.
         config: The time scale and the limit of the wobble correction.
         rotation: The rotation from a gyro log, which may cover only some frames; None without a log.
-        tripod: Whether the view will be locked. The camera then rests where its motion is unknown, because a lock would
-            keep an interpolated drift for ever, and the wobble includes the slow change of perspective.
+        tripod: Whether the view will be locked. If so, unknown motion is taken to be zero, because an interpolation
+            error would displace all later frames. The wobble then also includes the slow change of perspective.
         is_window: Whether the motion is a short part of live video, whose last frames are not the end of the shot.
         hold_duplicates: Whether to leave out the duplicate frames that no log covers. Each then gets its original's
             wobble and no motion, and is marked in `CameraPath.duplicate`.
@@ -155,8 +155,8 @@ def _add_scale_error(wobble: Float16, scale_error: Float, nodes: Float) -> None:
 def _rectify_steps(step: Float, wobble: Float16, scale_error: Float, nodes: Float) -> Float:
     """Convert the steps (n-1, 4) between input frames to steps between rectified frames.
 
-    A wobble that stretches a frame also stretches the shift that leads into it. That is undone to first order, with the
-    Jacobian of the linear field that best fits the wobble at the nodes (k, 2).
+    A wobble that stretches frame t+1 also stretches the measured shift of pair t. That is undone to first order, with
+    the Jacobian of the linear field that best fits the wobble at the nodes (k, 2).
     """
     least_squares = np.linalg.pinv(nodes)
     shift = step[:, 2:].copy()

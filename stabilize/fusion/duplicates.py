@@ -4,9 +4,9 @@ A duplicate frame repeats the one before it, so the camera seems to stop for one
 work on the distinct frames, and each duplicate is warped like its original. A path that was smooth through the
 duplicate would shift it to where the camera should be, which makes a moving subject jump.
 
-Where a gyro log has samples, duplicates stay in: the blend accounts for them by their capture times, and the solver
+Where a gyro log has samples, duplicates stay in: `gyro.blend` treats each as a pair of zero duration, and the solver
 shifts them along the path. Action cameras repeat every other frame in low light, and their pans would judder otherwise.
-A brief gap in the log does not interrupt this, because the change of cadence would be seen.
+They also stay in during a brief gap in the log, because a switch between shifted and frozen duplicates would be seen.
 """
 
 from __future__ import annotations
@@ -31,16 +31,16 @@ ROTATION_FRAME_ARRAYS = ("orientation", "line_turn", "line_shift", "known", "wob
 def distinct_frames(
     motion: Motion, rotation: RotationFields | None = None, parameters: FusionParameters = DEFAULT_FUSION
 ) -> Index | None:
-    """Return the indices of the frames to fuse: all but the duplicates outside a gyro log. None if that is all."""
+    """Return the indices of all frames except the duplicates outside a gyro log, or None if no frame is left out."""
     if motion.duplicate is None or rotation is None:
         return frames_without(motion.duplicate)
-    brief_pairs = min(
+    brief_gap_pairs_max = min(
         parameters.brief_log_gap_s / motion.timeline.interval_s,
         parameters.brief_log_gap_fraction * len(rotation.known),
     )
     is_left_out = np.zeros(len(rotation.known), bool)
     for gap in true_runs(~rotation.known):
-        if gap.stop - gap.start > brief_pairs:
+        if gap.stop - gap.start > brief_gap_pairs_max:
             is_left_out[gap] = motion.duplicate[gap] > 0
     return frames_without(is_left_out)
 

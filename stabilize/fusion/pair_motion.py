@@ -1,6 +1,7 @@
 """Estimate one motion and one standard error for each frame pair, from the image, a gyro log and a prior.
 
 The log has a weight, its *trust*, in each pair. Where that is 0, the result is the same as without a log.
+A *precision* is an inverse variance. In names, `log` is the gyro log, not a logarithm.
 """
 
 from __future__ import annotations
@@ -89,9 +90,9 @@ def apply_prior(
             continue
         is_still = motion.model[pairs] == MotionModel.STILL
         error = np.where(is_still, 0.0, motion.error[pairs]).astype(np.float64)
-        # A step that the image did not measure is no better than its worst measurement.
+        # A step that the image did not measure gets the largest error of its shot.
         error[~(is_known & motion.measured[pairs])] = error.max(initial=0)
-        # The log and the prior both predict how the steps change. The prior takes the part that the log leaves.
+        # A trusted log has already smoothed the step. A smaller error keeps the prior from smoothing it again.
         error *= 1 - measurements.trust[pairs]
         smooth_uncertain(step[pairs], local[pairs], error, interval_s, parameters.prior)
     return step
@@ -122,7 +123,7 @@ def _blended_chunks(
     nodes, interval_s = mesh_nodes(motion), motion.timeline.interval_s
     error, trust = image_error(motion, parameters.uncertainty), rotation.trust
     overlap = influence_pairs(interval_s, parameters.blend)
-    chunk_size = max(CHUNK_FRAMES, 4 * overlap)
+    chunk_size = max(CHUNK_FRAMES, 4 * overlap)  # so that the two overlaps add at most 50 % to the work
     for shot_pairs in map(pairs_of_shot, motion.shots):
         for start in range(shot_pairs.start, shot_pairs.stop, chunk_size):
             stop = min(start + chunk_size, shot_pairs.stop)

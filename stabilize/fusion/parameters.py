@@ -31,7 +31,7 @@ class FusionParameters:
     pumping: PumpingParameters = field(default_factory=PumpingParameters)
     """Which changes of scale count as wobble."""
     anchoring: AnchoringParameters = field(default_factory=AnchoringParameters)
-    """When the perspective of a tripod shot is held."""
+    """The removal of the slow drift of perspective in a tripod shot."""
     subject: SubjectProtectionParameters = field(default_factory=SubjectProtectionParameters)
     """How a foreground subject is protected from the correction of the wobble."""
     visual_rotation: VisualRotationParameters = field(default_factory=VisualRotationParameters)
@@ -39,7 +39,7 @@ class FusionParameters:
     depth: DepthParameters = field(default_factory=DepthParameters)
     """The corrections of `--quality high`."""
     brief_log_gap_s: float = 1.0
-    """In a gap up to this long, duplicate frames are treated as within the log. A GoPro's log can end 1 s early."""
+    """Longest gap in a gyro log in which duplicate frames are not left out. A GoPro's log can end 1 s early."""
     brief_log_gap_fraction: float = 0.25
     """Such a gap must also be at most this fraction of the video."""
 

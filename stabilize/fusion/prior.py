@@ -16,6 +16,7 @@ from stabilize.geometry.wobble import overlapping_chunks
 
 REACH_PAIRS = 30  # Pairs that are further apart have no noticeable effect on each other.
 # The mean squared displacement of a frame's points, per squared change of each component (a, b, x, y) of a step.
+# For a and b, it is the points' mean squared distance from the centre: about 0.4 units^2 in a 16:9 frame.
 COMPONENT_WEIGHTS = (0.4, 0.4, 1, 1)
 MEDIAN_OVER_MEAN = np.log(2)  # The squared length of a 2-D Gaussian vector has this ratio of median to mean.
 
@@ -29,7 +30,7 @@ class PriorParameters:
     signal_fraction_min: float = 0.2
     """The fraction of the typical squared change that counts as real motion, however large the errors are."""
     jolt_sigmas: float = 2.0
-    """A single change counts as a real jolt beyond this many standard errors."""
+    """A change between two steps beyond this many standard errors counts as a real, sudden movement (a jolt)."""
 
 
 DEFAULT_PRIOR = PriorParameters()
@@ -46,14 +47,14 @@ def smooth_uncertain(
     if len(step) < 3 or not error.any():
         return
     precision = 1 / (error**2 + 1e-16)
-    coupling = 1 / (_random_walk_variance(step, error, interval_s, parameters) + 1e-12)
+    change_precision = 1 / (_random_walk_variance(step, error, interval_s, parameters) + 1e-12)
     for values in (step, local):
-        # A long shot is solved in chunks, each within a window that extends it on both sides.
+        # A long shot is solved in chunks, as tridiagonal systems. `window` holds a chunk's values and those nearby.
         for chunk, chunk_in_window, window in overlapping_chunks(values, REACH_PAIRS):
             start = chunk.start - chunk_in_window.start
             stop = start + len(window)
-            to_next = np.append(coupling[start : stop - 1], 0)
-            to_previous = np.append(0, coupling[start : stop - 1])
+            to_next = np.append(change_precision[start : stop - 1], 0)
+            to_previous = np.append(0, change_precision[start : stop - 1])
             diagonal = precision[start:stop] + to_next + to_previous
             factor = banded.factorise(np.array([diagonal, -to_next]))
             right_side = window.reshape(len(window), -1).T * precision[start:stop]

@@ -17,13 +17,15 @@ import numpy as np
 from stabilize.core import Float
 from stabilize.geometry.smoothing import KERNEL_SIGMAS, gaussian_mean, in_frames, running_maximum
 
-SLOW_BAND_RATIO = 3.0  # The slow band is the difference of two Gaussian filters whose widths have this ratio.
-SLOW_BAND_GAIN = 0.124  # That band passes this fraction of white noise's power, divided by the smaller sigma in frames.
+# Slow changes are measured by a band-pass filter: the difference of two Gaussians whose widths have this ratio.
+SLOW_BAND_RATIO = 3.0
+# That filter multiplies the power of white noise by SLOW_BAND_GAIN / sigma, for the smaller width sigma in frames.
+SLOW_BAND_GAIN = 0.124
 
 
 @dataclass(frozen=True, slots=True)
 class PumpingParameters:
-    """Which changes of the image's scale are removed. Scales are relative: 0.001 is 0.3 px at the edge of 640."""
+    """Which changes of the image's scale are removed. A change of 0.001 moves the edge of a 640 px frame by 0.3 px."""
 
     fast_sigma_s: float = 0.08
     """Standard deviation of the high-pass filter. Changes above about 2.5 Hz may be pumping."""
@@ -58,6 +60,7 @@ def pumping(step: Float, interval_s: float, parameters: PumpingParameters = DEFA
     # If all slow changes were measurement errors, those errors would have this power.
     error_power = _local_power(slow, window_frames) * sigma_frames / SLOW_BAND_GAIN
     noise_floor = error_power + parameters.invisible_change**2
+    # Like a Wiener filter, but steeper: the gain is 0 up to the noise floor, and approaches 1 far above it.
     gain = 1 - (noise_floor / np.maximum(fast_power, noise_floor)) ** 2
     return np.asarray(fast * gain)
 
@@ -77,7 +80,8 @@ def scale_jitter(
     poorly_measured = np.append(np.interp(coverage, parameters.coverage_range, (1, 0)), 0)
     too_large = np.interp(np.abs(jitter), parameters.jitter_range, (0, 1))
     # The filter has spread each doubtful value to its neighbours, so those are suppressed too, with a smooth fade.
-    suppression = running_maximum(np.maximum(poorly_measured, too_large), 4 * padding + 1)
+    suppression_radius = 2 * padding  # one filter radius for that spread, and one for the fade
+    suppression = running_maximum(np.maximum(poorly_measured, too_large), 2 * suppression_radius + 1)
     return np.asarray(jitter * (1 - gaussian_mean(suppression, sigma_frames)))
 
 

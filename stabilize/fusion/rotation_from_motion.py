@@ -57,13 +57,15 @@ def estimate_visual_rotation(
         GyroError: The lens profile cannot be read.
     """
     lens, lens_notes = lens_of_settings(known, motion, video)
-    source_note, basis = gyro_notes.rotation_from_video(), "settings"
+    source_note, focal_source = gyro_notes.rotation_from_video(), "settings"
     if lens is None:
         estimate = estimate_focal(motion.H_next_prev, _calibration_weights(motion), parameters=parameters.log)
         lens = pinhole(motion.geometry, estimate.focal)
-        source_note, basis = _focal_note(estimate, motion.geometry), f"self-calibration: {estimate.basis}"
+        source_note, focal_source = _focal_note(estimate, motion.geometry), f"self-calibration: {estimate.basis}"
     logger.info(
-        "rotation from the visual motion, with a focal length of %.0f px (%s)", lens.focal * lens.half_long_px, basis
+        "rotation from the visual motion, with a focal length of %.0f px (%s)",
+        lens.focal * lens.half_long_px,
+        focal_source,
     )
     return fit_visual_rotation(motion, lens, config, (source_note, *lens_notes), parameters=parameters.visual_rotation)
 
@@ -129,6 +131,7 @@ def _align_with_gravity(orientation: Float, log: CameraRotation, sigma_frames: f
 
     R_world_cam = Rotation.from_rotvec(orientation)
     frames, logged_frames = np.arange(len(orientation)), np.flatnonzero(log.in_use)
+    # The log's vertical, in the world axes of `orientation`. It equals UP where both agree.
     logged_up = (R_world_cam * Rotation.from_rotvec(log.orientation).inv()).apply(UP)[logged_frames]
     initial_alignment = Rotation.align_vectors([UP], logged_up[:1])[0]
     up = np.column_stack([np.interp(frames, logged_frames, values) for values in initial_alignment.apply(logged_up).T])

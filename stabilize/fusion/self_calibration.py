@@ -26,7 +26,8 @@ from stabilize.fusion.gyro.parameters import (
 
 logger = logging.getLogger(__name__)
 
-FOCAL_TYPICAL_UNITS = DEFAULT_LOG_PARAMETERS.self_calibration.focal_typical_units  # the prior of the bundle adjustment
+# The prior focal length of the depth-aware refinement (`depth/structure/calibration.py`).
+FOCAL_TYPICAL_UNITS = DEFAULT_LOG_PARAMETERS.self_calibration.focal_typical_units
 IRLS_ITERATIONS = 20  # iterations of the reweighted least-squares fit
 JACKKNIFE_BLOCKS = 20  # the jackknife leaves out blocks of consecutive pairs, because their errors are correlated
 
@@ -73,7 +74,8 @@ def estimate_focal(
         slope_error,
         correlation,
     )
-    if slope + 2 * slope_error < 1 / limits.telephoto_min_units**2:
+    slope_upper_bound = slope + 2 * slope_error  # of the 95 % confidence interval
+    if slope_upper_bound < 1 / limits.telephoto_min_units**2:
         return FocalEstimate(limits.focal_max_units, 0.0, "no perspective")
     focal = 1 / np.sqrt(max(slope, 1e-9))
     focal_error = focal**3 * slope_error / 2  # first-order error propagation

@@ -2,6 +2,9 @@
 
 The standard error of the camera fit is not enough for that. In motion blur, a tracker reports too little motion with a
 small residual, and far from any match the fit only extrapolates.
+
+A pair's *blur ratio* is the sharpness of the sharpest frame nearby, divided by that of the pair's more blurred frame.
+A mesh node's *support* is 1 among matches and near 0 far from them. Its error is the pair's error divided by that.
 """
 
 from __future__ import annotations
@@ -66,7 +69,7 @@ def _error_from_coverage(motion: Motion, parameters: UncertaintyParameters) -> F
 
 def misleading_pairs(motion: Motion, parameters: UncertaintyParameters = DEFAULT_UNCERTAINTY) -> NDArray[np.bool_]:
     """Return which pairs (n-1,) seem to stand still only because the tracker followed noise or blur."""
-    shows_no_motion = motion.model <= MotionModel.STILL
+    shows_no_motion = motion.model <= MotionModel.STILL  # NONE or STILL
     is_blurred = shows_no_motion & (_blur_ratio(motion, parameters) > parameters.misleading_blur)
     is_still_within_large_error = (motion.model == MotionModel.STILL) & (motion.status == PairStatus.FAINT)
     return np.asarray(is_blurred | is_still_within_large_error | (motion.status == PairStatus.DARK))

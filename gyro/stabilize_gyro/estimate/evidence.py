@@ -2,6 +2,7 @@
 
 Most statistics compare two rotation vectors per frame pair: the visual rotation, fitted to the matches alone, and the
 logged one. The gain is the regression slope of the visual on the logged rotation, and energy is a sum of squares.
+The shake is a rotation minus its running mean over `SHAKE_WINDOW_S`. With the lens-shift model, only roll is compared.
 """
 
 from __future__ import annotations
@@ -63,7 +64,7 @@ class Evidence:
     noise_px: float
     """Robust standard deviation of a match."""
     flow_px: float
-    """RMS displacement by rotation from frame to frame."""
+    """RMS displacement per axis and frame pair by the logged pitch and yaw; 0 with the lens-shift model."""
     turn_error_deg: float
     """RMS difference of the video's and the log's orientation, without drift."""
     signal: float
@@ -92,6 +93,7 @@ def measure_evidence(obs: Observations, log: GyroSpline, fit: Fit, interval_s: f
     slow_visual, slow_residual = (running_mean(rotation, frames) for rotation in (visual, residual))
     by_axis = [float(np.corrcoef(visual[:, i], logged[:, i])[0, 1]) if np.ptp(logged[:, i]) else 0.0 for i in range(3)]
     focal_px, matches = obs.focal_px * float(np.exp(fit.camera.log_focal)), int(obs.pairs.matches.sum())
+    # Standard error of a pair's visual rotation: the angular noise along two axes, averaged over the pair's matches.
     noise_rad = fit.sigma_px / focal_px * np.sqrt(2 * len(obs.pairs) / matches)
     visual_rms_rad, logged_rms_rad = _rms_length(visual), _rms_length(logged)
     orientation_error_rad = np.cumsum(residual - residual.mean(axis=0), axis=0)
@@ -162,7 +164,10 @@ def _pair_rotations(obs: Observations, fit: Fit) -> tuple[Float, Float]:
 
 
 def is_clearly_stabilized(obs: Observations, fit: Fit, interval_s: float) -> bool:
-    """Return whether the signs of in-camera stabilisation are significant. On a gimbal there is too little shake."""
+    """Return whether the signs of in-camera stabilisation are statistically significant.
+
+    With very little shake, as on a gimbal, the gain of the shake is uncertain and can be low by chance.
+    """
     visual, logged = _pair_rotations(obs, fit)
     frames = shake_frames(interval_s, len(logged))
     gain_max = _relative_shake_gain(visual[:, :2], logged[:, :2], frames, GAIN_SIGMAS)

@@ -117,7 +117,7 @@ class Observations:
 
     def subsample_pairs(self, pairs_max: int) -> Observations:
         """Return at most about `pairs_max` pairs, in blocks spread over the video."""
-        stride = -(-len(self.pairs) // pairs_max)
+        stride = -(-len(self.pairs) // pairs_max)  # division that rounds up
         if stride == 1:
             return self
         return self.select_pairs(np.arange(len(self.pairs)) // BLOCK_PAIRS % stride == 0)
@@ -192,12 +192,14 @@ def _rays_per_px(normalized: Float, log_focal: float, k1: float, focal_px: float
     """Return the derivatives (3, 2, m) of the unit rays of points (2, m) with respect to their pixel x and y."""
     x = normalized * np.exp(-log_focal)
     ray = _unscaled_rays(x, k1)
-    slope = np.zeros((3, *x.shape))
-    slope[0, 0] = slope[1, 1] = 1
-    slope[2] = 2 * k1 * x * (ray[2] > UNDISTORTION_MIN)
+    unscaled_derivative = np.zeros((3, *x.shape))
+    unscaled_derivative[0, 0] = unscaled_derivative[1, 1] = 1
+    unscaled_derivative[2] = 2 * k1 * x * (ray[2] > UNDISTORTION_MIN)
     length = np.sqrt(dot(ray, ray))
     ray = (ray / length)[:, None]
-    return np.asarray((slope - ray * dot(slope, ray)) / (length * (focal_px * np.exp(log_focal))))
+    # Scaling a ray to unit length removes the part of its derivative that lies along it.
+    across_ray = unscaled_derivative - ray * dot(unscaled_derivative, ray)
+    return np.asarray(across_ray / (length * (focal_px * np.exp(log_focal))))
 
 
 @takes_old_names
@@ -247,8 +249,8 @@ def match_rotations(obs: Observations, log: GyroSpline, camera: Camera) -> Match
     """Sample the gyro's orientation at the exposure time of both ends of each match.
 
     The log is integrated only once, without corrections. A rotation common to both ends does not change a residual, so
-    bias and scale need to be corrected only from the middle of the match to each end. That angle is small enough for a
-    first-order correction.
+    bias and scale need to be corrected only from the mean of the two exposure times to each of them. That angle is
+    small enough for a first-order correction.
     """
     exposure_time_s = obs.time_s + np.tensordot(camera.readout_s, obs.line, 1)
     t_log = camera.log_time(exposure_time_s)
@@ -281,7 +283,7 @@ def normals_from_rotations(obs: Observations, rotations: MatchRotations, camera:
 def residual_derivatives(
     obs: Observations, camera: Camera, geometry: Normals, along: Float, correction_px: Float
 ) -> Float:
-    """Return the Jacobian (14, r, m) of the r residuals of each match. The rows of the lens are left at zero.
+    """Return the Jacobian (14, r, m) of the r residuals of each match. Rows `log_focal` and `k1` are left at zero.
 
     Each residual has the form `along . (p x q)`, where p and q are the previous and the next ray, and `along` is (3, r,
     m). `correction_px` (2, m) is what must be subtracted from the next point to make the residual zero. At that
@@ -289,6 +291,9 @@ def residual_derivatives(
 
     Every parameter acts by rotating p and q. A small rotation vector a changes p by a x p, and (a x p) x q = p (a.q) -
     a (p.q).
+
+    Below, `per_x` is the derivative of the residuals with respect to x. In the `einsum` subscripts, i is a vector's
+    component, a the pixel axis, e the end of a match, r the residual, and m or k the match.
     """
     p, rotations = geometry.rays[:, 0, None], geometry.rotations
     q = (geometry.rays[:, 1] - np.einsum("iak,ak->ik", geometry.ray_per_px, correction_px))[:, None]

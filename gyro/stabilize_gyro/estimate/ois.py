@@ -73,7 +73,7 @@ class SyncWithOis(SyncResult):
 
 
 def logged_shift(ois: OisLog, sync: SyncResult, width: int, height: int) -> LensShift:
-    """Convert logged lens positions to pixels and video time, as in DVS (Shi et al. 2022).
+    """Convert logged lens positions to pixels and video time, by the convention of Shi et al. (2022).
 
     Args:
         ois: The lens positions, from `GyroLog.ois`.
@@ -89,13 +89,14 @@ def logged_shift(ois: OisLog, sync: SyncResult, width: int, height: int) -> Lens
 
 
 def _shift_from_counts(time_s: Float, counts: Float, width: int, height: int) -> LensShift:
-    """Convert OIS samples (n, 2) at video times (n,) from the units of `OisLog.shift` to pixels.
+    """Convert OIS samples (n, 2) at video times (n,) from counts, the raw units of `OisLog.shift`, to pixels.
 
     Android reports the samples frame by frame, and repeats one from the frame before with a slightly different
-    timestamp. A spline through both would come to a halt there, so samples that nearly coincide are averaged.
+    timestamp. A spline through both would have zero slope there, so samples that nearly coincide are averaged.
     """
     step_s = np.diff(time_s)
-    is_new_sample = np.append(True, step_s > REPEAT_STEP_MAX * np.quantile(step_s, 0.75))
+    usual_interval_s = np.quantile(step_s, 0.75)  # the upper quartile, because the duplicates add short intervals
+    is_new_sample = np.append(True, step_s > REPEAT_STEP_MAX * usual_interval_s)
     group_start = np.flatnonzero(is_new_sample)
     group_size = np.diff(group_start, append=len(time_s))
     merged = np.add.reduceat(np.column_stack([time_s, counts]), group_start) / group_size[:, None]
@@ -137,7 +138,7 @@ def synchronize_with_ois(tracks: Tracks, log: GyroLog, settings: SyncSettings | 
 
     Optical stabilisation biases the offset and the readout time by milliseconds, and removing a shift with that timing
     error leaves most of the bias. The shift is therefore aligned by the log's frame times. If there are none, or the
-    video starts later, removal and synchronisation alternate until they agree.
+    video does not start at the first of them, removal and synchronisation alternate until the offset converges.
 
     Args:
         tracks: Feature matches of the video.

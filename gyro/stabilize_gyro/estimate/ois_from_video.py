@@ -2,7 +2,8 @@
 
 After the gyro's rotation is removed from the feature matches, OIS remains as a displacement that is common to the whole
 frame. Parallax remains too, but it varies with depth. A step is the change of the shift over one frame pair, and k is
-the number of matches. See "Optical image stabilisation" in docs/method.md.
+the number of matches. `obs.pairs.spread` repeats a pair's value for each of its matches; it is unrelated to the
+directional spread, which is the test for parallax. See "Optical image stabilisation" in docs/method.md.
 """
 
 from __future__ import annotations
@@ -33,6 +34,7 @@ HIGH_PASS_WINDOW_S = 3.0  # the lens returns to its centre within this time, so 
 GAIN_MIN = 0.3  # fraction of the residual that the shift must remove from held-out matches
 SPREAD_MAX = 1.5  # largest `_directional_spread` that is not taken for parallax
 IRLS_ITERATIONS = 8  # iterations of the reweighted least-squares fit
+_SIGMA_PER_MEDIAN_LENGTH = 0.85  # standard deviation of 2-D Gaussian noise over its median length: 1 / sqrt(2 ln 2)
 READOUT_PASSES = 2  # refinements for the motion of the lens during the readout
 
 
@@ -60,10 +62,14 @@ def estimate_shift(tracks: Tracks, log: GyroLog, sync: SyncResult, settings: Syn
     time_s, shift = _accumulate_steps(obs, step.T, tracks.interval_s)
     line_time_s = obs.time_s + sync.readout_s * obs.line[int(sync.readout_axis == "columns")]
     for _ in range(READOUT_PASSES if gain > GAIN_MIN else 0):
-        # The lens moves on during the readout. Refer each match to the middle line by the shift found so far.
+        # Use the current estimate to subtract the lens's motion between the middle line and the line of each match.
         lens = LensShift(time_s, shift, helps=True, gain=gain, spread=spread, rms_px=0.0)
-        prev, next_ = (lens.at(line) - lens.at(middle) for line, middle in zip(line_time_s, obs.time_s, strict=True))
-        step = _fit_shift_steps(obs, residual_2d - (next_ - prev).T, np.ones(residual_2d.shape[1]))
+        prev_readout_shift, next_readout_shift = (
+            lens.at(line) - lens.at(middle) for line, middle in zip(line_time_s, obs.time_s, strict=True)
+        )
+        step = _fit_shift_steps(
+            obs, residual_2d - (next_readout_shift - prev_readout_shift).T, np.ones(residual_2d.shape[1])
+        )
         time_s, shift = _accumulate_steps(obs, step.T, tracks.interval_s)
     peak_px = float(np.abs(shift).max()) if len(shift) else 0.0
     range_px = SHIFT_FRACTION_MAX * max(tracks.width, tracks.height)
@@ -125,7 +131,7 @@ def _fit_shift_steps(obs: Observations, residual_2d: Float, weight: Float) -> Fl
         solution = np.asarray(np.linalg.solve(hessian + 1e-6 * np.eye(3), gradient[..., None])[..., 0].T, float)
         remainder = residual_2d - np.einsum("prk,pk->rk", design, obs.pairs.spread(solution))
         square = np.sum(remainder**2, axis=0)
-        sigma = 0.85 * float(np.sqrt(np.median(square[weight > 0])))  # from the median length of 2-D Gaussian noise
+        sigma = _SIGMA_PER_MEDIAN_LENGTH * float(np.sqrt(np.median(square[weight > 0])))
         robust_weight = weight * loss_weight(square, max(sigma, 1e-6))
     return solution[:2]
 

@@ -32,11 +32,14 @@ MATCHES_PER_PAIR_MIN = 8  # frame pairs with fewer matches are not used
 RATE_MATCHES_MAX = 60  # matches per pair from which the angular rates for the cross-correlation are estimated
 PAIRS_MIN = 12  # fewest usable frame pairs for a synchronisation
 MARGIN_S = 2.0  # length of log that is kept before and after the video; the fit changes the offset by less
-BLUR_STD = 0.5  # prior standard deviation of `Camera.blur`, which allows exposure times up to 33 ms
+BLUR_STD = 0.5  # prior standard deviation of `Camera.blur`, which puts an exposure of 1/30 s at two sigmas
 # Mounts are scored by their correlation of gyro and visual rates, as a fraction of that of the best possible mount.
 AXIS_ALIGNED_SCORE_MIN = 0.985  # above this score, the sensor is taken to be parallel to the camera's axes
 SCORE_TOLERANCE = 0.02  # mounts whose scores differ by less are all tried
 STATED_MOUNT_SCORE_MIN = 0.9  # above this score, the mount that the log file states is trusted
+_DEFAULT_FOCAL_PER_LONG_SIDE = 0.9  # prior of an unknown focal length: a field of view of 58 degrees
+_TIMING_TOLERANCE_S = 0.05  # a pair must be this far, plus one frame interval, from the ends and gaps of the log
+_PAUSE_INTERVALS_MIN = 3  # a pair that lasts this many frame intervals is a pause of the video
 
 
 @positional_fields(
@@ -70,7 +73,7 @@ class SyncSettings:
     rotation_std_rad: float = 0.5
     """Standard deviation of that rotation if it has to be estimated, in radians."""
     stated_rotation_std_rad: float = 0.03
-    """Standard deviation of that rotation if it is stated, in radians."""
+    """Standard deviation of that rotation if it is given here or in the log file, in radians."""
     bias_std_rad_s: float = 0.02
     """Standard deviation of the gyroscope bias, in rad/s."""
     scale_rel_std: float = 0.0
@@ -84,7 +87,8 @@ class SyncSettings:
     """Seed of the random number generator."""
 
     def __post_init__(self) -> None:
-        # This also tells the released positional orders apart: `lens` used to be in the place of `scale_rel_std`.
+        # An earlier release took `lens` at the position of `scale_rel_std`. On this TypeError, `positional_fields`
+        # tries that earlier order of the arguments.
         if isinstance(self.scale_rel_std, Lens | None):
             raise TypeError(f"scale_rel_std must be a number, not {type(self.scale_rel_std).__name__}")
 
@@ -92,7 +96,7 @@ class SyncSettings:
         """Return the initial focal length: of the lens, of the settings, or of a common wide camera."""
         if self.lens is not None:
             return float(self.lens.K[0, 0])
-        return self.focal_px or 0.9 * max(tracks.width, tracks.height)
+        return self.focal_px or _DEFAULT_FOCAL_PER_LONG_SIDE * max(tracks.width, tracks.height)
 
 
 @dataclass(frozen=True, slots=True)
@@ -251,10 +255,11 @@ def observe_during(points: NormalizedMatches, log: GyroLog, camera: Camera, pair
     tracks = points.tracks
     pair_time_s = tracks.time_s[:-1] + np.diff(tracks.time_s) / 2
     log_time_s = camera.log_time(pair_time_s)
-    margin_s = tracks.interval_s + 0.05
+    margin_s = tracks.interval_s + _TIMING_TOLERANCE_S
     covered = (log_time_s > log.time_s[0] + margin_s) & (log_time_s < log.time_s[-1] - margin_s)
     covered &= ~in_gaps(find_gaps(log), log_time_s, margin_s)
-    covered &= (points.matches >= MATCHES_PER_PAIR_MIN) & (np.diff(tracks.time_s) < 3 * tracks.interval_s)
+    is_continuous = np.diff(tracks.time_s) < _PAUSE_INTERVALS_MIN * tracks.interval_s
+    covered &= (points.matches >= MATCHES_PER_PAIR_MIN) & is_continuous
     if covered.sum() < pairs_min:
         raise SyncError(
             f"{log.source}: only {covered.sum()} frame pairs with matches lie inside the log; {pairs_min} are needed"

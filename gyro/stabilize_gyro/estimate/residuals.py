@@ -199,8 +199,9 @@ def solve_pairs(C: Float, h: Float, damping: float) -> Float:
 def residual_px(geometry: Normals, direction: Float | None) -> Float:
     """Convert epipolar normals to residuals in pixels.
 
-    Given directions of translation (3, k), the result is the Sampson distance (1, k) of each match from its epipolar
-    line. Given None, it is the displacement (2, k) in the next frame that the rotation does not explain.
+    Given directions of translation (3, k), the result is the first-order (Sampson) distance (1, k) of each match from
+    its epipolar line, with all noise attributed to the next frame. Given None, it is the displacement (2, k) in the
+    next frame that the rotation does not explain.
     """
     if direction is not None:
         return np.asarray(dot(geometry.normal, direction) / normal_std(geometry.normal_per_px, direction))[None]
@@ -227,15 +228,15 @@ def jacobian(obs: Observations, residuals: Residuals) -> Float:
     displacement = (
         residuals.error_px if residuals.shift is None else residuals.error_px + obs.pairs.spread(residuals.shift)
     )
+    # Each residual is the dot product of `along` with the epipolar normal. Subtracting `correction_px` from the point
+    # in the next frame would make that product zero.
     if direction is None:
-        along, correction = _px_per_normal(geometry), displacement
+        along, correction_px = _px_per_normal(geometry), displacement
     else:
         std = normal_std(geometry.normal_per_px, direction)
-        along, correction = (
-            (direction / std)[:, None],
-            displacement * dot(geometry.normal_per_px, direction[:, None]) / std,
-        )
-    J = residual_derivatives(obs, residuals.camera, geometry, along, correction)
+        along = (direction / std)[:, None]
+        correction_px = displacement * dot(geometry.normal_per_px, direction[:, None]) / std
+    J = residual_derivatives(obs, residuals.camera, geometry, along, correction_px)
     for name in ("log_focal", "k1"):
         perturbed = replace(residuals.camera, **{name: getattr(residuals.camera, name) + LENS_DIFFERENCE_STEP})
         perturbed_geometry = normals_from_rotations(obs, geometry.rotations, perturbed)
@@ -258,7 +259,8 @@ def pair_jacobian(obs: Observations, residuals: Residuals) -> Float | None:
 def _direction_jacobian(obs: Observations, geometry: Normals, basis: Float, direction: Float, error_px: Float) -> Float:
     """Return the derivatives (2, 1, k) of the Sampson distances as the directions move along `basis` (3, 2, pairs).
 
-    The distance is (normal . direction) / std, and both parts depend on the direction, hence the quotient rule.
+    The distance is (normal . direction) / std, where std is the standard deviation of the numerator for one pixel of
+    noise. Both depend on the direction, hence the quotient rule.
     """
     basis = obs.pairs.spread(basis)
     std = normal_std(geometry.normal_per_px, direction)

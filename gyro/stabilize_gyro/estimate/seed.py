@@ -5,7 +5,8 @@ The sensor's axes are not known yet, so each offset gets the full 3x3 cross-cova
 
 The video is cut into short windows, within which drift is negligible. Each is correlated with the log by FFT, on an
 even time grid; a lag is an offset in steps of that grid. To try a drift, the windows' results are shifted against each
-other and summed. The energy of a signal is its sum of squares after its mean is removed.
+other and summed. The energy of a signal is its sum of squares after its mean is removed. In this module, a cell is
+one step of the time grid, and `log` in a name is the gyro log.
 """
 
 from __future__ import annotations
@@ -32,6 +33,11 @@ SEED_DISTANCE_MIN_S = 0.3  # offsets that are closer than this belong to the sam
 CANDIDATES_MAX = 400  # approximate number of combinations of lag and drift that are scored exactly
 CORRELATION_CELLS_MAX = 50_000_000  # limit on lags times windows: two or three hours of log for a long video
 BLOCK_LAGS = 1 << 14  # number of lags that are searched at once, so that memory does not grow with the log
+_EXTRA_CANDIDATES_PER_DRIFT = 20  # lags that are scored for each drift in addition to its part of CANDIDATES_MAX
+_LAGS_PER_FRAME = 4  # steps of the time grid in one frame interval
+_LAG_RANGE_S = 0.004, 0.02  # bounds on the step of that grid
+_OVERLAP_FRACTION_MIN = 0.4  # by default, offsets are tried at which about this fraction of the video overlaps the log
+_ENERGY_FLOOR_FRACTION = 0.05  # lower bound of the log's energy, as a fraction of its median over the lags
 
 
 @dataclass(frozen=True, slots=True)
@@ -110,7 +116,7 @@ def find_seeds(
     centre_s = np.array([window.centre_s for window in search.windows])
     mid_s, drifts = float(centre_s.mean()), _drift_grid(centre_s, search.lag_s, max_drift)
     shifts = np.round(np.outer(drifts, centre_s - mid_s) / search.lag_s).astype(int)
-    lags, covariances, norms = _best_lags(search, shifts, CANDIDATES_MAX // len(drifts) + 20)
+    lags, covariances, norms = _best_lags(search, shifts, CANDIDATES_MAX // len(drifts) + _EXTRA_CANDIDATES_PER_DRIFT)
     scores = np.linalg.svd(covariances, compute_uv=False).sum(axis=-1) / norms
     seeds: list[Seed] = []
     for index in zip(*np.unravel_index(np.argsort(-scores, axis=None, kind="stable"), scores.shape), strict=True):
@@ -133,13 +139,13 @@ def _prepare_search(
     middle = time_s[len(time_s) // 2]  # the mean could fall into a jump of the timestamps
     inside = np.abs(time_s - middle) <= SEARCH_SPAN_S / 2
     rate_cam, time_s = rate_cam[inside], time_s[inside]
-    lag_s = float(np.clip(step_s / 4, 0.004, 0.02))
+    lag_s = float(np.clip(step_s / _LAGS_PER_FRAME, *_LAG_RANGE_S))
     window_indices = _select_windows(rate_cam, time_s)
     _check_span(log, lag_s, len(window_indices))
     log_rate, start_s = _resampled_rates(log, lag_s, step_s)
     low, high = offset_range_s or (
-        start_s - time_s[-1] * 0.6,
-        start_s + len(log_rate) * lag_s - time_s[0] - 0.4 * (time_s[-1] - time_s[0]),
+        start_s - time_s[-1] * (1 - _OVERLAP_FRACTION_MIN),
+        start_s + len(log_rate) * lag_s - time_s[0] - _OVERLAP_FRACTION_MIN * (time_s[-1] - time_s[0]),
     )
     lags = range(int(np.floor(low / lag_s)), int(np.ceil(high / lag_s)) + 1)
     if len(lags) < 2 or not window_indices:
@@ -198,8 +204,9 @@ def _select_windows(rate_cam: Float, time_s: Float) -> list[Int]:
 
 def _drift_grid(centre_s: Float, lag_s: float, max_drift: float) -> Float:
     """Return the drifts to try, spaced so that no window moves by more than two lags from one to the next."""
-    side = int(np.ceil(max_drift * float(np.ptp(centre_s)) / 2 / (2 * lag_s)))
-    return np.linspace(-max_drift, max_drift, 2 * side + 1) if side else np.zeros(1)
+    largest_shift_s = max_drift * float(np.ptp(centre_s)) / 2
+    drifts_per_sign = int(np.ceil(largest_shift_s / (2 * lag_s)))
+    return np.linspace(-max_drift, max_drift, 2 * drifts_per_sign + 1) if drifts_per_sign else np.zeros(1)
 
 
 def _best_lags(search: _Search, shifts: Int, count: int) -> tuple[Int, Float, Float]:
@@ -214,9 +221,8 @@ def _best_lags(search: _Search, shifts: Int, count: int) -> tuple[Int, Float, Fl
     visual_energy, margin = sum(window.energy for window in search.windows), int(np.abs(shifts).max())
     sampled_lags = np.array(search.lags[:: len(search.lags) // BLOCK_LAGS + 1])
     # Without a floor, a part of the log in which the sensor rests could correlate by chance.
-    energy_floor = (
-        0.05 * float(np.median(sum(_log_energies(search, window, sampled_lags) for window in search.windows))) + 1e-12
-    )
+    median_energy = float(np.median(sum(_log_energies(search, window, sampled_lags) for window in search.windows)))
+    energy_floor = _ENERGY_FLOOR_FRACTION * median_energy + 1e-12
     best = [(np.zeros(0, np.int64), np.zeros((0, 9)), np.zeros(0))] * len(shifts)
     for first in range(search.lags.start, search.lags.stop, BLOCK_LAGS):
         lags = np.arange(first, min(first + BLOCK_LAGS, search.lags.stop))
@@ -266,5 +272,7 @@ def _cross_covariances(log_rate: Float, window: _Window, first_lag: int, lags: i
 def _log_energies(search: _Search, window: _Window, lags: Int) -> Float:
     """Return the energy of the log under the window at each lag, scaled to the window's number of frames."""
     first, cells = window.start + lags, len(window.rate)
-    span = search.sums.take(first + cells, axis=0, mode="clip") - search.sums.take(first, axis=0, mode="clip")
-    return np.asarray((span[:, 3] - np.einsum("ij,ij->i", span[:, :3], span[:, :3]) / cells) * window.frames / cells)
+    totals = search.sums.take(first + cells, axis=0, mode="clip") - search.sums.take(first, axis=0, mode="clip")
+    rate_sum, square_sum = totals[:, :3], totals[:, 3]
+    energy = square_sum - np.einsum("ij,ij->i", rate_sum, rate_sum) / cells
+    return np.asarray(energy * window.frames / cells)

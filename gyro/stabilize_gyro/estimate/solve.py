@@ -30,6 +30,7 @@ SANDWICH_BLOCK_PAIRS = (6, 15, 30)
 ITERATIONS_MAX = 20
 TRIALS_MAX = 4  # attempts per iteration to lower the cost, each with more damping
 DAMPING_START, DAMPING_MIN = 1e-3, 1e-6  # Levenberg-Marquardt damping, relative to the diagonal of the Hessian
+_DAMPING_INCREASE, _DAMPING_DECREASE = 100, 10  # its factor after a failed step, and its divisor after a successful one
 STRETCH_MAX = 3.0  # largest factor by which a step is lengthened
 # Convergence tolerances: the length of a step, in standard errors for independent noise. The standard errors that are
 # reported are several times as large.
@@ -149,11 +150,11 @@ def solve(
             is_better = _cost(trial, sigma, prior) < cost
             if is_better or step.length < accuracy:
                 break
-            damping, previous_step = damping * 100, None
+            damping, previous_step = damping * _DAMPING_INCREASE, None
         if not is_better:
             break
         residuals = trial
-        damping = max(damping / 10, DAMPING_MIN)
+        damping = max(damping / _DAMPING_DECREASE, DAMPING_MIN)
         previous_step = taken, step.delta
         if step.length < accuracy:
             break
@@ -186,6 +187,7 @@ def _loss_curvature(u_squared: Float, components: int) -> float:
     Plain reweighting overestimates the curvature, so its steps are too short. The true curvature is proportional to
     1 - 3 u^2 along a residual and to 1 + u^2 across it; this function averages over the residual's `components`.
     """
+    # The mean of one term 1 - 3 u^2 and (components - 1) terms 1 + u^2 is 1 - coefficient * u^2.
     coefficient = 4 / components - 1
     true_curvature = np.sum((1 - coefficient * u_squared) / (1 + u_squared) ** 3)
     total_weight = np.sum(1 / (1 + u_squared) ** 2)
@@ -253,9 +255,10 @@ def _step_stretch(step: _Step, previous_step: tuple[Float, Float] | None) -> flo
     if previous_step is None:
         return 1.0
     taken, computed = previous_step
-    direction = step.metric @ taken
-    ratio = float(direction @ (computed - step.delta)) / max(float(direction @ taken), 1e-300)
-    return 1 / min(max(ratio, 1 / STRETCH_MAX), 1.0)
+    weighted_taken = step.metric @ taken
+    # With an exact Hessian, the computed step would have decreased by `taken`, and this ratio would be 1.
+    curvature_ratio = float(weighted_taken @ (computed - step.delta)) / max(float(weighted_taken @ taken), 1e-300)
+    return 1 / min(max(curvature_ratio, 1 / STRETCH_MAX), 1.0)
 
 
 def _make_fit(obs: Observations, residuals: Residuals, prior: Prior) -> Fit:
@@ -283,12 +286,12 @@ def _covariance(equations: _Equations, prior: Prior) -> Float:
     """
     free = prior.free
     information = np.diag(prior.information[free])
-    inverse = np.linalg.pinv(equations.H[np.ix_(free, free)] + information, hermitian=True)
+    inverse_hessian = np.linalg.pinv(equations.H[np.ix_(free, free)] + information, hermitian=True)
     sandwiches = [
-        inverse @ (_block_scatter(equations.gradient[free], block) + information) @ inverse
+        inverse_hessian @ (_block_scatter(equations.gradient[free], block) + information) @ inverse_hessian
         for block in SANDWICH_BLOCK_PAIRS
     ]
-    largest_variance = np.maximum.reduce([np.diag(one) for one in (*sandwiches, inverse)])
+    largest_variance = np.maximum.reduce([np.diag(one) for one in (*sandwiches, inverse_hessian)])
     inflation = np.sqrt(largest_variance / np.maximum(np.diag(sandwiches[0]), 1e-300))
     covariance = np.zeros((len(PARAMETERS), len(PARAMETERS)))
     covariance[np.ix_(free, free)] = sandwiches[0] * inflation[:, None] * inflation
@@ -318,7 +321,8 @@ def free_rotation_noise_ratio(obs: Observations, log: GyroSpline, fit: Fit) -> f
     hessian = hessian + (1e-6 * np.trace(hessian, axis1=1, axis2=2) + 1e-12)[:, None, None] * np.eye(len(J))
     solution = np.linalg.solve(hessian, gradient.T[..., None])[..., 0].T
     remaining_noise_px = noise_px(residuals.error_px - np.einsum("prk,pk->rk", J, obs.pairs.spread(solution)))
-    # The additional degrees of freedom (dof) also absorb some pure noise.
+    # The additional degrees of freedom (dof) also absorb some pure noise, which this fraction compensates. Its lower
+    # bound keeps it positive if there are about as many unknowns as residuals.
     residual_dof_fraction = max(1 - len(J) * len(obs.pairs) / (residuals.error_px.size), 0.1)
     return float(fit.sigma_px / remaining_noise_px * np.sqrt(residual_dof_fraction))
 

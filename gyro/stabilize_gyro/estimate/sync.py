@@ -50,7 +50,7 @@ SAMPLE_MATCHES = 40  # matches per pair for comparing motion models
 # The following thresholds were set on simulated recordings.
 CLEAN_CORRELATION_MIN = 0.8  # below this correlation, the search is repeated with outliers clipped
 SEED_SCORE_RATIO_MIN = 0.8  # a seed is fitted if it reaches this fraction of the best correlation
-PARALLAX_NOISE_RATIO_MIN = 1.06  # factor, beyond chance, by which the translation model must reduce the noise
+PARALLAX_NOISE_RATIO_MIN = 1.06  # factor, beyond overfitting, by which the translation model must reduce the noise
 # Factor by which the lens-shift model must reduce the noise. It is high because the parallax of a flat scene also
 # resembles a shift.
 LENS_SHIFT_NOISE_RATIO_MIN = 2.0
@@ -61,7 +61,7 @@ COLUMN_NOISE_RATIO_MAX = 0.93  # it is selected if its noise is below this fract
 RIVAL_NOISE_RATIO_MIN = 2.0  # an offset whose noise exceeds the best fit's by this factor is not a rival
 MIRRORED_NOISE_RATIO = 1.03  # factor by which mirrored ("improper") axes must fit better than right-handed ones
 
-# Biased by in-camera stabilisation.
+# The parameters whose estimates in-camera stabilisation would bias. They stay at their priors for such a video.
 LENS_PARAMETERS = ("log_focal", "readout_rows_s", "readout_columns_s", "k1", "blur")
 READOUTS = ("readout_rows_s", "readout_columns_s")
 
@@ -130,9 +130,9 @@ def _refit_stabilized_video(
     The first fit is kept if the stabilisation is in doubt and only that fit would be accepted.
     """
     interval_s = problem.obs.interval_s
-    fixed_problem, fixed_fit = _refit_with_prior_lens(problem, fit)
-    fixed_evidence = measure_evidence(problem.obs, problem.log, fixed_fit, interval_s, problem.seed.score)
-    stabilized = fixed_problem, fixed_fit, replace(fixed_evidence, steadied=True)
+    prior_lens_problem, prior_lens_fit = _refit_with_prior_lens(problem, fit)
+    prior_lens_evidence = measure_evidence(problem.obs, problem.log, prior_lens_fit, interval_s, problem.seed.score)
+    stabilized = prior_lens_problem, prior_lens_fit, replace(prior_lens_evidence, steadied=True)
     if is_clearly_stabilized(problem.obs, fit, interval_s) or make_result(*stabilized, parallax).accepted:
         return stabilized
     unstabilized = problem, fit, replace(evidence, steadied=False)
@@ -223,13 +223,15 @@ def _fit_full(problem: Problem, start: Fit) -> tuple[Fit, float]:
     log, prior = problem.log, problem.prior
     rotation_fit = solve(sample, log, start.camera, prior, kind=MotionModel.ROTATION, accuracy=ROUGH)
     translation_fit = solve(sample, log, rotation_fit.camera, prior, kind=MotionModel.TRANSLATION, accuracy=ROUGH)
-    chance = _chance_noise_ratio(sample)
-    noise_reduction = rotation_fit.sigma_px / (chance * translation_fit.sigma_px)
+    overfit_ratio = _overfit_noise_ratio(sample)
+    noise_reduction = rotation_fit.sigma_px / (overfit_ratio * translation_fit.sigma_px)
     fit = translation_fit if noise_reduction > PARALLAX_NOISE_RATIO_MIN else rotation_fit
+    # A translation also explains much of a lens shift. So the lens-shift model is fitted only if the translation model
+    # achieves half of the required reduction, on a logarithmic scale.
     if noise_reduction > np.sqrt(LENS_SHIFT_NOISE_RATIO_MIN):
         shift_fit = solve(sample, log, prior.mean, prior, kind=MotionModel.LENS_SHIFT, accuracy=ROUGH)
         beats_rotation = shift_fit.sigma_px < rotation_fit.sigma_px / LENS_SHIFT_NOISE_RATIO_MIN
-        equals_translation = shift_fit.sigma_px < PARALLAX_NOISE_RATIO_MIN * chance * translation_fit.sigma_px
+        equals_translation = shift_fit.sigma_px < PARALLAX_NOISE_RATIO_MIN * overfit_ratio * translation_fit.sigma_px
         if beats_rotation and equals_translation:
             fit = shift_fit
     return _select_readout_axis(problem, fit), noise_reduction**2 - 1
@@ -255,7 +257,7 @@ def _fit_with_readout_axis(problem: Problem, fit: Fit, axis: int) -> Fit:
     return solve(problem.obs, problem.log, camera, prior, kind=fit.kind)
 
 
-def _chance_noise_ratio(obs: Observations) -> float:
+def _overfit_noise_ratio(obs: Observations) -> float:
     """Return the factor by which the translation model reduces the noise through overfitting alone.
 
     In simulations without translation, the best direction for k matches removes the fraction 1.65 / sqrt(k) of it.

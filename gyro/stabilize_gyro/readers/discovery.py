@@ -27,7 +27,7 @@ logger = logging.getLogger("stabilize.gyro.readers")
 IN_TRAILER = ("insta360",)  # embedded formats that are appended to the end of the video file
 IN_TRACK = ("djmd", "rtmd", "camm", "gpmf")  # embedded formats that are a data track of the container
 
-# Endings of logs beside a video of the same stem, most specific first.
+# A sidecar log is named like the video's stem plus one of these endings. They are listed in order of preference.
 SIDE_FILES = (
     ".gcsv", ".csv", ".tsv", ".txt", ".raw", "_gyro.txt", "_gyro.csv", "gyro.csv", ".bin", ".bbl", ".pb3", ".jsonl",
     ".bfl", ".bfl.csv", ".bbl.csv",
@@ -59,7 +59,7 @@ def find_logs(
         has_data_track: False if the video is known to have no data track, which skips the search for one.
 
     Yields:
-        A candidate for each log, most specific first. Files that contain no log are skipped.
+        A candidate for each log, in order of preference. Files that contain no log are skipped.
 
     Raises:
         InputError: The video cannot be opened.
@@ -82,13 +82,13 @@ def logs_beside(video: Path | str) -> Iterator[Path]:
         video: Path of the video.
 
     Yields:
-        The paths of the logs, most specific first.
+        The paths of the logs, in order of preference.
     """
     yield from filter(_has_reader, side_files(video))
 
 
 def find_log(video: Path | str) -> Path | None:
-    """Find the most specific log file beside a video.
+    """Find the preferred log file beside a video.
 
     Args:
         video: Path of the video.
@@ -122,7 +122,7 @@ def stated_by_camera(video: Path) -> GyroLog | None:
     try:
         return None if _embedded_format(video) is None else read_log(video, ReadOptions(preview=True))
     except TooFewSamplesError as error:
-        return error.stated
+        return error.stated  # the metadata that was read
     except GyroError:
         return None
 
@@ -131,6 +131,7 @@ def has_camera_metadata(video: Path) -> bool:
     """Whether a video has a track or trailer of a kind that holds motion data. Its content is not read."""
     try:
         name = _embedded_format(video)
+        # Any MP4 file is detected as `gpmf`, so look for the codec tag of GoPro's metadata track.
         return bool(track_ids(video, b"gpmd")) if name == "gpmf" else name is not None
     except InputError:
         return False
@@ -178,6 +179,7 @@ def side_files(video: Path | str) -> Iterator[Path]:
             yield beside
     if numbered := _NUMBERED_VIDEO.fullmatch(video.stem):
         yield from filter(None, (file_beside(video, name.format(numbered[1])) for name in _NUMBERED_LOGS))
+    # The Android app VideoIMUCapture and the DVS dataset (Shi et al. 2022) keep one recording in each folder.
     app_log = file_beside(video, videoimu.LOG_NAME) if video.stem == videoimu.VIDEO_STEM else None
     yield from filter(None, [app_log, dvs.clip_log(video.parent)])
 
@@ -202,9 +204,10 @@ def _read_candidate(path: Path, options: ReadOptions | None) -> Candidate:
 def _embedded_candidates(video: Path, has_data_track: bool, *, preview: bool = False) -> Iterator[Candidate]:
     """Yield the embedded log, or why the motion data that the video has cannot be used."""
     if _embedded_format(video, has_data_track) is None:
-        # The rarer cameras of the optional package may keep their log elsewhere than in a track.
-        is_possible = telemetry.sniff(b"\0", video) and gopro.sniff(read_head(video), video)
-        log = read_with_telemetry_parser(video, ReadOptions()) if is_possible else None
+        # The optional telemetry-parser package also reads MP4 files whose log is not in a data track. The first test
+        # is whether that package is installed, and the second whether the file is an MP4.
+        can_try_parser = telemetry.sniff(b"\0", video) and gopro.sniff(read_head(video), video)
+        log = read_with_telemetry_parser(video, ReadOptions()) if can_try_parser else None
         yield from (Candidate(log),) if log is not None else ()
         return
     try:

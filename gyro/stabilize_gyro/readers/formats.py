@@ -44,7 +44,8 @@ class Reader:
     """Reads the file."""
 
 
-# Formats with a signature come before `gpmf`, which accepts any MP4, and the plain table, which accepts any numbers.
+# The order matters: `gpmf` (GoPro's metadata) accepts any MP4 file, and `delimited` any table of numbers, so more
+# specific formats come before them.
 READERS: dict[str, Reader] = {
     "gcsv": Reader(gcsv.sniff, gcsv.read),
     "insta360": Reader(insta360.sniff, insta360.read),
@@ -105,8 +106,8 @@ def read_log(path: Path | str, options: ReadOptions | None = None) -> GyroLog:
     except OSError as error:
         raise InputError(f"{path}: {error.strerror or error}") from error
     except (LogError, InputError):
-        # An MP4 of no other format is tried as a GoPro's; telemetry-parser reads those of rarer cameras.
-        # The null byte stands for the head of a binary file.
+        # Any unrecognised MP4 file is detected as `gpmf`. If that reader fails, the optional telemetry-parser package
+        # may know the camera. Given a null byte, `telemetry.sniff` only tests whether that package is installed.
         if options.format or name != "gpmf" or not telemetry.sniff(b"\0", path):
             raise
         fallback = read_with_telemetry_parser(path, options)
@@ -161,6 +162,7 @@ def detect_format(path: Path) -> str:
     for name, reader in READERS.items():
         if reader.sniff(head, path):
             return name
+    # Give a specific reason for a known but unsupported file type, or for a table with a header and no rows.
     reason = foreign.advice(head) or lone_header(head.decode("utf-8", "replace"))
     raise NoLogError(f"{path.name}: {reason or f'not a gyroscope log of any known format ({known})'}")
 

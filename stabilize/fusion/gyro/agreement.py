@@ -4,9 +4,9 @@ A correct log explains the shake, so subtracting the motion that it predicts mak
 smaller. The evidence of a frame is the log-likelihood ratio of that test. It is near zero where the visual motion is
 uncertain, and it grows only logarithmically with an outlier.
 
-Each frame adds up its own evidence, that of its neighbours and that of its shot. A spike in the log therefore loses
-only its own frames, an interval that the camera has stabilised is rejected as a whole, and a dark interval is treated
-like the rest of its shot. See "Agreement weight" in docs/method.md.
+Each frame adds up its own evidence, that of its neighbours and that of its shot. A spike in the log is therefore
+rejected only in the frames where it occurs, an interval that the camera has stabilised is rejected as a whole, and a
+dark interval is treated like the rest of its shot. See "Agreement weight" in docs/method.md.
 """
 
 from __future__ import annotations
@@ -121,11 +121,11 @@ def _shot_evidence(
     # The factor turns the mean into a sum with a central weight of 1.
     neighbourhood_sum = gaussian_mean(per_frame, sigma_frames) * np.sqrt(2 * np.pi) * sigma_frames
     shot_sum = np.full(len(per_frame), per_frame.sum())
-    context = np.clip([neighbourhood_sum, shot_sum], -parameters.contradiction_max, parameters.support_max)
+    clipped_sums = np.clip([neighbourhood_sum, shot_sum], -parameters.contradiction_max, parameters.support_max)
     # The acceleration passes through zero now and then, which must not count against the log.
-    local_level = gaussian_mean(np.where(np.isfinite(noise), visual, 0), sigma_frames)
-    frame_evidence = log_likelihood_ratio(np.maximum(visual, local_level))
-    return np.asarray(frame_evidence + context.sum(axis=0))
+    mean_visual_nearby = gaussian_mean(np.where(np.isfinite(noise), visual, 0), sigma_frames)
+    frame_evidence = log_likelihood_ratio(np.maximum(visual, mean_visual_nearby))
+    return np.asarray(frame_evidence + clipped_sums.sum(axis=0))
 
 
 def _describe_frames(is_selected: NDArray[np.bool_], timeline: Timeline) -> str:

@@ -5,12 +5,16 @@ The rest is parallax, which changes slowly, so the log predicts how the motion *
 x of a node minimises the sum over the pairs t of
 
       (support_t / error_t)^2 |x_t - image_t|^2
-    + trust_t / variance_t |(x_t+1 - x_t) - (log_t+1 - log_t)|^2
+    + min(trust_t, trust_t+1) / variance_t |(x_t+1 - x_t) - (log_t+1 - log_t)|^2
     + trust_t / (variance_t memory^2) |x_t - log_t|^2.
 
 This is a Kalman smoother written as a tridiagonal system. The last term lets the parallax decay within `memory` frames
 where the image measures nothing. The variance of the log's prediction is measured where the image is reliable, so a log
-that predicts badly, for one frame or throughout, yields to the image there.
+that predicts badly, for one frame or throughout, gets less weight there.
+
+A pair's visual motion is *reliable* if its error is small enough to measure that variance (`reliable_error`). It is
+*credible*, a weaker condition, if a sudden disagreement is more likely the log's fault (`credible_error`).
+A *precision* is an inverse variance. In names, `log` is the gyro log, not a logarithm.
 """
 
 from __future__ import annotations
@@ -27,7 +31,8 @@ from stabilize.geometry.grid import node_positions, sample
 from stabilize.geometry.smoothing import gaussian_mean, in_frames, running_median
 from stabilize.geometry.visual_motion import moved_points, nodes_in_next_frame
 
-REACH_MEMORIES = 5.0  # Pairs that are this many parallax memories apart have no noticeable effect on each other.
+# Pairs that are further apart than this multiple of `parallax_memory_s` have no noticeable effect on each other.
+REACH_MEMORIES = 5.0
 DURATION_RANGE = 0.5, 4.0  # Bounds on a pair's duration in typical frame intervals, which guard against bad timestamps.
 REGULARISATION = 1e-3  # A precision in 1 / units^2 that keeps the system solvable where neither source measures.
 
@@ -133,18 +138,18 @@ def blend_sources(
     distinct = fields.duration > 0
     if distinct.any():
         duration = fields.duration[distinct]
-        per_node = duration[:, None, None]
-        image_velocity, log_velocity = fields.image[distinct] / per_node, fields.log[distinct] / per_node
+        node_duration = duration[:, None, None]
+        image_velocity, log_velocity = fields.image[distinct] / node_duration, fields.log[distinct] / node_duration
         velocities = PairFields(image_velocity, log_velocity, fields.support[distinct], np.ones(len(duration)))
         velocity, log_precision[distinct] = _smooth_velocities(
             velocities, error[distinct] / duration, trust[distinct], interval_s, parameters
         )
-        displacement[distinct] = velocity * per_node
+        displacement[distinct] = velocity * node_duration
     return displacement, log_precision
 
 
 def blended(fields: PairFields, error: Float, trust: Float, interval_s: float) -> Float:
-    """Return only the displacements of `blend_sources`, with the default parameters. Released programs call this."""
+    """Return only the displacements of `blend_sources`, with the default parameters. Kept for compatibility."""
     return blend_sources(fields, error, trust, interval_s, DEFAULT_BLEND)[0]
 
 
@@ -162,7 +167,7 @@ def _smooth_velocities(
     change_weight = change_trust / variance
     decay_weight = log_precision / memory_frames**2
 
-    # The normal equations of all nodes are stacked into one band, with no coupling from one node to the next.
+    # The normal equations of all nodes are stacked into one tridiagonal system, with no coupling between nodes.
     coupling = change_weight + REGULARISATION
     to_next = np.broadcast_to(np.append(coupling, 0), image_weight.shape)
     to_previous = np.append(0, coupling)
@@ -184,9 +189,9 @@ def _prediction_variance(
     A spike is a single prediction that a credible image contradicts, as after a glitch of the sensor or its clock.
     """
     parallax_change = np.diff(fields.image - fields.log, axis=0)
-    squared_miss = fields.mean(np.sum(parallax_change**2, axis=-1)) / 2  # per axis
+    squared_prediction_error = fields.mean(np.sum(parallax_change**2, axis=-1)) / 2  # per axis
     image_variance = error[1:] ** 2 + error[:-1] ** 2
-    beyond_noise = np.maximum(squared_miss - image_variance, 0)
+    beyond_noise = np.maximum(squared_prediction_error - image_variance, 0)
 
     # The typical variance is a geometric mean, which spikes hardly move.
     reliability = _soft_below(error, parameters.reliable_error)
@@ -197,7 +202,7 @@ def _prediction_variance(
     total_weight = gaussian_mean(weight, sigma_frames) + parameters.prediction_prior_weight
     typical = variance_min * np.exp(gaussian_mean(weight * logarithm, sigma_frames) / total_weight)
 
-    spike = np.maximum(squared_miss - parameters.spike_sigmas**2 * image_variance, 0)
+    spike = np.maximum(squared_prediction_error - parameters.spike_sigmas**2 * image_variance, 0)
     credibility = _soft_below(error, parameters.credible_error)
     return typical, np.maximum(typical, np.minimum(credibility[1:], credibility[:-1]) * spike)
 

@@ -60,10 +60,12 @@ def _first_log(candidates: list[Candidate], *, embedded: bool) -> GyroLog | None
 
 
 def _retime_from_joined_track(log: GyroLog, video: Path, sample_count: int) -> GyroLog:
-    """Return a GPMF log with the samples of the joined video's own track, if that holds the same ones.
+    """Replace a GPMF log's samples by those of the joined video's track, if their number and time range agree.
 
-    GPMF timestamps come from a fit to many payloads, which a short chapter alone determines badly. The rest of the
-    log stays that of the first chapter, because only its header states the lens and the in-camera stabilisation.
+    GPMF stores samples in packets, and their timestamps are fitted to the times of all packets. That fit is poor for a
+    short chapter alone, and better for the joined track.
+
+    The other fields stay those of the first chapter: only its header states the lens and the in-camera stabilisation.
     """
     track_log = embedded_log(video) if log.embedded and log.format == "gpmf" else None
     if track_log is None or len(track_log.time_s) != sample_count:

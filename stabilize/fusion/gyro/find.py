@@ -36,7 +36,7 @@ def candidate_logs(
         log: The log that the user named: a file, the folder of a recording, or that of a dataset that holds the video.
             If it is None, sidecar files and the video's embedded data are searched.
         config: The gyro settings.
-        tracks: The container's tracks, if they are known. Without a data track, that search is skipped.
+        tracks: The container's tracks, if known. If none is a data track, the video's tracks are not searched.
         preview: Whether to read only the start of a long log.
 
     Returns:

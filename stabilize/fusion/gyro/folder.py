@@ -147,6 +147,7 @@ def _estimate_rates(
     """Track features in a range of the video, and return the camera's angular rates; None with too few matches."""
     video = info.video
     with read_luma(info, picture_size(video.geometry, COARSE_MOTION), span) as frames:
+        # `keep` selects the pairs whose feature matches are stored: here, all of them.
         motion = estimate_motion(frames, video.geometry, video.time_base, COARSE_MOTION, keep=lambda _: True)
     start_s = float(motion.timeline.pts[0] * video.time_base) - video.start_s
     tracks = motion_tracks(motion, parameters=parameters, uncertainty=uncertainty)
@@ -164,9 +165,9 @@ def _creation_time_s(info: MediaInfo) -> float | None:
 def logs_at_risk(folder: Path, outputs: Iterable[Path]) -> Iterator[Path]:
     """Yield the files of those gyroscope logs in and below a folder that one of `outputs` would replace.
 
-    Only reading tells a log from other text with numbers. That is slow, so only the files that collide are read.
+    Only parsing shows whether a file is a log. That is slow, so it is done only for files that would be replaced.
     """
-    # Two paths name the same file if `places_of` gives them a common identity.
+    # `places_of` yields keys, such as device and inode, that are equal for all paths to the same file.
     existing = {identity for output in outputs if os.path.exists(output) for identity in places_of(output)}
     for path in _possible_log_files(folder) if existing else ():
         files = list(log_files(path))

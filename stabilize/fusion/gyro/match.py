@@ -111,6 +111,7 @@ def _classify_message(message: str, match: Match | None) -> Note:
     """Convert a message of `match_logs` to a note about either the accepted log or one that was skipped."""
     if isinstance(message, Note):  # `candidate_logs` reports its problems as notes already
         return message
+    # A message about the accepted log ends with one of that log's own notes.
     if match is not None and match.sync.accepted and message.endswith(match.notes):
         return gyro_notes.sync_adjusted(message)
     return gyro_notes.log_passed_over(message)
@@ -156,7 +157,7 @@ def motion_tracks(
     square_geometry = FrameGeometry(width, geometry.height)
 
     def to_pixels(points: Float32) -> Float:
-        # Not 1, because the width is rounded.
+        # This scale can differ slightly from 1, because the width in square pixels is rounded.
         scale = np.array(square_geometry.half_extent) / np.array(geometry.half_extent)
         return square_geometry.to_px(points[is_used].astype(np.float64) * scale)
 
@@ -205,7 +206,7 @@ def _estimate_unlogged_ois(match: Match, parameters: MatchingParameters) -> Lens
     if not covers_video(match.tracks):
         logger.info("OIS is not estimated: parts of the video have no feature matches")
         return None
-    if not match.sync.evidence.correlation:
+    if not match.sync.evidence.correlation:  # 0 if the log's stated timing is used instead of a fit
         logger.info("OIS is not estimated: the synchronisation comes from the camera's metadata")
         return None
     shift = estimate_shift(match.tracks, _trim_log_to_video(match, parameters.log_margin_s), match.sync, match.settings)

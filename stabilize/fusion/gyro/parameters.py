@@ -39,10 +39,12 @@ class AgreementParameters:
     prior_log_odds: float = 4.0
     """Log odds that an accepted log is right. The agreement is 1 at this value, and falls to 0 at even odds."""
     support_max: float = 2.0
-    """Most log odds that a frame's neighbourhood, or its shot, can add. It is low so that the frame can overrule them.
+    """Largest increase of a frame's log odds by its neighbourhood, and likewise by its shot.
+
+    It is low, so that the frame's own evidence against the log can outweigh both.
     """
     contradiction_max: float = 10.0
-    """Most log odds that a frame's neighbourhood, or its shot, can subtract."""
+    """Largest decrease of a frame's log odds by its neighbourhood, and likewise by its shot."""
     evidence_gain: float = 2.0
     """Factor from the logarithm of a ratio of squared accelerations to log odds."""
     note_duration_min_s: float = 1.0
@@ -57,7 +59,7 @@ class HorizonParameters:
     """Shortest projection of the unit vertical onto the image plane. A camera that looks straight down has no horizon.
     """
     error_sigma_s: float = 2.0
-    """Gaussian window that separates slow roll, which may be an error of gravity, from fast roll, which cannot."""
+    """Standard deviation of the Gaussian that extracts the slow roll, which may be an error of the vertical."""
     negligible_std_rad: float = math.radians(1.0)
     """Standard error up to which the vertical is taken as exact. An accelerometer's own calibration is no better."""
     significance_sigmas: float = 2.0
@@ -65,7 +67,7 @@ class HorizonParameters:
     note_roll_min_rad: float = math.radians(0.5)
     """Smallest uncorrected roll that is reported to the user."""
     realignment_sigma_s: float = 2.0
-    """Gaussian window over which an orientation blended from log and image is pulled back to the log's vertical."""
+    """Standard deviation of the Gaussian that smooths the alignment of a blended rotation with the log's vertical."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -96,7 +98,7 @@ class SelfCalibrationParameters:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class LogParameters:
-    """All thresholds between a gyro log and the camera's rotation, grouped by subject."""
+    """The thresholds for deriving the camera's rotation from a gyro log or from the image, grouped by topic."""
 
     matching: MatchingParameters = field(default_factory=MatchingParameters)
     """Selection of the data to synchronise."""

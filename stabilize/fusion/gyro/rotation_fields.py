@@ -18,8 +18,9 @@ from stabilize_aliases.old_names import keep_old_names
 
 # The lens model must still be valid at this multiple of a point's radius, which leaves room for the rotation.
 RADIUS_MARGIN = 1.05
-RADIUS_FRACTIONS = np.linspace(1, 0, 51)[:, None, None]  # The radii that are tried for a point outside that range.
-# The displacement of a pair in which all nodes leave the lens. It is so large that fusion rejects the pair.
+# A point at which the lens model is invalid is scaled towards the centre by the first of these factors that is valid.
+RADIUS_FRACTIONS = np.linspace(1, 0, 51)[:, None, None]
+# The displacement if all nodes rotate out of the lens's field of view. It is so large that fusion rejects the pair.
 OUT_OF_SIGHT_UNITS = 100.0
 SHUTTER_FADE_FRAMES = 3  # Half the length of the fade where the log's rolling-shutter correction starts or ends.
 
@@ -29,7 +30,7 @@ class RotationFields:
     """The rotation of n frames as displacements, in units, of mesh nodes that span the frame from edge to edge.
 
     A lens model may have no ray for the corners of a frame. A node there moves like the outermost point on its radius
-    that has one. A node that the rotation carries beyond the lens moves like the mean of the other nodes.
+    that has one. A node that rotates out of the lens's field of view moves like the mean of the other nodes.
     """
 
     camera: CameraRotation
@@ -41,7 +42,7 @@ class RotationFields:
     level: Float | None = None
     """(n,) the roll that levels the horizon, in radians; None if the direction of gravity is unknown."""
     shutter_weight: Float | None = None
-    """(n,) the fraction of each frame's rolling shutter that the log corrects, instead of the mesh; None for all."""
+    """(n,) the fraction of each frame's rolling shutter that the log corrects, instead of the mesh; None means 1."""
     correction: LensCorrection | None = None
     """If given, the nodes span the frames after this correction of lens distortion, instead of the input frames."""
 
