@@ -46,13 +46,14 @@ class TransitionParameters:
     """The detection of dissolves and wipes (`motion.transitions`)."""
 
     span_frames: tuple[int, ...] = (12, 24, 40)
-    """Lengths, ascending, of the spans that are tested for a transition. The short ones suit a shot that pans."""
+    """Lengths, ascending, of the time spans that are tested for a transition. Short ones suit a shot that pans."""
     stable_frames: int = 4
     """Number of frames before and after a span in which the scene must stay the same."""
     stable_correlation: float = 0.85
     """Smallest motion-compensated correlation across those frames, averaged over both ends."""
     changed_correlation: float = 0.3
-    """Largest motion-compensated correlation across the shortest span. Tracks drift, so longer spans need less."""
+    """Largest motion-compensated correlation across the shortest span. The limit is inversely proportional to a span's
+    length, because drifting tracks lower the correlation even within one shot."""
     still_px: float = 0.3
     """Median travel of the tracks in the stable frames below which the camera is still."""
     travel_max: float = 0.2
@@ -70,7 +71,8 @@ class LookAheadParameters:
     still_frames: int = 12
     """Look-ahead of the detection of a still camera."""
     overlay_frames: int = 24
-    """Look-ahead of the overlay mask. It covers four comparisons: two find an overlay, and two may fail."""
+    """Look-ahead of the overlay mask. It is four times `overlays.comparison_frames`: detecting an overlay takes two
+    comparisons of frames, and two more may be inconclusive."""
     drift_frames: int = 150
     """Look-ahead of the mask of drifting clouds: half of `drift.window_pairs`."""
 
@@ -106,7 +108,8 @@ class MotionParameters:
     forget_s: float = 2.2
     """Time constant with which it returns to the prior, so that a wrong choice cannot last."""
     hidden_s: float = 0.7
-    """Time constant with which, once the background is hidden, disagreement stops marking tracks as foreground."""
+    """Time constant with which trust in the predicted camera motion decays while the background is hidden. Without
+    that trust, a track that disagrees with the prediction is not marked as foreground."""
     steady_weight: float = 0.1
     """Weight of a track that moves uniformly, against 1 for the background, in measuring an acceleration."""
     drift_ratio: float = 4.0

@@ -1,4 +1,4 @@
-"""`PathParameters`: all tunable thresholds of the path stage, in groups by subject.
+"""`PathParameters`: all tunable thresholds of the path stage, grouped by topic.
 
 These are for experiments; the user's settings are in `PathConfig`. To try another value, pass it to an entry point:
 

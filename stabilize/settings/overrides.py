@@ -44,7 +44,7 @@ def updated(config: Any, changes: Mapping[str, Any], where: str = "") -> Any:
         'static'
     """
     field_types = hints(type(config))
-    # Fields without a description are deprecated, and cannot be set by their present names.
+    # Fields without a description are deprecated. They are accepted only through the translation of old names below.
     valid_keys = [name for name, hint in field_types.items() if is_dataclass(hint) or is_described(hint)]
     if isinstance(config, Settings):
         changes = config.with_implied(changes)  # for example, a smoothing time turns automatic smoothing off

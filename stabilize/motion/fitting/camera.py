@@ -31,7 +31,7 @@ from stabilize.settings import MotionConfig
 
 
 class CameraEstimator:
-    """A `Stage` that turns tracked views into frames with the camera's motion.
+    """Turns tracked views into frames with the camera's motion, in their order and `look_ahead` frames late.
 
     Args:
         geometry: Size and orientation of the frames.
@@ -88,7 +88,7 @@ class CameraEstimator:
         assert view.matches is not None
         if view.is_cut:
             self._layers = None
-            self._smoother.add(None, np.inf, np.inf)
+            self._smoother.add(None, np.inf, np.inf)  # Without either fit, the filter restarts.
             motion = unmeasured(PairStatus.CUT, self._mesh_shape)
             return replace(frame, motion=motion, is_transition=view.is_transition)
 
@@ -141,5 +141,6 @@ class CameraEstimator:
         usual_sharpness = median(self._recent_sharpness)
         if min(previous.sharpness, view.sharpness) < thresholds.blurred_sharpness_ratio * usual_sharpness:
             return PairStatus.BLURRED
+        # `texture` is the fraction of the visible cells whose corner is clearly stronger than noise.
         clear_corners = previous.corners.texture * previous.corners.visible_cells
         return PairStatus.NO_CONSENSUS if clear_corners >= self._parameters.support_min else PairStatus.TEXTURELESS

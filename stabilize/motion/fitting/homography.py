@@ -27,7 +27,7 @@ from stabilize_aliases.old_names import takes_old_names
 # Combinations of the eight unknowns that are zero for a similarity: stretch, shear and the two perspective entries.
 _DISTORTIONS = np.array([[1, 0, 0, 0, -1, 0, 0, 0], [0, 1, 0, 1, 0, 0, 0, 0], *np.eye(8)[6:]])
 _ZOOM = np.array([1, 0, 0, 0, 1, 0, 0, 0])  # the combination that changes the scale
-# Quadratic forms (8, 8) that penalise those combinations.
+# Quadratic forms (8, 8) that penalise those combinations. Zoom has a third of the weight of a distortion.
 _DISTORTION_PENALTY = _DISTORTIONS.T @ _DISTORTIONS
 _ZOOM_PENALTY = np.outer(_ZOOM, _ZOOM) / 3
 _IDENTITY = np.eye(3)
@@ -112,6 +112,7 @@ class Hypotheses:
         self._similarities[1:, 1] = flow[first] - slope * points[first]
 
         model_variance = (parameters.model_error_px * matches.pixel) ** 2
+        # By default this is stricter than `WeightedMatches.agreement`: a match's variance counts only half as much.
         squared_tolerance = model_variance + parameters.homography.inlier_sigmas**2 / 2 * matches.variance
         # How well each match fits each hypothesis, from 0 to 1.
         self._scores = np.empty((len(self._similarities), len(points)), np.float32)
@@ -186,14 +187,16 @@ def fit_homography(
     thresholds, pixel = parameters.homography, matches.pixel
     precision = _relative_precision(matches, parameters)
     squared_inlier_distance = (parameters.inlier_px * pixel) ** 2
+    # The prior variance of zoom and distortion grows with the pair's motion. `_prior_matrix` later multiplies its
+    # inverse by the noise of the matches.
     distortion_variance = squared_inlier_distance / 2 + parameters.distortion**2 * median(squared(matches.flow))
-    noise_prior = (_DISTORTION_PENALTY + _ZOOM_PENALTY) / (distortion_variance * thresholds.prior_matches)
+    prior_per_noise = (_DISTORTION_PENALTY + _ZOOM_PENALTY) / (distortion_variance * thresholds.prior_matches)
     squared_scale_min = squared_inlier_distance * thresholds.initial_scale_ratio**2
     problem = _Problem(
         matches,
         basis,
         base_weight=matches.weight * precision,
-        priors=np.array([noise_prior, thresholds.compact_penalty * _DISTORTION_PENALTY]),
+        priors=np.array([prior_per_noise, thresholds.compact_penalty * _DISTORTION_PENALTY]),
         squared_scales=(np.array(scales_px or (0.0,) * thresholds.iterations_max) * pixel) ** 2,
         squared_scale_range=(squared_scale_min, (parameters.local_px * pixel) ** 2),
         model_variance=(parameters.model_error_px * pixel) ** 2,
@@ -225,13 +228,14 @@ def _displacement_variance(
     separate_windows = 2 * weight @ (1 / precision)  # tracking windows that overlap have shared their weight
     independent_matches = min(max(min(degrees_of_freedom, separate_windows), 0.5), thresholds.independent_matches_max)
     mean_match_variance = weight @ matches.variance / total_weight
+    # The noise is estimated from both the residuals and the errors that the tracker reports, with empirical factors.
     noise_variance = mean_squared_residual / 4 + mean_match_variance / thresholds.inlier_sigmas**2
     mean_leverage = np.vdot(np.linalg.inv(solution.normal_matrix), _FRAME_MOMENTS)
     return float(noise_variance * total_weight / independent_matches * mean_leverage)
 
 
 def _solve_with_numpy(problem: _Problem, residual: Complex, parameters: MotionParameters) -> _Solution:
-    """Run IRLS from the residuals (k,) of an initial motion, until the total weight of the inliers stops growing."""
+    """Run IRLS from the residuals (k,) of an initial motion, until the total weight of the inliers levels off."""
     matches, thresholds = problem.matches, parameters.homography
     design = _design_matrix(matches.prev, matches.next, problem.basis)
     flat_design = design.reshape(len(design), -1)
@@ -254,6 +258,7 @@ def _solve_with_numpy(problem: _Problem, residual: Complex, parameters: MotionPa
 
         residual_x, residual_y = (flat_design[-1] - unknowns @ flat_design[:-1]).reshape(2, -1)
         squared_residual = residual_x * residual_x + residual_y * residual_y
+        # The next robust scale is sqrt(2 * inlier_sigmas) times the inliers' RMS residual.
         adaptive_squared_scale = 2 * thresholds.inlier_sigmas * (weight @ squared_residual) / total_weight
         adaptive_squared_scale = min(max(adaptive_squared_scale, squared_scale_min), squared_scale_max)
         has_converged = iteration >= 2 and total_weight < thresholds.weight_growth_min * previous_total_weight

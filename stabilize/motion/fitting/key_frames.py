@@ -19,46 +19,64 @@ from stabilize.motion.tracking.view import View
 
 
 class KeyFrames:
-    """Replaces the motion of consecutive pairs by the difference of their motions since a key frame."""
+    """Replaces the motion of consecutive pairs by the difference of their motions since a key frame.
+
+    The *support* of a key frame is the total weight of its background points that are found again as inliers. If a
+    pair has too little, or is not measured here, the earlier frame of the next pair becomes the new key frame.
+    """
 
     def __init__(self, fitter: FieldFitter) -> None:
         self._fitter = fitter
         self._key: View | None = None
-        self._last: int | None = None  # pts of the frame that the totals lead to
-        self._background, self._support = np.zeros(0), 0.0
-        self._H_last_key, self._mesh = np.eye(3), np.zeros(1)
+        self._last_pts: int | None = None  # timestamp of the last frame that was matched to the key frame
+        self._background = np.zeros(0)  # (cells,) probability that each of the key frame's points is background
+        self._initial_support = 0.0  # support in the first frame after the key frame; 0 until it is measured
+        # The motion from the key frame to the last matched frame.
+        self._H_last_key, self._mesh_last_key = np.eye(3), np.zeros(1)
 
     def measure(self, before: View, view: View, chained: PairMotion, background: Float) -> PairMotion:
-        """Return the motion of a pair. It stays `chained`, that of the tracks, where the key frame is lost.
+        """Return the motion of a pair as measured against the key frame, or `chained` if that fails.
 
-        `background` (cells,) is the probability in the earlier frame.
+        Args:
+            before: The earlier frame of the pair.
+            view: The later frame.
+            chained: The motion that frame-to-frame tracking has measured. It gives the initial guess.
+            background: (cells,) probability that the track in each cell of `before` is background.
         """
-        if self._key is None or self._last != before.pts:
+        if self._key is None or self._last_pts != before.pts:
             picture = replace(before.picture, pyramid=contrast_pyramid(before.picture.gray))
-            self._key, self._background, self._support = replace(before, picture=picture), background.copy(), 0.0
-            self._H_last_key, self._mesh = np.eye(3), np.zeros(chained.mesh.shape)
-        at, parameters = self._key.corners, self._fitter.parameters
+            self._key = replace(before, picture=picture)
+            self._background, self._initial_support = background.copy(), 0.0
+            self._H_last_key, self._mesh_last_key = np.eye(3), np.zeros(chained.mesh.shape)
+
+        # Track the key frame's points into the new frame with Lucas-Kanade, from their expected positions.
+        key_corners, parameters = self._key.corners, self._fitter.parameters
         H_expected = chained.H_next_prev @ self._H_last_key
-        guesses = at.to_px(transfer(H_expected, at.to_unit(at.points)))
-        pair = PicturePair(self._key.picture, view.picture, at.points, parameters=parameters)
-        matches, cell = weighted_matches(at, klt(pair, guesses), parameters)
+        guesses = key_corners.to_px(transfer(H_expected, key_corners.to_unit(key_corners.points)))
+        pair = PicturePair(self._key.picture, view.picture, key_corners.points, parameters=parameters)
+        matches, cell = weighted_matches(key_corners, klt(pair, guesses), parameters)
         weight = matches.weight * self._background[cell] * ~np.isin(cell, view.corners.hidden)
-        expected = self._fitter.map_points(matches.prev, H_expected, self._mesh + chained.mesh)
-        # Only matches on the layer that the tracks have followed count.
+        expected = self._fitter.map_points(matches.prev, H_expected, self._mesh_last_key + chained.mesh)
+        # Count only matches that agree with the expected motion, so that the fit cannot switch to a moving object.
         weight *= matches.agreement(matches.next - expected, parameters.inlier_px * matches.pixel, parameters)
-        least = max(parameters.support_min, parameters.camera.key_frame_support_ratio * self._support)
-        field = self._fitter.fit(replace(matches, weight=weight), weight, weight) if weight.sum() >= least else None
-        if field is None or (support := float(weight @ field.agreement)) < least:
+
+        support_min = max(parameters.support_min, parameters.camera.key_frame_support_ratio * self._initial_support)
+        has_support = weight.sum() >= support_min
+        field = self._fitter.fit(replace(matches, weight=weight), weight, weight) if has_support else None
+        if field is None or (support := float(weight @ field.agreement)) < support_min:
             return chained
         H_view_key, mesh = field.global_fit.H_next_prev, field.mesh
-        shift2 = squared(self._fitter.map_points(matches.prev, H_view_key, mesh) - matches.prev)
-        if np.average(shift2, weights=weight * field.agreement) < (parameters.still_px * matches.pixel) ** 2:
-            H_view_key, mesh = np.eye(3), np.zeros(mesh.shape)
-        H_next_prev, step = H_view_key @ np.linalg.inv(self._H_last_key), mesh - self._mesh
+        squared_shift = squared(self._fitter.map_points(matches.prev, H_view_key, mesh) - matches.prev)
+        mean_squared_shift = np.average(squared_shift, weights=weight * field.agreement)
+        if mean_squared_shift < (parameters.still_px * matches.pixel) ** 2:
+            H_view_key, mesh = np.eye(3), np.zeros(mesh.shape)  # The camera is where it was in the key frame.
+
+        H_next_prev, pair_mesh = H_view_key @ np.linalg.inv(self._H_last_key), mesh - self._mesh_last_key
         if not is_plausible_motion(H_next_prev[None])[0]:
             return chained
-        self._last, self._support, self._H_last_key, self._mesh = view.pts, self._support or support, H_view_key, mesh
+        self._last_pts, self._H_last_key, self._mesh_last_key = view.pts, H_view_key, mesh
+        self._initial_support = self._initial_support or support
         if (H_next_prev == np.eye(3)).all():
             return replace(chained, model=MotionModel.STILL, H_next_prev=H_next_prev, mesh=flat_mesh(mesh.shape[:2]))
-        unfolded = unfold(step, self._fitter.half_extent, parameters).astype(np.float16)
+        unfolded = unfold(pair_mesh, self._fitter.half_extent, parameters).astype(np.float16)
         return replace(chained, H_next_prev=H_next_prev / H_next_prev[2, 2], mesh=unfolded)

@@ -147,6 +147,7 @@ def unfold(mesh: Float, half_extent: tuple[float, float], parameters: MotionPara
     """Scale a mesh (rows, cols, 2) down until no cell comes close to folding over."""
     area_ratio_min = parameters.mesh.area_ratio_min
     cell_side = 2 * min(half_extent[0] / (mesh.shape[1] - 1), half_extent[1] / (mesh.shape[0] - 1))
+    # Both ends of an edge can move, along both axes, so a cell's area shrinks by at most four relative displacements.
     stretch_lower_bound = 1 - 4 * np.abs(mesh).max() / cell_side  # quicker to compute than the stretch itself
     if stretch_lower_bound >= area_ratio_min:
         return mesh

@@ -1,7 +1,8 @@
 """Least-squares fits of global motion models, and the mapping of points by them.
 
-All fits map `prev` (k, 2) to `next` (k, 2) and return 3x3 matrices. The points should lie near the origin with an
-extent of about 1, as in the unit frame. Inside, coordinates are rows of k numbers, with which NumPy is faster.
+Each fit returns the 3x3 matrix that best maps the points `prev` (k, 2) to `next_` (k, 2), given a `weight` (k,) for
+each. The points should lie within about 1 of the origin, as in the unit frame. Internally they are transposed to the
+shape (2, k) or (3, k), on which NumPy is faster.
 """
 
 from __future__ import annotations
@@ -13,23 +14,23 @@ from stabilize import kernels
 from stabilize.core import Float, Float32
 from stabilize.geometry.similarity import Complex
 
-RIDGE = 1e-9  # keeps the equations of points on a line solvable
+RIDGE = 1e-9  # added to the diagonal of the normal matrix, so that collinear points do not make it singular
 
 
 def similarity(prev: Float, next_: Float, weight: Float) -> Float:
-    """Rotation, uniform scale and shift (Umeyama 1991, in complex numbers)."""
+    """Fit a rotation, a uniform scale and a shift (Umeyama 1991, in complex numbers)."""
     p, q = as_complex(prev), as_complex(next_)
     total = weight.sum()
-    p0, q0 = weight @ p / total, weight @ q / total
-    p = p - p0
+    p_mean, q_mean = weight @ p / total, weight @ q / total
+    p = p - p_mean
     weighted = weight * p
-    z = np.vdot(weighted, q) / max(np.vdot(weighted, p).real, 1e-12)
-    w = q0 - z * p0
-    return np.array([[z.real, -z.imag, w.real], [z.imag, z.real, w.imag], [0, 0, 1.0]])
+    linear = np.vdot(weighted, q) / max(np.vdot(weighted, p).real, 1e-12)
+    shift = q_mean - linear * p_mean
+    return np.array([[linear.real, -linear.imag, shift.real], [linear.imag, linear.real, shift.imag], [0, 0, 1.0]])
 
 
 def affine(prev: Float, next_: Float, weight: Float) -> Float:
-    """Six parameters."""
+    """Fit an affine transformation by linear least squares."""
     design, H = _homogeneous(prev), np.eye(3)
     weighted = design * weight
     H[:2] = np.linalg.solve(weighted @ design.T + RIDGE * H, weighted @ next_).T
@@ -37,69 +38,72 @@ def affine(prev: Float, next_: Float, weight: Float) -> Float:
 
 
 def homography(prev: Float, next_: Float, weight: Float) -> Float:
-    """Eight parameters, minimising the transfer error by Gauss-Newton from the affine fit (Hartley & Zisserman 4.5)."""
-    return _refined(_refined(affine(prev, next_, weight), prev, next_, weight), prev, next_, weight)
+    """Fit a homography by two Gauss-Newton steps from the affine fit (Hartley & Zisserman, section 4.5)."""
+    H = affine(prev, next_, weight)
+    for _ in range(2):
+        H = _gauss_newton_step(H, prev, next_, weight)
+    return H
 
 
-def _refined(H: Float, prev: Float, next_: Float, weight: Float) -> Float:
-    """A homography after one step of Gauss-Newton."""
-    points, root = _homogeneous(prev), np.sqrt(weight)
-    image = H @ points
-    scaled, mapped = points * (root / image[2]), image[:2] / image[2]
-    rows = np.zeros((9, 2, len(prev)))  # derivatives by the eight parameters, and the residual; of x and of y
-    rows[:3, 0] = rows[3:6, 1] = scaled
-    rows[6:8] = scaled[:2, None] * -mapped
-    rows[8] = (next_.T - mapped) * root
-    flat = rows.reshape(9, -1)
+def _gauss_newton_step(H: Float, prev: Float, next_: Float, weight: Float) -> Float:
+    """Return the homography H after one Gauss-Newton step on the weighted squares of its `errors`."""
+    points, sqrt_weight = _homogeneous(prev), np.sqrt(weight)
+    projected = H @ points
+    scaled, mapped = points * (sqrt_weight / projected[2]), projected[:2] / projected[2]
+    equations = np.zeros((9, 2, len(prev)))  # for x and y: eight rows of the Jacobian, then the residual
+    equations[:3, 0] = equations[3:6, 1] = scaled
+    equations[6:8] = scaled[:2, None] * -mapped
+    equations[8] = (next_.T - mapped) * sqrt_weight
+    flat = equations.reshape(9, -1)
     normal, step = flat[:8] @ flat.T, np.zeros(9)
     step[:8] = np.linalg.solve(normal[:, :8] + RIDGE * np.eye(8), normal[:, 8])
     return H + step.reshape(3, 3)
 
 
 def _homogeneous(points: Float) -> Float:
-    """(k, 2) -> (3, k)."""
+    """Return points (k, 2) in homogeneous coordinates (3, k)."""
     lifted = np.empty((3, len(points)))
     lifted[:2], lifted[2] = points.T, 1
     return lifted
 
 
 def transfer(H: Float, points: Float) -> Float:
-    """Points (..., 2) mapped by H (3, 3)."""
+    """Map points (..., 2) by the homography H (3, 3)."""
     if kernels.USED:
         out = np.empty(points.shape)
         kernels.compiled.transfer_points(packed(H).reshape(1, 9), packed(points).reshape(-1, 2), out.reshape(-1, 2))
         return out
-    return _mapped(H, points.reshape(-1, 2)).T.reshape(points.shape)
+    return _project(H, points.reshape(-1, 2)).T.reshape(points.shape)
 
 
 def packed(values: ArrayLike) -> Float:
-    """The values as the kernels take them: contiguous and aligned float64. A field of a record may be unaligned."""
+    """Return contiguous, aligned float64 for the compiled kernels. A field of a structured array may be unaligned."""
     array = np.ascontiguousarray(values, np.float64)
     return array if array.flags.aligned else array.copy()
 
 
-def _mapped(H: Float, points: Float) -> Float:
-    """(k, 2) -> (2, k)."""
-    image = H @ _homogeneous(points)
-    depth = image[2]
+def _project(H: Float, points: Float) -> Float:
+    """Map points (k, 2) by the homography H, and return them transposed (2, k)."""
+    projected = H @ _homogeneous(points)
+    depth = projected[2]
     depth[np.abs(depth) < 1e-9] = 1e-9
-    return np.asarray(image[:2] / depth)
+    return np.asarray(projected[:2] / depth)
 
 
 def errors(H: Float, prev: Float, next_: Float) -> Float:
-    """Transfer distance (k,)."""
+    """Return the transfer error (k,) of each match: the distance between H(prev) and `next_`."""
     if kernels.USED:
         out = np.empty(len(prev))
         kernels.compiled.transfer_errors(packed(H).reshape(1, 9), packed(prev), packed(next_), out[None])
         return out
-    off = _mapped(H, prev)
-    off -= next_.T
-    off *= off
-    return np.asarray(np.sqrt(off[0] + off[1]))
+    residual = _project(H, prev)
+    residual -= next_.T
+    residual *= residual
+    return np.asarray(np.sqrt(residual[0] + residual[1]))
 
 
 def robust_weight(distance: Float, scale: float) -> Float:
-    """Geman-McClure weight of a distance."""
+    """Return the Geman-McClure weight of each distance: 1 at zero, and a quarter at `scale`."""
     return np.asarray(1 / (1 + (distance / scale) ** 2) ** 2)
 
 
@@ -114,6 +118,6 @@ def as_complex(points: Float | Float32) -> Complex:
 
 
 def median(values: ArrayLike) -> float:
-    """Of values (k,), at least one: as numpy's, and quicker."""
+    """Return the median of one or more values (k,), with less overhead than `np.median`."""
     ordered = np.sort(values)
     return float(ordered[len(ordered) // 2] + ordered[(len(ordered) - 1) // 2]) / 2

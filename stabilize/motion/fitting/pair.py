@@ -112,6 +112,7 @@ class PairEstimator:
     def _fit_pair(self, pair: TrackedPair) -> _PairFits:
         """Compute the direct fit, and then the acceleration fit of the flow that it leaves."""
         matches = pair.matches
+        # `layers.velocity` is each track's residual flow in the previous pair, and NaN for a new track.
         is_continued = np.isfinite(pair.layers.velocity[pair.cell])
         direct_fit, confidence = self._fit_background(pair)
         if direct_fit is None:
@@ -167,10 +168,11 @@ class PairEstimator:
         return fit if fit is not None and self._has_consensus(fit, weight) else None
 
     def _reject_wrong_direct_fit(self, pair: TrackedPair, fits: _PairFits) -> _PairFits:
-        """Drop the direct fit if the acceleration fit is poor with it, and more precise than it without it.
+        """Drop a direct fit that spoils the acceleration fit.
 
         A badly wrong direct fit distorts the residual flow. The acceleration fit would then fail too, and the smoother
-        would lose its connection to the earlier pairs.
+        would lose its connection to the earlier pairs. So an imprecise acceleration fit is repeated on the whole flow.
+        If the result is more precise than the direct fit, it replaces both fits.
         """
         inlier_distance = self._parameters.inlier_px * pair.matches.pixel
         is_poor = fits.acceleration_variance > inlier_distance**2
@@ -195,8 +197,8 @@ class PairEstimator:
         self._was_still = is_still
         acceleration = None if fits.acceleration_fit is None or stays_still else fits.acceleration_fit.vector
         direct_variance = fits.direct_variance * self._parameters.drift_ratio**2
-        elapsed = pair.interval_s / self._parameters.forget_s
-        self._smoother.add(acceleration, fits.acceleration_variance, direct_variance, elapsed)
+        relative_duration = pair.interval_s / self._parameters.forget_s
+        self._smoother.add(acceleration, fits.acceleration_variance, direct_variance, relative_duration)
 
     def _update_layers(self, pair: TrackedPair, fits: _PairFits) -> None:
         """Tell the layer model how uniformly each track has moved, and how well it agrees with the camera."""
@@ -260,7 +262,7 @@ class PairEstimator:
         )
 
     def _sparsity(self, pair: TrackedPair) -> float:
-        """Return 0 if the frame has enough matches, and up to 1 with none. With few, a fit can bridge two layers."""
+        """Return 0 if the frame has enough matches, and up to 1 with none. With few, one fit may mix two layers."""
         cell_count = len(pair.layers.background)
         sufficient_weight = self._parameters.sparse * cell_count
         return max(1 - float(pair.matches.weight.sum()) / sufficient_weight, 0)

@@ -1,6 +1,7 @@
 """The thresholds of the camera fit.
 
 These are groups of `MotionParameters`. Pixels are those of the analysed frames; a unit is half their long side.
+A penalty with a weight of 1 "in matches" counts as much as the squared residual of one precise match.
 """
 
 from __future__ import annotations
@@ -13,7 +14,7 @@ class CameraParameters:
     """Frames with few tracks, and the reasons for a failure (`fitting.pair`, `fitting.camera`)."""
 
     sparsity_gain: float = 3.0
-    """Gain on the fraction of missing or foreground tracks. With 3, a third of the tracks has the full effect."""
+    """Factor on the sparsity and on the fraction of foreground. With 3, their effects saturate at a third."""
     full_frame_squared_radius: float = 0.4
     """Mean squared distance from their centroid of tracks that cover the whole frame, in squared units."""
     extent_exponent: float = 3.0
@@ -79,8 +80,10 @@ class VibrationParameters:
     """The detection of rolling-shutter vibration (`fitting.rows`)."""
 
     scale_ratios: tuple[float, ...] = (3.0, 1.2, 0.5, 0.3)
-    """Robust scale of each iteration over `local_px`. It starts wide: the homography may lie on one wave's slope."""
+    """Robust scale of each iteration, as a multiple of `local_px`. It starts large, because the initial homography may
+    fit only a few rows of a wavy frame."""
     outlier_fraction_min: float = 0.15
     """Fraction of outliers from which a vibration is searched for."""
     evidence_rate: float = 0.4
-    """Weight of each pair in the evidence, which must exceed 0.5. With 0.4, that takes two vibrating pairs."""
+    """Weight of the newest pair in a moving average of whether the pairs vibrate. The row term is used while that
+    average exceeds 0.5, which with 0.4 takes two vibrating pairs."""

@@ -1,4 +1,4 @@
-"""Make a still camera exactly still, so that the video of a tripod is not resampled for its tracking noise."""
+"""Set the motion of a still camera to exactly zero, so that tracking noise does not warp a tripod shot."""
 
 from __future__ import annotations
 
@@ -17,7 +17,15 @@ from stabilize.motion.parameters import MotionParameters
 
 
 class StillFilter:
-    """Zeroes the motion of pairs in which the camera stayed in place, within the noise, for a while."""
+    """Zeroes the motion of pairs in which the camera stayed in place, within the noise, for the time `still_s`.
+
+    Args:
+        half_extent: Half the width and half the height of the frame, in units.
+        pixel: The side of a pixel of the analysed frames, in units.
+        tick_s: The time base, in seconds per unit of the timestamps.
+        parameters: Gives `still_px` and `still_s`.
+        look_ahead: Number of later frames that each frame waits for.
+    """
 
     def __init__(
         self,
@@ -29,9 +37,10 @@ class StillFilter:
     ) -> None:
         self.look_ahead = look_ahead
         self._half_extent, self._tolerance = half_extent, parameters.still_px * pixel
-        self._ticks = parameters.still_s / tick_s
+        self._window_ticks = parameters.still_s / tick_s
         self._waiting: deque[FrameMotion] = deque()
-        self._window: deque[tuple[int, Complex, float]] = deque()  # pts, step and error of each pair
+        # The timestamp, the flow at the sample points, and the standard error of each pair in the last `still_s`.
+        self._window: deque[tuple[int, Complex, float]] = deque()
 
     def push(self, frame: FrameMotion) -> list[FrameMotion]:
         """Add a frame, and return those that are final now."""
@@ -46,32 +55,41 @@ class StillFilter:
         return [self._waiting.popleft() for _ in range(len(self._waiting))]
 
     def _is_still(self, frame: FrameMotion) -> bool:
-        """Return whether the camera was still in the window that ends with this frame."""
+        """Return whether the camera was still in the window that ends with this frame.
+
+        The flow is split into its mean over the window, the *drift*, and the remaining shake. Both the drift per pair
+        and each frame's distance from the mean position must be within the tolerance at over 75 % of the sample points.
+        """
         motion = frame.motion
         if motion is None or not motion.measured or frame.row_term is not None:
             self._window.clear()
             return False
-        self._window.append((frame.pts, self._step(motion), motion.error))
-        while len(self._window) > 2 and frame.pts - self._window[1][0] >= self._ticks:
+        self._window.append((frame.pts, self._sample_flow(motion), motion.error))
+        while len(self._window) > 2 and frame.pts - self._window[1][0] >= self._window_ticks:
             self._window.popleft()
-        _, steps, errors = zip(*self._window, strict=True)
-        tolerance = max(self._tolerance, 3 * median(errors))
-        # At high frame rates, the first frames of the window cannot wait until it is full.
-        is_full = frame.pts - self._window[0][0] >= self._ticks or 0 < self.look_ahead < len(self._window)
-        if not is_full or median(np.abs(steps[-1])) > 3 * tolerance:
+        _, flows, errors = zip(*self._window, strict=True)
+        tolerance = max(self._tolerance, 3 * median(errors))  # at least three standard errors
+        # At high frame rates `still_s` exceeds the look-ahead, so decide before the oldest frame has to be returned.
+        is_full = frame.pts - self._window[0][0] >= self._window_ticks or 0 < self.look_ahead < len(self._window)
+        if not is_full or median(np.abs(flows[-1])) > 3 * tolerance:  # a shortcut for obvious motion
             return False
-        drift = np.mean(steps, axis=0)  # within the tolerance, it is no shake
-        path = np.cumsum([0 * drift, *(steps - drift)], axis=0)
+        drift = np.mean(flows, axis=0)
+        path = np.cumsum([0 * drift, *(flows - drift)], axis=0)
         distances = np.sort(np.abs([drift, *(path - path.mean(axis=0))]))
-        return bool(distances[:, 3 * len(drift) // 4].max() < tolerance)
+        upper_quartiles = distances[:, 3 * len(drift) // 4]
+        return bool(upper_quartiles.max() < tolerance)
 
-    def _step(self, motion: PairMotion) -> Complex:
-        """Return the displacement of some points by the homography. The mesh may follow a slow object."""
+    def _sample_flow(self, motion: PairMotion) -> Complex:
+        """Return the homography's displacement x + iy (16,) on a grid over the central 80 % of the width and height.
+
+        The mesh is ignored, because it may follow a slowly moving object.
+        """
         points = node_positions(4, 4, self._half_extent).reshape(-1, 2) * 0.8
         return as_complex(transfer(motion.H_next_prev, points) - points)
 
 
 def _without_motion(frame: FrameMotion) -> FrameMotion:
+    """Return the frame with an identity homography and a flat mesh."""
     motion = frame.motion
     if motion is None or motion.model == MotionModel.STILL:
         return frame

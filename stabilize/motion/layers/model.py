@@ -65,6 +65,7 @@ class LayerModel:
 
     def rigidity(self, cell: Index) -> Float:
         """Return 1 for tracks on the rigid scene, whose parallax may bend the mesh, and down to 0 for foreground."""
+        # The result rises linearly between background probabilities of 0.5 and 1.5 times the threshold `foreground`.
         return np.clip(self.background[cell] / self._parameters.foreground - 0.5, 0, 1)
 
     def steadiness(self, cell: Index) -> Float:

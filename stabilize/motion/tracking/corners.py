@@ -1,4 +1,4 @@
-"""Points to follow: the best corner of every cell of a grid, so that support can be counted as area."""
+"""Detect the points to track: the strongest corner in each cell of a grid, so that their count measures area."""
 
 from __future__ import annotations
 
@@ -13,17 +13,17 @@ from stabilize.core import Float, Float32, UInt8
 from stabilize.motion.fitting.models import as_complex, as_points
 from stabilize.motion.parameters import PARAMETERS
 
-CELL_PX = 20
-MARGIN_PX = 6  # half a window of Lucas-Kanade: nearer to the border it is cut off
+CELL_PX = 20  # nominal side of a cell
+MARGIN_PX = 6  # border without corners, in which a Lucas-Kanade window would reach outside the frame
 MIN_EIGENVALUE = PARAMETERS.tracking.corner_strength_min  # the default, for callers outside the analysis
 # Strength of a clear corner, which defines the stored `Motion.texture`. A compressed plain sky reaches half of it.
 CLEAR_EIGENVALUE = 1e-4
-BLOCK_PX = 5
+BLOCK_PX = 5  # side of the structure tensor's window; its smaller eigenvalue is the strength of a corner
 
 
 @dataclass(frozen=True, slots=True)
 class Corners:
-    """Points of one picture that can be followed, one in each cell at the most."""
+    """The k points to track from one frame, at most one in each cell."""
 
     points: Float32
     """(k, 2) pixels."""
@@ -34,7 +34,7 @@ class Corners:
     grid: tuple[int, int]
     """Rows and columns of cells."""
     size: tuple[int, int]
-    """(width, height) of the picture, pixels."""
+    """(width, height) of the frame, in pixels."""
     hidden: NDArray[np.intp] = field(default_factory=lambda: np.zeros(0, np.intp))
     """The cells that do not show the scene (`layers.masking`); they have no corner."""
     origin: NDArray[np.intp] | None = None
@@ -60,39 +60,39 @@ class Corners:
 
 
 def cell_grid(height: int, width: int) -> tuple[int, int]:
-    """Rows and columns of cells for an image; at least 4x4, so that tiny pictures keep a grid."""
+    """Return the rows and columns of cells for a frame; at least 4x4, even if it is tiny."""
     return max(4, height // CELL_PX), max(4, width // CELL_PX)
 
 
 def corners(gray: UInt8, strength_min: float = MIN_EIGENVALUE) -> Corners:
     """Return the strongest corner of each cell (Shi & Tomasi 1994), if it is stronger than `strength_min`."""
     grid, size = cell_grid(*gray.shape), (gray.shape[1], gray.shape[0])
-    at, best = _strongest(gray, grid)
+    positions, best = _strongest(gray, grid)
     cell = np.flatnonzero(best > strength_min)
-    return Corners(at.take(cell, axis=0), cell, best[cell], grid, size)
+    return Corners(positions.take(cell, axis=0), cell, best[cell], grid, size)
 
 
 def _strongest(gray: UInt8, grid: tuple[int, int]) -> tuple[Float32, Float32]:
-    """The pixel (cells, 2) of the best corner of each cell of the grid, and its strength (cells,)."""
+    """Return the position x, y (cells, 2) of the strongest corner in each cell, and its strength (cells,)."""
     height, width = gray.shape
     margin_px = min(MARGIN_PX, height // 8, width // 8)
     if kernels.takes(gray) and kernels.compiled.BLOCK == BLOCK_PX and margin_px > BLOCK_PX // 2:
-        strength, places = np.empty(grid, np.float32), np.zeros(grid, np.intc)
-        kernels.compiled.strongest_corners(gray, strength, places, margin_px)
-        return np.stack(np.divmod(places.ravel(), width)[::-1], axis=1, dtype=np.float32), strength.ravel()
+        strength, flat_index = np.empty(grid, np.float32), np.zeros(grid, np.intc)
+        kernels.compiled.strongest_corners(gray, strength, flat_index, margin_px)
+        return np.stack(np.divmod(flat_index.ravel(), width)[::-1], axis=1, dtype=np.float32), strength.ravel()
     strength = _strength(gray, margin_px)
-    ch, cw = height // grid[0], width // grid[1]
-    tiles = strength[: ch * grid[0], : cw * grid[1]].reshape(grid[0], ch, grid[1], cw)
-    blocks = tiles.transpose(0, 2, 1, 3).reshape(grid[0] * grid[1], ch * cw)
+    cell_height, cell_width = height // grid[0], width // grid[1]
+    tiles = strength[: cell_height * grid[0], : cell_width * grid[1]].reshape(grid[0], cell_height, grid[1], cell_width)
+    blocks = tiles.transpose(0, 2, 1, 3).reshape(grid[0] * grid[1], cell_height * cell_width)
     best = blocks.argmax(axis=1)
     cell = np.arange(len(best))
-    y = cell // grid[1] * ch + best // cw
-    x = cell % grid[1] * cw + best % cw
+    y = cell // grid[1] * cell_height + best // cell_width
+    x = cell % grid[1] * cell_width + best % cell_width
     return np.stack([x, y], axis=1).astype(np.float32), blocks[cell, best]
 
 
 def _strength(gray: UInt8, margin_px: int) -> Float32:
-    """How much of a corner each pixel is; 0 along the border."""
+    """Return the Shi-Tomasi corner strength of each pixel, and 0 within `margin_px` of the border."""
     strength = np.asarray(cv2.cornerMinEigenVal(gray, BLOCK_PX), np.float32)
     if margin_px:
         strength[:margin_px] = strength[-margin_px:] = 0

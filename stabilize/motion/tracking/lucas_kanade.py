@@ -1,7 +1,8 @@
 """Pyramidal Lucas-Kanade tracking (Bouguet 2000) on local contrast, with an error estimate for each match.
 
-Each pyramid level is the logarithm of the brightness less its local mean, which exposure, flicker and stage light leave
-alone. A point is measured on every level, and `tracking.levels` combines the results.
+Each pyramid level is the logarithm of the brightness minus its local mean, which changes little with exposure, flicker
+and stage lighting. Level 0 is the finest. A point is measured on every level, and `tracking.levels` combines the
+results. The *ratio* of a window is its RMS residual divided by its weakest gradient. See "Tracking" in docs/method.md.
 """
 
 from __future__ import annotations
@@ -18,17 +19,24 @@ from stabilize.motion.tracking.levels import combine_levels
 
 Level = NDArray[np.int16]
 Pyramid = tuple[Level, ...]
-_Tracked = tuple[Float32, Float32, Float32]  # points (k, 2), the contrast (k,) of one gray level there, guesses (k, 2)
-WINDOW_PX, BORDER_PX = 13, 20  # as in kernels.h
-LIGHT_PX = 9, 9, 9, 9, 31  # side of the neighbourhood whose mean is the light, by level; flicker bands need 9
-EDGE_PX = 3, 3, 3, 3, 0  # in which that mean depends on mirrored pixels; on the top level it is nearly global
-LOG_SCALE, LOG_OFFSET = 8192, 16  # the offset, in gray levels, limits the gain of the noise in black
+# The points (k, 2) in the first image, the gain (k,) from gray levels to contrast at each, and the current guesses
+# (k, 2) of their positions in the second image. Positions are pixels of level 0.
+_Tracked = tuple[Float32, Float32, Float32]
+WINDOW_PX, BORDER_PX = 13, 20  # side of a tracking window, and padding around each level; both must match kernels.h
+# Side of the box filter that estimates the illumination on each level. It must be small to remove bands of flicker.
+LIGHT_PX = 9, 9, 9, 9, 31
+# Width of the strip that is ignored along the edges of each level, because that filter reads mirrored pixels there.
+# The coarsest level needs none, as its filter covers nearly the whole image.
+EDGE_PX = 3, 3, 3, 3, 0
+# The scale makes the logarithm a 16-bit integer. The offset, in gray levels, limits the gain on noise in dark areas.
+LOG_SCALE, LOG_OFFSET = 8192, 16
 LOGARITHM = np.rint(LOG_SCALE * np.log1p(np.arange(256) / LOG_OFFSET)).astype(np.int16)
 RETRY_LEVEL = 2  # pyramid level on which a point that has moved far is searched for a second time
+_SQUARED_RATIO, _CORRELATION = 2, 4  # columns of a measurement; `combine_levels` describes all five
 
 
 def contrast_pyramid(gray: UInt8) -> Pyramid:
-    """Return the local contrast of an image and of its halves, each with a border of BORDER_PX."""
+    """Return the local contrast of an image at successively halved sizes, each padded by BORDER_PX."""
     levels = [cv2.LUT(gray, LOGARITHM)]
     while len(levels) < len(LIGHT_PX) and min(levels[-1].shape) > 2 * WINDOW_PX:
         levels.append(cv2.pyrDown(levels[-1]))
@@ -36,6 +44,7 @@ def contrast_pyramid(gray: UInt8) -> Pyramid:
 
 
 def _contrast(level: Level, side: int) -> Level:
+    """Subtract the mean over `side` x `side` pixels from a logarithmic image, and add a mirrored border."""
     if kernels.USED and min(level.shape) > BORDER_PX:
         out = np.empty([length + 2 * BORDER_PX for length in level.shape], np.int16)
         kernels.compiled.local_contrast(level, out, side // 2)
@@ -75,29 +84,32 @@ def track_points(
 def _retry(
     prev: Level, next_: Level, tracked: _Tracked, start: Float32, measured: Float32, *, parameters: MotionParameters
 ) -> None:
-    """Search again from the `start` (k, 2) where coarser levels have led far away, and keep the better results.
+    """Repeat the search on RETRY_LEVEL for points that are over half a window from their initial guess `start` (k, 2).
 
-    Large windows follow light bands and nearby objects. `measured` holds RETRY_LEVEL and those above it.
+    The large windows of coarse levels can be misled by bands of flicker and by nearby objects. Better results replace
+    the guesses in `tracked` and the entries of `measured` (levels, k, 5), which holds RETRY_LEVEL and the coarser ones.
     """
     thresholds = parameters.lucas_kanade
     points, gain, guesses = tracked
     far = np.flatnonzero(np.abs(as_complex(guesses - start)) > WINDOW_PX // 2)
     if len(far):
-        again, other = start[far], np.empty((len(far), 5), np.float32)
-        _measure(prev, next_, RETRY_LEVEL, (points[far], gain[far], again), other, parameters=parameters)
-        is_better = other[:, 4] > np.maximum(measured[0, far, 4] + thresholds.retry_gain, thresholds.correlation_min)
-        is_better &= other[:, 2] < thresholds.ratio_max_px**2
-        measured[0, far[is_better]], guesses[far[is_better]] = other[is_better], again[is_better]
-        measured[1:, far[is_better], 4] = 0
+        new_guesses, retried = start[far], np.empty((len(far), 5), np.float32)
+        _measure(prev, next_, RETRY_LEVEL, (points[far], gain[far], new_guesses), retried, parameters=parameters)
+        required = np.maximum(measured[0, far, _CORRELATION] + thresholds.retry_gain, thresholds.correlation_min)
+        is_better = (retried[:, _CORRELATION] > required) & (retried[:, _SQUARED_RATIO] < thresholds.ratio_max_px**2)
+        improved = far[is_better]
+        measured[0, improved], guesses[improved] = retried[is_better], new_guesses[is_better]
+        measured[1:, improved, _CORRELATION] = 0  # Reject the coarser levels, which were misled.
 
 
 def _measure(
     prev: Level, next_: Level, level: int, tracked: _Tracked, out: Float32, *, parameters: MotionParameters
 ) -> None:
-    """Fill `out` (k, 5) for `combine_levels`, and replace the guesses by the results that may guide the next level."""
+    """Track the points on one level into `out` (k, 5), for `combine_levels`. Good results replace the guesses."""
     thresholds = parameters.lucas_kanade
     (points, gain, guesses), scale = tracked, 2**level
-    correlation_min, ratio2_max = thresholds.correlation_min / 2, 2 * thresholds.ratio_max_px**2
+    # A result may serve as the next level's guess under looser limits than those of a final match.
+    correlation_min, squared_ratio_max = thresholds.correlation_min / 2, 2 * thresholds.ratio_max_px**2
     if kernels.USED and max(prev.shape) <= kernels.compiled.SIDE_MAX:
         search = (
             thresholds.iterations_max,
@@ -106,54 +118,67 @@ def _measure(
             scale,
             thresholds.pixel_locking_px,
         )
-        limits = thresholds.noise_levels[level], correlation_min, ratio2_max
+        limits = thresholds.noise_levels[level], correlation_min, squared_ratio_max
         kernels.compiled.refine_matches(prev, next_, points, gain[None], guesses, out, *search, *limits)
         return
-    images, here, there = (prev.astype(np.float32), next_.astype(np.float32)), points / scale, guesses / scale
+    images = prev.astype(np.float32), next_.astype(np.float32)
+    prev_xy, next_xy = points / scale, guesses / scale
     parts = [slice(start, start + 1024) for start in range(0, len(points), 1024)]  # OpenCV's maps have under 2^15 rows
-    own, product, other, gradient2 = np.vstack(
-        [_refine(*images, here[part], there[part], level, parameters=parameters) for part in parts]
+    prev_energy, product, next_energy, squared_gradient = np.vstack(
+        [_refine(*images, prev_xy[part], next_xy[part], level, parameters=parameters) for part in parts]
     ).T
-    there -= thresholds.pixel_locking_px * (np.sin(2 * np.pi * there) - np.sin(2 * np.pi * here))
-    power, gradient2 = np.sqrt(own * other) + 1, np.maximum(gradient2, 1)
-    floor2, correlation = (gain * thresholds.noise_levels[level]) ** 2 / gradient2, product / power
-    ratio2 = 2 * (power - product) / gradient2 + floor2
-    out[:] = np.column_stack([there * scale, ratio2, floor2, correlation])
-    np.copyto(guesses, out[:, :2], where=((correlation > correlation_min) & (ratio2 < ratio2_max))[:, None])
+    # Remove pixel locking: the bias of bilinear interpolation, which is periodic in the subpixel position.
+    next_xy -= thresholds.pixel_locking_px * (np.sin(2 * np.pi * next_xy) - np.sin(2 * np.pi * prev_xy))
+    energy = np.sqrt(prev_energy * next_energy) + 1
+    squared_gradient = np.maximum(squared_gradient, 1)
+    squared_floor = (gain * thresholds.noise_levels[level]) ** 2 / squared_gradient
+    correlation = product / energy
+    squared_ratio = 2 * (energy - product) / squared_gradient + squared_floor
+    out[:] = np.column_stack([next_xy * scale, squared_ratio, squared_floor, correlation])
+    is_good_guess = (correlation > correlation_min) & (squared_ratio < squared_ratio_max)
+    np.copyto(guesses, out[:, :2], where=is_good_guess[:, None])
 
 
 def _refine(
-    prev: Float32, next_: Float32, points: Float32, there: Float32, level: int, *, parameters: MotionParameters
+    prev: Float32, next_: Float32, points: Float32, next_xy: Float32, level: int, *, parameters: MotionParameters
 ) -> Float32:
-    """Move `there` (k, 2) to the matches on one level.
+    """Run the Lucas-Kanade iterations on one level, updating the guesses `next_xy` (k, 2), in its pixels, in place.
 
     Returns the means (k, 4) over each window of the first image squared, of the product of both, of the second squared,
     and of the squared gradient in its weakest direction; zeros for a point that leaves the image.
     """
     thresholds = parameters.lucas_kanade
     size = np.array(prev.shape[::-1]) - 2 * BORDER_PX
-    wide = _windows(prev, points, WINDOW_PX + 2)
-    across, down = (
-        np.minimum(np.minimum(one, other) + 1, side - np.maximum(one, other)) - EDGE_PX[level]
-        for one, other, side in zip(_coordinates(points, WINDOW_PX), _coordinates(there, WINDOW_PX), size, strict=True)
+    padded = _windows(prev, points, WINDOW_PX + 2)
+    template = padded[:, 1:-1, 1:-1]
+    # A pixel of a window counts only if it lies more than EDGE_PX inside both images.
+    inset_x, inset_y = (
+        np.minimum(np.minimum(start, end) + 1, side - np.maximum(start, end)) - EDGE_PX[level]
+        for start, end, side in zip(
+            _coordinates(points, WINDOW_PX), _coordinates(next_xy, WINDOW_PX), size, strict=True
+        )
     )
-    inside, own = (across.clip(0, 1) * down.clip(0, 1)).astype(np.float32), wide[:, 1:-1, 1:-1]
-    scharr = (cv2.Scharr(wide.reshape(-1, WINDOW_PX + 2), -1, axis, 1 - axis, scale=1 / 32) for axis in (1, 0))
-    gradient = np.stack([(one.reshape(wide.shape)[:, 1:-1, 1:-1] * inside).reshape(len(own), -1) for one in scharr], 1)
-    tensor = gradient @ gradient.transpose(0, 2, 1)
-    to_step = np.linalg.inv(tensor + (4 * WINDOW_PX) ** 2 * np.eye(2, dtype=np.float32)) @ gradient
-    other, active = np.zeros_like(own), np.arange(len(own))
+    inside = (inset_x.clip(0, 1) * inset_y.clip(0, 1)).astype(np.float32)
+    scharr = (cv2.Scharr(padded.reshape(-1, WINDOW_PX + 2), -1, axis, 1 - axis, scale=1 / 32) for axis in (1, 0))
+    masked = (derivative.reshape(padded.shape)[:, 1:-1, 1:-1] * inside for derivative in scharr)
+    gradient = np.stack([derivative.reshape(len(template), -1) for derivative in masked], 1)
+    structure_tensor = gradient @ gradient.transpose(0, 2, 1)
+    # The damping shortens the steps in a plain window. It equals a gradient of 4 units of contrast at every pixel.
+    damping = (4 * WINDOW_PX) ** 2 * np.eye(2, dtype=np.float32)
+    pseudo_inverse = np.linalg.inv(structure_tensor + damping) @ gradient
+
+    warped, active = np.zeros_like(template), np.arange(len(template))
     for _ in range(thresholds.iterations_max):
-        other[active] = _windows(next_, there[active], WINDOW_PX)
-        step = (to_step[active] @ (own[active] - other[active]).reshape(len(active), -1, 1))[..., 0]
-        there[active] += step
+        warped[active] = _windows(next_, next_xy[active], WINDOW_PX)
+        step = (pseudo_inverse[active] @ (template[active] - warped[active]).reshape(len(active), -1, 1))[..., 0]
+        next_xy[active] += step
         if not len(active := active[np.hypot(*step.T) > thresholds.step_min_px * (1 + level)]):
             break
-    own, other = own * inside, other * inside
-    sums = [np.einsum("kij,kij->k", a, b) for a, b in ((own, own), (own, other), (other, other))]
-    touches = np.abs(np.hstack([points, there]) - np.tile(size / 2, 2)) < np.tile(size + WINDOW_PX, 2) / 2
-    moments = np.column_stack([*sums, np.linalg.eigvalsh(tensor)[:, 0]]) / WINDOW_PX**2
-    return np.asarray(moments * touches.all(axis=1, keepdims=True), np.float32)
+    template, warped = template * inside, warped * inside
+    sums = [np.einsum("kij,kij->k", a, b) for a, b in ((template, template), (template, warped), (warped, warped))]
+    overlaps_image = np.abs(np.hstack([points, next_xy]) - np.tile(size / 2, 2)) < np.tile(size + WINDOW_PX, 2) / 2
+    moments = np.column_stack([*sums, np.linalg.eigvalsh(structure_tensor)[:, 0]]) / WINDOW_PX**2
+    return np.asarray(moments * overlaps_image.all(axis=1, keepdims=True), np.float32)
 
 
 def _coordinates(points: Float32, side: int) -> tuple[Float32, Float32]:
@@ -163,6 +188,7 @@ def _coordinates(points: Float32, side: int) -> tuple[Float32, Float32]:
 
 
 def _windows(level: Float32, points: Float32, side: int) -> Float32:
+    """Sample the windows (k, side, side) around points (k, 2) bilinearly from a padded level."""
     x, y = (np.broadcast_to(axis + BORDER_PX, (len(points), side, side)) for axis in _coordinates(points, side))
     windows = cv2.remap(level, x.reshape(-1, side), y.reshape(-1, side), cv2.INTER_LINEAR)
     return np.asarray(windows, np.float32).reshape(-1, side, side)

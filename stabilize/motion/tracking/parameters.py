@@ -15,7 +15,7 @@ class TrackingParameters:
     corner_strength_min: float = 2.5e-05
     """Smallest eigenvalue of the structure tensor that can be told from sensor noise of about 2 gray levels."""
     weight_min: float = 0.1
-    """Smallest weight of a match that describes its own point. The coarsest tracking windows have less."""
+    """Smallest weight at which a match is used as the motion of a single point. The coarsest levels give less."""
     cell_weight: float = 0.3
     """Weight from which a match fully describes the motion of its own cell."""
     error_max_px: float = 1.0
@@ -25,7 +25,8 @@ class TrackingParameters:
     assumed_error_px: float = 0.1
     """Standard error of a match on a clear corner, if the motion source reports none."""
     found_fraction_min: float = 0.05
-    """Fraction of the corners that a tracked pair finds. Chance gives 0.025 at a cut; stage lighting leaves 0.1."""
+    """Fraction of the corners that must be found for a pair to count as tracked. About 0.025 are found by chance
+    across a cut, and 0.1 are still found under changing stage lighting."""
     error_per_motion: float = 0.01
     """Additional error of a match, as a fraction of its displacement, from motion blur and lens distortion."""
     phase_response_min: float = 0.1
@@ -33,7 +34,8 @@ class TrackingParameters:
     forward_backward_max_px: float = 1.0
     """Largest forward-backward error of usable dense optical flow."""
     noise_laplacian_ratio: float = 0.3
-    """Laplacian at half size over that at full size, below which a frame is too noisy for DIS. Pure noise has 0.2."""
+    """Mean absolute Laplacian at half size divided by that at full size, below which a frame is too noisy for OpenCV's
+    DIS optical flow. Pure noise has 0.2."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -74,4 +76,5 @@ class LucasKanadeParameters:
     moving_px: float = 2.0
     """Displacement from which a strong corner counts as moving."""
     moving_spread_min: float = 0.3
-    """Variance of the moving corners' positions over that of all points, from which they are the scene."""
+    """Variance of the moving corners' positions divided by that of all points. Above it, they count as a moving scene
+    instead of a moving object."""

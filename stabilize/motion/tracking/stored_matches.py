@@ -1,4 +1,7 @@
-"""Convert the matches of a pair to units: all of them for the fit, and a selection that is stored with the motion."""
+"""Convert the matches of a pair to units: all of them for the fit, and a selection that is stored with the motion.
+
+To spread the selection evenly, the frame is divided into *parts*: a coarse grid of MATCH_PARTS rows and columns.
+"""
 
 from __future__ import annotations
 
@@ -20,7 +23,7 @@ CELL_WEIGHT = PARAMETERS.tracking.cell_weight  # the default, for code that trac
 def weighted_matches(
     corners: Corners, matches: PointMatches, parameters: MotionParameters = PARAMETERS
 ) -> tuple[WeightedMatches, NDArray[np.intp]]:
-    """Return the matches that were found, and their cells."""
+    """Return the matches that were found, in units and with their variances, and the tracking cell of each."""
     assert matches.error_px is not None
     found, pixel = np.flatnonzero(matches.weight > 0), 2 / max(corners.size)
     prev, next_ = (as_complex(corners.to_unit(points))[found] for points in (corners.points, matches.points))
@@ -37,7 +40,8 @@ def kept_matches(
     (x, y), (width, height) = matches.points.T, corners.size
     inside = (x >= 0) & (x <= width - 1) & (y >= 0) & (y <= height - 1)
     usable = np.flatnonzero(inside & (matches.weight >= thresholds.cell_weight))
-    if len(usable) < KEPT_MAX / 4:  # coarse matches blur outlines, but a dark frame has no others
+    # Matches of low weight come from large windows, which mix motions at an object's edge. A dark frame has no others.
+    if len(usable) < KEPT_MAX / 4:
         usable = np.flatnonzero(inside & (matches.weight >= thresholds.weight_min))
     chosen = usable[_strongest(corners.points.take(usable, axis=0), corners.strength[usable], corners.size)]
 
@@ -51,15 +55,16 @@ def kept_matches(
 
 
 def _strongest(points: Float32, strength: Float32, size: tuple[int, int]) -> NDArray[np.intp]:
-    """Indices, ascending, of the strongest points of every part of a picture of this (width, height)."""
+    """Return the ascending indices of the strongest points in each part of a frame of this (width, height)."""
     part = _part(points[:, 0] / size[0], points[:, 1] / size[1])
+    # Sort by part, and within it by descending strength, which is compressed to less than 1 for that purpose.
     order = np.argsort(part - strength / (1 + strength.astype(np.float64)), kind="stable")
     rank = np.arange(len(order)) - np.searchsorted(part[order], part[order])
     return np.sort(order[rank < KEPT_MAX // (MATCH_PARTS[0] * MATCH_PARTS[1])])
 
 
 def median_residuals(matches: PairMatches, H_next_prev: Float, half_extent: tuple[float, float]) -> Float16:
-    """`Motion.match_residual` of one pair."""
+    """Return the matches' median residual from a homography in each part (rows, cols, 2), in units; NaN if empty."""
     prev = matches.prev_unit.astype(np.float64)
     part = _part(*((axis / extent + 1) / 2 for axis, extent in zip(prev.T, half_extent, strict=True)))
     count = np.bincount(part, minlength=MATCH_PARTS[0] * MATCH_PARTS[1])

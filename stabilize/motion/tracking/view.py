@@ -1,4 +1,4 @@
-"""A frame as the analysis sees it: its corners, and the matches that lead into it."""
+"""A frame as the analysis sees it: its corners, and the matches from the previous frame."""
 
 from __future__ import annotations
 
@@ -23,10 +23,15 @@ class View:
     """What is computed of one frame before the camera's motion is known."""
 
     pts: int
+    """The frame's timestamp."""
     picture: Picture
+    """Its pixels at the analysis size, and their statistics."""
     corners: Corners
+    """The points to track into the next frame."""
     sharpness: float
+    """The result of the function `sharpness`."""
     thumbnail: UInt8
+    """A gray copy of the size THUMBNAIL_PX."""
     matches: PointMatches | None = None
     """Where the corners of the previous view are in this one, once they are tracked."""
     overlay: float = 0.0
@@ -56,7 +61,7 @@ def without_pixels(view: View) -> View:
 
 
 def sharpness(picture: Picture) -> float:
-    """Return the mean absolute difference of neighbouring pixels, in gray levels."""
+    """Return the mean absolute difference of horizontal neighbours plus that of vertical ones, in gray levels."""
     gray = picture.gray
     across = cv2.norm(gray[:, 1:], gray[:, :-1], cv2.NORM_L1)
     down = cv2.norm(gray[1:], gray[:-1], cv2.NORM_L1)
@@ -69,7 +74,7 @@ def thumbnail(gray: UInt8) -> UInt8:
 
 
 class CellHider:
-    """Removes the corners of hidden cells from consecutive views, and their matches from the view after each."""
+    """Removes the corners in masked cells, such as those under a logo, and their matches in the following view."""
 
     def __init__(self) -> None:
         self._kept: NDArray[np.bool_] | None = None  # which corners of the last view were passed on; None: all
@@ -83,8 +88,8 @@ class CellHider:
         if cells is None:
             self._kept = None
             return view
-        at = view.corners
-        kept = self._kept = ~cells[at.cell]
-        hidden = np.union1d(at.hidden, np.flatnonzero(cells))
-        at = replace(at, points=at.points[kept], cell=at.cell[kept], strength=at.strength[kept], hidden=hidden)
-        return replace(view, corners=at)
+        original = view.corners
+        kept = self._kept = ~cells[original.cell]
+        hidden = np.union1d(original.hidden, np.flatnonzero(cells))
+        points, cell, strength = original.points[kept], original.cell[kept], original.strength[kept]
+        return replace(view, corners=replace(original, points=points, cell=cell, strength=strength, hidden=hidden))

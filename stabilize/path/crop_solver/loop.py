@@ -86,9 +86,9 @@ def solve_shot(data: SolverInput, shot: slice, first: Float | None = None) -> Fl
         return at_full_scale(data, pose)
     if data.config.zoom == "static":
         pose = _apply_static_zoom(pose, state.fixed_scale)
-        return shrink_into_frame(data.camera, shot, pose, True, data.output_margin)
+        return shrink_into_frame(data.camera, shot, pose, uniform=True, window=data.output_margin)
     if state.stale.any():  # The rounds did not converge, so the warp may still leave the frame.
-        pose = shrink_into_frame(data.camera, shot, pose, False, data.output_margin)
+        pose = shrink_into_frame(data.camera, shot, pose, uniform=False, window=data.output_margin)
     return _flatten_zoom_if_cheap(data, shot, pose)
 
 

@@ -2,7 +2,7 @@
 
 Lengths are in units of half the frame's long side, so 1 px of a 640 px frame is 1/320. A `sigma_s` is the standard
 deviation of a Gaussian window in seconds. `docs/method.md` has the equations, and `docs/decisions.md` gives the reasons
-for the values under "The path".
+for the values under "The path". *Sway* is slow camera motion that returns to where it began, unlike a pan.
 """
 
 from __future__ import annotations
@@ -43,10 +43,11 @@ class ObjectiveParameters:
     horizon: float = 10.0
     """Weight per radian of horizon tilt. It exceeds the cost of any crop, so only the constraints stop levelling."""
     target: float = 2.0
-    """Weight of the distance from a network's target pose, as a multiple of the width that following it costs."""
+    """Weight of the absolute distance from a network's target pose, measured in halves of the frame's short side. At 1,
+    it just balances the width that is lost by following a shift along that side."""
     tripod_speed_weight: float = 3.3
-    """In tripod mode, the weight of the output's speed, per frame that could gain width from the move. Above 2, no gain
-    in width outweighs a move."""
+    """In tripod mode, the weight of the output's absolute speed. Where the view is nearly still, it is multiplied by
+    the number of frames, because one move could widen the crop in all of them. Above 2, no such gain outweighs it."""
     tripod_creep_speed: float = 0.04
     """In tripod mode, the output speed in units per second below which a move is unwanted creep, not a pan."""
     full_frame_centring: float = 5.0
@@ -59,7 +60,7 @@ class ObjectiveParameters:
 class ReweightingParameters:
     """How the weights of the objective are adapted to the previous solution, and how often a shot is solved.
 
-    Unless stated otherwise, a pair is a ramp: the response is 0 at the first value and complete at the second.
+    Unless stated otherwise, a tuple of two values is a linear ramp: no effect at the first, and full at the second.
     """
 
     view_growth: float = 4.0
@@ -76,7 +77,7 @@ class ReweightingParameters:
     ineffective_shake_ratio: tuple[float, float] = (0.68, 0.74)
     """Ratio of output to input at which a crop counts as ineffective, if both shake and acceleration reach it."""
     tolerated_crop_loss: tuple[float, float] = (0.06, 0.09)
-    """Crop loss (1 minus the cropping ratio) above which shake must decrease."""
+    """Crop loss (1 minus the cropping ratio) above which an ineffective crop is penalised."""
     effectiveness_sigma_s: float = 2.0
     """Window in which the effectiveness of the crop is measured."""
     visible_breathing: tuple[float, float] = (8e-3, 1e-2)

@@ -62,7 +62,7 @@ def crop_problem(  # noqa: PLR0917
     a_min = np.minimum(requested_a_min, _largest_centred_scale(room, output_half_size))
 
     # The constraints are rows @ pose <= limit: eight for the corners' coordinates, then -a <= -a_min.
-    rows, side_of_row = corner_rows(output_half_size)
+    rows, side_of_row = corner_rows(output_half_size)  # all nine rows, and the sides that limit the first eight
     limit = np.concatenate([room[:, side_of_row], -a_min[:, None]], axis=1)
     if fixed_a is not None:  # Bound a from above as well.
         rows = np.concatenate([rows, [[1.0, 0, 0, 0]]])

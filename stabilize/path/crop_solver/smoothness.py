@@ -82,16 +82,17 @@ def _choose_in_window(data: SolverInput, parameters: SmoothnessParameters, frame
     certainty = motion_certainty(data, frames)
     near_pan = _detect_pan_ends(data, frames, parameters)
     # The fraction of each doubling that applies. The errors of uncertain motion would be mistaken for sway.
-    freedom = certainty * (1 - near_pan)
+    allowed_fraction = certainty * (1 - near_pan)
 
     trial_doublings = range(parameters.doublings + 1)
-    trials = np.array([_solve_trial(data, frames, configured_s * 2 ** (count * freedom)) for count in trial_doublings])
+    trial_times_s = (configured_s * 2 ** (count * allowed_fraction) for count in trial_doublings)
+    trials = np.array([_solve_trial(data, frames, times_s) for times_s in trial_times_s])
     measurements = [_measure_trial(data, frames, solution[:, 0], parameters) for solution in trials]
     shake, cropping_ratio = np.swapaxes(measurements, 0, 1)
 
     doublings = _count_worthwhile_doublings(shake, cropping_ratio, parameters)
     doublings = gaussian_mean(doublings, in_frames(parameters.guard_s, data.interval_s))
-    smoothness_s = configured_s * 2 ** (doublings * freedom)
+    smoothness_s = configured_s * 2 ** (doublings * allowed_fraction)
     interpolation_weights = np.maximum(1 - np.abs(doublings - np.array(trial_doublings)[:, None]), 0)
     solution = np.einsum("kn,knpc->npc", interpolation_weights, trials)
     if logger.isEnabledFor(logging.INFO):

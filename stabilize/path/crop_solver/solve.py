@@ -113,7 +113,7 @@ def _has_wobble(wobble: Float16) -> bool:
 
 
 def _clear_wobble(camera: CameraPath, shots: list[slice]) -> CameraPath:
-    """Turn off the wobble correction in uncropped shots, where it would sample outside the frame."""
+    """Turn off the wobble correction in unsolved shots. Without a crop, it would sample outside the frame."""
     if not any(_has_wobble(camera.wobble[shot]) for shot in shots):
         return camera
     wobble = spool.resized(camera.wobble, len(camera.wobble))  # a copy, disk-backed if it is large

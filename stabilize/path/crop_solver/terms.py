@@ -2,7 +2,7 @@
 
 *Shake* is the distance of the output's path from a smooth path that is optimised together with it. The smooth path has
 no constraints, but its acceleration is penalised. Together these two penalties act as a second-order Butterworth
-high-pass filter: at a smoothing time of 1 s, oscillations above about 0.4 Hz are penalised, and a steady pan of any
+high-pass filter: at a smoothing time of 1 s, oscillations above about 0.45 Hz are penalised, and a steady pan of any
 speed is not. *Breathing* is the same measure for the scale of the crop.
 
 A `Difference` is an affine function of the crop poses (a, b, x, y) of a few neighbouring frames, such as the output's
@@ -133,8 +133,8 @@ def zoom_limit_terms(data: SolverInput, frames: slice, pose: Float) -> tuple[Ter
 def drift_terms(data: SolverInput, frames: slice) -> tuple[Term, ...]:
     """Return a penalty on the output's squared speed if the frames are a whole, very short shot; otherwise nothing.
 
-    Such a shot may contain only half a period of the camera's sway. That is as smooth as a pan, so the penalty on shake
-    misses it. Only the distance travelled tells the two apart, so the weight falls steeply with that distance.
+    Such a shot may contain only half a period of a slow back-and-forth motion. That is as smooth as a pan, so the
+    penalty on shake misses it. Only the distance travelled tells the two apart, so the weight falls steeply with it.
     """
     parameters = data.parameters.objective
     intervals = data.intervals[frames.start : frames.stop - 1]

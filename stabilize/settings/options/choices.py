@@ -62,7 +62,8 @@ def keyword_for_value(keyword: str, value: object) -> str:
 class Choices:
     """The options that a user gave on a command line or as keywords, before they are applied to a `Config`.
 
-    They are applied in this order, so that later ones override earlier ones: preset, file, single options, --set.
+    They are applied in this order, so that later ones override earlier ones: preset, file, --tripod, single
+    options, --set, and finally --duration and --overwrite.
     """
 
     preset: str | None = None
