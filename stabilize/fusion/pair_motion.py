@@ -52,21 +52,22 @@ def measure_pairs(
     The local motion is written to `local` (n-1, rows, cols, 2), which is on disk for a long video.
     """
     nodes = mesh_nodes(motion)
-    step, log_precision = np.zeros((len(local), 4)), np.zeros(len(local))
+    step = np.zeros((len(local), 4))
     chunks = _visual_chunks(motion) if rotation is None else _blended_chunks(motion, rotation, parameters)
-    for pairs, moved_nodes, precision in chunks:
+    for pairs, moved_nodes in chunks:
         similarity, remainder = nearest_similarity(moved_nodes, nodes)
         remainder_xy = np.stack([remainder.real, remainder.imag], axis=-1)
         step[pairs] = to_real(similarity)
         local[pairs] = remainder_xy.clip(-LOCAL_UNITS_MAX, LOCAL_UNITS_MAX).reshape(local[pairs].shape)
-        log_precision[pairs] = precision
         spool.release(local)
 
     trust = np.zeros(len(step)) if rotation is None else rotation.trust
     is_known = (motion.measured | (trust > 0)) & _is_plausible(step)
     step[~is_known] = IDENTITY
     local[~is_known] = 0
-    return PairMeasurements(step, is_known, trust * is_known, _combined_error(motion, log_precision * is_known))
+    trust = trust * is_known
+    log_precision = trust / parameters.log_error**2
+    return PairMeasurements(step, is_known, trust, _combined_error(motion, log_precision))
 
 
 def apply_prior(
@@ -108,17 +109,16 @@ def mesh_nodes(motion: Motion) -> Float:
     return node_positions(*motion.mesh_shape, motion.geometry.half_extent).reshape(-1, 2)
 
 
-def _visual_chunks(motion: Motion) -> Iterator[tuple[slice, Float, Float]]:
-    """Yield ranges of m pairs, where their nodes move to (m, k, 2), and the log's precision (m,), which is 0."""
+def _visual_chunks(motion: Motion) -> Iterator[tuple[slice, Float]]:
+    """Yield ranges of m pairs, and the positions (m, k, 2) that their nodes move to."""
     nodes = mesh_nodes(motion)
     for pairs in spool.chunks(len(motion.mesh), motion.mesh, size=CHUNK_FRAMES):
-        moved_nodes = nodes_in_next_frame(motion, pairs, nodes)
-        yield pairs, moved_nodes, np.zeros(len(moved_nodes))
+        yield pairs, nodes_in_next_frame(motion, pairs, nodes)
 
 
 def _blended_chunks(
     motion: Motion, rotation: RotationFields, parameters: FusionParameters
-) -> Iterator[tuple[slice, Float, Float]]:
+) -> Iterator[tuple[slice, Float]]:
     """Yield the same as `_visual_chunks`, with a log. Each chunk is blended in a wider window, so it has no seams."""
     nodes, interval_s = mesh_nodes(motion), motion.timeline.interval_s
     error, trust = image_error(motion, parameters.uncertainty), rotation.trust
@@ -129,9 +129,9 @@ def _blended_chunks(
             stop = min(start + chunk_size, shot_pairs.stop)
             window = slice(max(start - overlap, shot_pairs.start), min(stop + overlap, shot_pairs.stop))
             fields = pair_fields(motion, rotation, window, parameters.uncertainty)
-            displacement, precision = blend_sources(fields, error[window], trust[window], interval_s, parameters.blend)
+            displacement = blend_sources(fields, error[window], trust[window], interval_s, parameters.blend)
             in_window = slice(start - window.start, stop - window.start)
-            yield slice(start, stop), nodes + displacement[in_window], precision[in_window]
+            yield slice(start, stop), nodes + displacement[in_window]
             spool.release(motion.mesh)
 
 

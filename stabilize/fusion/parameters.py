@@ -10,7 +10,7 @@ from stabilize.fusion.gyro.blend import BlendParameters
 from stabilize.fusion.gyro.parameters import LogParameters
 from stabilize.fusion.prior import PriorParameters
 from stabilize.fusion.pumping import PumpingParameters
-from stabilize.fusion.uncertainty import UncertaintyParameters
+from stabilize.fusion.uncertainty import PX, UncertaintyParameters
 from stabilize.geometry.parameters import GapParameters, SubjectProtectionParameters, VisualRotationParameters
 
 
@@ -38,6 +38,11 @@ class FusionParameters:
     """The fit of a rotation to the visual motion, for the solvers that need one."""
     depth: DepthParameters = field(default_factory=DepthParameters)
     """The corrections of `--quality high`."""
+    log_error: float = 0.15 * PX
+    """The assumed standard error of a step by a fully trusted log, in units.
+
+    It leaves out the parallax that a gyroscope cannot see, because that makes the rotation no less safe to correct.
+    """
     brief_log_gap_s: float = 1.0
     """Longest gap in a gyro log in which duplicate frames are not left out. A GoPro's log can end 1 s early."""
     brief_log_gap_fraction: float = 0.25

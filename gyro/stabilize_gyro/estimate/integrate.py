@@ -128,8 +128,8 @@ def integrate(log: GyroLog, bias_rad_s: Float | None = None, use_accel: bool = T
     Example:
         ```python
         import numpy as np
-        from stabilize_gyro.estimate import integrate
-        from stabilize_gyro.readers import read_log
+        from stabilize.gyro.estimate import integrate
+        from stabilize.gyro.readers import read_log
 
         track = integrate(read_log("walk.csv"))
         print(track.evaluate(np.array([1.0, 2.0])).as_quat())

@@ -142,7 +142,7 @@ def project(lens: Lens, rays: Float) -> Float:
     Example:
         ```python
         import numpy as np
-        from stabilize_gyro.lens import project, simple_lens
+        from stabilize.gyro.lens import project, simple_lens
 
         lens = simple_lens(1920, 1080, focal_px=1000)
         print(project(lens, np.array([0.1, 0.0, 1.0])))  # [1059.5  539.5]

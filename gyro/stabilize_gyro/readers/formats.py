@@ -85,7 +85,7 @@ def read_log(path: Path | str, options: ReadOptions | None = None) -> GyroLog:
 
     Example:
         ```python
-        from stabilize_gyro.readers import read_log
+        from stabilize.gyro.readers import read_log
 
         log = read_log("walk.csv")
         print(log.format, log.rate_hz, log.gyro_rad_s.shape, log.notes)

@@ -118,8 +118,8 @@ def influence_pairs(interval_s: float, parameters: BlendParameters = DEFAULT_BLE
 
 
 def blend_sources(
-    fields: PairFields, error: Float, trust: Float, interval_s: float, parameters: BlendParameters
-) -> tuple[Float, Float]:
+    fields: PairFields, error: Float, trust: Float, interval_s: float, parameters: BlendParameters = DEFAULT_BLEND
+) -> Float:
     """Combine image and log for m consecutive pairs of one shot.
 
     Args:
@@ -130,33 +130,25 @@ def blend_sources(
         parameters: The weights of both sources.
 
     Returns:
-        The displacements (m, k, 2) in units, and the precision (m,) that the log contributes, in 1 / units^2.
+        The displacements (m, k, 2) in units.
     """
     # A duplicate frame has no velocity, so it stays out of the smoother and keeps what the image shows.
     displacement = np.where(np.isfinite(error)[:, None, None], fields.image, 0.0)
-    log_precision = trust / parameters.prediction_error_min**2
     distinct = fields.duration > 0
     if distinct.any():
         duration = fields.duration[distinct]
         node_duration = duration[:, None, None]
         image_velocity, log_velocity = fields.image[distinct] / node_duration, fields.log[distinct] / node_duration
         velocities = PairFields(image_velocity, log_velocity, fields.support[distinct], np.ones(len(duration)))
-        velocity, log_precision[distinct] = _smooth_velocities(
-            velocities, error[distinct] / duration, trust[distinct], interval_s, parameters
-        )
+        velocity = _smooth_velocities(velocities, error[distinct] / duration, trust[distinct], interval_s, parameters)
         displacement[distinct] = velocity * node_duration
-    return displacement, log_precision
-
-
-def blended(fields: PairFields, error: Float, trust: Float, interval_s: float) -> Float:
-    """Return only the displacements of `blend_sources`, with the default parameters. Kept for compatibility."""
-    return blend_sources(fields, error, trust, interval_s, DEFAULT_BLEND)[0]
+    return displacement
 
 
 def _smooth_velocities(
     fields: PairFields, error: Float, trust: Float, interval_s: float, parameters: BlendParameters
-) -> tuple[Float, Float]:
-    """Minimise the sum in the module's docstring. Return the velocities (m, k, 2) and the log's precision (m,)."""
+) -> Float:
+    """Minimise the sum in the module's docstring. Return the velocities (m, k, 2)."""
     change_trust = np.minimum(trust[1:], trust[:-1])
     typical_variance, variance = _prediction_variance(fields, error, change_trust, interval_s, parameters)
     error = _inflate_outlier_errors(fields, error, typical_variance, parameters)
@@ -178,7 +170,7 @@ def _smooth_velocities(
     weighted_change = np.pad(change_weight * np.diff(log), ((0, 0), (0, 0), (1, 1)))
     right_side = image_weight * image + decay_weight * log - np.diff(weighted_change)
     velocity = banded.solve(factor, np.ascontiguousarray(right_side).reshape(2, -1))
-    return velocity.reshape(log.shape).transpose(2, 1, 0), log_precision
+    return velocity.reshape(log.shape).transpose(2, 1, 0)
 
 
 def _prediction_variance(
