@@ -15,7 +15,6 @@ from functools import wraps
 from importlib import import_module
 from typing import Any, ParamSpec, TypeVar
 
-from stabilize_aliases.names import OLD_NAMES
 from stabilize_aliases.packages import PACKAGES
 
 P = ParamSpec("P")
@@ -27,11 +26,13 @@ class OldNameWarning(DeprecationWarning):
     """A name of an earlier version was used."""
 
 
-def name_today(owner: type | str, name: str, shown: str = "") -> str | None:
+def resolve_alias(owner: type | str, name: str, shown: str = "") -> str | None:
     """Return the current name for a released one, with a warning; None if `name` is not an alias.
 
     `owner` is the class, or the key of `OLD_NAMES`, that has the name. `shown` replaces the name in the warning.
     """
+    from stabilize_aliases.names import OLD_NAMES  # imported late: `stabilize --help` needs no alias
+
     group = owner if isinstance(owner, str) else f"{owner.__module__}.{owner.__qualname__}"
     today = OLD_NAMES.get(group, {}).get(name)
     if today is None:
@@ -66,9 +67,9 @@ def keep_old_names(module: str) -> None:
     def get(name: str) -> Any:
         # `from PACKAGE import NAME` first checks that the name exists, which must not give a second warning.
         is_existence_check = sys._getframe(1).f_code.co_name == "_handle_fromlist"
-        if is_existence_check and name in OLD_NAMES.get(module, {}):
+        if is_existence_check and _is_alias(module, name):
             return None
-        today = name_today(module, name)
+        today = None if name.startswith("__") else resolve_alias(module, name)
         if today is None:
             raise AttributeError(f"module {module!r} has no attribute {name!r}", name=name, obj=sys.modules[module])
         home, _, attribute = today.rpartition(":")
@@ -77,19 +78,25 @@ def keep_old_names(module: str) -> None:
     sys.modules[module].__getattr__ = get  # type: ignore[method-assign]
 
 
+def _is_alias(module: str, name: str) -> bool:
+    from stabilize_aliases.names import OLD_NAMES
+
+    return name in OLD_NAMES.get(module, {})
+
+
 def takes_old_names(kind: type[T]) -> type[T]:
     """Decorate a class: its fields can also be set, by keyword, and read by their names of earlier versions."""
     create: Callable[..., None] = kind.__init__
 
     @wraps(create)
     def initialise(self: T, *values: Any, **named: Any) -> None:
-        renamed = {name: today for name in named if (today := name_today(kind, name))}
+        renamed = {name: today for name in named if (today := resolve_alias(kind, name))}
         # Old names last: `dataclasses.replace` adds today's, with the values that are to be replaced.
         current = {name: value for name, value in named.items() if name not in renamed}
         create(self, *values, **current | {today: named[name] for name, today in renamed.items()})
 
     def get(self: T, name: str) -> Any:
-        today = name_today(kind, name)
+        today = resolve_alias(kind, name)
         if today is None:
             raise AttributeError(f"{kind.__name__!r} object has no attribute {name!r}", name=name, obj=self)
         return getattr(self, today)
@@ -105,7 +112,7 @@ def takes_old_keywords(function: Callable[P, T]) -> Callable[P, T]:
 
     @wraps(function)
     def call(*values: Any, **named: Any) -> T:
-        return function(*values, **{name_today(owner, name) or name: value for name, value in named.items()})
+        return function(*values, **{resolve_alias(owner, name) or name: value for name, value in named.items()})
 
     return call
 

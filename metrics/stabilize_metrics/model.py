@@ -9,7 +9,7 @@ from typing import Any, Literal
 import numpy as np
 from numpy.typing import NDArray
 
-from stabilize_aliases.old_names import name_today, takes_old_names
+from stabilize_aliases.old_names import resolve_alias, takes_old_names
 from stabilize_metrics.video import VideoInfo
 
 SCORES = "stabilize_metrics.model.Judgement.scores"  # the group of their old names
@@ -107,7 +107,7 @@ class Judgement:
 
     def __getitem__(self, name: str) -> Score:
         scores = {score.name: score for score in self.scores}
-        return scores[name if name in scores else name_today(SCORES, name) or name]
+        return scores[name if name in scores else resolve_alias(SCORES, name) or name]
 
     def __contains__(self, name: str) -> bool:
         return any(score.name == name for score in self.scores)

@@ -11,7 +11,6 @@ in the middle of the range through which the camera moves.
 from __future__ import annotations
 
 import logging
-from dataclasses import dataclass
 
 import numpy as np
 
@@ -20,12 +19,13 @@ from stabilize.geometry.grid import node_positions, sample
 from stabilize.geometry.similarity import Complex, compose, inverse, nearest_similarity, to_complex, to_real
 from stabilize.geometry.smoothing import high_pass, running_sum
 from stabilize.runtime import spool
+from stabilize.runtime.parameter_class import parameter_class
 
 logger = logging.getLogger(__name__)
 PROBE_GRID = (6, 8)  # Rows and columns of the probe points.
 
 
-@dataclass(frozen=True, slots=True)
+@parameter_class
 class AnchoringParameters:
     """Where the drift of perspective in a tripod shot is measured, and the limits within which it is removed."""
 
@@ -65,7 +65,7 @@ def anchor_shot(
         return
     S_frame_reference = _poses_from_reference(to_complex(step), parameters.travel_max)
     if S_frame_reference is None:
-        logger.info("The perspective of a shot of %d frames is not held: the camera travels too far", len(wobble))
+        logger.info("the perspective of a shot of %d frames is not held: the camera travels too far", len(wobble))
         return
     probes = parameters.probe_spread * node_positions(*PROBE_GRID, extent).reshape(-1, 2)
     basis = _quadratic_basis(probes.view(np.complex128)[:, 0])
@@ -89,7 +89,7 @@ def anchor_shot(
 
     largest = max(np.abs(extra_wobble(chunk)).max() for chunk in spool.chunks(len(wobble)))
     outcome = "left in" if largest > limit else "removed"
-    logger.info("A drift of perspective of %.4f units is %s; the limit is %.4f", largest, outcome, limit)
+    logger.info("a drift of perspective of %.4f units is %s; the limit is %.4f", largest, outcome, limit)
     if largest > limit:
         return
     step[:] = to_real(compose(S_anchored_reference[1:], inverse(S_anchored_reference[:-1])))

@@ -200,7 +200,7 @@ def _log_decisions(motion: Motion, measurements: PairMeasurements, kept_wobble_f
         return
     by_image, by_log = motion.measured & measurements.is_known, measurements.trust > 0
     logger.info(
-        "Frame pairs by source: %d image and gyro log, %d image alone, %d log alone, %d neither",
+        "frame pairs by source: %d image and gyro log, %d image alone, %d log alone, %d neither",
         np.count_nonzero(by_image & by_log),
         np.count_nonzero(by_image & ~by_log),
         np.count_nonzero(~by_image & by_log),
@@ -209,8 +209,8 @@ def _log_decisions(motion: Motion, measurements: PairMeasurements, kept_wobble_f
     if measurements.error is not None and measurements.is_known.any():
         error_px = measurements.error * motion.geometry.half_long_px
         known_px = error_px[measurements.is_known]
-        logger.info("Standard error of a step: median %.3f px, largest %.3f px", np.median(known_px), known_px.max())
+        logger.info("standard error of a step: median %.3f px, largest %.3f px", np.median(known_px), known_px.max())
         for pair, trust in enumerate(measurements.trust):
-            logger.debug("Pair %d: error %.3f px, weight of the log %.2f", pair, error_px[pair], trust)
+            logger.debug("pair %d: error %.3f px, weight of the log %.2f", pair, error_px[pair], trust)
     if limited := np.count_nonzero(kept_wobble_fraction < 1):
-        logger.info("The wobble of %d frames exceeds fuse.wobble_limit, and is corrected only in part", limited)
+        logger.info("the wobble of %d frames exceeds fuse.wobble_limit, and is corrected only in part", limited)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from dataclasses import field
 
 from stabilize.fusion.anchoring import AnchoringParameters
 from stabilize.fusion.depth.parameters import DepthParameters
@@ -12,9 +12,10 @@ from stabilize.fusion.prior import PriorParameters
 from stabilize.fusion.pumping import PumpingParameters
 from stabilize.fusion.uncertainty import PX, UncertaintyParameters
 from stabilize.geometry.parameters import GapParameters, SubjectProtectionParameters, VisualRotationParameters
+from stabilize.runtime.parameter_class import parameter_class
 
 
-@dataclass(frozen=True, slots=True)
+@parameter_class
 class FusionParameters:
     """The thresholds by which the visual motion, a gyro log and the prior are combined."""
 

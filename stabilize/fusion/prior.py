@@ -5,14 +5,13 @@ Without the prior, the stabiliser would correct the noise of a poor measurement,
 
 from __future__ import annotations
 
-from dataclasses import dataclass
-
 import numpy as np
 
 from stabilize.core import Float, Float16, Float32
 from stabilize.geometry import banded
 from stabilize.geometry.smoothing import in_frames, running_median
 from stabilize.geometry.wobble import overlapping_chunks
+from stabilize.runtime.parameter_class import parameter_class
 
 REACH_PAIRS = 30  # Pairs that are further apart have no noticeable effect on each other.
 # The mean squared displacement of a frame's points, per squared change of each component (a, b, x, y) of a step.
@@ -21,7 +20,7 @@ COMPONENT_WEIGHTS = (0.4, 0.4, 1, 1)
 MEDIAN_OVER_MEAN = np.log(2)  # The squared length of a 2-D Gaussian vector has this ratio of median to mean.
 
 
-@dataclass(frozen=True, slots=True)
+@parameter_class
 class PriorParameters:
     """How the variance of the prior is estimated from the shot itself."""
 

@@ -10,12 +10,11 @@ small and well measured, because correcting a measurement error would jerk the i
 
 from __future__ import annotations
 
-from dataclasses import dataclass
-
 import numpy as np
 
 from stabilize.core import Float
 from stabilize.geometry.smoothing import KERNEL_SIGMAS, gaussian_mean, in_frames, running_maximum
+from stabilize.runtime.parameter_class import parameter_class
 
 # Slow changes are measured by a band-pass filter: the difference of two Gaussians whose widths have this ratio.
 SLOW_BAND_RATIO = 3.0
@@ -23,7 +22,7 @@ SLOW_BAND_RATIO = 3.0
 SLOW_BAND_GAIN = 0.124
 
 
-@dataclass(frozen=True, slots=True)
+@parameter_class
 class PumpingParameters:
     """Which changes of the image's scale are removed. A change of 0.001 moves the edge of a 640 px frame by 0.3 px."""
 

@@ -9,19 +9,18 @@ A mesh node's *support* is 1 among matches and near 0 far from them. Its error i
 
 from __future__ import annotations
 
-from dataclasses import dataclass
-
 import numpy as np
 from numpy.typing import NDArray
 
 from stabilize.core import MATCH_PARTS, Float, Motion, MotionModel, PairStatus
 from stabilize.geometry.grid import node_positions
 from stabilize.geometry.smoothing import in_frames, running_maximum
+from stabilize.runtime.parameter_class import parameter_class
 
 PX = 1 / 320  # One pixel of a frame whose long side has 640 pixels, in units.
 
 
-@dataclass(frozen=True, slots=True)
+@parameter_class
 class UncertaintyParameters:
     """The error model of the visual motion. The values were chosen on real recordings, intact and blurred."""
 

@@ -5,10 +5,12 @@ Lengths are in units: one unit is half the long side of the frame. A pair is two
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from dataclasses import field
+
+from stabilize.runtime.parameter_class import parameter_class
 
 
-@dataclass(frozen=True, slots=True)
+@parameter_class
 class CaptureTimeParameters:
     """How the image motion decides whether an unusual interval between two timestamps is real."""
 
@@ -34,7 +36,7 @@ class CaptureTimeParameters:
     """Number of iterations. Each computes the velocities from the intervals that the previous one estimated."""
 
 
-@dataclass(frozen=True, slots=True)
+@parameter_class
 class SubjectProtectionParameters:
     """How a foreground subject is protected from the mesh correction of the background."""
 
@@ -52,7 +54,7 @@ class SubjectProtectionParameters:
     """Background shake per frame below which the subject is assumed not to share it."""
 
 
-@dataclass(frozen=True, slots=True)
+@parameter_class
 class StrainParameters:
     """How far a mesh correction may stretch or shear its cells."""
 
@@ -62,7 +64,7 @@ class StrainParameters:
     """Number of iterations that spread excess strain to the neighbouring cells."""
 
 
-@dataclass(frozen=True, slots=True)
+@parameter_class
 class GapParameters:
     """How motion is interpolated across pairs without a measurement."""
 
@@ -72,7 +74,7 @@ class GapParameters:
     """Largest deviation from the pan that counts as shake, in multiples of the median change between steps."""
 
 
-@dataclass(frozen=True, slots=True)
+@parameter_class
 class VisualRotationParameters:
     """How the camera's rotation is fitted to the image motion."""
 

@@ -8,7 +8,7 @@ from functools import wraps
 from typing import Any, ParamSpec, TypeVar, cast
 
 from stabilize.core import Motion
-from stabilize_aliases.old_names import name_today
+from stabilize_aliases.old_names import resolve_alias
 
 P = ParamSpec("P")
 T = TypeVar("T")
@@ -31,7 +31,7 @@ def takes_rotation(solve: Callable[P, T]) -> Callable[P, T]:
             named["rotation"] = values[PLACE]
             values = (*values[:PLACE], *values[PLACE + 1 :])
         if "rotation" in named:
-            name_today("stabilize.pipeline.stages.solve", "rotation")
+            resolve_alias("stabilize.pipeline.stages.solve", "rotation")
             motion = displayed(motion, named.pop("rotation"))
         return cast("Callable[..., T]", solve)(motion, *values, **named)
 

@@ -6,7 +6,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from dataclasses import field
 
 from stabilize.motion.fitting.parameters import (
     CameraParameters,
@@ -23,9 +23,10 @@ from stabilize.motion.layers.parameters import (
 )
 from stabilize.motion.objects.parameters import BoxFlowParameters, BoxTrackParameters
 from stabilize.motion.tracking.parameters import LucasKanadeParameters, TrackingParameters
+from stabilize.runtime.parameter_class import parameter_class
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
+@parameter_class
 class ShotParameters:
     """The detection of cuts and duplicate frames (`motion.shots`)."""
 
@@ -41,7 +42,7 @@ class ShotParameters:
     """Largest displacement of a duplicate frame, as a fraction of that of the frames around it."""
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
+@parameter_class
 class TransitionParameters:
     """The detection of dissolves and wipes (`motion.transitions`)."""
 
@@ -60,7 +61,7 @@ class TransitionParameters:
     """Largest travel of three quarters of the cells during a transition, as a fraction of the long side."""
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
+@parameter_class
 class LookAheadParameters:
     """The number of later frames that each stage waits for (`motion.stream`)."""
 
@@ -77,7 +78,7 @@ class LookAheadParameters:
     """Look-ahead of the mask of drifting clouds: half of `drift.window_pairs`."""
 
 
-@dataclass(frozen=True, slots=True)
+@parameter_class
 class MotionParameters:
     """The main thresholds of the camera fit, followed by a group for each part of the analysis.
 

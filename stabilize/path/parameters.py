@@ -12,7 +12,7 @@ for the values under "The path".
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from dataclasses import field
 
 from stabilize.geometry.parameters import CaptureTimeParameters, StrainParameters, SubjectProtectionParameters
 from stabilize.path.crop_solver.parameters import (
@@ -25,10 +25,11 @@ from stabilize.path.crop_solver.parameters import (
 from stabilize.path.online.parameters import OnlineParameters
 from stabilize.path.prepare.parameters import FramingParameters, SubjectParameters, SweepParameters
 from stabilize.path.rotation.parameters import RotationParameters
+from stabilize.runtime.parameter_class import parameter_class
 from stabilize_aliases.old_names import keep_old_names, takes_old_names
 
 
-@dataclass(frozen=True, slots=True)
+@parameter_class
 class RepairParameters:
     """When the output has a new jerk (a peak of acceleration that the input lacks), and when a repair is accepted."""
 
@@ -43,7 +44,7 @@ class RepairParameters:
 
 
 @takes_old_names
-@dataclass(frozen=True, slots=True)
+@parameter_class
 class DiagnosisParameters:
     """When a warning or a suggestion is given. Accelerations are per frame squared."""
 
@@ -82,7 +83,7 @@ class DiagnosisParameters:
     """Largest width and height of a single object, as fractions of the frame's."""
 
 
-@dataclass(frozen=True, slots=True)
+@parameter_class
 class PathParameters:
     """The tunable thresholds of all solvers, and of the checks of their result."""
 

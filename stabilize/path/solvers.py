@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from contextvars import ContextVar
 from dataclasses import dataclass, field, replace
+from typing import TYPE_CHECKING
 
 import numpy as np
 
@@ -19,7 +20,6 @@ from stabilize.path.crop_solver.solve import solve_path
 from stabilize.path.crop_solver.transitions import join_transitions
 from stabilize.path.expand import expanded
 from stabilize.path.measure import SolvedPath
-from stabilize.path.online.horizon import WindowCamera, solve_causally
 from stabilize.path.parameters import DEFAULT_PARAMETERS, PathParameters
 from stabilize.path.similarity import SimilarityPath
 from stabilize.runtime import spool
@@ -29,6 +29,9 @@ from stabilize.settings import FuseConfig, PathConfig, SolverName
 from stabilize.settings.keyframes import values_at
 from stabilize.video.probe import MediaInfo
 from stabilize_system.messages import Message, Option
+
+if TYPE_CHECKING:
+    from stabilize.path.online.horizon import WindowCamera
 
 Solver = Callable[
     [CameraPath, CameraRotation | None, LensCorrection | None, PathConfig, SolverProgress | None], SolvedPath
@@ -168,14 +171,16 @@ def _solve_distinct_frames(task: SolverTask) -> SimilarityPath:
     return finished(path, task.correction, config)
 
 
+# The other solvers are imported on demand, because they take time to load.
 def _online(task: SolverTask) -> SolvedPath:
+    from stabilize.path.online.horizon import solve_causally
+
     if task.window_camera is None:
         raise UsageError("the solver 'online' needs the motion of each frame pair: call it through stabilize.solve")
     path = solve_causally(task.camera, task.window_camera, task.config, task.progress, parameters=task.parameters)
     return finished(path, task.correction, task.config)
 
 
-# The other solvers are imported on demand, because they load SciPy or PyTorch.
 def _rotation(task: SolverTask) -> SolvedPath:
     from stabilize.path.rotation.solver import solve_rotation
 

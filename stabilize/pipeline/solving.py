@@ -37,7 +37,6 @@ from stabilize.path.solvers import (
 )
 from stabilize.pipeline.analysis import motion_look_ahead
 from stabilize.pipeline.focus import focus_remedies, with_focus
-from stabilize.pipeline.online import window_camera
 from stabilize.pipeline.parameters import DEFAULT_PARAMETERS, Parameters
 from stabilize.pipeline.rules import check_quality, pinning_conflict, quality_conflict
 from stabilize.pipeline.tracking_notes import overlay_notes, untracked_warnings
@@ -220,6 +219,11 @@ def solved_path(
     if refine is not None:
         camera = refine(camera, correction)
 
+    def fuse_window(frames: slice, pending: int = 0) -> CameraPath:
+        from stabilize.pipeline.online import window_camera  # imported late: only the online solver needs it
+
+        return window_camera(motion, fuse, fields, frames, pending, parameters=parameters.fusion)
+
     task = SolverTask(
         camera,
         rotation,
@@ -231,7 +235,7 @@ def solved_path(
         transition=motion.transition,
         fuse=fuse,
         flow=partial(vertex_flow, motion, fields, parameters=parameters.fusion),
-        window_camera=partial(window_camera, motion, fuse, fields, parameters=parameters.fusion),
+        window_camera=fuse_window,
         video=video,
         hyperlapse=None if speed_up is None else (speed_up, config.render.fps),
         parameters=parameters.path,

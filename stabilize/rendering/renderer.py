@@ -16,15 +16,10 @@ from stabilize.notes import rendering as rendering_notes
 from stabilize.notes.note import Note
 from stabilize.rendering.compose import COMPOSERS, Composer
 from stabilize.rendering.fill.mask import OWN, with_masks
-from stabilize.rendering.fill.networks import with_fill_network
 from stabilize.rendering.frames.matching import FrameMatcher, SourceFrame
 from stabilize.rendering.frames.window import Window, frames_ahead, sliding_windows
 from stabilize.rendering.overlays.bars import ActiveAreas, BarLayout, bar_layout, inside_bars, padded_mask
-from stabilize.rendering.overlays.pinning import with_pinned_overlays
-from stabilize.rendering.restore.deblur import with_deblurring
-from stabilize.rendering.restore.networks import with_restoration
 from stabilize.rendering.retiming.duplicates import drop_duplicates, frames_needed
-from stabilize.rendering.retiming.interpolation import with_interpolation
 from stabilize.rendering.retiming.schedule import (
     Schedule,
     Slot,
@@ -33,7 +28,6 @@ from stabilize.rendering.retiming.schedule import (
     source_schedule,
     variable_rate_schedule,
 )
-from stabilize.rendering.stereo import stereo_composer, with_stereo_restoration
 from stabilize.rendering.warp.backends import Warp, open_backend
 from stabilize.rendering.warp.size import (
     cropped_size,
@@ -262,22 +256,38 @@ def _composer(
     eye_config = replace(config, restore=None) if restores_stereo else config
     eyes = [_eye_composer(path, eye_config) for _ in range(2 if stereo else 1)]  # each caches data of its own frames
     if config.pin_overlays:
+        from stabilize.rendering.overlays.pinning import with_pinned_overlays
+
         eyes = [with_pinned_overlays(eyes[0], path, partial(_read_again, info, path, config, framing))]
     eyes = list(map(with_masks, eyes, masks)) or eyes
     if stereo is None:
         return eyes[0] if framing is None else inside_bars(eyes[0], framing)
+    from stabilize.rendering.stereo import stereo_composer, with_stereo_restoration
+
     composer = stereo_composer(eyes, stereo)
     return with_stereo_restoration(composer, stereo, config.device) if restores_stereo else composer
 
 
 def _eye_composer(path: StablePath, config: RenderConfig) -> Composer:
+    """Return the composer of one view. Optional steps are imported on demand, to keep the start of a run short."""
     composer = COMPOSERS[path.border]
     if config.fill_net is not None:
+        from stabilize.rendering.fill.networks import with_fill_network
+
         composer = with_fill_network(composer, config.fill_net, config.device)
-    composer = with_deblurring(composer, len(path.timeline)) if config.deblur else composer
+    if config.deblur:
+        from stabilize.rendering.restore.deblur import with_deblurring
+
+        composer = with_deblurring(composer, len(path.timeline))
     if config.restore is not None:
+        from stabilize.rendering.restore.networks import with_restoration
+
         composer = with_restoration(composer, config.restore, config.device)
-    return with_interpolation(composer, config) if config.has_new_pictures else composer
+    if config.has_new_pictures:
+        from stabilize.rendering.retiming.interpolation import with_interpolation
+
+        composer = with_interpolation(composer, config)
+    return composer
 
 
 @dataclass(frozen=True, slots=True)

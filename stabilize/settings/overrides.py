@@ -17,7 +17,7 @@ from stabilize.errors import UsageError
 from stabilize.settings.config import Config, entries
 from stabilize.settings.schema import Settings, brief, checked, hints, is_described
 from stabilize.settings.toml import MAX_LINE_CHARACTERS, parse_value
-from stabilize_aliases.old_names import name_today
+from stabilize_aliases.old_names import resolve_alias
 from stabilize_system.messages import Message, Option
 
 MAX_NAME_CHARACTERS = 40  # a longer unknown name is not a misspelled setting, so no similar one is searched for
@@ -52,7 +52,7 @@ def updated(config: Any, changes: Mapping[str, Any], where: str = "") -> Any:
     for key, value in changes.items():
         dotted_name = f"{where}.{key}" if where else key
         # A name of an earlier release is translated to the current one, with a deprecation warning.
-        field_name = key if key in valid_keys else name_today(type(config), key, f"the setting {dotted_name}")
+        field_name = key if key in valid_keys else resolve_alias(type(config), key, f"the setting {dotted_name}")
         if field_name is None:
             raise UsageError(_unknown_setting_message(dotted_name, valid_keys))
         # `changes` may hold the same table twice: under its old name and under its current one.

@@ -8,7 +8,6 @@ import re
 from contextlib import suppress
 from dataclasses import asdict, dataclass, fields
 from fractions import Fraction
-from importlib.metadata import PackageNotFoundError, version
 from typing import Any
 
 import numpy as np
@@ -289,6 +288,8 @@ def _parse_source(value: object) -> Fingerprint | None:
 
 def _versions() -> dict[str, str]:
     """Return the versions of stabilize and of the packages that are installed of those that a motion depends on."""
+    from importlib.metadata import PackageNotFoundError, version  # imported late: it is slow to load
+
     versions = {"stabilize": __version__}
     for name in ("numpy", "scipy", "av", *OPENCV_PACKAGES):
         with suppress(PackageNotFoundError):

@@ -67,6 +67,8 @@ NAMES: Table = {
     "stabilize_gyro.estimate.visual.camera_rates": renamed(flat="normalized"),
     "stabilize_aliases.names": moved("stabilize_aliases.modules", "OLD_MODULES"),
     "stabilize_aliases.old_names": renamed(
-        told="redirect_deprecations", moved_module_spec="stabilize_aliases.importing:alias_spec"
+        told="redirect_deprecations",
+        name_today="resolve_alias",
+        moved_module_spec="stabilize_aliases.importing:alias_spec",
     ),
 }

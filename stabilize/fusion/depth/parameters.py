@@ -7,7 +7,7 @@ corrections were chosen on the tuning clips of docs/benchmarks/depth.md.
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from dataclasses import field
 
 from stabilize.geometry.parameters import (
     CaptureTimeParameters,
@@ -15,11 +15,12 @@ from stabilize.geometry.parameters import (
     StrainParameters,
     SubjectProtectionParameters,
 )
+from stabilize.runtime.parameter_class import parameter_class
 
 PX = 1 / 320  # one pixel at a long side of 640 px, in units
 
 
-@dataclass(frozen=True, slots=True)
+@parameter_class
 class TrackingParameters:
     """How corners are tracked when the frames must be read again. Pixels are those of the analysis."""
 
@@ -43,7 +44,7 @@ class TrackingParameters:
     """Coverage of a mesh cell by the subject, out of 255, above which its points are left out."""
 
 
-@dataclass(frozen=True, slots=True)
+@parameter_class
 class LinkingParameters:
     """How the matches that the analysis has stored are linked into tracks."""
 
@@ -59,7 +60,7 @@ class LinkingParameters:
     """Within `length_range`, each pair keeps its longest tracks until it has this many matches."""
 
 
-@dataclass(frozen=True, slots=True)
+@parameter_class
 class WindowParameters:
     """How the video is divided into windows for the bundle adjustment, and how their results are joined."""
 
@@ -79,7 +80,7 @@ class WindowParameters:
     """Time constant with which the chained orientation returns to that of a gyro log, so that it cannot drift."""
 
 
-@dataclass(frozen=True, slots=True)
+@parameter_class
 class BundleParameters:
     """The iterations, robust weights and priors of the bundle adjustment."""
 
@@ -114,7 +115,7 @@ class BundleParameters:
     """
 
 
-@dataclass(frozen=True, slots=True)
+@parameter_class
 class CalibrationParameters:
     """How the intrinsics are estimated without a gyro log."""
 
@@ -126,7 +127,7 @@ class CalibrationParameters:
     """Factor by which a fit understates its standard errors, because neighbouring matches have correlated errors."""
 
 
-@dataclass(frozen=True, slots=True)
+@parameter_class
 class EvidenceParameters:
     """When the translation of a window is believed."""
 
@@ -144,7 +145,7 @@ class EvidenceParameters:
     """Iterations of the robust fit of the smooth field against which parallax is measured."""
 
 
-@dataclass(frozen=True, slots=True)
+@parameter_class
 class ResidualFlowParameters:
     """How the optical flow between rectified frames is weighted."""
 
@@ -158,7 +159,7 @@ class ResidualFlowParameters:
     """Weights are divided by their frame's mean, but at least by this, so that a textureless frame counts little."""
 
 
-@dataclass(frozen=True, slots=True)
+@parameter_class
 class BobParameters:
     """How the bob, the fast part of the camera's translation, is extracted, and when it is corrected."""
 
@@ -181,7 +182,7 @@ class BobParameters:
     """Ratio of the camera's net displacement to its path length over which it sets in. Walks have more than 0.9."""
 
 
-@dataclass(frozen=True, slots=True)
+@parameter_class
 class ParallaxParameters:
     """How each node's relative inverse depth is estimated. Accelerations are in units per frame squared."""
 
@@ -201,7 +202,7 @@ class ParallaxParameters:
     """Iterations of the edge-preserving smoothing."""
 
 
-@dataclass(frozen=True, slots=True)
+@parameter_class
 class DenseParameters:
     """The objective and the robust weights of the dense correction."""
 
@@ -234,7 +235,7 @@ class DenseParameters:
     """Conjugate gradient steps per round."""
 
 
-@dataclass(frozen=True, slots=True)
+@parameter_class
 class CorrectionParameters:
     """Where the sum of the corrections is reduced. Accelerations are in units per frame squared."""
 
@@ -252,7 +253,7 @@ class CorrectionParameters:
     """Largest correction of a node."""
 
 
-@dataclass(frozen=True, slots=True)
+@parameter_class
 class DepthParameters:
     """All thresholds of the trajectory's estimation and of the corrections that use it."""
 

@@ -30,6 +30,7 @@ from stabilize.geometry import banded
 from stabilize.geometry.grid import node_positions, sample
 from stabilize.geometry.smoothing import gaussian_mean, in_frames, running_median
 from stabilize.geometry.visual_motion import moved_points, nodes_in_next_frame
+from stabilize.runtime.parameter_class import parameter_class
 
 # Pairs that are further apart than this multiple of `parallax_memory_s` have no noticeable effect on each other.
 REACH_MEMORIES = 5.0
@@ -37,7 +38,7 @@ DURATION_RANGE = 0.5, 4.0  # Bounds on a pair's duration in typical frame interv
 REGULARISATION = 1e-3  # A precision in 1 / units^2 that keeps the system solvable where neither source measures.
 
 
-@dataclass(frozen=True, slots=True)
+@parameter_class
 class BlendParameters:
     """The weights of image and log. Lengths are in units. The values were chosen on real recordings."""
 

@@ -7,12 +7,14 @@ values are in docs/method.md. The priors of the synchronisation itself are `stab
 from __future__ import annotations
 
 import math
-from dataclasses import dataclass, field
+from dataclasses import field
+
+from stabilize.runtime.parameter_class import parameter_class
 
 PX = 1 / 320  # one pixel of a frame whose long side is 640 pixels, in units
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
+@parameter_class
 class MatchingParameters:
     """Which parts of the video and of the log are compared."""
 
@@ -26,7 +28,7 @@ class MatchingParameters:
     """Duration of the excerpts at the start and the end of a video that are searched for in a folder of logs."""
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
+@parameter_class
 class AgreementParameters:
     """How the visual motion confirms or contradicts a synchronised log, frame by frame."""
 
@@ -51,7 +53,7 @@ class AgreementParameters:
     """Shortest disagreement that is reported to the user with its time range."""
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
+@parameter_class
 class HorizonParameters:
     """How far the direction of gravity is trusted when the horizon is levelled."""
 
@@ -70,7 +72,7 @@ class HorizonParameters:
     """Standard deviation of the Gaussian that smooths the alignment of a blended rotation with the log's vertical."""
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
+@parameter_class
 class SelfCalibrationParameters:
     """How the focal length is estimated from homographies if there is neither a log nor a lens profile."""
 
@@ -96,7 +98,7 @@ class SelfCalibrationParameters:
     """Scale of the Cauchy loss, as a multiple of the median residual."""
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
+@parameter_class
 class LogParameters:
     """The thresholds for deriving the camera's rotation from a gyro log or from the image, grouped by topic."""
 

@@ -6,10 +6,10 @@ A penalty with a weight of 1 "in matches" counts as much as the squared residual
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from stabilize.runtime.parameter_class import parameter_class
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
+@parameter_class
 class CameraParameters:
     """Frames with few tracks, and the reasons for a failure (`fitting.pair`, `fitting.camera`)."""
 
@@ -35,7 +35,7 @@ class CameraParameters:
     """Difference between the shifts of two stereo views beyond which they follow different layers: 3 px of 640."""
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
+@parameter_class
 class HomographyParameters:
     """RANSAC and iteratively reweighted least squares (`fitting.homography`)."""
 
@@ -61,7 +61,7 @@ class HomographyParameters:
     """Weight, in matches, that draws each coefficient of the row term to zero."""
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
+@parameter_class
 class MeshParameters:
     """The regularisation of the mesh (`fitting.mesh`)."""
 
@@ -75,7 +75,7 @@ class MeshParameters:
     """Smallest fraction of its area that a cell may shrink to; less than 1."""
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
+@parameter_class
 class VibrationParameters:
     """The detection of rolling-shutter vibration (`fitting.rows`)."""
 

@@ -5,10 +5,12 @@ The search runs after the analysis. Pixels are those of its downscaled frames; a
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from dataclasses import field
+
+from stabilize.runtime.parameter_class import parameter_class
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
+@parameter_class
 class SaliencyParameters:
     """The salient regions of one frame (`layers.saliency`). A range gives the ends of a linear ramp from 0 to 1."""
 
@@ -46,7 +48,7 @@ class SaliencyParameters:
     """Height of the top of a region that must stay in view, as a fraction of the frame's short side."""
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
+@parameter_class
 class LinkingParameters:
     """The linking of regions into tracks (`layers.focus`). Evidence is measured in seconds at a score of 1."""
 
@@ -78,7 +80,7 @@ class LinkingParameters:
     """Fraction of the displayed half width beyond which a track enters or leaves the frame."""
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
+@parameter_class
 class FocusParameters:
     """All thresholds of the search. Pass the same ones to `sample_frames` and `find_focus`."""
 

@@ -5,10 +5,10 @@ These are groups of `MotionParameters`. Pixels are those of the analysed frames;
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from stabilize.runtime.parameter_class import parameter_class
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
+@parameter_class
 class LayerParameters:
     """The probability that a track is background (`layers.model`)."""
 
@@ -22,7 +22,7 @@ class LayerParameters:
     """Fraction of outliers from which a pair updates the probabilities at the full rate."""
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
+@parameter_class
 class OverlayParameters:
     """The detection of logos, captions and other things that are fixed to the frame (`layers.overlays`)."""
 
@@ -60,7 +60,7 @@ class OverlayParameters:
     """Margin around the regions that the user excludes: half a tracking window plus half a block."""
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
+@parameter_class
 class DriftParameters:
     """The separation of the ground from drifting clouds or water in tripod mode (`layers.drift`).
 
@@ -103,7 +103,7 @@ class DriftParameters:
     """Trend, in standard deviations, beyond which a layer cannot be the ground under a stationary camera."""
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
+@parameter_class
 class SubjectParameters:
     """The search for a subject that moves differently from the background (`layers.subject`).
 
@@ -150,7 +150,7 @@ class SubjectParameters:
     """Fraction of the subject that people must cover for the segmentation to replace its outline."""
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
+@parameter_class
 class CandidateParameters:
     """The confirmation of a moving region as the subject (`layers.candidate`)."""
 

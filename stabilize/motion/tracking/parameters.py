@@ -5,10 +5,10 @@ These are groups of `MotionParameters`. Pixels are those of the analysed frames;
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from stabilize.runtime.parameter_class import parameter_class
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
+@parameter_class
 class TrackingParameters:
     """Which matches are used, and when a track continues (`tracking.tracks`)."""
 
@@ -38,7 +38,7 @@ class TrackingParameters:
     DIS optical flow. Pure noise has 0.2."""
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
+@parameter_class
 class LucasKanadeParameters:
     """The built-in tracker and its error model (`tracking.lucas_kanade`, `tracking.levels`).
 

@@ -7,13 +7,12 @@ for the values under "The path". *Sway* is slow camera motion that returns to wh
 
 from __future__ import annotations
 
-from dataclasses import dataclass
-
+from stabilize.runtime.parameter_class import parameter_class
 from stabilize_aliases.old_names import takes_old_names
 
 
 @takes_old_names
-@dataclass(frozen=True, slots=True)
+@parameter_class
 class ObjectiveParameters:
     """The weights of the objective, per frame, relative to a reward of 1 for retaining the whole width.
 
@@ -56,7 +55,7 @@ class ObjectiveParameters:
 
 
 @takes_old_names
-@dataclass(frozen=True, slots=True)
+@parameter_class
 class ReweightingParameters:
     """How the weights of the objective are adapted to the previous solution, and how often a shot is solved.
 
@@ -108,7 +107,7 @@ class ReweightingParameters:
 
 
 @takes_old_names
-@dataclass(frozen=True, slots=True)
+@parameter_class
 class SmoothnessParameters:
     """The automatic choice of the smoothing time. The values were chosen on real clips and generated pans."""
 
@@ -141,7 +140,7 @@ class SmoothnessParameters:
     """Time on both sides of a pan's start or end in which the shortest smoothing time is kept."""
 
 
-@dataclass(frozen=True, slots=True)
+@parameter_class
 class TransitionParameters:
     """How the warps of two shots are joined in a dissolve or a wipe."""
 
@@ -151,7 +150,7 @@ class TransitionParameters:
     """Duration of the following fade to the other shot's warp."""
 
 
-@dataclass(frozen=True, slots=True)
+@parameter_class
 class HyperlapseParameters:
     """The frame selection of a hyperlapse. Weights are relative to that of the view's squared acceleration."""
 

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from dataclasses import field
+
+from stabilize.runtime.parameter_class import parameter_class
 
 
-@dataclass(frozen=True, slots=True)
+@parameter_class
 class ForecastParameters:
     """The autoregressive model of the camera's velocity. Chosen for the least forecast error on real clips."""
 
@@ -21,7 +23,7 @@ class ForecastParameters:
     """Above this frame rate, the three lengths are shorter, which bounds the time per frame."""
 
 
-@dataclass(frozen=True, slots=True)
+@parameter_class
 class ControlParameters:
     """The cost of a path, against a weight of 1 for its squared acceleration. Chosen in closed loop on real clips.
 
@@ -62,7 +64,7 @@ class ControlParameters:
     """Time constant with which a revised estimate of a subject's motion takes effect."""
 
 
-@dataclass(frozen=True, slots=True)
+@parameter_class
 class ZoomParameters:
     """The dynamic zoom. A crop is a fraction of the width."""
 
@@ -84,7 +86,7 @@ class ZoomParameters:
     """Time constant with which that speed changes."""
 
 
-@dataclass(frozen=True, slots=True)
+@parameter_class
 class OnlineParameters:
     """All parameters of the online solver. They are a group of `PathParameters`."""
 

@@ -7,10 +7,12 @@ for the values under "The path".
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from dataclasses import field
+
+from stabilize.runtime.parameter_class import parameter_class
 
 
-@dataclass(frozen=True, slots=True)
+@parameter_class
 class SweepParameters:
     """The detection of sweeps: moves that are too fast for any crop, and pass into the output unstabilised.
 
@@ -41,7 +43,7 @@ class SweepParameters:
     """Window that rounds off the start of a run-out."""
 
 
-@dataclass(frozen=True, slots=True)
+@parameter_class
 class AccelerationLimitParameters:
     """The acceleration that following a subject may add to the background."""
 
@@ -57,7 +59,7 @@ class AccelerationLimitParameters:
     """Fraction of the limit that is added to each axis in that comparison, so that neither gets nothing."""
 
 
-@dataclass(frozen=True, slots=True)
+@parameter_class
 class SubjectParameters:
     """The blend of the background's motion with a subject's."""
 
@@ -74,7 +76,7 @@ class SubjectParameters:
     """Limits the acceleration that the blend adds to the background."""
 
 
-@dataclass(frozen=True, slots=True)
+@parameter_class
 class HeadParameters:
     """The search for the head in a subject's silhouette, which is given as the covered fraction of each mesh cell."""
 
@@ -92,7 +94,7 @@ class HeadParameters:
     """Half the size assumed for a subject without a silhouette."""
 
 
-@dataclass(frozen=True, slots=True)
+@parameter_class
 class FramingParameters:
     """The placement of the output window for `--aspect` and `--center`.
 

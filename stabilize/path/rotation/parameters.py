@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from stabilize.runtime.parameter_class import parameter_class
 
 
-@dataclass(frozen=True, slots=True)
+@parameter_class
 class RotationParameters:
     """How the virtual camera yields to the crop limit.
 

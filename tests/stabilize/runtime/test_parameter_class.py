@@ -1,0 +1,39 @@
+"""Parameter classes behave like ordinary frozen dataclasses."""
+
+import pickle
+from dataclasses import MISSING, FrozenInstanceError, fields, is_dataclass, replace
+
+import pytest
+
+from stabilize import Parameters
+from stabilize.fusion.prior import PriorParameters
+
+
+def groups(parameters):
+    yield parameters
+    for field in fields(parameters):
+        if is_dataclass(value := getattr(parameters, field.name)):
+            yield from groups(value)
+
+
+def test_every_field_has_a_default_and_counts_in_comparisons_and_cache_keys():
+    for group in groups(Parameters()):
+        copy = pickle.loads(pickle.dumps(group))  # noqa: S301
+        assert copy == group and hash(copy) == hash(group)
+        assert not hasattr(group, "__post_init__"), "it would not be called"
+        for field in fields(group):
+            assert getattr(group, field.name) is not MISSING
+            changed = replace(group, **{field.name: -123})
+            assert changed != group and repr(changed) != repr(group)
+
+
+def test_fields_are_positional_and_frozen():
+    assert PriorParameters(3.0) == PriorParameters(window_s=3.0)
+    with pytest.raises(FrozenInstanceError):
+        PriorParameters().window_s = 3.0
+
+
+@pytest.mark.parametrize("values, named", [((), {"windows": 1}), ((1,), {"window_s": 1}), ((1,) * 9, {})])
+def test_wrong_arguments_are_refused(values, named):
+    with pytest.raises(TypeError):
+        PriorParameters(*values, **named)
