@@ -143,10 +143,9 @@ def _prepare_search(
     window_indices = _select_windows(rate_cam, time_s)
     _check_span(log, lag_s, len(window_indices))
     log_rate, start_s = _resampled_rates(log, lag_s, step_s)
-    low, high = offset_range_s or (
-        start_s - time_s[-1] * (1 - _OVERLAP_FRACTION_MIN),
-        start_s + len(log_rate) * lag_s - time_s[0] - _OVERLAP_FRACTION_MIN * (time_s[-1] - time_s[0]),
-    )
+    overlap_min_s = _OVERLAP_FRACTION_MIN * (time_s[-1] - time_s[0])
+    end_s = start_s + len(log_rate) * lag_s
+    low, high = offset_range_s or (start_s - time_s[-1] + overlap_min_s, end_s - time_s[0] - overlap_min_s)
     lags = range(int(np.floor(low / lag_s)), int(np.ceil(high / lag_s)) + 1)
     if len(lags) < 2 or not window_indices:
         raise SyncError(f"{log.source}: log and video cannot overlap in time, or the video has no motion to compare")

@@ -1,0 +1,20 @@
+"""The coarse search for a log's time offset."""
+
+import numpy as np
+import pytest
+
+from stabilize_gyro.estimate.seed import find_seeds
+from stabilize_gyro.log import GyroLog
+
+
+@pytest.mark.parametrize("log_start_s", [50.0, 80.0])
+def test_a_log_that_starts_late_is_found_in_a_late_excerpt_of_the_video(log_start_s):
+    frequencies_hz, phases = np.random.default_rng(0).uniform(0.3, 4, (2, 3, 12))
+
+    def rates(time_s):
+        return 0.05 * np.sin(2 * np.pi * (time_s[:, None, None] * frequencies_hz + phases)).sum(axis=-1)
+
+    video_s, log_s = np.arange(85, 100, 1 / 30), np.arange(0, 101 - log_start_s, 1 / 200)
+    log = GyroLog("late.csv", "delimited", log_s, rates(log_s + log_start_s))
+    best = find_seeds(rates(video_s), video_s, log, 1 / 30, max_drift=0.0, offset_range_s=None)[0]
+    assert best.offset_s == pytest.approx(-log_start_s, abs=0.01)
