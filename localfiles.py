@@ -1,5 +1,8 @@
 """The released name of `stabilize_system`. A user's own module of this name takes precedence."""
 
-from stabilize_aliases.generic_names import replace_module
+from stabilize_aliases.generic_names import replace_module, run_as_program
 
-replace_module(__name__)
+if __name__ == "__main__":
+    run_as_program("localfiles")
+else:
+    replace_module(__name__)

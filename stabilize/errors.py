@@ -1,7 +1,7 @@
 """The exceptions of `stabilize`.
 
 The command line prints each as one line and exits with its `exit_code`. An unreadable gyroscope log or lens profile
-raises `stabilize_gyro.errors.GyroError`, which is not a `StabilizeError`.
+raises `stabilize.gyro.GyroError`, which is not a `StabilizeError`.
 """
 
 from __future__ import annotations

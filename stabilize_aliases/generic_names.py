@@ -11,9 +11,12 @@ import sys
 from importlib import import_module
 from importlib.machinery import ModuleSpec, PathFinder
 from importlib.util import module_from_spec
+from itertools import islice
 from types import ModuleType
 
-from stabilize_aliases.packages import PACKAGES, ROOT, own_name
+from stabilize_aliases.packages import PACKAGES, ROOT, own_name, substitute_module
+
+SEARCHED_FOLDERS_MAX = 100
 
 
 class _SharedPackage(ModuleType):
@@ -35,12 +38,22 @@ def replace_module(name: str) -> None:
     """Replace the top-level module `name`, while it is being imported, by the user's module or else by our package."""
     spec = _find_users_module(name)
     if spec is None:
-        sys.modules[name] = import_module(own_name(name))
+        substitute_module(name, import_module(own_name(name)))
     elif spec.loader is None:
-        sys.modules[name] = share_folder(spec)
+        substitute_module(name, share_folder(spec))
     else:
-        sys.modules[name] = module_from_spec(spec)
+        substitute_module(name, module_from_spec(spec))
         spec.loader.exec_module(sys.modules[name])
+
+
+def run_as_program(name: str) -> None:
+    """Carry out `python -m NAME`: run the `__main__.py` of the user's package if there is one, or else ours."""
+    from runpy import run_module
+
+    spec = _find_users_module(name)
+    folders = (spec.submodule_search_locations if spec else None) or ()
+    is_users = any(os.path.isfile(os.path.join(folder, "__main__.py")) for folder in folders)
+    run_module(f"{name if is_users else own_name(name)}.__main__", run_name="__main__", alter_sys=is_users)
 
 
 def share_folder(spec: ModuleSpec) -> ModuleType:
@@ -78,7 +91,8 @@ def _find_users_module(name: str) -> ModuleSpec | None:
         if spec is not None and not _is_ours(spec):
             return spec
     installed_beside = os.path.join(ROOT, name)
-    if not _holds_modules(installed_beside):
+    is_in_clone = os.path.isdir(os.path.join(installed_beside, own_name(name)))
+    if is_in_clone or not _holds_modules(installed_beside):
         return None
     spec = ModuleSpec(name, None)
     spec.submodule_search_locations = [installed_beside]
@@ -102,7 +116,6 @@ def _holds_project(folder: str) -> bool:
 
 
 def _holds_modules(folder: str) -> bool:
-    try:
-        return any(file.endswith(".py") for file in os.listdir(folder))
-    except OSError:
-        return False
+    """Return whether there are Python files in or below a folder. A large dataset is not searched to its end."""
+    subfolders = islice(os.walk(folder), SEARCHED_FOLDERS_MAX)
+    return any(file.endswith(".py") for _, _, files in subfolders for file in files)

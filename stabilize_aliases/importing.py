@@ -13,7 +13,7 @@ from types import ModuleType
 from stabilize_aliases.generic_names import belongs_to_user, find_users_submodule, share_folder
 from stabilize_aliases.modules import OLD_MODULES, OLD_PACKAGES
 from stabilize_aliases.old_names import OldNameWarning, keep_old_names, level_of_caller
-from stabilize_aliases.packages import own_name
+from stabilize_aliases.packages import own_name, substitute_module
 
 
 def alias_spec(name: str) -> ModuleSpec | None:
@@ -21,33 +21,34 @@ def alias_spec(name: str) -> ModuleSpec | None:
     if name in OLD_PACKAGES:
         return ModuleSpec(name, None, is_package=True)  # an empty package
     current = OLD_MODULES.get(name) or own_name(name)
-    if current == name or belongs_to_user(name) or not _exists(current):
+    if current == name or belongs_to_user(name):
         return None
-    return ModuleSpec(name, _AliasLoader(current))  # type: ignore[arg-type]
-
-
-def _exists(name: str) -> bool:
     try:
-        return find_spec(name) is not None
+        spec = find_spec(current)
     except ModuleNotFoundError:  # its package does not exist either
-        return False
+        return None
+    return spec and ModuleSpec(name, _AliasLoader(current), origin=spec.origin)  # type: ignore[arg-type]
 
 
 @dataclass(frozen=True, slots=True)
 class _AliasLoader:
-    """Replace the alias in `sys.modules`. An import returns what it finds there after the loader has run."""
+    """Load a module by its current name, and put it in the place of its alias."""
 
     current: str
 
     def create_module(self, spec: ModuleSpec) -> None:
         return None
 
+    def get_code(self, name: str) -> object:
+        """Return the module's code, for `python -m`."""
+        return find_spec(self.current).loader.get_code(self.current)  # type: ignore[union-attr]
+
     def exec_module(self, module: ModuleType) -> None:
         alias = module.__name__
         if users_folder := find_users_submodule(alias):
-            sys.modules[alias] = share_folder(users_folder)
+            substitute_module(alias, share_folder(users_folder))
             return
-        sys.modules[alias] = import_module(self.current)
+        substitute_module(alias, import_module(self.current))
         if alias in OLD_MODULES:
             keep_old_names(self.current)
             warnings.warn(f"{alias} is now called {self.current}", OldNameWarning, stacklevel=level_of_caller())

@@ -1,6 +1,8 @@
 """Where this project's packages are, and under which names they can be imported."""
 
 import os
+import sys
+from types import ModuleType
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 """The folder that holds the packages: `site-packages`, or a clone of the repository."""
@@ -26,3 +28,11 @@ def own_name(path: str) -> str:
         if path == alias or path.startswith(f"{alias}."):
             return package + path.removeprefix(alias)
     return path
+
+
+def substitute_module(name: str, module: ModuleType) -> None:
+    """Make the running import of `name` yield another module. An import returns what it then finds in `sys.modules`."""
+    # A thread that is waiting for the same import keeps the placeholder, so that must forward to the module.
+    placeholder = sys.modules[name]
+    vars(placeholder)["__getattr__"] = lambda attribute: getattr(module, attribute)
+    sys.modules[name] = module

@@ -18,7 +18,7 @@ def run_script(folder, files, script, *, installed_in=ROOT, arguments=("script.p
     for name, text in {**files, "script.py": script}.items():
         (folder / name).parent.mkdir(parents=True, exist_ok=True)
         (folder / name).write_text(text)
-    environment = os.environ | {"PYTHONPATH": os.pathsep.join([str(folder), str(installed_in)])}
+    environment = os.environ | {"PYTHONPATH": os.pathsep.join(filter(None, [str(folder), str(installed_in)]))}
     command = [sys.executable, "-W", "error::DeprecationWarning:__main__", *arguments]
     done = subprocess.run(command, cwd=folder, env=environment, capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stderr
@@ -52,7 +52,7 @@ def test_commands_import_none_of_the_users_modules(tmp_path, command):
     assert "Usage" in run_script(tmp_path, files, "", arguments=["-m", *command.split(), "--help"])
 
 
-@pytest.mark.parametrize("module", ["psnr", "model", "judge", "dataset.loader", "dataset.run"])
+@pytest.mark.parametrize("module", ["psnr", "model", "judge", "dataset.loader", "dataset.run", "dataset.nus.pairs"])
 def test_a_users_folder_without_init_keeps_its_modules(tmp_path, module):
     """We have a module `model`, a function `judge`, and a package `dataset` with a module `run`."""
     package, _, name = f"metrics.{module}".rpartition(".")
@@ -105,6 +105,32 @@ assert len(modules) == len({module.__file__ for module in modules}), "a file was
 
 def test_a_released_import_works_beside_a_script_called_stabilize(tmp_path):
     run_script(tmp_path, {"stabilize.py": "raise SystemExit('imported')"}, "from gyro.errors import GyroError")
+
+
+def test_a_users_folder_without_init_runs_as_a_program(tmp_path):
+    assert run_script(tmp_path, {"metrics/__main__.py": "print('user')"}, "", arguments=["-m", "metrics"]) == "user\n"
+
+
+@pytest.mark.slow
+def test_threads_can_make_the_first_import_together(tmp_path):
+    script = """
+import time
+from concurrent.futures import ThreadPoolExecutor
+
+def load(statement, index):
+    time.sleep(0.002 * index)
+    exec(statement)
+
+with ThreadPoolExecutor(16) as pool:
+    for module, name in (("metrics", "MetricsError"), ("stabilize.gyro", "GyroError"), ("gyro.log", "GyroLog")):
+        list(pool.map(load, [f"from {module} import {name}"] * 16, range(16)))
+"""
+    run_script(tmp_path, {}, script)
+
+
+@pytest.mark.slow
+def test_the_editable_install_works_beside_a_users_modules(tmp_path):
+    check_beside_users_modules(tmp_path, installed_in="")
 
 
 def test_every_main_function_of_the_gyro_package_loads():

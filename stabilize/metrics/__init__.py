@@ -3,12 +3,11 @@
 `stabilize_aliases` finds its submodules under this name too. The stubs beside this file show them to type checkers.
 """
 
-import sys
-
 import stabilize_metrics
+from stabilize_aliases.packages import substitute_module
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
     from stabilize_metrics import *  # noqa: F403
 
-sys.modules[__name__] = stabilize_metrics
+substitute_module(__name__, stabilize_metrics)

@@ -53,7 +53,10 @@ def repaired_path(
         for part in jerky_stretches(excess, timeline.interval_s, parameters=parameters.repair)
     ]
     if not (parts := [part for part, suspects in found if suspects]):
-        logger.info("no repair: the output has %d new jerks, and none can come from a subject, log or mesh", len(found))
+        if found:
+            logger.info("no repair: none of %d new jerks can come from the subject, the log or the mesh", len(found))
+        else:
+            logger.info("no repair is needed: the output has no jerk that the input lacks")
         return path, sources
     names = dict.fromkeys(name for _, suspects in found for name in suspects)
     logger.info(

@@ -19,7 +19,7 @@ class Parameters:
     """
 
     motion: MotionParameters = field(default_factory=MotionParameters)
-    """Tracking and the camera fit."""
+    """Tracking and the camera fit in `analyse`. Where `solve` reads the frames again, it tracks with the defaults."""
     fusion: FusionParameters = field(default_factory=FusionParameters)
     """The combination of image, gyro log and prior."""
     path: PathParameters = field(default_factory=PathParameters)

@@ -20,7 +20,11 @@ NAMES: Table = {
         "loss": Today("unused_loss", "no longer has any effect: the solver always minimises squared shake"),
     },
     "stabilize.pipeline.online": moved("stabilize.pipeline.legacy", "solve_online"),
-    "stabilize.pipeline": {
+    "stabilize.pipeline": moved(
+        "stabilize.pipeline.stages",
+        "CameraRotation Clip Config MediaInfo Motion Request SolvedPath StablePath plan_run",
+    )
+    | {
         "used_video": Today("select_video"),
         "motion_look_ahead": Today("stabilize.pipeline.analysis:motion_look_ahead"),
         "duration_s": Today("stabilize.pipeline.analysis:duration_s"),

@@ -3,6 +3,7 @@
 from stabilize_aliases.names.rows import Table, Today, moved, renamed
 
 NAMES: Table = {
+    "stabilize_system": renamed(old_names="stabilize_aliases:old_names", aliases="stabilize_aliases:names"),
     "stabilize_gyro.estimate.integrate": moved("stabilize_gyro.estimate.quaternions", "running_quaternions"),
     "stabilize_metrics.cli": {
         name: Today(f"stabilize_metrics.dataset.cli:{name}") for name in ("score", "score_command")
@@ -17,7 +18,10 @@ NAMES: Table = {
         "shake_jitter": Today("vibration_tremor"),
     },
     "stabilize_gyro.readers.cameras.samples": moved("stabilize_gyro.readers.cameras.series", "derivative"),
-    "stabilize_gyro.readers": moved("stabilize_gyro.readers.formats", "detect_format")
+    "stabilize_gyro.readers": moved("stabilize_gyro.log", "GyroLog")
+    | moved("stabilize_gyro.errors", "GyroError InputError LogError NoLogError UsageError")
+    | moved("stabilize_gyro.readers.folders", "select_log")
+    | moved("stabilize_gyro.readers.formats", "detect_format")
     | moved(
         "stabilize_gyro.readers.discovery",
         "BLACKBOX_SUFFIXES IN_TRACK IN_TRAILER SIDE_FILES has_camera_metadata stated_by_camera",

@@ -1,6 +1,6 @@
 """Released names in `nets` and `training`."""
 
-from stabilize_aliases.names.rows import Table, Today, renamed
+from stabilize_aliases.names.rows import Table, Today, moved, renamed
 
 NAMES: Table = {
     "stabilize.nets.fill.fusta": renamed(brought="warp_to_output", beyond="margin_between", stretched="rescale_flow"),
@@ -27,7 +27,8 @@ NAMES: Table = {
     "stabilize.nets.path.xu2018": renamed(transformed="warp_frames"),
     "stabilize.nets.quantisation": renamed(round_as_int8="prepare_qat"),
     "stabilize.nets.restoration.sttn": renamed(sampled="sample_trilinear"),
-    "stabilize.nets.weights": renamed(by_hand="manual_instructions", is_here="has_published_file"),
+    "stabilize.nets.weights": renamed(by_hand="manual_instructions", is_here="has_published_file")
+    | moved("stabilize.nets.weights.checkpoints", "Checkpoint checkpoint"),
     "stabilize.nets.weights.state_dict": renamed(loaded="load_weights"),
     "stabilize.training.cameras": renamed(picture_paths="view_paths"),
     "stabilize.training.datasets": renamed(PictureSet="ImageDataset", picture_set="find_dataset"),

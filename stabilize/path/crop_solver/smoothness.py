@@ -96,12 +96,12 @@ def _choose_in_window(data: SolverInput, parameters: SmoothnessParameters, frame
     interpolation_weights = np.maximum(1 - np.abs(doublings - np.array(trial_doublings)[:, None]), 0)
     solution = np.einsum("kn,knpc->npc", interpolation_weights, trials)
     if logger.isEnabledFor(logging.INFO):
+        shortest, longest = f"{smoothness_s.min():.1f}", f"{smoothness_s.max():.1f}"
         logger.info(
-            "%s: chose a smoothing time of %.1f to %.1f s; trials of up to %s s leave %s px of shake at cropping "
+            "%s: chose a smoothing time of %s s; trials of up to %s s leave %s px of shake at cropping "
             "ratios of %s; it is held back by pans in %.0f %% of the frames and by uncertain motion in %.0f %%",
             describe_shot(frames),
-            smoothness_s.min(),
-            smoothness_s.max(),
+            shortest if shortest == longest else f"{shortest} to {longest}",
             "/".join(f"{configured_s.max() * 2**count:g}" for count in trial_doublings),
             "/".join(f"{trial.mean() * data.camera.geometry.half_long_px:.2f}" for trial in shake),
             "/".join(f"{trial.mean():.3f}" for trial in cropping_ratio),
