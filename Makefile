@@ -9,7 +9,7 @@ QUIET := PYTHONWARNINGS='ignore:Editable installation'
 
 .PHONY: install install-nets test-weights run test test-slow test-by-hand test-windows test-arm gate benchmarks lint types check samples settings site gallery clean
 
-$(STAMP): pyproject.toml constraints.txt setup.py $(wildcard stabilize/kernels/*.[ch])
+$(STAMP): pyproject.toml constraints.txt setup.py gyro.py metrics.py localfiles.py $(wildcard stabilize/kernels/*.[ch])
 	test -x $(PY) || $(PYTHON) -m venv .venv
 	$(PIP) --upgrade pip
 	$(QUIET) $(PIP) --editable '.[dev]' --constraint constraints.txt

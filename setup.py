@@ -1,10 +1,11 @@
-"""The compiled kernels; all else is in pyproject.toml. Where they cannot be built, the package works without them."""
+"""Build steps that pyproject.toml cannot express. Where the kernels cannot be built, the package works without them."""
 
 from copy import copy
 from pathlib import Path
 
 from setuptools import Extension, setup
 from setuptools.command.build_ext import build_ext
+from setuptools.command.build_py import build_py
 
 FOLDER = Path("stabilize/kernels")
 ENTRY = (FOLDER / "module.c").as_posix()  # it checks the processor, so it must run on all of them
@@ -42,6 +43,20 @@ class BuildKernels(build_ext):
         super().build_extension(ext)
 
 
+class BuildModules(build_py):
+    """Copy `gyro.py`, `metrics.py` and `localfiles.py` into an editable install, as into any other.
+
+    Python consults an editable install last, so a user's folder of logs called `gyro` would otherwise hide them.
+    """
+
+    def run(self):
+        super().run()
+        if self.editable_mode:
+            site_packages = self.get_finalized_command("install").install_lib
+            for module in self.py_modules:
+                self.copy_file(f"{module}.py", site_packages)
+
+
 if __name__ == "__main__":
     options = {"bdist_wheel": {"py_limited_api": "cp311"}}
-    setup(ext_modules=[KERNELS], cmdclass={"build_ext": BuildKernels}, options=options)
+    setup(ext_modules=[KERNELS], cmdclass={"build_ext": BuildKernels, "build_py": BuildModules}, options=options)

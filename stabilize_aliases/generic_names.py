@@ -14,7 +14,7 @@ from importlib.util import module_from_spec
 from itertools import islice
 from types import ModuleType
 
-from stabilize_aliases.packages import PACKAGES, ROOT, own_name, substitute_module
+from stabilize_aliases.packages import PACKAGES, own_name, substitute_module
 
 SEARCHED_FOLDERS_MAX = 100
 
@@ -83,20 +83,27 @@ def find_users_submodule(name: str) -> ModuleSpec | None:
 
 def _find_users_module(name: str) -> ModuleSpec | None:
     """Return the spec of a top-level module that is not part of any copy of this project."""
-    other_folders = [entry for entry in sys.path if isinstance(entry, str) and _may_be_users(entry)]
+    search_path = [entry for entry in sys.path if isinstance(entry, str)]
+    other_folders = list(filter(_may_be_users, search_path))
     for finder in sys.meta_path:  # editable installs have finders of their own
         if not hasattr(finder, "find_spec"):
             continue
         spec = finder.find_spec(name, other_folders if finder is PathFinder else None)
         if spec is not None and not _is_ours(spec):
             return spec
-    installed_beside = os.path.join(ROOT, name)
-    is_in_clone = os.path.isdir(os.path.join(installed_beside, own_name(name)))
-    if is_in_clone or not _holds_modules(installed_beside):
+    # Another distribution may have installed a folder of this name beside our module.
+    beside_ours = [os.path.join(entry, name) for entry in search_path if _holds_project(entry)]
+    folders = [folder for folder in beside_ours if not _is_our_source(folder, name) and _holds_modules(folder)]
+    if not folders:
         return None
     spec = ModuleSpec(name, None)
-    spec.submodule_search_locations = [installed_beside]
+    spec.submodule_search_locations = folders
     return spec
+
+
+def _is_our_source(folder: str, name: str) -> bool:
+    """Return whether a folder is `gyro/` or `metrics/` of a clone, or a package of an earlier release."""
+    return any(os.path.exists(os.path.join(folder, entry)) for entry in (own_name(name), "__init__.py"))
 
 
 def _may_be_users(folder: str) -> bool:
@@ -112,7 +119,14 @@ def _is_ours(spec: ModuleSpec) -> bool:
 
 
 def _holds_project(folder: str) -> bool:
-    return os.path.isfile(os.path.join(folder, "stabilize", "cli", "__init__.py"))
+    """Return whether a folder holds some version of this project, or the top-level modules of an editable install."""
+    if os.path.isfile(os.path.join(folder, "stabilize", "cli", "__init__.py")):
+        return True
+    try:
+        with open(os.path.join(folder, "localfiles.py"), "rb") as file:
+            return __name__.encode() in file.read(1024)
+    except OSError:
+        return False
 
 
 def _holds_modules(folder: str) -> bool:

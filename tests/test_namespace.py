@@ -84,7 +84,8 @@ def test_our_modules_do_not_appear_in_a_users_package(tmp_path):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("files", [[], ["gyro/log/walk.csv", "metrics/scores.json"]], ids=["alone", "data folders"])
-def test_released_and_public_names_give_the_same_objects(tmp_path, files):
+@pytest.mark.parametrize("installed_in", [ROOT, ""], ids=["search path", "editable"])
+def test_released_and_public_names_give_the_same_objects(tmp_path, files, installed_in):
     script = r"""
 import pickle, sys
 from metrics import judge
@@ -100,7 +101,7 @@ assert pickle.loads(b"cgyro.log\nGyroLog\n.") is stabilize.gyro.GyroLog
 modules = {module for module in sys.modules.values() if "stabilize_" in str(getattr(module, "__file__", ""))}
 assert len(modules) == len({module.__file__ for module in modules}), "a file was loaded twice"
 """
-    run_script(tmp_path, dict.fromkeys(files, ""), script)
+    run_script(tmp_path, dict.fromkeys(files, ""), script, installed_in=installed_in)
 
 
 def test_a_released_import_works_beside_a_script_called_stabilize(tmp_path):

@@ -3,6 +3,7 @@
 from stabilize_aliases.names.rows import Table, Today, moved, renamed
 
 NAMES: Table = {
+    "stabilize.path.prepare.sweeps": renamed(stretches="stabilize.geometry.smoothing:true_runs"),
     "stabilize.path.crop_solver.balance": renamed(
         Balance="ObjectiveWeights",
         after_solution="reweight_objective",
