@@ -29,7 +29,7 @@ def main() -> None:
     outlet = streams.guard()
     code: int | str | None = 0
     try:
-        app()(command_arguments())
+        app()(command_arguments(), prog_name="python -m stabilize.metrics")
     except MetricsError as error:
         complain(f"error: {error}")
         code = error.exit_code

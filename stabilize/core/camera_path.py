@@ -53,6 +53,7 @@ class CameraPath:
     error: Float | None = field(default=None, kw_only=True)
     """(n-1,) standard error of each step in the unit frame, from the image and the gyro log together.
 
+    Where a log makes up for a poor image, it leaves out slow drift and the parallax that a gyroscope cannot see.
     It is infinite where neither measured the step. None if `Motion.error` is None, and in a path loaded from a file.
     """
     duplicate: NDArray[np.bool_] | None = field(default=None, kw_only=True)

@@ -65,7 +65,7 @@ def anchor_shot(
         return
     S_frame_reference = _poses_from_reference(to_complex(step), parameters.travel_max)
     if S_frame_reference is None:
-        logger.info("the perspective of a shot of %d frames is not held: the camera travels too far", len(wobble))
+        logger.info("the drift of perspective is left in for %d frames: the camera travels too far", len(wobble))
         return
     probes = parameters.probe_spread * node_positions(*PROBE_GRID, extent).reshape(-1, 2)
     basis = _quadratic_basis(probes.view(np.complex128)[:, 0])

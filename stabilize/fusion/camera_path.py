@@ -209,8 +209,11 @@ def _log_decisions(motion: Motion, measurements: PairMeasurements, kept_wobble_f
     if measurements.error is not None and measurements.is_known.any():
         error_px = measurements.error * motion.geometry.half_long_px
         known_px = error_px[measurements.is_known]
-        logger.info("standard error of a step: median %.3f px, largest %.3f px", np.median(known_px), known_px.max())
+        logger.info(
+            "standard error of the fused motion: median %.3f px, largest %.3f px", np.median(known_px), known_px.max()
+        )
+        time_s = motion.timeline.time_s
         for pair, trust in enumerate(measurements.trust):
-            logger.debug("pair %d: error %.3f px, weight of the log %.2f", pair, error_px[pair], trust)
+            logger.debug("%.3f s: error %.3f px, weight of the log %.2f", time_s[pair + 1], error_px[pair], trust)
     if limited := np.count_nonzero(kept_wobble_fraction < 1):
         logger.info("the wobble of %d frames exceeds fuse.wobble_limit, and is corrected only in part", limited)

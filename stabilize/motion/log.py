@@ -108,4 +108,4 @@ def _format_times(is_selected: NDArray[np.bool_], time_s: Float) -> str:
         first_s, last_s = time_s[run.start], time_s[run.stop - 1]
         texts.append(f"{first_s:.2f} s" if first_s == last_s else f"{first_s:.2f}-{last_s:.2f} s")
     omitted = len(runs) - len(texts)
-    return ", ".join(texts) + (f" and {omitted} more times" if omitted else "")
+    return ", ".join(texts) + (f" and {omitted} more" if omitted else "")

@@ -124,10 +124,14 @@ def run_solver(task: SolverTask) -> SolvedPath:
     token = _running_task.set(task)
     try:
         if isinstance(solver, TaskSolver):
-            return solver.solve(task)
-        return solver(task.camera, task.rotation, task.correction, task.config, task.progress)
+            path = solver.solve(task)
+        else:
+            path = solver(task.camera, task.rotation, task.correction, task.config, task.progress)
     finally:
         _running_task.reset(token)
+    if path is None:
+        raise UsageError(f"the solver {name!r} returned None: its function must return a path")
+    return path
 
 
 def is_default_or_plugin(name: str) -> bool:

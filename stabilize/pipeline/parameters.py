@@ -29,3 +29,13 @@ class Parameters:
 
 
 DEFAULT_PARAMETERS = Parameters()
+
+
+def parameters_or_default(parameters: object) -> Parameters:
+    """Return a caller's `parameters` argument, or the defaults for None. Raises TypeError for any other type."""
+    if parameters is None or isinstance(parameters, Parameters):
+        return parameters or DEFAULT_PARAMETERS
+    raise TypeError(
+        f"parameters must be a stabilize.Parameters or None, not a {type(parameters).__name__}; "
+        "pass the thresholds of one stage as in Parameters(path=...)"
+    )

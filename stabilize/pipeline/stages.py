@@ -19,7 +19,7 @@ from stabilize.path.measure import SolvedPath
 from stabilize.pipeline.analysis import measure
 from stabilize.pipeline.clip import Clip
 from stabilize.pipeline.focus import with_focus
-from stabilize.pipeline.parameters import DEFAULT_PARAMETERS, Parameters
+from stabilize.pipeline.parameters import Parameters, parameters_or_default
 from stabilize.pipeline.plan import plan_run
 from stabilize.pipeline.request import Request
 from stabilize.pipeline.sinks import check_files_of
@@ -41,7 +41,7 @@ def analyse(
     config: Config | None = None,
     progress: StageProgress | None = None,
     *,
-    parameters: Parameters = DEFAULT_PARAMETERS,
+    parameters: Parameters | None = None,
     **options: Unpack[AnalyseOptions],
 ) -> Motion:
     """Estimate the motion between consecutive frames of a video.
@@ -52,7 +52,7 @@ def analyse(
         source: Path of the video, or the `MediaInfo` that `stabilize.video.probe.probe` returned for it.
         config: Settings; None for the defaults. The sections `motion`, `decode` and `part` control the analysis.
         progress: Called as `progress(stage, done, total)`, with counts of frames.
-        parameters: The thresholds of the algorithms, for experiments.
+        parameters: The thresholds of the algorithms, for experiments; None for the defaults.
         **options: Options of `stabilize analyze`, such as `flow="dis"`. They override `config`; see `with_options`.
 
     Returns:
@@ -70,6 +70,7 @@ def analyse(
         ```
     """
     config = with_options(config, **options)
+    parameters = parameters_or_default(parameters)
     info = select_video(source, config)
     motion, _ = measure(info, config, progress, parameters=parameters.motion)
     return with_source_video(motion, info)  # records which video this is, so that `render` can refuse another
@@ -87,7 +88,7 @@ def solve(
     gyro: CameraRotation | None = None,
     video: MediaInfo | None = None,
     *,
-    parameters: Parameters = DEFAULT_PARAMETERS,
+    parameters: Parameters | None = None,
     **options: Unpack[SolveOptions],
 ) -> SolvedPath:
     """Compute the stabilised camera path from the estimated motion.
@@ -102,7 +103,7 @@ def solve(
         gyro: Camera rotation from `gyro_rotation`; None to use visual motion alone.
         video: The result of `stabilize.video.probe.probe` for the video. High quality and the solvers "stabnet" and
             "xu2018" need it, because they read the frames. Reframing uses it to find a small subject.
-        parameters: The thresholds of the algorithms, for experiments.
+        parameters: The thresholds of the algorithms, for experiments; None for the defaults.
         **options: Options of `stabilize solve`, such as `max_crop=0.1`. They override `config`; see `with_options`.
 
     Returns:
@@ -121,7 +122,10 @@ def solve(
         print(stabilize.cropping_ratio(path))
         ```
     """
+    if isinstance(gyro, str | Path):
+        raise TypeError("gyro must be the rotation that stabilize.gyro_rotation returns, not the path of a log")
     config = with_options(config, **options)
+    parameters = parameters_or_default(parameters)
     # Reframing follows a subject. If the motion has none, the frames are searched for one.
     motion = with_focus(motion, config, video, progress, parameters=parameters)
     path, sources = checked_path(motion, gyro, config, progress, video, parameters=parameters)
@@ -136,7 +140,7 @@ def gyro_rotation(
     config: Config | None = None,
     progress: StageProgress | None = None,
     *,
-    parameters: Parameters = DEFAULT_PARAMETERS,
+    parameters: Parameters | None = None,
     **options: Unpack[GyroOptions],
 ) -> tuple[CameraRotation | None, tuple[str, ...]]:
     """Synchronise a gyroscope log with a video and return the camera's rotation.
@@ -149,7 +153,7 @@ def gyro_rotation(
         log: Path of the log. None searches for a log beside the video, then for one embedded in it.
         config: Settings; None for the defaults. The section `gyro` controls reading and synchronisation.
         progress: Called as `progress(stage, done, total)`, with counts of frames.
-        parameters: The thresholds of the algorithms, for experiments.
+        parameters: The thresholds of the algorithms, for experiments; None for the defaults.
         **options: Options of the log and the lens, such as `focal=900`. They override `config`; see `with_options`.
 
     Returns:
@@ -167,6 +171,7 @@ def gyro_rotation(
         ```
     """
     config = with_options(config, **options)
+    parameters = parameters_or_default(parameters)
     rotation, notes = _synchronise_log(motion, source, log, config, progress, parameters=parameters)
     return rotation, (*notes, *horizon_notes(config.path, rotation, parameters=parameters.fusion.log))
 
@@ -256,7 +261,7 @@ def solve_motion(
     video: PathLike | None = None,
     gyro: PathLike | None = None,
     progress: StageProgress | None = None,
-    parameters: Parameters = DEFAULT_PARAMETERS,
+    parameters: Parameters | None = None,
 ) -> Solution:
     """Synchronise a gyroscope log, if there is one, and solve the camera path, as `stabilize solve` does.
 
@@ -266,12 +271,13 @@ def solve_motion(
         video: Path of the analysed video. It is needed to find a log, and by the solvers that read frames.
         gyro: Path of the log. None searches beside `video` and inside it; without a video, no log is used.
         progress: Called as `progress(stage, done, total)`, with counts of frames.
-        parameters: The thresholds of the algorithms, for experiments.
+        parameters: The thresholds of the algorithms, for experiments; None for the defaults.
 
     Returns:
         The stabilised path, with the measurements, timings and warnings that a report needs.
     """
     config = config or Config()
+    parameters = parameters_or_default(parameters)
     info = None if video is None else select_video(video, config)
     if info is not None:
         motion = displayed(motion, info.video.rotation)  # older motion files do not record the display rotation

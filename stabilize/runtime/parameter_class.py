@@ -43,5 +43,7 @@ def _hash(self: Any) -> int:
 
 
 def _repr(self: Any) -> str:
-    arguments = ", ".join(f"{entry.name}={getattr(self, entry.name)!r}" for entry in fields(self))
+    """Show only the fields that differ from their defaults, which keeps signatures readable in `help`."""
+    defaults = vars(type(self)())
+    arguments = ", ".join(f"{name}={value!r}" for name, value in vars(self).items() if value != defaults[name])
     return f"{type(self).__name__}({arguments})"

@@ -130,7 +130,7 @@ def refusal_reason(evidence: Evidence, offset_std_s: float) -> str | None:
         return (
             "contradictory: at the best offset the correlation between log and video is only "
             f"{evidence.correlation:.3f} ({CORRELATION_MIN} needed), "
-            "so the log does not record the motion that this video shows"
+            "so the log does not record the motion that this video shows, or covers less than about half of it"
         )
     if evidence.rival > RIVAL_CORRELATION_MAX * evidence.correlation:
         return (

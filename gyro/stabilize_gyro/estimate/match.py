@@ -91,8 +91,8 @@ def _log_decision(match: Match) -> None:
     evidence = sync.evidence
     if evidence.correlation:
         logger.info(
-            "accepted %s: correlation %.3f (best rival offset %.3f); it explains %.0f%% of the rotation and "
-            "%.0f%% of the shake; residual noise %.2f px over %d pairs with the %s model",
+            "accepted %s: correlation score %.2f (best rival: %.2f); it explains %.0f %% of the rotation and "
+            "%.0f %% of the shake; residual noise %.2f px over %d pairs with the %s model",
             source,
             evidence.correlation,
             evidence.rival,

@@ -74,12 +74,18 @@ def estimate_shift(tracks: Tracks, log: GyroLog, sync: SyncResult, settings: Syn
     peak_px = float(np.abs(shift).max()) if len(shift) else 0.0
     range_px = SHIFT_FRACTION_MAX * max(tracks.width, tracks.height)
     rms_px = float(np.sqrt(np.mean(np.sum(shift**2, axis=1))))
-    is_reliable = gain > GAIN_MIN and spread < SPREAD_MAX and peak_px < range_px
+    tests = {
+        "it explains too little": gain > GAIN_MIN,
+        "it may be parallax": spread < SPREAD_MAX,
+        "it is too large for a lens": peak_px < range_px,
+    }
+    objections = [objection for objection, passed in tests.items() if not passed]
+    is_reliable = not objections
     logger.info(
-        "OIS estimated from the video is %s: it removes %.0f%% of the held-out residual (minimum %.0f%%), "
+        "OIS estimated from the video is %s: it removes %.0f %% of the held-out residual (minimum %.0f %%), "
         "directional spread %.2f (maximum %.2f), peak shift %.1f px (maximum %.1f px)",
-        "accepted" if is_reliable else "rejected",
-        100 * gain,
+        "accepted" if is_reliable else f"rejected, because {objections[0]}",
+        100 * max(gain, 0),
         100 * GAIN_MIN,
         spread,
         SPREAD_MAX,

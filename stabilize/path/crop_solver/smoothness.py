@@ -97,14 +97,17 @@ def _choose_in_window(data: SolverInput, parameters: SmoothnessParameters, frame
     solution = np.einsum("kn,knpc->npc", interpolation_weights, trials)
     if logger.isEnabledFor(logging.INFO):
         shortest, longest = f"{smoothness_s.min():.1f}", f"{smoothness_s.max():.1f}"
+        px_per_unit = data.camera.geometry.half_long_px
+        outcomes = (
+            f"{configured_s.max() * 2**count:g} s leaves {remaining.mean() * px_per_unit:.2f} px of shake "
+            f"at a cropping ratio of {ratio.mean():.3f}"
+            for count, remaining, ratio in zip(trial_doublings, shake, cropping_ratio, strict=True)
+        )
+        logger.info("%s: smoothing for up to %s", describe_shot(frames), "; ".join(outcomes))
         logger.info(
-            "%s: chose a smoothing time of %s s; trials of up to %s s leave %s px of shake at cropping "
-            "ratios of %s; it is held back by pans in %.0f %% of the frames and by uncertain motion in %.0f %%",
+            "%s: chose a smoothing time of %s s; pans limit it in %.0f %% of the frames, uncertain motion in %.0f %%",
             describe_shot(frames),
             shortest if shortest == longest else f"{shortest} to {longest}",
-            "/".join(f"{configured_s.max() * 2**count:g}" for count in trial_doublings),
-            "/".join(f"{trial.mean() * data.camera.geometry.half_long_px:.2f}" for trial in shake),
-            "/".join(f"{trial.mean():.3f}" for trial in cropping_ratio),
             100 * np.mean(near_pan > 0.5),
             100 * np.mean(certainty < 0.5),
         )

@@ -157,7 +157,7 @@ def _log_result(data: SolverInput, shot: slice, pose: Float) -> None:
     name = describe_shot(shot)
     if data.chosen_smoothness_s is None:
         reason = (
-            "tripod mode, levelling and framing need it"
+            "it is not automatic with a tripod, levelling or framing"
             if data.config.auto_smoothness
             else "the automatic choice is off"
         )
@@ -168,7 +168,7 @@ def _log_result(data: SolverInput, shot: slice, pose: Float) -> None:
         return
     scale = np.hypot(pose[:, 0], pose[:, 1])
     logger.info(
-        "%s: retained width %.3f on average and %.3f at least; the limit is %.3f",
+        "%s: retained width %.3f on average and %.3f at least; path.max_crop allows %.3f",
         name,
         scale.mean(),
         scale.min(),

@@ -8,6 +8,7 @@ import pytest
 
 import stabilize
 from stabilize.core import CameraPath, MotionModel, PairStatus, Timeline
+from stabilize.errors import UsageError
 from stabilize.fusion.camera_path import camera_path
 from stabilize.fusion.gyro.rotation_fields import rotation_fields
 from stabilize.path.solvers import SOLVERS, TaskSolver
@@ -70,7 +71,9 @@ def test_a_log_lowers_both_the_stated_and_the_true_error(noisy, true_shift):
     assert (with_log.error[~DUPLICATE] < without.error[~DUPLICATE]).all()
     true_error = rms((with_log.step[:, 2:] - true_shift)[~DUPLICATE])
     assert true_error < 0.6 * rms((without.step[:, 2:] - true_shift)[~DUPLICATE])
-    assert true_error / 2 < np.median(with_log.error[~DUPLICATE]) < 2 * true_error
+    # With a log, the stated error is that of the shake. A change between two pairs has the errors of both.
+    shake_error = rms(np.diff((with_log.step[:, 2:] - true_shift)[~DUPLICATE], axis=0)) / np.sqrt(2)
+    assert shake_error / 2 < np.median(with_log.error[~DUPLICATE]) < 2 * shake_error
 
 
 @pytest.mark.slow_after_first
@@ -158,3 +161,13 @@ def test_a_camera_path_pickled_before_it_had_errors_loads(noisy):
     restored = object.__new__(CameraPath)
     restored.__setstate__([getattr(camera, field.name) for field in dataclass_fields(camera)[:8]])
     assert restored.step is camera.step and replace(restored).error is None
+
+
+def test_wrong_arguments_and_results_are_named(noisy, monkeypatch):
+    monkeypatch.setitem(SOLVERS, "test.nothing", lambda *_: None)
+    with pytest.raises(UsageError, match=r"test\.nothing"):
+        stabilize.solve(noisy, solver="test.nothing")
+    with pytest.raises(TypeError, match="PathParameters"):
+        stabilize.solve(noisy, parameters=stabilize.Parameters().path)
+    with pytest.raises(TypeError, match="gyro_rotation"):
+        stabilize.solve(noisy, gyro="log.csv")
