@@ -216,7 +216,7 @@ def test_memory_does_not_grow_with_length(clips: Path) -> None:
     # VmHWM, for ru_maxrss of a child starts at its parent's
     # SciPy first: a short clip can pass its peak before the background import has finished.
     code = "import sys, stabilize_metrics.robust.series; stabilize_metrics.robust.series.load_scipy();"
-    code += " metrics.judge(sys.argv[1], sys.argv[1]);"
+    code += " stabilize_metrics.judge(sys.argv[1], sys.argv[1]);"
     code += " print(open('/proc/self/status').read().split('VmHWM:')[1].split()[0])"
     peaks = []
     views = [scenes.view(scenes.similarity(i), (320, 192)) for i in range(7)]

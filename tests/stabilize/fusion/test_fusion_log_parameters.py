@@ -17,6 +17,7 @@ from stabilize.fusion.gyro.parameters import (
     SelfCalibrationParameters,
 )
 from stabilize.fusion.gyro.synchronised import rotation_from_comparison, synchronised_rotation
+from stabilize.fusion.parameters import FusionParameters
 from stabilize.fusion.rotation_from_motion import estimate_visual_rotation
 from stabilize.settings import FuseConfig, GyroConfig, PathConfig
 from stabilize_gyro.log import OisLog
@@ -61,7 +62,8 @@ def test_the_horizon_is_out_of_view_below_the_required_length(motion, comparison
 
 
 def test_self_calibration_falls_back_to_the_given_focal_length(motion):
-    parameters = LogParameters(self_calibration=SelfCalibrationParameters(pairs_min=1000, focal_typical_units=3.0))
+    self_calibration = SelfCalibrationParameters(pairs_min=1000, focal_typical_units=3.0)
+    parameters = FusionParameters(log=LogParameters(self_calibration=self_calibration))
     assert estimate_visual_rotation(motion, GyroConfig(), FuseConfig(), parameters=parameters).lens.focal == 3.0
 
 

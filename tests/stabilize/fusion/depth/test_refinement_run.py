@@ -64,7 +64,7 @@ def test_a_run_reads_the_frames_only_once_between_analysis_and_rendering(clip, t
         reads.append(arguments)
         return analysis_images(*arguments)
 
-    for module in ("pipeline.refining", "structure.video"):
+    for module in ("pipeline.refining", "fusion.depth.structure.video"):
         monkeypatch.setattr(f"stabilize.{module}.analysis_images", counted)
     stabilize.stabilize_video(clip, tmp_path / "out.mp4", HIGH)
     assert len(reads) == 1
