@@ -147,6 +147,7 @@ def finished(path: SimilarityPath, correction: LensCorrection | None, config: Pa
 
 def _least_squares(task: SolverTask) -> SolvedPath:
     """Solve the distinct frames, and give each duplicate the warp of its original."""
+    task = _with_typical_end_errors(task)
     distinct = frames_without(task.camera.duplicate)
     if distinct is None:
         return _solve_distinct_frames(task)
@@ -161,6 +162,22 @@ def _least_squares(task: SolverTask) -> SolvedPath:
     path = _solve_distinct_frames(distinct_task)
     original = originals(distinct, len(timeline))
     return replace(path, camera=select_frames(path.camera, original, timeline), crop_pose=path.crop_pose[original])
+
+
+def _with_typical_end_errors(task: SolverTask) -> SolverTask:
+    """Limit the error of the first and the last pair to the median nearby, if a gyro log is in use there.
+
+    The solver averages the errors over time, and repeats those two beyond the ends of the video. A camera's own log
+    often misses a frame or two at an end, which in the dark would then count like a whole second of unknown motion.
+    """
+    if task.error is None or task.rotation is None or not len(task.error):
+        return task
+    reach = max(round(task.parameters.reweighting.averaging_sigma_s / task.camera.timeline.interval_s), 1)
+    error = task.error.copy()
+    for end, nearby in ((0, slice(reach)), (-1, slice(-reach, None))):
+        if task.rotation.in_use[nearby].any():
+            error[end] = min(error[end], np.median(task.error[nearby]))
+    return replace(task, error=error)
 
 
 def _solve_distinct_frames(task: SolverTask) -> SimilarityPath:
