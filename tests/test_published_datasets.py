@@ -76,6 +76,9 @@ def test_dvs_with_the_results_of_its_authors():
     assert batch_inputs("D") == ["D/test/s_1/Cam_1.mp4"]
     make("dvs", "s_1_stab.mp4", "s_1_stab_crop.mp4")
     assert pairs("D", "dvs") == ["dvs test/s_1 D/test/s_1/Cam_1.mp4 dvs/s_1_stab_crop.mp4"]
+    (job,) = find_jobs(Path("D"), [Path("dvs")])
+    scored = [job.in_mode(mode).out.stem for mode in ("dvs", "nndvs", "difrint", "robust")]
+    assert scored == ["s_1_stab", "s_1_stab", "s_1_stab_crop", "s_1_stab_crop"]
 
 
 def test_the_dvs_video_without_rolling_shutter_is_no_input():
@@ -165,4 +168,6 @@ def test_the_documented_commands_write_a_table_per_category(tmp_path, monkeypatc
     assert ("cropping ratio ↑", "difrint") in summary("scores/difrint_summary.csv")
     assert summary("deepstab_scores/robust_summary.csv")["distortion ↑", "stable"]["clips"] == "1/1"
     assert summary("dvs_scores/dvs_summary.csv")["distortion ↑", "ours"]["clips"] == "1/1"
+    assert float(summary("dvs_scores/dvs_summary.csv")["FOV ratio ↑", "ours"]["all"]) < 0.999
+    assert "Shi et al." in Path("dvs_scores/dvs_summary.md").read_text()
     assert r"cropping ratio $\uparrow$ & ours & 2/2" in Path("scores/robust_summary.tex").read_text()

@@ -18,6 +18,7 @@ import typer
 from stabilize_aliases.names import OLD_NAMES
 from stabilize_aliases.old_names import keep_old_names
 from stabilize_metrics.errors import UsageError, file_errors
+from stabilize_metrics.protocols import violation, violation_warning
 from stabilize_system import check_files, write_text
 from stabilize_system.terminal import complain, say, say_json
 
@@ -103,6 +104,13 @@ def metrics_command(
             for judgements in by_mode.values():
                 _print_tables(judgements, show_all)
         _ask_if_swapped(everything)
+        _warn_of_violations(everything)
+
+
+def _warn_of_violations(judgements: list[Judgement]) -> None:
+    for judgement in judgements:
+        if note := violation(judgement.notes):
+            complain(violation_warning(str(judgement.out.path), judgement.mode, note))
 
 
 def _ask_if_swapped(judgements: list[Judgement]) -> None:

@@ -43,6 +43,7 @@ _ROBUST = {
     "crop_bottom": ("bottom crop", "Mean fraction of the height cropped at the bottom."),
 }
 _PUBLISHED = {
+    "visible": "retained area",
     "cropping": "cropping ratio",
     "cropping_min": "minimum cropping ratio",
     "cropping_intended": "intended cropping ratio",
@@ -72,6 +73,7 @@ _DEFINITIONS = {
     ),
 }
 PAPER_MODES_HINT = "For published tables, use --mode dvs (DVS), difrint (DIFRINT, FuSta) or nndvs (NNDVS)."
+AREA_NOTE = "The retained area is the true cropping ratio: the fraction of the input's area that the output shows."
 _UNITS = {"share": "ratio", "deg": "degrees"}
 
 
@@ -79,7 +81,7 @@ def main_keys(mode: str) -> tuple[str, ...]:
     """Return the keys of the scores that are shown by default. A result need not have all of them."""
     if mode == "robust":
         return *HEADLINE, "worst_jerk_time"
-    return "stability", "distortion", "field_of_view", "cropping", "cropping_intended"
+    return "stability", "distortion", "field_of_view", "cropping", "cropping_intended", "visible"
 
 
 def label(key: str, mode: str = "robust") -> str:
@@ -99,7 +101,12 @@ def unit_label(unit: str) -> str:
     return _UNITS.get(unit, unit)
 
 
-def definitions(mode: str) -> str:
-    """Return the sentences that name a mode's definitions and their version, and the tables that they compare with."""
+def definitions(mode: str, violation: str = "") -> str:
+    """Return the sentences that name a mode's definitions and their version, and the tables that they compare with.
+
+    `violation` says how an output departs from the protocol of the mode, if one does.
+    """
     source, comparable = _DEFINITIONS[mode]
+    if violation:
+        comparable = f"Do not rank by these values or compare them with published ones: an output is {violation}"
     return f"Definitions: {source} (mode {mode}, stabilize metrics version {VERSION}). {comparable}."

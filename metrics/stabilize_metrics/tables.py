@@ -11,7 +11,8 @@ from typing import Any
 
 from stabilize_aliases.old_names import keep_old_names
 from stabilize_metrics.model import Judgement, Score
-from stabilize_metrics.names import PAPER_MODES_HINT, definitions, label, main_keys, meaning, unit_label
+from stabilize_metrics.names import AREA_NOTE, PAPER_MODES_HINT, definitions, label, main_keys, meaning, unit_label
+from stabilize_metrics.protocols import REMEDIES, violation
 from stabilize_metrics.swap import SWAPPED_NOTE
 from stabilize_system.text import clean
 
@@ -75,7 +76,8 @@ def scores_table(judgement: Judgement) -> Table:
     scores = (judgement[key] for key in keys)
     rows = tuple((*_row([score], judgement), f"{score.failures}/{score.total}") for score in scores)
     header = ("metric", "output", *_input_column(judgement), "unit", "failed")
-    return Table(_title([judgement]), header, rows, _notes([judgement], keys), caption=definitions(judgement.mode))
+    caption = definitions(judgement.mode, violation(judgement.notes))
+    return Table(_title([judgement]), header, rows, _notes([judgement], keys), caption=caption)
 
 
 def comparison_table(judgements: list[Judgement]) -> Table:
@@ -97,6 +99,8 @@ def headline_table(judgements: list[Judgement]) -> Table:
     if first.mode == "robust":
         legend = [f"{label(key)}: {meaning(key)}" for key in keys if first[key].better != "neither"]
         hints.append(PAPER_MODES_HINT if first.ref else "Add --ref INPUT to measure distortion and cropping ratio.")
+    elif first.ref:
+        legend = [AREA_NOTE]
     notes = [line for block in (legend, table.notes, hints) if block for line in ("", *block)]
     return replace(table, notes=tuple(notes))
 
@@ -106,8 +110,10 @@ def _side_by_side(judgements: list[Judgement], keys: list[str]) -> Table:
     names = [one.out.path.name for one in judgements] if len(judgements) > 1 else ["output"]
     rows = tuple(_row([one[key] for one in judgements], first) for key in keys)
     contests = ((first[key].better, [(row, 1 + n) for n in range(len(names))]) for row, key in enumerate(keys))
-    header, best = ("metric", *names, *_input_column(first), "unit"), best_cells(rows, contests)
-    return Table(_title(judgements), header, rows, _notes(judgements, keys), caption=definitions(first.mode), best=best)
+    header = ("metric", *names, *_input_column(first), "unit")
+    violated = violation(note for one in judgements for note in one.notes)
+    caption, best = definitions(first.mode, violated), best_cells(rows, () if violated else contests)
+    return Table(_title(judgements), header, rows, _notes(judgements, keys), caption=caption, best=best)
 
 
 def _input_column(judgement: Judgement) -> tuple[str, ...]:
@@ -129,7 +135,8 @@ def _row(scores: list[Score], judgement: Judgement) -> tuple[str, ...]:
 
 def _notes(judgements: list[Judgement], keys: list[str]) -> tuple[str, ...]:
     notes = [f"{label(key, one.mode)}: {one[key].note}" for one in judgements for key in keys if one[key].note]
-    notes += (note for one in judgements for note in one.notes if note != SWAPPED_NOTE)  # that one is a warning
+    warnings = {SWAPPED_NOTE, *REMEDIES}  # the commands print these separately
+    notes += (note for one in judgements for note in one.notes if note not in warnings)
     return tuple(f"note: {note}" for note in dict.fromkeys(notes))
 
 

@@ -27,7 +27,7 @@ OPTION_GROUPS = {
     "Stabilisation": "--preset --quality --smoothness --max-crop --full-frame --tripod --gyro --ignore "
     "--track-region --pin-overlays --subject --stabilize-on --strength --zoom --border --max-fill --frame --deblur",
     "Trimming, framing and speed": "--start --end --duration --aspect --center --output-size --scale --no-upscale "
-    "--remove-bars --speed --slow --hyperlapse --output-fps --vfr --pitch",
+    "--remove-bars --uncropped --speed --slow --hyperlapse --output-fps --vfr --pitch",
     "Encoding": "--codec --crf --bitrate --encoder --encoder-preset --pix-fmt --no-audio --interpolation",
     "Checking the result": "--preview --compare --mask",
     "Input": "--join --fps --deinterlace --active-area --stereo --eye-resolution --flat",

@@ -121,6 +121,12 @@ class SimilarityPath:
         margin = round(self.margin[0] * factor), round(self.margin[1] * factor)
         return replace(self, camera=replace(self.camera, geometry=geometry), margin=margin)
 
+    def without_zoom(self) -> SimilarityPath:
+        """Return the path with the same centre and roll in every frame, at the scale of the input."""
+        pose = self.crop_pose.copy()
+        pose[:, :2] /= self._scale[:, None]
+        return replace(self, crop_pose=pose)
+
     def poses(self) -> tuple[Complex, Complex]:
         """(n, 2) each: rotation and shift in units, added up over the frames, of the input and of the output."""
         before = poses_along(self.camera.step)

@@ -28,6 +28,7 @@ from stabilize.rendering.retiming.schedule import (
     source_schedule,
     variable_rate_schedule,
 )
+from stabilize.rendering.uncropped import uncropped_path
 from stabilize.rendering.warp.backends import Warp, open_backend
 from stabilize.rendering.warp.size import (
     cropped_size,
@@ -315,6 +316,8 @@ def _plan_scaling(info: MediaInfo, path: StablePath, config: RenderConfig) -> _S
     if area_size != (geometry.width, geometry.height):
         path = path.resized(scaled_geometry(geometry, area_size))
         form = (*packed_size(size, stereo), video.layout) if framing is None else None
+    if config.uncropped:
+        path = uncropped_path(path)
     if config.no_enlarge and path.border == "crop":
         output_size = cropped_size(output_size, float(path.width_share.min()))
     elif not any(window):

@@ -199,6 +199,14 @@ class RenderConfig(Settings):
             details="The scene behind them is filled from neighbouring frames.",
         ),
     ] = False
+    uncropped: Annotated[
+        bool,
+        about(
+            "Render the cropped path without its zoom, with black borders, for the metrics of DVS and NNDVS.",
+            "--uncropped",
+            details="The summary still describes the cropped result.",
+        ),
+    ] = False
 
     @property
     def has_own_times(self) -> bool:

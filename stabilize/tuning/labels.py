@@ -56,6 +56,7 @@ SECTIONS: dict[str, dict[str, str]] = {
         "render.scale": "Output scale",
         "render.no_enlarge": "Never upscale",
         "render.remove_bars": "Remove black bars",
+        "render.uncropped": "Export uncropped",
         "render.interpolation": "Resampling filter",
         "render.deblur": "Reduce motion blur",
         "render.fill_net": "Border fill network",

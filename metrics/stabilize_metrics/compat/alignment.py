@@ -9,6 +9,7 @@ from functools import partial
 import numpy as np
 from numpy.typing import NDArray
 
+from stabilize_metrics.compat.framing import black_border
 from stabilize_metrics.compat.sift import Features, Matrix, detect, homography
 from stabilize_metrics.opencv import cv2
 from stabilize_metrics.parallel import Work, with_previous
@@ -79,6 +80,8 @@ class Alignments:
     """Failed matches of output frames."""
     failed_T_in: int = 0
     """Failed matches of input frames."""
+    black_borders: list[float] = field(default_factory=list)
+    """Fraction of each matched output frame that is a black border."""
 
 
 @dataclass(frozen=True)
@@ -123,6 +126,7 @@ class _Matches:
     T: Matrix | None
     T_in: Matrix | None
     tiles: list[NDArray[np.float64]] | None
+    black_border: float | None
 
 
 def _match(tiles: bool, work: Work, item: tuple[Views | None, Views]) -> _Matches:
@@ -136,7 +140,8 @@ def _match(tiles: bool, work: Work, item: tuple[Views | None, Views]) -> _Matche
     if tiles and ref and B is not None:
         gray = out.frame.gray
         matrices = tile_correlations(cv2.warpPerspective(ref.frame.gray, B, gray.shape[::-1]), gray)
-    return _Matches(out.frame.t_s, B, T, T_in, matrices)
+    border = black_border(out.frame.gray, ref.frame.gray, B) if ref and B is not None else None
+    return _Matches(out.frame.t_s, B, T, T_in, matrices, border)
 
 
 def align(pairs: FramePairs, *, size: Size | None, reuse: bool, tiles: bool, work: Work | None = None) -> Alignments:
@@ -150,6 +155,8 @@ def align(pairs: FramePairs, *, size: Size | None, reuse: bool, tiles: bool, wor
         if result.frames:
             last = _add_output_pair(result, found.T, last, reuse)
             _add_input_pair(result, found.T_in, reuse)
+        if found.black_border is not None:
+            result.black_borders.append(found.black_border)
         if found.tiles is not None:
             result.tiles.add(found.tiles)
         last = _add_alignment(result, found.B, last, reuse, found.t_s)

@@ -11,6 +11,7 @@ import numpy as np
 
 from stabilize_metrics.compat import figures
 from stabilize_metrics.compat.alignment import Alignments, Views, detect_views
+from stabilize_metrics.compat.framing import protocol_notes, retained_area
 from stabilize_metrics.compat.programs import mean_and_min, share_score, stability_scores
 from stabilize_metrics.compat.sift import Matrix, homography
 from stabilize_metrics.compat.signal import LENGTH_MIN, Stability, stability
@@ -137,8 +138,10 @@ def judge_nndvs(pairs: FramePairs, out: VideoInfo, ref: VideoInfo, work: Work | 
         *stability_scores(
             out_path.stability, ref_path.stability, failures=out_path.failed, total=max(alignments.frames - 1, 0)
         ),
+        share_score("visible", retained_area(alignments.B_out_in, out.size, ref.size), alignments),
     ]
     if alignments.frames < SKIPPED_FRAMES + LENGTH_MIN:
         scores = [score if score.value is not None else replace(score, note=TOO_SHORT) for score in scores]
-    notes = published_swap_notes(alignments.B_out_in, out_path.steps, ref_path.steps, out.size, ref.size) + NOTES
+    notes = published_swap_notes(alignments.B_out_in, out_path.steps, ref_path.steps, out.size, ref.size)
+    notes += protocol_notes("nndvs", alignments.B_out_in, (), out.size, ref.size) + NOTES
     return Judgement("nndvs", out, ref, tuple(scores), notes, {"t_s": np.array(alignments.t_s), "cropping": crop})

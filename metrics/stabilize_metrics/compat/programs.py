@@ -9,6 +9,7 @@ import numpy as np
 
 from stabilize_metrics.compat import figures
 from stabilize_metrics.compat.alignment import TILES_SKIPPED_FRAMES, Alignments, align
+from stabilize_metrics.compat.framing import protocol_notes, retained_area
 from stabilize_metrics.compat.signal import LENGTH_MIN, Stability, accumulate, stability
 from stabilize_metrics.compat.swap import published_swap_notes
 from stabilize_metrics.model import Judgement, Score, Series, finite
@@ -48,7 +49,9 @@ def judge_program(mode: str, pairs: FramePairs, out: VideoInfo, ref: VideoInfo, 
     frames = {"t_s": np.array(alignments.t_s), **columns}
     sizes = program.size or out.size, program.size or ref.size
     swapped = published_swap_notes(alignments.measured_B, alignments.T_next_prev, alignments.T_in, *sizes)
-    return Judgement(mode, out, ref, tuple(scores), swapped + program.notes, frames)
+    scores.append(share_score("visible", retained_area(alignments.measured_B, *sizes), alignments))
+    violated = protocol_notes(mode, alignments.measured_B, alignments.black_borders, *sizes)
+    return Judgement(mode, out, ref, tuple(scores), swapped + violated + program.notes, frames)
 
 
 def stability_scores(of_out: Stability, of_in: Stability, *, failures: int, total: int) -> list[Score]:

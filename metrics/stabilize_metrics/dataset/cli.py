@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 
 from stabilize_metrics.cli import Mode, Quiet
+from stabilize_metrics.protocols import violation, violation_warning
 from stabilize_system.resources import usable_cores
 from stabilize_system.terminal import complain, say
 
@@ -89,7 +90,7 @@ def score(
 
     modes = parse_modes([mode] if isinstance(mode, str) else mode, with_ref=True)
     pairs = find_jobs(dataset, results)
-    inputs = [dataset, *(path for job in pairs for path in (job.ref, job.out))]
+    inputs = [dataset, *(path for job in pairs for path in (job.ref, job.out, job.uncropped) if path)]
     for name in modes:
         prepare(to, name, inputs, overwrite)
     with progress(f"scoring {dataset.name}", None, not (quiet or as_json)) as on_frames:
@@ -112,7 +113,16 @@ def score(
     elif modes == ("robust",):
         say(PAPER_MODES_HINT)
     _ask_if_swapped(outcomes)
+    _warn_of_violations(outcomes)
     _report_failures(outcomes)
+
+
+def _warn_of_violations(outcomes: tuple[Outcome, ...]) -> None:
+    for method, mode in dict.fromkeys((o.job.method, o.job.mode) for o in outcomes):
+        scored = [o for o in outcomes if (o.job.method, o.job.mode) == (method, mode) and o.judgement]
+        if violating := [o for o in scored if violation(o.notes)]:
+            output = f"{method} ({len(violating)} of {len(scored)} clips, such as {violating[0].job.out})"
+            complain(violation_warning(output, mode, violation(violating[0].notes)))
 
 
 def _ask_if_swapped(outcomes: tuple[Outcome, ...]) -> None:

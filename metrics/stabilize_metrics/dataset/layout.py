@@ -4,16 +4,18 @@ from __future__ import annotations
 
 import os
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 
 from stabilize_metrics.errors import DatasetError, file_errors
+from stabilize_metrics.protocols import UNCROPPED_MODES
 from stabilize_system.datasets import Clip, Results, match_results, recognise_dataset
 from stabilize_system.errors import reason
 from stabilize_system.lists import read_list
 
 SUFFIXES = frozenset({".mp4", ".m4v", ".mov", ".avi", ".mkv", ".webm", ".mpg", ".mpeg", ".ts", ".mts", ".3gp", ".wmv"})
 INPUT_FOLDERS = ("input", "inputs", "original", "originals", "unstable", "source")
+UNCROPPED_ENDINGS = {"_stab_crop": "_stab", "_cut": ""}  # DVS and StabNet write both versions of a result
 MANIFEST = ("method", "category", "clip", "input", "output")
 MAX_MANIFEST_BYTES = 16 << 20  # some hundred thousand clips
 MAX_DEPTH = 4  # of folders that are searched, as in <method>/<split>/<category>/<clip>/
@@ -35,6 +37,13 @@ class Job:
     ref: Path
     out: Path
     mode: str = "robust"
+    uncropped: Path | None = None
+    """The same result before it was cropped, if the method wrote both."""
+
+    def in_mode(self, mode: str) -> Job:
+        """Return the job for a mode, with the version of the result that the mode expects."""
+        out = self.uncropped if self.uncropped and mode in UNCROPPED_MODES else self.out
+        return replace(self, mode=mode, out=out)
 
 
 def find_jobs(dataset: Path, results: Sequence[Path] = ()) -> tuple[Job, ...]:
@@ -105,7 +114,20 @@ def _jobs(method: str, clips: Sequence[Clip], found: Results, folder: Path) -> l
         expected = {c: c.file.parent.parent / example.parent.name / (c.name + example.suffix) for c in clips}
     else:
         expected = {clip: folder / clip.category / (clip.name + example.suffix) for clip in clips}
-    return [Job(method, clip.category, clip.name, clip.file, out) for clip, out in (expected | found).items()]
+    return [
+        Job(method, clip.category, clip.name, clip.file, out, uncropped=_uncropped(out, clip))
+        for clip, out in (expected | found).items()
+    ]
+
+
+def _uncropped(result: Path, clip: Clip) -> Path | None:
+    """Return the uncropped version beside a cropped result, if there is one."""
+    if result.stem in (clip.name, clip.file.stem):  # any ending is part of the clip's own name
+        return None
+    for cropped, uncropped in UNCROPPED_ENDINGS.items():
+        if result.stem.endswith(cropped) and result.is_file():
+            return _videos(result.parent).get(result.stem.removesuffix(cropped) + uncropped)
+    return None
 
 
 def _from_manifest(path: Path) -> list[Job]:

@@ -10,7 +10,7 @@ import os
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from concurrent.futures import FIRST_COMPLETED, BrokenExecutor, Executor, Future, wait
 from contextlib import AbstractContextManager, closing
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
@@ -98,7 +98,7 @@ def score_dataset(
     `tick` is called with the number of finished jobs, and `on_frames` with the measured and the total output frames.
     """
     modes = (mode,) if isinstance(mode, str) else mode
-    jobs = tuple(replace(job, mode=name) for job in jobs for name in modes)
+    jobs = tuple(job.in_mode(name) for job in jobs for name in modes)
     done: dict[Job, Outcome] = {}
     with closing(FrameCounts(on_frames)) as counts:
         for outcome in _outcomes(jobs, folder, workers, counts):

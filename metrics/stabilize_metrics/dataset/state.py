@@ -31,6 +31,8 @@ Shape = dict[str, tuple[type, ...]]
 def fingerprint(job: Job, mode: str) -> str:
     """Hash the content of both files, the mode and the score version. Raises `VideoReadError`."""
     digest = hashlib.sha256(f"{SCHEMA} {VERSION} {mode}".encode())
+    if mode != "robust":  # earlier releases stored these without the retained area and the check of the protocol
+        digest.update(b"protocol")
     for path in (job.ref, job.out):
         try:
             with file_errors(), local_file(path).open("rb") as file:

@@ -12,7 +12,8 @@ from typing import Any
 from stabilize_metrics.dataset.run import Outcome
 from stabilize_metrics.dataset.statistics import MIN_CLIPS, Mean, bootstrap, duel
 from stabilize_metrics.model import VERSION, Better
-from stabilize_metrics.names import HEADLINE, definitions, label, unit_label
+from stabilize_metrics.names import AREA_NOTE, HEADLINE, definitions, label, unit_label
+from stabilize_metrics.protocols import violation
 from stabilize_metrics.tables import ARROWS, NO_VALUE, Cell, Table, best_cells, number
 
 ADDED_SCORES = ("worst_jerk",)  # the last columns of every CSV, so that scripts find the released ones where they were
@@ -21,10 +22,10 @@ TABLE_SCORES = {
         *("stability", "shake", "breathing", "visible", "empty", "distortion", "wobble", "sharpness", "itf"),
         *ADDED_SCORES,
     ),
-    "dvs": ("stability", "distortion", "field_of_view", "correlation"),
-    "difrint": ("stability", "cropping", "distortion"),
-    "difrint-v0": ("stability", "cropping", "distortion"),
-    "nndvs": ("stability", "cropping", "distortion"),
+    "dvs": ("stability", "distortion", "field_of_view", "visible", "correlation"),
+    "difrint": ("stability", "cropping", "visible", "distortion"),
+    "difrint-v0": ("stability", "cropping", "visible", "distortion"),
+    "nndvs": ("stability", "cropping", "visible", "distortion"),
 }
 INPUT_ROW = "(input)"
 MEANS_NOTES = (
@@ -65,13 +66,21 @@ def labelled_tables(tables: dict[str, Table], outcomes: Sequence[Outcome], mode:
         headings = {name: label(name, mode) if kind == "wins" else _heading(outcomes, name, mode) for name in names}
         header = tuple(headings.get(table.header[column], table.header[column]) for column in columns)
         rows = tuple(tuple(row[column] for column in columns) for row in table.rows)
-        shown = replace(table, header=header, rows=rows, caption=definitions(mode), label=f"tab:{mode}-{kind}")
+        shown = replace(table, header=header, rows=rows, label=f"tab:{mode}-{kind}")
         if kind != "wins":
             rivals = _rivals([row[1 : table.keys] for row in rows], [row[0] for row in rows])
             best = _best_in_columns(rows, rivals, first, [_first(outcomes, name, "better") for name in names])
             shown = replace(shown, notes=(*table.notes, ARROWS_NOTE, *_dash_notes(outcomes, names, mode)), best=best)
-        labelled[kind] = shown
+        labelled[kind] = _with_definitions(shown, outcomes, mode)
     return labelled
+
+
+def _with_definitions(table: Table, outcomes: Sequence[Outcome], mode: str) -> Table:
+    """Start the caption with the definitions. If any output violates the mode's protocol, no value is the best."""
+    violated = violation(note for outcome in outcomes for note in outcome.notes)
+    caption = f"{definitions(mode, violated)} {table.caption}".rstrip()
+    notes = table.notes if mode == "robust" else (*table.notes, AREA_NOTE)
+    return replace(table, caption=caption, notes=notes, best=frozenset() if violated else table.best)
 
 
 def _rivals(groups: Sequence[object], methods: Sequence[str]) -> list[list[int]]:
@@ -114,12 +123,12 @@ def _dash_notes(outcomes: Sequence[Outcome], names: Sequence[str], mode: str) ->
 
 
 def _caption(outcomes: Sequence[Outcome], mode: str) -> str:
-    """Return the definitions, with a warning if the means of two methods are over different clips."""
+    """Return a warning if the means of two methods are over different clips."""
     methods = len({o.job.method for o in outcomes})
     values = itertools.product(outcomes, headline_scores(mode))
     counts = Counter((o.job.category, o.job.clip, name) for o, name in values if o.value(name) is not None)
     is_uneven = any(count < methods for count in counts.values())
-    return definitions(mode) + " The methods' means are not all over the same clips." * is_uneven
+    return "The methods' means are not all over the same clips." * is_uneven
 
 
 def with_reasons(clips: Table, outcomes: Sequence[Outcome], mode: str) -> Table:
@@ -132,7 +141,11 @@ def with_reasons(clips: Table, outcomes: Sequence[Outcome], mode: str) -> Table:
 def csv_table(table: Table, mode: str) -> Table:
     """Return a table that names its definitions in every row, after the released columns: CSV has no caption."""
     rows = tuple((*row, mode, VERSION) for row in table.rows)
-    return replace(table, header=(*table.header, "mode", "metrics_version"), rows=rows)
+    header = (*table.header, "mode", "metrics_version")
+    # In the papers' modes, the retained area comes last, so that the released columns keep their positions.
+    order = sorted(range(len(header)), key=lambda column: mode != "robust" and header[column] == "visible")
+    lines = [tuple(line[column] for column in order) for line in (header, *rows)]
+    return replace(table, header=lines[0], rows=tuple(lines[1:]))
 
 
 def _heading(outcomes: Sequence[Outcome], name: str, mode: str) -> str:
@@ -160,7 +173,8 @@ def paper_table(outcomes: Sequence[Outcome], mode: str) -> Table:
     )
     notes = (SUMMARY_NOTE, ARROWS_NOTE, *_dash_notes(outcomes, headline_scores(mode), mode))
     table = Table(f"Summary · {mode}", header, tuple(rows), notes, keys=2, label=f"tab:{mode}-summary")
-    return replace(table, caption=_caption(outcomes, mode), best=best_cells(rows, contests))
+    table = replace(table, caption=_caption(outcomes, mode), best=best_cells(rows, contests))
+    return _with_definitions(table, outcomes, mode)
 
 
 def _method_groups(outcomes: Sequence[Outcome]) -> list[tuple[str, str, list[Outcome]]]:
@@ -181,14 +195,16 @@ def terminal_table(outcomes: Sequence[Outcome], mode: str) -> Table:
             values = ([v for o in within if (v := _value(o, name, which)) is not None] for name in names)
             means = (number(fmean(v) if v else None, _unit(outcomes, n)) for n, v in zip(names, values, strict=True))
             rows.append(("" if index else "all" if category is None else category or "(none)", method, *means))
-    header = ("category", "method", *(SHORT_LABELS.get(name, label(name, mode)) for name in names))
+    short_labels = SHORT_LABELS if mode == "robust" else SHORT_LABELS | {"visible": "area"}
+    header = ("category", "method", *(short_labels.get(name, label(name, mode)) for name in names))
     counts = (f"{method} {sum(1 for o in members if o.judgement)}/{len(members)}" for method, _, members in groups[:-1])
     lower = ["Residual shake and worst jerk are in % of the long side; lower is better."] if mode == "robust" else []
     higher = f"{'Otherwise, higher' if lower else 'Higher'} is better: a distortion of 1 means no distortion."
     notes = (*lower, higher, f"Clips scored: {', '.join(counts)}.", *_dash_notes(outcomes, names, mode))
     rivals = _rivals([row // len(groups) for row in range(len(rows))], [row[1] for row in rows])
     best = _best_in_columns(rows, rivals, 2, [_first(outcomes, name, "better") for name in names])
-    return Table(f"Mean over clips · {mode}", header, tuple(rows), notes, 2, _caption(outcomes, mode), best=best)
+    table = Table(f"Mean over clips · {mode}", header, tuple(rows), notes, 2, _caption(outcomes, mode), best=best)
+    return _with_definitions(table, outcomes, mode)
 
 
 def informative_tables(tables: dict[str, Table]) -> tuple[Table, ...]:

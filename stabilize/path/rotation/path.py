@@ -95,6 +95,10 @@ class RotationPath:
         """Return the same path for another frame size."""
         return replace(self, geometry=geometry)
 
+    def without_zoom(self) -> RotationPath:
+        """Return the path with the same orientation in every frame, at a zoom of 1."""
+        return replace(self, zoom=np.ones_like(self.zoom))
+
     def poses(self) -> tuple[Complex, Complex]:
         """Return the accumulated roll and shift (n, 2) of the input and of the output, in units."""
         before, after = self._steps(self.camera.orientation), self._steps(self.virtual)

@@ -120,6 +120,7 @@ class _Render(TypedDict, total=False):
     interpolator: values.Between | None
     no_upscale: bool | None
     remove_bars: bool | None
+    uncropped: bool | None
     deblur: bool | None
     vfr: bool | None
     hyperlapse: int | str | None

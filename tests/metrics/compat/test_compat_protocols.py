@@ -1,0 +1,46 @@
+"""The papers' modes notice an output whose loss of view their script cannot see."""
+
+import numpy as np
+import pytest
+from scipy.spatial.transform import Rotation
+
+from stabilize_metrics.compat.framing import mean_zoom
+from stabilize_metrics.dataset.layout import Job
+from stabilize_metrics.dataset.results import result_texts
+from stabilize_metrics.dataset.run import Outcome
+from stabilize_metrics.judging import judge
+from stabilize_metrics.protocols import violation
+from stabilize_metrics.tables import headline_table
+from tests.metrics import scenes
+
+
+@pytest.mark.parametrize("zoom", [1, 1.1])
+def test_neither_a_rotation_nor_another_resolution_is_a_zoom(zoom):
+    K_in = np.array([[500, 0, 320], [0, 500, 240], [0, 0, 1]])
+    K_out = np.array([[250 * zoom, 0, 160], [0, 250 * zoom, 120], [0, 0, 1]])
+    B = K_out @ Rotation.from_rotvec([0.1, 0.25, 0.1]).as_matrix() @ np.linalg.inv(K_in)
+    assert mean_zoom([B, np.zeros((3, 3))], (320, 240), (640, 480)) == pytest.approx(zoom)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "mode, frames, wrong", [("dvs", 2, "zoomed"), ("nndvs", 32, "zoomed"), ("difrint", 2, "black")]
+)
+def test_the_wrong_kind_of_output_wins_nothing(mode, frames, wrong, tmp_path):
+    ref = scenes.write(tmp_path / "in.mkv", [scenes.view(np.eye(3))] * frames)
+    filled = scenes.view(scenes.similarity(dx=32))
+    black = filled * (np.arange(320) < 288)
+    views = {"zoomed": scenes.view(scenes.similarity(zoom=0.8)), "black": black, "filled": filled}
+    found = {
+        name: judge(scenes.write(tmp_path / f"{name}.mkv", [view] * frames), ref, mode) for name, view in views.items()
+    }
+    assert [one["visible"].value for one in found.values()] == pytest.approx([0.64, 0.9, 0.9], abs=0.01)
+    assert [name for name, one in found.items() if violation(one.notes)] == [wrong]
+    for names in (set(found), set(found) - {wrong}):
+        is_valid = wrong not in names
+        table = headline_table([found[name] for name in names])
+        assert bool(table.best) == ("et al." in table.caption) == is_valid
+        texts = result_texts([Outcome(Job(name, "", "a", ref, ref), found[name].as_dict()) for name in names], mode)
+        for text in (texts[f"{mode}.md"], texts[f"{mode}_summary.md"]):
+            assert ("**" in text) == ("et al." in text) == is_valid
+        assert texts[f"{mode}_clips.csv"].splitlines()[0].endswith("mode,metrics_version,visible")
