@@ -38,7 +38,11 @@ Outputs = Annotated[
 ]
 Reference = Annotated[
     Path | None,
-    typer.Option("--ref", help="The input video, before stabilisation. Needed for distortion and cropping ratio."),
+    typer.Option(
+        "--ref",
+        help="The input video, before stabilisation. Needed for distortion and cropping ratio. "
+        "For NAME_stabilized.EXT, the default is the video NAME beside it, if their content matches.",
+    ),
 ]
 
 
@@ -46,6 +50,7 @@ def metrics_command(
     outs: Outputs,
     *,
     ref: Reference = None,
+    no_ref: Annotated[bool, typer.Option("--no-ref", help="Do not look for the input; measure only motion.")] = False,
     mode: Mode = None,
     show_all: Annotated[bool, typer.Option("--all", help="Print all metrics, not only the main ones.")] = False,
     as_json: Annotated[bool, typer.Option("--json", help="Print all metrics as JSON.")] = False,
@@ -61,12 +66,13 @@ def metrics_command(
     The video may come from any stabiliser. Several outputs are compared side by side. For a trimmed output, the
     matching part of the input is found automatically.
     """
+    from stabilize_metrics.input_search import choose_input, input_candidates
     from stabilize_metrics.judging import Session, parse_modes
     from stabilize_metrics.parallel import prepare_process
     from stabilize_metrics.progress import progress
     from stabilize_metrics.video import expected_frames, probe, unchanged
 
-    modes = parse_modes(mode or (), ref is not None)
+    modes = parse_modes(mode or ())
     prepare_process()
     if report is not None and "robust" not in modes:
         raise UsageError(f"--report needs the mode robust: use --mode robust,{','.join(modes)}")
@@ -74,13 +80,19 @@ def metrics_command(
         raise UsageError(f"--csv writes the frames of one mode, but {len(modes)} were given: give only one")
     if csv is not None and len(outs) > 1:
         raise UsageError(f"--csv writes the frames of one video, but {len(outs)} were given: give only one")
-    inputs = [*outs, *([] if ref is None else [ref])]
+    if no_ref and ref is not None:
+        raise UsageError("--ref and --no-ref contradict each other: give only one")
+    candidates = [] if no_ref or ref else input_candidates(outs)
+    inputs = [*outs, *(candidates if ref is None else [ref])]
     with file_errors():
         check_files(inputs, [csv, report], overwrite)
+    ref = ref or choose_input(outs, candidates, complain)
+    if csv is not None and ref is None and modes != ("robust",):
+        raise UsageError(f"--csv has no values per frame in mode {modes[0]} without the input: pass it with --ref")
     show_progress = not (quiet or as_json)
     texts: dict[Path, str] = {}
     by_mode: dict[str, list[Judgement]] = {name: [] for name in modes}
-    with unchanged(*inputs), closing(Session(ref, modes, len(outs))) as session:
+    with unchanged(*outs, ref), closing(Session(ref, modes, len(outs))) as session:
         for out, name in product(outs, modes):
             label = f"measuring {out.name}" + f" ({name})" * (len(modes) > 1)
             with progress(label, expected_frames(probe(out)), show_progress) as tick:

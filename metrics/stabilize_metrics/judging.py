@@ -32,7 +32,6 @@ from stabilize_metrics.video import (
     unchanged,
     with_frame_count,
 )
-from stabilize_system.messages import Message, Option
 from stabilize_system.resources import total_memory_bytes, usable_cores
 
 logger = logging.getLogger("stabilize.metrics")
@@ -53,7 +52,7 @@ def judge(out: str | Path, ref: str | Path | None = None, mode: str = "robust", 
     Args:
         out: Path of the stabilised video.
         ref: Path of the video that it was made from. Without it, only the metrics of motion are measured.
-        mode: The metric definitions, one of `MODES`. Only "robust" works without `ref`.
+        mode: The metric definitions, one of `MODES`. Without `ref`, those of papers give only stability.
         tick: Called after each frame with the number of frames measured so far.
 
     Returns:
@@ -63,7 +62,7 @@ def judge(out: str | Path, ref: str | Path | None = None, mode: str = "robust", 
     Raises:
         VideoReadError: A video cannot be read, or it changed during the measurement.
         MismatchError: `out` was not made from `ref`.
-        MetricsError: The mode is unknown or needs `ref`. This is also the base class of the other errors.
+        MetricsError: The mode is unknown. This is also the base class of the other errors.
 
     Example:
         ```python
@@ -90,7 +89,7 @@ class Session:
     ) -> None:
         self.modes = (mode,) if isinstance(mode, str) else tuple(mode)
         for name in self.modes:
-            check_mode(name, ref is not None)
+            check_mode(name)
         self.ref, self.threads, self.is_shared = ref, threads or usable_cores(), outputs > 1
         self._shares_features = len(FULL_SIZE_MODES.intersection(self.modes)) > 1
         self.of_input = Spool(enabled=self.is_shared or self._shares_features)
@@ -147,20 +146,18 @@ class _Output:
     timing: Timing | None = None
 
 
-def parse_modes(names: Iterable[str], with_ref: bool) -> tuple[str, ...]:
+def parse_modes(names: Iterable[str]) -> tuple[str, ...]:
     """Return the modes of all `--mode` options, which may be lists with commas. Raises like `check_mode`."""
     modes = tuple(dict.fromkeys(mode.strip().lower() for name in names for mode in name.split(","))) or ("robust",)
     for mode in modes:
-        check_mode(mode, with_ref)
+        check_mode(mode)
     return modes
 
 
-def check_mode(mode: str, with_ref: bool) -> None:
-    """Raise `UsageError` for an unknown mode, and for a mode that needs the input if there is none."""
+def check_mode(mode: str) -> None:
+    """Raise `UsageError` for an unknown mode."""
     if mode not in MODES:
         raise UsageError(f"unknown mode {mode!r}; choose from {', '.join(MODES)}")
-    if not with_ref and mode != "robust":
-        raise UsageError(Message(f"mode {mode} needs the input video: pass it with ", Option("--ref")))
 
 
 def _sized(video: Footage, mode: str) -> Footage:
@@ -173,8 +170,10 @@ def _judged(out: Path, session: Session, mode: str, tick: Tick | None) -> Judgem
     with working(_threads(session, mode, output.video), session.of_input, output.features) as work:
         if mode == "robust":
             work.start(load_scipy)  # while the first frames are being decoded
-        if source is None:
-            found = _robust_alone(output.video, work, tick)
+        if source is None and mode == "robust":
+            found = _robust_alone(output.video.small, work, tick)
+        elif source is None:
+            found = _published_alone(mode, session.frames(output.video, mode), output.video.info, work, tick)
         else:
             found = _compared(output, session, mode, work, tick)
     notes = found.notes + _damage(_sized(output.video, mode), "output")
@@ -183,9 +182,9 @@ def _judged(out: Path, session: Session, mode: str, tick: Tick | None) -> Judgem
 
 def _threads(session: Session, mode: str, output: Footage) -> int:
     """Limit the threads of the modes that detect SIFT features at full size: each needs 0.5 GB at 1080p."""
-    if mode not in FULL_SIZE_MODES or session.source is None:
+    if mode not in FULL_SIZE_MODES:
         return session.threads
-    pixels = max(video.info.size[0] * video.info.size[1] for video in (output, session.source))
+    pixels = max(video.info.size[0] * video.info.size[1] for video in (output, session.source or output))
     return max(1, min(session.threads, int(MEMORY_FRACTION_MAX * total_memory_bytes() / (BYTES_PER_PIXEL * pixels))))
 
 
@@ -196,6 +195,15 @@ def _robust_alone(output: Footage, work: Work, tick: Tick | None) -> Judgement:
     alone = ((_active_area(frame, region.bars), None) for frame in output.frames(keep=False))
     found = judge_robust(_counted(alone, tick), _inside(output, region.bars), None, (region.overlays, None), work)
     return replace(found, notes=found.notes + region.notes("output"))
+
+
+def _published_alone(
+    mode: str, frames: Iterable[GrayFrame], out: VideoInfo, work: Work, tick: Tick | None
+) -> Judgement:
+    """Return a paper's stability scores, which are the only ones that need no input frames."""
+    found = _published(mode, _counted(((frame, None) for frame in frames), tick), out, out, work)
+    scores = tuple(replace(score, input=None) for score in found.scores if score.name.startswith("stability"))
+    return Judgement(mode, out, None, scores, found.notes)
 
 
 def _compared(output: _Output, session: Session, mode: str, work: Work, tick: Tick | None) -> Judgement:

@@ -101,6 +101,8 @@ def headline_table(judgements: list[Judgement]) -> Table:
         hints.append(PAPER_MODES_HINT if first.ref else "Add --ref INPUT to measure distortion and cropping ratio.")
     elif first.ref:
         legend = [AREA_NOTE]
+    else:
+        hints.append("Add --ref INPUT for the other metrics, and to check that the video is cropped as in the paper.")
     notes = [line for block in (legend, table.notes, hints) if block for line in ("", *block)]
     return replace(table, notes=tuple(notes))
 

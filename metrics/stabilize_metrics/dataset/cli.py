@@ -88,7 +88,7 @@ def score(
     from stabilize_metrics.progress import progress
     from stabilize_metrics.tables import print_table
 
-    modes = parse_modes([mode] if isinstance(mode, str) else mode, with_ref=True)
+    modes = parse_modes([mode] if isinstance(mode, str) else mode)
     pairs = find_jobs(dataset, results)
     inputs = [dataset, *(path for job in pairs for path in (job.ref, job.out, job.uncropped) if path)]
     for name in modes:

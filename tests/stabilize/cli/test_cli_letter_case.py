@@ -37,7 +37,7 @@ def test_options(cli):
 
 def test_modes_of_metrics():
     given = _load("metrics").make_context("metrics", ["a.mp4", "--mode", "DVS,Robust"]).params["mode"]
-    assert parse_modes(given, with_ref=True) == ("dvs", "robust")
+    assert parse_modes(given) == ("dvs", "robust")
 
 
 def test_file_names_keep_their_case(cli):
