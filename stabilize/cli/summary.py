@@ -145,8 +145,8 @@ def _shake_rows(source: Report | Evidence) -> list[tuple[str, str]]:
     shake = f"{after.shift_percent:.3f} % of the long side (input {before.shift_percent:.3f} %){part}"
     roll = f"{after.roll_deg:.3f} degrees (input {before.roll_deg:.3f})"
     return [
-        *([("residual shake", shake)] if round(max(before.shift_percent, after.shift_percent), 3) else []),
-        *([("residual roll", roll)] if round(max(before.roll_deg, after.roll_deg), 3) else []),
+        *([("predicted shake", shake)] if round(max(before.shift_percent, after.shift_percent), 3) else []),
+        *([("predicted roll", roll)] if round(max(before.roll_deg, after.roll_deg), 3) else []),
     ]
 
 
@@ -194,6 +194,10 @@ def _frames_text(frames: int, shots: int, untracked: int, bridging: str = "") ->
 def seconds_line(seconds: dict[str, float], frames: int) -> str:
     """Format the seconds of each stage that took noticeable time, and the overall frames per second."""
     total = sum(seconds.values())
-    speed = f" ({frames / total:.0f} frames/s overall)" if total > 0 else ""
+    speed = f" ({_speed_text(frames / total)} overall)" if total > 0 and frames else ""
     stages = ", ".join(f"{stage} {value:.1f}" for stage, value in seconds.items() if round(value, 1))
     return (stages or "under 0.1") + speed
+
+
+def _speed_text(frames_per_s: float) -> str:
+    return f"{frames_per_s:.0f} frames/s" if frames_per_s >= 1 else f"{1 / frames_per_s:.1f} s per frame"

@@ -37,7 +37,15 @@ def test_run_prints_one_table(shaky, cli):
     lines = result.out.splitlines()
     assert lines[0] == str(target)
     labels = [line.strip().split("  ")[0] for line in lines[1:]]
-    assert labels == ["summary", "frames", "smoothing", "cropping ratio", "residual shake", "residual roll", "seconds"]
+    assert labels == [
+        "summary",
+        "frames",
+        "smoothing",
+        "cropping ratio",
+        "predicted shake",
+        "predicted roll",
+        "seconds",
+    ]
     assert frame_count(target) == 36
 
 

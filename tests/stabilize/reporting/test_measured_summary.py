@@ -56,7 +56,7 @@ def test_an_unknown_shake_has_its_cause_and_no_figures(motion, cause, warnings):
     evidence = evidence_of(motion)
     assert (evidence.shake_unknown, evidence.shake_fraction, kinds(evidence)) == (cause, 0, warnings)
     assert "steadier" not in verdict(evidence) and "already steady" not in verdict(evidence)
-    assert not any(label.startswith("residual") for label, _ in _evidence_rows(evidence, "", FRAMES, 1))
+    assert not any(label.startswith("predicted") for label, _ in _evidence_rows(evidence, "", FRAMES, 1))
 
 
 @pytest.mark.slow
@@ -67,7 +67,7 @@ def test_untracked_frames_do_not_dilute_the_shake():
     assert evidence.shake_fraction == pytest.approx(55 / 89)
     assert evidence.shake_before.shift_percent == pytest.approx(whole.shake_before.shift_percent)
     assert evidence.shake_before.shift_percent == pytest.approx(100 * 6 / 640, rel=0.25)
-    assert "62 %" in dict(_evidence_rows(evidence, "", FRAMES, 1))["residual shake"]
+    assert "62 %" in dict(_evidence_rows(evidence, "", FRAMES, 1))["predicted shake"]
 
 
 def test_a_gyro_log_measures_what_the_frames_do_not():
@@ -129,6 +129,10 @@ def test_saved_files_keep_what_the_summary_needs(tmp_path):
 
 def test_a_stage_that_took_no_time_is_left_out():
     assert "gyro" not in seconds_line({"analyse": 1.0, "gyro": 1e-6, "render": 2.0}, 90)
+
+
+def test_a_slow_run_gives_its_seconds_per_frame():
+    assert "4.5 s" in seconds_line({"analyse": 45.0}, 10)
 
 
 def test_a_black_passage_is_a_note_with_its_times():
