@@ -44,6 +44,10 @@ Reference = Annotated[
         "For NAME_stabilized.EXT, the default is the video NAME beside it, if their content matches.",
     ),
 ]
+TRACK_REGION_HELP = "Measure motion only in this rectangle: X,Y,WIDTH,HEIGHT in pixels or percent. It can be repeated."
+IGNORE_HELP = "Do not measure motion in this rectangle, written as for --track-region."
+TrackRegion = Annotated[list[str] | None, typer.Option("--track-region", metavar="REGION", help=TRACK_REGION_HELP)]
+Ignore = Annotated[list[str] | None, typer.Option("--ignore", metavar="REGION", help=IGNORE_HELP)]
 
 
 def metrics_command(
@@ -52,6 +56,8 @@ def metrics_command(
     ref: Reference = None,
     no_ref: Annotated[bool, typer.Option("--no-ref", help="Do not look for the input; measure only motion.")] = False,
     mode: Mode = None,
+    track_region: TrackRegion = None,
+    ignore: Ignore = None,
     show_all: Annotated[bool, typer.Option("--all", help="Print all metrics, not only the main ones.")] = False,
     as_json: Annotated[bool, typer.Option("--json", help="Print all metrics as JSON.")] = False,
     csv: Annotated[Path | None, typer.Option("--csv", help="Write per-frame measurements to this CSV file.")] = None,
@@ -70,16 +76,15 @@ def metrics_command(
     from stabilize_metrics.judging import Session, parse_modes
     from stabilize_metrics.parallel import prepare_process
     from stabilize_metrics.progress import progress
+    from stabilize_metrics.robust.selection import select
     from stabilize_metrics.video import expected_frames, probe, unchanged
 
     modes = parse_modes(mode or ())
     prepare_process()
-    if report is not None and "robust" not in modes:
-        raise UsageError(f"--report needs the mode robust: use --mode robust,{','.join(modes)}")
-    if csv is not None and len(modes) > 1:
-        raise UsageError(f"--csv writes the frames of one mode, but {len(modes)} were given: give only one")
-    if csv is not None and len(outs) > 1:
-        raise UsageError(f"--csv writes the frames of one video, but {len(outs)} were given: give only one")
+    _check_file_options(outs, modes, csv, report)
+    has_regions = bool(track_region or ignore)
+    if has_regions and modes != ("robust",):
+        raise UsageError("the papers' scripts measure whole frames: use --track-region and --ignore with --mode robust")
     if no_ref and ref is not None:
         raise UsageError("--ref and --no-ref contradict each other: give only one")
     candidates = [] if no_ref or ref else input_candidates(outs)
@@ -89,10 +94,11 @@ def metrics_command(
     ref = ref or choose_input(outs, candidates, complain)
     if csv is not None and ref is None and modes != ("robust",):
         raise UsageError(f"--csv has no values per frame in mode {modes[0]} without the input: pass it with --ref")
+    selection = select(track_region or (), ignore or (), probe(ref or outs[0]).size) if has_regions else None
     show_progress = not (quiet or as_json)
     texts: dict[Path, str] = {}
     by_mode: dict[str, list[Judgement]] = {name: [] for name in modes}
-    with unchanged(*outs, ref), closing(Session(ref, modes, len(outs))) as session:
+    with unchanged(*outs, ref), closing(Session(ref, modes, len(outs), selection=selection)) as session:
         for out, name in product(outs, modes):
             label = f"measuring {out.name}" + f" ({name})" * (len(modes) > 1)
             with progress(label, expected_frames(probe(out)), show_progress) as tick:
@@ -117,6 +123,15 @@ def metrics_command(
                 _print_tables(judgements, show_all)
         _ask_if_swapped(everything)
         _warn_of_violations(everything)
+
+
+def _check_file_options(outs: list[Path], modes: tuple[str, ...], csv: Path | None, report: Path | None) -> None:
+    if report is not None and "robust" not in modes:
+        raise UsageError(f"--report needs the mode robust: use --mode robust,{','.join(modes)}")
+    if csv is not None and len(modes) > 1:
+        raise UsageError(f"--csv writes the frames of one mode, but {len(modes)} were given: give only one")
+    if csv is not None and len(outs) > 1:
+        raise UsageError(f"--csv writes the frames of one video, but {len(outs)} were given: give only one")
 
 
 def _warn_of_violations(judgements: list[Judgement]) -> None:

@@ -18,9 +18,10 @@ from stabilize_metrics.model import SKIPPED, Judgement, Timing
 from stabilize_metrics.pairing import CommonFrames
 from stabilize_metrics.parallel import Work, working
 from stabilize_metrics.progress import Tick
-from stabilize_metrics.robust.regions import output_region, own_region
+from stabilize_metrics.robust.regions import Region, output_region, own_region
+from stabilize_metrics.robust.selection import Selection
 from stabilize_metrics.robust.series import load_scipy
-from stabilize_metrics.scene import Bars
+from stabilize_metrics.scene import Bars, Mask
 from stabilize_metrics.spool import Spool
 from stabilize_metrics.video import (
     FramePair,
@@ -81,12 +82,19 @@ class Session:
 
     Frames and features are kept where another of the `outputs` or modes needs them. Those of an output are kept until
     the next output, so measure each one in all its modes first. The results do not depend on `threads`, which defaults
-    to one per core.
+    to one per core. `selection` limits where the mode `robust` tracks motion.
     """
 
     def __init__(
-        self, ref: Path | None, mode: str | Sequence[str], outputs: int = 1, threads: int | None = None
+        self,
+        ref: Path | None,
+        mode: str | Sequence[str],
+        outputs: int = 1,
+        threads: int | None = None,
+        *,
+        selection: Selection | None = None,
     ) -> None:
+        self.selection = selection
         self.modes = (mode,) if isinstance(mode, str) else tuple(mode)
         for name in self.modes:
             check_mode(name)
@@ -171,12 +179,14 @@ def _judged(out: Path, session: Session, mode: str, tick: Tick | None) -> Judgem
         if mode == "robust":
             work.start(load_scipy)  # while the first frames are being decoded
         if source is None and mode == "robust":
-            found = _robust_alone(output.video.small, work, tick)
+            found = _robust_alone(output.video.small, work, tick, session.selection)
         elif source is None:
             found = _published_alone(mode, session.frames(output.video, mode), output.video.info, work, tick)
         else:
             found = _compared(output, session, mode, work, tick)
     notes = found.notes + _damage(_sized(output.video, mode), "output")
+    if session.selection and mode == "robust":
+        notes += (session.selection.note,)
     return replace(found, out=with_frame_count(output.video.info), notes=notes)
 
 
@@ -188,12 +198,15 @@ def _threads(session: Session, mode: str, output: Footage) -> int:
     return max(1, min(session.threads, int(MEMORY_FRACTION_MAX * total_memory_bytes() / (BYTES_PER_PIXEL * pixels))))
 
 
-def _robust_alone(output: Footage, work: Work, tick: Tick | None) -> Judgement:
+def _robust_alone(output: Footage, work: Work, tick: Tick | None, selection: Selection | None) -> Judgement:
     from stabilize_metrics.robust.judge import judge_robust
 
     region = own_region(output)
     alone = ((_active_area(frame, region.bars), None) for frame in output.frames(keep=False))
-    found = judge_robust(_counted(alone, tick), _inside(output, region.bars), None, (region.overlays, None), work)
+    untracked = _untracked(selection, output, region), None
+    found = judge_robust(
+        _counted(alone, tick), _inside(output, region.bars), None, (region.overlays, None), work, untracked=untracked
+    )
     return replace(found, notes=found.notes + region.notes("output"))
 
 
@@ -217,7 +230,7 @@ def _compared(output: _Output, session: Session, mode: str, work: Work, tick: Ti
         session.frames(video, mode), session.frames(source, mode, keep=session.is_shared), ref, timing
     )
     if mode == "robust":
-        found = _robust(_counted(common, tick), video.small, source.small, timing, work)
+        found = _robust(_counted(common, tick), video.small, source.small, timing, work, selection=session.selection)
     else:
         found = _published(mode, _counted(common, tick), out, ref, work)
     notes = _timing_notes(timing, out, ref) + common.notes + found.notes
@@ -225,13 +238,18 @@ def _compared(output: _Output, session: Session, mode: str, work: Work, tick: Ti
     return replace(found, ref=with_frame_count(ref), notes=notes, timing=timing)
 
 
-def _robust(pairs: FramePairs, output: Footage, source: Footage, timing: Timing, work: Work) -> Judgement:
+def _robust(
+    pairs: FramePairs, output: Footage, source: Footage, timing: Timing, work: Work, *, selection: Selection | None
+) -> Judgement:
     from stabilize_metrics.robust.judge import judge_robust
 
     after, before = output_region(output, source, timing), own_region(source)
     pairs = ((_active_area(out, after.bars), ref and _active_area(ref, before.bars)) for out, ref in pairs)
     overlays = after.overlays, before.overlays
-    found = judge_robust(pairs, _inside(output, after.bars), _inside(source, before.bars), overlays, work)
+    untracked = _untracked(selection, output, after), _untracked(selection, source, before)
+    found = judge_robust(
+        pairs, _inside(output, after.bars), _inside(source, before.bars), overlays, work, untracked=untracked
+    )
     bars = {"bars_out": np.array(astuple(after.bars)), "bars_in": np.array(astuple(before.bars))}
     return replace(found, notes=found.notes + before.notes("input") + after.notes("output"), extra=found.extra | bars)
 
@@ -244,6 +262,10 @@ def _published(mode: str, pairs: FramePairs, out: VideoInfo, ref: VideoInfo, wor
     from stabilize_metrics.compat.programs import judge_program
 
     return judge_program(mode, pairs, out, ref, work)
+
+
+def _untracked(selection: Selection | None, video: Footage, region: Region) -> Mask | None:
+    return None if selection is None else selection.untracked(video.info.size, region)
 
 
 def _active_area(frame: GrayFrame, bars: Bars) -> GrayFrame:

@@ -82,9 +82,12 @@ def judge_robust(
     ref: VideoInfo | None,
     overlays: Overlays = (None, None),
     work: Work | None = None,
+    *,
+    untracked: Overlays = (None, None),
 ) -> Judgement:
     """Score the output alone, or against its input if `ref` is given. `pairs` are at analysis size."""
-    measured, subjects = separated(measure(pairs, out, ref, overlays, work), out.size, ref.size if ref else None)
+    measured = measure(pairs, out, ref, overlays, work, untracked=untracked)
+    measured, subjects = separated(measured, out.size, ref.size if ref else None)
     out_motion = motion(measured.out, out.size, measured.ref if ref else None)
     ref_motion = motion(measured.ref, ref.size) if ref else None
     wobble_out, wobble_in = _wobble(measured.out), _wobble(measured.ref)

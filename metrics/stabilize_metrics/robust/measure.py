@@ -150,11 +150,17 @@ def measure(
     ref: VideoInfo | None,
     overlays: Overlays = (None, None),
     work: Work | None = None,
+    *,
+    untracked: Overlays = (None, None),
 ) -> Measured:
-    """Measure all frames in one streaming pass. `pairs` are at analysis size; `out` and `ref` have the native sizes."""
+    """Measure all frames in one streaming pass. `pairs` are at analysis size; `out` and `ref` have the native sizes.
+
+    A mask in `untracked` replaces that in `overlays` for tracking motion, but not for aligning the two videos.
+    """
     work, result = work or Work(), Measured(Track(), Track(), Overlap())
-    detected = work.map(partial(_detect_and_track_input, overlays, work), _with_last_input(pairs))
-    tracked = _recorded(work.map(_track_output, with_previous(detected)), result)
+    of_input = overlays[1] if untracked[1] is None else untracked[1]
+    detected = work.map(partial(_detect_and_track_input, (overlays[0], of_input), work), _with_last_input(pairs))
+    tracked = _recorded(work.map(partial(_track_output, untracked[0]), with_previous(detected)), result)
     if ref is None:
         deque(tracked, maxlen=0)
         return result
@@ -183,9 +189,12 @@ def _detect_and_track_input(overlays: Overlays, work: Work, item: tuple[_Pair, G
     return replace(pair, ref_step=step, points=detect(pair.out.gray, overlays[0]))
 
 
-def _track_output(item: tuple[_Pair | None, _Pair]) -> _Pair:
+def _track_output(untracked: Mask | None, item: tuple[_Pair | None, _Pair]) -> _Pair:
     prev, pair = item
-    return replace(pair, out_step=measure_step(prev.out.gray, pair.out.gray, prev.points)) if prev else pair
+    if prev is None:
+        return pair
+    points = prev.points if untracked is None else detect(prev.out.gray, untracked)
+    return replace(pair, out_step=measure_step(prev.out.gray, pair.out.gray, points))
 
 
 def _recorded(pairs: Iterable[_Pair], result: Measured) -> Iterator[_Pair]:
