@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from stabilize_metrics.model import VERSION
+from stabilize_metrics.protocols import UNCROPPED_MODES
 
 HEADLINE = ("stability", "distortion", "visible", "shake", "worst_jerk")
 """Keys of the five main results of the mode `robust`."""
@@ -101,12 +102,14 @@ def unit_label(unit: str) -> str:
     return _UNITS.get(unit, unit)
 
 
-def definitions(mode: str, violation: str = "") -> str:
+def definitions(mode: str, violation: str = "", *, has_input: bool = True) -> str:
     """Return the sentences that name a mode's definitions and their version, and the tables that they compare with.
 
-    `violation` says how an output departs from the protocol of the mode, if one does.
+    `violation` says how an output departs from the protocol of the mode, if one does. Checking that needs the input.
     """
     source, comparable = _DEFINITIONS[mode]
+    if not has_input and mode != "robust":
+        comparable += ", if the video is uncropped" if mode in UNCROPPED_MODES else ", if the video has no borders"
     if violation:
         comparable = f"Do not rank by these values or compare them with published ones: an output is {violation}"
     return f"Definitions: {source} (mode {mode}, stabilize metrics version {VERSION}). {comparable}."

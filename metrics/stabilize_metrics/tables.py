@@ -76,7 +76,7 @@ def scores_table(judgement: Judgement) -> Table:
     scores = (judgement[key] for key in keys)
     rows = tuple((*_row([score], judgement), f"{score.failures}/{score.total}") for score in scores)
     header = ("metric", "output", *_input_column(judgement), "unit", "failed")
-    caption = definitions(judgement.mode, violation(judgement.notes))
+    caption = definitions(judgement.mode, violation(judgement.notes), has_input=judgement.ref is not None)
     return Table(_title([judgement]), header, rows, _notes([judgement], keys), caption=caption)
 
 
@@ -102,7 +102,7 @@ def headline_table(judgements: list[Judgement]) -> Table:
     elif first.ref:
         legend = [AREA_NOTE]
     else:
-        hints.append("Add --ref INPUT for the other metrics, and to check that the video is cropped as in the paper.")
+        hints.append("Add --ref INPUT for the other metrics.")
     notes = [line for block in (legend, table.notes, hints) if block for line in ("", *block)]
     return replace(table, notes=tuple(notes))
 
@@ -114,7 +114,8 @@ def _side_by_side(judgements: list[Judgement], keys: list[str]) -> Table:
     contests = ((first[key].better, [(row, 1 + n) for n in range(len(names))]) for row, key in enumerate(keys))
     header = ("metric", *names, *_input_column(first), "unit")
     violated = violation(note for one in judgements for note in one.notes)
-    caption, best = definitions(first.mode, violated), best_cells(rows, () if violated else contests)
+    caption = definitions(first.mode, violated, has_input=first.ref is not None)
+    best = best_cells(rows, () if violated else contests)
     return Table(_title(judgements), header, rows, _notes(judgements, keys), caption=caption, best=best)
 
 
