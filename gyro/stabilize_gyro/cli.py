@@ -122,6 +122,7 @@ def log_facts(log: GyroLog) -> dict[str, object]:
     """Return what a log contains, for text or JSON."""
     from stabilize_gyro.describe import lens_text
 
+    ois = log.ois or log.raw_ois
     damage = [f"line {d.line}: {d.reason}" if d.line else f"{d.time_s:.3f} s: {d.reason}" for d in log.damage]
     return {
         "source": log.source,
@@ -133,7 +134,7 @@ def log_facts(log: GyroLog) -> dict[str, object]:
         "readout": _readout_fact(log),
         "lens": log.lens or (log.camera_lens and lens_text(log.camera_lens)),
         "eis": _stabilization_fact(log),
-        "ois": None if log.ois is None else f"{len(log.ois.time_s)} lens positions",
+        "ois": None if ois is None else f"{len(ois.time_s)} lens positions",
         "frames": None if log.frame_time_s is None else len(log.frame_time_s),
         "video_s": None if log.first_frame_s is None else round(log.first_frame_s, 6),
         "note": list(log.notes),

@@ -10,7 +10,7 @@ from pathlib import Path
 import numpy as np
 
 from stabilize_gyro.errors import LogError
-from stabilize_gyro.log import Float, GyroLog, OisLog
+from stabilize_gyro.log import Float, GyroLog, OisLog, RawOis
 from stabilize_gyro.readers.clock import gap_limit_s
 from stabilize_gyro.readers.table import MAX_ROWS
 
@@ -57,6 +57,7 @@ def concatenate_logs(logs: Sequence[GyroLog], starts_s: Sequence[float]) -> Gyro
         ),
         origin_s=first.origin_s - shifts_s[0],
         ois=_concatenate_ois(logs, shifts_s),
+        raw_ois=_concatenate_raw_ois(logs, shifts_s),
         beside=tuple(file for log in logs for file in log.files)[1:],
         frame_time_s=_merge(frames_s, shifts_s)[0] if has_frames else None,
         warnings=tuple(dict.fromkeys(warning for log in logs for warning in log.warnings)),
@@ -102,6 +103,14 @@ def _unit_factor(log: GyroLog, first: GyroLog) -> float:
     """Return the factor from the unit that was guessed for a log to the one guessed for the first."""
     factors = dict(first.possible_units)
     return next((factor / factors[name] for name, factor in log.possible_units if name in factors), 1.0)
+
+
+def _concatenate_raw_ois(logs: Sequence[GyroLog], shifts_s: Sequence[float]) -> RawOis | None:
+    parts = [log.raw_ois for log in logs if log.raw_ois is not None]
+    if len(parts) < len(logs):
+        return None
+    time_s, used = _merge([part.time_s for part in parts], shifts_s)
+    return RawOis(time_s, _select([part.position for part in parts], used), all(part.is_in_pixels for part in parts))
 
 
 def _concatenate_ois(logs: Sequence[GyroLog], shifts_s: Sequence[float]) -> OisLog | None:

@@ -20,7 +20,7 @@ def motion_data_text(log: GyroLog) -> str:
         "" if log.accel_m_s2 is None else "gravity" if log.from_orientations else "acceleration",
         "" if log.image is None else "orientations of the stabilised image",
         "" if log.frame_time_s is None else "frame times",
-        "" if log.ois is None else "optical stabilisation",
+        "" if log.ois is None and log.raw_ois is None else "optical stabilisation",
         f"readout time of {abs(readout_s) * 1000:.4g} ms" if readout_s else "",
         "" if log.camera_stabilization is None else f"{log.camera_stabilization_name} {state}",
     ]

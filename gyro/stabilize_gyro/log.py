@@ -44,6 +44,18 @@ class OisLog:
 
 
 @dataclass(frozen=True, slots=True)
+class RawOis:
+    """OIS samples from a table, which still have to be calibrated against the video."""
+
+    time_s: Float
+    """(n,) strictly increasing timestamps in seconds, on the clock of the `GyroLog`."""
+    position: Float
+    """(n, 2) lens positions as they were logged."""
+    is_in_pixels: bool = False
+    """Whether they are the image shift to the right and down in pixels; otherwise scale and signs are unknown."""
+
+
+@dataclass(frozen=True, slots=True)
 class GyroLog:
     """A gyroscope log with n samples, in SI units."""
 
@@ -127,6 +139,8 @@ class GyroLog:
     """The lens or lens mode as Gyroflow's profiles name it, such as "Wide", if the file states it."""
     stabilization_mode: str | None = None
     """The mode of the camera's stabilisation as Gyroflow's profiles name it, such as "HS Boost"."""
+    raw_ois: RawOis | None = field(default=None, kw_only=True)
+    """OIS samples from a table. `match_logs` converts them to `ois` if the video confirms them."""
 
     def __post_init__(self) -> None:
         n = len(self.time_s)

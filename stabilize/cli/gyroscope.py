@@ -49,25 +49,35 @@ def sync(  # noqa: PLR0917
     ] = None,
     overwrite: OverwriteOpt = False,
     as_json: Annotated[bool, typer.Option("--json", help="Print the result as JSON.")] = False,
+    ois: Annotated[
+        str | None,
+        typer.Option(
+            "--ois", metavar="FILE|off", help="Table of OIS samples on the log's clock, or off to ignore OIS."
+        ),
+    ] = None,
 ) -> None:
     """Synchronise a gyroscope log with a video.
 
     Prints the time offset, clock drift, axes, rolling-shutter readout time and focal length, with standard errors.
     The exit code is 1 if the log does not match the video.
     """
+    from stabilize.fusion.gyro.find import with_selected_ois
     from stabilize_gyro.lens.library import folder_profiles
     from stabilize_gyro.readers import Candidate, find_logs, read_log, side_files
     from stabilize_gyro.readers.companions import log_files
 
     options = logs.read_options(columns, gyro_units, accel_units, time_unit, log_format)
-    inputs = [video, *([lens] if lens else []), *folder_profiles(lens)]
+    inputs = [video, *([lens] if lens else []), *folder_profiles(lens), *([Path(ois)] if ois else [])]
     inputs += [file for one in (log, *side_files(video)) if one is not None for file in log_files(one)]
     if plot is not None:
         from stabilize_gyro.plot import check_ending, plot_sync
 
         check_ending(plot)
         logs.check_output(plot, inputs, overwrite)
+    candidates: Iterable[Candidate]
     candidates = find_logs(video, options) if log is None else [Candidate(read_log(log, options))]
+    if ois is not None:
+        candidates = with_selected_ois(candidates, ois)
     match, notes = _match_video(video, candidates, focal_px, lens)
     if plot is not None:
         plot_sync(match, plot, inputs, overwrite)

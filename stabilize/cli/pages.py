@@ -32,7 +32,7 @@ OPTION_GROUPS = {
     "Checking the result": "--preview --compare --mask",
     "Input": "--join --fps --deinterlace --active-area --stereo --eye-resolution --flat",
     "Lens and gyroscope log": "--lens --lens-correction --horizon --focal --gyro-nudge --gyro-columns --gyro-units "
-    "--time-unit",
+    "--time-unit --ois",
     "Settings and reports": "--config --set --print-config --print-schema --quiet --verbose --json --help --help-all",
     "Performance": "--cache --workers --max-memory --scheduler --hwaccel --backend --device",
     "Algorithms and neural networks": "--solver --look-ahead --flow --interpolator --fill-net --restore",

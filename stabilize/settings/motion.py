@@ -213,6 +213,15 @@ class GyroConfig(Settings):
             none="estimated",
         ),
     ] = None
+    ois: Annotated[
+        Text | None,
+        about(
+            "Table of optical image stabilisation (OIS) samples on the gyro log's clock, or off to ignore OIS.",
+            "--ois",
+            metavar="FILE|off",
+            none="from the log, or estimated",
+        ),
+    ] = None
     nudge_ms: Annotated[
         Annotated[float, Meta(ge=-100, le=100)],
         about("Milliseconds to add to the estimated sync offset between log and video.", "--gyro-nudge", "ms", "MS"),

@@ -15,6 +15,7 @@ from stabilize_system.reading import PathLike
 
 FILE_SETTINGS: dict[str, str | tuple[str, ...]] = {
     "gyro.lens": "",
+    "gyro.ois": "",
     "motion.flow": ".onnx",
     "motion.ignore": IMAGE_SUFFIXES,
     "motion.track_region": IMAGE_SUFFIXES,
@@ -48,6 +49,8 @@ def _values(config: Config, name: str) -> list[str]:
 
 
 def _is_file(name: str, value: str) -> bool:
+    if (name, value) == ("gyro.ois", "off"):
+        return False
     return value.lower().endswith(FILE_SETTINGS[name])
 
 

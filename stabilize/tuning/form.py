@@ -27,7 +27,7 @@ from stabilize.video.encode.containers import default_output
 from stabilize_system.messages import Message, Option
 
 # Which frames there are, and files of this machine, are chosen on the command line alone.
-FIXED_SECTIONS, FIXED = ("part", "decode"), ("gyro.lens", "render.hyperlapse", "encode.overwrite")
+FIXED_SECTIONS, FIXED = ("part", "decode"), ("gyro.lens", "gyro.ois", "render.hyperlapse", "encode.overwrite")
 REGIONS = ("motion.ignore", "motion.track_region")
 """The page sees and changes only their rectangles; mask images of the command line stay."""
 

@@ -22,6 +22,7 @@ from .capture import Alignment, capture_times
 from .duplicates import without_duplicates
 from .frame_rate import fitting_time_scale
 from .ois import synchronize_with_ois
+from .ois_calibration import synchronize_with_raw_ois
 from .problem import SyncSettings
 from .result import SyncResult
 from .scale import in_other_unit, in_unit_of_video
@@ -157,11 +158,20 @@ def _restrict_to_span(tracks: Tracks, span_s: Float) -> Tracks:
 def _synchronize_in_best_unit(tracks: Tracks, given: GyroLog, settings: SyncSettings) -> Match:
     """Synchronise at the frame times of `tracks`, and correct the unit of the angular rates if it is wrong."""
     log = in_unit_of_video(tracks, given, settings)
-    sync = synchronize_with_ois(tracks, log, settings)
-    if not sync.accepted and (other := in_other_unit(tracks, log, settings)):
-        retry = synchronize_with_ois(tracks, other, settings)
-        log, sync = (other, retry) if retry.accepted else (log, sync)
-    return Match(log, tracks, settings, sync, notes=() if log.gyro_rad_s is given.gyro_rad_s else log.notes[-1:])
+    match = _synchronize_log(tracks, log, settings)
+    if not match.sync.accepted and (other := in_other_unit(tracks, log, settings)):
+        retry = _synchronize_log(tracks, other, settings)
+        match = retry if retry.sync.accepted else match
+    unit_notes = () if match.log.gyro_rad_s is given.gyro_rad_s else match.log.notes[-1:]
+    return replace(match, notes=(*unit_notes, *match.notes))
+
+
+def _synchronize_log(tracks: Tracks, log: GyroLog, settings: SyncSettings) -> Match:
+    """Synchronise a log, and calibrate its OIS samples if they come from a table."""
+    if log.raw_ois is None:
+        return Match(log, tracks, settings, synchronize_with_ois(tracks, log, settings))
+    log, sync, note = synchronize_with_raw_ois(tracks, log, log.raw_ois, settings)
+    return Match(log, tracks, settings, sync, notes=(note,) if sync.accepted else ())
 
 
 def _search_frame_rate(tracks: Tracks, log: GyroLog, settings: SyncSettings) -> Match | None:

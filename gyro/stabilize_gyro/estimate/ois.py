@@ -88,8 +88,8 @@ def logged_shift(ois: OisLog, sync: SyncResult, width: int, height: int) -> Lens
     return _shift_from_counts(sync.video_time(ois.time_s + delay_s), ois.shift, width, height)
 
 
-def _shift_from_counts(time_s: Float, counts: Float, width: int, height: int) -> LensShift:
-    """Convert OIS samples (n, 2) at video times (n,) from counts, the raw units of `OisLog.shift`, to pixels.
+def merge_repeated_samples(time_s: Float, counts: Float) -> tuple[Float, Float]:
+    """Return the times (n,) and values (n, 2) of OIS samples without repetitions.
 
     Android reports the samples frame by frame, and repeats one from the frame before with a slightly different
     timestamp. A spline through both would have zero slope there, so samples that nearly coincide are averaged.
@@ -100,10 +100,16 @@ def _shift_from_counts(time_s: Float, counts: Float, width: int, height: int) ->
     group_start = np.flatnonzero(is_new_sample)
     group_size = np.diff(group_start, append=len(time_s))
     merged = np.add.reduceat(np.column_stack([time_s, counts]), group_start) / group_size[:, None]
+    return merged[:, 0], merged[:, 1:]
+
+
+def _shift_from_counts(time_s: Float, counts: Float, width: int, height: int) -> LensShift:
+    """Convert OIS samples (n, 2) at video times (n,) from counts, the raw units of `OisLog.shift`, to pixels."""
+    time_s, counts = merge_repeated_samples(time_s, counts)
     px_per_count = np.array([width, height]) / OIS_COUNTS_PER_FRAME
-    shift_px = merged[:, 1:] * px_per_count
+    shift_px = counts * px_per_count
     rms_px = float(np.sqrt(np.mean(np.sum(shift_px**2, axis=1))))
-    return LensShift(merged[:, 0], shift_px, helps=True, gain=1.0, spread=1.0, rms_px=rms_px)
+    return LensShift(time_s, shift_px, helps=True, gain=1.0, spread=1.0, rms_px=rms_px)
 
 
 def remove_lens_shift(tracks: Tracks, lens: LensShift, sync: SyncResult) -> Tracks:

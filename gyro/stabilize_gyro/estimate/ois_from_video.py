@@ -24,7 +24,7 @@ from .slow_logs import with_more_samples
 from .smoothing import running_mean
 from .tracks import Tracks
 from .translation import loss_weight
-from .turning import BLUR_S
+from .turning import BLUR_S, GyroSpline
 
 logger = logging.getLogger("stabilize.gyro.estimate")
 
@@ -99,6 +99,14 @@ def _rotation_residuals(
     tracks: Tracks, log: GyroLog, sync: SyncResult, settings: SyncSettings
 ) -> tuple[Observations, Float]:
     """Return the matches that the log covers, and their displacement (2, k) in pixels after its rotation is removed."""
+    obs, spline, camera = synchronized_model(tracks, log, sync, settings)
+    return obs, residual_px(normals(obs, spline, camera), None)
+
+
+def synchronized_model(
+    tracks: Tracks, log: GyroLog, sync: SyncResult, settings: SyncSettings
+) -> tuple[Observations, GyroSpline, Camera]:
+    """Return the matches that a synchronised log covers, the integrated log, and the fitted camera."""
     points = normalize_points(tracks, settings)
     columns = sync.readout_axis == "columns"
     sign = -1 if sync.improper else 1  # the rates of a log with mirrored axes are negated
@@ -116,7 +124,7 @@ def _rotation_residuals(
     log = with_more_samples(log)  # upsamples a log with a low sample rate, as `synchronize` does
     obs = observe_during(points, log, camera)
     spline = integrate_during(log, sync.improper, camera.log_time(obs.span_s))
-    return obs, residual_px(normals(obs, spline, camera), None)
+    return obs, spline, camera
 
 
 def _fit_shift_steps(obs: Observations, residual_2d: Float, weight: Float) -> Float:

@@ -13,7 +13,8 @@ from stabilize_gyro.errors import LogError, NoMotionError
 from stabilize_gyro.log import Float, GyroLog
 from stabilize_gyro.readers.assemble import add_from_file, file_beside, read_columns
 from stabilize_gyro.readers.columns import Columns, columns_by_name, columns_by_value, requested_columns
-from stabilize_gyro.readers.layout import Head, TooManyColumnsError, inspect_head, read_head
+from stabilize_gyro.readers.layout import NUMBERS_MIN, Head, TooManyColumnsError, inspect_head, read_head
+from stabilize_gyro.readers.ois_table import with_ois_columns
 from stabilize_gyro.readers.options import ReadOptions
 from stabilize_gyro.readers.orientation import read_orientation
 from stabilize_gyro.readers.programs import Program, find_program
@@ -27,7 +28,7 @@ def sniff(head: bytes, path: Path, name: str = "delimited") -> bool:
     if b"\0" in head:
         return False
     try:
-        found = inspect_head(head.decode("utf-8", "replace"), path.name, len(head) < HEAD_BYTES)
+        found = inspect_head(head.decode("utf-8", "replace"), path.name, len(head) < HEAD_BYTES, NUMBERS_MIN)
     except TooManyColumnsError:
         return name == "delimited"  # so that `read` reports the limit
     except LogError:
@@ -42,6 +43,7 @@ def read(path: Path, options: ReadOptions, name: str = "delimited") -> GyroLog:
     program = find_program(head, path)
     columns = find_columns(head, path, options, program)
     log = _read_columns(path, name, head, columns, options)
+    log = with_ois_columns(log, head, columns, options)
     return log if program is None else _with_accel_file(log, path, program, options)
 
 

@@ -133,7 +133,7 @@ def _log_contents(log: GyroLog, level: int) -> None:
         log.time_s[-1],
         len(log.gaps_s),
         "no" if log.accel_m_s2 is None else "with",
-        "no" if log.ois is None else "with",
+        "no" if log.ois is None and log.raw_ois is None else "with",
     )
     if log.notes:
         logger.log(level, "%s: %s", Path(log.source).name, "; ".join(log.notes))

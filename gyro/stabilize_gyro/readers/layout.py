@@ -44,27 +44,28 @@ class Head:
     """Lines above the names that hold a key and a value."""
 
 
-def read_head(path: Path) -> Head:
+def read_head(path: Path, numbers_min: int = NUMBERS_MIN) -> Head:
     """Read the start of a file. Raises as `open_log` and `inspect_head`."""
     with open_log(path) as file:
         head = file.read(HEAD_BYTES)
     text = head_text(head)
     if text is None:
         raise LogError(f"{path.name}: a binary file, not a text log")
-    return inspect_head(text, path.name, len(head) < HEAD_BYTES)
+    return inspect_head(text, path.name, len(head) < HEAD_BYTES, numbers_min)
 
 
 @lru_cache(maxsize=2)  # each reader in turn asks whether the file is its own
-def inspect_head(text: str, name: str, whole: bool = True) -> Head:
+def inspect_head(text: str, name: str, whole: bool = True, numbers_min: int = NUMBERS_MIN) -> Head:
     """Detect delimiter, header and first rows. Raises LogError unless the text has rows of numbers.
 
-    Unless it is the `whole` text, its last line may be cut.
+    Unless it is the `whole` text, its last line may be cut. A row has at least `numbers_min` numbers.
     """
     lines = text.split("\n")
     lines = lines if whole or len(lines) == 1 else lines[:-1]
-    form, first = _form(lines)
+    form, first = _form(lines, numbers_min)
     if form is None:
-        reason = lone_header(text) or f"no line with four numbers in its first {HEAD_BYTES >> 10} KiB"
+        count = "four" if numbers_min == NUMBERS_MIN else numbers_min
+        reason = lone_header(text) or f"no line with {count} numbers in its first {HEAD_BYTES >> 10} KiB"
         raise LogError(f"{name}: {reason}")
     rows = lines[first : first + SAMPLE_ROWS]
     form = _with_gyro_mark(rows, replace(form, skip=first))
@@ -84,13 +85,13 @@ def inspect_head(text: str, name: str, whole: bool = True) -> Head:
     return Head(form, header, _sample(cells, width, form), _metadata(above, form))
 
 
-def _form(lines: list[str]) -> tuple[TextForm | None, int]:
+def _form(lines: list[str], numbers_min: int) -> tuple[TextForm | None, int]:
     """Return the form that finds the most rows of numbers, and the first of these lines."""
     best: tuple[tuple[int, int], TextForm | None, int] = ((0, 0), None, 0)
     for form in _possible_forms("\n".join(lines)):
         if form.delimiter is None and best[1] is not None:
             break
-        rows = list(islice(_rows_of_numbers(lines, form), SAMPLE_ROWS))
+        rows = list(islice(_rows_of_numbers(lines, form, numbers_min), SAMPLE_ROWS))
         score = len(rows), sum(numbers for _, _, numbers in rows)
         if score > best[0]:
             width = Counter(cells for _, cells, _ in rows).most_common(1)[0][0]
@@ -108,13 +109,13 @@ def _possible_forms(text: str) -> Iterator[TextForm]:
                 yield TextForm(delimiter, decimal_comma=True)
 
 
-def _rows_of_numbers(lines: list[str], form: TextForm) -> Iterator[tuple[int, int, int]]:
+def _rows_of_numbers(lines: list[str], form: TextForm, numbers_min: int) -> Iterator[tuple[int, int, int]]:
     """Yield the index of each line of enough numbers, how many cells it has, and how many of them are numbers."""
     for i, line in enumerate(lines):
         if any(map(str.isdigit, line[:MAX_LINE_BYTES])):
             cells = split_cells(line[:MAX_LINE_BYTES], form.delimiter)
             numbers = sum(_cell_value(cell, form) is not None for cell in cells)
-            if numbers >= NUMBERS_MIN:
+            if numbers >= numbers_min:
                 yield i, len(cells), numbers
 
 

@@ -6,16 +6,17 @@ import logging
 import os
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
-from itertools import chain
+from itertools import chain, islice
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from stabilize.errors import UsageError
 from stabilize.notes import gyro as gyro_notes
 from stabilize.notes.note import Note
 from stabilize.settings import GyroConfig
 from stabilize.video.chapters.manifest import read_manifest
 from stabilize.video.probe import Track
-from stabilize_system.messages import Message
+from stabilize_system.messages import Message, Option
 
 if TYPE_CHECKING:
     from stabilize_gyro.log import GyroLog
@@ -44,11 +45,13 @@ def candidate_logs(
             and each other one when the iterator reaches it.
 
     Raises:
-        GyroError: `log` or the lens profile of the settings cannot be read.
+        GyroError: `log`, or the lens profile or OIS file of the settings, cannot be read.
+        UsageError: The settings name an OIS file, but there is no log.
     """
     from stabilize.fusion.gyro.chapters import chapter_logs
     from stabilize_gyro.readers import Candidate, ReadOptions, find_logs, parse_columns
     from stabilize_gyro.readers.folders import select_log
+    from stabilize_gyro.readers.ois_table import OIS_OFF
 
     if config.use == "off":
         logger.info("no gyro log is searched for: gyro.use is off")
@@ -60,17 +63,28 @@ def candidate_logs(
     options = ReadOptions(
         columns=parse_columns(config.columns), gyro_unit=config.gyro_unit, time_unit=config.time_unit, preview=preview
     )
+    ois = None if preview else config.ois  # the start of a log need not overlap the OIS samples
     if log is not None:
         file = select_log(log, video) if os.path.isdir(log) else log
-        return _insert_warnings([_read_given_log(file, video, options)])
+        return _insert_warnings(with_selected_ois([_read_given_log(file, video, options)], ois))
     may_contain_log = tracks is None or any(t.kind == "data" and t.tag not in NO_TELEMETRY_TAGS for t in tracks)
     is_joined = bool(read_manifest(video).chapters)
     candidates = chapter_logs(video, options) if is_joined else find_logs(video, options, may_contain_log)
     first = next(candidates, None)
     if first is None:
+        if ois not in (None, OIS_OFF):
+            raise UsageError(Message(Option("--ois"), " needs a gyro log, and none was found: add ", Option("--gyro")))
         logger.info("no gyro log was found beside or inside %s", video)
         return None
-    return _insert_warnings(chain((first,), candidates))
+    return _insert_warnings(with_selected_ois(chain((first,), candidates), ois))
+
+
+def with_selected_ois(candidates: Iterable[Candidate], ois: str | None) -> Iterator[Candidate]:
+    """Apply `--ois` to each log. The first is handled now, so that a bad file raises GyroError before any work."""
+    from stabilize_gyro.readers.ois_table import select_ois
+
+    selected = (one if one.log is None else replace(one, log=select_ois(one.log, ois)) for one in candidates)
+    return chain(list(islice(selected, 1)), selected)
 
 
 def read_camera_metadata(video: Path) -> GyroLog | None:

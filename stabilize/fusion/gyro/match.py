@@ -48,6 +48,7 @@ from stabilize_gyro.estimate.problem import log_during
 from stabilize_gyro.lens import Lens, refocus_lens
 from stabilize_gyro.log import GyroLog
 from stabilize_gyro.readers import Candidate
+from stabilize_gyro.readers.ois_table import OIS_OFF
 from stabilize_system.messages import Message
 
 logger = logging.getLogger(__name__)
@@ -97,7 +98,8 @@ def compare_logs(
         if match is None:
             return Comparison(notes)
         if match.sync.accepted:
-            return Comparison(notes, match, _estimate_unlogged_ois(match, parameters.matching))
+            shift = None if config.ois == OIS_OFF else _estimate_unlogged_ois(match, parameters.matching)
+            return Comparison(notes, match, shift)
     except SyncError as error:
         logger.info("no log is used: %s", error)
         return Comparison((gyro_notes.log_not_used(Message(error)),))

@@ -75,6 +75,7 @@ class GyroOptions(CommonOptions, total=False):
     time_unit: str | None
     focal: Number | None
     lens: PathLike | None
+    ois: PathLike | None
     gyro_nudge: Number | None
 
 

@@ -31,6 +31,7 @@ WRITERS = {
         ("a.mp4", "a_stabilized.mp4", "a.mp4 a.csv weights/raft-small.pth"),
         ("a.mp4 -o o.mkv --lens lenses", "o.mkv", PROFILES),
         ("a.mp4 -o o.mkv", "o.mkv", DEFAULT_PROFILE),
+        ("a.mp4 -o o.mkv --ois logs/y.csv", "o.mkv", "logs/y.csv"),
         ("a.mp4 --preview 1", "a_preview.mp4", "a.csv"),
         ("a.mp4 --full-frame --mask o.mkv", "o.mkv", "a.mp4 a.csv"),
         ("a.mp4 --compare o.mkv", "o.mkv", "a.mp4 a.csv"),
@@ -64,6 +65,7 @@ WRITERS = {
     "plot": [("p.npz -o o.html", "o.html", "p.npz")],
     "gyro sync": [
         ("a.mp4 logs/x_gyro.txt --lens lens.json --plot o.png", "o.png", f"a.mp4 lens.json {GYRO}"),
+        ("a.mp4 --ois logs/y.csv --plot o.png", "o.png", "logs/y.csv"),
         ("a.mp4 --lens lenses --plot o.png", "o.png", PROFILES),
     ],
     "gyro export": [("logs/x_gyro.txt --video a.mp4 -o o.json", "o.json", f"a.mp4 {GYRO} {DEFAULT_PROFILE}")],

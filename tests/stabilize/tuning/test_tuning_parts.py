@@ -78,6 +78,7 @@ def test_every_setting_has_a_control_or_is_left_to_the_command_line() -> None:
         "decode.eyes",
         "render.hyperlapse",
         "gyro.lens",
+        "gyro.ois",
         "encode.overwrite",
     } | {"path.strength"}
     assert all(control["description"] for control in form.controls(Config()))

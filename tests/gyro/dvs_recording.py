@@ -1,0 +1,51 @@
+"""The real gyro and OIS logs of a DVS clip, as tables and as a rendered video. It shares no code with the readers."""
+
+import av
+import cv2
+import numpy as np
+from scipy.spatial.transform import Rotation, Slerp
+
+from tests.recordings import TEST_DATA
+
+FOLDER = TEST_DATA / "real_gyro" / "dvs"
+GYRO, OIS, FRAMES = (FOLDER / f"{name}_144425_189635.txt" for name in ("gyro_log", "ois_log", "frame_timestamps"))
+WIDTH, HEIGHT, FOCAL_PX, READOUT_S = 480, 270, 480 / 1.27, 0.01598
+PX_PER_COUNT = np.array([WIDTH / 4032, HEIGHT / 2272])
+
+
+def ois_counts(time_s):
+    ois = np.loadtxt(OIS)
+    ois = ois[np.argsort(ois[:, 3])]
+    return np.column_stack([np.interp(time_s, ois[:, 3] * 1e-9, ois[:, axis]) for axis in (1, 2)])
+
+
+def write_table(path, header, *columns):
+    np.savetxt(path, np.column_stack(columns), fmt="%.15g", delimiter=",", header=header, comments="")
+    return path
+
+
+def render(path, frame_count=90):
+    """Render a distant texture through the logged rotation, lens shift and rolling shutter."""
+    gyro, frames = np.loadtxt(GYRO), np.loadtxt(FRAMES)[:frame_count]
+    gyro_s, rate_cam = gyro[:, 0] * 1e-6, -gyro[:, [2, 1, 3]]
+    poses = [Rotation.identity()]
+    for step in (rate_cam[1:] + rate_cam[:-1]) / 2 * np.diff(gyro_s)[:, None]:
+        poses.append(poses[-1] * Rotation.from_rotvec(step))
+    R_world_cam = Slerp(gyro_s, Rotation.concatenate(poses))
+    texture = np.random.default_rng(0).integers(0, 256, (200, 200), np.uint8)
+    texture = cv2.resize(texture, (1200, 1200), interpolation=cv2.INTER_CUBIC)
+    pixels = np.dstack(np.meshgrid(np.arange(WIDTH) - (WIDTH - 1) / 2, np.arange(HEIGHT) - (HEIGHT - 1) / 2))
+    row_s = (frames[:, :1] - frames[:, 1:2] / 2) * 1e-9 + np.linspace(0, READOUT_S, HEIGHT)
+    row_shift_px = (ois_counts(row_s.ravel()) * PX_PER_COUNT).reshape(-1, HEIGHT, 1, 2)
+    with av.open(str(path), "w") as container:
+        stream = container.add_stream("libx264", 60, {"crf": "14", "preset": "ultrafast"}, width=WIDTH, height=HEIGHT)
+        for time_s, shift_px in zip(row_s.clip(gyro_s[0]), row_shift_px, strict=True):
+            rays = np.dstack([pixels - shift_px, np.full((HEIGHT, WIDTH), FOCAL_PX)])
+            rays = rays @ R_world_cam(time_s).inv().as_matrix()
+            source = (rays[..., :2] / rays[..., 2:] * FOCAL_PX + 600).astype(np.float32)
+            image = cv2.remap(texture, source, None, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REFLECT)
+            frame = av.VideoFrame.from_ndarray(image, format="gray")
+            frame.pts = round((time_s[-1] - row_s[0, -1]) * 60)  # the phone dropped some frames
+            container.mux(stream.encode(frame))
+        container.mux(stream.encode())
+    return path

@@ -1,0 +1,118 @@
+"""OIS samples from tables: reading, `--ois`, and the calibration of their scale and signs."""
+
+from dataclasses import replace
+
+import numpy as np
+import pytest
+
+from stabilize.cli.gyroscope import measure_tracks
+from stabilize.errors import UsageError
+from stabilize.fusion.gyro.find import candidate_logs
+from stabilize.settings import GyroConfig
+from stabilize.settings.config import Config
+from stabilize.storage.input_files import with_absolute_files
+from stabilize.video.probe import probe
+from stabilize_gyro.concatenate import concatenate_logs
+from stabilize_gyro.estimate import logged_shift, match_logs
+from stabilize_gyro.log import RawOis
+from stabilize_gyro.readers import Candidate, read_log
+from tests.gyro import dvs_recording as dvs
+from tests.gyro.commandline import CLIPS
+from tests.gyro.dvs_recording import write_table
+from tests.gyro.estimate import simulate
+from tests.recordings import NO_TEST_DATA, TEST_DATA
+
+TIME_S = np.arange(100) / 200
+STAMP_NS = (1.7e9 + TIME_S) * 1e9
+RATES, POSITION = np.sin(TIME_S[:, None] * [3, 5, 7]), np.cos(TIME_S[:, None] * [4, 6])
+GYRO_HEADER = "timestamp_ns,gx,gy,gz,"
+SCENE = simulate.Scene("hand", 1.5, ois_gain=0.8, translate=False, features=25)
+
+
+@pytest.fixture
+def table(tmp_path):
+    return write_table(tmp_path / "g.csv", GYRO_HEADER + "ois_x,ois_y", STAMP_NS, RATES, POSITION)
+
+
+def match_of(log, tracks):
+    match, _ = match_logs([Candidate(log)], lambda: tracks)
+    assert match.sync.accepted
+    return match
+
+
+def frame_shift_px(match):
+    shift = logged_shift(match.log.ois, match.sync, match.tracks.width, match.tracks.height).at(match.capture_s)
+    return shift - shift.mean(axis=0)
+
+
+@pytest.mark.parametrize("names", ["ois_x,ois_y", "xShift,yShift", "OIS X (px),OIS Y (px)"])
+def test_ois_columns_are_read_from_the_rows_that_have_them(tmp_path, names):
+    sparse = np.where(np.arange(100)[:, None] % 2, np.nan, POSITION)
+    path = write_table(tmp_path / "g.csv", GYRO_HEADER + names, STAMP_NS, RATES, sparse)
+    path.write_text(path.read_text().replace("nan", ""))
+    log = read_log(path)
+    assert len(log.time_s) == 100 and log.raw_ois.is_in_pixels == ("px" in names)
+    np.testing.assert_allclose(log.raw_ois.time_s, TIME_S[::2], atol=1e-5)
+    np.testing.assert_allclose(log.raw_ois.position, POSITION[::2])
+    assert len(concatenate_logs([log, log], [0, 0.5]).raw_ois.time_s) == 100
+
+
+def test_a_single_ois_column_gives_a_warning(tmp_path):
+    log = read_log(write_table(tmp_path / "g.csv", GYRO_HEADER + "ois_x", STAMP_NS, RATES, POSITION[:, 0]))
+    assert log.raw_ois is None and "ois_y" in log.warnings[0]
+
+
+def test_the_setting_replaces_or_removes_the_samples(tmp_path, table):
+    video, off = tmp_path / "v.mp4", Config(gyro=GyroConfig(ois="off"))
+    file = write_table(tmp_path / "o.csv", "ois_y,ois_x,t", POSITION, STAMP_NS / 1e6)
+    [replaced] = candidate_logs(video, table, GyroConfig(ois=str(file)))
+    np.testing.assert_allclose(replaced.log.raw_ois.position, POSITION[:, ::-1])
+    [removed] = candidate_logs(video, table, with_absolute_files(off).gyro)
+    assert removed.log.raw_ois is None
+    video.write_bytes(b"no log")
+    with pytest.raises(UsageError, match="gyro log"):
+        candidate_logs(video, None, GyroConfig(ois=str(file)))
+
+
+@pytest.mark.parametrize(
+    "header, stamps, position, reason",
+    [
+        ("t_ns,a,b", STAMP_NS, POSITION, "no column"),
+        ("t_s,ois_x,ois_y", TIME_S, POSITION, "overlap"),
+        ("t_ns,ois_x,ois_y", STAMP_NS, 0 * POSITION, "never changes"),
+        ("t_ns,ois_x,ois_y", STAMP_NS[:3], POSITION[:3], "has 3"),
+        ("t_ns,ois_x,ois_y", STAMP_NS, np.vstack([POSITION[:-1], [0, np.inf]]), "line 101"),
+        ("t_ns,ois_x,ois_y", STAMP_NS[:0], POSITION[:0], "no line"),
+    ],
+)
+@pytest.mark.usefixtures("no_work")
+def test_a_bad_file_is_refused_before_any_work(table, command, *, header, stamps, position, reason):
+    file = write_table(table.with_name("o.csv"), header, stamps, position)
+    code, message = command("gyro", "sync", CLIPS / "walk.mp4", table, "--ois", file)
+    assert code == 1 and "o.csv" in message and reason in message
+
+
+@pytest.mark.slow
+def test_scale_signs_axes_and_delay_are_estimated_unless_they_are_stated():
+    log, tracks, world = simulate.log(SCENE), simulate.tracks(SCENE), simulate.World(SCENE)
+    shift_px = world.lens_shift(log.time_s - SCENE.offset_s) * SCENE.focal_px
+    raw = RawOis(log.time_s - 0.003, 2048 + shift_px[:, ::-1] * (-30, 40))
+    true_px = world.lens_shift(tracks.time_s) * SCENE.focal_px
+    for samples in (raw, RawOis(raw.time_s, shift_px, True)):
+        error_px = frame_shift_px(match_of(replace(log, raw_ois=samples), tracks)) - true_px
+        assert error_px.std(axis=0).max() < 0.1 * true_px.std()
+    contradicted = match_of(replace(log, raw_ois=RawOis(log.time_s, -shift_px, True)), tracks)
+    assert contradicted.log.ois is None and contradicted.notes
+
+
+@pytest.mark.slow
+@pytest.mark.skipif(not TEST_DATA.is_dir(), reason=NO_TEST_DATA)
+def test_ois_from_a_csv_gives_the_result_of_the_dvs_files(tmp_path):
+    tracks, gyro = measure_tracks(probe(dvs.render(tmp_path / "v.mp4"))), np.loadtxt(dvs.GYRO)
+    columns = gyro[:, 0] * 1e3, gyro[:, 1:4], dvs.ois_counts(gyro[:, 0] * 1e-6)
+    table = write_table(tmp_path / "g.csv", GYRO_HEADER + "ois_x,ois_y", *columns)
+    own, csv = (match_of(read_log(file), tracks) for file in (dvs.GYRO, table))
+    np.testing.assert_allclose(csv.sync.log_time(csv.capture_s), own.sync.log_time(own.capture_s), atol=1e-3)
+    assert csv.sync.readout_s == pytest.approx(own.sync.readout_s, abs=1e-3)
+    assert csv.sync.focal_px == pytest.approx(own.sync.focal_px, rel=0.02)
+    np.testing.assert_allclose(frame_shift_px(csv), frame_shift_px(own), atol=0.3)
