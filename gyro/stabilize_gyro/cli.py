@@ -180,6 +180,8 @@ def check_output(path: Path, inputs: Iterable[Path | str], overwrite: bool) -> N
 
 def sync_facts(match: Match, notes: tuple[str, ...] = ()) -> dict[str, object]:
     """Return a synchronisation as plain values: SI units, pixels, rotation vector in radians."""
+    from stabilize_gyro.estimate.diagnostics import median_residual_px, misalignment_deg, video_start_s
+
     result = match.sync
     return {
         "log": match.log.source,
@@ -188,6 +190,7 @@ def sync_facts(match: Match, notes: tuple[str, ...] = ()) -> dict[str, object]:
         "accepted": result.accepted,
         "refusal": result.refusal,
         "offset_s": result.offset_s,
+        "video_start_s": video_start_s(match),
         "drift": result.drift,
         "readout_s": result.readout_s,
         "readout_axis": result.readout_axis,
@@ -196,6 +199,9 @@ def sync_facts(match: Match, notes: tuple[str, ...] = ()) -> dict[str, object]:
         "axes": result.axes,
         "kind": result.kind,
         "rotation_cam_gyro": result.R_cam_gyro.as_rotvec().tolist(),
+        "misalignment_deg": misalignment_deg(result),
+        "residual_px": median_residual_px(match, with_ois=False),
+        "residual_with_ois_px": median_residual_px(match, with_ois=True),
         "mirrored": result.improper,
         "bias_rad_s": result.bias_rad_s.tolist(),
         "standard_errors": dict(result.std),
@@ -206,26 +212,40 @@ def sync_facts(match: Match, notes: tuple[str, ...] = ()) -> dict[str, object]:
 
 def sync_lines(match: Match, notes: tuple[str, ...]) -> list[str]:
     """Return the lines of a synchronisation: values with standard errors, and whether the clip determines them."""
+    from stabilize_gyro.estimate.diagnostics import misalignment_deg, video_start_s
+
     result, log = match.sync, match.log
 
     def line_of(name: str, value: float, key: str, unit: str, scale: float = 1.0) -> str:
         unobservable = "   (not determined by this clip)" if key in result.unobservable else ""
         return f"{name:>9}  {value * scale:.4f} +- {result.std.get(key, float('nan')) * scale:.4f} {unit}{unobservable}"
 
-    rotation = " ".join(f"{angle:.1f}" for angle in result.R_cam_gyro.as_rotvec(degrees=True))
+    start_s, angle_deg = video_start_s(match), misalignment_deg(result)
     lines = [f"{'log':>9}  {log.source} ({log.format}{', with lens shift' * (log.ois is not None)})"]
     if result.accepted:  # of a log that does not belong to the video they would mean nothing
         lines += [
+            f"{'start':>9}  the video starts {abs(start_s):.3f} s {'before' if start_s < 0 else 'into'} the log",
             line_of("offset", result.offset_s, "offset_s", "ms", 1000),
             line_of("drift", result.drift, "drift", "%", 100),
             line_of("readout", result.readout_s, "readout_s", f"ms along {result.readout_axis}", 1000),
             line_of("focal", result.focal_px, "focal_px", "px"),
             line_of("k1", result.k1, "k1", ""),
-            f"{'axes':>9}  {result.axes}{', mirrored' * result.improper}, rotated by {rotation} degrees",
+            f"{'axes':>9}  {result.axes}{', mirrored' * result.improper}, misaligned by {angle_deg:.1f} degrees",
+            *_residual_lines(match),
         ]
         notes += (*result.notes, *_capture_notes(match))
     lines += [f"{'note':>9}  {note}" for note in notes]
     return [*lines, f"{'result':>9}  {result.refusal_text or 'the log matches this video'}"]
+
+
+def _residual_lines(match: Match) -> list[str]:
+    from stabilize_gyro.estimate.diagnostics import median_residual_px
+
+    gyro_px, with_ois_px = median_residual_px(match, with_ois=False), median_residual_px(match, with_ois=True)
+    if gyro_px is None:
+        return []
+    ois = "" if with_ois_px is None else f", {with_ois_px:.2f} px with OIS"
+    return [f"{'residual':>9}  {gyro_px:.2f} px with the gyro alone{ois} (median between frames)"]
 
 
 def _capture_notes(match: Match) -> tuple[str, ...]:

@@ -79,6 +79,8 @@ def sync(  # noqa: PLR0917
     if ois is not None:
         candidates = with_selected_ois(candidates, ois)
     match, notes = _match_video(video, candidates, focal_px, lens)
+    if not as_json:  # the JSON has all notes of the reader
+        notes += match.log.warnings
     if plot is not None:
         plot_sync(match, plot, inputs, overwrite)
     if as_json:

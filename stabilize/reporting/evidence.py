@@ -31,6 +31,7 @@ from stabilize.path.prepare.subject import displacement
 from stabilize.path.residual import Residual
 from stabilize.path.shake import SHAKE_SIGMA_S, rms
 from stabilize.path.similarity import SimilarityPath
+from stabilize.reporting.gyro_sync import GyroSync
 from stabilize.reporting.tracking import Tracking, long_runs, pair_count
 from stabilize.settings import Border
 
@@ -85,6 +86,8 @@ class Evidence:
     """Shortest and longest smoothing time that was chosen automatically; None if the time was fixed."""
     window_cropping_ratio: float | None = None
     """Cropping ratio relative to the largest window with the output's aspect ratio; None unless it is reframed."""
+    gyro_sync: GyroSync | None = None
+    """The gyro log's `offset_s`, `video_start_s`, `readout_s`, `focal_px` and `ois`; None if they are not known."""
 
     def __post_init__(self) -> None:
         shares = (self.crop_kept, self.least_crop_kept, self.crop_breathing, self.crop_limit, self.at_crop_limit)

@@ -8,6 +8,7 @@ from typing import Any
 from stabilize.notes.motion import Unmeasurable
 from stabilize.notes.note import Note, notes_json
 from stabilize.path.measure import Shake
+from stabilize.reporting.gyro_sync import GyroSync
 from stabilize.settings import Border
 from stabilize_aliases.old_names import positional_fields
 
@@ -100,6 +101,10 @@ class Report:
     """Shortest and longest smoothing time that was chosen automatically; None if the time was fixed."""
     window_cropping_ratio: float | None = None
     """Cropping ratio relative to the largest window with the output's aspect ratio; None unless it is reframed."""
+    gyro_sync: GyroSync | None = None
+    """The gyro log's `offset_s`, `video_start_s`, `readout_s`, `focal_px` and `ois`; None if they are not known."""
+    verdict: str = ""
+    """The one-line summary of the run, such as "6.1x steadier, cropping ratio 0.88, zoom 104 to 109 %"."""
 
     @property
     def cropping_ratio(self) -> float:

@@ -12,6 +12,7 @@ from stabilize.notes.note import as_notes, merge_notes
 from stabilize.path.measure import SolvedPath
 from stabilize.reporting.evidence import Evidence
 from stabilize.reporting.report import Report
+from stabilize.reporting.summary import verdict
 from stabilize.video.chapters.manifest import read_manifest
 from stabilize.video.probe import MediaInfo
 from stabilize_system.reading import PathLike
@@ -52,7 +53,7 @@ class Solution:
         path, summary = self.path, self.evidence
         joined = read_manifest(info.path)
         all_notes = as_notes((*joined.warnings, *summary.notes, *notes))
-        return Report(
+        report = Report(
             source=joined.chapters[0].file if joined.chapters else os.fspath(info.path),
             target=os.fspath(target),
             mask=None if mask is None else os.fspath(mask),
@@ -65,6 +66,7 @@ class Solution:
             warnings=merge_notes(all_notes),
             notes=all_notes,
         )
+        return replace(report, verdict=verdict(report))
 
 
 @contextmanager

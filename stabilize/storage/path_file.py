@@ -47,12 +47,13 @@ def _schema_6(archive: Archive) -> None:
 
 
 PATH = FileKind(
-    6,
+    7,
     "a path file saved by `stabilize solve`",
     "solve the path again",
     "shot_stops",
     # Schema 3 has one array more, `weight`, which nothing needs; schema 4 has no bars (`read_video_header`).
-    {3: lambda _: None, 4: lambda _: None, 5: _schema_6},
+    # Schema 6 lacks the optional `gyro_sync` of the evidence.
+    {3: lambda _: None, 4: lambda _: None, 5: _schema_6, 6: lambda _: None},
 )
 
 

@@ -1,10 +1,13 @@
 """OIS samples from tables: reading, `--ois`, and the calibration of their scale and signs."""
 
+import json
 from dataclasses import replace
 
 import numpy as np
 import pytest
+from scipy.spatial.transform import Rotation
 
+from stabilize import stabilize_video
 from stabilize.cli.gyroscope import measure_tracks
 from stabilize.errors import UsageError
 from stabilize.fusion.gyro.find import candidate_logs
@@ -12,6 +15,7 @@ from stabilize.settings import GyroConfig
 from stabilize.settings.config import Config
 from stabilize.storage.input_files import with_absolute_files
 from stabilize.video.probe import probe
+from stabilize_gyro.cli import sync_facts
 from stabilize_gyro.concatenate import concatenate_logs
 from stabilize_gyro.estimate import logged_shift, match_logs
 from stabilize_gyro.log import RawOis
@@ -32,6 +36,11 @@ SCENE = simulate.Scene("hand", 1.5, ois_gain=0.8, translate=False, features=25)
 @pytest.fixture
 def table(tmp_path):
     return write_table(tmp_path / "g.csv", GYRO_HEADER + "ois_x,ois_y", STAMP_NS, RATES, POSITION)
+
+
+@pytest.fixture(scope="module")
+def dvs_video(tmp_path_factory):
+    return dvs.render(tmp_path_factory.mktemp("dvs") / "v.mp4")
 
 
 def match_of(log, tracks):
@@ -107,8 +116,9 @@ def test_scale_signs_axes_and_delay_are_estimated_unless_they_are_stated():
 
 @pytest.mark.slow
 @pytest.mark.skipif(not TEST_DATA.is_dir(), reason=NO_TEST_DATA)
-def test_ois_from_a_csv_gives_the_result_of_the_dvs_files(tmp_path):
-    tracks, gyro = measure_tracks(probe(dvs.render(tmp_path / "v.mp4"))), np.loadtxt(dvs.GYRO)
+def test_ois_from_a_csv_gives_the_result_of_the_dvs_files(tmp_path, dvs_video):
+    tracks, gyro = measure_tracks(probe(dvs_video)), np.loadtxt(dvs.GYRO)
+    tracks = replace(tracks, pair=tracks.pair[::7], prev_px=tracks.prev_px[::7], next_px=tracks.next_px[::7])
     columns = gyro[:, 0] * 1e3, gyro[:, 1:4], dvs.ois_counts(gyro[:, 0] * 1e-6)
     table = write_table(tmp_path / "g.csv", GYRO_HEADER + "ois_x,ois_y", *columns)
     own, csv = (match_of(read_log(file), tracks) for file in (dvs.GYRO, table))
@@ -116,3 +126,26 @@ def test_ois_from_a_csv_gives_the_result_of_the_dvs_files(tmp_path):
     assert csv.sync.readout_s == pytest.approx(own.sync.readout_s, abs=1e-3)
     assert csv.sync.focal_px == pytest.approx(own.sync.focal_px, rel=0.02)
     np.testing.assert_allclose(frame_shift_px(csv), frame_shift_px(own), atol=0.3)
+    facts = sync_facts(csv)
+    assert facts["residual_with_ois_px"] < 0.1 < facts["residual_px"]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("improper", [False, True])
+def test_sync_gives_the_start_in_the_log_and_the_misalignment(improper):
+    mount = Rotation.from_euler("zx", [90, 4], degrees=True)
+    scene = replace(SCENE, ois_gain=0, R_cam_gyro=mount, improper=improper)
+    facts = sync_facts(match_of(simulate.log(scene, pad_s=2), simulate.tracks(scene)))
+    assert facts["video_start_s"] == pytest.approx(2, abs=0.002)
+    assert facts["misalignment_deg"] == pytest.approx(4, abs=0.5)
+    assert facts["residual_px"] < 2 * scene.noise_px and facts["residual_with_ois_px"] is None
+
+
+@pytest.mark.slow
+@pytest.mark.skipif(not TEST_DATA.is_dir(), reason=NO_TEST_DATA)
+def test_the_report_gives_the_synchronisation(dvs_video, tmp_path):
+    report = stabilize_video(dvs_video, tmp_path / "out.mp4", gyro=dvs.GYRO, ois=dvs.OIS, scale=0.4)
+    sync = json.loads(json.dumps(report.record()))["gyro_sync"]
+    assert sync["ois"] == "logged" and sync["focal_px"] == pytest.approx(dvs.FOCAL_PX, rel=0.02)
+    assert (sync["offset_s"], sync["readout_s"]) == pytest.approx((1639.501, dvs.READOUT_S), abs=1e-3)
+    assert f"{report.cropping_ratio:.2f}" in report.verdict
