@@ -16,18 +16,10 @@ from .axes import nearest_axes
 from .evidence import ZOOM_MIN, Evidence, refusal_reason
 from .model import INDEX, PARAMETERS
 from .problem import Problem
-from .residuals import MotionModel
-from .solve import Fit
+from .solve import STD_INFLATION, Fit
 from .turning import BLUR_S
 
 UNOBSERVABLE_STD_RATIO = 0.5  # posterior over prior standard deviation above which a clip does not determine a value
-# Factors of the sandwich errors, calibrated on simulated recordings. With parallax the direction of translation
-# within a frame is modelled to first order only.
-STD_INFLATION: dict[MotionModel, float] = {
-    MotionModel.ROTATION: 2.8,
-    MotionModel.TRANSLATION: 3.0,
-    MotionModel.LENS_SHIFT: 4.2,
-}
 HIDDEN_TRANSLATION_SIGMAS = 0.5  # translation, in noise standard deviations, that stays undetected
 # A lens 0.3 m ahead of the axis of rotation, 5 to 10 m from the scene, biases the focal length by 3 to 6 %, unless the
 # parallax of other translation is many times stronger than the noise.

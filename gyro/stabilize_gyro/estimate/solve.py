@@ -27,6 +27,13 @@ logger = logging.getLogger("stabilize.gyro.estimate")
 
 # Numbers of consecutive pairs whose errors may be correlated, through shared features or the stride of a walker.
 SANDWICH_BLOCK_PAIRS = (6, 15, 30)
+# Factors of the sandwich errors, calibrated on simulated recordings. With parallax the direction of translation
+# within a frame is modelled to first order only.
+STD_INFLATION: dict[MotionModel, float] = {
+    MotionModel.ROTATION: 2.8,
+    MotionModel.TRANSLATION: 3.0,
+    MotionModel.LENS_SHIFT: 4.2,
+}
 ITERATIONS_MAX = 20
 TRIALS_MAX = 4  # attempts per iteration to lower the cost, each with more damping
 DAMPING_START, DAMPING_MIN = 1e-3, 1e-6  # Levenberg-Marquardt damping, relative to the diagonal of the Hessian

@@ -11,7 +11,7 @@ from itertools import pairwise
 import numpy as np
 
 from .model import INDEX, PARAMETERS, Observations
-from .solve import ROUGH, Fit, Prior, solve
+from .solve import ROUGH, STD_INFLATION, Fit, Prior, solve
 from .turning import GyroSpline
 
 PAIRS_MIN = 10  # fewest frame pairs in each third
@@ -40,8 +40,19 @@ def focal_change(obs: Observations, log: GyroSpline, fit: Fit) -> float:
     first, middle, last = (third.camera.log_focal for third in thirds)
     variance = sum(third.covariance[INDEX["log_focal"], INDEX["log_focal"]] for third in (thirds[0], thirds[2]))
     is_monotonic = min(first, last) < middle < max(first, last)
-    is_significant = abs(last - first) > SIGMAS_MIN * np.sqrt(variance)
+    # A zoom also scales the image. Without that confirmation, the errors must allow for the bias of parallax.
+    is_confirmed = _image_expansion(obs) * (last - first) > 0
+    inflation = 1.0 if is_confirmed else STD_INFLATION[fit.kind]
+    is_significant = abs(last - first) > SIGMAS_MIN * inflation * np.sqrt(variance)
     return float(np.exp(last - first)) if is_monotonic and is_significant else 1.0
+
+
+def _image_expansion(obs: Observations) -> float:
+    """Return the median growth per pair of the features' variance about their centroid; negative if they contract."""
+    centroid = obs.pairs.sum(obs.normalized) / obs.pairs.matches
+    squared_radius = np.sum((obs.normalized - obs.pairs.spread(centroid)) ** 2, axis=0)
+    variance_before, variance_after = obs.pairs.sum(squared_radius) / obs.pairs.matches
+    return float(np.median(variance_after - variance_before))
 
 
 def _linear_focal_change(fit: Fit, edges: list[int]) -> float:

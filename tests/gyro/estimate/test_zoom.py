@@ -6,13 +6,18 @@ import numpy as np
 import pytest
 from scipy.spatial.transform import Rotation
 
+from stabilize import pipeline
+from stabilize.config import Config, with_settings
+from stabilize.fusion.gyro.match import compare_logs
 from stabilize_gyro.estimate.evidence import ZOOM_MIN
 from stabilize_gyro.estimate.model import INDEX, PARAMETERS, Camera, observe
 from stabilize_gyro.estimate.residuals import MotionModel
 from stabilize_gyro.estimate.solve import ROUGH, Prior, solve
 from stabilize_gyro.estimate.turning import integrate_to_spline
 from stabilize_gyro.estimate.zoom import focal_change
+from stabilize_gyro.readers import Candidate, read_log
 from tests.gyro.estimate import simulate
+from tests.recordings import NO_TEST_DATA, TEST_DATA
 
 SCENE = simulate.Scene(duration_s=9.0, fps=12.0, features=24, focal_px=560.0, readout_s=0.01, outliers=0.02)
 
@@ -43,3 +48,13 @@ def test_a_car_that_drives_forward_does_not_zoom() -> None:
 def test_a_zoom_of_a_walking_camera_is_measured() -> None:
     """Between the middles of the first and the last third."""
     assert change(motion="walk", zoom=1.3) == pytest.approx(1.3 ** (2 / 3), rel=0.05)
+
+
+@pytest.mark.slow
+@pytest.mark.skipif(not TEST_DATA.is_dir(), reason=NO_TEST_DATA)
+def test_a_short_forward_walk_does_not_zoom() -> None:
+    """Parallax makes the focal lengths of its thirds differ by more than the fit's uncalibrated errors allow."""
+    phone, config = TEST_DATA / "real_gyro" / "phone", with_settings(Config(), ["part.end_s=3"])
+    motion = pipeline.analyse(phone / "walk301.mp4", config)
+    sync = compare_logs(motion, [Candidate(read_log(phone / "imu.csv"))], config.gyro).match.sync
+    assert sync.accepted and sync.evidence.zoomed == 1
