@@ -37,7 +37,7 @@ Video = Annotated[
 ]
 Gyro = Annotated[
     Path | None,
-    typer.Option("--gyro", metavar="LOG", help="Gyroscope log (default: one found beside or inside the video)."),
+    typer.Option("--gyro", metavar="LOG", help="Gyroscope log (default: beside or inside the video)."),
 ]
 Mask = Annotated[
     Path | None,

@@ -25,7 +25,8 @@ class CommandPage:
 
 OPTION_GROUPS = {
     "Stabilisation": "--preset --quality --smoothness --max-crop --full-frame --tripod --gyro --ignore "
-    "--track-region --pin-overlays --subject --stabilize-on --strength --zoom --border --max-fill --frame --deblur",
+    "--track-region --pin-overlays --subject --stabilize-on --strength --zoom --border --max-fill --frame --deblur "
+    "--flow",
     "Trimming, framing and speed": "--start --end --duration --aspect --center --output-size --scale --no-upscale "
     "--remove-bars --uncropped --speed --slow --hyperlapse --output-fps --vfr --pitch",
     "Encoding": "--codec --crf --bitrate --encoder --encoder-preset --pix-fmt --no-audio --interpolation",
@@ -35,7 +36,7 @@ OPTION_GROUPS = {
     "--time-unit --ois",
     "Settings and reports": "--config --set --print-config --print-schema --quiet --verbose --json --help --help-all",
     "Performance": "--cache --workers --max-memory --scheduler --hwaccel --backend --device",
-    "Algorithms and neural networks": "--solver --look-ahead --flow --interpolator --fill-net --restore",
+    "Algorithms and neural networks": "--solver --look-ahead --interpolator --fill-net --restore",
 }
 """Heading -> its options in order, for the commands that have `--help-all`. Everyday groups come first."""
 
@@ -55,7 +56,7 @@ COMMANDS = {
             "stabilize run clip.mp4 --aspect 9:16 --speed 0:1,2:0.25,4:1",
         ),
         f"{_PATH} --quality --gyro --ignore --start --end --aspect --output-size --speed --hyperlapse {_ENCODING} "
-        "--preview --compare --config --quiet --json",
+        "--flow --preview --compare --config --quiet --json",
     ),
     "batch": CommandPage(
         "stabilize.cli.batch:batch",
