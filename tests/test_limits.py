@@ -58,6 +58,7 @@ CONSTANTS = {
     "calibration image: file size": "stabilize_gyro.lens.calibrate.MAX_IMAGE_BYTES",
     "calibration image: area": "stabilize_gyro.lens.calibrate.MAX_PIXELS",
     "weights or ONNX network: file size": "stabilize.nets.weights.MAX_BYTES",
+    "static ONNX graph: width or height": "stabilize.nets.onnx_runtime.STATIC_SIDE_MAX_PX",
     "list of training images: file size": "stabilize.training.datasets.LIST_BYTES_MAX",
     "dataset manifest: file size": "stabilize_metrics.dataset.layout.MAX_MANIFEST_BYTES",
     "metrics report: outputs compared": "stabilize_metrics.report.page.OUTPUTS_MAX",

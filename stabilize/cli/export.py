@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from dataclasses import asdict
+import re
+from dataclasses import asdict, dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
 
@@ -24,7 +25,9 @@ if TYPE_CHECKING:
 
 FLOWS = ("pwc-small", "raft-small", "raft", "pwc")
 PICTURES = ("rife", "film", "sttn", "nafssr", "ovs", "fusta-small", "difrint-small")
-SHOWN = ", ".join(name for name in FLOWS + PICTURES if name not in DEPRECATED_NETWORKS)
+EXPORTABLE = (*FLOWS, *PICTURES, "dvs")
+SHOWN = ", ".join(name for name in EXPORTABLE if name not in DEPRECATED_NETWORKS)
+OPSET_MIN, OPSET_MAX = 13, 20  # the first with per-channel quantisation; the last that PyTorch's tracer writes
 CLIP_FRAMES = 200
 CALIBRATION_PX, COMPARED_PX = (192, 256), (360, 640)  # height, width
 CALIBRATIONS, COMPARISONS = 12, 2
@@ -41,12 +44,37 @@ Clip = Annotated[
         "--clip", metavar="VIDEO", help="Typical video, or a folder, for calibration and testing.", show_default=False
     ),
 ]
+Size = Annotated[
+    str | None,
+    typer.Option(
+        "--size", metavar="WxH", help="Write a static graph for this frame size (default: any).", show_default=False
+    ),
+]
+Opset = Annotated[
+    int, typer.Option("--opset", metavar="N", min=OPSET_MIN, max=OPSET_MAX, help="Version of the ONNX operator set.")
+]
+
+
+@dataclass(frozen=True, slots=True)
+class _Result:
+    """An exported model, and how it compares with PyTorch."""
+
+    model: bytes
+    comparison: Comparison
+    unit: str
+    """Unit of the comparison's error."""
+    timed: str = "per step"
+    """What the comparison's times refer to."""
+    static_size: tuple[int, int] | None = None
+    """Width and height of the frames of a static graph, in px."""
 
 
 def export(
     net: Net,
     *,
     output: Output = None,
+    size: Size = None,
+    opset: Opset = OPSET_MAX,
     int8: Int8 = False,
     clip: Clip = None,
     overwrite: Overwrite = False,
@@ -57,6 +85,7 @@ def export(
 
     To export a video's stabilisation to an editor, see `stabilize handover -h`.
     """
+    size_px = None if size is None else _parse_size(size)
     _check(net, int8, clip)
     for warning in deprecation_warnings(net):
         complain(f"warning: {warning}")
@@ -68,51 +97,90 @@ def export(
         raise UsageError(f"{target}: the name must end in .onnx")
     with file_errors():
         check_files([*stored_files(), *footage_files([clip] if clip else [])], [target], overwrite)
-    model, found = _exported(net, int8, clip, shown=not (quiet or as_json))
+    if net != "dvs":
+        result = _export_frames(net, size_px, opset, int8=int8, clip=clip, shown=not (quiet or as_json))
+    elif size or int8 or clip:
+        raise UsageError("dvs takes no frames and is always a static float32 graph: omit --size, --int8 and --clip")
+    else:
+        result = _export_dvs(opset)
     with file_errors():
-        write_bytes(target, model, overwrite=overwrite)
-    unit = "px" if net in FLOWS else "levels of 255"
+        write_bytes(target, result.model, overwrite=overwrite)
     if as_json:
-        say_json({"output": target, "network": net, "int8": int8, "bytes": len(model), "unit": unit} | asdict(found))
+        facts = {"output": target, "network": net, "int8": int8, "bytes": len(result.model), "unit": result.unit}
+        say_json({**facts, "opset": opset, "size": result.static_size, **asdict(result.comparison)})
     elif quiet:
         say(target)
     else:
-        rows = {
-            "size": f"{len(model) / 1e6:.2f} MB, {'int8' if int8 else 'float32'}",
-            "error": f"{found.error:.2g} {unit}, against PyTorch on {clip or 'a test pattern'}",
-            "time": f"{found.onnx_ms:.0f} ms at 640x360; PyTorch {found.torch_ms:.0f} ms",
-        }
-        say_table(str(target), rows.items())
+        say_table(str(target), _summary(result, opset, int8, clip).items())
+
+
+def _summary(result: _Result, opset: int, int8: bool, clip: Path | None) -> dict[str, str]:
+    found = result.comparison
+    rows = {
+        "size": f"{len(result.model) / 1e6:.2f} MB, {'int8' if int8 else 'float32'}, opset {opset}",
+        "error": f"{found.error:.2g} {result.unit}, against PyTorch on {clip or 'a test pattern'}",
+        "time": f"{found.onnx_ms:.2f} ms {result.timed}; PyTorch {found.torch_ms:.2f} ms",
+    }
+    if result.static_size:
+        width, height = result.static_size
+        rows["input"] = f"fixed at {width}x{height}; pad smaller frames at the right and bottom"
+    return rows
+
+
+def _parse_size(text: str) -> tuple[int, int]:
+    """Return the height and width in a text such as 640x360."""
+    from stabilize.nets.onnx_runtime import STATIC_SIDE_MAX_PX
+
+    match = re.fullmatch(r"(\d{1,9})x(\d{1,9})", text.lower())
+    if not match or not all(0 < int(side) <= STATIC_SIDE_MAX_PX for side in match.groups()):
+        raise UsageError(f"--size {text}: give WIDTHxHEIGHT, such as 640x360, with sides of 1 to {STATIC_SIDE_MAX_PX}")
+    return int(match[2]), int(match[1])
 
 
 def _check(net: str, int8: bool, clip: Path | None) -> None:
-    if net not in FLOWS + PICTURES:
+    if net not in EXPORTABLE:
         raise UsageError(f"{net!r} cannot be exported; choose one of {SHOWN}")
-    if int8 and clip is None:
+    if int8 and clip is None and net != "dvs":
         raise UsageError("--int8 needs real frames for calibration: give a typical video with --clip")
     require_torch("export")
     for package in ("onnx", "onnxruntime"):
         require_package(package, "export")
 
 
-def _exported(net: str, int8: bool, clip: Path | None, shown: bool) -> tuple[bytes, Comparison]:
-    """The file, and how it does on other frames than those of its calibration."""
+def _export_dvs(opset: int) -> _Result:
+    from stabilize.nets.export_dvs import dvs_to_onnx
+    from stabilize.nets.validation import build_network
+    from stabilize.nets.weights import load, weights_for
+    from stabilize.nets.weights.checkpoints import checkpoint
+
+    return _Result(*dvs_to_onnx(build_network(checkpoint(weights_for("dvs")), load), opset))
+
+
+def _export_frames(
+    net: str, size: tuple[int, int] | None, opset: int, *, int8: bool, clip: Path | None, shown: bool
+) -> _Result:
+    """Export a flow or image network, and test it on other frames than those of its calibration."""
     from stabilize.nets.export import compare, exportable, pattern, to_int8, to_onnx
     from stabilize.training.clip_loader import read_footage
 
-    network = exportable(net)
+    network, compared_px = exportable(net), size or COMPARED_PX
     footage = read_footage([clip], network.frames, CLIP_FRAMES, max(COMPARED_PX), warn=complain) if clip else None
     with progress(shown, "steps") as step:
         report = step or (lambda *_: None)
         report("export", 0, 2 + int8)
-        model = to_onnx(network)
+        model = to_onnx(network, size, opset)
         report("export", 1, 2 + int8)
         if footage is None:
-            return model, compare(network, model, [pattern(network, COMPARED_PX)] * COMPARISONS)
-        if int8:
-            model = to_int8(model, _examples(network, footage.train, CALIBRATIONS, CALIBRATION_PX))
-            report("export", 2, 3)
-        return model, compare(network, model, _examples(network, footage.held_out, COMPARISONS, COMPARED_PX))
+            examples = [pattern(network, compared_px)] * COMPARISONS
+        else:
+            examples = _examples(network, footage.held_out, COMPARISONS, compared_px)
+            if int8:
+                model = to_int8(model, _examples(network, footage.train, CALIBRATIONS, size or CALIBRATION_PX))
+                report("export", 2, 3)
+        comparison = compare(network, model, examples)
+    height, width = examples[0].shape[3:]
+    unit = "px" if net in FLOWS else "levels of 255"
+    return _Result(model, comparison, unit, f"at {width}x{height}", (width, height) if size else None)
 
 
 def _examples(network: Exportable, shots: Shots, count: int, size: tuple[int, int]) -> list[Float32]:

@@ -1,13 +1,9 @@
-"""Export networks to ONNX for any frame size, in float32 or int8. `onnx_runtime` describes the inputs and outputs."""
+"""Export networks to ONNX for any or one frame size, in float32 or int8. `onnx_runtime` describes their interface."""
 
 from __future__ import annotations
 
-import io
-import logging
 import time
-import warnings
-from collections.abc import Iterator, Sequence
-from contextlib import contextmanager
+from collections.abc import Sequence
 from dataclasses import dataclass, fields, replace
 from types import SimpleNamespace
 from typing import Any, Literal
@@ -22,11 +18,12 @@ from stabilize.core import Float32
 from stabilize.errors import OutputError
 from stabilize.nets.flow.estimator import FlowNetwork, flow_network
 from stabilize.nets.frame_network import KINDS, LAYER, load_frame_network
+from stabilize.nets.library_warnings import suppress_library_warnings
 from stabilize.nets.onnx_runtime import OnnxModel, padded_side
 from stabilize.nets.quantisation import HEAD_CHANNELS_MAX
+from stabilize.nets.tracing import OPSET, trace
 from stabilize_system.leftovers import temporary_folder
 
-OPSET = 20  # the first that samples volumes
 TRACED_PX, TRIED_PX = (128, 192), (192, 320)  # height, width
 ERROR_MAX = 0.01  # px or levels
 
@@ -48,7 +45,7 @@ class Comparison:
     """An ONNX model compared with the PyTorch network on the same frames."""
 
     error: float
-    """Mean end-point distance in px for flow, or mean absolute difference in 8-bit levels for images."""
+    """Mean end-point distance in px for flow, else the mean absolute difference, in 8-bit levels for images."""
     onnx_ms: float
     torch_ms: float
 
@@ -89,52 +86,18 @@ def exportable(name: str) -> Exportable:
     return Exportable(_BothWays(network).eval(), "flow", network.multiple)
 
 
-class _OpenSizes(torch.overrides.TorchFunctionMode):
-    """Replaces two tensor methods that would turn sizes into constants during tracing."""
+def to_onnx(network: Exportable, size: tuple[int, int] | None = None, opset: int = OPSET) -> bytes:
+    """Return the float32 model: for any frame size, or a static graph for `size` (height, width), rounded up.
 
-    def __torch_function__(self, func: Any, types: Any, args: Any = (), kwargs: Any = None) -> Any:
-        if func is Tensor.unflatten:
-            tensor, axis, sizes = args
-            return tensor.reshape(*tensor.shape[:axis], *sizes, *tensor.shape[axis:][1:])
-        if func is Tensor.new_tensor and isinstance(args[1], list | tuple) and all(map(torch.is_tensor, args[1])):
-            return torch.stack(args[1]).to(args[0].dtype)
-        return func(*args, **(kwargs or {}))
-
-
-@contextmanager
-def _silenced() -> Iterator[None]:
-    """Suppress the libraries' warnings, which are meant for network authors; the result is verified here."""
-    before = logging.root.manager.disable
-    logging.disable(logging.WARNING)
-    try:
-        with warnings.catch_warnings(action="ignore"):
-            yield
-    finally:
-        logging.disable(before)
-
-
-def to_onnx(network: Exportable) -> bytes:
-    """Return the float32 model. Raises OutputError if its output differs from PyTorch's.
-
-    It uses tracing, which takes seconds where `torch.export` takes minutes. A trace can freeze a size, so the model is
-    verified at a second size.
+    A trace can freeze a size or a value, so the model is verified on other frames, if possible of a second size.
+    Raises OutputError if its output differs from PyTorch's, and UsageError if the operator set is too old.
     """
-    file = io.BytesIO()
-    with _silenced(), _OpenSizes():
-        torch.onnx.export(
-            network.module,
-            (torch.from_numpy(pattern(network, TRACED_PX)),),
-            file,  # type: ignore[arg-type, unused-ignore]
-            input_names=["frames"],
-            output_names=[network.output],
-            dynamic_axes={"frames": {3: "height", 4: "width"}, network.output: {2: "rows", 3: "cols"}},
-            opset_version=OPSET,
-            dynamo=False,
-        )
-    model = onnx.load_from_string(file.getvalue())
+    frames = torch.from_numpy(pattern(network, size or TRACED_PX)).flip(3)
+    axes = {"frames": {3: "height", 4: "width"}, network.output: {2: "rows", 3: "cols"}}
+    model = trace(network.module, {"frames": frames}, [network.output], opset, None if size else axes)
     onnx.helper.set_model_props(model, {"multiple": str(network.multiple)})
     data = model.SerializeToString()
-    if not (error := compare(network, data, [pattern(network, TRIED_PX)]).error) < ERROR_MAX:
+    if not (error := compare(network, data, [pattern(network, size or TRIED_PX)]).error) < ERROR_MAX:
         raise OutputError(f"the ONNX output differs from PyTorch's by {error:.3g}, so no file was written")
     return data
 
@@ -158,7 +121,7 @@ def to_int8(model: bytes, examples: Sequence[Float32]) -> bytes:
     feeds = ({"frames": frames} for frames in examples)
     graph = onnx.load_from_string(model)
     narrow = {one.name for one in graph.graph.initializer if one.dims and one.dims[0] <= HEAD_CHANNELS_MAX}
-    with temporary_folder() as folder, _silenced():
+    with temporary_folder() as folder, suppress_library_warnings():
         quantization.quantize_static(
             graph,
             folder / "int8.onnx",

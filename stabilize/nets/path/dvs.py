@@ -44,7 +44,7 @@ class RotationNet(nn.Module):
 
     def __init__(self, inputs: int = 4 * TURNS + CODE, memory: int = MEMORY) -> None:
         super().__init__()
-        self.inputs = inputs
+        self.inputs, self.hidden_size = inputs, memory
         self.rnns = nn.ModuleList(named("LSTM", nn.LSTMCell(size, memory)) for size in (inputs, memory))
         self.fcs = nn.ModuleList(named("fc", nn.Linear(*sizes)) for sizes in ((memory, memory // 2), (memory // 2, 4)))
 
@@ -130,14 +130,14 @@ class NarrowDvs:
 
     def __init__(self, state: State) -> None:
         """Raises InputError if the weights do not fit."""
-        self._net = load_weights(NarrowNet(), state)
+        self.net = load_weights(NarrowNet(), state)
         self._memory: Memory | None = None
 
     def __call__(self, *window: Float) -> Float:
         """Return the acceleration (3,) from the fields of `Window`, without their batch axis."""
         with torch.inference_mode():
             tensors = (torch.tensor(part, dtype=torch.float32)[None] for part in window)
-            acceleration, self._memory = self._net(Window(*tensors), self._memory)
+            acceleration, self._memory = self.net(Window(*tensors), self._memory)
             return np.asarray(acceleration[0].double().numpy())
 
 
@@ -174,10 +174,10 @@ class Dvs:
 
     def __init__(self, turns: State, flow: State | None) -> None:
         """`flow` is None for weights that were trained without flow. Raises InputError if the weights do not fit."""
-        self._turns = load_weights(_net_for(turns), turns)
-        self._code = None if flow is None else load_weights(FlowCode(), flow)
+        self.net = load_weights(_net_for(turns), turns)
+        self.flow_encoder = None if flow is None else load_weights(FlowCode(), flow)
         self._memory: Memory | None = None
-        self.needs_shift = flow is None and self._turns.inputs == 4 * TURNS + SHIFT_INPUTS
+        self.needs_shift = flow is None and self.net.inputs == 4 * TURNS + SHIFT_INPUTS
 
     def __call__(self, turns: Float, flow: Callable[[], Float]) -> Float:
         """Return the next rotation (4,) from the pose history (92,) and the bidirectional flow (4, 270, 480).
@@ -186,9 +186,9 @@ class Dvs:
         """
         with torch.inference_mode():
             value = torch.tensor(turns, dtype=torch.float32)[None]
-            if self._code is not None:
-                value = torch.cat([value, self._code(torch.tensor(flow(), dtype=torch.float32)[None])], dim=1)
+            if self.flow_encoder is not None:
+                value = torch.cat([value, self.flow_encoder(torch.tensor(flow(), dtype=torch.float32)[None])], dim=1)
             elif self.needs_shift:
                 value = torch.cat([value, torch.tensor(flow(), dtype=torch.float32)[None]], dim=1)
-            turn, self._memory = self._turns(value, self._memory)
+            turn, self._memory = self.net(value, self._memory)
             return np.asarray(turn[0].double().numpy())
