@@ -15,6 +15,7 @@ from stabilize.cli.text import say_table
 from stabilize.errors import UsageError, file_errors
 from stabilize.nets.devices import require_package, require_torch
 from stabilize.settings.deprecated import DEPRECATED_NETWORKS, deprecation_warnings
+from stabilize.settings.values import CHECKPOINT_SUFFIXES
 from stabilize_system.terminal import complain, say, say_json
 from stabilize_system.writing import check_files, write_bytes
 
@@ -32,7 +33,19 @@ CLIP_FRAMES = 200
 CALIBRATION_PX, COMPARED_PX = (192, 256), (360, 640)  # height, width
 CALIBRATIONS, COMPARISONS = 12, 2
 MISSING_PX = 32  # at the side of a frame that is to be filled
-Net = Annotated[str, typer.Argument(metavar="NET", parser=str.lower, help=f"One of {SHOWN}.", show_default=False)]
+
+
+def _parse_net(text: str) -> str:
+    """Accept the name of a network in any letter case, and leave the path of a checkpoint unchanged."""
+    return text if text.lower().endswith(CHECKPOINT_SUFFIXES) else text.lower()
+
+
+Net = Annotated[
+    str,
+    typer.Argument(
+        metavar="NET", parser=_parse_net, help=f"A checkpoint FILE.pth, or one of {SHOWN}.", show_default=False
+    ),
+]
 Output = Annotated[
     Path | None,
     typer.Option("--output", "-o", metavar="FILE", help="Output file (default: NET.onnx).", show_default=False),
@@ -86,23 +99,33 @@ def export(
     To export a video's stabilisation to an editor, see `stabilize handover -h`.
     """
     size_px = None if size is None else _parse_size(size)
+    file = Path(net) if net.lower().endswith(CHECKPOINT_SUFFIXES) else None
+    if file is None and net not in EXPORTABLE:
+        raise UsageError(f"{net!r} cannot be exported; choose one of {SHOWN}, or give a checkpoint FILE.pth")
     _check(net, int8, clip)
     for warning in deprecation_warnings(net):
         complain(f"warning: {warning}")
     from stabilize.nets.weights import stored_files
     from stabilize.training.clip_loader import footage_files
 
-    target = output or Path(f"{net}.onnx")
+    target = output or Path(f"{file.stem if file else net}.onnx")
     if target.suffix.lower() != ".onnx":
         raise UsageError(f"{target}: the name must end in .onnx")
     with file_errors():
-        check_files([*stored_files(), *footage_files([clip] if clip else [])], [target], overwrite)
+        check_files([file, *stored_files(), *footage_files([clip] if clip else [])], [target], overwrite)
+    from stabilize.nets.export import exportable
+    from stabilize.nets.export_dvs import dvs_to_onnx
+    from stabilize.nets.network_file import load_network_file
+    from stabilize.nets.validation import installed_network
+
+    net, network = load_network_file(file, EXPORTABLE) if file else (net, installed_network(net))
     if net != "dvs":
-        result = _export_frames(net, size_px, opset, int8=int8, clip=clip, shown=not (quiet or as_json))
+        shown = not (quiet or as_json)
+        result = _export_frames(exportable(net, network), size_px, opset, int8=int8, clip=clip, shown=shown)
     elif size or int8 or clip:
         raise UsageError("dvs takes no frames and is always a static float32 graph: omit --size, --int8 and --clip")
     else:
-        result = _export_dvs(opset)
+        result = _Result(*dvs_to_onnx(network, opset))
     with file_errors():
         write_bytes(target, result.model, overwrite=overwrite)
     if as_json:
@@ -138,8 +161,6 @@ def _parse_size(text: str) -> tuple[int, int]:
 
 
 def _check(net: str, int8: bool, clip: Path | None) -> None:
-    if net not in EXPORTABLE:
-        raise UsageError(f"{net!r} cannot be exported; choose one of {SHOWN}")
     if int8 and clip is None and net != "dvs":
         raise UsageError("--int8 needs real frames for calibration: give a typical video with --clip")
     require_torch("export")
@@ -147,23 +168,14 @@ def _check(net: str, int8: bool, clip: Path | None) -> None:
         require_package(package, "export")
 
 
-def _export_dvs(opset: int) -> _Result:
-    from stabilize.nets.export_dvs import dvs_to_onnx
-    from stabilize.nets.validation import build_network
-    from stabilize.nets.weights import load, weights_for
-    from stabilize.nets.weights.checkpoints import checkpoint
-
-    return _Result(*dvs_to_onnx(build_network(checkpoint(weights_for("dvs")), load), opset))
-
-
 def _export_frames(
-    net: str, size: tuple[int, int] | None, opset: int, *, int8: bool, clip: Path | None, shown: bool
+    network: Exportable, size: tuple[int, int] | None, opset: int, *, int8: bool, clip: Path | None, shown: bool
 ) -> _Result:
     """Export a flow or image network, and test it on other frames than those of its calibration."""
-    from stabilize.nets.export import compare, exportable, pattern, to_int8, to_onnx
+    from stabilize.nets.export import compare, pattern, to_int8, to_onnx
     from stabilize.training.clip_loader import read_footage
 
-    network, compared_px = exportable(net), size or COMPARED_PX
+    compared_px = size or COMPARED_PX
     footage = read_footage([clip], network.frames, CLIP_FRAMES, max(COMPARED_PX), warn=complain) if clip else None
     with progress(shown, "steps") as step:
         report = step or (lambda *_: None)
@@ -179,7 +191,7 @@ def _export_frames(
                 report("export", 2, 3)
         comparison = compare(network, model, examples)
     height, width = examples[0].shape[3:]
-    unit = "px" if net in FLOWS else "levels of 255"
+    unit = "px" if network.output == "flow" else "levels of 255"
     return _Result(model, comparison, unit, f"at {width}x{height}", (width, height) if size else None)
 
 

@@ -84,7 +84,7 @@ def _parse_choice(names: tuple[str, ...], extra: dict[str, Any], text: str) -> s
         return text
     accepted = [", ".join(repr(name) for name in names if name not in hidden)]
     if suffix:
-        accepted.append(f"a FILE{suffix}")
+        accepted.append(f"a file ({', '.join(suffix)})")
     if extra["plugins"]:
         accepted.append("a plug-in, whose name has a dot")
     raise typer.BadParameter(f"{text!r} is not one of {', or '.join(accepted)}")

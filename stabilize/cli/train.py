@@ -19,6 +19,7 @@ from stabilize.errors import UsageError
 from stabilize.nets.devices import launched_as, require_torch
 from stabilize.settings import Device
 from stabilize.settings.deprecated import DEPRECATED_NETWORKS
+from stabilize.settings.values import CHECKPOINT_SUFFIXES
 from stabilize.training.job import DEFAULT_STEPS, TrainingJob
 from stabilize_system.shell import quote
 from stabilize_system.terminal import complain, say, say_json
@@ -156,6 +157,9 @@ def _train(
     note(f"validation {task.val_metric_name}: {first.held_out:.4g} before training, {after}")
     if last.held_out > first.held_out:
         complain("warning: training made the validation metric worse; try a lower --lr, more --steps or more data")
+    if option == "--flow" and job.output.name.lower().endswith(CHECKPOINT_SUFFIXES):
+        note(f"to use it: stabilize run VIDEO --flow {quote(job.output)}")
+        return
     use = f"{'--stereo sbs ' if job.net == 'nafssr' else ''}{option} {job.net}"
     note(f"to use it: stabilize weights import {task.name} {quote(job.output)}, then stabilize run {use}")
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import asdict
 from pathlib import Path
 from typing import Annotated
@@ -14,11 +14,12 @@ from stabilize.cli.arguments import Quiet
 from stabilize.cli.help import HELP_NAMES, Command, Group, examples
 from stabilize.cli.progress import progress
 from stabilize.cli.text import say_table
-from stabilize.errors import InputError
+from stabilize.errors import InputError, UsageError
 from stabilize.nets import weights
 from stabilize.nets.weights.checkpoints import BUNDLED, CHECKPOINTS, checkpoint
 from stabilize.nets.weights.entries import Bundled, Checkpoint, Package
 from stabilize.nets.weights.importing import import_file
+from stabilize.nets.weights.installing import uninstall
 from stabilize.settings.deprecated import DEPRECATED_NETWORKS, deprecation_warnings
 from stabilize_system.terminal import complain, say, say_json
 
@@ -32,7 +33,7 @@ Json = Annotated[bool, typer.Option("--json", help="Print JSON instead of a tabl
 app = typer.Typer(
     cls=Group,
     no_args_is_help=True,
-    help="Download, import and verify neural network weights.",
+    help="Download, import, verify and remove neural network weights.",
     context_settings=HELP_NAMES,
     epilog=examples(
         "stabilize weights list",
@@ -108,6 +109,17 @@ def import_weights(
     for warning in deprecation_warnings(entry.network):
         complain(f"warning: {warning}")
     say(weights.path_of(name))
+
+
+@app.command(cls=Command)
+def remove(name: Name) -> None:
+    """Uninstall weights. Those that cannot be fetched again are kept as a backup."""
+    entry = checkpoint(name)
+    with _noting_backups(entry):
+        uninstall(entry)
+    say(f"removed {name}")
+    with suppress(UsageError):  # the network may have no other weights
+        say(f"{entry.network} now uses {weights.weights_for(entry.network)}")
 
 
 @app.command(cls=Command)

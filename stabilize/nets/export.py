@@ -16,12 +16,13 @@ from torch import Tensor, nn
 
 from stabilize.core import Float32
 from stabilize.errors import OutputError
-from stabilize.nets.flow.estimator import FlowNetwork, flow_network
-from stabilize.nets.frame_network import KINDS, LAYER, load_frame_network
+from stabilize.nets.flow.estimator import FlowNetwork
+from stabilize.nets.frame_network import KINDS, LAYER
 from stabilize.nets.library_warnings import suppress_library_warnings
 from stabilize.nets.onnx_runtime import OnnxModel, padded_side
 from stabilize.nets.quantisation import HEAD_CHANNELS_MAX
 from stabilize.nets.tracing import OPSET, trace
+from stabilize.nets.validation import installed_network
 from stabilize_system.leftovers import temporary_folder
 
 TRACED_PX, TRIED_PX = (128, 192), (192, 320)  # height, width
@@ -70,19 +71,23 @@ def _swapped(encoded: Any) -> Any:
 
 
 class _HalfWay(nn.Module):
-    def __init__(self, name: str) -> None:
+    def __init__(self, name: str, network: nn.Module) -> None:
         super().__init__()
-        self.kind, self.network = KINDS[name], load_frame_network(name).network
+        self.kind, self.network = KINDS[name], network
 
     def forward(self, frames: Tensor) -> Tensor:
         return self.kind.apply(self.network, frames, 0.5).clamp(0, 1)
 
 
-def exportable(name: str) -> Exportable:
-    """Load a network for export. Raises UsageError for missing weights and InputError for damaged ones."""
+def exportable(name: str, network: Any = None) -> Exportable:
+    """Prepare a flow or image network for export. Without `network`, the installed weights of `name` are loaded.
+
+    Raises UsageError for missing weights and InputError for damaged ones.
+    """
+    if network is None:
+        network = installed_network(name)
     if kind := KINDS.get(name):
-        return Exportable(_HalfWay(name).eval(), "picture", kind.multiple, kind.frames, kind.channels)
-    network = flow_network(name)
+        return Exportable(_HalfWay(name, network).eval(), "picture", kind.multiple, kind.frames, kind.channels)
     return Exportable(_BothWays(network).eval(), "flow", network.multiple)
 
 

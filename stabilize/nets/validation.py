@@ -8,9 +8,11 @@ from typing import Any
 import torch
 
 from stabilize.errors import InputError
+from stabilize.nets import weights
 from stabilize.nets.flow.estimator import NETWORKS
 from stabilize.nets.frame_network import KINDS
 from stabilize.nets.path import dut, dvs, stabnet, xu2018, yu2020
+from stabilize.nets.weights.checkpoints import checkpoint
 from stabilize.nets.weights.entries import Checkpoint, Trained
 from stabilize.nets.weights.file_format import UnreadableError
 from stabilize.nets.weights.reader import PICKLE_ERRORS, state_dict_of
@@ -35,6 +37,11 @@ def build_network(entry: Checkpoint, load: Callable[..., State]) -> Any:
         state = load(entry.name)
         return dvs.NarrowDvs(state) if dvs.is_narrow(state) else dvs.Dvs(state, load(entry.name, "unet") or None)
     return BUILDERS[entry.network](load(entry.name))
+
+
+def installed_network(name: str) -> Any:
+    """Build a network from its installed weights. Raises UsageError if they are missing, InputError if damaged."""
+    return build_network(checkpoint(weights.weights_for(name)), weights.load)
 
 
 def check_content(entry: Checkpoint, content: Any) -> None:

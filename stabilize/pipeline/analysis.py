@@ -14,6 +14,7 @@ from stabilize.motion.observation import FrameMotion
 from stabilize.motion.parameters import PARAMETERS, MotionParameters
 from stabilize.motion.records import FrameCallback, collect
 from stabilize.motion.sources import SOURCES, further_sources
+from stabilize.motion.sources.weights_key import flow_weights_key
 from stabilize.motion.stream import picture_size
 from stabilize.motion.tracking.view import Shown
 from stabilize.path.online.budget import split_look_ahead
@@ -130,7 +131,8 @@ def analysis_key(
 ) -> str:
     """Return the key (`storage.keys`) of the motion that `measure` would return. Raises InputError, OSError."""
     files = [fingerprint(file) for file in setting_files(config, "motion")]
-    return result_key(info, config.motion, parameters, files, motion_look_ahead(config), matches, facts)
+    weights = flow_weights_key(config.motion.flow)
+    return result_key(info, config.motion, parameters, files, weights, motion_look_ahead(config), matches, facts)
 
 
 def motion_look_ahead(config: Config) -> int | None:

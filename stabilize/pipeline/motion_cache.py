@@ -12,10 +12,12 @@ from pathlib import Path
 from stabilize.core import Motion
 from stabilize.errors import InputError, MotionError, OutputError
 from stabilize.motion.records import FrameCallback
+from stabilize.motion.sources import CLASSICAL_SOURCES, NETWORKS
 from stabilize.pipeline.analysis import analysis_key, measure
 from stabilize.runtime.caches import cache_folder
 from stabilize.runtime.progress import StageProgress
 from stabilize.settings.config import Config
+from stabilize.settings.values import NETWORK_SUFFIXES
 from stabilize.storage.motion_file import load_motion, save_motion
 from stabilize.video.decode.open_input import OpenInput
 from stabilize.video.probe import MediaInfo
@@ -27,7 +29,7 @@ FOLDER_VARIABLE = "STABILIZE_MOTIONS"
 DISABLING_VALUES = ("", "off")  # the shells of Windows cannot set an empty value
 BYTES_MAX = 1 << 30  # of all files; the least recently used ones are deleted first
 OWN_NAME = re.compile(r"[0-9a-f]{32}\.npz")  # the folder may also hold files of the user
-CACHED_FLOWS = ("klt", "dis")  # the others depend on weights or plug-ins, which may change unnoticed
+CACHED_FLOWS = (*CLASSICAL_SOURCES, *NETWORKS, "auto")  # the code of a plug-in may change unnoticed
 
 keep_old_names(__name__)
 
@@ -48,12 +50,14 @@ def through_cache(
     info: MediaInfo, config: Config, matches: bool, analyse: Callable[[], tuple[Motion, tuple[str, ...]]]
 ) -> tuple[Motion, tuple[str, ...]]:
     """Like `measure_cached`, with any function that returns what `analysis.measure` would."""
-    cached = load_cached_motion(info, config, matches)
+    file = _cache_file(info, config, matches)
+    cached = _load(file, config)
     if cached is not None:
         return cached, ()
     motion, warnings = analyse()
-    file = _cache_file(info, config, matches)
-    if file is not None and not warnings:  # every run must report them
+    if file != _cache_file(info, config, matches):  # for example, a running training saved its checkpoint again
+        logger.info("the analysis is not cached, because an input changed meanwhile")
+    elif file is not None and not warnings:  # every run must report them
         with suppress(OutputError, OSError):  # a full disk or a read-only folder does not fail the run
             _store(motion, file)
             logger.debug("the analysis is cached as %s", file)
@@ -64,7 +68,10 @@ def through_cache(
 
 def load_cached_motion(info: MediaInfo, config: Config, matches: bool = True) -> Motion | None:
     """Return the motion that an earlier run cached, or None."""
-    file = _cache_file(info, config, matches)
+    return _load(_cache_file(info, config, matches), config)
+
+
+def _load(file: Path | None, config: Config) -> Motion | None:
     if file is None:
         logger.info("the motion cache is not used: %s", _why_uncached(config) or "an input is not a readable file")
         return None
@@ -87,8 +94,9 @@ def _why_uncached(config: Config) -> str:
     folder = os.environ.get(FOLDER_VARIABLE)
     if folder is not None and folder.strip().lower() in DISABLING_VALUES:
         return f"{FOLDER_VARIABLE} turns it off"
-    if config.motion.flow not in CACHED_FLOWS:
-        return f"the flow method {config.motion.flow} depends on weights or a plug-in"
+    flow = config.motion.flow
+    if flow not in CACHED_FLOWS and not flow.lower().endswith(NETWORK_SUFFIXES):
+        return f"the flow method {flow} is a plug-in"
     return ""
 
 

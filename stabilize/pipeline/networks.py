@@ -5,23 +5,25 @@ from __future__ import annotations
 from pathlib import Path
 
 from stabilize.errors import UsageError
+from stabilize.motion.sources import FALLBACK_NETWORK, further_sources
 from stabilize.motion.sources import NETWORKS as FLOW_NETWORKS
-from stabilize.motion.sources import further_sources
 from stabilize.nets.weights import find, path_of, weights_for
 from stabilize.nets.weights.checkpoints import checkpoint, parts_of
 from stabilize.path.solvers import NETWORKS as SOLVER_NETWORKS
 from stabilize.settings.config import Config
+from stabilize.settings.values import NETWORK_SUFFIXES
 
 
 def motion_weights(config: Config) -> tuple[str, ...]:
-    """Return the names of the checkpoints that the analysis uses.
+    """Return the names of the checkpoints that the analysis uses, and the path of a flow network's file.
 
     RAFT with `--flow auto` and the person segmentation count if they are installed, though few frames may need them.
     """
     flow = config.motion.flow
     if flow == "auto" and not further_sources(flow, config.motion.device)[1]:
-        flow = "raft-small"
-    return _weights(flow if flow in FLOW_NETWORKS else None, "people" if find(checkpoint("people")) else None)
+        flow = FALLBACK_NETWORK
+    installed = _weights(flow if flow in FLOW_NETWORKS else None, "people" if find(checkpoint("people")) else None)
+    return (flow, *installed) if _is_file(flow) else installed
 
 
 def solver_weights(config: Config) -> tuple[str, ...]:
@@ -37,11 +39,16 @@ def render_weights(config: Config) -> tuple[str, ...]:
 
 
 def weight_files(config: Config) -> list[Path]:
-    """Return the files of the checkpoints that a whole run uses, or none if some are missing and it cannot run."""
+    """Return the installed checkpoints that a whole run uses, or none if some are missing and it cannot run."""
     try:
-        return [path_of(name) for stage in (motion_weights, solver_weights, render_weights) for name in stage(config)]
+        names = [name for stage in (motion_weights, solver_weights, render_weights) for name in stage(config)]
+        return [path_of(name) for name in names if not _is_file(name)]
     except UsageError:
         return []
+
+
+def _is_file(name: str) -> bool:
+    return name.lower().endswith(NETWORK_SUFFIXES)
 
 
 def _weights(*networks: str | None) -> tuple[str, ...]:

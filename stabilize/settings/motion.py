@@ -9,7 +9,7 @@ from msgspec import Meta
 
 from stabilize.settings.regions import SEPARATOR, parse_regions
 from stabilize.settings.schema import Settings, about
-from stabilize.settings.values import DEVICES, Device, FlowName, Point, Text
+from stabilize.settings.values import DEVICES, NETWORK_SUFFIXES, Device, FlowName, Point, Text
 from stabilize_aliases.old_names import positional_fields
 
 
@@ -51,7 +51,7 @@ class MotionConfig(Settings):
         about(
             "Optical flow method.",
             "--flow",
-            details="A FILE.onnx from `stabilize export` is accepted too.",
+            details="A checkpoint FILE.pth or a FILE.onnx from `stabilize export` is accepted too.",
             choices={
                 "klt": "pyramidal Lucas-Kanade feature tracking",
                 "dis": "dense inverse search",
@@ -70,7 +70,7 @@ class MotionConfig(Settings):
                 "auto": "klt, falling back to dis and, if installed, raft-small where tracking is poor",
             },
             plugins=True,
-            suffix=".onnx",
+            suffix=NETWORK_SUFFIXES,
         ),
     ] = "klt"
     device: Annotated[Device, about("Device for optical flow networks.", "--device", choices=DEVICES)] = "auto"

@@ -34,7 +34,7 @@ def about(  # noqa: PLR0917
     none: str = "",
     choices: Mapping[str, str] | None = None,
     plugins: bool = False,
-    suffix: str = "",
+    suffix: tuple[str, ...] = (),
     separator: str = "",
     *,
     details: str = "",
@@ -53,7 +53,7 @@ def about(  # noqa: PLR0917
         none: What None means. It may be a `Message` that names options.
         choices: Value -> what it does, in the order of the type.
         plugins: Whether the name of a plug-in (`runtime.plugins`) is accepted too.
-        suffix: If given, the path of a file with this suffix is accepted too.
+        suffix: If given, the path of a file with one of these suffixes is accepted too.
         separator: If given, the option is repeatable and its values are joined by this.
         details: Further sentences, for `--help-all` and the reference.
         old_option: The option's name in earlier versions, which is accepted but not shown.

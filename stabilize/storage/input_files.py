@@ -10,13 +10,14 @@ from pathlib import Path
 
 from stabilize.settings.config import Config
 from stabilize.settings.regions import IMAGE_SUFFIXES, SEPARATOR, split_regions
+from stabilize.settings.values import NETWORK_SUFFIXES
 from stabilize.video.chapters.manifest import read_manifest
 from stabilize_system.reading import PathLike
 
 FILE_SETTINGS: dict[str, str | tuple[str, ...]] = {
     "gyro.lens": "",
     "gyro.ois": "",
-    "motion.flow": ".onnx",
+    "motion.flow": NETWORK_SUFFIXES,
     "motion.ignore": IMAGE_SUFFIXES,
     "motion.track_region": IMAGE_SUFFIXES,
 }

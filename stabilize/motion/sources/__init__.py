@@ -22,15 +22,17 @@ from stabilize.motion.sources.contract import (
 )
 from stabilize.motion.sources.dis import DIS
 from stabilize.motion.sources.klt import KLT
-from stabilize.motion.sources.network import exported_network, network
+from stabilize.motion.sources.network import checkpoint_network, exported_network, network
 from stabilize.motion.sources.picture import Picture, prepare
 from stabilize.notes.motion import network_absent
 from stabilize.runtime.plugins import Registry
 from stabilize.settings import Device, FlowName
+from stabilize.settings.values import CHECKPOINT_SUFFIXES
 
 CLASSICAL_SOURCES = ("klt", "dis")  # built in, and without a network
 # Several of these may run at once. A network uses all cores by itself, and a plug-in promises nothing.
 PARALLEL_SOURCES = (*CLASSICAL_SOURCES, "auto")
+FALLBACK_NETWORK = "raft-small"  # the last resort of the method "auto"
 NETWORKS = (
     *("raft-small", "raft", "pwc", "gmflow", "flownet2", "flownet2-s", "flownet2-sd", "flownet2-c"),
     *("ca-udhn", "dut", "pwc-small", "multigrid"),
@@ -38,9 +40,11 @@ NETWORKS = (
 
 
 class _Sources(Registry[MotionSource]):
-    """A name may also be that of an exported network's file."""
+    """A name may also be that of a checkpoint or an ONNX file."""
 
     def __missing__(self, name: str) -> MotionSource:
+        if name.lower().endswith(CHECKPOINT_SUFFIXES):
+            return checkpoint_network(Path(name))
         return exported_network(Path(name)) if name.lower().endswith(".onnx") else super().__missing__(name)
 
 
@@ -50,7 +54,7 @@ SOURCES: Registry[MotionSource] = _Sources(
         "klt": KLT,
         "dis": DIS,
         **{name: network(name) for name in NETWORKS},
-        "auto": replace(KLT, further=(DIS, network("raft-small", reduction=2))),
+        "auto": replace(KLT, further=(DIS, network(FALLBACK_NETWORK, reduction=2))),
     },
 )
 

@@ -41,6 +41,26 @@ def network(name: str, reduction: int = 1) -> MotionSource:
     return MotionSource(open_on, check=check)
 
 
+def checkpoint_network(file: Path) -> MotionSource:
+    """The source that runs the flow network in a checkpoint file. Opening it raises InputError and UsageError."""
+
+    def check(device: Device) -> None:
+        require_torch(f"the network in {file}")
+        if device not in ("auto", "cpu"):
+            device_of(device)
+
+    def open_on(device: Device) -> Follow:
+        check(device)
+        from stabilize.nets.flow.estimator import NETWORKS, FlowEstimator
+        from stabilize.nets.network_file import load_network_file
+
+        _, loaded = load_network_file(file, NETWORKS)
+        estimator = FlowEstimator(loaded, device)
+        return lambda pairs: [_field(estimator, pair, 1) for pair in pairs]
+
+    return MotionSource(open_on, check=check)
+
+
 def exported_network(file: Path) -> MotionSource:
     """The source that asks a file of `stabilize export`, on the CPU. Opening it raises InputError and UsageError."""
 

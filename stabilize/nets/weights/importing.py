@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
 from pathlib import Path
 
 from stabilize.errors import InputError, UsageError
@@ -10,7 +9,7 @@ from stabilize.nets.devices import require_torch
 from stabilize.nets.weights import install, read_source
 from stabilize.nets.weights.entries import Checkpoint, Trained
 from stabilize.nets.weights.file_format import UnreadableError
-from stabilize.nets.weights.reader import read_content
+from stabilize.nets.weights.reader import read_content, trained_name
 
 PUBLISHED_ONLY = {"people"}  # OpenCV runs this model and does not validate it
 
@@ -55,12 +54,11 @@ def _validate(entry: Checkpoint, data: bytes) -> bool:
     from stabilize.nets.validation import check_content
 
     content = read_content(data, modules=entry.pickled)
-    training = content.get("training") if isinstance(content, Mapping) else None
-    trained_as = training.get("network") if isinstance(training, Mapping) else None
-    if isinstance(trained_as, str) and trained_as.removesuffix("-own") != entry.network:
+    trained_as = trained_name(content)
+    if trained_as is not None and trained_as.removesuffix("-own") != entry.network:
         raise UnreadableError(f"is a checkpoint of {trained_as}, not of {entry.name}")
     check_content(entry, content)
-    return isinstance(trained_as, str)
+    return trained_as is not None
 
 
 def _advice(entry: Checkpoint) -> str:

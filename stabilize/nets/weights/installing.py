@@ -12,11 +12,11 @@ import os
 import zipfile
 from pathlib import Path
 
-from stabilize.errors import InputError, UsageError, file_errors
+from stabilize.errors import InputError, OutputError, UsageError, file_errors
 from stabilize.nets.weights.availability import weights_name
 from stabilize.nets.weights.entries import Bundled, Checkpoint
 from stabilize.nets.weights.file_format import MAX_BYTES, ZIP_START
-from stabilize.nets.weights.locations import folder, hash_file, make_folder
+from stabilize.nets.weights.locations import find, folder, hash_file, make_folder
 from stabilize.nets.weights.reader import ZIP_ERRORS
 from stabilize.nets.weights.safetensors_file import is_safetensors
 from stabilize_system import check_files, read_bytes, write_bytes, write_text
@@ -74,13 +74,33 @@ def install(entry: Checkpoint, data: bytes) -> None:
         write_text(hash_file(target), line, overwrite=True)
 
 
+def uninstall(entry: Checkpoint) -> None:
+    """Remove a checkpoint and its hash. As in `install`, weights that cannot be fetched again are backed up first.
+
+    Raises UsageError if it is bundled or not installed, and OutputError if the weights folder cannot be changed.
+    """
+    if isinstance(entry.origin, Bundled):
+        raise UsageError(f"{entry.name} is part of the package and cannot be removed")
+    file = find(entry)
+    if file is None:
+        raise UsageError(f"the weights {entry.name} are not installed; `stabilize weights list` shows which are")
+    try:
+        if file.stat().st_size:  # an empty file holds nothing to keep
+            with file_errors():
+                _back_up(entry, file)
+        file.unlink()
+        hash_file(file).unlink(missing_ok=True)
+    except OSError as error:
+        raise OutputError(f"{error.filename}: cannot be removed ({error.strerror})") from error
+
+
 def backups(entry: Checkpoint) -> set[Path]:
     """Return the files in which `store` has kept earlier weights of a checkpoint."""
     return set(folder().glob(f"{entry.name}.backup*.pth")) if os.path.isdir(folder()) else set()
 
 
-def _back_up(entry: Checkpoint, file: Path, replacement: bytes) -> None:
-    """Copy a stored checkpoint to an unused name, unless replacing it loses nothing."""
+def _back_up(entry: Checkpoint, file: Path, replacement: bytes | None = None) -> None:
+    """Copy a stored checkpoint to an unused name, unless replacing or removing it loses nothing."""
     if not file.is_file() or (data := read_bytes(file, MAX_BYTES, "checkpoint")) == replacement:
         return
     if entry.has_hash and entry.difference(data) is None:  # can be fetched again

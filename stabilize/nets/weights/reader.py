@@ -72,3 +72,10 @@ def tensors_of(content: Any) -> dict[str, Any]:
     if not isinstance(content, Mapping):
         return {}
     return {str(key).removeprefix("module."): value for key, value in content.items()}
+
+
+def trained_name(content: Any) -> str | None:
+    """Return the name of the weights that `stabilize train` recorded in a checkpoint, or None for any other file."""
+    training = content.get("training") if isinstance(content, Mapping) else None
+    name = training.get("network") if isinstance(training, Mapping) else None
+    return name if isinstance(name, str) else None

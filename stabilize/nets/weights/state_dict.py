@@ -20,6 +20,10 @@ class UnusableWeightsError(InputError):
         return f"{self.args[0]}; replace them with `stabilize weights import`"
 
 
+class NonFiniteWeightsError(UnusableWeightsError):
+    """A state dict has the shapes of its network, but contains NaN or infinity."""
+
+
 def load_weights(network: Network, state: State) -> Network:
     """Load a state dict and return the network, frozen for inference.
 
@@ -30,7 +34,7 @@ def load_weights(network: Network, state: State) -> Network:
     tensors = {name: state[name].to(own.dtype) for name, own in network.state_dict().items()}
     for name, tensor in tensors.items():
         if not tensor.sum().isfinite():  # needs no temporary of the tensor's size
-            raise UnusableWeightsError(f"the weights contain NaN or infinity, first in {name}")
+            raise NonFiniteWeightsError(f"the weights contain NaN or infinity, first in {name}")
     network.load_state_dict(tensors, assign=True)
     return network.eval().requires_grad_(False)
 

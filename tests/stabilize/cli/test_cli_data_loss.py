@@ -29,6 +29,7 @@ WRITERS = {
     "run": [
         (f"a.mp4 -o o.mkv --gyro logs/x_gyro.txt --flow net.onnx {SETTINGS}", "o.mkv", f"{CLIP} {GYRO} net.onnx"),
         ("a.mp4", "a_stabilized.mp4", "a.mp4 a.csv weights/raft-small.pth"),
+        ("a.mp4 -o o.mkv --flow start.pth", "o.mkv", "start.pth"),
         ("a.mp4 -o o.mkv --lens lenses", "o.mkv", PROFILES),
         ("a.mp4 -o o.mkv", "o.mkv", DEFAULT_PROFILE),
         ("a.mp4 -o o.mkv --ois logs/y.csv", "o.mkv", "logs/y.csv"),
@@ -71,7 +72,10 @@ WRITERS = {
     "gyro export": [("logs/x_gyro.txt --video a.mp4 -o o.json", "o.json", f"a.mp4 {GYRO} {DEFAULT_PROFILE}")],
     "gyro match": [("list.csv card --logs logs -o o.csv", "o.csv", "list.csv card/c.mp4 b.mp4 logs/y.csv")],
     "calibrate": [("seq -o o.json", "o.json", FRAMES)],
-    "export": [("raft-small --clip card -o o.onnx", "o.onnx", "card/c.mp4 weights/raft-small.pth")],
+    "export": [
+        ("start.pth", "start.onnx", "start.pth"),
+        ("raft-small --clip card -o o.onnx", "o.onnx", "card/c.mp4 weights/raft-small.pth"),
+    ],
     "train flow": [("list.csv card --from start.pth -o o.pth", "o.pth", f"list.csv {TRAIN}")],
     "train homography": [("a.mp4 card --from start.pth -o new.pth --curve o.html", "o.html", TRAIN)],
     "train path": [("--logs logs -o new.pth --history o.csv", "o.csv", "logs/y.csv")],
@@ -82,8 +86,8 @@ WRITERS = {
         ("raft-things start.pth", f"weights/raft-things.{end}", "start.pth") for end in ("pth", "pth.sha256")
     ],
 }
-# `weights fetch` reads no file of the user's, and writes only into the folder of the weights.
-NOT_AT_RISK = {"info", "gyro info", "weights list", "weights verify", "weights path", "weights fetch"}
+# `weights fetch` and `weights remove` read no file of the user's, and write only into the folder of the weights.
+NOT_AT_RISK = {"info", "gyro info", "weights list", "weights verify", "weights path", "weights fetch", "weights remove"}
 WITHOUT_OVERWRITE = {"tune", "weights import"}
 NEEDS = {"train": ["torch"], "export": ["torch", "onnx", "onnxruntime"], "tune": ["starlette", "uvicorn"]}
 

@@ -55,6 +55,8 @@ def test_verify_notices_a_change(cli, home, own):
         (["path", "raft-small"], 2, "stabilize weights fetch raft-small"),
         (["verify", "raft-small"], 2, "stabilize weights import raft-small FILE"),
         (["path", "raft-smal"], 2, "did you mean raft-small?"),
+        (["remove", "raft-small"], 2, "not installed"),
+        (["remove", "dvs-bundled"], 2, "part of the package"),
         (["fetch", "pwc-nvlabs"], 2, "CC BY-NC-SA 4.0"),
         (["fetch", "pwc-sniklaus", "--accept-licence"], 2, "not encrypted"),
         (["import", "raft-small", "missing.pth"], 3, "missing.pth"),
@@ -75,3 +77,14 @@ def test_replaced_trained_weights_are_kept(cli, home, own):
     assert done.code == 0 and f"kept as {home / name}.backup2.pth" in done.err
     stored = {file.name.removeprefix(name): file.read_bytes()[2:] for file in home.glob("*.pth")}
     assert stored == {".backup1.pth": b"one", ".backup2.pth": b"two", ".pth": b"three"}
+
+
+@pytest.mark.parametrize("published", [False, True])
+def test_remove_returns_to_the_bundled_weights_and_keeps_what_cannot_be_fetched(cli, home, own, monkeypatch, published):
+    if published:
+        monkeypatch.setattr("stabilize.nets.weights.entries.Checkpoint.difference", lambda *_: None)
+    cli("weights", "import", "dvs", own)
+    done = cli("weights", "remove", "dvs")
+    assert done.code == 0 and "dvs-bundled" in done.out
+    kept = {file.name: file.read_bytes() for file in home.iterdir()}
+    assert kept == ({} if published else {"dvs.backup1.pth": own.read_bytes()})

@@ -13,7 +13,7 @@ import pytest
 
 from stabilize import pipeline
 from stabilize.cli.boundary import run
-from stabilize.config import Config
+from stabilize.config import Config, with_settings
 from stabilize.pipeline import motion_cache
 from stabilize.storage import keys
 from stabilize.storage.archive import read_archive
@@ -95,3 +95,34 @@ def test_the_cache_counts_and_evicts_only_its_own_files(tmp_path, monkeypatch):
         motion_cache._store(None, tmp_path / f"{digit * 32}.npz")
     assert (tmp_path / "mine.npz").exists() and (tmp_path / f"{'c' * 32}.npz").exists()
     assert len(list(tmp_path.glob("*.npz"))) == 3
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "flow, name",
+    [("my.pth", "my.pth"), ("my.onnx", "my.onnx"), ("raft", "raft-things.pth"), ("auto", "raft-small.pth")],
+)
+def test_network_flow_is_cached_by_the_content_of_its_weights(clip, tmp_path, monkeypatch, flow, name):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("STABILIZE_WEIGHTS", str(tmp_path))
+    monkeypatch.setenv(motion_cache.FOLDER_VARIABLE, str(tmp_path / "motions"))
+    monkeypatch.setattr(keys, "CODE", tmp_path)  # listing the real source files takes time
+    monkeypatch.setattr(motion_cache, "save_motion", lambda motion, file: file.write_text(motion))
+    monkeypatch.setattr(motion_cache, "load_motion", lambda file: (file.read_text(), None))
+    info, config = probe(clip), with_settings(Config(), [f"motion.flow={flow}"])
+
+    def write_weights(middle):
+        Path(name).write_bytes(bytes(1 << 20) + middle + bytes(1 << 20))
+        os.utime(name, (1, 1))
+
+    def motion_with(weights, result, weights_afterwards=None):
+        def analyse():
+            write_weights(weights_afterwards or weights)
+            return result, ()
+
+        write_weights(weights)
+        return motion_cache.through_cache(info, config, True, analyse)[0]
+
+    assert motion_with(b"a", "first") == motion_with(b"a", "not needed") == "first"
+    assert motion_with(b"b", "second", weights_afterwards=b"c") == "second"
+    assert motion_with(b"c", "third") == "third"
