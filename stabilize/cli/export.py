@@ -29,6 +29,10 @@ PICTURES = ("rife", "film", "sttn", "nafssr", "ovs", "fusta-small", "difrint-sma
 EXPORTABLE = (*FLOWS, *PICTURES, "dvs")
 SHOWN = ", ".join(name for name in EXPORTABLE if name not in DEPRECATED_NETWORKS)
 OPSET_MIN, OPSET_MAX = 13, 20  # the first with per-channel quantisation; the last that PyTorch's tracer writes
+SLOW_INT8_NOTE = (
+    "note: on this CPU, the int8 model is slower than PyTorch in float32. Only convolutions are quantised, and the "
+    "conversions around them take time. Measure it on the target device, or export without --int8."
+)
 CLIP_FRAMES = 200
 CALIBRATION_PX, COMPARED_PX = (192, 256), (360, 640)  # height, width
 CALIBRATIONS, COMPARISONS = 12, 2
@@ -128,6 +132,8 @@ def export(
         result = _Result(*dvs_to_onnx(network, opset))
     with file_errors():
         write_bytes(target, result.model, overwrite=overwrite)
+    if int8 and result.comparison.onnx_ms > result.comparison.torch_ms and not (quiet or as_json):
+        complain(SLOW_INT8_NOTE)
     if as_json:
         facts = {"output": target, "network": net, "int8": int8, "bytes": len(result.model), "unit": result.unit}
         say_json({**facts, "opset": opset, "size": result.static_size, **asdict(result.comparison)})

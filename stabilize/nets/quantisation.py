@@ -12,6 +12,7 @@ from torch import Tensor, nn
 
 from stabilize.errors import UsageError
 from stabilize.nets.devices import require_package
+from stabilize.nets.library_warnings import suppress_library_warnings
 
 WEIGHT_MAX = 64  # 7 bits, because sums of 8-bit products saturate on CPUs without VNNI
 HEAD_CHANNELS_MAX = 4  # convolutions this narrow output flow or colours, and are not quantised
@@ -20,7 +21,8 @@ HEAD_CHANNELS_MAX = 4  # convolutions this narrow output flow or colours, and ar
 def prepare_qat(network: nn.Module) -> None:
     """Add int8 fake quantisation to the convolutions. Raises UsageError without torchao or without convolutions."""
     require_package("torchao", "train --int8")
-    from torchao.quantization import pt2e
+    with suppress_library_warnings():  # about its CUDA kernels, which fake quantisation does not use
+        from torchao.quantization import pt2e
 
     layers = [one for one in network.modules() if type(one) is nn.Conv2d and one.out_channels > HEAD_CHANNELS_MAX]
     if not layers:

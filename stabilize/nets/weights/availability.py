@@ -34,7 +34,10 @@ def weights_for(network: str) -> str:
     for entry in sorted(candidates, key=lambda one: not isinstance(one.origin, Trained)):
         if find(entry) is not None:
             return entry.name
-    raise UsageError(f"no weights for the network {network} are installed: {installation_advice(candidates[0])}")
+    advice = installation_advice(candidates[0])
+    if variants := [entry.network for entry in BUNDLED if entry.network.startswith(f"{network}-")]:
+        advice += f"; the smaller network {variants[0]} needs no download, because its weights are bundled"
+    raise UsageError(f"no weights for the network {network} are installed: {advice}")
 
 
 def weights_name(network: str) -> str:

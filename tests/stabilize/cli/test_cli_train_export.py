@@ -167,3 +167,15 @@ def test_export_names_a_missing_package_of_the_networks(cli: Any, monkeypatch: p
     monkeypatch.setattr("stabilize.nets.devices.find_spec", lambda name: None if name == "kornia" else name)
     done = cli("export", "sttn")
     assert done.code == 2 and "export needs kornia" in done.err
+
+
+@pytest.mark.usefixtures("with_onnx")
+@pytest.mark.parametrize("onnx_ms", [5, 20])
+def test_int8_gets_a_note_only_if_it_is_slower(onnx_ms: int, cli: Any, clip: Path, monkeypatch) -> None:
+    from stabilize.cli import export
+    from stabilize.nets.export import Comparison
+
+    result = export._Result(b"model", Comparison(0.1, onnx_ms, torch_ms=10), "px")
+    monkeypatch.setattr(export, "_export_frames", lambda *_, **__: result)
+    done = cli("export", "pwc-small", "--int8", "--clip", clip)
+    assert done.code == 0 and ("--int8" in done.err) == (onnx_ms > 10)

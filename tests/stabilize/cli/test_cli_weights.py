@@ -8,6 +8,9 @@ from pathlib import Path
 
 import pytest
 
+from stabilize.errors import UsageError
+from stabilize.nets.weights import require_weights
+
 
 @pytest.fixture(autouse=True)
 def home(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
@@ -55,6 +58,8 @@ def test_verify_notices_a_change(cli, home, own):
         (["path", "raft-small"], 2, "stabilize weights fetch raft-small"),
         (["verify", "raft-small"], 2, "stabilize weights import raft-small FILE"),
         (["path", "raft-smal"], 2, "did you mean raft-small?"),
+        (["import", "raft", "my.pth"], 2, ": raft-things, raft-sintel, raft-large-torchvision\n"),
+        (["path", "zzz"], 2, "stabilize weights list"),
         (["remove", "raft-small"], 2, "not installed"),
         (["remove", "dvs-bundled"], 2, "part of the package"),
         (["fetch", "pwc-nvlabs"], 2, "CC BY-NC-SA 4.0"),
@@ -88,3 +93,8 @@ def test_remove_returns_to_the_bundled_weights_and_keeps_what_cannot_be_fetched(
     assert done.code == 0 and "dvs-bundled" in done.out
     kept = {file.name: file.read_bytes() for file in home.iterdir()}
     assert kept == ({} if published else {"dvs.backup1.pth": own.read_bytes()})
+
+
+def test_missing_weights_point_to_a_bundled_variant():
+    with pytest.raises(UsageError, match=r"fetch pwc-nvlabs.*pwc-small"):
+        require_weights("pwc")

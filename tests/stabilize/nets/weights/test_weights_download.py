@@ -136,7 +136,7 @@ def test_a_redirect_leads_to_the_web_only(server: FileServer, home: Path, target
 def test_a_server_that_is_not_there(home: Path) -> None:
     with serving(CONTENT) as gone:
         entry = published(gone)
-    with pytest.raises(InputError, match="cannot be reached"):
+    with pytest.raises(InputError, match=r"cannot be reached.*weights import raft-small FILE"):
         fetch(entry)
 
 
