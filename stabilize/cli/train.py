@@ -8,7 +8,7 @@ from dataclasses import asdict, replace
 from functools import cache, partial
 from inspect import Parameter, Signature, signature
 from pathlib import Path
-from typing import Annotated, Any, Literal, get_args
+from typing import TYPE_CHECKING, Annotated, Any, Literal, get_args
 
 import typer
 
@@ -23,6 +23,9 @@ from stabilize.settings.values import CHECKPOINT_SUFFIXES
 from stabilize.training.job import DEFAULT_STEPS, TrainingJob
 from stabilize_system.shell import quote
 from stabilize_system.terminal import complain, say, say_json
+
+if TYPE_CHECKING:
+    from stabilize.training.task import Entry, Task
 
 FRAME_COMMANDS = {
     "fill": ("fills in missing frame borders", ("ovs", "fusta-small", "difrint-small"), "--border fill --fill-net"),
@@ -143,18 +146,23 @@ def _train(
 
         note = complain if shown else _ignore
         task, result = train_network(
-            job, warn=complain, note=note, progress=lambda *step: bar(step[0])(*step), explicit=explicit
+            job,
+            warn=complain,
+            note=note,
+            progress=lambda *step: bar(step[0])(*step),
+            explicit=explicit,
+            on_entry=lambda task, entry: note(_entry_line(task, entry)),
         )
     if launched_as().rank:
         return
     if as_json:
-        log = [asdict(line) for line in result.log]
+        log = [asdict(line) | {"psnr_db": task.psnr_db(line.held_out)} for line in result.log]
         say_json({"output": job.output, "network": task.name, "held_out": task.val_metric_name, "log": log})
         return
     say(job.output)
     first, last = result.log[0], result.log[-1]
-    after = f"{last.held_out:.4g} after {last.round} steps ({duration(last.seconds)})"
-    note(f"validation {task.val_metric_name}: {first.held_out:.4g} before training, {after}")
+    after = f"{_validation(task, last)} after {last.round} steps ({duration(last.seconds)})"
+    note(f"validation {task.val_metric_name}: {_validation(task, first)} before training, {after}")
     if last.held_out > first.held_out:
         complain("warning: training made the validation metric worse; try a lower --lr, more --steps or more data")
     if option == "--flow" and job.output.name.lower().endswith(CHECKPOINT_SUFFIXES):
@@ -162,6 +170,17 @@ def _train(
         return
     use = f"{'--stereo sbs ' if job.net == 'nafssr' else ''}{option} {job.net}"
     note(f"to use it: stabilize weights import {task.name} {quote(job.output)}, then stabilize run {use}")
+
+
+def _entry_line(task: Task, entry: Entry) -> str:
+    validation = f"validation {task.val_metric_name}: {_validation(task, entry)}"
+    return f"step {entry.round}: loss {entry.losses['total']:.4g}; {validation}"
+
+
+def _validation(task: Task, entry: Entry) -> str:
+    """Format the validation metric, with its PSNR if it has one."""
+    psnr_db = task.psnr_db(entry.held_out)
+    return f"{entry.held_out:.4g}" + ("" if psnr_db is None else f" (PSNR {psnr_db:.2f} dB)")
 
 
 def _resumed_network(job: TrainingJob, networks: Collection[str]) -> str:

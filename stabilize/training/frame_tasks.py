@@ -176,6 +176,7 @@ def frame_task(
         val_metric=val_metric,
         val_metric_name="RMS error, levels of 255",
         learning_rate=student.rate,
+        psnr_peak=255,
     )
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import warnings
-from collections.abc import Collection, Iterator
+from collections.abc import Callable, Collection, Iterator
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
@@ -19,7 +19,7 @@ from stabilize.training.clip_loader import footage_files
 from stabilize.training.history import history_csv, history_html, is_history_of
 from stabilize.training.job import DEFAULT_STEPS, Say, TrainingJob
 from stabilize.training.stored_options import options_of, with_stored_options
-from stabilize.training.task import Plan, Snapshot, Task
+from stabilize.training.task import Entry, Plan, Snapshot, Task
 from stabilize_system import ReadError, check_files, read_text, write_text
 from stabilize_system.reading import PathLike
 
@@ -33,6 +33,7 @@ def train_network(
     note: Say = lambda _: None,
     progress: StageProgress | None = None,
     explicit: Collection[str] = (),
+    on_entry: Callable[[Task, Entry], None] = lambda task, entry: None,
 ) -> tuple[Task, Snapshot]:
     """Train a network, saving the outputs at every log entry. Under `torchrun` only the first process writes.
 
@@ -42,6 +43,7 @@ def train_network(
         note: Called with a description of each image dataset.
         progress: Called with clips in the stage "read" and with steps in the stage "train".
         explicit: Fields of a resumed job that replace the stored options even if they have their default value.
+        on_entry: Called with the task and each new log entry, after the outputs are saved.
 
     Returns:
         The task, which names the weights and the validation metric, and the final weights with the log.
@@ -67,8 +69,13 @@ def train_network(
     plan = Plan(steps, job.minutes and 60 * job.minutes, job.seed, job.device, job.bf16, job.int8)
     if start is None and job.init:
         start = read_weights(job.init)
+
+    def keep(snapshot: Snapshot) -> None:
+        _save(job, task, snapshot)
+        on_entry(task, snapshot.log[-1])
+
     try:
-        result = train(task, plan, start, partial(_save, job, task), partial(progress or (lambda *_: None), "train"))
+        result = train(task, plan, start, keep, partial(progress or (lambda *_: None), "train"))
     except UnusableWeightsError as error:  # its own advice is for installed weights
         advice = "give the --net, --channels, --yuv and --pixel-shuffle with which they were trained"
         raise InputError(f"{job.output if job.resume else job.init}: {error.args[0]}; {advice}") from error

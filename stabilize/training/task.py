@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
@@ -41,6 +42,12 @@ class Task:
     """Name and unit of the metric, such as "end-point error, px"."""
     learning_rate: float = 1e-3
     """Peak learning rate."""
+    psnr_peak: float | None = None
+    """The largest pixel value, if the validation metric is the RMS error of images."""
+
+    def psnr_db(self, val_metric: float) -> float | None:
+        """Convert a validation metric to PSNR. Return None unless it is an RMS error of images above 0."""
+        return 20 * math.log10(self.psnr_peak / val_metric) if self.psnr_peak and val_metric > 0 else None
 
 
 @takes_old_names

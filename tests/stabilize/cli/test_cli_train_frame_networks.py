@@ -109,3 +109,15 @@ def test_a_network_of_the_published_shape_is_foretold(name: str, cli: Any) -> No
 def test_what_cannot_work_is_refused(words: str, said: str, cli: Any) -> None:
     done = cli("train", *words.split(), "-o", "own.pth")
     assert done.code == 2 and said in done.err and not Path("own.pth").exists()
+
+
+@pytest.mark.slow
+def test_training_shows_the_logged_loss_and_psnr(cli: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("stabilize.training.frame_tasks.HELD_OUT_BATCHES", 1)
+    train = ["train", "interpolation", "reds", "--steps", "2", "--batch-size", "1", "--patch-size", "64"]
+    shown, logged = cli(*train, "-o", "a.pth"), cli(*train, "-o", "b.pth", "--json")
+    log = json.loads(logged.out)["log"]
+    assert len(log) == 3 and not logged.err
+    for entry in log[1:]:
+        assert 10 ** (-entry["psnr_db"] / 10) == pytest.approx((entry["held_out"] / 255) ** 2)
+        assert f"{entry['losses']['total']:.4g}" in shown.err and f"{entry['psnr_db']:.2f} dB" in shown.err
