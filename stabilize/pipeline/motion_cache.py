@@ -12,12 +12,11 @@ from pathlib import Path
 from stabilize.core import Motion
 from stabilize.errors import InputError, MotionError, OutputError
 from stabilize.motion.records import FrameCallback
-from stabilize.motion.sources import CLASSICAL_SOURCES, NETWORKS
+from stabilize.motion.sources import CLASSICAL_SOURCES, NETWORKS, is_network_file
 from stabilize.pipeline.analysis import analysis_key, measure
 from stabilize.runtime.caches import cache_folder
 from stabilize.runtime.progress import StageProgress
 from stabilize.settings.config import Config
-from stabilize.settings.values import NETWORK_SUFFIXES
 from stabilize.storage.motion_file import load_motion, save_motion
 from stabilize.video.decode.open_input import OpenInput
 from stabilize.video.probe import MediaInfo
@@ -95,7 +94,7 @@ def _why_uncached(config: Config) -> str:
     if folder is not None and folder.strip().lower() in DISABLING_VALUES:
         return f"{FOLDER_VARIABLE} turns it off"
     flow = config.motion.flow
-    if flow not in CACHED_FLOWS and not flow.lower().endswith(NETWORK_SUFFIXES):
+    if flow not in CACHED_FLOWS and not is_network_file(flow):
         return f"the flow method {flow} is a plug-in"
     return ""
 

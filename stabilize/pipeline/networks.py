@@ -5,13 +5,12 @@ from __future__ import annotations
 from pathlib import Path
 
 from stabilize.errors import UsageError
-from stabilize.motion.sources import FALLBACK_NETWORK, further_sources
+from stabilize.motion.sources import FALLBACK_NETWORK, further_sources, is_network_file
 from stabilize.motion.sources import NETWORKS as FLOW_NETWORKS
 from stabilize.nets.weights import find, path_of, weights_for
 from stabilize.nets.weights.checkpoints import checkpoint, parts_of
 from stabilize.path.solvers import NETWORKS as SOLVER_NETWORKS
 from stabilize.settings.config import Config
-from stabilize.settings.values import NETWORK_SUFFIXES
 
 
 def motion_weights(config: Config) -> tuple[str, ...]:
@@ -19,11 +18,11 @@ def motion_weights(config: Config) -> tuple[str, ...]:
 
     RAFT with `--flow auto` and the person segmentation count if they are installed, though few frames may need them.
     """
-    flow = config.motion.flow
-    if flow == "auto" and not further_sources(flow, config.motion.device)[1]:
+    flow: str = config.motion.flow
+    if flow == "auto" and not further_sources("auto", config.motion.device)[1]:
         flow = FALLBACK_NETWORK
     installed = _weights(flow if flow in FLOW_NETWORKS else None, "people" if find(checkpoint("people")) else None)
-    return (flow, *installed) if _is_file(flow) else installed
+    return (flow, *installed) if is_network_file(flow) else installed
 
 
 def solver_weights(config: Config) -> tuple[str, ...]:
@@ -42,13 +41,9 @@ def weight_files(config: Config) -> list[Path]:
     """Return the installed checkpoints that a whole run uses, or none if some are missing and it cannot run."""
     try:
         names = [name for stage in (motion_weights, solver_weights, render_weights) for name in stage(config)]
-        return [path_of(name) for name in names if not _is_file(name)]
+        return [path_of(name) for name in names if not is_network_file(name)]
     except UsageError:
         return []
-
-
-def _is_file(name: str) -> bool:
-    return name.lower().endswith(NETWORK_SUFFIXES)
 
 
 def _weights(*networks: str | None) -> tuple[str, ...]:

@@ -27,7 +27,7 @@ from stabilize.motion.sources.picture import Picture, prepare
 from stabilize.notes.motion import network_absent
 from stabilize.runtime.plugins import Registry
 from stabilize.settings import Device, FlowName
-from stabilize.settings.values import CHECKPOINT_SUFFIXES
+from stabilize.settings.values import CHECKPOINT_SUFFIXES, NETWORK_SUFFIXES
 
 CLASSICAL_SOURCES = ("klt", "dis")  # built in, and without a network
 # Several of these may run at once. A network uses all cores by itself, and a plug-in promises nothing.
@@ -39,11 +39,20 @@ NETWORKS = (
 )
 
 
+def is_network_file(name: str) -> bool:
+    """Return whether a flow method's name is a file's path. A plug-in with a name like `mylab.pt` takes precedence."""
+    if not name.lower().endswith(NETWORK_SUFFIXES) or name in SOURCES:
+        return False
+    from importlib.metadata import entry_points  # imported late: most runs do not need it
+
+    return not entry_points(group=SOURCES.group, name=name)
+
+
 class _Sources(Registry[MotionSource]):
     """A name may also be that of a checkpoint or an ONNX file."""
 
     def __missing__(self, name: str) -> MotionSource:
-        if name.lower().endswith(CHECKPOINT_SUFFIXES):
+        if name.lower().endswith(CHECKPOINT_SUFFIXES) and is_network_file(name):
             return checkpoint_network(Path(name))
         return exported_network(Path(name)) if name.lower().endswith(".onnx") else super().__missing__(name)
 

@@ -7,10 +7,9 @@ from contextlib import suppress
 from pathlib import Path
 
 from stabilize.errors import UsageError, file_errors
-from stabilize.motion.sources import FALLBACK_NETWORK, NETWORKS
+from stabilize.motion.sources import FALLBACK_NETWORK, NETWORKS, is_network_file
 from stabilize.nets.weights import path_of, weights_for
 from stabilize.nets.weights.checkpoints import parts_of
-from stabilize.settings.values import NETWORK_SUFFIXES
 from stabilize_system.reading import local_file
 
 
@@ -34,7 +33,7 @@ def flow_weights_key(flow: str) -> list[str]:
 
 
 def _weight_files(flow: str) -> list[Path]:
-    if flow.lower().endswith(NETWORK_SUFFIXES):
+    if is_network_file(flow):
         return [Path(flow)]
     network = FALLBACK_NETWORK if flow == "auto" else flow
     try:
