@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import errno
 import os
-import secrets
 import shutil
 import tempfile
 from collections.abc import Iterator
@@ -32,7 +31,7 @@ def temporary_name(folder: Path, prefix: str, suffix: str) -> Iterator[Path]:
     """Reserve a hidden name that ends in SUFFIX or FOLDER_SUFFIX, and at the end remove what has it. Raises OSError."""
     remove_abandoned(folder)
     for _ in range(NAME_ATTEMPTS):  # another process's clean-up may be first to lock the new file
-        stem = f".{prefix}{secrets.token_hex(4)}"
+        stem = f".{prefix}{os.urandom(4).hex()}"
         lock_file = folder / (stem + LOCK_SUFFIX)
         _reserved.add(lock_file)
         lock = try_lock(lock_file)

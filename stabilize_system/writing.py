@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import os
 import re
-import secrets
 from collections.abc import Callable, Collection, Iterable, Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
@@ -150,7 +149,7 @@ def provisional_file(target: PathLike, inputs: Iterable[PathLike] = (), overwrit
     """
     check_target(target, inputs, overwrite)
     file = Path(os.path.realpath(target))
-    backup = file.with_name(f"{_short_name(file)}.{secrets.token_hex(4)}.bak")
+    backup = file.with_name(f"{_short_name(file)}.{os.urandom(4).hex()}.bak")
     with ExitStack() as undo:
         with _system_errors(target):
             if overwrite and file.exists():
