@@ -36,3 +36,13 @@ def substitute_module(name: str, module: ModuleType) -> None:
     placeholder = sys.modules[name]
     vars(placeholder)["__getattr__"] = lambda attribute: getattr(module, attribute)
     sys.modules[name] = module
+
+
+def leave_current_folder() -> None:
+    """Remove the current folder from the module search path, where `python -m` puts it first.
+
+    A `numpy.py` in a folder of videos would be imported in place of the real package. The folder stays if it is the
+    clone that this project was imported from.
+    """
+    if not sys.flags.safe_path and os.path.realpath(sys.path[0]) != os.path.realpath(ROOT):
+        del sys.path[0]

@@ -30,12 +30,10 @@ import av
 import cv2
 import numpy as np
 
-from stabilize import Config
+from stabilize import Parameters
 from stabilize.motion.parameters import PARAMETERS, MotionParameters
 from stabilize.notes.note import as_notes
-from stabilize.pipeline import analysis, solve_motion
-from stabilize.pipeline.source import select_video
-from stabilize.pipeline.source_check import with_source_video
+from stabilize.pipeline import analyse, solve_motion
 from stabilize.reporting.solution import Solution
 from stabilize.runtime.parallel import prepare_process
 
@@ -195,10 +193,7 @@ def _solve(clip: Footage, parameters: MotionParameters) -> Solution:
             for image in clip.images:
                 output.mux(stream.encode(av.VideoFrame.from_ndarray(np.vstack([image, chroma]), "yuv420p")))
             output.mux(stream.encode())
-        config = Config()
-        info = select_video(video, config)
-        motion, _ = analysis.measure(info, config, parameters=parameters)
-        return solve_motion(with_source_video(motion, info), config)
+        return solve_motion(analyse(video, parameters=Parameters(motion=parameters)))
 
 
 def _groups(cases: Sequence[Case]) -> list[list[Case]]:

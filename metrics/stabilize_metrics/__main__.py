@@ -2,21 +2,9 @@
 
 from __future__ import annotations
 
-import os
-import sys
 from typing import Any
 
-from stabilize_aliases.packages import ROOT
-
-
-def _leave_current_folder() -> None:
-    """Remove the current folder from the module search path, where `python -m` puts it first.
-
-    A `numpy.py` in a folder of videos would be imported in place of the real package. The folder stays if it is
-    the one this package was imported from (a clone).
-    """
-    if not sys.flags.safe_path and os.path.realpath(sys.path[0]) != os.path.realpath(ROOT):
-        del sys.path[0]
+from stabilize_aliases.packages import leave_current_folder
 
 
 def main() -> None:
@@ -64,5 +52,5 @@ def app() -> Any:
 
 
 if __name__ == "__main__":
-    _leave_current_folder()
+    leave_current_folder()
     main()

@@ -10,8 +10,8 @@ from stabilize.fusion.gyro.blend import BlendParameters
 from stabilize.fusion.gyro.parameters import LogParameters
 from stabilize.fusion.prior import PriorParameters
 from stabilize.fusion.pumping import PumpingParameters
-from stabilize.fusion.uncertainty import PX, UncertaintyParameters
-from stabilize.geometry.parameters import GapParameters, SubjectProtectionParameters, VisualRotationParameters
+from stabilize.fusion.uncertainty import UncertaintyParameters
+from stabilize.geometry.parameters import PX, GapParameters, SubjectProtectionParameters, VisualRotationParameters
 from stabilize.runtime.parameter_class import parameter_class
 
 

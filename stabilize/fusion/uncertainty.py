@@ -14,10 +14,9 @@ from numpy.typing import NDArray
 
 from stabilize.core import MATCH_PARTS, Float, Motion, MotionModel, PairStatus
 from stabilize.geometry.grid import node_positions
+from stabilize.geometry.parameters import PX
 from stabilize.geometry.smoothing import in_frames, running_maximum
 from stabilize.runtime.parameter_class import parameter_class
-
-PX = 1 / 320  # One pixel of a frame whose long side has 640 pixels, in units.
 
 
 @parameter_class

@@ -9,6 +9,8 @@ from dataclasses import field
 
 from stabilize.runtime.parameter_class import parameter_class
 
+PX = 1 / 320  # One pixel of a frame whose long side has 640 pixels, in units.
+
 
 @parameter_class
 class CaptureTimeParameters:

@@ -10,14 +10,13 @@ from __future__ import annotations
 from dataclasses import field
 
 from stabilize.geometry.parameters import (
+    PX,
     CaptureTimeParameters,
     GapParameters,
     StrainParameters,
     SubjectProtectionParameters,
 )
 from stabilize.runtime.parameter_class import parameter_class
-
-PX = 1 / 320  # one pixel at a long side of 640 px, in units
 
 
 @parameter_class

@@ -25,9 +25,10 @@ import numpy as np
 
 from stabilize.core import Float, Motion
 from stabilize.fusion.gyro.rotation_fields import RotationFields
-from stabilize.fusion.uncertainty import DEFAULT_UNCERTAINTY, PX, UncertaintyParameters, node_support
+from stabilize.fusion.uncertainty import DEFAULT_UNCERTAINTY, UncertaintyParameters, node_support
 from stabilize.geometry import banded
 from stabilize.geometry.grid import node_positions, sample
+from stabilize.geometry.parameters import PX
 from stabilize.geometry.smoothing import gaussian_mean, in_frames, running_median
 from stabilize.geometry.visual_motion import moved_points, nodes_in_next_frame
 from stabilize.runtime.parameter_class import parameter_class

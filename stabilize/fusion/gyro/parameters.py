@@ -9,9 +9,8 @@ from __future__ import annotations
 import math
 from dataclasses import field
 
+from stabilize.geometry.parameters import PX
 from stabilize.runtime.parameter_class import parameter_class
-
-PX = 1 / 320  # one pixel of a frame whose long side is 640 pixels, in units
 
 
 @parameter_class

@@ -21,11 +21,11 @@ from scipy import fft
 
 from stabilize.core import Float, Float32
 from stabilize.fusion.depth.parameters import (
-    PX,
     DenseParameters,
 )
 from stabilize.fusion.depth.refinement.flow import Complex64, Mask
 from stabilize.fusion.depth.refinement.tracks import NodeTracks
+from stabilize.geometry.parameters import PX
 from stabilize.geometry.smoothing import gaussian_mean, running_maximum
 from stabilize.runtime.parallel import cores
 

@@ -19,7 +19,6 @@ import numpy as np
 
 from stabilize.core import Float, Float32
 from stabilize.fusion.depth.parameters import (
-    PX,
     BobParameters,
     ParallaxParameters,
 )
@@ -28,6 +27,7 @@ from stabilize.fusion.depth.refinement.tracks import FRAMES_MIN, NodeTracks
 from stabilize.fusion.depth.structure.trajectory import Trajectory
 from stabilize.geometry import banded
 from stabilize.geometry.grid import node_positions
+from stabilize.geometry.parameters import PX
 from stabilize.geometry.smoothing import gaussian_mean, in_frames, running_maximum
 
 logger = logging.getLogger(__name__)

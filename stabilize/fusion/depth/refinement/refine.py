@@ -16,7 +16,6 @@ import numpy as np
 
 from stabilize.core import CameraPath, Float, Float16, Float32, UInt8
 from stabilize.fusion.depth.parameters import (
-    PX,
     CorrectionParameters,
     DepthParameters,
 )
@@ -27,6 +26,7 @@ from stabilize.fusion.depth.refinement.tracks import FRAMES_MIN, NodeTracks, nod
 from stabilize.fusion.depth.structure.trajectory import Trajectory
 from stabilize.geometry.capture_time import capture_intervals
 from stabilize.geometry.grid import node_positions, sample
+from stabilize.geometry.parameters import PX
 from stabilize.geometry.similarity import to_complex
 from stabilize.geometry.smoothing import gaussian_mean, in_frames
 from stabilize.geometry.subject import nearest_affine, subject_weight

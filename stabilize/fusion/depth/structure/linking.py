@@ -15,12 +15,12 @@ from scipy.spatial import KDTree
 
 from stabilize.core import Float, Motion, PairStatus
 from stabilize.fusion.depth.parameters import (
-    PX,
     DepthParameters,
     LinkingParameters,
 )
 from stabilize.fusion.depth.structure.tracks import Tracks, is_on_subject, is_static
 from stabilize.fusion.depth.structure.trajectory import Trajectory, solve_trajectory
+from stabilize.geometry.parameters import PX
 from stabilize.geometry.rotation import CameraRotation
 from stabilize.geometry.visual_motion import moved_points
 from stabilize.runtime import spool

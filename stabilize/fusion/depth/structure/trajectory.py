@@ -16,7 +16,6 @@ import numpy as np
 
 from stabilize.core import Float, Float32, Motion, UInt8
 from stabilize.fusion.depth.parameters import (
-    PX,
     DepthParameters,
 )
 from stabilize.fusion.depth.structure.bundle import fit_rotation, fit_structure, weighted_quantile
@@ -25,6 +24,7 @@ from stabilize.fusion.depth.structure.evidence import translation_confidence
 from stabilize.fusion.depth.structure.model import LOG_FOCAL, READOUT, Window, rotation_matrices, rotation_vectors
 from stabilize.fusion.depth.structure.tracks import Bool, Tracks, track_features
 from stabilize.fusion.depth.structure.windows import Observations, gyro_steps
+from stabilize.geometry.parameters import PX
 from stabilize.geometry.rotation import CameraRotation, nearest_rotations
 from stabilize.geometry.visual_motion import bridge_gaps
 from stabilize.runtime.progress import StageProgress
