@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import logging
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Generator, Iterator, Sequence
 from concurrent.futures import Executor
 from contextlib import ExitStack, closing, contextmanager, suppress
 from dataclasses import replace
@@ -34,6 +34,7 @@ from stabilize.runtime.progress import RESUME, StageProgress
 from stabilize.settings.config import Config
 from stabilize.storage.checkpoints import CheckpointFolder
 from stabilize.video.decode.open_input import OpenInput, reopen
+from stabilize.video.frame import Frame
 from stabilize.video.probe import MediaInfo
 from stabilize_system.reading import PathLike
 
@@ -68,6 +69,7 @@ class Clip:
         progress: Called with the stage, the frames done and their total.
         motion: A saved motion, in place of the analysis.
         solution: A saved path, in place of the analysis and the solver.
+        logs: Gyro logs in memory, in place of the files.
         analysis: Measures the motion; by default `measure`, through the cache if the request says so.
         on_frame: Called during the analysis, when a frame's motion is final.
         executor: Runs the `workers` of the request.
@@ -80,6 +82,7 @@ class Clip:
         *,
         motion: Motion | None = None,
         solution: Solution | None = None,
+        logs: Iterator[Candidate] | None = None,
         analysis: Analysis | None = None,
         on_frame: FrameCallback | None = None,
         executor: Executor | None = None,
@@ -87,6 +90,8 @@ class Clip:
         self.plan, self.info, self.config, self.progress = plan, plan.info, plan.config, progress
         self.notes: tuple[str, ...] = ()
         """Warnings of the analysis and the synchronisation so far."""
+        self.frame_warnings: tuple[str, ...] = ()
+        """Warnings of the rendering, once `frames` has ended."""
         self._analysis, self._on_frame = analysis, on_frame
         self._workers = None if executor is None else Workers(executor, plan.request.workers)
         self._folder: CheckpointFolder | None = None
@@ -95,7 +100,8 @@ class Clip:
         self._stage_weights = [networks.render_weights]
         if solution is None:
             self._stage_weights[:0] = [*([] if motion else [networks.motion_weights]), networks.solver_weights]
-        vars(self).update({name: saved for name, saved in (("motion", motion), ("solution", solution)) if saved})
+        given = {"motion": motion, "solution": solution, "logs": logs}
+        vars(self).update({name: value for name, value in given.items() if value})
 
     @lazy
     def logs(self) -> Iterator[Candidate] | None:
@@ -207,7 +213,24 @@ class Clip:
                 frames = self._frame_count(solution.path)
                 notes = rendering(self.info, solution, target, self.config, self.progress)
                 notes = (*notes, *(self._folder.notes if self._folder else ()))
-        notes = (*warnings, *notes, *self._scope_notes(solution))
+        return self.report(target, frames, (*warnings, *notes))
+
+    def frames(self) -> Generator[tuple[float, Frame]]:
+        """Run all stages without a sink, and yield each output frame with its time in seconds since the first."""
+        path, first_pts = self.solution.path, None
+        renderer, total = FrameRenderer(self.info, path, self.config.render), self._frame_count(path)
+        with timed(self._seconds, "render"), closing(renderer.frames()) as frames:
+            for done, frame in enumerate(frames, start=1):
+                first_pts = frame.pts if first_pts is None else first_pts
+                if self.progress:
+                    self.progress("render", min(done, total), total)
+                yield float((frame.pts - first_pts) * renderer.output.video.time_base), frame
+        self.frame_warnings = renderer.warnings
+
+    def report(self, target: PathLike, frames: int, warnings: Sequence[str]) -> Report:
+        """Return the report of the run, given the frame count and the warnings of its rendering."""
+        plan, solution = self.plan, self.solution
+        notes = (*warnings, *self._scope_notes(solution))
         notes += (self.info.decoder_note,) if self.info.decoder_note else ()
         solution = solution.without_notes("overlay") if self.config.render.pin_overlays else solution
         solution = solution.without_notes("sharpness_flickers") if self.config.render.deblur else solution

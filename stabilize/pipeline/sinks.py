@@ -70,7 +70,13 @@ def check_sinks(plan: RunPlan, source: OpenInput) -> None:
         mask_writer(plan.output, request.mask, plan.size, config.encode.overwrite).dry_run()
     if request.compare is not None:
         check_side_by_side(plan.info, request.compare, config.encode)
-    open_backend(config.render, video.colour.chroma_location)
+    check_components(plan)
+
+
+def check_components(plan: RunPlan) -> None:
+    """Refuse a backend, network or solver that is not installed."""
+    config = plan.config
+    open_backend(config.render, plan.info.video.colour.chroma_location)
     require_networks(config.render)
     check_solver(config.path.solver)
 

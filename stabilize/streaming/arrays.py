@@ -17,7 +17,6 @@ from stabilize.errors import UsageError
 from stabilize.pipeline.clip import Clip
 from stabilize.pipeline.plan import plan_run
 from stabilize.pipeline.request import Request
-from stabilize.rendering.renderer import FrameRenderer
 from stabilize.settings.config import Config
 from stabilize.settings.options.calls import takes_options, with_options
 from stabilize.settings.options.keywords import FrameOptions, LiveOptions
@@ -167,12 +166,10 @@ def stabilize_frames(
             yield StabilizedFrame(number / fps, picture)
         return
     config = without_idle_networks(config)
-    clip, first = Clip(plan_run(os.fsdecode(source), config, Request(gyro=gyro))), None
+    clip = Clip(plan_run(os.fsdecode(source), config, Request(gyro=gyro)))
     convert = _converter(clip.info, pixels)
-    renderer = FrameRenderer(clip.info, clip.solution.path, clip.config.render)
-    for frame in renderer.frames():
-        first = frame.pts if first is None else first
-        yield StabilizedFrame(float((frame.pts - first) * renderer.output.video.time_base), convert(frame))
+    for time_s, frame in clip.frames():
+        yield StabilizedFrame(time_s, convert(frame))
 
 
 steady_frames, SteadyPicture = stabilize_frames, StabilizedFrame  # their names in earlier releases

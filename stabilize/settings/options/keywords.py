@@ -67,16 +67,21 @@ class _Motion(_Tripod, total=False):
     subject: str | None
 
 
-class GyroOptions(CommonOptions, total=False):
-    """The keywords of `gyro_rotation`."""
+class _Gyro(TypedDict, total=False):
+    """How a gyro log is read and synchronised."""
 
     gyro_columns: str | None
     gyro_units: str | None
     time_unit: str | None
     focal: Number | None
     lens: PathLike | None
-    ois: PathLike | None
     gyro_nudge: Number | None
+
+
+class GyroOptions(CommonOptions, _Gyro, total=False):
+    """The keywords of `gyro_rotation`."""
+
+    ois: PathLike | None
 
 
 class _Path(_Tripod, total=False):
@@ -157,8 +162,12 @@ class LiveOptions(GyroOptions, _Decode, _Motion, _Path, _Render):
     """The keywords of `live`."""
 
 
+class ArrayOptions(CommonOptions, _Gyro, _Decode, _Motion, _Path, _Render, _Part, _LookAhead):
+    """The keywords of `stabilize_array` and `stabilize_frames`, whose own parameter `ois` also takes an array."""
+
+
 class FrameOptions(LiveOptions, _Part, _LookAhead):
-    """The keywords of `stabilize_frames`."""
+    """The keywords that decide the output frames."""
 
 
 class Options(FrameOptions, _Rate, _Encode):
