@@ -22,6 +22,7 @@ LAYERS = [
     {"motion", "path", "rendering", "fusion"},
     {"storage", "reporting"},
     {"pipeline"},
+    {"inspection"},
     {"batches", "streaming", "tuning", "handover", "training"},
     {"cli"},
     {"__main__", "config", "gyro", "metrics"},  # entry points, which our own code does not import

@@ -14,6 +14,7 @@ from typing import TypeVar
 from stabilize.core import FrameGeometry, Motion
 from stabilize.motion.eyes import of_both_eyes, with_left_subject
 from stabilize.motion.observation import FrameMotion
+from stabilize.motion.observer import FlowCallback
 from stabilize.motion.parameters import PARAMETERS, MotionParameters
 from stabilize.motion.parts import in_parts, part_starts
 from stabilize.motion.records import FrameCallback, collect
@@ -100,10 +101,13 @@ def estimate_frames(
     eyes: Packing | None = None,
     first_pts: int | None = None,
     parameters: MotionParameters = PARAMETERS,
+    observed: bool = False,
+    on_flow: FlowCallback | None = None,
 ) -> Generator[tuple[int, FrameMotion]]:
     """Yield the motion of each frame with the number of its part (`motion.parts`). See `estimate_motion`.
 
     With `first_pts`, the timestamp of the video's first frame, `pictures` may start at the warm-up of any part.
+    `observed` adds the details of `motion.observer` to each frame. `on_flow` is not called for stereo video.
     """
     logger.info(
         "analysing %dx%d frames at %dx%d with %s, against %s",
@@ -126,6 +130,7 @@ def estimate_frames(
                 first_pts=first,
                 look_ahead_max=look_ahead_max,
                 process_owner=owner,
+                observed=observed,
                 parameters=parameters,
             )
 
@@ -134,7 +139,8 @@ def estimate_frames(
         return in_parts(views, begin, time_base, first_pts)
 
     if eyes is None:
-        with processes, prefetch(_views(pictures, config, time_base, first_pts, parameters), AHEAD_FRAMES) as views:
+        tracked = _views(pictures, config, time_base, first_pts, parameters, on_flow=on_flow)
+        with processes, prefetch(tracked, AHEAD_FRAMES) as views:
             yield from estimate(_counted(views, progress))
         return
     halves = ([(pts, half.copy()) for half in eyes.halves(picture)] for pts, picture in pictures)
@@ -189,11 +195,13 @@ def _views(
     time_base: Fraction,
     first_pts: int | None,
     parameters: MotionParameters,
+    *,
+    on_flow: FlowCallback | None = None,
 ) -> Iterator[View]:
     """Detect and track features, which does not depend on the camera's motion."""
     restarts = None if config.is_undivided else part_starts(time_base, first_pts)
     views = map(prepare_view, pictures) if cores() <= 2 else map_in_order(prepare_view, pictures, PREPARING_THREADS)
-    return follow_views(views, SOURCES[config.flow], config.device, restarts, parameters)
+    return follow_views(views, SOURCES[config.flow], config.device, restarts, parameters, on_flow=on_flow)
 
 
 def _counted(views: Iterable[View], progress: FrameProgress | None) -> Iterator[View]:

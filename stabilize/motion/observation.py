@@ -2,13 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from dataclasses import dataclass
+from typing import TYPE_CHECKING
 
 import numpy as np
 
 from stabilize.core import Float, Float16, Float32, MotionModel, PairMotion, PairStatus, UInt8
 from stabilize_aliases.old_names import keep_old_names
+
+if TYPE_CHECKING:
+    from stabilize.motion.observer import FitDetail, TrackedPoints
 
 
 @dataclass(frozen=True, slots=True)
@@ -71,6 +75,14 @@ class FrameMotion:
     """Whether the cut before it is the middle of a dissolve or a wipe."""
     row_term: Float | None = None
     """(rows, cols, 2) the part of the mesh that is a vibration of the sensor; not stored."""
+    tracked: TrackedPoints | None = None
+    """All tracks from the previous frame, if the analysis is observed; not stored."""
+    fit: FitDetail | None = None
+    """How the camera fit treated them, if the analysis is observed and the pair was fitted; not stored."""
+
+
+PairCallback = Callable[[FrameMotion], None]
+"""Called with each frame whose motion is final, including its `tracked` and `fit`."""
 
 
 def unmeasured(status: PairStatus, shape: tuple[int, int]) -> PairMotion:

@@ -18,6 +18,7 @@ from stabilize.motion.layers.subject import SubjectFollower
 from stabilize.motion.log import log_pair
 from stabilize.motion.objects.tracker import ObjectTracker
 from stabilize.motion.observation import FrameMotion
+from stabilize.motion.observer import TrackedPoints
 from stabilize.motion.parameters import PARAMETERS, MotionParameters
 from stabilize.motion.shots import ShotFilter
 from stabilize.motion.sources import SOURCES
@@ -62,6 +63,7 @@ class MotionStream:
         process_owner: If given, the camera is fitted in a second process that ends with this stack, except in tripod
             mode, which needs the pixels.
         parameters: The thresholds of all stages.
+        observed: Whether to add `FrameMotion.tracked` and `FrameMotion.fit`.
     """
 
     def __init__(
@@ -75,7 +77,10 @@ class MotionStream:
         look_ahead_max: int | None = None,
         process_owner: ExitStack | None = None,
         parameters: MotionParameters = PARAMETERS,
+        observed: bool = False,
     ) -> None:
+        self._observed = observed
+        self._tracked: dict[int, TrackedPoints] = {}  # of the observed frames whose motion is not final, by timestamp
         self._parameters = parameters
         delays = parameters.look_ahead
         is_whole, size, tick_s = look_ahead_max is None, picture_size(geometry, config), float(time_base)
@@ -87,7 +92,9 @@ class MotionStream:
             SceneFilter(geometry, size, config, delays.overlay_frames * is_whole, parameters),
         ]
         smoothed = min(delays.smoother_frames if is_whole else delays.live_smoother_frames, budget - shots.look_ahead)
-        self._camera: Stage[View, FrameMotion] = CameraEstimator(geometry, tick_s, config, parameters, smoothed)
+        self._camera: Stage[View, FrameMotion] = CameraEstimator(
+            geometry, tick_s, config, parameters, smoothed, observed=observed
+        )
         if process_owner is not None and is_whole and not config.reference:
             self._camera = ProcessStage(self._camera, process_owner)
         self._motion_stages: list[Stage[FrameMotion, FrameMotion]] = []
@@ -128,6 +135,8 @@ class MotionStream:
                 self._point_tracker = Tracker(SOURCES[self._config.flow], self._config.device, self._parameters)
             self._point_tracker.resume(self._last)
             one = replace(self._point_tracker.track([one])[0], picture=one.picture)
+        if self._observed and self._last is not None and one.matches is not None:
+            self._tracked[one.pts] = TrackedPoints(self._last.pts, self._last.corners, one.matches)
         self._last = one
         return self._run([one], is_end=False)
 
@@ -145,6 +154,8 @@ class MotionStream:
             frames = push_all(motion_stage, frames, is_end)
         for frame in frames:
             log_pair(frame, self._time_s(frame.pts), self._px_per_unit)
+        if self._observed:
+            frames = [replace(frame, tracked=self._tracked.pop(frame.pts, None)) for frame in frames]
         return self._followed(frames)
 
     def _followed(self, frames: list[FrameMotion]) -> list[FrameMotion]:

@@ -3,14 +3,15 @@
 from __future__ import annotations
 
 import logging
-from collections.abc import Generator, Iterable
+from collections.abc import Generator, Iterable, Iterator
 from contextlib import closing
 from dataclasses import dataclass
 
 from stabilize.core import FrameGeometry, Motion
 from stabilize.fusion.gyro.sync_ranges import sync_time_filter
 from stabilize.motion.estimate import estimate_frames
-from stabilize.motion.observation import FrameMotion
+from stabilize.motion.observation import FrameMotion, PairCallback
+from stabilize.motion.observer import FlowCallback
 from stabilize.motion.parameters import PARAMETERS, MotionParameters
 from stabilize.motion.records import FrameCallback, collect
 from stabilize.motion.sources import SOURCES, further_sources
@@ -50,22 +51,33 @@ def measure(
     on_frame: FrameCallback | None = None,
     *,
     parameters: MotionParameters = PARAMETERS,
+    on_pair: PairCallback | None = None,
+    on_flow: FlowCallback | None = None,
 ) -> tuple[Motion, tuple[str, ...]]:
     """Measure the motion of a video; also returns warnings about damage in the file. Raises like `analyse`.
 
     Without `matches` the motion cannot be synchronised with a gyroscope log later. `on_frame` is called when a frame's
     motion is final. `parameters` are the thresholds of the estimate. The cache is neither read nor written.
+    `on_pair` and `on_flow` observe the tracks and the optical flow (`motion.observer`).
     """
     info = source.info if isinstance(source, OpenInput) else source
-    analyser = Analyser(info, config, matches, parameters)
+    analyser = Analyser(info, config, matches, parameters, observed=on_pair is not None, on_flow=on_flow)
     frame_progress = (lambda done: progress("analyse", done, info.video.frames)) if progress else None
     with (
         analyser.open_reader(source=source) as reader,
         prefetch(reader, READ_AHEAD_FRAMES) as images,
         closing(analyser.estimate(images, frame_progress)) as frames,
     ):
-        motion = analyser.collect((frame for _, frame in frames), on_frame)
+        motion = analyser.collect(_report_pairs(frames, on_pair), on_frame)
     return motion, (*reader.report.warnings, *analyser.warnings(motion))
+
+
+def _report_pairs(frames: Iterable[tuple[int, FrameMotion]], on_pair: PairCallback | None) -> Iterator[FrameMotion]:
+    """Yield the frames without the numbers of their parts, and pass each to the callback."""
+    for _, frame in frames:
+        if on_pair is not None:
+            on_pair(frame)
+        yield frame
 
 
 @dataclass(frozen=True, slots=True)
@@ -78,6 +90,10 @@ class Analyser:
     """Whether the matches are stored, for the synchronisation with a gyroscope log and for high quality."""
     parameters: MotionParameters = PARAMETERS
     """The thresholds of the estimate."""
+    observed: bool = False
+    """Whether each frame gets the details of `motion.observer`."""
+    on_flow: FlowCallback | None = None
+    """Called with the optical flow of each pair."""
 
     def __post_init__(self) -> None:
         if not self.config.motion.flat:
@@ -109,6 +125,8 @@ class Analyser:
             look_ahead_max=motion_look_ahead(self.config),
             eyes=self.info.video.stereo,
             first_pts=first_pts,
+            observed=self.observed,
+            on_flow=self.on_flow,
             parameters=self.parameters,
         )
 

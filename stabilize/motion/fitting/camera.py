@@ -24,6 +24,7 @@ from stabilize.motion.fitting.pair import PairEstimator, TrackedPair
 from stabilize.motion.fitting.smoother import HOMOGRAPHY_ENTRIES, OffsetSmoother
 from stabilize.motion.layers.model import LayerModel
 from stabilize.motion.observation import FrameMotion, still_motion, unmeasured
+from stabilize.motion.observer import FitDetail
 from stabilize.motion.parameters import MotionParameters
 from stabilize.motion.tracking.stored_matches import kept_matches, weighted_matches
 from stabilize.motion.tracking.view import View
@@ -39,6 +40,7 @@ class CameraEstimator:
         config: Says whether to fit a mesh, and whether to measure against key frames (`reference`, for a tripod).
         parameters: The thresholds of the estimate.
         look_ahead: Number of later frames that each frame waits for.
+        observed: Whether to add `FrameMotion.fit`.
     """
 
     def __init__(
@@ -48,7 +50,10 @@ class CameraEstimator:
         config: MotionConfig,
         parameters: MotionParameters,
         look_ahead: int,
+        *,
+        observed: bool = False,
     ) -> None:
+        self._observed = observed
         self.look_ahead = look_ahead
         self._geometry = geometry
         self._tick_s = tick_s
@@ -101,7 +106,12 @@ class CameraEstimator:
         matches, cell = weighted_matches(previous.corners, view.matches, self._parameters)
         interval_s = max(view.pts - previous.pts, 0) * self._tick_s
         pair = TrackedPair(matches, cell, self._layers, previous.corners.visible_cells, interval_s)
+        background = self._layers.background[cell]  # a copy: measuring the pair updates the layers
         measurement = self._pair_estimator.measure(pair)
+        if self._observed:
+            direct_fit = self._pair_estimator.direct_fit
+            agreement = np.zeros(len(cell)) if direct_fit is None else direct_fit.agreement
+            frame = replace(frame, fit=FitDetail(cell, background, agreement, previous.masks))
         if measurement is None:
             return replace(frame, motion=unmeasured(self._diagnose_failure(previous, view), self._mesh_shape))
 

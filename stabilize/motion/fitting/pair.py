@@ -91,6 +91,8 @@ class PairEstimator:
         self._parameters = parameters
         self._row_term = RowTerm(fitter.half_extent, parameters)
         self._was_still = False  # whether the direct fit of the previous pair showed no motion
+        self.direct_fit: Field | None = None
+        """The direct fit of the latest pair, for observers."""
 
     def measure(self, pair: TrackedPair) -> tuple[PairMotion, Float | None] | None:
         """Measure the next pair, and update the smoother and the layer model with the result.
@@ -101,6 +103,7 @@ class PairEstimator:
         """
         fits = self._fit_pair(pair)
         fits = self._reject_wrong_direct_fit(pair, fits)
+        self.direct_fit = fits.direct_fit
         self._update_smoother(pair, fits)
         pair.layers.observe_motion(pair.cell, fits.residual_flow, pair.interval_s)
         main_fit = fits.direct_fit or fits.acceleration_fit

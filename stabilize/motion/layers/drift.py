@@ -26,7 +26,7 @@ from stabilize.motion.layers.overlays import Mask
 from stabilize.motion.parameters import PARAMETERS, MotionParameters
 from stabilize.motion.sources import PointMatches
 from stabilize.motion.tracking.corners import Corners
-from stabilize.motion.tracking.view import CellHider, View
+from stabilize.motion.tracking.view import CellHider, MaskReason, View
 
 logger = logging.getLogger(__name__)
 
@@ -65,7 +65,7 @@ class DriftFilter:
         self._undecided = 0  # pairs since the last decision
         self._before: Corners | None = None
         self._drifting: Mask | None = None
-        self._hider = CellHider()
+        self._hider = CellHider(MaskReason.DRIFT)
 
     def push(self, view: View) -> list[View]:
         """The views that are decided now. Each view but the first must have its matches."""

@@ -16,7 +16,7 @@ from stabilize.motion.layers.regions import excluded_blocks
 from stabilize.motion.parameters import PARAMETERS, MotionParameters
 from stabilize.motion.sources import PointMatches
 from stabilize.motion.tracking.corners import Corners
-from stabilize.motion.tracking.view import CellHider, View
+from stabilize.motion.tracking.view import CellHider, MaskReason, View
 from stabilize.settings import MotionConfig
 
 
@@ -41,7 +41,7 @@ class SceneFilter:
         self._excluded = excluded_blocks(geometry, size, config, parameters)
         self._waiting: deque[tuple[View, Mask]] = deque()
         self._before: Corners | None = None
-        self._regions, self._overlays = CellHider(), CellHider()
+        self._regions, self._overlays = CellHider(MaskReason.REGION), CellHider(MaskReason.OVERLAY)
         self._latest: deque[Mask] = deque(maxlen=parameters.overlays.reported_masks_min)
         self._lasting = 0.0
         self._beside: tuple[Corners, Mask] | None = None  # the last view's corners, and its cells with an overlay

@@ -74,7 +74,7 @@ class SubjectFollower:
         prev, next_ = matches.prev_unit.astype(np.float64), matches.next_unit.astype(np.float64)
         local = sample(motion.mesh[None], prev[None], self._half_extent)[0]  # parallax is no subject
         from_camera, moved = errors(motion.H_next_prev, prev, next_ - local), np.hypot(*(next_ - prev).T)
-        weight = matches.weight * ((moved >= thresholds.fixed_units) | (from_camera <= 2 * moved))
+        weight = matches.weight * ~is_fixed_to_frame(moved, from_camera, self._parameters)
         if row_term is not None:  # nor is a vibration a part of its motion
             next_ -= sample(row_term[None], prev[None], self._half_extent)[0]
         if np.count_nonzero(weight) < thresholds.matches_min:
@@ -146,6 +146,11 @@ class SubjectFollower:
         area = float(np.clip(belonging.mean(), area_min, self._candidate.area_max))
         centre = self._centre(belonging + 1e-3 * belief)
         return SubjectObservation(step, centre, area, trust, cover, self._candidate.confirmed)
+
+
+def is_fixed_to_frame(moved: Float, from_camera: Float, parameters: MotionParameters) -> NDArray[np.bool_]:
+    """Return which matches stand still while the camera moves, from their displacement and residual (k,) in units."""
+    return ~((moved >= parameters.subject.fixed_units) | (from_camera <= 2 * moved))
 
 
 def _region(belief: Float, parameters: MotionParameters) -> NDArray[np.bool_]:

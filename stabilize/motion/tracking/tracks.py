@@ -17,8 +17,17 @@ import numpy as np
 from numpy.typing import NDArray
 
 from stabilize.motion.fitting.models import as_complex, as_points
+from stabilize.motion.observer import FlowCallback, TrackedPoints
 from stabilize.motion.parameters import PARAMETERS, MotionParameters
-from stabilize.motion.sources import Follow, MotionSource, PicturePair, PointMatches, at_points, available_sources
+from stabilize.motion.sources import (
+    DenseField,
+    Follow,
+    MotionSource,
+    PicturePair,
+    PointMatches,
+    at_points,
+    available_sources,
+)
 from stabilize.motion.tracking.corners import MARGIN_PX, Corners
 from stabilize.motion.tracking.view import View
 from stabilize.settings import Device
@@ -29,8 +38,13 @@ class Tracker:
     """Adds to each view its matches from the previous view, and replaces its corners by the continued tracks."""
 
     def __init__(
-        self, source: MotionSource, device: Device = "auto", parameters: MotionParameters = PARAMETERS
+        self,
+        source: MotionSource,
+        device: Device = "auto",
+        parameters: MotionParameters = PARAMETERS,
+        on_flow: FlowCallback | None = None,
     ) -> None:
+        self._on_flow = on_flow
         self._match_pairs = source.open(device)
         self._device = device
         self._parameters = parameters
@@ -53,8 +67,10 @@ class Tracker:
         flows = self._match_pairs(pairs) if pairs else []
         for index, (pair, flow) in enumerate(zip(pairs, flows, strict=True)):
             previous, view = chain[index : index + 2]
-            matches = _clean_matches(at_points(flow, pair), previous.corners, self._parameters)
-            matches = self._try_fallbacks(matches, pair, previous.corners)
+            matches, used_flow = self._best_matches(flow, pair, previous.corners)
+            if self._on_flow is not None:
+                dense = used_flow if isinstance(used_flow, DenseField) else None
+                self._on_flow(TrackedPoints(previous.pts, previous.corners, matches), dense)
             corners = view.corners
             if self._continues_tracks and not (restarts and restarts(previous.pts, view.pts)):
                 corners = continue_tracks(previous.corners, matches, corners, self._parameters)
@@ -67,20 +83,23 @@ class Tracker:
         """Make the next call of `track` start from this view, which another tracker may have produced."""
         self._previous_view = view
 
-    def _try_fallbacks(self, matches: PointMatches, pair: PicturePair, corners: Corners) -> PointMatches:
-        """Try the source's fallback methods in turn while few corners are found, and return the best matches."""
+    def _best_matches(
+        self, flow: PointMatches | DenseField, pair: PicturePair, corners: Corners
+    ) -> tuple[PointMatches, PointMatches | DenseField]:
+        """Try the source's fallback methods while few corners are found. Return the best matches and their flow."""
         parameters = self._parameters
+        matches = _clean_matches(at_points(flow, pair), corners, parameters)
         for index, source in enumerate(self._fallbacks):
             is_tracked = found_fraction(corners, matches, parameters) >= parameters.tracking.found_fraction_min
             if is_tracked or not corners.texture:  # no method can track a frame without texture
                 break
             if index not in self._opened_fallbacks:
                 self._opened_fallbacks[index] = source.open(self._device)
-            flow = self._opened_fallbacks[index]([pair])[0]
-            alternative = _clean_matches(at_points(flow, pair), corners, parameters)
+            fallback_flow = self._opened_fallbacks[index]([pair])[0]
+            alternative = _clean_matches(at_points(fallback_flow, pair), corners, parameters)
             if alternative.weight.sum() > matches.weight.sum():
-                matches = alternative
-        return matches
+                matches, flow = alternative, fallback_flow
+        return matches, flow
 
 
 def follow_views(
@@ -89,9 +108,11 @@ def follow_views(
     device: Device = "auto",
     restarts: Callable[[int, int], bool] | None = None,
     parameters: MotionParameters = PARAMETERS,
+    *,
+    on_flow: FlowCallback | None = None,
 ) -> Iterator[View]:
     """Yield the views with their matches and tracks (`Tracker.track`), computed in the source's batch size."""
-    tracker = Tracker(source, device, parameters)
+    tracker = Tracker(source, device, parameters, on_flow)
     remaining = iter(views)
     while batch := list(islice(remaining, source.needs.batch)):
         yield from tracker.track(batch, restarts)

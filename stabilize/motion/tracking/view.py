@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
+from enum import IntEnum
 
 import cv2
 import numpy as np
@@ -16,6 +17,18 @@ from stabilize.video.decode.downscale import downscale_plane
 THUMBNAIL_PX = (64, 36)  # width, height
 Shown = tuple[int, UInt8]
 """A timestamp, and the frame at the analysis size: gray (h, w) or RGB (h, w, 3)."""
+
+
+class MaskReason(IntEnum):
+    """Why a cell is masked: the user excluded its region, it shows an overlay, or it drifts in a tripod shot."""
+
+    REGION = 1
+    OVERLAY = 2
+    DRIFT = 3
+
+
+CellMasks = tuple[tuple[MaskReason, NDArray[np.bool_]], ...]
+"""Masks (rows * cols,) of the tracking grid, in the order in which they were applied."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -42,6 +55,8 @@ class View:
     """Whether it repeats the previous frame."""
     is_transition: bool = False
     """Whether its cut is the middle of a dissolve or a wipe."""
+    masks: CellMasks = ()
+    """The masks that have removed some of its corners."""
 
 
 def prepare_view(shown: Shown) -> View:
@@ -76,7 +91,8 @@ def thumbnail(gray: UInt8) -> UInt8:
 class CellHider:
     """Removes the corners in masked cells, such as those under a logo, and their matches in the following view."""
 
-    def __init__(self) -> None:
+    def __init__(self, reason: MaskReason = MaskReason.REGION) -> None:
+        self._reason = reason
         self._kept: NDArray[np.bool_] | None = None  # which corners of the last view were passed on; None: all
 
     def hide(self, view: View, cells: NDArray[np.bool_] | None) -> View:
@@ -92,4 +108,5 @@ class CellHider:
         kept = self._kept = ~cells[original.cell]
         hidden = np.union1d(original.hidden, np.flatnonzero(cells))
         points, cell, strength = original.points[kept], original.cell[kept], original.strength[kept]
-        return replace(view, corners=replace(original, points=points, cell=cell, strength=strength, hidden=hidden))
+        visible = replace(original, points=points, cell=cell, strength=strength, hidden=hidden)
+        return replace(view, corners=visible, masks=(*view.masks, (self._reason, cells)))
