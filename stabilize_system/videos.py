@@ -25,6 +25,7 @@ DEMUXERS = (
 METADATA_OPTIONS: dict[str, Any] = (
     {"metadata_errors": "surrogateescape"} if int(av.__version__.split(".")[0]) < 19 else {}
 )
+SOURCE_KEY = "stabilize_source"  # the tag with the file name of an output's input; Matroska writes it in capitals
 _PLAYLISTS = (b"#EXTM3U", b"ffconcat", b"v=0", b"[playlist]", b"<MPD", b"<smil", b"<asx")
 
 

@@ -41,7 +41,8 @@ Reference = Annotated[
     typer.Option(
         "--ref",
         help="The input video, before stabilisation. Needed for distortion and cropping ratio. "
-        "For NAME_stabilized.EXT, the default is the video NAME beside it, if their content matches.",
+        "The default is the file that the output's metadata names, or the video NAME beside NAME_stabilized.EXT, "
+        "if their content matches.",
     ),
 ]
 TRACK_REGION_HELP = "Measure motion only in this rectangle: X,Y,WIDTH,HEIGHT in pixels or percent. It can be repeated."
@@ -91,7 +92,8 @@ def metrics_command(
     inputs = [*outs, *(candidates if ref is None else [ref])]
     with file_errors():
         check_files(inputs, [csv, report], overwrite)
-    ref = ref or choose_input(outs, candidates, complain)
+    if ref is None and not no_ref:
+        ref = choose_input(outs, candidates, complain)
     if csv is not None and ref is None and modes != ("robust",):
         raise UsageError(f"--csv has no values per frame in mode {modes[0]} without the input: pass it with --ref")
     selection = select(track_region or (), ignore or (), probe(ref or outs[0]).size) if has_regions else None

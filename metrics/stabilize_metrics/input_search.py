@@ -1,9 +1,10 @@
-"""Find the input of a stabilised video by the default name of outputs, and check it against the content."""
+"""Find the input of a stabilised video by its recorded name or the default naming, and check its content."""
 
 from __future__ import annotations
 
+import os
 from collections.abc import Callable, Sequence
-from contextlib import closing, suppress
+from contextlib import closing
 from pathlib import Path
 
 from stabilize_metrics.dataset.layout import SUFFIXES
@@ -11,23 +12,60 @@ from stabilize_metrics.errors import MismatchError, VideoReadError
 from stabilize_metrics.footage import Footage
 from stabilize_metrics.matching import find_timing
 from stabilize_metrics.video import probe
+from stabilize_system.errors import LocalFileError
+from stabilize_system.messages import Message, Option
+from stabilize_system.videos import SOURCE_KEY, open_video
 
 OUTPUT_ENDING = "_stabilized"
+NAME_LENGTH_MAX = 255  # the limit of common file systems
 INPUT_SUFFIXES = SUFFIXES | {".m2ts", ".mxf", ".flv", ".ogv", ".dv", ".vob", ".y4m", ".gif"}
 
 
 def input_candidates(outs: Sequence[Path]) -> list[Path]:
-    """Return the videos `NAME.*` beside each `NAME_stabilized.EXT`, starting with the one of the same extension."""
-    candidates: list[Path] = []
-    for out in outs:
-        if not out.stem.endswith(OUTPUT_ENDING):
-            continue
-        stem, suffix = out.stem.removesuffix(OUTPUT_ENDING), out.suffix.lower()
-        with suppress(OSError, ValueError):  # a folder that cannot be listed has no candidates
-            namesakes = sorted(file for file in out.parent.iterdir() if file.stem == stem and file.is_file())
-            candidates += [file for file in namesakes if file.suffix.lower() == suffix]
-            candidates += [file for file in namesakes if file.suffix.lower() in INPUT_SUFFIXES]
-    return list(dict.fromkeys(candidates))
+    """Return the files that may be the input of these outputs, starting with those whose name an output records."""
+    recorded = [file for out in outs for file in _by_recorded_name(out)]
+    namesakes = [file for out in outs for file in _by_default_name(out)]
+    distinct: dict[str, Path] = {}
+    for file in recorded + namesakes:
+        distinct.setdefault(os.path.realpath(file), file)
+    return sorted(distinct.values(), key=lambda file: file in outs)  # one output may be the input of another
+
+
+def recorded_name(video: Path) -> str:
+    """Return the name of the input that a video's metadata states; empty if it has none or cannot be read.
+
+    The tag is untrusted, so a path or an address is ignored.
+    """
+    try:
+        with open_video(video) as container:
+            name = next((str(text) for key, text in container.metadata.items() if key.lower() == SOURCE_KEY), "")
+    except LocalFileError:
+        return ""
+    is_file_name = Path(name).name == name and name != os.pardir and len(name) <= NAME_LENGTH_MAX
+    return name if is_file_name else ""
+
+
+def _by_recorded_name(out: Path) -> list[Path]:
+    """Return the files with the recorded name beside the output, in the current folder, and above the output."""
+    name = recorded_name(out)
+    if not name:
+        return []
+    files = (folder / name for folder in (out.parent, Path(), Path(os.path.realpath(out)).parent.parent))
+    # The results of a batch have the name and the content of their input, but they also record that name.
+    return [file for file in files if os.path.isfile(file) and recorded_name(file) != name]
+
+
+def _by_default_name(out: Path) -> list[Path]:
+    """Return the videos `NAME.*` beside `NAME_stabilized.EXT`, starting with the one of the same extension."""
+    if not out.stem.endswith(OUTPUT_ENDING):
+        return []
+    stem, suffix = out.stem.removesuffix(OUTPUT_ENDING), out.suffix.lower()
+    try:
+        namesakes = sorted(file for file in out.parent.iterdir() if file.stem == stem and file.is_file())
+    except (OSError, ValueError):  # a folder that cannot be listed has no candidates
+        return []
+    videos = [file for file in namesakes if file.suffix.lower() in INPUT_SUFFIXES | {suffix}]
+    return sorted(videos, key=lambda file: file.suffix.lower() != suffix)
 
 
 def choose_input(outs: Sequence[Path], candidates: Sequence[Path], on_note: Callable[[str], None]) -> Path | None:
@@ -38,6 +76,8 @@ def choose_input(outs: Sequence[Path], candidates: Sequence[Path], on_note: Call
         else:
             on_note(f"note: using {candidate} as the input")
             return candidate
+    if not candidates and (name := recorded_name(outs[0])):
+        on_note(Message(f"note: the input {name!r} of {outs[0]} was not found; pass it with ", Option("--ref")))
     return None
 
 

@@ -7,11 +7,18 @@ import numpy as np
 import pytest
 from typer.testing import CliRunner
 
+from stabilize.settings import EncodeConfig
 from stabilize.video.encode.containers import default_output
+from stabilize.video.encode.segments import join_segments
+from stabilize.video.probe import probe
 from stabilize_metrics.__main__ import app
 from stabilize_metrics.errors import UsageError
+from stabilize_metrics.input_search import input_candidates, recorded_name
 from stabilize_metrics.judging import judge
+from stabilize_system.leftovers import temporary_folder
 from tests.metrics import scenes
+from tests.stabilize.video import clipmaker
+from tests.stabilize.video.test_video_segments import encode_segments, encode_whole
 
 pytestmark = pytest.mark.slow
 
@@ -41,3 +48,50 @@ def test_the_stability_of_a_paper_does_not_need_the_input(tmp_path):
     alone, compared = judge(clip, mode="difrint"), judge(clip, clip, "difrint")
     assert alone["stability"].value == compared["stability"].value < 1
     assert alone.ref is None and alone["stability"].input is None and "distortion" not in alone
+
+
+def transcode(source, target):
+    target.parent.mkdir(exist_ok=True)
+    encode_whole(probe(source), target, EncodeConfig())
+    return target
+
+
+@pytest.mark.parametrize("suffix", [".mp4", ".mov", ".mkv", ".webm"])
+def test_an_output_records_only_the_name_of_its_own_input(tmp_path, suffix):
+    source = clipmaker.write(tmp_path / "café 1.mp4", frames=4, setup=lambda out, _: out.metadata.update(title="Walk"))
+    once = transcode(source, tmp_path / f"once{suffix}")
+    assert recorded_name(once) == source.name and tmp_path.name.encode() not in once.read_bytes()
+
+    joined, info = tmp_path / f"joined{suffix}", probe(source)
+    join_segments(info, encode_segments(info, joined, EncodeConfig(), (2,)), joined, EncodeConfig())
+    assert probe(joined).metadata == probe(once).metadata
+
+    twice = transcode(once, tmp_path / "twice.mp4")
+    assert recorded_name(twice) == once.name and source.name.encode() not in twice.read_bytes()
+    assert b"\xa9nam" in twice.read_bytes(), "the title stays in the iTunes list"
+    assert input_candidates([twice, once]) == [source, once]
+    with temporary_folder(tmp_path) as folder:
+        assert recorded_name(transcode(shutil.copy(once, folder), tmp_path / f"nameless{suffix}")) == ""
+
+
+def test_the_recorded_name_leads_to_the_input_and_not_to_another_result(tmp_path, monkeypatch):
+    noise = np.random.default_rng(0).integers(16, 235, (2, 24, 40), np.uint8)
+    own, other = ([image.repeat(6, 0).repeat(6, 1)] * 4 for image in noise)
+    source = scenes.write(tmp_path / "a.mkv", own)
+    out, sibling = (transcode(source, tmp_path / method / "a.mkv") for method in ("klt", "dis"))
+    monkeypatch.chdir(sibling.parent)
+    assert json.loads(metrics(out).stdout)["ref"]["path"] == str(source)
+    scenes.write(source, other)
+    assert json.loads(metrics(out).stdout)["ref"] is None
+    source.unlink()
+    assert "--ref" in metrics(out).stderr and "--ref" not in metrics(out, "--no-ref").stderr
+
+
+@pytest.mark.parametrize("name", ["{}/sub/a.mp4", "sub/a.mp4", "..", "sub", "*.mkv", "a" * 300, "\x1b[2J.mp4"])
+def test_a_recorded_name_is_only_text(tmp_path, name):
+    (tmp_path / "sub").mkdir()
+    clipmaker.write(tmp_path / "sub" / "a.mp4", frames=2)
+    tags = {"stabilize_source": name.format(tmp_path)}
+    out = clipmaker.write(tmp_path / "out.mkv", frames=2, setup=lambda out, _: out.metadata.update(tags))
+    result = metrics(out)
+    assert input_candidates([out]) == [] and result.exit_code == 0 and "\x1b" not in result.stderr

@@ -21,16 +21,17 @@ from stabilize.video.decode.open_input import OpenInput, reopen
 from stabilize.video.encode.encoder import FrameEncoder, ordinary_scheduling, with_payload
 from stabilize.video.encode.output_plan import OutputPlan
 from stabilize.video.encode.remux import TrackCopy, trim_range_s
-from stabilize.video.encode.streams import copy_tags, embedded_date, gps_position, open_output
+from stabilize.video.encode.streams import copy_tags, embedded_date, gps_position, open_output, source_name
 from stabilize.video.metadata.camera_date import add_avi_date, add_mdpm_date
 from stabilize.video.metadata.matroska import set_pixel_aspect
-from stabilize.video.metadata.quicktime import add_ambient_light, add_position, add_stereo
+from stabilize.video.metadata.quicktime import add_ambient_light, add_position, add_stereo, add_tag
 from stabilize.video.probe import MediaInfo
 from stabilize.video.tracks import FileTracks
 from stabilize_system import check_target, pending_file
 from stabilize_system.errors import DISK_FULL
 from stabilize_system.memory import memory_shortage
 from stabilize_system.recording import Recording
+from stabilize_system.videos import SOURCE_KEY
 
 
 class OutputFile:
@@ -181,6 +182,8 @@ class OutputFile:
                 yield "the ambient viewing environment of HDR"
             if stereo and not stereo.right_first and not add_stereo(file, stereo.side_by_side):
                 yield "the 3-D metadata"
+            if name := source_name(info):
+                add_tag(file, SOURCE_KEY, name)  # a failure loses nothing that the input had
 
 
 @contextmanager

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+import os
 import re
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
@@ -19,7 +20,8 @@ from stabilize.video.metadata.colour import FULL_RANGE, LIMITED_RANGE, Colour
 from stabilize.video.metadata.recording_time import recording_date, shift_time_tags
 from stabilize.video.pixel_formats import LAYOUTS
 from stabilize.video.probe import MediaInfo, VideoInfo
-from stabilize_system.videos import METADATA_OPTIONS
+from stabilize_system.leftovers import FOLDER_SUFFIX
+from stabilize_system.videos import METADATA_OPTIONS, SOURCE_KEY
 
 # Prefixes of keys that describe the input's encoding.
 _ENCODING_KEYS = ("BPS", "DURATION", "NUMBER_OF_", "_STATISTICS_", "ENCODER", "encoder", "ALPHA_MODE", "alpha_mode")
@@ -47,7 +49,7 @@ def clean_metadata(metadata: dict[str, str]) -> dict[str, str]:
     A QuickTime file can hold its creation time twice, in its header and as a free-form key. FFmpeg 9 reads it as
     "time;time", which it cannot parse when writing.
     """
-    left_out = (*_ENCODING_KEYS, *_STEREO_KEYS, *_BRAND_KEYS, PREVIEW_KEY)
+    left_out = (*_ENCODING_KEYS, *_STEREO_KEYS, *_BRAND_KEYS, PREVIEW_KEY, SOURCE_KEY, SOURCE_KEY.upper())
     cleaned = {key: value for key, value in metadata.items() if not key.startswith(left_out)}
     if "creation_time" in cleaned:
         cleaned["creation_time"] = cleaned["creation_time"].split(";")[0]
@@ -57,6 +59,12 @@ def clean_metadata(metadata: dict[str, str]) -> dict[str, str]:
 def output_tags(metadata: dict[str, str], info: MediaInfo) -> dict[str, str]:
     """Return the tags of a track or container for the output, with dates and timecode at the start of its range."""
     return shift_time_tags(clean_metadata(metadata), info.skipped_s, info.video.average_rate)
+
+
+def source_name(info: MediaInfo) -> str:
+    """Return the input's file name for the tag `SOURCE_KEY`; empty for a stream or one of our temporary files."""
+    is_temporary = info.path.parent.name.endswith(FOLDER_SUFFIX)
+    return info.path.name if os.path.isfile(info.path) and not is_temporary else ""
 
 
 def gps_position(metadata: dict[str, str]) -> str | None:
@@ -166,6 +174,8 @@ def copy_tags(output: Any, stream: Any, source: Any, info: MediaInfo, container:
         output.metadata.setdefault("creation_time", f"{day}T12:00:00Z")  # noon is the same day in nearly every zone
     if info.is_previewed:
         output.metadata[PREVIEW_KEY] = "1"
+    if container.is_matroska and (name := source_name(info)):  # MP4 and QuickTime get it from `quicktime.add_tag`
+        output.metadata[SOURCE_KEY] = name
     if reel := next((s.metadata["reel_name"] for s in source.streams if "reel_name" in s.metadata), None):
         stream.metadata["reel_name"] = reel  # the muxer writes it with the timecode, from which editors find a clip
     set_timecode(output, stream, output_tags({"timecode": info.timecode}, info)["timecode"], container)

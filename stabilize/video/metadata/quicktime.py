@@ -11,6 +11,8 @@ from pathlib import Path
 
 _HEAD = struct.Struct(">I4s")  # size, kind
 _ENGLISH = 0x15C7  # packed language code of the position, as phones write it
+_UTF8 = 1  # type code of a `data` box
+_TAG_NAMESPACE = b"stabilize"
 # Bytes of a box before those inside it. Sample entries of video have 78.
 _FIELDS_BYTES = {b"stsd": 8}
 _ENTRY_BYTES = 78
@@ -24,6 +26,18 @@ def add_position(path: Path, position: str) -> bool:
     """
     text = position.encode("utf-8", "surrogateescape")
     return _add(path, (b"moov", b"udta"), _box(b"\xa9xyz", struct.pack(">HH", len(text), _ENGLISH) + text))
+
+
+def add_tag(path: Path, key: str, text: str) -> bool:
+    """Write a free-form item to the user data, which FFmpeg reads as a tag. Returns False like `add_position`.
+
+    The muxer writes a custom key only by moving all tags out of the iTunes list, where players look for them.
+    """
+    version_and_flags, any_locale = bytes(4), 0
+    namespace = _box(b"mean", version_and_flags + _TAG_NAMESPACE)
+    name = _box(b"name", version_and_flags + key.encode())
+    value = _box(b"data", struct.pack(">II", _UTF8, any_locale) + text.encode("utf-8", "surrogateescape"))
+    return _add(path, (b"moov", b"udta"), _box(b"----", namespace + name + value))
 
 
 def add_ambient_light(path: Path, light: tuple[int, int, int]) -> bool:
