@@ -18,6 +18,7 @@ CONSTANTS = {
     "output: lowest `--bitrate`": "stabilize.settings.output.BIT_RATE_MIN",
     "output: highest `--bitrate`": "stabilize.settings.output.BIT_RATE_MAX",
     "preview: duration": "stabilize.cli.run.PREVIEW_S_MAX",
+    "page of `inspect`: embedded video": "stabilize.inspection.page.VIDEO_BYTES_MAX",
     "live input: data before the first frame": "stabilize.streaming.packets.FIRST_BYTES_MAX",
     "motion or path file: length": "stabilize.storage.archive.FRAMES_MAX",
     "motion file: point matches": "stabilize.storage.motion_file.MATCHES_MAX",

@@ -20,6 +20,7 @@ ALLOWED = {  # (file, what it calls): why that reaches no path of a user
     ("stabilize/storage/archive.py", "self._archive.open"): "a member of an archive, to be read",
     ("stabilize/storage/archive.py", "pending.open"): "the temporary file of stabilize_system.pending_file",
     ("stabilize/storage/archive.py", "archive.open"): "the same",
+    ("stabilize/inspection/page.py", "pending.open"): "the same",
     ("stabilize/batches/ledger.py", "path.open"): "a batch's ledger, to which lines are only added",
     ("stabilize/video/encode/y4m_writer.py", "os.fdopen"): "standard output",
     ("stabilize/motion/tracking/tracks.py", "source.open"): "a motion source on a device",

@@ -12,12 +12,11 @@ from typing import TYPE_CHECKING, Any
 from stabilize.cli.inputs import PIPE
 from stabilize.cli.text import say_table
 from stabilize.notes.note import as_notes, merge_notes, notes_json
-from stabilize.reporting.summary import smoothing_text, verdict
+from stabilize.reporting.summary import evidence_rows, frames_text, verdict
 from stabilize_system.terminal import complain, say, say_json
 
 if TYPE_CHECKING:
     from stabilize.core import Motion
-    from stabilize.reporting.evidence import Evidence
     from stabilize.reporting.report import Report
     from stabilize.reporting.solution import Solution
 
@@ -30,8 +29,6 @@ PAIR_LABELS = {
     "textureless": "without texture",
     "no_consensus": "with inconsistent motion",
 }
-GYRO_THROUGHOUT = 0.995  # fraction of the frames; it is printed as 100 %
-MEASURED_THROUGHOUT = 0.95  # fraction of the pairs; cuts alone leave out a few
 
 
 def show_report(report: Report, quiet: bool, as_json: bool) -> None:
@@ -76,7 +73,7 @@ def show_motion(  # noqa: PLR0917
     elif quiet:
         show_warnings(warnings)
     else:
-        rows = [("frames", _frames_text(facts["frames"], facts["shots"], facts["unmeasured"]))]
+        rows = [("frames", frames_text(facts["frames"], facts["shots"], facts["unmeasured"]))]
         rows += [("frame pairs", ", ".join(f"{count} {PAIR_LABELS[name]}" for name, count in facts["pairs"].items()))]
         say_table(str(target), rows + _weights_rows(weights) + warning_rows(warnings))
 
@@ -110,14 +107,14 @@ def show_path(
     elif quiet:
         show_warnings(evidence.notes)
     else:
-        rows = [*_evidence_rows(evidence, verdict(evidence), **counts), *_margin_rows(path.margin)]
+        rows = [*evidence_rows(evidence, verdict(evidence), **counts), *_margin_rows(path.margin)]
         rows += [*_weights_rows(weights), ("seconds", seconds_line(solution.seconds, counts["frames"]))]
         say_table(str(target), rows + warning_rows(evidence.notes))
 
 
 def _rows(report: Report, summary: str) -> list[tuple[str, str]]:
     return [
-        *_evidence_rows(report, summary, report.frames, report.shots),
+        *evidence_rows(report, summary, report.frames, report.shots),
         *_margin_rows(report.margin),
         *([("mask", report.mask)] if report.mask is not None else []),
         *_weights_rows(report.weights),
@@ -126,69 +123,13 @@ def _rows(report: Report, summary: str) -> list[tuple[str, str]]:
     ]
 
 
-def _evidence_rows(source: Report | Evidence, summary: str, frames: int, shots: int) -> list[tuple[str, str]]:
-    return [
-        ("summary", summary),
-        ("frames", _frames_text(frames, shots, source.unmeasured, _bridging(source))),
-        *([("gyro log", _gyro_use(source.gyro_fraction))] if source.gyro_used else []),
-        *([("smoothing", smoothing_text(source.smoothness_range_s))] if source.smoothness_range_s else []),
-        ("cropping ratio", _cropping(source)),
-        *([] if source.border == "crop" else [("filled", _filled(source))]),
-        *([] if source.shake_unknown else _shake_rows(source)),
-    ]
-
-
-def _shake_rows(source: Report | Evidence) -> list[tuple[str, str]]:
-    """Return the rows of shake and roll, except one that would show only zeros."""
-    before, after, fraction = source.shake_before, source.shake_after, source.shake_fraction or 1.0
-    part = f", measured in {100 * fraction:.0f} % of the frames" if fraction < MEASURED_THROUGHOUT else ""
-    shake = f"{after.shift_percent:.3f} % of the long side (input {before.shift_percent:.3f} %){part}"
-    roll = f"{after.roll_deg:.3f} degrees (input {before.roll_deg:.3f})"
-    return [
-        *([("predicted shake", shake)] if round(max(before.shift_percent, after.shift_percent), 3) else []),
-        *([("predicted roll", roll)] if round(max(before.roll_deg, after.roll_deg), 3) else []),
-    ]
-
-
 def _weights_rows(weights: tuple[str, ...]) -> list[tuple[str, str]]:
     return [("weights", ", ".join(weights))] if weights else []
-
-
-def _gyro_use(fraction: float | None) -> str:
-    return "used" if fraction is None else f"used in {100 * fraction:.0f} % of the frames"
 
 
 def _margin_rows(margin: tuple[int, int]) -> list[tuple[str, str]]:
     """Return a row for the margin if the output is larger than the input frame."""
     return [("margin", "{} x {} px on each side of the frame".format(*margin))] if max(margin) > 0 else []
-
-
-def _cropping(source: Report | Evidence) -> str:
-    text = f"{source.crop_kept:.3f} of the frame area (minimum {source.least_crop_kept:.3f})"
-    if source.window_cropping_ratio is not None:
-        text += f", {source.window_cropping_ratio:.3f} of the largest window with this aspect ratio"
-    return text if source.border == "crop" else f"{text}, counting the filled area"
-
-
-def _filled(source: Report | Evidence) -> str:
-    mean, most = 100 * source.filled, 100 * source.most_filled
-    return f"{mean:.1f} % of the frame area (maximum {most:.1f} %) with --border {source.border}"
-
-
-def _bridging(source: Report | Evidence) -> str:
-    """Say where the motion of untracked frames came from."""
-    if not source.gyro_used or source.gyro_fraction == 0:
-        return "motion interpolated"
-    if (source.gyro_fraction or 0) >= GYRO_THROUGHOUT:
-        return "motion taken from the gyro log"
-    return "motion taken from the gyro log where it was used, otherwise interpolated"
-
-
-def _frames_text(frames: int, shots: int, untracked: int, bridging: str = "") -> str:
-    text = f"{frames} in {shots} shots" if shots > 1 else str(frames)
-    if untracked:
-        text += f", {untracked} not tracked" + (f" ({bridging})" if bridging else "")
-    return text
 
 
 def seconds_line(seconds: dict[str, float], frames: int) -> str:

@@ -98,7 +98,8 @@ def solve_with(
     )
     fraction = 0.0 if used.rotation is None else float(used.rotation.in_use.mean())
     chosen_s = path.smoothness_range_s if isinstance(path, SimilarityPath) else None
-    return Solution(path, replace(facts, gyro_fraction=fraction, smoothness_range_s=chosen_s), seconds)
+    facts = replace(facts, gyro_fraction=fraction, smoothness_range_s=chosen_s)
+    return Solution(path, facts, seconds, gyro_weight=None if used.rotation is None else used.rotation.weight)
 
 
 def _unused_lens_notes(config: Config, rotation: CameraRotation | None) -> tuple[Note, ...]:

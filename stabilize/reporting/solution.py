@@ -6,8 +6,10 @@ import os
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager
-from dataclasses import dataclass, fields, replace
+from dataclasses import dataclass, field, fields, replace
 
+from stabilize.core import Float
+from stabilize.core.pickling import accepts_older_pickles
 from stabilize.notes.note import as_notes, merge_notes
 from stabilize.path.measure import SolvedPath
 from stabilize.reporting.evidence import Evidence
@@ -18,6 +20,7 @@ from stabilize.video.probe import MediaInfo
 from stabilize_system.reading import PathLike
 
 
+@accepts_older_pickles
 @dataclass(frozen=True, slots=True)
 class Solution:
     """A solved path with the measurements and timings that its report needs."""
@@ -28,6 +31,8 @@ class Solution:
     """Shake, crop and warnings of the path."""
     seconds: dict[str, float]
     """Duration of each stage, in seconds."""
+    gyro_weight: Float | None = field(default=None, kw_only=True, compare=False)
+    """(n,) weight of the gyro log in each frame of the motion, after any repair; None without a log or if loaded."""
 
     def after(self, seconds: dict[str, float], notes: tuple[str, ...]) -> Solution:
         """Prepend the durations and notes of earlier stages."""

@@ -1,4 +1,4 @@
-"""The one-line summary of a run: the reduction in shake, the cropping ratio, and an option that would help."""
+"""The summary of a run, in one line and as a table: the reduction in shake, the crop, and an option that would help."""
 
 from __future__ import annotations
 
@@ -21,6 +21,8 @@ CONSTANT_ZOOM_RATIO = 1.002  # of the highest to the lowest zoom: 2 px at the ed
 BREATHING_PERCENT = 0.5  # a smaller variation of the zoom is not visible
 DRIFT_PERCENT_S = 2.0  # a lower median zoom speed is not visible
 NOTHING_CROPPED_MIN = 0.999  # cropping ratio that counts as no crop
+GYRO_THROUGHOUT = 0.995  # fraction of the frames; it is printed as 100 %
+MEASURED_THROUGHOUT = 0.95  # fraction of the pairs; cuts alone leave out a few
 
 
 def verdict(figures: Report | Evidence, frames: int = 0) -> str:
@@ -129,3 +131,61 @@ def _advice(figures: Report | Evidence) -> list[str]:
     return [
         Message(f"{reached}: try ", Option("--max-crop", f"{larger_max_crop(limit):.2g}"), " for a steadier result")
     ]
+
+
+def evidence_rows(source: Report | Evidence, summary: str, frames: int, shots: int) -> list[tuple[str, str]]:
+    """Return the label and the text of each row that describes a solved path, beginning with its `summary`."""
+    return [
+        ("summary", summary),
+        ("frames", frames_text(frames, shots, source.unmeasured, _bridging(source))),
+        *([("gyro log", _gyro_use(source.gyro_fraction))] if source.gyro_used else []),
+        *([("smoothing", smoothing_text(source.smoothness_range_s))] if source.smoothness_range_s else []),
+        ("cropping ratio", _cropping(source)),
+        *([] if source.border == "crop" else [("filled", _filled(source))]),
+        *([] if source.shake_unknown else _shake_rows(source)),
+    ]
+
+
+def _shake_rows(source: Report | Evidence) -> list[tuple[str, str]]:
+    """Return the rows of shake and roll, except one that would show only zeros."""
+    before, after, fraction = source.shake_before, source.shake_after, source.shake_fraction or 1.0
+    part = f", measured in {100 * fraction:.0f} % of the frames" if fraction < MEASURED_THROUGHOUT else ""
+    shake = f"{after.shift_percent:.3f} % of the long side (input {before.shift_percent:.3f} %){part}"
+    roll = f"{after.roll_deg:.3f} degrees (input {before.roll_deg:.3f})"
+    return [
+        *([("predicted shake", shake)] if round(max(before.shift_percent, after.shift_percent), 3) else []),
+        *([("predicted roll", roll)] if round(max(before.roll_deg, after.roll_deg), 3) else []),
+    ]
+
+
+def _gyro_use(fraction: float | None) -> str:
+    return "used" if fraction is None else f"used in {100 * fraction:.0f} % of the frames"
+
+
+def _cropping(source: Report | Evidence) -> str:
+    text = f"{source.crop_kept:.3f} of the frame area (minimum {source.least_crop_kept:.3f})"
+    if source.window_cropping_ratio is not None:
+        text += f", {source.window_cropping_ratio:.3f} of the largest window with this aspect ratio"
+    return text if source.border == "crop" else f"{text}, counting the filled area"
+
+
+def _filled(source: Report | Evidence) -> str:
+    mean, most = 100 * source.filled, 100 * source.most_filled
+    return f"{mean:.1f} % of the frame area (maximum {most:.1f} %) with --border {source.border}"
+
+
+def _bridging(source: Report | Evidence) -> str:
+    """Say where the motion of untracked frames came from."""
+    if not source.gyro_used or source.gyro_fraction == 0:
+        return "motion interpolated"
+    if (source.gyro_fraction or 0) >= GYRO_THROUGHOUT:
+        return "motion taken from the gyro log"
+    return "motion taken from the gyro log where it was used, otherwise interpolated"
+
+
+def frames_text(frames: int, shots: int, untracked: int, bridging: str = "") -> str:
+    """Describe the frames, for example "300 in 2 shots, 4 not tracked"."""
+    text = f"{frames} in {shots} shots" if shots > 1 else str(frames)
+    if untracked:
+        text += f", {untracked} not tracked" + (f" ({bridging})" if bridging else "")
+    return text

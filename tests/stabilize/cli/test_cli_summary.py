@@ -7,10 +7,9 @@ from typing import Any
 
 import pytest
 
-from stabilize.cli.summary import _evidence_rows
 from stabilize.path.measure import Shake
 from stabilize.reporting.evidence import Evidence
-from stabilize.reporting.summary import verdict
+from stabilize.reporting.summary import evidence_rows, verdict
 
 FRAMES = 301
 EVIDENCE = Evidence(
@@ -111,4 +110,4 @@ def test_no_advice_where_few_frames_are_at_the_limit_or_it_is_the_largest() -> N
 )
 def test_untracked_frames_name_the_source_of_their_motion(gyro_fraction: float, source: str) -> None:
     evidence = replace(EVIDENCE, unmeasured=7, gyro_used=gyro_fraction > 0, gyro_fraction=gyro_fraction)
-    assert dict(_evidence_rows(evidence, "", FRAMES, 1))["frames"] == f"301, 7 not tracked (motion {source})"
+    assert dict(evidence_rows(evidence, "", FRAMES, 1))["frames"] == f"301, 7 not tracked (motion {source})"

@@ -5,11 +5,11 @@ from dataclasses import replace
 import numpy as np
 import pytest
 
-from stabilize.cli.summary import _evidence_rows, seconds_line
+from stabilize.cli.summary import seconds_line
 from stabilize.config import Config, with_settings
 from stabilize.core import MotionModel, PairStatus, Timeline
 from stabilize.pipeline import solve_with
-from stabilize.reporting.summary import verdict
+from stabilize.reporting.summary import evidence_rows, verdict
 from stabilize.storage.motion_file import load_motion, save_motion
 from stabilize.storage.path_file import load_path, save_path
 from stabilize.tuning.excerpt import slice_motion
@@ -56,7 +56,7 @@ def test_an_unknown_shake_has_its_cause_and_no_figures(motion, cause, warnings):
     evidence = evidence_of(motion)
     assert (evidence.shake_unknown, evidence.shake_fraction, kinds(evidence)) == (cause, 0, warnings)
     assert "steadier" not in verdict(evidence) and "already steady" not in verdict(evidence)
-    assert not any(label.startswith("predicted") for label, _ in _evidence_rows(evidence, "", FRAMES, 1))
+    assert not any(label.startswith("predicted") for label, _ in evidence_rows(evidence, "", FRAMES, 1))
 
 
 @pytest.mark.slow
@@ -67,7 +67,7 @@ def test_untracked_frames_do_not_dilute_the_shake():
     assert evidence.shake_fraction == pytest.approx(55 / 89)
     assert evidence.shake_before.shift_percent == pytest.approx(whole.shake_before.shift_percent)
     assert evidence.shake_before.shift_percent == pytest.approx(100 * 6 / 640, rel=0.25)
-    assert "62 %" in dict(_evidence_rows(evidence, "", FRAMES, 1))["predicted shake"]
+    assert "62 %" in dict(evidence_rows(evidence, "", FRAMES, 1))["predicted shake"]
 
 
 def test_a_gyro_log_measures_what_the_frames_do_not():

@@ -1,0 +1,109 @@
+"""The camera paths of the input and the output in common coordinates, and the corridor that the crop allows.
+
+Arrays of shape (n, 3) hold x and y in displayed pixels of the input, and the roll in degrees. They describe the camera,
+which moves opposite to the scene: x grows in a pan to the right, y in a tilt down, and the roll in a clockwise turn.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+import numpy as np
+
+from stabilize.core import Float
+from stabilize.geometry.grid import node_positions, sample
+from stabilize.geometry.similarity import Complex
+from stabilize.path.measure import SolvedPath
+from stabilize.path.similarity import SimilarityPath
+from stabilize.reporting.displayed import scene_motion, unit_to_displayed_px
+from stabilize.runtime import spool
+from stabilize.runtime.progress import StageProgress
+
+OUTLINE_NODES = 9  # points on each edge of the crop window
+ROLL_ROOM_RAD_MAX = np.pi / 4  # a small window could rotate without ever touching the frame
+EDGE_NORMALS = np.array([-1, 1, -1j, 1j])  # outward, of the left, right, top and bottom edge
+
+
+@dataclass(frozen=True, slots=True)
+class OutputPath:
+    """The output's camera in n frames."""
+
+    position: Float
+    """(n, 3) its path. The distance from `input_position` is the offset of the crop window."""
+    low: Float
+    """(n, 3) how far each coordinate alone could fall before the window leaves the frame; NaN with a filled border."""
+    high: Float
+    """(n, 3) how far it could rise."""
+
+
+def input_position(path: SolvedPath) -> Float:
+    """Return the path (n, 3) of the input's camera."""
+    return -scene_motion(path, 0)
+
+
+def output_path(path: SolvedPath, progress: StageProgress | None = None) -> OutputPath:
+    """Return the path of the output's camera, and its corridor according to the warps that the renderer gets."""
+    frames, geometry = len(path.timeline), path.geometry
+    to_px = unit_to_displayed_px(geometry)
+    half_size_px = complex(*geometry.half_extent) * to_px
+    edge_distance_px = np.abs((half_size_px / EDGE_NORMALS).real)
+
+    offset, room_below, room_above = np.zeros((3, frames, 3))
+    for chunk in spool.chunks(frames):
+        in_output, in_input = (points * to_px for points in _window_outline(path, chunk))
+        centre = in_input.mean(axis=1)
+        roll_deg = np.degrees(np.angle(in_input @ in_output.conj()))
+        offset[chunk] = np.column_stack([centre.real, centre.imag, roll_deg])
+        room_below[chunk], room_above[chunk] = _room(in_input, edge_distance_px)
+        if progress:
+            progress("timeline", min(chunk.stop, frames), frames)
+
+    steps = -np.diff(scene_motion(path, 1), axis=0, prepend=0)
+    steps[:, :2] *= path.width_share[:, None]  # undoes the crop's magnification
+    position, window = np.cumsum(steps, axis=0), input_position(path) + offset
+    for shot in path.shots:
+        position[shot] += np.median(window[shot] - position[shot], axis=0)
+    if path.border != "crop":
+        room_below[:] = room_above[:] = np.nan
+    return OutputPath(position, position - room_below, position + room_above)
+
+
+def velocity(path: SolvedPath, position: Float) -> Float:
+    """Return the change per second (n, 3) from the previous frame; NaN in the first frame of a shot."""
+    rate = np.zeros_like(position)
+    rate[1:] = np.diff(position, axis=0) / np.diff(path.timeline.time_s)[:, None]
+    rate[[shot.start for shot in path.shots]] = np.nan
+    return rate
+
+
+def _window_outline(path: SolvedPath, frames: slice) -> tuple[Complex, Complex]:
+    """Return points (k,) on the output's edges, and their sources (m, k) in m input frames, in the unit frame."""
+    geometry = path.geometry
+    grid = node_positions(OUTLINE_NODES, OUTLINE_NODES, (1, 1)).reshape(-1, 2)
+    outline = grid[np.isclose(np.abs(grid).max(axis=1), 1)]
+    canvas_ratio = 1 + 2 * np.array(path.margin) / (geometry.width, geometry.height)
+    in_output = outline * geometry.half_extent * canvas_ratio
+    if isinstance(path, SimilarityPath):  # the same as below, without building every field
+        in_input = path.source_points(frames, in_output)
+    else:
+        fields = (path.field(index, path.timeline.time_at(index)) for index in range(len(path.timeline))[frames])
+        source_px = [sample(field.source_px[None], outline[None], (1, 1)) for field in fields]
+        in_input = geometry.to_unit(np.concatenate(source_px))
+    return in_output @ np.array([1, 1j]), in_input @ np.array([1, 1j])
+
+
+def _room(outline: Complex, edge_distance_px: Float) -> tuple[Float, Float]:
+    """Return how far (m, 3) windows (m, k) can move in the negative and the positive direction within the frame."""
+    points = outline[..., None] / EDGE_NORMALS  # (m, k, 4), with the real axis towards each edge
+    left, right, top, bottom = (edge_distance_px - points.real.max(axis=1)).T
+
+    # A point that circles the window's centre is beyond an edge while its bearing is within the contact angle.
+    centre = points.mean(axis=1, keepdims=True)
+    radius, bearing = np.abs(points - centre), np.angle(points - centre)
+    cosine = (edge_distance_px - centre.real) / np.maximum(radius, 1e-9)
+    contact_angle = np.where(cosine < 1, np.arccos(cosine.clip(-1, 1)), -np.inf)
+    anticlockwise, clockwise = (
+        np.degrees((angle % (2 * np.pi) - contact_angle).min(axis=(1, 2)).clip(0, ROLL_ROOM_RAD_MAX))
+        for angle in (bearing, -bearing)
+    )
+    return np.column_stack([left, top, anticlockwise]), np.column_stack([right, bottom, clockwise])

@@ -1,0 +1,86 @@
+"""The relative weights that the image and a gyro log had in the motion of each frame pair."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+import numpy as np
+
+from stabilize.core import Float, Motion, PairStatus
+from stabilize.fusion.corrected_frames import correct_frames
+from stabilize.fusion.gyro import blend
+from stabilize.fusion.gyro.rotation_fields import RotationFields, rotation_fields
+from stabilize.fusion.pair_motion import pairs_of_shot
+from stabilize.fusion.uncertainty import image_error
+from stabilize.geometry.rotation import CameraRotation
+from stabilize.geometry.smoothing import in_frames
+from stabilize.path.rotation.path import RotationPath
+from stabilize.path.similarity import SimilarityPath
+from stabilize.reporting.solution import Solution
+from stabilize.runtime import spool
+from stabilize.settings import GyroConfig
+
+CHUNK_PAIRS = 1024  # number of pairs whose fields are in memory at once
+
+
+def source_weights(solution: Solution, motion: Motion, rotation: CameraRotation | None) -> dict[str, Float]:
+    """Return values (n-1,) from 0 to 1 by name, or nothing if the solution does not record how it used its log.
+
+    "image" and "gyro" add up to 1, or to less where the motion was interpolated. "trust in the log" is the factor on
+    the log's precision, which is 0 where the log has no samples or was rejected.
+    """
+    if not solution.evidence.gyro_used:
+        return {"image": motion.measured.astype(np.float64)}
+    if rotation is None or solution.gyro_weight is None:
+        return {}
+    path = solution.path
+    fields = rotation_fields(replace(rotation, agreement=solution.gyro_weight), motion.mesh_shape)
+    trust = fields.trust * (motion.status != PairStatus.CUT)
+    if isinstance(path, SimilarityPath) and path.correction is not None:
+        motion, _, correction = correct_frames(motion, fields, GyroConfig(), path.correction.share)
+        fields = replace(fields, correction=correction)
+    # The rotation solvers cross-fade the sources by the trust alone (`blend_with_visual_rotation`).
+    gyro = trust if isinstance(path, RotationPath) else _blended_log_weight(motion, fields)
+    return {"image": (1 - gyro) * motion.measured, "gyro": gyro, "trust in the log": trust}
+
+
+def _blended_log_weight(motion: Motion, rotation: RotationFields) -> Float:
+    """Return the log's weight (n-1,) in the smoother of `fusion.gyro.blend`."""
+    interval_s, error, trust = motion.timeline.interval_s, image_error(motion), rotation.trust
+    overlap = blend.influence_pairs(interval_s)
+    weight = np.zeros(len(error))
+    for pairs in map(pairs_of_shot, motion.shots):
+        for start in range(pairs.start, pairs.stop, CHUNK_PAIRS):
+            stop = min(start + CHUNK_PAIRS, pairs.stop)
+            window = slice(max(start - overlap, pairs.start), min(stop + overlap, pairs.stop))
+            fields = blend.pair_fields(motion, rotation, window)
+            in_window = log_weight(fields, error[window], trust[window], interval_s)
+            weight[start:stop] = in_window[start - window.start : stop - window.start]
+            spool.release(motion.mesh)
+    return weight
+
+
+def log_weight(fields: blend.PairFields, error: Float, trust: Float, interval_s: float) -> Float:
+    """Return the log's fraction (m,) of the precision of each pair, for the arguments of `blend.blend_sources`.
+
+    The smoother's result for a node is a weighted mean of the image's measurement and of the log's predictions from
+    the neighbouring pairs. This is the weight of those predictions, averaged over the nodes.
+    """
+    weight, distinct, parameters = np.zeros(len(error)), fields.duration > 0, blend.DEFAULT_BLEND
+    if not distinct.any():
+        return weight
+    duration = fields.duration[distinct]
+    image, log = (displacement[distinct] / duration[:, None, None] for displacement in (fields.image, fields.log))
+    velocities = blend.PairFields(image, log, fields.support[distinct], np.ones(len(duration)))
+    error, trust = error[distinct] / duration, trust[distinct]
+
+    change_trust = np.minimum(trust[1:], trust[:-1])
+    typical_variance, variance = blend._prediction_variance(velocities, error, change_trust, interval_s, parameters)
+    error = blend._inflate_outlier_errors(velocities, error, typical_variance, parameters)
+    memory_frames = max(in_frames(parameters.parallax_memory_s, interval_s), 1.0)
+    decay_precision = trust / blend._repeat_last(variance, if_empty=1.0) / memory_frames**2
+    change_precision = np.pad(change_trust / variance, 1)
+    log_precision = (change_precision[:-1] + change_precision[1:] + decay_precision)[:, None]
+    image_precision = (velocities.support / error[:, None]) ** 2
+    weight[distinct] = np.mean(log_precision / (log_precision + image_precision + blend.REGULARISATION), axis=1)
+    return weight
