@@ -21,8 +21,9 @@ from stabilize_gyro.estimate import Match, SyncResult, SyncSettings, Tracks, pri
 from stabilize_gyro.estimate.evidence import Evidence
 from stabilize_gyro.export import write_gcsv
 from stabilize_gyro.log import GyroLog
-from stabilize_gyro.plot import GAP, LEFT, PANEL, RIGHT, TOP, WIDTH, plot_sync, ticks
+from stabilize_gyro.plot import PANEL_PX, WIDTH_PX, plot_sync
 from stabilize_gyro.readers import read_log
+from stabilize_system.charts import LEFT_PX, RIGHT_PX
 from stabilize_system.terminal import say_json
 from tests.gyro.commandline import CLIPS, Command, process, profile
 from tests.gyro.estimate import simulate
@@ -152,29 +153,21 @@ def test_a_plot_shows_both_curves_and_its_axes(tmp_path: Path, drifting: Match) 
     late = replace(drifting, sync=replace(drifting.sync, offset_s=SCENE.offset_s + 0.5))
     plot_sync(late, tmp_path / "sync.png")
     picture = cv2.imread(str(tmp_path / "sync.png"))
-    assert picture is not None and picture.shape[1] == WIDTH
+    assert picture is not None and picture.shape[1] == WIDTH_PX
     values = picture.astype(int)
-    blue, red = (values[..., a] - values[..., b] > 60 for a, b in ((0, 2), (2, 0)))
-    dark = values.max(axis=2) < 120
-    tops = [TOP + i * (PANEL + GAP) for i in range(3)]
-    for curve in (blue, red):  # in the legend, and across each of the three panels
-        assert curve[15:30].any()
-        shares = [curve[top : top + PANEL, LEFT + 5 : WIDTH - RIGHT - 5].any(axis=0).mean() for top in tops]
+    grey, red = (values == 0x99).all(axis=2), values[..., 2] - values[..., 0] > 60
+    dark, inside = values.max(axis=2) < 120, slice(LEFT_PX + 5, WIDTH_PX - RIGHT_PX - 5)
+    *bottoms, foot = np.flatnonzero(dark[:, inside].mean(axis=1) > 0.95)  # the rows of the x axes
+    tops = [bottom - PANEL_PX for bottom in bottoms]
+    assert len(tops) == 3
+    for curve in (grey, red):  # in the legend, and across each of the three panels
+        assert curve[tops[0] - 18 : tops[0]].sum(axis=1).max() > 20
+        shares = [curve[top : top + PANEL_PX, inside].any(axis=0).mean() for top in tops]
         assert min(shares) > 0.5, shares
-    assert all(dark[top : top + PANEL, 10 : LEFT - 6].any() for top in tops)  # numbers left of each axis
-    foot = tops[-1] + PANEL
-    assert dark[foot + 8 : foot + 24, LEFT:].any() and dark[-26:-6, 400:800].any()  # below, and the axis's name
+    assert all(dark[top : top + PANEL_PX, 10 : LEFT_PX - 6].any() for top in tops)  # numbers left of each axis
+    assert dark[foot + 6 : foot + 18, inside].any() and dark[-20:-6, 400:800].any()  # below, and the axis's name
     with pytest.raises(UsageError, match=r"\.png"):
         plot_sync(drifting, tmp_path / "sync.pdf")
-
-
-@pytest.mark.parametrize("low, high", [(0, 8.3), (-0.013, 0.013), (-1234, 1234), (3.2, 3.9), (0, 1e-6)])
-def test_ticks_are_round_inside_and_few(low: float, high: float) -> None:
-    found = ticks(low, high, 8)
-    assert 3 <= len(found) <= 9 and low - 1e-9 * (high - low) <= found[0] and found[-1] <= high * (1 + 1e-9)
-    steps = np.diff(found)
-    np.testing.assert_allclose(steps, steps[0])
-    assert f"{steps[0]:e}"[0] in "125"
 
 
 def test_sync_names_its_log_and_tries_all_candidates(
