@@ -162,7 +162,8 @@ def render_svg(chart: Chart) -> str:
     """Return the chart as a transparent `<svg class="chart">` element for an HTML page, in the page's text colour.
 
     For a time cursor, the attributes `data-left` and `data-right` hold `Chart.x_extent_px`, in units of the view box,
-    and `data-x-min` and `data-x-max` hold `Chart.x_limits`. Different charts have no IDs in common.
+    and `data-x-min` and `data-x-max` hold `Chart.x_limits`. Different charts have no IDs in common. Each `Line`
+    is a group of the class "line".
     """
     document, height_px = _render(chart, format="svg", transparent=True, metadata={"Date": None})
     numbers = (chart.width_px, height_px, *chart.x_extent_px, *chart.x_limits)
@@ -280,7 +281,9 @@ def _draw_mark(axes: Axes, mark: Mark, width_px: int) -> Artist:
         isolated = kept[known[1:-1] & ~known[:-2] & ~known[2:]]
         if len(isolated):  # a point between two gaps has no line segment
             axes.plot(x[isolated], y[isolated], ".", color=mark.colour, markersize=3 * mark.width_px)
-        return axes.plot(x[kept], y[kept], color=mark.colour, linestyle=mark.style, linewidth=mark.width_px)[0]
+        return axes.plot(
+            x[kept], y[kept], color=mark.colour, linestyle=mark.style, linewidth=mark.width_px, gid="line"
+        )[0]
     shading: dict[str, Any] = {"color": mark.colour, "alpha": 0.2, "linewidth": 0.5}
     if isinstance(mark, Band):
         low, high = (np.broadcast_to(_floats(edge), x.shape) for edge in (mark.low, mark.high))

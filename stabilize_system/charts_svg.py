@@ -43,7 +43,9 @@ def _convert_attributes(element: Element, id_prefix: str, ink: str) -> None:
     if "d" in attributes:
         attributes["d"] = " ".join(_EXCESS_DIGITS.sub(r"\1", attributes["d"]).split())
     identifier = attributes.pop("id", None)
-    if identifier and element.tag != "g":  # nothing refers to a group
+    if identifier == "line":
+        attributes["class"] = identifier
+    elif identifier and element.tag != "g":  # nothing refers to a group
         attributes["id"] = id_prefix + identifier
     if "href" in attributes:
         attributes["href"] = f"#{id_prefix}{attributes['href'][1:]}"

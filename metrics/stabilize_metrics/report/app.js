@@ -107,138 +107,25 @@
     return made;
   }
 
-  function ticks(low, high, count) {
-    const raw = (high - low) / count;
-    const unit = 10 ** Math.floor(Math.log10(raw));
-    const size = [1, 2, 5, 10].map((m) => m * unit).find((s) => s >= raw);
-    const out = [];
-    for (let v = Math.ceil(low / size) * size; v <= high + size * 1e-9; v += size) out.push(Math.abs(v) < size * 1e-9 ? 0 : v);
-    return out;
-  }
-
-  const decades = (low, high) => {
-    const out = [];
-    for (let p = Math.floor(Math.log10(low)); p <= Math.ceil(Math.log10(high)); p += 1) out.push(10 ** p);
-    return out.filter((v) => v >= low * 0.999 && v <= high * 1.001);
-  };
-
-  const label = (v) => (Math.abs(v) >= 1e4 || (v !== 0 && Math.abs(v) < 1e-3) ? v.toExponential(0) : String(Number(v.toPrecision(4))));
-  const known = (values) => values.filter((v) => v !== null && v !== undefined);
-
-  function lineOf(xs, ys, px, py) {
-    let path = "", pen = "M";
-    for (let i = 0; i < xs.length; i += 1) {
-      if (ys[i] === null || ys[i] === undefined) { pen = "M"; continue; }
-      path += `${pen}${px(xs[i]).toFixed(1)} ${py(ys[i]).toFixed(1)}`;
-      pen = "L";
-    }
-    return path;
-  }
-
-  // One plot: {title, x: {values..}, series: [{name, xs, ys, kind}], log, band, overTime}
-  function plot(id, spec) {
-    const holder = byId(id);
-    const series = spec.series.filter((s) => s.ys && known(s.ys).length);
-    if (!series.length) { holder.textContent = "Nothing could be measured."; holder.style.height = "auto"; return; }
-    let cursor = null, geometry = null;
-
-    function draw() {
-      const width = holder.clientWidth, height = holder.clientHeight;
-      const edge = { left: 52, right: 10, top: 22, bottom: 30 };
-      const xs = series.flatMap((s) => s.xs);
-      const ys = series.flatMap((s) => known(s.ys));
-      let [x0, x1, y0, y1] = [Math.min(...minmax(xs)), Math.max(...minmax(xs)), ...minmax(ys)];
-      if (spec.log) { x0 = spec.x0; x1 = spec.x1; y0 = Math.max(y0, y1 / 1e4); } else {
-        if (spec.zero) { y0 = Math.min(y0, 0); y1 = Math.max(y1, 0); }
-        const room = Math.max((y1 - y0) * 0.06, spec.least || 1e-6);
-        y0 -= room; y1 += room;
-      }
-      if (x1 <= x0) x1 = x0 + 1;
-      const f = spec.log ? Math.log10 : (v) => v;
-      const px = (v) => edge.left + (f(v) - f(x0)) / (f(x1) - f(x0)) * (width - edge.left - edge.right);
-      const py = (v) => height - edge.bottom - (f(Math.max(v, spec.log ? y0 : v)) - f(y0)) / (f(y1) - f(y0)) * (height - edge.top - edge.bottom);
-      geometry = { edge, width, x0, x1, px };
-      const svg = document.createElementNS(SVG, "svg");
-      svg.setAttribute("viewBox", `0 0 ${width} ${height}`);
-      svg.setAttribute("role", "img");
-      svg.setAttribute("aria-label", spec.title);
-      if (spec.band) {
-        node("rect", { class: "band", x: px(spec.band[0]), y: edge.top, width: px(spec.band[1]) - px(spec.band[0]), height: height - edge.top - edge.bottom }, svg);
-      }
-      for (const v of spec.log ? decades(y0, y1) : ticks(y0, y1, height > 200 ? 6 : 4)) {
-        node("line", { class: v === 0 ? "zero" : "grid", x1: edge.left, x2: width - edge.right, y1: py(v), y2: py(v) }, svg);
-        node("text", { x: edge.left - 6, y: py(v) + 4, "text-anchor": "end" }, svg, label(v));
-      }
-      const stops = spec.log ? [0.25, 0.5, 1, 2, 4, 8, 12].filter((v) => v >= x0 && v <= x1) : ticks(x0, x1, Math.max(2, Math.floor(width / 90)));
-      for (const v of stops) {
-        if (v !== stops[stops.length - 1] && px(stops[stops.length - 1]) - px(v) < 44) continue; // names would overlap
-        node("text", { x: px(v), y: height - 10, "text-anchor": v === stops[stops.length - 1] && px(v) > width - 40 ? "end" : "middle" }, svg, label(v) + (v === stops[stops.length - 1] ? spec.unit : ""));
-        if (spec.log) node("line", { class: "grid", x1: px(v), x2: px(v), y1: edge.top, y2: height - edge.bottom }, svg);
-      }
-      holder.replaceChildren(svg); // in the page before the names are set: only then has text a length
-      let at = edge.left;
-      at += node("text", { class: "name", x: at, y: 13 }, svg, spec.title).getComputedTextLength() + 16;
-      for (const s of series) {
-        node("path", { class: `line c-${s.kind} ${s.dash ? `d-${s.kind}` : ""}`, d: lineOf(s.xs, s.ys, px, py) }, svg);
-        at += node("text", { class: `name t-${s.kind}`, x: at, y: 13 }, svg, s.name).getComputedTextLength() + 14;
-      }
-      if (spec.overTime) cursor = node("line", { class: "cursor", x1: px(x0), x2: px(x0), y1: edge.top, y2: height - edge.bottom }, svg);
-    }
-
-    draw();
-    new ResizeObserver(draw).observe(holder);
-    if (!spec.overTime) return;
-    cursors.push((t) => { const x = geometry.px(Math.min(t, geometry.x1)); cursor.setAttribute("x1", x); cursor.setAttribute("x2", x); });
+  // The charts are already drawn. Their data attributes say where the time axis lies in the view box.
+  for (const svg of document.querySelectorAll(".over-time svg")) {
+    const [left, right, start, end] = ["left", "right", "xMin", "xMax"].map((name) => Number(svg.dataset[name]));
+    const cursor = node("line", { class: "cursor", y1: 30, y2: svg.viewBox.baseVal.height - 40 }, svg);
+    cursors.push((t) => {
+      const fraction = Math.min(Math.max((t - start) / (end - start), 0), 1);
+      for (const name of ["x1", "x2"]) cursor.setAttribute(name, left + fraction * (right - left));
+    });
     const jump = (e) => {
-      const { edge, width, x0, x1 } = geometry;
-      const share = (e.clientX - holder.getBoundingClientRect().left - edge.left) / (width - edge.left - edge.right);
-      seek(x0 + share * (x1 - x0));
+      const { x } = new DOMPoint(e.clientX, e.clientY).matrixTransform(svg.getScreenCTM().inverse());
+      seek(start + (x - left) / (right - left) * (end - start));
     };
-    holder.addEventListener("pointerdown", (e) => { videos.forEach((v) => v.pause()); jump(e); });
-    holder.addEventListener("pointermove", (e) => { if (e.buttons & 1) jump(e); });
+    svg.addEventListener("pointerdown", (e) => { videos.forEach((v) => v.pause()); jump(e); });
+    svg.addEventListener("pointermove", (e) => { if (e.buttons & 1) jump(e); });
   }
 
-  function minmax(values) {
-    let low = Infinity, high = -Infinity;
-    for (const v of values) { if (v < low) low = v; if (v > high) high = v; }
-    return [low, high];
-  }
-
+  // ---- wobble map ------------------------------------------------------------------------------------------------
+  const known = (values) => values.filter((v) => v !== null);
   const first = outputs[0];
-  const kinds = ["out", "third", "fourth", "fifth", "sixth", "seventh"];
-  const nameOf = (o) => (outputs.length > 1 ? o.name : "output");
-  const overTime = (column) => [
-    { name: "input", xs: first.frames.t_s, ys: first.frames[column.replace("_", "_in_")], kind: "in", dash: true },
-    ...outputs.map((o, i) => ({ name: nameOf(o), xs: o.frames.t_s, ys: o.frames[column.replace("_", "_out_")], kind: kinds[i] })),
-    ...(outputs.length > 1 ? [] : [ // whoever is in front, if anybody: with more outputs there would be too many lines
-      { name: "subject (input)", xs: first.frames.t_s, ys: first.frames[column.replace("_", "_subject_in_")], kind: "fourth", dash: true },
-      { name: "subject (output)", xs: first.frames.t_s, ys: first.frames[column.replace("_", "_subject_out_")], kind: "third" },
-    ]),
-  ];
-  plot("plot-x", { title: "horizontal (px)", series: overTime("x_px"), unit: " s", overTime: true, least: 1 });
-  plot("plot-y", { title: "vertical (px)", series: overTime("y_px"), unit: " s", overTime: true, least: 1 });
-  plot("plot-roll", { title: "roll (degrees)", series: overTime("roll_deg"), unit: " s", overTime: true, least: 0.02 });
-  plot("plot-zoom", { title: "scale (%)", series: overTime("zoom_percent"), unit: " s", overTime: true, least: 0.1 });
-  const spectrum = (extra, key) => {
-    const hz = extra[`hz_${key}`], values = extra[`spectrum_${key}`];
-    if (!hz) return { xs: [], ys: null };
-    const kept = hz.map((_, i) => i).filter((i) => hz[i] >= 0.25 && hz[i] <= 15);
-    return { xs: kept.map((i) => hz[i]), ys: kept.map((i) => Math.max(values[i], 1e-3)) };
-  };
-  plot("plot-spectrum", {
-    title: "RMS (px)", unit: " Hz", log: true, x0: 0.25, x1: 15, band: [1, 12],
-    series: [
-      { name: "input", kind: "in", dash: true, ...spectrum(first.extra, "in") },
-      ...outputs.map((o, i) => ({ name: nameOf(o), kind: kinds[i], ...spectrum(o.extra, "out") })),
-    ],
-  });
-  const percent = (values) => (values ? values.map((v) => (v === null ? null : 100 * v)) : null);
-  outputs.forEach((o) => plot(`plot-crop-${o.key}`, {
-    title: outputs.length > 1 ? `${o.name} (%)` : "crop (%)", unit: " s", overTime: true, zero: true, least: 0.2,
-    series: [["left", "out"], ["right", "in"], ["top", "third"], ["bottom", "fourth"]]
-      .map(([edge, kind]) => ({ name: edge, xs: o.frames.t_s, ys: percent(o.frames[`crop_${edge}`]), kind, dash: true })),
-  }));
-
   const grids = [...outputs.map((o) => o.wobble.out), first.wobble.in].filter(Boolean);
   function map(key, rows) {
     const holder = byId(`map-${key}`);

@@ -17,11 +17,12 @@ from stabilize_metrics.model import Judgement, Score, Series
 from stabilize_metrics.names import label, main_keys, meaning, unit_label
 from stabilize_metrics.report.media import Embedded, embed, mime_data
 from stabilize_metrics.report.moments import Moment, worst_moments
+from stabilize_metrics.report.plots import chart_html, crop_chart, path_chart, spectrum_chart
 from stabilize_metrics.tables import ARROWS, number
 from stabilize_metrics.verdict import verdict
 from stabilize_system.text import clean
 
-MAX_PLOT_POINTS = 3000  # per line; longer ones are subsampled
+OUTLINES_MAX = 3000  # crop outlines per output; longer videos are subsampled
 OUTPUTS_MAX = 6  # on a page: each has a player and a colour
 
 
@@ -69,7 +70,9 @@ def report_page(*judgements: Judgement, judgement: Judgement | None = None) -> s
         headlines=_score_rows(judgements, [name for name in headlines if name in names]),
         scores=_score_rows(judgements, [name for name in names if name not in headlines]),
         moments="".join(_moments(*one) for one in zip(judgements, moments, outs, range(len(outs)), strict=True)),
-        crops="".join(f'<div class="plot tall" id="plot-crop-{key(i)}"></div>' for i in range(len(outs))),
+        path=chart_html(path_chart(judgements)),
+        spectrum=chart_html(spectrum_chart(judgements)),
+        crops=chart_html(crop_chart(judgements)) if ref else "",
         maps="".join(_map(key(i), judgement.out.path.name) for i, judgement in enumerate(judgements)),
         without_ref="" if ref else "hidden",
         one_picture="" if ref or len(outs) > 1 else "hidden",
@@ -213,12 +216,15 @@ def _data(judgements: tuple[Judgement, ...]) -> dict[str, Any]:
 
 
 def _output(index: int, judgement: Judgement) -> dict[str, Any]:
-    step = max(1, -(-len(judgement.frames["t_s"]) // MAX_PLOT_POINTS))
+    step = max(1, -(-len(judgement.frames["t_s"]) // OUTLINES_MAX))
     return {
         "key": key(index),
-        "name": clean(judgement.out.path.name),
-        "frames": {name: _values(column[::step]) for name, column in judgement.frames.items()},
-        "extra": {name: _values(value) for name, value in judgement.extra.items() if value.ndim == 1},
+        "frames": {
+            name: _values(column[::step])
+            for name, column in judgement.frames.items()
+            if name.startswith(("t_s", "crop_"))
+        },
+        "extra": {name: _values(value) for name, value in judgement.extra.items() if name == "bars_in"},
         "wobble": {
             name: [_values(row) for row in judgement.extra[f"wobble_{name}"]]
             for name in ("out", "in")

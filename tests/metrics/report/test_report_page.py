@@ -58,7 +58,7 @@ def browser() -> Iterator[Chromium]:
 def test_the_report_contains_no_external_addresses(page: Path) -> None:
     text = page.read_text(encoding="utf-8")
     assert "default-src 'none'" in text
-    addresses = [a for a in re.findall(r"(?:src|href)=\"([^\"]{0,40})", text) if not a.startswith("data:")]
+    addresses = [a for a in re.findall(r"(?:src|href)=\"([^\"]{0,40})", text) if not a.startswith(("data:", "#"))]
     assert addresses == []
 
 
@@ -91,11 +91,24 @@ class TestInChromium:
     def test_it_loads_and_draws(self, look: str, browser: Chromium, page: Path) -> None:
         self.open(browser, page, look)
         assert browser.run("document.querySelectorAll('video').length") == 2
-        assert browser.run("document.querySelectorAll('.plot path.line').length") == 4 * 2 + 2 + 4
+        visible = "[...document.querySelectorAll('.plot .line')].filter((line) => line.getBoundingClientRect().width)"
+        assert browser.run(f"{visible}.length") == 4 * 2 + 2 + 4
         assert browser.run("document.querySelectorAll('.maps rect').length") == 2 * 40
         assert browser.run("document.documentElement.scrollWidth <= innerWidth"), "the page scrolls sideways"
         assert browser.errors() == []
         assert browser.requests() == [page.as_uri()]
+
+    def test_a_click_on_a_tick_seeks_to_its_time(self, look: str, browser: Chromium, page: Path) -> None:
+        self.open(browser, page, look)
+        cursor_error_px = browser.run("""(() => {
+            const svg = [...document.querySelectorAll('#plot-crop svg')].find((one) => one.clientWidth);
+            const centre = (node) => { const box = node.getBoundingClientRect(); return box.x + box.width / 2; };
+            const tick = [...svg.querySelectorAll('text[text-anchor=middle]')].find((one) => one.textContent === '1');
+            svg.dispatchEvent(new PointerEvent('pointerdown', { clientX: centre(tick) }));
+            return centre(svg.querySelector('.cursor')) - centre(tick);
+        })()""")
+        assert browser.run("Number(document.getElementById('seek').value)") == pytest.approx(1, abs=0.02)
+        assert abs(cursor_error_px) < 1.5
 
     def test_one_picture_lies_over_the_other(self, look: str, browser: Chromium, page: Path) -> None:
         self.open(browser, page, look)
@@ -155,7 +168,7 @@ def test_several_outputs_share_a_page(judged: Judgement, browser: Chromium, clip
     browser.open(page, 1200, 900, "light")
     browser.wait("[...document.querySelectorAll('video')].every((v) => v.readyState >= 2)")
     assert browser.run("document.querySelectorAll('video').length") == 4
-    assert browser.run("document.querySelectorAll('#plot-x path.line').length") == 4
+    assert browser.run("document.querySelectorAll('#plot-path .wide .line').length") == 4 * 4
     assert browser.run("document.querySelectorAll('.verdict').length") == 3
     assert browser.errors() == []
 
