@@ -17,8 +17,8 @@ $(STAMP): pyproject.toml constraints.txt setup.py gyro.py metrics.py localfiles.
 
 install: $(STAMP)  ## create .venv with the project and the development tools
 
-install-nets: $(STAMP)  ## add PyTorch and ONNX, for the tests of the neural networks
-	$(PIP) --constraint constraints.txt torch torchao safetensors kornia onnx onnxruntime
+install-nets: $(STAMP)  ## add PyTorch, ONNX and TensorBoard, for the tests of the neural networks
+	$(PIP) --constraint constraints.txt torch torchao safetensors kornia onnx onnxruntime tensorboard
 
 test-weights: $(STAMP)  ## fetch the person segmentation weights into a folder that only their tests read
 	STABILIZE_WEIGHTS=.venv/test-weights $(PY) -m stabilize weights fetch people

@@ -44,6 +44,7 @@ OPTIONAL = (
 )
 REQUIRED = (
     Prerequisite("PyTorch, ONNX", r"could not import '(torch|onnx|safetensors|stabilize\.nets)", "make install-nets"),
+    Prerequisite("TensorBoard", r"could not import 'tensorboard", "make install-nets"),
     Prerequisite("person segmentation weights", r"weights `people`", "make test-weights"),
     Prerequisite("FFmpeg", r"\bff(mpeg|probe)\b|vid\.stab", "apt-get install ffmpeg"),
     Prerequisite("Chromium", r"Chromium", "apt-get install chromium"),

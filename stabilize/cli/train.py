@@ -100,6 +100,9 @@ def _common_options(
     int8: Annotated[bool, _option("--int8", help="Quantisation-aware training, for `export --int8`.")] = False,
     history: Annotated[Path | None, _option("--history", metavar="FILE.csv", help="Write the losses as CSV.")] = None,
     plot: Annotated[Path | None, _option("--plot", "--curve", metavar="FILE.html", help="Plot the losses.")] = None,
+    tensorboard: Annotated[
+        Path | None, _option("--tensorboard", metavar="FOLDER", help="Log the losses for TensorBoard.")
+    ] = None,
     overwrite: Overwrite = False,
     quiet: Quiet = False,
     as_json: Json = False,

@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Sequence
 from html import escape
 
-import numpy as np
-
-from stabilize.reporting.path_plot import STYLE, colour, plot
 from stabilize.training.task import Entry, Task
+from stabilize_system.charts import COLOURS, Chart, Line, Panel, render_svg
+
+STYLE = """:root { color-scheme: light dark }
+body { font: 16px/1.4 system-ui, sans-serif; max-width: 72rem; margin: 2rem auto; padding: 0 1rem }
+svg { width: 100%; height: auto }"""
 
 
 def history_csv(log: Sequence[Entry]) -> str:
@@ -22,15 +25,18 @@ def history_csv(log: Sequence[Entry]) -> str:
 
 
 def history_html(task: Task, log: Sequence[Entry]) -> str:
-    """Return a page that plots the validation metric and each loss over time."""
-    curves = {f"Validation {task.val_metric_name}": [(line.seconds, line.held_out) for line in log]}
+    """Return a page that plots the validation metric and each loss against the step."""
+    steps = [entry.round for entry in log]
+    validation = {task.val_metric_name: [entry.held_out for entry in log]}
+    if task.psnr_peak:
+        validation["PSNR, dB"] = [task.psnr_db(entry.held_out) or math.nan for entry in log]
+    panels = [
+        Panel(f"Validation {name}", [Line(steps, values, colour=COLOURS[1])]) for name, values in validation.items()
+    ]
     for name in _loss_names(log):
-        curves[f"Loss: {name}"] = [(line.seconds, line.losses[name]) for line in log if name in line.losses]
-    parts = [_head(task.name, log[-1]), f"<style>{STYLE}</style>\n<h1>{_title(task.name, log[-1])}</h1>"]
-    for index, (name, points) in enumerate(curves.items()):
-        time_s, values = np.array(points).T
-        parts.append(f"<h2>{escape(name)}</h2>{plot([(time_s, values, colour(index))])}")
-    return "\n".join(parts) + "\n"
+        panels.append(Panel(f"Loss: {name}", [Line(steps, [entry.losses.get(name, math.nan) for entry in log])]))
+    heading = f"<style>{STYLE}</style>\n<h1>{_title(task.name, log[-1])}</h1>"
+    return "\n".join([_head(task.name, log[-1]), heading, render_svg(Chart(panels, "Step", integer_x=True)), ""])
 
 
 def is_history_of(text: str, network: str, log: Sequence[Entry]) -> bool:

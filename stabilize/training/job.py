@@ -50,12 +50,13 @@ class TrainingJob:
     patch_size: int | None = None
     features: Path | None = None
     teacher: str | None = None
+    tensorboard: Path | None = field(default=None, kw_only=True)  # for every network
 
     def __post_init__(self) -> None:
         for name in ("steps", "minutes", "lr", "frames", "channels", "batch_size", "patch_size"):
             if (value := getattr(self, name)) is not None and not 0 < value < math.inf:
                 raise UsageError(f"--{name.replace('_', '-')} {value:g}: give a number above 0")
-        for name in ("output", "init", "history", "plot", "logs", "features"):
+        for name in ("output", "init", "history", "plot", "logs", "features", "tensorboard"):
             if (value := getattr(self, name)) is not None:
                 object.__setattr__(self, name, Path(value))
         object.__setattr__(self, "data", tuple(map(Path, self.data)))

@@ -8,10 +8,11 @@ from collections.abc import Callable, Collection, Iterator
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
+from pathlib import Path
 
-from stabilize.errors import InputError, file_errors
+from stabilize.errors import InputError, OutputError, file_errors
 from stabilize.fusion.gyro.folder import logs_at_risk
-from stabilize.nets.devices import launched_as, require_torch
+from stabilize.nets.devices import launched_as, require_package, require_torch
 from stabilize.nets.weights import stored_files, weights_name
 from stabilize.runtime.progress import StageProgress
 from stabilize.settings.deprecated import deprecation_warnings
@@ -20,10 +21,12 @@ from stabilize.training.history import history_csv, history_html, is_history_of
 from stabilize.training.job import DEFAULT_STEPS, Say, TrainingJob
 from stabilize.training.stored_options import options_of, with_stored_options
 from stabilize.training.task import Entry, Plan, Snapshot, Task
-from stabilize_system import ReadError, check_files, read_text, write_text
+from stabilize_system import ReadError, check_distinct, check_files, read_text, write_text
+from stabilize_system.errors import reason
 from stabilize_system.reading import PathLike
 
 HISTORY_BYTES_MAX = 1 << 26
+EVENT_FILE = "events.out.tfevents.stabilize"  # TensorBoard reads the files with "tfevents" in their names
 
 
 def train_network(
@@ -52,6 +55,8 @@ def train_network(
         StabilizeError: An option is invalid, an input is unusable, an output cannot be written, or training diverges.
     """
     require_torch("training")
+    if job.tensorboard:
+        require_package("tensorboard", "logging to TensorBoard")
     start = None
     if job.resume:
         job, start = _resumed(job, warn, explicit)
@@ -94,6 +99,9 @@ def _resumed(job: TrainingJob, warn: Say, explicit: Collection[str]) -> tuple[Tr
 
 def _check_files(job: TrainingJob) -> None:
     outputs = [file for file in (job.output, job.history, job.plot) if file]
+    if job.tensorboard:
+        _create_log_folder(job.tensorboard, outputs)
+        outputs.append(job.tensorboard / EVENT_FILE)
     inputs = [job.init]
     if any(map(os.path.exists, outputs)):  # otherwise no input is at risk, and a dataset can have a million files
         inputs += footage_files(filter(None, (*job.data, job.logs, job.features)))
@@ -103,14 +111,28 @@ def _check_files(job: TrainingJob) -> None:
         check_files(inputs, outputs, job.overwrite, resumed)
 
 
+def _create_log_folder(folder: Path, outputs: Collection[Path]) -> None:
+    with file_errors():
+        check_distinct([], [*outputs, folder])
+    try:
+        folder.mkdir(parents=True, exist_ok=True)
+    except OSError as error:
+        raise OutputError(f"{folder}: cannot be created as a folder ({reason(error)}); choose another name") from error
+
+
 def _own_histories(job: TrainingJob) -> Iterator[PathLike]:
-    """Yield the history and curve files if the run that is being resumed wrote them."""
+    """Yield the history, plot and event files if the run that is being resumed wrote them."""
     from stabilize.training.checkpoint_file import read_history
 
     for file in filter(None, (job.history, job.plot)):
         with suppress(ReadError):
             if is_history_of(read_text(file, HISTORY_BYTES_MAX, "training log"), *read_history(job.output)):
                 yield file
+    if job.tensorboard:
+        from stabilize.training.event_file import read_own_events
+
+        if read_own_events(job.tensorboard / EVENT_FILE, read_history(job.output)[1]):
+            yield job.tensorboard / EVENT_FILE
 
 
 def _save(job: TrainingJob, task: Task, snapshot: Snapshot) -> None:
@@ -124,3 +146,7 @@ def _save(job: TrainingJob, task: Task, snapshot: Snapshot) -> None:
             write_text(job.history, history_csv(snapshot.log), overwrite=True)
         if job.plot:
             write_text(job.plot, history_html(task, snapshot.log), overwrite=True)
+        if job.tensorboard:
+            from stabilize.training.event_file import write_events
+
+            write_events(job.tensorboard / EVENT_FILE, task, snapshot.log)

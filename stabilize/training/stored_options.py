@@ -13,7 +13,7 @@ from stabilize.errors import InputError
 from stabilize.training.job import Say, TrainingJob
 from stabilize.training.task import Task
 
-_PER_CALL = {"net", "output", "resume", "init", "device", "history", "plot", "overwrite"}
+_PER_CALL = {"net", "output", "resume", "init", "device", "history", "plot", "tensorboard", "overwrite"}
 STORED = tuple(field.name for field in fields(TrainingJob) if field.name not in _PER_CALL)
 LIMITS = ("steps", "minutes")
 ENABLED_LOSSES = {"teacher": ("distillation",), "features": ("perceptual", "gram")}  # option -> its losses

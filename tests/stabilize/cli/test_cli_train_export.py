@@ -75,7 +75,7 @@ def test_a_resumed_training_gives_a_solver_that_steadies(clip: Path, capfd, monk
     rounds = [line["round"] for line in json.loads(capfd.readouterr().out)["log"]]
     assert rounds[:6] == [0, 1, 2, 3, 4, 8] and rounds[-1] == 80
     assert [int(row["round"]) for row in csv.DictReader(Path("a.csv").read_text().splitlines())] == rounds
-    assert Path("a.html").read_text().count("<polyline") == 6  # held out, the total and four losses
+    assert Path("a.html").read_text().count('class="line"') == 6  # held out, the total and four losses
     assert run("weights import yu2020 a.pth") == 0
     before, after = acceleration_px(solve(motion_of(clip), with_settings(Config(), ["path.solver=yu2020"])))
     assert after < 0.4 * before
