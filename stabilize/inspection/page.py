@@ -56,7 +56,7 @@ def write_page(
     title: str,
     stills: Sequence[tuple[str, UInt8]] = (),
     start_s: float = 0.0,
-    first_frame: int = 0,
+    first_frame: int | None = None,
     inputs: Iterable[PathLike] = (),
     overwrite: bool = False,
     progress: StageProgress | None = None,
@@ -72,7 +72,7 @@ def write_page(
         title: The heading, as plain text.
         stills: The caption and the RGB pixels (height, width, 3) of each image to show below the timeline.
         start_s: The time of the path's first frame in the input.
-        first_frame: The number of that frame, counted from 0.
+        first_frame: The number of that frame, counted from 0. The default assumes a constant frame rate.
         inputs: Files that must not be replaced.
         overwrite: Whether an existing page may be replaced.
         progress: Called while the timeline is computed.
@@ -89,7 +89,7 @@ def write_page(
     data = {
         "videoTimes": _json_numbers(_video_times_s(video, solution.path), 6),
         "times": _json_numbers(series.time_s, 6),
-        "firstFrame": first_frame,
+        "firstFrame": round(start_s / solution.path.timeline.interval_s) if first_frame is None else first_frame,
         "events": {name: np.flatnonzero(frames).tolist() for name, frames in events.items()},
         "curves": [_json_numbers(line.y, DIGITS) for panel in panels for line in _lines(panel)],
     }
@@ -103,7 +103,7 @@ def write_page(
         chart=render_svg(Chart(panels, width_px=CHART_WIDTH_PX, x_range=x_range)),
         stills="".join(_figure(caption, image) for caption, image in stills),
         values="".join(map(_value_row, panels)),
-        summary=_summary(solution, motion),
+        summary=_summary(solution, motion, start_s),
         data=json.dumps(data, separators=(",", ":")),
     )
     try:
@@ -156,11 +156,13 @@ def _value_row(panel: Panel) -> str:
     return f"<dt>{_text(panel.title)}</dt><dd>{''.join(cells)}</dd>"
 
 
-def _summary(solution: Solution, motion: Motion | None) -> str:
+def _summary(solution: Solution, motion: Motion | None, start_s: float) -> str:
     """Return the rows that `run` prints, and the notes, as the entries of a description list."""
     path, evidence = solution.path, solution.evidence
     rows = evidence_rows(evidence, verdict(evidence), len(path.timeline), len(path.shots))
     rows[1:1] = [(note.severity, note.message) for note in as_notes(evidence.notes)]
+    if start_s and any(note.ranges_s for note in as_notes(evidence.notes)):
+        rows.append(("start", f"the times in these messages count from {start_s:.2f} s on the timeline"))
     if motion is None:
         rows.append(("not shown", "a path file does not record duplicates, uncertainty or weights"))
     elif evidence.gyro_used and solution.gyro_weight is None:

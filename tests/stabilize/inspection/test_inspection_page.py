@@ -59,7 +59,7 @@ def test_the_page_seeks_steps_and_plays(browser, video, tmp_path, monkeypatch):
     monkeypatch.setattr(page, "CHUNK_BYTES", 1000)
     motion, target, stills = eventful_motion(), tmp_path / "page.html", [(TITLE, np.zeros((8, 9, 3), np.uint8))]
     solution = solved(motion).after({}, (TITLE,))
-    page.write_page(target, video, solution, motion, title=TITLE, stills=stills, start_s=10, first_frame=300)
+    page.write_page(target, video, solution, motion, title=TITLE, stills=stills, start_s=10)
     browser.open(target, 1440, 900)
     wait_for_frame(browser, 0)
     assert browser.run("document.body.innerText").count(TITLE) == 3
