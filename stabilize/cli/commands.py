@@ -71,7 +71,8 @@ def analyse(
         warnings += opened.warnings + untracked_warnings(motion, None, config.motion)
         warnings += (info.decoder_note,) if info.decoder_note else ()
     save_motion(motion, target, origin, overwrite=overwrite)
-    show_motion(motion, source, target, warnings, quiet, as_json, weights=motion_weights(config))
+    with spool.use_folder_of(target):
+        show_motion(motion, source, target, warnings, quiet, as_json, weights=motion_weights(config))
 
 
 @with_settings_options("gyro", "fuse", "path")

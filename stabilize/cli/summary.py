@@ -67,14 +67,17 @@ def show_motion(  # noqa: PLR0917
     weights: tuple[str, ...] = (),
 ) -> None:
     """Print the summary of an analysis."""
+    from stabilize.reporting.analysis import analysis_rows, summarize_analysis  # imported late: `run` does not need it
+
     facts = _motion_facts(motion, source, target) | {"weights": list(weights)} | notes_json(warnings)
     if as_json:
-        say_json(facts)
+        say_json(facts | asdict(summarize_analysis(motion)))
     elif quiet:
         show_warnings(warnings)
     else:
         rows = [("frames", frames_text(facts["frames"], facts["shots"], facts["unmeasured"]))]
         rows += [("frame pairs", ", ".join(f"{count} {PAIR_LABELS[name]}" for name, count in facts["pairs"].items()))]
+        rows += analysis_rows(summarize_analysis(motion))
         say_table(str(target), rows + _weights_rows(weights) + warning_rows(warnings))
 
 

@@ -148,14 +148,18 @@ def evidence_rows(source: Report | Evidence, summary: str, frames: int, shots: i
 
 def _shake_rows(source: Report | Evidence) -> list[tuple[str, str]]:
     """Return the rows of shake and roll, except one that would show only zeros."""
-    before, after, fraction = source.shake_before, source.shake_after, source.shake_fraction or 1.0
-    part = f", measured in {100 * fraction:.0f} % of the frames" if fraction < MEASURED_THROUGHOUT else ""
+    before, after, part = source.shake_before, source.shake_after, measured_part_text(source.shake_fraction)
     shake = f"{after.shift_percent:.3f} % of the long side (input {before.shift_percent:.3f} %){part}"
     roll = f"{after.roll_deg:.3f} degrees (input {before.roll_deg:.3f})"
     return [
         *([("predicted shake", shake)] if round(max(before.shift_percent, after.shift_percent), 3) else []),
         *([("predicted roll", roll)] if round(max(before.roll_deg, after.roll_deg), 3) else []),
     ]
+
+
+def measured_part_text(fraction: float | None) -> str:
+    """Return the remark to append to a shake value that covers only this fraction of the frames, if it needs one."""
+    return f", measured in {100 * fraction:.0f} % of the frames" if fraction and fraction < MEASURED_THROUGHOUT else ""
 
 
 def _gyro_use(fraction: float | None) -> str:
