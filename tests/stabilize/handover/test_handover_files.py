@@ -115,8 +115,16 @@ def test_tables_have_the_correction_and_the_cameras_path(cases: Cases, tmp_path:
     column = {name: np.array([row[name] for row in rows]) for name in rows[0]}
     moved = transformed(case, *(column[name] for name in ("shift_x_px", "shift_y_px", "rotation_deg", "scale")))
     assert distance_px(moved, case.steady) < SAME_PX
-    corners = np.array([list(row.values())[-8:] for row in rows]).reshape(-1, 4, 2)
+    corners = np.array([list(row.values())[13:21] for row in rows]).reshape(-1, 4, 2)
     assert distance_px(pinned(case, corners), case.steady) < SAME_PX
+    size, output_size = np.array(case.filmed.shape[:0:-1]), np.array(case.steady.shape[:0:-1])
+    square, middles = np.float32([[0, 0], [1, 0], [1, 1], [0, 1]]), np.array([[0, 0.5], [1, 0.5], [0.5, 0], [0.5, 1]])
+    for row in rows:
+        names = "upper_left", "upper_right", "lower_right", "lower_left"
+        pin = np.float32([[row[f"{name}_x_px"], row[f"{name}_y_px"]] for name in names] / output_size)
+        left, right, top, bottom = cv2.perspectiveTransform(middles[None], cv2.getPerspectiveTransform(pin, square))[0]
+        crop = [row[f"crop_{edge}"] for edge in ("left", "right", "top", "bottom")]
+        np.testing.assert_allclose(crop, [left[0], 1 - right[0], top[1], 1 - bottom[1]], atol=0.5 / size.min())
     frames, window = case.filmed.astype(np.float32), cv2.createHanningWindow(case.filmed.shape[:0:-1], cv2.CV_32F)
     scene = np.array([cv2.phaseCorrelate(frames[i] * window, frames[i + 1] * window)[0] for i in range(FRAMES - 1)])
     camera = np.diff([column["camera_x_px"], column["camera_y_px"]]).T
