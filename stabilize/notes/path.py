@@ -72,10 +72,10 @@ def crop_limit_binds() -> Note:
 
 
 def fine_jitter() -> Note:
-    """Parts of the frame still move against each other."""
-    return Note(
-        "fine_jitter", "note", "fine jitter remains", Message("try ", Option("--quality", "high"), ", which is slower")
-    )
+    """The tracks accelerate more than the path does. They cannot tell whether the image or only the tracker jitters."""
+    text = "tracked points deviate slightly from the smoothed path, which is either local jitter or tracking noise"
+    remedy = Message("if you see jitter, try ", Option("--quality", "high"), ", which is slower")
+    return Note("fine_jitter", "note", text, remedy)
 
 
 def sharpness_flickers(fraction: float) -> Note:
