@@ -75,6 +75,8 @@ nav:
       - Command line: cli.md
       - Summary, warnings and notes: messages.md
       - Settings: settings.md
+      - Timeline of inspect and plot: timeline.md
+      - Motion and path files: saved-arrays.md
       - Size limits: limits.md
       - Compatibility: compatibility.md
   - Python:

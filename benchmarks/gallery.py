@@ -19,7 +19,7 @@ import numpy as np
 from samples import CLIPS as GENERATED
 from samples import write_clip
 from stabilize import analyse, solve
-from stabilize.reporting.path_plot import plot
+from stabilize_system.charts import GREY, Chart, Line, Panel, render_svg
 from stabilize_system.writing import write_bytes, write_text
 
 from .arguments import make_parser
@@ -127,9 +127,9 @@ def path_drawing() -> str:
     """How the picture of a walk moves sideways, before and after, as SVG."""
     paths = solve(analyse(CLIPS / "walk.mp4")).poses()
     times = np.arange(len(paths[0])) / 30
-    curves = [(times, poses[:, 1].real * 320, line) for poses, line in zip(paths, ("#999", "#0072b2"), strict=True)]
-    style = "<style>polyline{fill:none;stroke-width:2}text{font:13px sans-serif;fill:#777}line{stroke:#7774}</style>"
-    return plot(curves).replace("<svg ", '<svg xmlns="http://www.w3.org/2000/svg" ').replace(">", f">{style}", 1)
+    before, after = (poses[:, 1].real * 320 for poses in paths)
+    panel = Panel("Camera x (px)", [Line(times, before, "input", GREY), Line(times, after, "output")], height_px=160)
+    return render_svg(Chart([panel])).replace("<svg ", '<svg xmlns="http://www.w3.org/2000/svg" color="#777" ', 1)
 
 
 def page() -> str:

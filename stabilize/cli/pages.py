@@ -161,7 +161,7 @@ COMMANDS = {
     "plot": CommandPage(
         "stabilize.cli.plot:plot",
         MEASURE,
-        "Plot saved camera paths on an HTML page.",
+        "Plot saved paths and motions on an HTML page.",
         (
             "stabilize solve walk.npz -o offline.npz",
             "stabilize solve walk.npz --solver online -o online.npz",

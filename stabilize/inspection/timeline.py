@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
-from typing import Any
+from typing import Any, Literal
 
 import numpy as np
 from numpy.typing import NDArray
@@ -42,6 +42,7 @@ class Series:
     colour: str = BLUE
     start_s: float = 0.0
     """Position of its first frame on the time axis."""
+    style: Literal["solid", "dotted"] = "solid"
 
     @property
     def time_s(self) -> Float:
@@ -50,7 +51,7 @@ class Series:
 
     def line(self, values: Float) -> Line:
         """Return the curve of some values (n,) with this label and colour."""
-        return Line(self.time_s, values, self.label, self.colour)
+        return Line(self.time_s, values, self.label, self.colour, style=self.style)
 
 
 def run_panels(

@@ -142,6 +142,17 @@ def read_archive(path: str | os.PathLike[str], kind: FileKind) -> Iterator[Archi
         raise MotionError(f"{path}: is not {kind.name} ({reason}); {kind.advice}") from error
 
 
+def is_of_kind(path: str | os.PathLike[str], kind: FileKind) -> bool:
+    """Return whether a file is an archive with the marker of a format. Its content may still be damaged."""
+    try:
+        with _BoundedFile(local_file(path)) as file, zipfile.ZipFile(file) as archive:
+            return f"{kind.marker}.npy" in archive.namelist()
+    except (ReadError, OSError):
+        return False
+    except DAMAGE_ERRORS:
+        return False
+
+
 def write_archive(
     path: str | os.PathLike[str],
     kind: FileKind,

@@ -9,7 +9,7 @@ import numpy as np
 from stabilize.core import Float, Motion, PairStatus, StablePath
 from stabilize.geometry.smoothing import true_runs
 from stabilize.path.measure import SolvedPath, kept, shake_along, steadied_parts
-from stabilize.reporting.path_plot import scene_motion
+from stabilize.reporting.displayed import scene_motion
 from stabilize.reporting.solution import Solution
 from stabilize.reporting.summary import STEADY_SHIFT_PERCENT, smoothing_text, summary_message
 from stabilize.tuning.advice import advice_text

@@ -11,6 +11,8 @@ NAMES: Table = {
     ),
     "stabilize.cli.options": moved("stabilize.settings.parsing", "parse_clock"),
     "stabilize.config": {"WarpConfig": Today("RenderConfig")},
+    "stabilize.inspection.path_plot": moved("stabilize.reporting.displayed", "scene_motion")
+    | moved("stabilize_system.charts", "colour"),
     "stabilize.notes.note": renamed(NOTE="NOTE_PREFIX"),
     "stabilize.settings.config.Config": {"warp": Today("render")},
     "stabilize.settings.path.FuseConfig": {

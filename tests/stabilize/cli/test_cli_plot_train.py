@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from pathlib import Path
 
 import numpy as np
@@ -9,10 +10,15 @@ import pytest
 
 from stabilize.cli.boundary import run_process
 from stabilize.path.measure import SolvedPath
+from stabilize.reporting.analysis import summarize_analysis
+from stabilize.storage.motion_file import save_motion
 from stabilize.storage.path_file import load_path, save_path
+from stabilize_system.charts import colour
+from tests.stabilize.inspection.test_inspection_timeline import eventful_motion
 from tests.stabilize.storage.test_storage_path_file import EVIDENCE, rotation_path, similarity_path
 
 
+@pytest.mark.slow
 def test_plot_writes_a_page_of_all_paths(tmp_path: Path, capfd: pytest.CaptureFixture[str]) -> None:
     files = [tmp_path / "<l1>.npz", tmp_path / "turn.npz"]
     save_path(similarity_path(), EVIDENCE, files[0])
@@ -21,8 +27,26 @@ def test_plot_writes_a_page_of_all_paths(tmp_path: Path, capfd: pytest.CaptureFi
     page = (tmp_path / "page.html").read_text()
     assert capfd.readouterr().out.strip() == str(tmp_path / "page.html")
     assert "&lt;l1&gt;.npz" in page and "<l1>" not in page
-    assert page.count("<polyline") == 3 * 3 + 4 * 2  # input and both outputs; what both lose at each edge
+    drawings = page.split("<svg")[1:]
+    assert len(drawings) == 3 + 3 + 1 + 4  # positions, velocities, zoom and edges
+    assert all(f'stroke="{colour(index)}"' in drawing for drawing in drawings for index in range(2))
     assert run_process(["plot", str(files[0]), "-o", str(tmp_path / "page.html")]) == 4  # it is there
+
+
+@pytest.mark.slow
+def test_plot_and_analyze_give_the_shake_that_solve_prints(tmp_path: Path, capfd: pytest.CaptureFixture[str]) -> None:
+    motion, path, page = (tmp_path / name for name in ("motion.npz", "path.npz", "page.html"))
+    save_motion(eventful_motion(), motion)
+    assert run_process(["solve", str(motion), "-o", str(path), "--json"]) == 0
+    printed = json.loads(capfd.readouterr().out)
+    assert run_process(["plot", str(motion), str(path), "-o", str(page)]) == 0
+    cells = "<td>{shift_percent:.3f}<td>{roll_deg:.3f}"
+    counts = [page.read_text("utf-8").count(cells.format(**printed[key])) for key in ("shake_before", "shake_after")]
+    assert counts == [2, 1]
+
+    summary = summarize_analysis(eventful_motion())
+    assert summary.shake.shift_percent == pytest.approx(printed["shake_before"]["shift_percent"])
+    assert (summary.duplicates, summary.support, summary.error_median_px) == pytest.approx((1, 1, 0.1))
 
 
 def test_a_saved_path_says_what_each_edge_loses(tmp_path: Path) -> None:

@@ -17,7 +17,7 @@ from stabilize import Config, solve
 from stabilize.cli.boundary import run_process
 from stabilize.cli.export import FLOWS, PICTURES
 from stabilize.config import with_settings
-from stabilize.reporting.path_plot import acceleration_px
+from stabilize.inspection.path_plot import acceleration_px
 from stabilize.storage.motion_file import load_motion
 from stabilize.video.probe import probe
 from tests.generated import motion_of

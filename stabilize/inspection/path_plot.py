@@ -1,0 +1,129 @@
+"""The page of `plot`, which compares solved paths and analysed motions in a table and on one timeline."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+from html import escape
+
+import numpy as np
+
+from stabilize.core import Motion
+from stabilize.geometry.similarity import Complex
+from stabilize.inspection.timeline import Series, events_panel, path_panels, tracking_panels
+from stabilize.inspection.timeline_path import input_position
+from stabilize.notes.motion import UNMEASURABLE
+from stabilize.path.measure import SolvedPath, path_steps, shake
+from stabilize.reporting.analysis import unstabilised_solution
+from stabilize.reporting.evidence import Evidence, crop_breathing
+from stabilize.runtime.progress import StageProgress
+from stabilize_aliases.old_names import keep_old_names
+from stabilize_system import charts
+from stabilize_system.text import clean
+
+PANEL_HEIGHT_PX = 140
+COLUMNS = (
+    "shake (% of the long side)",
+    "roll (degrees)",
+    "acceleration (px/frame²)",
+    "zoom variation (%)",
+    "mean retained width (%)",
+    "minimum retained width (%)",
+)
+STYLE = """:root { color-scheme: light dark }
+body { font: 15px/1.4 system-ui, sans-serif; max-width: 72rem; margin: 2rem auto; padding: 0 1rem }
+h1 { font-size: 1.3rem; overflow-wrap: anywhere }
+table { display: block; overflow-x: auto; border-collapse: collapse; font-variant-numeric: tabular-nums }
+th, td { padding: .2rem .8rem; text-align: right }
+tbody { border-top: 1px solid #8885 }
+tbody th { min-width: 12rem; text-align: left; overflow-wrap: anywhere; border-left: .4rem solid var(--line) }
+svg { width: 100%; height: auto }"""
+CAPTION = (
+    "<p>The values of an output are predictions; <code>stabilize metrics</code> measures a rendered video. "
+    "The curves are in pixels of the input, and interpolate the motion of untracked frames.</p>"
+)
+
+
+def path_page(
+    paths: Mapping[str, SolvedPath],
+    *,
+    evidence: Mapping[str, Evidence] | None = None,
+    motions: Mapping[str, Motion] | None = None,
+    progress: StageProgress | None = None,
+) -> str:
+    """Return a self-contained HTML page that compares paths and motions, each from its first frame on.
+
+    Args:
+        paths: Solved paths by display name.
+        evidence: What `solve` measured of the paths with these names. The shake of others is `stabilize.shake`.
+        motions: Analysed motions by display name.
+        progress: Called while the timeline is computed.
+    """
+    outputs = [Series(path, name, charts.colour(index)) for index, (name, path) in enumerate(paths.items())]
+    rows = [_table_rows(series, (evidence or {}).get(series.label), has_output=True) for series in outputs]
+    analyses = []
+    for index, (name, motion) in enumerate((motions or {}).items(), len(outputs)):
+        solution = unstabilised_solution(motion)
+        series = Series(solution.path, name, charts.colour(index))
+        analyses.append((series, motion))
+        rows.append(_table_rows(series, solution.evidence, has_output=False))
+
+    all_series = [*outputs, *(series for series, _ in analyses)]
+    curves = path_panels(_distinct_inputs(all_series), outputs, progress)
+    curves += tracking_panels(analyses) if analyses else []
+    panels = [events_panel(series, motion, f"Events in {series.label}") for series, motion in analyses]
+    panels += [replace(panel, height_px=PANEL_HEIGHT_PX) for panel in curves]
+    # The page is several screens high, so each panel has its own tick labels.
+    x_range = charts.Chart(panels).x_limits
+    drawings = [charts.render_svg(charts.Chart([panel], x_range=x_range)) for panel in panels]
+
+    title = escape(clean("Camera paths: " + ", ".join(series.label for series in all_series)))
+    head = f'<!doctype html>\n<html lang="en"><meta charset="utf-8"><title>{title}</title>\n<style>{STYLE}</style>'
+    header = "".join(f"<th>{column}" for column in ("", "", *COLUMNS))
+    table = f"<table><thead><tr>{header}</thead>{''.join(rows)}</table>"
+    return "\n".join([head, f"<h1>{title}</h1>", table, CAPTION, *drawings, ""])
+
+
+def acceleration_px(path: SolvedPath) -> tuple[float, float]:
+    """Return the RMS acceleration of the frame centre in the input and in the output, in px per frame squared."""
+
+    def rms(poses: Complex) -> float:
+        steps = path_steps(poses)[:, 1]
+        parts = [np.diff(steps[shot.start : shot.stop - 1]) for shot in path.shots]
+        return float(np.sqrt(np.mean(np.abs(np.concatenate([*parts, np.zeros(1)])) ** 2))) * path.geometry.half_long_px
+
+    before, after = path.poses()
+    return rms(before), rms(after)
+
+
+def _distinct_inputs(all_series: Sequence[Series]) -> list[Series]:
+    """Return one series for each different input path. They differ with the optical flow or the gyro log."""
+    by_position: dict[bytes, Series] = {}
+    for series in all_series:
+        by_position.setdefault(input_position(series.path).tobytes(), series)
+    if len(by_position) == 1:
+        return [replace(all_series[0], label="input", colour=charts.GREY)]
+    return [replace(series, label=f"input of {series.label}", style="dotted") for series in by_position.values()]
+
+
+def _table_rows(series: Series, evidence: Evidence | None, *, has_output: bool) -> str:
+    """Return the table's row for a path's input and, unless the path stands for a motion, that for its output."""
+    path = series.path
+    shakes = shake(path) if evidence is None else (evidence.shake_before, evidence.shake_after)
+    before, after = (_cells(one.shift_percent, one.roll_deg) for one in shakes)
+    if evidence is not None and evidence.shake_unknown:
+        before = after = f'<td colspan="2">{UNMEASURABLE[evidence.shake_unknown]}'
+    acceleration_before, acceleration_after = acceleration_px(path)
+    rows = [f"<td>input{before}{_cells(acceleration_before)}"]
+    if has_output:
+        width = 100 * path.width_share
+        rows.append(f"<td>output{after}{_cells(acceleration_after, crop_breathing(path), width.mean(), width.min())}")
+    name = f'<th rowspan="{len(rows)}" style="--line: {series.colour}">{escape(clean(series.label))}'
+    return f"<tbody><tr>{name}{'<tr>'.join(rows)}</tbody>"
+
+
+def _cells(*values: float) -> str:
+    return "".join(f"<td>{value:.3f}" for value in values)
+
+
+keep_old_names(__name__)
