@@ -175,7 +175,7 @@ def _cropping(source: Report | Evidence) -> str:
 
 def _filled(source: Report | Evidence) -> str:
     mean, most = 100 * source.filled, 100 * source.most_filled
-    return f"{mean:.1f} % of the frame area (maximum {most:.1f} %) with --border {source.border}"
+    return Message(f"{mean:.1f} % of the frame area (maximum {most:.1f} %) with ", Option("--border", source.border))
 
 
 def _bridging(source: Report | Evidence) -> str:
