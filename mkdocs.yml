@@ -81,6 +81,7 @@ nav:
       - Compatibility: compatibility.md
   - Python:
       - Guide: python.md
+      - Arrays and tensors: arrays.md
       - stabilize API: api/stabilize.md
       - Settings API: api/config.md
       - Data types and plug-ins: api/types.md

@@ -1,10 +1,10 @@
 """Video stabilisation from visual motion and gyroscope logs.
 
 `stabilize_video` stabilises a file. Its three stages are also available separately: `analyse` estimates the motion,
-`solve` computes the stabilised camera path, and `render` writes the video. `stabilize_frames` and `live` yield NumPy
-arrays instead of writing a file, and `batch` processes many clips. They take the command's options as keywords, or a
-`Config`, which holds all settings. `stabilize.gyro` reads and synchronises gyro logs, and `stabilize.metrics` rates
-stabilised video.
+`solve` computes the stabilised camera path, and `render` writes the video. `stabilize_array` stabilises frames in
+memory, `stabilize_frames` and `live` yield frames one by one, and `batch` processes many clips. They take the command's
+options as keywords, or a `Config`, which holds all settings. `stabilize.gyro` reads and synchronises gyro logs, and
+`stabilize.metrics` rates stabilised video.
 
 The package is loaded lazily, when one of these names is first used.
 """
@@ -30,6 +30,7 @@ if TYPE_CHECKING:
     from stabilize.settings.config import Config
     from stabilize.settings.options.calls import with_options
     from stabilize.streaming.arrays import live, stabilize_frames, steady_frames
+    from stabilize.streaming.sequences import stabilize_array
     from stabilize.video.chapters.joining import join
 
 __version__ = "0.4.0"
@@ -54,6 +55,7 @@ __all__ = [
     "rotation_of",
     "shake",
     "solve",
+    "stabilize_array",
     "stabilize_frames",
     "stabilize_video",
     "steady_frames",
@@ -80,6 +82,7 @@ _WHERE = {
     "rotation_of": "stabilize.pipeline",
     "shake": "stabilize.path.measure",
     "solve": "stabilize.pipeline",
+    "stabilize_array": "stabilize.streaming.sequences",
     "stabilize_frames": "stabilize.streaming.arrays",
     "stabilize_video": "stabilize.pipeline",
     "steady_frames": "stabilize.streaming.arrays",

@@ -131,6 +131,11 @@ def test_the_python_page_runs(clips: Path) -> None:
 
 
 @pytest.mark.slow
+def test_the_arrays_page_runs(clips: Path) -> None:
+    run_page(ROOT / "docs" / "arrays.md", clips)
+
+
+@pytest.mark.slow
 def test_the_notebook_runs(clips: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(clips)
     cells = json.loads((ROOT / "docs" / "paths.ipynb").read_text())["cells"]

@@ -3,13 +3,15 @@
 from __future__ import annotations
 
 import logging
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from contextlib import closing
 from dataclasses import astuple, dataclass, replace
 from pathlib import Path
+from typing import Any
 
 import numpy as np
 
+from stabilize_metrics.arrays import video_files
 from stabilize_metrics.compat.sift import BYTES_PER_PIXEL
 from stabilize_metrics.errors import UsageError
 from stabilize_metrics.footage import Footage
@@ -43,7 +45,14 @@ FULL_SIZE_MODES = frozenset({"difrint", "difrint-v0", "nndvs"})  # they detect t
 MEMORY_FRACTION_MAX = 0.5  # of the machine's, for the SIFT pyramids of all threads
 
 
-def judge(out: str | Path, ref: str | Path | None = None, mode: str = "robust", tick: Tick | None = None) -> Judgement:
+def judge(
+    out: str | Path | Collection[Any],
+    ref: str | Path | Collection[Any] | None = None,
+    mode: str = "robust",
+    tick: Tick | None = None,
+    *,
+    fps: float | None = None,
+) -> Judgement:
     """Measure the quality of a stabilised video.
 
     Frames are paired by timestamp. If the output was trimmed, or plays at another constant speed, the matching part of
@@ -51,17 +60,19 @@ def judge(out: str | Path, ref: str | Path | None = None, mode: str = "robust", 
     bars and static overlays.
 
     Args:
-        out: Path of the stabilised video.
-        ref: Path of the video that it was made from. Without it, only the metrics of motion are measured.
+        out: Path of the stabilised video, or its frames as a list, NumPy array or PyTorch tensor. Each frame is (h, w),
+            (h, w, c) or (c, h, w), gray or RGB, of uint8, uint16, or floats from 0 to 1.
+        ref: The video that it was made from, in either form. Without it, only the metrics of motion are measured.
         mode: The metric definitions, one of `MODES`. Without `ref`, those of papers give only stability.
         tick: Called after each frame with the number of frames measured so far.
+        fps: Frame rate of frames in memory. None means that of the other video if it is a file, and otherwise 30.
 
     Returns:
         All metrics by key. The main keys of `robust` are "stability", "distortion", "visible" (the cropping ratio),
         "shake" (the residual shake) and "worst_jerk".
 
     Raises:
-        VideoReadError: A video cannot be read, or it changed during the measurement.
+        VideoReadError: A video or an array cannot be read, or a file changed during the measurement.
         MismatchError: `out` was not made from `ref`.
         MetricsError: The mode is unknown. This is also the base class of the other errors.
 
@@ -73,8 +84,8 @@ def judge(out: str | Path, ref: str | Path | None = None, mode: str = "robust", 
         print(result["stability"].value, result["stability"].input)
         ```
     """
-    with closing(Session(None if ref is None else Path(ref), mode)) as session:
-        return session.judge(Path(out), tick)
+    with video_files(out, ref, fps) as (out_file, ref_file), closing(Session(ref_file, mode)) as session:
+        return session.judge(out_file, tick)
 
 
 class Session:

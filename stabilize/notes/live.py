@@ -15,7 +15,17 @@ def last_frame_incomplete() -> Note:
 
 def not_possible_live(setting: str, reason: str) -> Note:
     text = f"{setting} is ignored in live video, because {reason}"
-    return Note("ignored_setting", "warning", text, remedy="remove it, or pass a video file to stabilize_frames")
+    return Note("ignored_setting", "warning", text, remedy="remove it, or use stabilize_array or stabilize_video")
+
+
+def ignored_for_sequence(setting: str) -> Note:
+    text = f"stabilize_frames ignores {setting} for frames in memory"
+    return Note("ignored_setting", "warning", text, remedy="remove it, or use stabilize_array")
+
+
+def sequence_runs_live(side_min_px: int) -> Note:
+    text = f"the frames differ in shape or have a side below {side_min_px} px, so they get the weaker online solver"
+    return Note("ignored_setting", "warning", text, remedy="give a sequence of whole frames of one size")
 
 
 def idle_interpolator() -> Note:

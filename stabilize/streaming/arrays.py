@@ -3,33 +3,45 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Iterable, Iterator
+import warnings
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from contextlib import closing
 from dataclasses import replace
 from fractions import Fraction
 from itertools import chain
-from typing import Any, Literal, NamedTuple, Unpack
+from typing import Any, Literal, NamedTuple, Unpack, cast
 
 import cv2
 import numpy as np
+from numpy.typing import ArrayLike
 
 from stabilize.core import Float, FrameGeometry, UInt8
 from stabilize.errors import UsageError
+from stabilize.notes import live as live_notes
+from stabilize.pipeline.array_input import ArrayInput, GyroInput, is_in_memory, open_clip
 from stabilize.pipeline.clip import Clip
 from stabilize.pipeline.plan import plan_run
 from stabilize.pipeline.request import Request
 from stabilize.settings.config import Config
 from stabilize.settings.options.calls import takes_options, with_options
-from stabilize.settings.options.keywords import FrameOptions, LiveOptions
+from stabilize.settings.options.keywords import ArrayOptions, LiveOptions
 from stabilize.settings.overrides import with_settings
 from stabilize.streaming.frames import planned_frames
-from stabilize.streaming.ignored import array_settings, without_idle_networks, without_offline_settings
+from stabilize.streaming.ignored import (
+    array_settings,
+    sequence_settings,
+    without_idle_networks,
+    without_offline_settings,
+)
+from stabilize.streaming.sequences import frame_arrays, output_arrays
 from stabilize.streaming.sources import raw_info
 from stabilize.video.buffers import frame_to_ndarray
 from stabilize.video.decode.active_area import given_bars, within
 from stabilize.video.frame import Frame, PixelLayout, PlaneLayout
 from stabilize.video.probe import MediaInfo
 from stabilize.video.y4m import Y4mHeader
-from stabilize_aliases.old_names import keep_old_names, takes_old_keywords
+from stabilize_aliases.old_names import keep_old_names, level_of_caller, takes_old_keywords
+from stabilize_system.frame_arrays import SIDE_MIN_PX, describe_array, is_tensor
 from stabilize_system.reading import PathLike
 
 LAYOUTS = {channels: PixelLayout(f"array{channels}", 8, (PlaneLayout(0, 0, channels),)) for channels in (1, 3)}
@@ -44,7 +56,10 @@ class StabilizedFrame(NamedTuple):
     time_s: float
     """Seconds since the first output frame."""
     picture: Any
-    """(h, w, 3) or (h, w) uint8 image with the display rotation applied; a tuple of planes for "native" pixels."""
+    """(h, w, 3) or (h, w) uint8 image with the display rotation applied; a tuple of planes for "native" pixels.
+
+    For a source in memory, it has the layout and type of the input frames.
+    """
 
     @property
     def image(self) -> Any:
@@ -116,28 +131,35 @@ def live(
         yield frame.planes[0]
 
 
-@takes_options(FrameOptions)
+@takes_options(ArrayOptions)
 def stabilize_frames(
-    source: PathLike | Iterable[UInt8],
+    source: PathLike | Iterable[Any],
     config: Config | None = None,
     *,
-    gyro: PathLike | None = None,
+    gyro: GyroInput | None = None,
+    ois: PathLike | ArrayLike | None = None,
     pixels: Pixels = "rgb",
     fps: float = 30.0,
-    **options: Unpack[FrameOptions],
+    **options: Unpack[ArrayOptions],
 ) -> Iterator[StabilizedFrame]:
     """Stabilise a video and yield its frames as arrays, without writing a file.
 
-    A file is analysed completely before the first frame is yielded. `steady_frames` is an older name of this function.
+    A file or a sequence is analysed completely before the first frame is yielded. An iterator is stabilised by `live`
+    with one second of look-ahead, and so is a sequence if a look-ahead or the online solver is set.
+    `steady_frames` is an older name of this function.
+
+    Frames in memory give one output frame each, and the settings that `live` ignores are ignored for all of them, with
+    a `UserWarning`. `stabilize_array` applies every setting, and also returns the report and the path.
 
     Args:
-        source: Path of a video, or an iterable of uint8 images. Images are stabilised by `live` with one second of
-            look-ahead and keep their channel order.
+        source: Path of a video; a sequence of frames as for `stabilize_array`; or an iterator of uint8 images. Frames
+            in memory keep their layout and channel order.
         config: Settings; None for the defaults. An interpolator or fill network that has nothing to do is ignored with
             a `UserWarning`.
-        gyro: Path of a gyroscope log, as in `stabilize_video`. Only for a video file.
+        gyro: Path of a gyroscope log, as in `stabilize_video`. A sequence also takes samples; see `stabilize_array`.
+        ois: Path of an OIS table, or "off". A sequence also takes samples.
         pixels: "rgb" or "bgr" for shape (h, w, 3), "gray" for (h, w), or "native" for a tuple of planes in the video's
-            own pixel format and stored orientation. Only for a video file.
+            own pixel format and stored orientation. For a sequence, "bgr" states the order of its channels.
         fps: Frame rate of an iterable `source`, in frames per second.
         **options: Options of `stabilize run`, except those of encoding. They override `config`; see `with_options`.
 
@@ -159,20 +181,59 @@ def stabilize_frames(
     """
     config = with_options(config, **options)
     if not isinstance(source, str | bytes | os.PathLike):
-        if gyro is not None or pixels not in ("rgb", "native"):
-            raise UsageError("the arguments gyro and pixels need a video file as the source")
-        look_ahead = min(round(fps), LOOK_AHEAD_MAX) if options.get("look_ahead") is None else config.path.look_ahead
+        has_look_ahead = options.get("look_ahead") is not None
+        if not has_look_ahead and _runs_offline(source, config):
+            arrays = frame_arrays(source, "source", "rgb" if pixels == "native" else pixels)
+            yield from _sequence_frames(ArrayInput(arrays, fps, gyro=gyro, ois=ois), config)
+            return
+        if gyro is not None or ois is not None or pixels not in ("rgb", "native"):
+            raise UsageError(
+                "the arguments gyro, ois and pixels are not possible with live video: "
+                "give a video file, or pass a list of frames to stabilize_array"
+            )
+        look_ahead = config.path.look_ahead if has_look_ahead else min(round(fps), LOOK_AHEAD_MAX)
         for number, picture in enumerate(live(source, config, look_ahead=look_ahead, fps=fps)):
             yield StabilizedFrame(number / fps, picture)
         return
-    config = without_idle_networks(config)
-    clip = Clip(plan_run(os.fsdecode(source), config, Request(gyro=gyro)))
+    if is_in_memory(gyro) or is_in_memory(ois):
+        raise UsageError("gyro and OIS samples in memory need frames in memory: for a video file, give their paths")
+    config = without_idle_networks(with_options(config, ois=cast("PathLike | None", ois)))
+    clip = Clip(plan_run(os.fsdecode(source), config, Request(gyro=cast("PathLike | None", gyro))))
     convert = _converter(clip.info, pixels)
     for time_s, frame in clip.frames():
         yield StabilizedFrame(time_s, convert(frame))
 
 
 steady_frames, SteadyPicture = stabilize_frames, StabilizedFrame  # their names in earlier releases
+
+
+def _runs_offline(frames: Any, config: Config) -> bool:
+    """Return whether frames in memory get the offline pipeline. Warns of a sequence that only `live` can process."""
+    is_sequence = isinstance(frames, Sequence | np.ndarray) or is_tensor(frames)
+    if not is_sequence or config.path.solver == "online" or config.path.look_ahead != Config().path.look_ahead:
+        return False
+    if not all(map(_is_live_image, frames)):
+        return True
+    shapes = {frame.shape for frame in frames}
+    if len(shapes) > 1 or any(min(shape[:2]) < SIDE_MIN_PX for shape in shapes):
+        warnings.warn(live_notes.sequence_runs_live(SIDE_MIN_PX), UserWarning, stacklevel=level_of_caller())
+        return False
+    return bool(shapes)  # `live` yields nothing for an empty sequence
+
+
+def _sequence_frames(source: ArrayInput, config: Config) -> Iterator[StabilizedFrame]:
+    """Stabilise a sequence offline, with the timestamps and shapes that an iterator of its frames would get."""
+    first = source.arrays.first
+    drops_channel_axis = _is_live_image(first) and first.shape[2:] == (1,)
+    with open_clip(source, sequence_settings(config)) as clip, closing(output_arrays(clip, source.arrays)) as images:
+        for number, (_, image) in enumerate(images):
+            yield StabilizedFrame(number / source.fps, image[..., 0] if drops_channel_axis else image)
+
+
+def _is_live_image(image: Any) -> bool:
+    """Return whether `live` accepts a frame."""
+    is_uint8 = isinstance(image, np.ndarray) and image.dtype == np.uint8
+    return bool(is_uint8 and image.ndim >= 2 and image.shape[2:] in ((), (1,), (3,)))
 
 
 def _converter(info: MediaInfo, pixels: Pixels) -> Callable[[Frame], Any]:
@@ -193,12 +254,12 @@ def _frames(
     for number, picture in enumerate(frames):
         if of_each is not None:
             known[number] = next(of_each, None)
-        channels = picture.shape[2] if picture.ndim == 3 else 1
-        if picture.dtype != np.uint8 or picture.ndim not in (2, 3) or channels not in LAYOUTS:
+        if not _is_live_image(picture):
             raise UsageError(
-                f"frames must be uint8 arrays of shape (h, w) or (h, w, 3), not {picture.dtype} of shape "
-                f"{picture.shape}"
+                f"frames must be uint8 arrays of shape (h, w) or (h, w, 3), but frame {number} is "
+                f"{describe_array(picture)}; stabilize_array takes floats, tensors and other layouts"
             )
+        channels = picture.shape[2] if picture.ndim == 3 else 1
         yield Frame(number, LAYOUTS[channels], (picture.copy(),))  # a camera may reuse its memory
 
 

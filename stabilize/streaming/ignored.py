@@ -35,6 +35,18 @@ def without_offline_settings(config: Config) -> Config:
     return _reset(config, {name: live_notes.not_possible_live(name, reason) for name, reason in reasons.items()})
 
 
+def sequence_settings(config: Config) -> Config:
+    """Reset what `stabilize_frames` has always ignored for frames in memory, and warn of each setting.
+
+    Programs rely on one output frame per input frame, and pass settings whose logs or networks they do not have.
+    """
+    names = [entry.name for entry, _ in unsupported_live_settings(config)]
+    ignored = [name for name in names if name in IGNORED_LIVE or name.startswith("part.")]
+    config = _reset(config, {name: live_notes.ignored_for_sequence(name) for name in ignored})
+    decode = replace(Config().decode, deinterlace="off", active_area=config.decode.active_area)
+    return without_idle_networks(replace(config, decode=decode))
+
+
 def without_idle_networks(config: Config) -> Config:
     """Reset an interpolator or fill network that has nothing to do, and warn of each."""
     render, ignored = config.render, {}
