@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from dataclasses import asdict
+from functools import cache, partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
 
@@ -18,7 +19,9 @@ from stabilize_system.shell import quote
 if TYPE_CHECKING:
     from scipy.spatial.transform import Rotation
 
+    from stabilize.core import Motion
     from stabilize.fusion.gyro.folder import FoundLog
+    from stabilize.runtime.progress import StageProgress
     from stabilize.video.probe import MediaInfo
     from stabilize_gyro.estimate import Match, Tracks
     from stabilize_gyro.log import Float, GyroLog
@@ -55,6 +58,10 @@ def sync(  # noqa: PLR0917
             "--ois", metavar="FILE|off", help="Table of OIS samples on the log's clock, or off to ignore OIS."
         ),
     ] = None,
+    ois_free: Annotated[
+        Path | None,
+        typer.Option("--ois-free", metavar="VIDEO", help="Write the video with only the lens shift of OIS undone."),
+    ] = None,
 ) -> None:
     """Synchronise a gyroscope log with a video.
 
@@ -62,10 +69,14 @@ def sync(  # noqa: PLR0917
     The exit code is 1 if the log does not match the video.
     """
     from stabilize.fusion.gyro.find import with_selected_ois
+    from stabilize_gyro.errors import UsageError
     from stabilize_gyro.lens.library import folder_profiles
     from stabilize_gyro.readers import Candidate, find_logs, read_log, side_files
     from stabilize_gyro.readers.companions import log_files
+    from stabilize_gyro.readers.ois_table import OIS_OFF
 
+    if ois_free is not None and ois == OIS_OFF:
+        raise UsageError("--ois-free needs the lens shift that --ois off ignores: remove one of the two")
     options = logs.read_options(columns, gyro_units, accel_units, time_unit, log_format)
     inputs = [video, *([lens] if lens else []), *folder_profiles(lens), *([Path(ois)] if ois else [])]
     inputs += [file for one in (log, *side_files(video)) if one is not None for file in log_files(one)]
@@ -78,16 +89,26 @@ def sync(  # noqa: PLR0917
     candidates = find_logs(video, options) if log is None else [Candidate(read_log(log, options))]
     if ois is not None:
         candidates = with_selected_ois(candidates, ois)
-    match, notes = _match_video(video, candidates, focal_px, lens)
+    info = _inspect_video(video)
+    synchronise = partial(_match_video, video, candidates, focal_px=focal_px, lens=lens)
+    if ois_free is None:
+        match, notes = synchronise(partial(measure_tracks, info))
+    else:
+        other_files = [*inputs, *([plot] if plot else [])]
+        match, notes = _sync_and_remove_ois(
+            info, synchronise, ois_free, other_files, overwrite=overwrite, quiet=as_json
+        )
     if not as_json:  # the JSON has all notes of the reader
         notes += match.log.warnings
     if plot is not None:
         plot_sync(match, plot, inputs, overwrite)
     if as_json:
-        logs.say_json(logs.sync_facts(match, notes))
+        logs.say_json(logs.sync_facts(match, notes) | {"ois_free": ois_free})
     else:
         for line in logs.sync_lines(match, notes):
             logs.say(line)
+        if ois_free is not None:
+            logs.say(f"{'OIS-free':>9}  {ois_free}")
     if not match.sync.accepted:
         raise typer.Exit(1)
 
@@ -188,27 +209,60 @@ def _video_path(log: GyroLog, video: Path) -> tuple[Float, Rotation]:
     from stabilize_gyro.estimate import camera_orientation
     from stabilize_gyro.readers import Candidate
 
-    match, _ = _match_video(video, [Candidate(log)])
+    match, _ = _match_video(video, [Candidate(log)], partial(measure_tracks, _inspect_video(video)))
     if not match.sync.accepted:
         raise SyncError(f"{log.source} does not match {video}: {match.sync.refusal_text}")
     assert match.timestamp_s is not None
     return match.timestamp_s, camera_orientation(match.log, match.sync).evaluate(match.capture_s)
 
 
+def _sync_and_remove_ois(
+    info: MediaInfo,
+    synchronise: Callable[[Callable[[], Tracks]], tuple[Match, tuple[str, ...]]],
+    target: Path,
+    other_files: Iterable[Path | str],
+    *,
+    overwrite: bool,
+    quiet: bool,
+) -> tuple[Match, tuple[str, ...]]:
+    """Synchronise a log and write the OIS-free video, which must not be one of the `other_files`."""
+    from stabilize.cli.progress import progress
+    from stabilize.fusion.gyro.match import motion_tracks
+    from stabilize.notes.note import as_notes
+    from stabilize.pipeline.ois_free import plan_ois_free, write_ois_free
+
+    plan = plan_ois_free(info, target, other_files, overwrite)
+    with progress(not quiet) as step:
+        motion = cache(partial(_measure_motion, info, step))  # on demand, so that a missing log is reported first
+        match, notes = synchronise(lambda: motion_tracks(motion()))
+        output_notes = as_notes(write_ois_free(plan, motion(), match, step))
+    return match, (*notes, *(note.message for note in output_notes))
+
+
+def _inspect_video(video: Path) -> MediaInfo:
+    """Return the video as `run` reads it. Raises InputError."""
+    from stabilize.pipeline.source import inspect_video
+    from stabilize.settings.config import Config
+
+    return inspect_video(video, Config())
+
+
 def _match_video(
-    video: Path, candidates: Iterable[Candidate], focal_px: float | None = None, lens: Path | None = None
+    video: Path,
+    candidates: Iterable[Candidate],
+    track_features: Callable[[], Tracks],
+    focal_px: float | None = None,
+    lens: Path | None = None,
 ) -> tuple[Match, tuple[str, ...]]:
     """Return the first log that agrees with the video, else the last one compared, and notes on the others.
 
     Raises LogError if there is none, InputError if the video cannot be read.
     """
-    from stabilize.video.probe import probe
     from stabilize_gyro.errors import LogError
     from stabilize_gyro.estimate import check_priors, match_logs
 
-    info = probe(video)  # first, because it refuses files that are not videos
     check_priors(focal_px, lens)
-    match, notes = match_logs(candidates, lambda: measure_tracks(info), focal_px, lens)
+    match, notes = match_logs(candidates, track_features, focal_px, lens)
     if match is None:
         raise LogError(
             "; ".join(notes)
@@ -220,9 +274,14 @@ def _match_video(
 def measure_tracks(info: MediaInfo) -> Tracks:
     """Matches between the frames of a video, from the same analysis that `run` uses."""
     from stabilize.fusion.gyro.match import motion_tracks
+
+    return motion_tracks(_measure_motion(info))
+
+
+def _measure_motion(info: MediaInfo, progress: StageProgress | None = None) -> Motion:
     from stabilize.pipeline.analysis import measure
     from stabilize.settings import MotionConfig
     from stabilize.settings.config import Config
 
-    motion, _ = measure(info, Config(motion=MotionConfig(mesh=False)))
-    return motion_tracks(motion)
+    motion, _ = measure(info, Config(motion=MotionConfig(mesh=False)), progress)
+    return motion

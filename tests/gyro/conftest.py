@@ -47,6 +47,6 @@ def no_work(monkeypatch: pytest.MonkeyPatch) -> None:
     def refuse(*args: object, **kwargs: object) -> None:
         raise AssertionError("work was done")
 
-    monkeypatch.setattr("stabilize.cli.gyroscope.measure_tracks", refuse)
+    monkeypatch.setattr("stabilize.cli.gyroscope._measure_motion", refuse)
     # By its name: `stabilize_gyro.lens.calibrate` as an attribute is the function.
     monkeypatch.setattr(importlib.import_module("stabilize_gyro.lens.calibrate"), "_find_corners", refuse)

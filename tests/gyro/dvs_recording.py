@@ -24,8 +24,8 @@ def write_table(path, header, *columns):
     return path
 
 
-def render(path, frame_count=90):
-    """Render a distant texture through the logged rotation, lens shift and rolling shutter."""
+def render(path, frame_count=90, *, ois=True):
+    """Render a distant texture through the logged rotation, rolling shutter and, with `ois`, lens shift."""
     gyro, frames = np.loadtxt(GYRO), np.loadtxt(FRAMES)[:frame_count]
     gyro_s, rate_cam = gyro[:, 0] * 1e-6, -gyro[:, [2, 1, 3]]
     poses = [Rotation.identity()]
@@ -36,7 +36,7 @@ def render(path, frame_count=90):
     texture = cv2.resize(texture, (1200, 1200), interpolation=cv2.INTER_CUBIC)
     pixels = np.dstack(np.meshgrid(np.arange(WIDTH) - (WIDTH - 1) / 2, np.arange(HEIGHT) - (HEIGHT - 1) / 2))
     row_s = (frames[:, :1] - frames[:, 1:2] / 2) * 1e-9 + np.linspace(0, READOUT_S, HEIGHT)
-    row_shift_px = (ois_counts(row_s.ravel()) * PX_PER_COUNT).reshape(-1, HEIGHT, 1, 2)
+    row_shift_px = (ois * ois_counts(row_s.ravel()) * PX_PER_COUNT).reshape(-1, HEIGHT, 1, 2)
     with av.open(str(path), "w") as container:
         stream = container.add_stream("libx264", 60, {"crf": "14", "preset": "ultrafast"}, width=WIDTH, height=HEIGHT)
         for time_s, shift_px in zip(row_s.clip(gyro_s[0]), row_shift_px, strict=True):

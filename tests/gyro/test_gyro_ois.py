@@ -1,16 +1,19 @@
-"""OIS samples from tables: reading, `--ois`, and the calibration of their scale and signs."""
+"""OIS samples from tables: reading, `--ois`, the calibration of their scale and signs, and `--ois-free`."""
 
 import json
 from dataclasses import replace
 
+import av
+import cv2
 import numpy as np
 import pytest
 from scipy.spatial.transform import Rotation
 
-from stabilize import stabilize_video
+from stabilize import analyse, stabilize_video
 from stabilize.cli.gyroscope import measure_tracks
 from stabilize.errors import UsageError
 from stabilize.fusion.gyro.find import candidate_logs
+from stabilize.fusion.gyro.match import compare_logs, synced_gyro
 from stabilize.settings import GyroConfig
 from stabilize.settings.config import Config
 from stabilize.storage.input_files import with_absolute_files
@@ -41,6 +44,17 @@ def table(tmp_path):
 @pytest.fixture(scope="module")
 def dvs_video(tmp_path_factory):
     return dvs.render(tmp_path_factory.mktemp("dvs") / "v.mp4")
+
+
+@pytest.fixture(scope="module")
+def video_without_ois(tmp_path_factory):
+    return dvs.render(tmp_path_factory.mktemp("dvs") / "v.mp4", 45, ois=False)
+
+
+@pytest.fixture
+def log_without_ois(tmp_path):
+    gyro = np.loadtxt(dvs.GYRO)[:400]
+    return write_table(tmp_path / "g.csv", "t_us,gx_rad_s,gy_rad_s,gz_rad_s", gyro[:, :4])
 
 
 def match_of(log, tracks):
@@ -149,3 +163,52 @@ def test_the_report_gives_the_synchronisation(dvs_video, tmp_path):
     assert sync["ois"] == "logged" and sync["focal_px"] == pytest.approx(dvs.FOCAL_PX, rel=0.02)
     assert (sync["offset_s"], sync["readout_s"]) == pytest.approx((1639.501, dvs.READOUT_S), abs=1e-3)
     assert f"{report.cropping_ratio:.2f}" in report.verdict
+
+
+def displacement_px(video, reference):
+    """Return the displacement (frames, points, 2) between the same frames of two videos, on a grid."""
+    points = np.mgrid[40 : dvs.WIDTH - 30 : 100, 35 : dvs.HEIGHT - 30 : 40].reshape(2, -1).T.astype(np.float32, "C")
+    displacements = []
+    with av.open(str(video)) as first, av.open(str(reference)) as second:
+        for frames in zip(first.decode(video=0), second.decode(video=0), strict=False):
+            assert frames[0].time == frames[1].time
+            images = [frame.to_ndarray(format="gray") for frame in frames]
+            displacements.append(cv2.calcOpticalFlowPyrLK(*images, points, None)[0] - points)
+    return np.array(displacements)
+
+
+@pytest.mark.slow
+@pytest.mark.skipif(not TEST_DATA.is_dir(), reason=NO_TEST_DATA)
+def test_the_ois_free_video_equals_frames_rendered_without_ois(video_without_ois, tmp_path, command):
+    video = dvs.render(tmp_path / "v.mp4", 45)
+    assert command("gyro", "sync", video, dvs.GYRO, "--ois-free", tmp_path / "free.mp4", "--json")[0] == 0
+    before, after = (displacement_px(file, video_without_ois) for file in (video, tmp_path / "free.mp4"))
+    within_frames = before - before.mean(axis=1, keepdims=True)  # one shift for all rows would leave this
+    assert after.shape == before.shape
+    assert np.sqrt(np.mean(after**2)) < 0.06 < within_frames.std()
+
+
+@pytest.mark.slow
+@pytest.mark.skipif(not TEST_DATA.is_dir(), reason=NO_TEST_DATA)
+def test_no_ois_free_video_is_written_without_ois(video_without_ois, log_without_ois, tmp_path, command):
+    code, message = command("gyro", "sync", video_without_ois, log_without_ois, "--ois-free", tmp_path / "free.mp4")
+    assert code == 1 and "--ois" in message and not list(tmp_path.glob("free*"))
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("no_work")
+@pytest.mark.parametrize("words, code", [("new.mp4 --ois off", 2), ("new.txt", 2), ("-", 2), ("old.mp4", 4)])
+def test_an_impossible_ois_free_video_is_refused_before_any_work(table, command, monkeypatch, words, code):
+    monkeypatch.chdir(table.parent)
+    table.with_name("old.mp4").write_text("kept")
+    assert command("gyro", "sync", CLIPS / "walk.mp4", table, "--ois-free", *words.split())[0] == code
+
+
+@pytest.mark.slow
+@pytest.mark.skipif(not TEST_DATA.is_dir(), reason=NO_TEST_DATA)
+def test_ois_off_also_disables_the_estimate_from_the_video(dvs_video, log_without_ois):
+    motion = analyse(dvs_video, end=1)
+    for ois in (None, "off"):
+        config = GyroConfig(ois=ois, focal_px=dvs.FOCAL_PX)
+        comparison = compare_logs(motion, candidate_logs(dvs_video, log_without_ois, config), config)
+        assert (synced_gyro(comparison, 0).shift is None) == (ois == "off")

@@ -98,7 +98,7 @@ def compare_logs(
         if match is None:
             return Comparison(notes)
         if match.sync.accepted:
-            shift = None if config.ois == OIS_OFF else _estimate_unlogged_ois(match, parameters.matching)
+            shift = None if config.ois == OIS_OFF else estimate_unlogged_ois(match, parameters.matching)
             return Comparison(notes, match, shift)
     except SyncError as error:
         logger.info("no log is used: %s", error)
@@ -198,7 +198,7 @@ def _trim_log_to_video(match: Match, margin_s: float) -> GyroLog:
     return log_during(match.log, *match.sync.log_time(span_s))
 
 
-def _estimate_unlogged_ois(match: Match, parameters: MatchingParameters) -> LensShift | None:
+def estimate_unlogged_ois(match: Match, parameters: MatchingParameters) -> LensShift | None:
     """Estimate the OIS shift from the video; return None if that is unnecessary, impossible or unreliable."""
     if match.log.ois is not None:
         return None

@@ -1,0 +1,68 @@
+"""Write the OIS-free video: the input with only the shift of optical image stabilisation (OIS) undone."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from pathlib import Path
+
+from stabilize.core import Motion
+from stabilize.errors import UsageError
+from stabilize.fusion.gyro.match import Comparison, estimate_unlogged_ois, synced_gyro
+from stabilize.fusion.gyro.parameters import DEFAULT_LOG_PARAMETERS
+from stabilize.fusion.gyro.rotation import camera_rotation
+from stabilize.pipeline.clip import Clip
+from stabilize.pipeline.plan import RunPlan, check_outputs, plan_run
+from stabilize.pipeline.request import Request
+from stabilize.pipeline.sinks import check_sinks
+from stabilize.rendering.ois_free import OisFreePath
+from stabilize.runtime.progress import StageProgress
+from stabilize.settings import EncodeConfig
+from stabilize.settings.config import Config
+from stabilize.video.decode.open_input import reopen
+from stabilize.video.probe import MediaInfo
+from stabilize_gyro.errors import SyncError
+from stabilize_gyro.estimate import Match
+from stabilize_system.messages import Message, Option
+
+
+def plan_ois_free(info: MediaInfo, target: Path, inputs: Iterable[Path | str], overwrite: bool) -> RunPlan:
+    """Check that a video or an image sequence can be written to `target`. Raises UsageError, OutputError."""
+    request = Request(target, "render")
+    if request.is_pipe:
+        raise UsageError(Message(Option("--ois-free"), " cannot write to standard output: give a file name"))
+    check_outputs(inputs, request, overwrite)
+    plan = plan_run(info, Config(encode=EncodeConfig(overwrite=overwrite)), request)
+    with reopen(plan.info) as source:
+        check_sinks(plan, source)
+    return plan
+
+
+def write_ois_free(plan: RunPlan, motion: Motion, match: Match, progress: StageProgress | None) -> tuple[str, ...]:
+    """Undo the logged shift, or else the one that is estimated from the video, and return messages for the user.
+
+    Raises SyncError if the log does not match the video, or if there is no shift to undo.
+    """
+    not_written, log = f"{plan.request.target} was not written", match.log
+    if not match.sync.accepted:
+        raise SyncError(f"{not_written}, because {log.source} does not match the video: {match.sync.refusal_text}")
+    estimated_shift = estimate_unlogged_ois(match, DEFAULT_LOG_PARAMETERS.matching)
+    gyro = synced_gyro(Comparison(match=match, estimated_shift=estimated_shift), nudge_ms=0.0)
+    if gyro is None or gyro.shift is None:
+        raise SyncError(
+            Message(
+                f"{not_written}: there are no usable OIS samples for {log.source}",
+                *(Message(" (", note, ")") for note in (*log.warnings, *match.notes)),
+                ", and no lens shift could be estimated from the video; if OIS was on, give its samples with ",
+                Option("--ois"),
+            )
+        )
+    camera = camera_rotation(motion, gyro)
+    notes = []
+    if estimated_shift is not None:
+        notes.append("the lens shift was estimated from the video, so its slow part remains in the OIS-free video")
+    if uncovered := int((~camera.known).sum()):
+        notes.append(
+            f"{uncovered} of {len(camera.known)} frames lack gyro or OIS samples, so they may not be free of OIS"
+        )
+    _, warnings = Clip(plan, progress).render(OisFreePath(motion.timeline, motion.geometry, motion.shots, camera))
+    return (*notes, *warnings)
