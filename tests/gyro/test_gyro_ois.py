@@ -20,9 +20,11 @@ from stabilize.storage.input_files import with_absolute_files
 from stabilize.video.probe import probe
 from stabilize_gyro.cli import sync_facts
 from stabilize_gyro.concatenate import concatenate_logs
+from stabilize_gyro.errors import LogError
 from stabilize_gyro.estimate import logged_shift, match_logs
 from stabilize_gyro.log import RawOis
 from stabilize_gyro.readers import Candidate, read_log
+from stabilize_gyro.readers.ois_table import select_ois
 from tests.gyro import dvs_recording as dvs
 from tests.gyro.commandline import CLIPS
 from tests.gyro.dvs_recording import write_table
@@ -83,6 +85,24 @@ def test_ois_columns_are_read_from_the_rows_that_have_them(tmp_path, names):
 def test_a_single_ois_column_gives_a_warning(tmp_path):
     log = read_log(write_table(tmp_path / "g.csv", GYRO_HEADER + "ois_x", STAMP_NS, RATES, POSITION[:, 0]))
     assert log.raw_ois is None and "ois_y" in log.warnings[0]
+
+
+@pytest.mark.parametrize("separator", ",. ")
+def test_timestamps_may_have_thousands_separators(table, separator):
+    stamps = [f"{int(stamp):,}".replace(",", separator) for stamp in STAMP_NS]
+    file = table.with_name("o.csv")
+    file.write_text("t_ns;ois_x;ois_y\n" + "".join(f"{stamp};{i},5;0\n" for i, stamp in enumerate(stamps)))
+    samples = select_ois(read_log(table), str(file)).raw_ois
+    np.testing.assert_allclose(samples.time_s, TIME_S, atol=1e-5)
+    np.testing.assert_allclose(samples.position[:, 0], np.arange(100) + 0.5)
+
+
+def test_an_invalid_first_row_is_not_taken_for_the_header(tmp_path):
+    gyro = write_table(tmp_path / "g.csv", "t_ns,gz,gy,gx\n1,N/A,0,0", STAMP_NS, RATES)
+    log = read_log(gyro)
+    np.testing.assert_allclose(log.gyro_rad_s, RATES[:, ::-1])
+    with pytest.raises(LogError, match="line 2"):
+        select_ois(log, str(write_table(tmp_path / "o.csv", "t_ns,ois_x,ois_y\n1,N/A,0", STAMP_NS, POSITION)))
 
 
 def test_the_setting_replaces_or_removes_the_samples(tmp_path, table):

@@ -15,6 +15,8 @@ _WITH_UNIT = re.compile(r"([-+]?[\d.,]+(?:[eE][-+]?\d+)?)\s*([^\d\s.,:;+-][^\d,;
 # Spreadsheets can format a negative number as (0.8) or 0.8-.
 _MAGNITUDE = r"\s*((?:\d+(?:\.\d*)?|\.\d+)(?:[eE][-+]?\d+)?)\s*"
 _ACCOUNTING_NEGATIVE = re.compile(rf"\({_MAGNITUDE}\)|{_MAGNITUDE}-")
+# A timestamp with thousands separators. Shorter numbers are not accepted, because their column could also hold 1.234.
+_GROUPED_INTEGER = re.compile(r"\d{1,3}([,.'\s])\d{3}(?:\1\d{3}){2,}")
 _EPOCH_DAY = date(1970, 1, 1).toordinal()
 DAY_S = 86400.0
 
@@ -41,6 +43,8 @@ def number(cell: str) -> float | None:
     try:
         return float(cell)
     except ValueError:
+        if grouped := _GROUPED_INTEGER.fullmatch(cell):
+            return float(cell.replace(grouped[1], ""))
         negative = _ACCOUNTING_NEGATIVE.fullmatch(cell)
         return -float(negative[1] or negative[2]) if negative else None
 

@@ -182,6 +182,9 @@ def _header(lines: list[str], form: TextForm, row: list[str]) -> tuple[list[str]
         enough = len(given) >= numbers - 1 and len(names) >= len(row) - 1
         if not any(map(str.isalpha, lines[i])) or not (enough or _names_rates(names)):
             continue
+        is_number = [_cell_value(name, form) is not None for name in names]
+        if sum(is_number) >= max(numbers - 1, 2) and is_number[0]:  # a row with one invalid cell, such as N/A
+            continue
         if not units and _are_units(given):
             units = names
             continue

@@ -72,7 +72,7 @@ def select_ois(log: GyroLog, choice: str | None) -> GyroLog:
     if is_dvs_name and log.ois is not None and os.path.realpath(path) in map(os.path.realpath, log.beside):
         return log  # the DVS reader has read this file, with the dataset's units and clock
     try:
-        head = read_head(path, numbers_min=3)
+        head = read_head(path, numbers_min=2)  # not 3, so that a missing column or a bad first row is named
         if is_dvs_name and not head.header:
             columns = _DVS_COLUMNS
         else:
