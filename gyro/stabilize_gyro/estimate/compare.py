@@ -1,8 +1,8 @@
 """Synchronise one log with a video, allowing for wrong timestamps, frame rates and units.
 
 Hypotheses are tried from the most to the least likely, until one is accepted: the logged frame times, the offset that
-the file states, any offset, and another frame rate. If the video is too poor to confirm or contradict a camera's own
-log, the timing in its metadata is assumed.
+the file states, any offset, another frame rate, and a log of only a part of the video. If the video is too poor to
+confirm or contradict a camera's own log, the timing in its metadata is assumed.
 """
 
 from __future__ import annotations
@@ -23,11 +23,13 @@ from .duplicates import without_duplicates
 from .frame_rate import fitting_time_scale
 from .ois import synchronize_with_ois
 from .ois_calibration import synchronize_with_raw_ois
-from .problem import SyncSettings
+from .problem import PAIRS_MIN, SyncSettings, normalize_points, visual_rates
 from .result import SyncResult
 from .scale import in_other_unit, in_unit_of_video
+from .seed import OVERLAP_FRACTION_MIN
 from .stabilized import image_sync
 from .stated import NOTE, can_assume, stated_offset_s, stated_sync
+from .sync import SEED_SCORE_RATIO_MIN, search_offsets
 from .tracks import Int, Tracks
 
 logger = logging.getLogger("stabilize.gyro.estimate")
@@ -37,6 +39,10 @@ NOISE_RATIO_MAX = 1.02  # corrected capture times are kept unless they raise the
 # A clock that was searched for can fit by chance, the more so the shorter the clip: the correlation that it needs falls
 # from 1 to this value over this duration.
 SEARCHED_CORRELATION_MIN, SEARCHED_DURATION_S = 0.75, 10.0
+# The correlation with the whole video is about the square root of the fraction that a log covers. Below this fraction,
+# that alone may cause a refusal.
+SHORT_LOG_FRACTION = 0.6
+SHORT_LOG_MIN_S = 2.0  # a shorter log fits some part of a video by chance
 # A video can overrule its camera's metadata if it has this many matches per pair for this many seconds.
 CLEAR_MATCHES_MIN, CLEAR_S_MIN = 40, 1.0
 
@@ -98,6 +104,10 @@ def compare(frames: Tracks, log: GyroLog, settings: SyncSettings) -> Match:
         raise SyncError(f"{log.source}: {reason}") if log.camera_stabilization else errors[0]
     if log.camera_stabilization:
         return replace(refused[0], sync=replace(refused[0].sync, refusal=f"contradictory: {reason}"))
+    if _is_short(log, tracks):
+        durations = f"the log lasts only {np.ptp(log.time_s):.1f} s and the video {np.ptp(tracks.time_s):.1f} s"
+        refusal = f"{refused[0].sync.refusal}; {durations}, so trim the video to the logged part"
+        return replace(refused[0], sync=replace(refused[0].sync, refusal=refusal))
     return refused[0]
 
 
@@ -147,6 +157,42 @@ def _attempts(tracks: Tracks, image: Int, log: GyroLog, settings: SyncSettings) 
     yield partial(_synchronize_in_best_unit, tracks, log, settings)
     logger.debug("trying other frame rates and dropped frames")
     yield partial(_search_frame_rate, tracks, log, settings)
+    if settings.offset_range_s is None and _is_short(log, tracks):
+        logger.debug("trying the log on parts of the video")
+        yield partial(_match_short_log, tracks, log, settings)
+
+
+def _is_short(log: GyroLog, tracks: Tracks) -> bool:
+    """Whether a log is too short to be compared with the whole video."""
+    return bool(np.ptp(log.time_s) < SHORT_LOG_FRACTION * np.ptp(tracks.time_s))
+
+
+def _match_short_log(tracks: Tracks, log: GyroLog, settings: SyncSettings) -> Match | None:
+    """Compare a log only with the frames that it covers at each likely offset. Return None unless exactly one fits."""
+    log_span_s, duration_s = log.time_s[[0, -1]], float(np.ptp(log.time_s))
+    if duration_s < SHORT_LOG_MIN_S or len(np.unique(tracks.pair)) < PAIRS_MIN:
+        return None
+    overlap_s = max(OVERLAP_FRACTION_MIN * duration_s, SHORT_LOG_MIN_S)
+    offset_range_s = log_span_s[0] + overlap_s - tracks.time_s[-1], log_span_s[1] - overlap_s - tracks.time_s[0]
+    anywhere = replace(settings, offset_range_s=offset_range_s, max_drift=0.0)
+    seeds = search_offsets(visual_rates(normalize_points(tracks, settings)), tracks.interval_s, log, anywhere)
+    matches = []
+    for offset_s in {seed.offset_s for seed in seeds if seed.score > SEED_SCORE_RATIO_MIN * seeds[0].score}:
+        near = replace(settings, offset_range_s=(offset_s - STATED_REACH_S, offset_s + STATED_REACH_S))
+        with suppress(SyncError):
+            matches.append(_synchronize_in_best_unit(_restrict_to_span(tracks, log_span_s - offset_s), log, near))
+    fitting = [match for match in matches if match.sync.accepted and not _may_fit_by_chance(match, tracks.interval_s)]
+    if len(fitting) != 1:
+        return None
+    [match] = fitting
+    start_s, end_s = match.sync.video_time(log_span_s).clip(tracks.time_s[0], tracks.time_s[-1])
+    return replace(match, notes=(*match.notes, f"the log covers only {start_s:.1f} to {end_s:.1f} s of the video"))
+
+
+def _may_fit_by_chance(match: Match, interval_s: float) -> bool:
+    """Whether the correlation is too low, for the duration that was compared, to trust the result of a wide search."""
+    length = min(match.sync.evidence.pairs * interval_s / SEARCHED_DURATION_S, 1.0)
+    return match.sync.evidence.correlation < 1 - (1 - SEARCHED_CORRELATION_MIN) * length
 
 
 def _restrict_to_span(tracks: Tracks, span_s: Float) -> Tracks:
@@ -186,8 +232,7 @@ def _search_frame_rate(tracks: Tracks, log: GyroLog, settings: SyncSettings) -> 
     if capture_s is None and scale == 1:
         return None
     match = _synchronize_in_best_unit(scaled if capture_s is None else replace(scaled, time_s=capture_s), log, settings)
-    length = min(match.sync.evidence.pairs * scaled.interval_s / SEARCHED_DURATION_S, 1.0)
-    if match.sync.evidence.correlation < 1 - (1 - SEARCHED_CORRELATION_MIN) * length:
+    if _may_fit_by_chance(match, scaled.interval_s):
         return None
     rates = f"{1 / scaled.interval_s:.4g} frames per second, not at the stated {1 / tracks.interval_s:.4g}"
     note = f"the log shows that the video was captured at {rates}; the output keeps the input's timestamps"

@@ -48,7 +48,7 @@ class Evidence:
     """How well the log's rotation explains the rotation in the video."""
 
     correlation: float
-    """Correlation of the video's rotation with the log's at the best offset; noise can lift it slightly above 1."""
+    """Correlation of the video's rotation with the log's at the best offset, from 0 to 1."""
     rival: float
     """Highest correlation at another offset, more than 0.3 s away, that fits the video about as well; 0 without one."""
     explained: float
@@ -64,7 +64,7 @@ class Evidence:
     noise_px: float
     """Robust standard deviation of a match."""
     flow_px: float
-    """RMS displacement per axis and frame pair by the logged pitch and yaw; 0 with the lens-shift model."""
+    """RMS displacement per axis and frame pair by the logged pitch and yaw."""
     turn_error_deg: float
     """RMS difference of the video's and the log's orientation, without drift."""
     signal: float
@@ -88,6 +88,7 @@ def measure_evidence(obs: Observations, log: GyroSpline, fit: Fit, interval_s: f
         _relative_shake_gain(visual[:, :2], logged[:, :2], frames) < SHAKE_GAIN_MIN
         and free_rotation_noise_ratio(obs, log, fit) > FREE_ROTATION_NOISE_RATIO_MAX
     )
+    pitch_yaw_rms_rad = float(np.sqrt(np.mean(logged[:, :2] ** 2)))
     if fit.kind == MotionModel.LENS_SHIFT:  # a stabilising lens compensates yaw and pitch, not roll
         visual, logged, residual = (rotation * (0, 0, 1) for rotation in (visual, logged, residual))
     slow_visual, slow_residual = (running_mean(rotation, frames) for rotation in (visual, residual))
@@ -106,7 +107,7 @@ def measure_evidence(obs: Observations, log: GyroSpline, fit: Fit, interval_s: f
         rotation_deg_s=float(np.rad2deg(visual_rms_rad / interval_s)),
         log_deg_s=float(np.rad2deg(logged_rms_rad / interval_s)),
         noise_px=fit.sigma_px,
-        flow_px=focal_px * float(np.sqrt(np.mean(logged[:, :2] ** 2))),
+        flow_px=focal_px * pitch_yaw_rms_rad,
         turn_error_deg=float(np.rad2deg(_rms_length(orientation_error_rad))),
         signal=float(logged_rms_rad / max(noise_rad, 1e-12)),
         steadied=is_stabilized,

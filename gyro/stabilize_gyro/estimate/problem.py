@@ -95,7 +95,7 @@ class SyncSettings:
     def prior_focal_px(self, tracks: Tracks) -> float:
         """Return the initial focal length: of the lens, of the settings, or of a common wide camera."""
         if self.lens is not None:
-            return float(self.lens.K[0, 0])
+            return float(_lens_at_frame_size(self.lens, tracks).K[0, 0])
         return self.focal_px or _DEFAULT_FOCAL_PER_LONG_SIDE * max(tracks.width, tracks.height)
 
 
@@ -156,14 +156,17 @@ def visual_rates(points: NormalizedMatches) -> tuple[Float, Float]:
     return camera_rates(points.tracks.time_s, points.tracks.pair[is_selected], points.normalized[:, is_selected])
 
 
+def _lens_at_frame_size(lens: Lens, tracks: Tracks) -> Lens:
+    size = tracks.width, tracks.height
+    return lens if (lens.width, lens.height) == size else resize_lens(lens, *size)
+
+
 def _normalize_coordinates(tracks: Tracks, settings: SyncSettings) -> Float:
     """Return both ends (2, m, 2) of the matches in normalised coordinates; NaN outside a known lens's field of view."""
     ends_px = np.stack([tracks.prev_px, tracks.next_px])
     if settings.lens is None:
         return np.asarray((ends_px - tracks.centre_px) / settings.prior_focal_px(tracks))
-    lens: Lens = settings.lens
-    if (lens.width, lens.height) != (tracks.width, tracks.height):
-        lens = resize_lens(lens, tracks.width, tracks.height)
+    lens = _lens_at_frame_size(settings.lens, tracks)
     return undistort(lens, (ends_px - lens.K[:2, 2]) / (lens.K[0, 0], lens.K[1, 1]))
 
 

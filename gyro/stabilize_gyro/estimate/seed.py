@@ -36,7 +36,7 @@ BLOCK_LAGS = 1 << 14  # number of lags that are searched at once, so that memory
 _EXTRA_CANDIDATES_PER_DRIFT = 20  # lags that are scored for each drift in addition to its part of CANDIDATES_MAX
 _LAGS_PER_FRAME = 4  # steps of the time grid in one frame interval
 _LAG_RANGE_S = 0.004, 0.02  # bounds on the step of that grid
-_OVERLAP_FRACTION_MIN = 0.4  # by default, offsets are tried at which about this fraction of the video overlaps the log
+OVERLAP_FRACTION_MIN = 0.4  # by default, offsets are tried at which about this fraction of the video overlaps the log
 _ENERGY_FLOOR_FRACTION = 0.05  # lower bound of the log's energy, as a fraction of its median over the lags
 
 
@@ -118,6 +118,9 @@ def find_seeds(
     shifts = np.round(np.outer(drifts, centre_s - mid_s) / search.lag_s).astype(int)
     lags, covariances, norms = _best_lags(search, shifts, CANDIDATES_MAX // len(drifts) + _EXTRA_CANDIDATES_PER_DRIFT)
     scores = np.linalg.svd(covariances, compute_uv=False).sum(axis=-1) / norms
+    # The log's energy is taken over all cells, not only at the measured frames, so a quotient can exceed 1. Scaling,
+    # unlike clipping, keeps the ratio between the best offset and its rivals.
+    scores /= max(1.0, float(scores.max()))
     seeds: list[Seed] = []
     for index in zip(*np.unravel_index(np.argsort(-scores, axis=None, kind="stable"), scores.shape), strict=True):
         offset, drift = float(lags[index] * search.lag_s), float(drifts[index[0]])
@@ -143,7 +146,7 @@ def _prepare_search(
     window_indices = _select_windows(rate_cam, time_s)
     _check_span(log, lag_s, len(window_indices))
     log_rate, start_s = _resampled_rates(log, lag_s, step_s)
-    overlap_min_s = _OVERLAP_FRACTION_MIN * (time_s[-1] - time_s[0])
+    overlap_min_s = OVERLAP_FRACTION_MIN * (time_s[-1] - time_s[0])
     end_s = start_s + len(log_rate) * lag_s
     low, high = offset_range_s or (start_s - time_s[-1] + overlap_min_s, end_s - time_s[0] - overlap_min_s)
     lags = range(int(np.floor(low / lag_s)), int(np.ceil(high / lag_s)) + 1)

@@ -18,3 +18,13 @@ def test_a_log_that_starts_late_is_found_in_a_late_excerpt_of_the_video(log_star
     log = GyroLog("late.csv", "delimited", log_s, rates(log_s + log_start_s))
     best = find_seeds(rates(video_s), video_s, log, 1 / 30, max_drift=0.0, offset_range_s=None)[0]
     assert best.offset_s == pytest.approx(-log_start_s, abs=0.01)
+
+
+def test_the_correlation_does_not_exceed_one():
+    """The camera rests in the second that has no visual rates, which lowers the log's mean energy."""
+    time_s = np.arange(0, 3, 1 / 120)
+    moves = np.abs(time_s - 1.5) > 0.5
+    rates = np.sin(time_s[:, None] * [7, 11, 17]) * moves[:, None]
+    log = GyroLog("g.csv", "delimited", time_s, rates)
+    best = find_seeds(rates[moves][::4], time_s[moves][::4], log, 1 / 30, max_drift=0.0, offset_range_s=None)[0]
+    assert 0.95 < best.score <= 1

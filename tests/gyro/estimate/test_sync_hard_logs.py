@@ -7,8 +7,11 @@ from functools import cache
 import numpy as np
 import pytest
 
+from stabilize_gyro.estimate.compare import compare
+from stabilize_gyro.estimate.problem import SyncSettings, log_during
 from stabilize_gyro.estimate.result import SyncResult
 from stabilize_gyro.estimate.sync import synchronize
+from stabilize_gyro.lens import simple_lens
 from tests.gyro.estimate import simulate
 from tests.gyro.estimate.simulate import Scene
 
@@ -60,3 +63,31 @@ def test_a_lens_that_zooms_is_told() -> None:
 def test_an_ordinary_lens_is_neither(motion: str) -> None:
     result = found(motion=motion, translate=True)
     assert not any("lens" in note for note in result.notes)
+
+
+@pytest.mark.parametrize("start_s, log_seed", [(0, 0), (3, 1)])
+def test_a_log_of_30_percent_of_the_video_is_accepted_only_if_it_is_its_own(start_s, log_seed):
+    scene = Scene("hand", 10, features=20)
+    whole = simulate.log(simulate.changed(scene, seed=log_seed))
+    log = log_during(whole, scene.offset_s + start_s, scene.offset_s + start_s + 3)
+    sync = compare(simulate.tracks(scene), log, SyncSettings()).sync
+    if log_seed == scene.seed:
+        assert sync.accepted and sync.log_time(sync.mid_s) == pytest.approx(sync.mid_s + scene.offset_s, abs=0.002)
+    else:
+        assert "3.0 s" in sync.refusal
+
+
+def test_a_lens_of_another_size_gives_the_focal_length_in_pixels_of_the_video():
+    scene = Scene("hand", 1.5, translate=False, features=25)
+    lens = simple_lens(2 * scene.width, 2 * scene.height, 2 * scene.focal_px)
+    result = synchronize(simulate.tracks(scene), simulate.log(scene), SyncSettings(lens=lens))
+    assert result.focal_px == pytest.approx(scene.focal_px, rel=0.02)
+
+
+def test_the_logged_flow_is_known_with_the_lens_shift_model():
+    scene = Scene("hand", 1.5, translate=False, features=25, ois_gain=0.8)
+    tracks = simulate.tracks(scene)
+    result = synchronize(tracks, simulate.log(scene))
+    step_rad = simulate.World(scene).rate(tracks.time_s)[:, :2] / scene.fps
+    assert result.kind == "shifts"
+    assert result.evidence.flow_px == pytest.approx(result.focal_px * np.sqrt(np.mean(step_rad**2)), rel=0.15)
