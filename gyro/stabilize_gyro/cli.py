@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 
 from stabilize_gyro.errors import file_errors
+from stabilize_gyro.info_rows import info_lines
 from stabilize_system import terminal
 
 # The library is imported inside the functions, so that --help is fast.
@@ -38,7 +39,6 @@ TimeOpt = Annotated[
 ]
 FormatOpt = Annotated[str | None, typer.Option("--format", help="Log format, such as gcsv or gpmf. Default: detected.")]
 OverwriteOpt = Annotated[bool, typer.Option("--overwrite", "-y", help="Replace an existing output file.")]
-DAMAGE_LINES_MAX = 20
 
 say = file_errors()(terminal.say)
 say_json = file_errors()(terminal.say_json)
@@ -72,14 +72,8 @@ def info(  # noqa: PLR0917
     if as_json:
         say_json(facts)
         return
-    for key, value in facts.items():
-        if isinstance(value, list):
-            for item in value[:DAMAGE_LINES_MAX]:
-                say(f"{key:>9}  {item}")
-            if len(value) > DAMAGE_LINES_MAX:
-                say(f"{key:>9}  ... and {len(value) - DAMAGE_LINES_MAX} more")
-        elif value is not None:
-            say(f"{key:>9}  {value}")
+    for line in info_lines(facts):
+        say(line)
 
 
 def _file_facts(path: Path, options: ReadOptions) -> dict[str, object]:

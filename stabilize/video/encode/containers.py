@@ -259,7 +259,7 @@ def refusal(track: Track, container: Container) -> str | None:
 def _data_refusal(track: Track, container: Container) -> str | None:
     if is_regenerated(track, container) or track.tag in container.data:
         return None
-    return f"{container.muxer} cannot hold {track.tag or track.codec} data"
+    return f"copying {track.tag or track.codec} data to {container.muxer} is not supported"
 
 
 def is_regenerated(track: Track, container: Container) -> bool:
