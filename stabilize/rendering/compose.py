@@ -34,9 +34,12 @@ class Composer:
 
 
 @dataclass(frozen=True, slots=True)
-class _WithFields:
+class _ModifiedPath:
+    """A path with its warp fields or its border replaced."""
+
     path: StablePath
     field: Callable[[int, float], WarpField]
+    border: Border
 
     def __getattr__(self, name: str) -> object:
         return getattr(self.path, name)
@@ -44,7 +47,12 @@ class _WithFields:
 
 def with_fields(path: StablePath, field: Callable[[int, float], WarpField]) -> StablePath:
     """Return the path with other warp fields, for a composer that delegates the warp to another."""
-    return cast(StablePath, _WithFields(path, field))
+    return cast(StablePath, _ModifiedPath(path, field, path.border))
+
+
+def with_border(path: StablePath, border: Border) -> StablePath:
+    """Return the path with another way to fill the areas outside the source frame."""
+    return cast(StablePath, _ModifiedPath(path, path.field, border))
 
 
 def crop(window: Window, slot: Slot, path: StablePath, out: Frame, warp: Warp) -> None:

@@ -2,22 +2,10 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
-from typing import cast
-
 from stabilize.core import StablePath
 from stabilize.errors import UsageError
-from stabilize.settings import Border
+from stabilize.rendering.compose import with_border
 from stabilize_system.messages import Message, Option
-
-
-@dataclass(frozen=True, slots=True)
-class _WithBorder:
-    path: StablePath
-    border: Border
-
-    def __getattr__(self, name: str) -> object:
-        return getattr(self.path, name)
 
 
 def uncropped_path(path: StablePath) -> StablePath:
@@ -30,4 +18,4 @@ def uncropped_path(path: StablePath) -> StablePath:
         raise UsageError(
             Message("the zoom of this solver's path cannot be undone: remove ", Option("--uncropped", True))
         )
-    return cast(StablePath, _WithBorder(without_zoom(), "black"))
+    return with_border(without_zoom(), "black")
