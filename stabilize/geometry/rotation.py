@@ -15,6 +15,8 @@ from numpy.typing import NDArray
 
 from stabilize.core import Float, Float16, check_mesh
 from stabilize.core.checks import check_array
+from stabilize.core.gyro_sync import GyroSync
+from stabilize.core.pickling import accepts_older_pickles
 from stabilize.geometry.grid import sample
 from stabilize.runtime import spool
 
@@ -56,6 +58,7 @@ class HorizonError:
         return HorizonError(self.roll_rad[frames], self.std_rad[frames])
 
 
+@accepts_older_pickles
 @dataclass(frozen=True, slots=True)
 class CameraRotation:
     """The rotation of a camera over n frames, including its rotation during each readout, and its lens."""
@@ -86,6 +89,8 @@ class CameraRotation:
     """(n,) how well the visual motion confirms the log, from 0 to 1; None if they were not compared."""
     capture_s: Float | None = None
     """(n,) capture time of each frame in seconds, equal for duplicate frames; None if evenly spaced."""
+    sync: GyroSync | None = None
+    """How the log was synchronised with the analysed video, for the report; None without a log."""
 
     def __post_init__(self) -> None:
         frames = len(self.orientation)

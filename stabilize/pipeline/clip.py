@@ -26,7 +26,6 @@ from stabilize.pipeline.resume import Workers
 from stabilize.pipeline.segments import plan_segments, render_in_segments
 from stabilize.pipeline.solving import solve_with
 from stabilize.rendering.renderer import FrameRenderer
-from stabilize.reporting.gyro_sync import summarize_sync
 from stabilize.reporting.report import Report
 from stabilize.reporting.solution import Solution, timed
 from stabilize.runtime import heap, spool
@@ -168,9 +167,6 @@ class Clip:
 
             raise UsageError(NO_LENS)  # before the analysis
         solution = solve_with(self.motion, self.rotation, self.config, self.progress, self.info)
-        if self.rotation is not None:
-            gyro_sync = summarize_sync(self.comparison, self.config.gyro.nudge_ms)
-            solution = replace(solution, evidence=replace(solution.evidence, gyro_sync=gyro_sync))
         return solution.after(self._seconds, self.notes)
 
     def start_s(self, timeline: Timeline) -> float:

@@ -98,7 +98,8 @@ def solve_with(
     )
     fraction = 0.0 if used.rotation is None else float(used.rotation.in_use.mean())
     chosen_s = path.smoothness_range_s if isinstance(path, SimilarityPath) else None
-    facts = replace(facts, gyro_fraction=fraction, smoothness_range_s=chosen_s)
+    gyro_sync = None if rotation is None else rotation.sync
+    facts = replace(facts, gyro_sync=gyro_sync, gyro_fraction=fraction, smoothness_range_s=chosen_s)
     return Solution(path, facts, seconds, gyro_weight=None if used.rotation is None else used.rotation.weight)
 
 

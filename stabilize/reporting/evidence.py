@@ -11,6 +11,7 @@ from dataclasses import dataclass
 import numpy as np
 
 from stabilize.core import Float
+from stabilize.core.gyro_sync import GyroSync
 from stabilize.geometry.similarity import inverse, to_complex
 from stabilize.geometry.smoothing import high_pass, in_frames
 from stabilize.notes.motion import Unmeasurable, tracking_unreliable
@@ -31,7 +32,6 @@ from stabilize.path.prepare.subject import displacement
 from stabilize.path.residual import Residual
 from stabilize.path.shake import SHAKE_SIGMA_S, rms
 from stabilize.path.similarity import SimilarityPath
-from stabilize.reporting.gyro_sync import GyroSync
 from stabilize.reporting.tracking import Tracking, long_runs, pair_count
 from stabilize.settings import Border
 

@@ -10,6 +10,7 @@ import pytest
 from scipy.spatial.transform import Rotation
 
 from stabilize import analyse, stabilize_video
+from stabilize.cli.boundary import run
 from stabilize.cli.gyroscope import measure_tracks
 from stabilize.errors import UsageError
 from stabilize.fusion.gyro.find import candidate_logs
@@ -87,11 +88,12 @@ def test_a_single_ois_column_gives_a_warning(tmp_path):
     assert log.raw_ois is None and "ois_y" in log.warnings[0]
 
 
-@pytest.mark.parametrize("separator", ",. ")
-def test_timestamps_may_have_thousands_separators(table, separator):
+@pytest.mark.parametrize("separator, delimiter, point", [(",", ",", "."), (".", ";", ","), (" ", ";", ",")])
+def test_timestamps_may_have_thousands_separators(table, separator, delimiter, point):
     stamps = [f"{int(stamp):,}".replace(",", separator) for stamp in STAMP_NS]
     file = table.with_name("o.csv")
-    file.write_text("t_ns;ois_x;ois_y\n" + "".join(f"{stamp};{i},5;0\n" for i, stamp in enumerate(stamps)))
+    rows = [("t_ns", "ois_x", "ois_y"), *((f'"{stamp}"', f"{i}{point}5", "0") for i, stamp in enumerate(stamps))]
+    file.write_text("\n".join(map(delimiter.join, rows)))
     samples = select_ois(read_log(table), str(file)).raw_ois
     np.testing.assert_allclose(samples.time_s, TIME_S, atol=1e-5)
     np.testing.assert_allclose(samples.position[:, 0], np.arange(100) + 0.5)
@@ -185,6 +187,17 @@ def test_the_report_gives_the_synchronisation(dvs_video, tmp_path):
     assert f"{report.cropping_ratio:.2f}" in report.verdict
 
 
+@pytest.mark.slow
+@pytest.mark.skipif(not TEST_DATA.is_dir(), reason=NO_TEST_DATA)
+def test_solve_gives_the_synchronisation(dvs_video, tmp_path, capsys):
+    motion, path = str(tmp_path / "m.npz"), str(tmp_path / "p.npz")
+    assert run(["analyze", str(dvs_video), "--end", "0.6", "-o", motion, "-q"]) == 0
+    capsys.readouterr()
+    assert run(["solve", motion, "--gyro", str(dvs.GYRO), "-o", path, "--json"]) == 0
+    sync = json.loads(capsys.readouterr().out)["gyro_sync"]
+    assert sync["ois"] == "logged" and sync["offset_s"] == pytest.approx(1639.501, abs=2e-3)
+
+
 def displacement_px(video, reference):
     """Return the displacement (frames, points, 2) between the same frames of two videos, on a grid."""
     points = np.mgrid[40 : dvs.WIDTH - 30 : 100, 35 : dvs.HEIGHT - 30 : 40].reshape(2, -1).T.astype(np.float32, "C")
@@ -205,7 +218,7 @@ def test_the_ois_free_video_equals_frames_rendered_without_ois(video_without_ois
     before, after = (displacement_px(file, video_without_ois) for file in (video, tmp_path / "free.mp4"))
     within_frames = before - before.mean(axis=1, keepdims=True)  # one shift for all rows would leave this
     assert after.shape == before.shape
-    assert np.sqrt(np.mean(after**2)) < 0.06 < within_frames.std()
+    assert np.sqrt(np.mean(after**2)) < 0.1 < within_frames.std()  # the measurement itself has an error of 0.05 px
 
 
 @pytest.mark.slow

@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from dataclasses import replace
 
 from stabilize.core import Motion
+from stabilize.core.gyro_sync import GyroSync, OisUse
 from stabilize.fusion.gyro.agreement import weigh_by_agreement
 from stabilize.fusion.gyro.match import Comparison, compare_logs, synced_gyro
 from stabilize.fusion.gyro.parameters import (
@@ -66,4 +68,21 @@ def rotation_from_comparison(
         )
     except SyncError as error:
         return None, (gyro_notes.log_not_used(Message(error)),)
+    if rotation is not None:
+        rotation = replace(rotation, sync=_summarize_sync(comparison, nudge_ms))
     return rotation, (*comparison.notes, *agreement_notes)
+
+
+def _summarize_sync(comparison: Comparison, nudge_ms: float) -> GyroSync:
+    """Describe the accepted log of a comparison, with `nudge_ms` added to its offset."""
+    match = comparison.match
+    assert match is not None
+    offset_s = float(match.sync.offset_s + nudge_ms / 1000)
+    unlogged_ois: OisUse = "none" if comparison.estimated_shift is None else "estimated"
+    return GyroSync(
+        offset_s=offset_s,
+        video_start_s=offset_s - float(match.log.time_s[0]),
+        readout_s=float(match.sync.readout_s),
+        focal_px=float(match.sync.focal_px),
+        ois=unlogged_ois if match.log.ois is None else "logged",
+    )

@@ -4,10 +4,7 @@ from __future__ import annotations
 
 import math
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Literal
-
-if TYPE_CHECKING:
-    from stabilize.fusion.gyro.match import Comparison
+from typing import Literal
 
 OisUse = Literal["logged", "estimated", "none"]
 
@@ -30,18 +27,3 @@ class GyroSync:
     def __post_init__(self) -> None:
         if not all(map(math.isfinite, (self.offset_s, self.video_start_s, self.readout_s, self.focal_px))):
             raise ValueError("the gyro offset, readout time and focal length must be finite")
-
-
-def summarize_sync(comparison: Comparison, nudge_ms: float) -> GyroSync:
-    """Describe the accepted log of a comparison, with `nudge_ms` added to its offset."""
-    match = comparison.match
-    assert match is not None
-    offset_s = float(match.sync.offset_s + nudge_ms / 1000)
-    unlogged_ois: OisUse = "none" if comparison.estimated_shift is None else "estimated"
-    return GyroSync(
-        offset_s=offset_s,
-        video_start_s=offset_s - float(match.log.time_s[0]),
-        readout_s=float(match.sync.readout_s),
-        focal_px=float(match.sync.focal_px),
-        ois=unlogged_ois if match.log.ois is None else "logged",
-    )
