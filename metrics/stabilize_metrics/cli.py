@@ -125,6 +125,7 @@ def metrics_command(
                 _print_tables(judgements, show_all)
         _ask_if_swapped(everything)
         _warn_of_violations(everything)
+        _warn_of_layers(everything)
 
 
 def _check_file_options(outs: list[Path], modes: tuple[str, ...], csv: Path | None, report: Path | None) -> None:
@@ -140,6 +141,15 @@ def _warn_of_violations(judgements: list[Judgement]) -> None:
     for judgement in judgements:
         if note := violation(judgement.notes):
             complain(violation_warning(str(judgement.out.path), judgement.mode, note))
+
+
+def _warn_of_layers(judgements: list[Judgement]) -> None:
+    from stabilize_metrics.robust.layers import find_layer_note
+
+    for judgement in judgements:
+        if note := find_layer_note(judgement.notes):
+            remedy = "Select the scene with --track-region, or exclude the object with --ignore"
+            complain(f"warning: {judgement.out.path}: {note}. {remedy}")
 
 
 def _ask_if_swapped(judgements: list[Judgement]) -> None:

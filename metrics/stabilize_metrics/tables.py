@@ -13,6 +13,7 @@ from stabilize_aliases.old_names import keep_old_names
 from stabilize_metrics.model import Judgement, Score
 from stabilize_metrics.names import AREA_NOTE, PAPER_MODES_HINT, definitions, label, main_keys, meaning, unit_label
 from stabilize_metrics.protocols import REMEDIES, violation
+from stabilize_metrics.robust.layers import find_layer_note
 from stabilize_metrics.swap import SWAPPED_NOTE
 from stabilize_system.text import clean
 
@@ -139,7 +140,7 @@ def _row(scores: list[Score], judgement: Judgement) -> tuple[str, ...]:
 def _notes(judgements: list[Judgement], keys: list[str]) -> tuple[str, ...]:
     notes = [f"{label(key, one.mode)}: {one[key].note}" for one in judgements for key in keys if one[key].note]
     warnings = {SWAPPED_NOTE, *REMEDIES}  # the commands print these separately
-    notes += (note for one in judgements for note in one.notes if note not in warnings)
+    notes += (note for one in judgements for note in one.notes if note not in warnings and not find_layer_note([note]))
     return tuple(f"note: {note}" for note in dict.fromkeys(notes))
 
 

@@ -114,6 +114,7 @@ def score(
         say(PAPER_MODES_HINT)
     _ask_if_swapped(outcomes)
     _warn_of_violations(outcomes)
+    _warn_of_layers(outcomes)
     _report_failures(outcomes)
 
 
@@ -123,6 +124,17 @@ def _warn_of_violations(outcomes: tuple[Outcome, ...]) -> None:
         if violating := [o for o in scored if violation(o.notes)]:
             output = f"{method} ({len(violating)} of {len(scored)} clips, such as {violating[0].job.out})"
             complain(violation_warning(output, mode, violation(violating[0].notes)))
+
+
+def _warn_of_layers(outcomes: tuple[Outcome, ...]) -> None:
+    from stabilize_metrics.robust.layers import find_layer_note
+
+    notes = {o.job.out: note for o in outcomes if (note := find_layer_note(o.notes))}
+    if notes:
+        out, note = next(iter(notes.items()))
+        others = f" (and {len(notes) - 1} more, see robust.json)" if len(notes) > 1 else ""
+        remedy = "Measure such a clip with `stabilize metrics` and --track-region or --ignore"
+        complain(f"warning: {out}{others}: {note}. {remedy}")
 
 
 def _ask_if_swapped(outcomes: tuple[Outcome, ...]) -> None:

@@ -100,7 +100,9 @@ def _split(track: Track, groups: Groups, times: Times) -> tuple[Track, Subject]:
     background, subject = step.copy(), np.full_like(step, CUT)
     background[seen], subject[seen] = groups.background[seen], groups.subject[seen]
     share = float(groups.share[seen].mean()) if seen.any() else 0.0
-    return replace(track, step=list(background)), Subject(replace(track, step=list(subject)), share, int(seen.sum()))
+    competes = [flag and not seen[pair] for pair, flag in enumerate(track.competes)]  # a subject is accounted for
+    of_background = replace(track, step=list(background), competes=competes)
+    return of_background, Subject(replace(track, step=list(subject)), share, int(seen.sum()))
 
 
 def during(times: Times, t_s: Signal) -> NDArray[np.bool_]:

@@ -14,6 +14,7 @@ from stabilize_metrics.robust.departure import Departure, departure
 from stabilize_metrics.robust.front import Subject, Subjects, separated
 from stabilize_metrics.robust.geometry import EDGES
 from stabilize_metrics.robust.jerk import added_jerks, jerks, worst
+from stabilize_metrics.robust.layers import competing_ranges, layer_notes
 from stabilize_metrics.robust.measure import Measured, Overlap, Overlays, Track, measure
 from stabilize_metrics.robust.sweeps import split_at, sweeps
 from stabilize_metrics.robust.wobble import wobble_map
@@ -105,6 +106,7 @@ def judge_robust(
             spectrum = known.vibration.spectrum() * REPORT_LONG_SIDE_PX
             extra |= {f"hz_{name}": known.vibration.windows.hz, f"spectrum_{name}": spectrum}
     notes = _swap_notes(scores) + _notes(measured, out_motion, out) + ((SUBJECT_NOTE,) if subjects else ())
+    notes += layer_notes({"output": _competition(measured.out), "input": _competition(measured.ref)})
     return Judgement("robust", out, ref, tuple(scores), notes, _columns(measured, ref, subjects), extra)
 
 
@@ -284,6 +286,10 @@ def _swap_notes(scores: list[Score]) -> tuple[str, ...]:
     of_input, of_output = by_name["visible"].value or 0, 1 - (by_name["empty"].value or 0)
     shake = by_name["shake" if by_name["shake"].value is not None else "worst_jerk"]  # a short clip has only jerk
     return swap_notes(of_input / of_output if of_output else None, shake.value, shake.input)
+
+
+def _competition(track: Track) -> list[tuple[float, float]]:
+    return competing_ranges(np.array(track.t_s), np.array(track.competes, bool))
 
 
 def _notes(measured: Measured, out_motion: Motion | None, out: VideoInfo) -> tuple[str, ...]:

@@ -19,6 +19,7 @@ from stabilize_metrics.robust.align import Aligner, Alignment, warp
 from stabilize_metrics.robust.fidelity import aligned_itf_db, blacked_out, frame_mask, itf_db, sharpness
 from stabilize_metrics.robust.geometry import Crop, anisotropy, crop, near_margins, project, to_native
 from stabilize_metrics.robust.groups import cell_moves
+from stabilize_metrics.robust.layers import has_competing_layer
 from stabilize_metrics.robust.motion import Mask, Matrix, PairMotion, Points, detect, fit, is_cut, similarity, track
 from stabilize_metrics.robust.path import CUT
 from stabilize_metrics.robust.wobble import COLUMNS, ROWS, residuals
@@ -39,6 +40,7 @@ class Step:
     cells: NDArray[np.float16]
     itf_db: float
     aligned_itf_db: float
+    competes: bool = False
 
 
 def measure_step(prev: Gray, gray: Gray, points: Points) -> Step:
@@ -52,7 +54,8 @@ def measure_step(prev: Gray, gray: Gray, points: Points) -> Step:
     step = similarity(motion, size)
     step[:2] /= max(size)
     aligned = aligned_itf_db(prev, gray, motion.H_next_prev)
-    return Step(motion, step, residuals(motion, size), cells, plain, np.nan if aligned is None else aligned)
+    aligned_db = np.nan if aligned is None else aligned
+    return Step(motion, step, residuals(motion, size), cells, plain, aligned_db, has_competing_layer(motion))
 
 
 @dataclass
@@ -65,6 +68,7 @@ class Track:
     cells: list[NDArray[np.float16]] = field(default_factory=list)
     itf_db: list[float] = field(default_factory=list)
     aligned_itf_db: list[float] = field(default_factory=list)
+    competes: list[bool] = field(default_factory=list)  # whether a second layer could be the scene
 
     def add(self, t_s: float, step: Step | None) -> None:
         """Add a frame with the step that leads to it, which the first frame lacks."""
@@ -75,6 +79,7 @@ class Track:
             self.cells.append(step.cells)
             self.itf_db.append(step.itf_db)
             self.aligned_itf_db.append(step.aligned_itf_db)
+            self.competes.append(step.competes)
 
     @property
     def failures(self) -> int:

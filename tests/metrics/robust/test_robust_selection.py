@@ -8,6 +8,8 @@ from typer.testing import CliRunner
 
 from stabilize_metrics.__main__ import app
 from stabilize_metrics.errors import UsageError
+from stabilize_metrics.robust.layers import competing_ranges, has_competing_layer
+from stabilize_metrics.robust.motion import fit
 from stabilize_metrics.robust.selection import select
 from tests.metrics import scenes
 
@@ -33,3 +35,36 @@ def test_a_smooth_pan_is_measured_beside_a_larger_jerking_object(tmp_path):
 def test_an_unusable_region_is_refused(text):
     with pytest.raises(UsageError, match="--ignore"):
         select((), [text], (320, 192))
+
+
+@pytest.mark.slow
+def test_a_passing_object_gives_a_warning_until_it_is_ignored(tmp_path):
+    def frame(index):
+        train, scene = (scenes.view(scenes.similarity(dx)) for dx in (500 - 6 * index, index))
+        return np.vstack([scene[:35], train[35:157], scene[157:]])
+
+    clip = str(scenes.write(tmp_path / "a.mkv", map(frame, range(24))))
+    warned, selected = (CliRunner().invoke(app(), ["judge", clip, *words]) for words in ([], ["--ignore=0,35,320,122"]))
+    assert "--track-region" in warned.stderr and "--ignore" in warned.stderr
+    assert selected.exit_code == 0 and "--track-region" not in selected.stderr
+
+
+def test_neither_parallax_nor_an_object_that_is_not_followed_competes():
+    points = np.random.default_rng(0).uniform((-320, -180), (320, 180), (250, 2)).astype(np.float32)
+    inverse_depth = np.abs(points / (320, 180)).max(axis=1, keepdims=True)  # of the walls of a corridor
+
+    def competes(flow):
+        motion = fit(points, (points + flow + (1, 0)).astype(np.float32))
+        assert motion.inlier.mean() < 0.9
+        return has_competing_layer(motion)
+
+    assert not competes(0.04 * inverse_depth * points)
+    assert not competes((np.abs(points[:, 1:]) < 60) * (8, 0))
+    assert competes((np.abs(points[:, 1:]) < 130) * (8, 0))
+
+
+@pytest.mark.parametrize("fps", [10, 60])
+def test_only_a_lasting_competition_is_reported_with_its_times(fps):
+    t_s = np.arange(10 * fps + 1) / fps
+    competes = ((t_s >= 2) & (t_s < 4)) | ((t_s >= 7) & (t_s < 7.3))
+    assert competing_ranges(t_s, competes[:-1]) == [(2, 4)]
