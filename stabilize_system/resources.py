@@ -90,3 +90,20 @@ def memory_file_systems(mount_table: str | None) -> set[int]:
     mounts = [line.partition(" - ") for line in lines]
     kinds = [(mount.split()[2], kind.split()[0]) for mount, _, kind in mounts if kind]
     return {os.makedev(*map(int, device.split(":"))) for device, kind in kinds if kind in ("tmpfs", "ramfs")}
+
+
+def peak_memory_bytes() -> int | None:
+    """Return the largest resident memory that this process has had; None if the system does not state it."""
+    if sys.platform == "win32":
+        import psutil
+
+        return int(psutil.Process().memory_info().peak_wset) or None
+    if sys.platform == "darwin":
+        import resource
+
+        return resource.getrusage(resource.RUSAGE_SELF).ru_maxrss
+    try:  # on Linux, `ru_maxrss` would include the memory of the parent process
+        lines = (PROCESS / "status").read_bytes().splitlines()
+    except OSError:
+        return None
+    return next((1024 * int(line.split()[1]) for line in lines if line.startswith(b"VmHWM:")), None)

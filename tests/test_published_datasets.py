@@ -156,7 +156,10 @@ def test_the_documented_commands_write_a_table_per_category(tmp_path, monkeypatc
     video = write_small("handheld", tmp_path / "clip.mp4", 6, (192, 108))
     for root, names in (("NUS", NUS), ("DeepStab", DEEPSTAB), ("DVS", DVS), ("results/difrint", NUS[::2])):
         make(root, *names, video=video)
-    assert len(run_page(ROOT / "docs" / "datasets.md", tmp_path)) == 7
+    make("clips", "a.mp4", video=video)
+    assert len(run_page(ROOT / "docs" / "datasets.md", tmp_path)) == 11
+    compared = list(csv.DictReader(Path("compared/scores/robust_clips.csv").read_text().splitlines()))
+    assert {row["method"] for row in compared if float(row["worst_jerk"]) > 0} >= {"klt", "dis", "online"}
 
     def summary(name):
         return {(row["metric"], row["method"]): row for row in csv.DictReader(Path(name).read_text().splitlines())}

@@ -95,7 +95,8 @@ class Ledger:
         is_last = record is self._last[self._name(job)]
         if is_last and "range_s" in record and record.get("mtime_ns") == job.target.stat().st_mtime_ns:
             return
-        facts = {name: record[name] for name in ("seconds", "verdict", "report") if name in record}
+        results = ("seconds", "peak_memory_bytes", "resumed", "verdict", "report")
+        facts = {name: record[name] for name in results if name in record}
         remove_receipt(job.target)  # it would be that of another attempt
         self.write(job, key, DONE, **facts, footage=footage_of(job))
 

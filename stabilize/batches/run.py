@@ -8,7 +8,7 @@ from contextlib import ExitStack
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 from queue import SimpleQueue
-from typing import Literal
+from typing import Any, Literal
 
 from stabilize.batches.jobs import LEDGER, Job, allow_overwrite
 from stabilize.batches.ledger import FAILED, STARTED, Ledger, open_ledger
@@ -52,6 +52,10 @@ class Result:
     """The error message if the status is "failed"."""
     is_refused: bool = field(default=False, kw_only=True)
     """Whether it failed because its output exists and may not be replaced. Running it again does not help."""
+    peak_memory_bytes: int | None = field(default=None, kw_only=True)
+    """Peak resident memory of the clip's process, without GPU memory; None if unknown or the status is not "done"."""
+    resumed: bool = field(default=False, kw_only=True)
+    """Whether it continued from checkpoints, so that time and memory cover only the remaining work."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -225,8 +229,9 @@ def _handle_event(event: Event, ledger: Ledger, running: Running, progress: Clip
     report = None if outcome.report is None else outcome.report.record()
     summary = "" if outcome.report is None else verdict(outcome.report)
     facts = {"seconds": outcome.seconds, "verdict": summary, "report": report, "error": outcome.error}
-    ledger.write(clip.job, clip.key, outcome.status, **facts, footage=clip.footage)
-    return Result(clip.job, outcome.status, outcome.seconds, outcome.report, summary, outcome.error)
+    usage: dict[str, Any] = {"peak_memory_bytes": outcome.peak_memory_bytes, "resumed": outcome.resumed}
+    ledger.write(clip.job, clip.key, outcome.status, **facts, **usage, footage=clip.footage)
+    return Result(clip.job, outcome.status, outcome.seconds, outcome.report, summary, outcome.error, **usage)
 
 
 def _with_notes(report: Report, notes: Sequence[Note]) -> Report:

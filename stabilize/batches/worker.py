@@ -24,6 +24,7 @@ from stabilize_system.leftovers import remove_abandoned, remove_own
 from stabilize_system.memory import memory_shortage
 from stabilize_system.messages import Message
 from stabilize_system.processes import POLL_S, ChildExitError, ChildProcess
+from stabilize_system.resources import peak_memory_bytes
 from stabilize_system.writing import before_rename
 
 keep_old_names(__name__)
@@ -49,6 +50,8 @@ class JobResult(NamedTuple):
     error: str
     seconds: float = 0.0
     """Wall-clock time."""
+    peak_memory_bytes: int | None = None
+    resumed: bool = False
 
 
 def run_job_in_subprocess(
@@ -92,17 +95,19 @@ def _run_job(job: Job) -> JobResult:
     """Stabilise a clip, send its progress to the parent, and turn any error into a result."""
     from stabilize_gyro.errors import GyroError
 
-    last_sent_s = 0.0
+    last_sent_s, resumed = 0.0, False
 
     def send_progress(stage: str, done: int, total: int) -> None:
-        nonlocal last_sent_s
+        nonlocal last_sent_s, resumed
+        resumed = resumed or stage.startswith(RESUME)
         now_s = time.monotonic()
         if now_s - last_sent_s > PROGRESS_INTERVAL_S or stage.startswith(RESUME):
             last_sent_s = now_s
             send_event(Progress(stage, done, total))
 
     try:
-        return JobResult("done", _stabilize(job, send_progress), "")
+        report = _stabilize(job, send_progress)
+        return JobResult("done", report, "", peak_memory_bytes=peak_memory_bytes(), resumed=resumed)
     except (StabilizeError, GyroError) as error:
         return JobResult("failed", None, str(Message(error)))  # with flags, not the keywords of `stabilize_video`
     except Exception as error:  # noqa: BLE001 - a fault of ours in one clip must not end the others

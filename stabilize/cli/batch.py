@@ -222,6 +222,7 @@ def _steady(jobs: list[Job], output: Path, quiet: bool, as_json: bool, logs: Pat
 
     jobs = _with_logs(jobs, logs, not (quiet or as_json))
     counts, refused = {"done": 0, "kept": 0, "failed": 0}, 0
+    timed: list[Result] = []
     with _resume_note(jobs), _progress(len(jobs), not (quiet or as_json)) as (step, clip_done):
 
         def report(job: Job, stage: str, done: int, total: int) -> None:
@@ -233,12 +234,26 @@ def _steady(jobs: list[Job], output: Path, quiet: bool, as_json: bool, logs: Pat
         for result in run_batch(jobs, output, progress=report, **limits):
             counts[result.status] += 1
             refused += result.is_refused
+            if result.status == "done" and not result.resumed:
+                timed.append(result)
             clip_done(result)
             _show(result, quiet, as_json)
     if not (quiet or as_json):
+        if counts["done"]:
+            say("The steadiness above is predicted; `stabilize score` measures it.")
+        if timed:
+            say(_usage_line(timed, len(jobs)))
         say(f"{counts['done']} done, {counts['kept']} already done, {counts['failed']} failed; {output / PAGE}")
     if counts["failed"]:
         raise BatchError(f"{counts['failed']} of {len(jobs)} clips failed; {_remedy(counts['failed'], refused)}")
+
+
+def _usage_line(timed: list[Result], clips: int) -> str:
+    """Return the total time and the highest peak memory of the clips that this batch processed from start to end."""
+    seconds = sum(result.seconds for result in timed)
+    peak_bytes = max(result.peak_memory_bytes or 0 for result in timed)
+    memory = f", peak memory {peak_bytes / 1e6:.0f} MB per clip" if peak_bytes else ""
+    return f"processing time {seconds:.1f} s (sum over {len(timed)} of {clips} clips){memory}"
 
 
 def _remedy(failed: int, refused: int) -> str:
@@ -276,9 +291,8 @@ def _show(result: Result, quiet: bool, as_json: bool) -> None:
     if as_json:
         facts = {"status": result.status, "source": str(result.job.source), "target": str(result.job.target)}
         report = None if result.report is None else result.report.record()
-        say_json(
-            facts | {"seconds": result.seconds, "verdict": result.verdict, "error": result.error, "report": report}
-        )
+        usage = {"seconds": result.seconds, "peak_memory_bytes": result.peak_memory_bytes, "resumed": result.resumed}
+        say_json(facts | usage | {"verdict": result.verdict, "error": result.error, "report": report})
     elif result.status == "failed":
         clip = f"{result.job.source}: "
         complain(f"failed: {'' if clip in result.error else clip}{result.error}")
