@@ -14,10 +14,10 @@ from ..study import TEXT, Results, Study, method_rows, table
 from .versions import INPUT, write_ours, write_vidstab
 
 FRAMES = 90  # the script matches SIFT features in every frame, which takes ten times as long as stabilising
+# The script's FOV ratio is left out: it cannot see the zoom by which both programs crop.
 METRICS = {
     "stability": "stability",
     "distortion": "distortion",
-    "field_of_view": "FOV ratio",
     "correlation": "correlation",
 }
 

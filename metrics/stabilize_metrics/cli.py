@@ -28,7 +28,7 @@ if TYPE_CHECKING:
 keep_old_names(__name__)
 
 MODE_HELP = (
-    "Metric definitions: robust (the default), or those of a paper's tables: dvs, difrint (also used by FuSta), "
+    "Metric definitions: robust (the default), or those of a paper's script: dvs, difrint (which FuSta modifies), "
     "difrint-v0 or nndvs. Separate several with commas."
 )
 Mode = Annotated[list[str] | None, typer.Option("--mode", metavar="MODE", help=MODE_HELP, show_default=False)]

@@ -59,21 +59,26 @@ _PUBLISHED = {
 # Mode: (whose definitions it has, which published tables it compares with).
 _DEFINITIONS = {
     "robust": ("the stabilize project's own", "Not comparable with published tables, which use the same names"),
-    "dvs": ("the script of DVS, whose FOV ratio ignores zoom", "Comparable with the tables of Shi et al., WACV 2022"),
+    "dvs": (
+        "the current script of DVS, whose FOV ratio ignores zoom",
+        "The tables of Shi et al., WACV 2022, may come from an earlier version. "
+        "Comparable with results of this script on the same clips",
+    ),
     "difrint": (
         "the current script of DIFRINT",
-        "Comparable with tables made with that script, such as FuSta's (Liu et al., ICCV 2021)",
+        "FuSta (Liu et al., ICCV 2021) modifies it and leaves out failed clips. "
+        "Comparable with results of this script on the same clips",
     ),
     "difrint-v0": (
-        "the first script of DIFRINT, with SIFT in place of SURF",
-        "Approximately comparable with tables made with that script, published with Choi and Kweon, TOG 2020",
+        "the first script of DIFRINT (Choi and Kweon, TOG 2020), with SIFT in place of SURF",
+        "Approximately comparable with results of that script on the same clips",
     ),
     "nndvs": (
-        "the script of NNDVS, with SIFT matches in place of its network's flow",
-        "Approximately comparable with the tables of Zhang et al., ICCV 2023",
+        "the script of NNDVS (Zhang et al., ICCV 2023), with SIFT matches in place of its network's flow",
+        "Approximately comparable with results of that script on the same clips",
     ),
 }
-PAPER_MODES_HINT = "For published tables, use --mode dvs (DVS), difrint (DIFRINT, FuSta) or nndvs (NNDVS)."
+PAPER_MODES_HINT = "For the papers' scripts, use --mode dvs (DVS), difrint (DIFRINT) or nndvs (NNDVS)."
 AREA_NOTE = "The retained area is the true cropping ratio: the fraction of the input's area that the output shows."
 _UNITS = {"share": "ratio", "deg": "degrees"}
 

@@ -168,7 +168,7 @@ PROGRAMS = {
         False,
         _difrint,
         (
-            "difrint reproduces DIFRINT's current metrics.py, which FuSta also uses",
+            "difrint reproduces DIFRINT's current metrics.py, of which FuSta uses a modified version",
             "as in that script, the cropping ratio ignores shifts and black borders, distortion ignores shear,"
             " stability depends on the clip's length, and a failed match reuses the last homography",
         ),
@@ -179,7 +179,7 @@ PROGRAMS = {
         True,
         _dvs,
         (
-            "dvs reproduces metrics.py of Deep Online Fused Video Stabilization, at a frame size of 640x480",
+            "dvs reproduces the current metrics.py of Deep Online Fused Video Stabilization, on frames of 640x480",
             "as in that script, the FOV ratio ignores zoom and discards the five worst frames, the rotation angle is"
             " atan2(m00, m11), correlation averages whole 2x2 matrices, and a failed match reuses the last homography",
         ),
