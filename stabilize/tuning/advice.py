@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from functools import cache
 
 from stabilize.settings.config import entries
-from stabilize.tuning.labels import FULL_FRAME, LABELS
+from stabilize.tuning.labels import FULL_FRAME, LABELS, PERCENT_SETTINGS
 from stabilize.tuning.text import page_text
 from stabilize_system.messages import Message, Option
 
@@ -21,7 +22,7 @@ _PHRASES = {
 
 
 def advice_text(message: str | BaseException) -> str:
-    """Return a message as safe text that names controls: "try --max-crop 0.3" becomes "try “Maximum crop: 0.3”".
+    """Return a message as safe text that names controls: "try --max-crop 0.3" becomes "try “Maximum crop: 30 %”".
 
     Only the `Option`s of a `Message` change. Plain text stays as it is, and so do options that have no control.
     """
@@ -34,14 +35,20 @@ def _spell_as_control(option: Option) -> str:
         return _PHRASES[option]
     if option.flag in _PHRASES:
         return f"{_PHRASES[option.flag]} {option.value}"
-    label = _control_labels().get(option.flag)
-    if label is None:
+    name = _control_names().get(option.flag)
+    if name is None:
         return option
-    return f"“{label}”" if option.value is None or option.value is True else f"“{label}: {option.value}”"
+    if option.value is None or option.value is True:
+        return f"“{LABELS[name]}”"
+    value = str(option.value)
+    if name in PERCENT_SETTINGS:
+        with suppress(ValueError):  # keyframes stay as they are
+            value = f"{100 * float(value):g} %"
+    return f"“{LABELS[name]}: {value}”"
 
 
 @cache
-def _control_labels() -> dict[str, str]:
-    """Return the label of each control, both by the flag and by the dotted name of its setting."""
+def _control_names() -> dict[str, str]:
+    """Return the dotted name of each setting that has a control, both by its flag and by that name."""
     settings = [entry for entry in entries() if entry.name in LABELS]
-    return {name: LABELS[entry.name] for entry in settings for name in (entry.extra["option"], entry.name) if name}
+    return {name: entry.name for entry in settings for name in (entry.extra["option"], entry.name) if name}

@@ -17,7 +17,7 @@ from stabilize.tuning.advice import advice_text
 from stabilize.tuning.clip import Clip
 from stabilize.tuning.excerpt import SHOWN_S
 from stabilize.tuning.inactive import inactive_controls
-from stabilize.tuning.labels import FULL_FRAME
+from stabilize.tuning.labels import FULL_FRAME, OPEN_SECTION
 from stabilize.tuning.pictures import Pictures
 from stabilize.tuning.rendering import Rendering
 from stabilize.tuning.text import page_text
@@ -103,6 +103,7 @@ def clip_facts(session: Session, asked: Mapping[str, Any]) -> dict[str, Any]:
         "origin": info.origin,
         "controls": form.controls(session.config),
         "switches": [FULL_FRAME],
+        "openSection": OPEN_SECTION,
         "masks": form.mask_names(session.config),
         "presets": form.presets(),
         "target": page_text(session.target.name),

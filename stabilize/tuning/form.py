@@ -21,7 +21,7 @@ from stabilize.settings.regions import IMAGE_SUFFIXES, SEPARATOR, split_regions
 from stabilize.settings.schema import brief
 from stabilize.settings.toml import toml_value
 from stabilize.tuning.advice import advice_text
-from stabilize.tuning.labels import FULL_FRAME, SECTIONS, choices_of
+from stabilize.tuning.labels import FULL_FRAME, LIMIT_SLIDER_ENDS, PERCENT_SETTINGS, SECTIONS, choices_of
 from stabilize.tuning.text import page_text, shell_command
 from stabilize.video.encode.containers import default_output
 from stabilize_system.messages import Message, Option
@@ -124,7 +124,12 @@ def _with_masks(entry: Entry, rectangles: Any) -> str | None:
 def _control(entry: Entry) -> dict[str, Any]:
     value = (SEPARATOR.join(_regions(entry.default, masks=False)) or None) if entry.name in REGIONS else entry.default
     control = {"name": entry.name, "value": value, "option": entry.extra["option"], **_described(entry.name)}
-    shown = {"choices": choices_of(entry), "none": advice_text(entry.extra["none"])}
+    shown = {
+        "choices": choices_of(entry),
+        "none": advice_text(entry.extra["none"]),
+        "inPercent": entry.name in PERCENT_SETTINGS,
+        "ends": LIMIT_SLIDER_ENDS.get(entry.name),
+    }
     return control | {key: found for key, found in shown.items() if found}
 
 

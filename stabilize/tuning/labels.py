@@ -8,6 +8,14 @@ from stabilize.settings.entry import Entry
 from stabilize.settings.schema import kinds
 
 SECTIONS: dict[str, dict[str, str]] = {
+    "Gyro data": {
+        "gyro.nudge_ms": "Sync adjustment",
+        "gyro.use": "Use the gyro log",
+        "gyro.focal_px": "Focal length",
+        "gyro.columns": "Log columns",
+        "gyro.gyro_unit": "Angular rate unit",
+        "gyro.time_unit": "Timestamp unit",
+    },
     "Stabilisation": {
         "path.smoothness_s": "Smoothness",
         "path.auto_smoothness": "Automatic smoothing",
@@ -34,14 +42,6 @@ SECTIONS: dict[str, dict[str, str]] = {
         "motion.track_region": "Tracked regions",
         "motion.overlays": "Overlay detection",
         "render.pin_overlays": "Keep overlays in place",
-    },
-    "Gyro data": {
-        "gyro.nudge_ms": "Sync adjustment",
-        "gyro.use": "Use the gyro log",
-        "gyro.focal_px": "Focal length",
-        "gyro.columns": "Log columns",
-        "gyro.gyro_unit": "Angular rate unit",
-        "gyro.time_unit": "Timestamp unit",
     },
     "Speed and frame rate": {
         "render.speed": "Playback speed",
@@ -94,6 +94,12 @@ SECTIONS: dict[str, dict[str, str]] = {
 }
 """Section title -> dotted setting name -> label, in the order of the panel."""
 LABELS = {name: label for labels in SECTIONS.values() for name, label in labels.items()}
+OPEN_SECTION = "Stabilisation"
+"""The section that is open at first. It fills a laptop's screen, so the sections after it need scrolling."""
+PERCENT_SETTINGS = ("path.max_crop", "path.max_fill")
+"""Fractions that the page shows in percent, as the summary and the timeline do."""
+LIMIT_SLIDER_ENDS = {"path.horizon_deg": ("level", "off")}
+"""The labels at both ends of the slider of an optional upper limit. The right end removes the limit."""
 
 FULL_FRAME = {
     "label": "Full frame",

@@ -28,6 +28,12 @@ export class Clock {
     return Math.max(this.#count((frame) => this.seconds(frame) <= seconds + 6e-4) - 1, 0);
   }
 
+  // A time as a frame number with a fractional part.
+  position(seconds) {
+    const frame = this.frameAt(seconds), [from, to] = [frame, frame + 1].map((index) => this.seconds(index));
+    return frame + (seconds - from) / (to - from || 1);
+  }
+
   // The first and the last frame between the in and out points.
   range([start, stop]) {
     const before = (pts) => this.#count((frame) => this.pts(frame) < pts);

@@ -5,6 +5,7 @@ import { button, byId, make, setText } from "./dom.js";
 import { same } from "./state.js";
 
 const HIGHEST = 100; // of a setting without a maximum
+const FIELD_CHARACTERS = 17, NUMBER_CHARACTERS = 9; // that fit into a text field or a menu, and into a number field
 const TIME = "path.smoothness_s", AUTO = "path.auto_smoothness";
 const REPLACES = { "encode.crf": "encode.bitrate", "encode.bitrate": "encode.crf" }; // setting one unsets the other
 
@@ -14,12 +15,12 @@ export class Controls {
   // `playhead.now()` is the time in seconds at which keyframes are set; `playhead.seek(seconds)` pauses and moves it.
   // An element in `place` with data-above="NAME" is moved above the control of that setting.
   // `notice(text)` tells the user that a typed number was not accepted as it is.
-  constructor(place, { controls, switches }, store, playhead, notice) {
+  constructor(place, { controls, switches, openSection }, store, playhead, notice) {
     this.#notice = notice;
     [this.#controls, this.#store, this.#playhead] = [new Map(controls.map((control) => [control.name, control])), store, playhead];
     const sections = new Map();
     for (const control of controls) {
-      if (!sections.has(control.section)) sections.set(control.section, this.#section(place, control.section, sections.size === 0));
+      if (!sections.has(control.section)) sections.set(control.section, this.#section(place, control.section, control.section === openSection));
       sections.get(control.section).append(...place.querySelectorAll(`[data-above="${control.name}"]`), this.#make(control));
       sections.get(control.section).append(...switches.filter(({ below }) => below === control.name).map((one) => this.#switch(one)));
     }
@@ -74,10 +75,10 @@ export class Controls {
     this.set({ ...implied, [name]: value }, dragging);
   }
 
-  #section(place, title, isFirst) {
+  #section(place, title, startsOpen) {
     const section = place.appendChild(make("details")), open = this.#store.view.open ??= {};
     section.append(make("summary", "", title));
-    section.open = open[title] ?? isFirst;
+    section.open = open[title] ?? startsOpen;
     section.addEventListener("toggle", () => { open[title] = section.open; });
     return section;
   }
@@ -103,7 +104,8 @@ export class Controls {
   #labelled(control, id, parts) {
     const { name } = control, box = make("fieldset", "control"), isChanged = parts.isChanged ?? ((value) => !same(value, control.value));
     const label = make("label"), about = make("p", "about", control.description), reason = make("p", "hint reason");
-    label.append(make("span", "", control.label + (control.unit ? ` (${control.unit})` : "")), parts.main);
+    const unit = control.inPercent ? "%" : control.unit;
+    label.append(make("span", "", control.label + (unit ? ` (${unit})` : "")), parts.main);
     [label.htmlFor, parts.main.id, about.id, reason.id] = [id, id, `${id}-about`, `${id}-reason`];
     parts.main.setAttribute("aria-describedby", `${reason.id} ${about.id}`);
     box.append(label, ...(parts.more || []), reason, about);
@@ -121,7 +123,7 @@ export class Controls {
 
   #choice({ name, choices, names, none, value: initial }, kinds) {
     const main = make("select");
-    if (kinds.some((kind) => kind.type === "null")) main.add(new Option(none, ""));
+    if (kinds.some((kind) => kind.type === "null")) main.add(Object.assign(new Option(unsetText(none), ""), { title: none }));
     for (const [choice, meaning] of Object.entries(choices)) main.add(Object.assign(new Option(names?.[choice] ?? choice, choice), { title: meaning }));
     if (initial !== null && !(initial in choices)) main.add(new Option(initial)); // a plug-in or file from the command line
     main.addEventListener("change", () => this.#put(name, main.value || null));
@@ -135,16 +137,18 @@ export class Controls {
   }
 
   #text({ name, none, examples }, kinds) {
-    const main = Object.assign(make("input"), { placeholder: none || "", spellcheck: false, autocomplete: "off" });
+    const main = Object.assign(make("input"), { placeholder: unsetText(none), spellcheck: false, autocomplete: "off" });
     main.title = (examples || kinds.flatMap((kind) => kind.examples || [])).join(", ");
     main.addEventListener("change", () => this.#put(name, main.value.trim() || null));
     return { main, show: (value) => { main.value = value ?? ""; } };
   }
 
-  #number({ name, label, none, value: usual }, kind, kinds) {
-    const scale = scaleOf(kind, usual), main = Object.assign(make("input"), { type: "number", step: "any", placeholder: none || "" });
+  #number({ name, label, none, inPercent, ends, value: usual }, kind, kinds) {
+    const factor = inPercent ? 100 : 1, valueText = (value) => `${times(value, factor)}${inPercent ? " %" : ""}`;
+    const scale = scaleOf(kind, usual), main = Object.assign(make("input"), { type: "number", step: "any", placeholder: unsetText(none) });
     const slider = Object.assign(make("input"), { type: "range", min: 0, max: 1, step: 0.005 }), { now, seek } = this.#playhead;
     slider.setAttribute("aria-label", label);
+    main.classList.toggle("wide", main.placeholder.length > NUMBER_CHARACTERS);
     const row = make("div", "row"), keys = make("div", "keys");
     const optional = kinds.some((one) => one.type === "null"), keyed = kinds.some((one) => one.type === "array");
     const put = (value, dragging) => {
@@ -152,17 +156,21 @@ export class Controls {
       if (Array.isArray(current)) seek(now()); // pauses: during playback a drag would leave a keyframe on every frame
       this.#put(name, Array.isArray(current) ? withKey(current, now(), value) : value, dragging);
     };
-    slider.addEventListener("input", () => put(scale.value(Number(slider.value)), true));
+    slider.addEventListener("input", () => {
+      const position = Number(slider.value), removesLimit = ends && position === 1 && !Array.isArray(this.get(name));
+      put(removesLimit ? null : scale.value(position), true);
+    });
     for (const event of ["change", "pointerup", "blur"]) slider.addEventListener(event, () => this.#store.endDrag());
     main.addEventListener("change", () => {
       if (main.value !== "") {
-        const typed = Number(main.value), value = scale.limited(typed);
+        const typed = times(Number(main.value), 1 / factor), value = scale.limited(typed);
         put(value);
-        this.#notice(value === typed ? "" : limitText(label, kind, typed, value));
+        if (value !== typed) this.#notice(limitText(label, kind, typed, value, valueText) + (inPercent ? "" : fractionHint(kind, typed)));
+        else this.#notice(inPercent ? percentHint(label, kind, times(typed, factor)) : "");
       } else if (optional) this.#put(name, null);
       show(this.get(name)); // also if the value has not changed: the text may be empty or out of range
     });
-    row.append(slider);
+    row.append(...(ends ? [make("span", "hint", ends[0]), slider, make("span", "hint", ends[1])] : [slider]));
     if (optional) row.append(button("✕", `${label}: unset (${none})`, () => this.#put(name, null)));
     if (keyed) {
       row.append(button("◆", `${label}: add a keyframe at the playhead`, () => {
@@ -173,7 +181,7 @@ export class Controls {
     const chip = ([time, at], _, all) => {
       const made = make("span", "chip"), others = all.filter(([other]) => other !== time);
       made.append(
-        button(`${at} at ${timeText(time)}`, `${label}: go to the keyframe at ${timeText(time)}`, () => seek(time)),
+        button(`${valueText(at)} at ${timeText(time)}`, `${label}: go to the keyframe at ${timeText(time)}`, () => seek(time)),
         button("✕", `${label}: remove the keyframe at ${timeText(time)}`, () => { this.#put(name, others.length ? others : at); slider.focus(); }),
       );
       return made;
@@ -181,10 +189,11 @@ export class Controls {
     let listed;
     const show = (value) => {
       const current = valueAt(value, now());
-      if (document.activeElement !== main || value !== listed || !Array.isArray(value)) main.value = current ?? "";
+      if (document.activeElement !== main || value !== listed || !Array.isArray(value)) main.value = current === null ? "" : times(current, factor);
       // Not where it is right already: an arrow key would never get beyond what is rounded to the same value.
-      if (scale.value(Number(slider.value)) !== current) slider.value = current === null ? 0 : scale.share(current);
-      slider.setAttribute("aria-valuetext", current === null ? none : String(current));
+      if (scale.value(Number(slider.value)) !== current) slider.value = current === null ? (ends ? 1 : 0) : scale.share(current);
+      slider.classList.toggle("unset", current === null);
+      slider.setAttribute("aria-valuetext", current === null ? none : valueText(current));
       if (value !== listed) keys.replaceChildren(...(Array.isArray(value) ? value : []).map(chip));
       listed = value;
     };
@@ -192,18 +201,32 @@ export class Controls {
   }
 }
 
+// What a field shows while its setting is not set. A rule that is too long for the field is left to the help text.
+function unsetText(none = "") {
+  return none.length > FIELD_CHARACTERS ? "automatic" : none;
+}
+
 // The setting's option, its description, and the meaning of its present value.
-function helpText({ name, option, description, choices, names, none }, value) {
+function helpText({ name, option, description, choices, names, none, inPercent }, value) {
   const meaning = value === null && none ? ` Not set: ${none}.` : choices?.[value] ? ` ${names?.[value] ?? value}: ${choices[value]}.` : "";
-  return `(${option || `--set ${name}`}) ${description}${meaning}`;
+  return `(${option || `--set ${name}`}) ${description}${meaning}${inPercent ? " This field is in percent." : ""}`;
 }
 
 // Why a typed number was replaced by the nearest valid one.
-function limitText(label, { type, minimum, exclusiveMinimum, maximum }, typed, value) {
-  const low = exclusiveMinimum === undefined ? `at least ${minimum ?? 0}` : `above ${exclusiveMinimum}`;
-  const wanted = `${type === "integer" ? "a whole number, " : ""}${low} and at most ${maximum ?? HIGHEST}`;
-  const hint = maximum <= 1 && typed > 1 && typed <= 100 ? ` It is a fraction: ${typed} % is ${rounded(typed / 100)}.` : "";
-  return `${label} must be ${wanted}, so ${typed} was changed to ${value}.${hint}`;
+function limitText(label, { type, minimum, exclusiveMinimum, maximum }, typed, value, valueText) {
+  const low = exclusiveMinimum === undefined ? `at least ${valueText(minimum ?? 0)}` : `above ${valueText(exclusiveMinimum)}`;
+  const wanted = `${type === "integer" ? "a whole number, " : ""}${low} and at most ${valueText(maximum ?? HIGHEST)}`;
+  return `${label} must be ${wanted}, so ${valueText(typed)} was changed to ${valueText(value)}.`;
+}
+
+// A hint if a percentage seems to have been typed into a field for a fraction.
+function fractionHint({ maximum }, typed) {
+  return maximum <= 1 && typed > 1 && typed <= 100 ? ` It is a fraction: ${typed} % is ${rounded(typed / 100)}.` : "";
+}
+
+// A hint if a fraction, as on the command line, seems to have been typed into a field for a percentage.
+function percentHint(label, { maximum }, typed) {
+  return typed > 0 && typed <= maximum ? `${label} is now ${typed} %. For a fraction of ${typed}, enter ${times(typed, 100)}.` : "";
 }
 
 // The setting's value at a time, as `render` takes it: linear between key frames.
@@ -235,4 +258,5 @@ function scaleOf(kind, usual) {
   };
 }
 
+const times = (value, factor) => Number((value * factor).toPrecision(12)); // 0.07 * 100 alone is 7.000000000000001
 const rounded = (value) => Number(value.toPrecision(3));

@@ -55,7 +55,7 @@ const subject = new Subject(byId("filmed"), clip, draw, (point) => {
   pause();
   controls.set({ "motion.subject": `${point}@${Math.floor(clock.seconds(frame) * 1000) / 1000}` });
 });
-const log = new Log(byId("log"), clip.rate);
+const log = new Log(byId("log-text"), byId("rates"), clock, clip.rate);
 
 // Returns whether everything that the frame needs had arrived.
 function draw() {

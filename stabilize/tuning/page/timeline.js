@@ -9,9 +9,10 @@ const ROWS = [
   { name: "Position Y", unit: "px", curve: "down", least: 10, colours: ["--in", "--out"] },
   { name: "Roll", unit: "°", curve: "roll", least: 1, colours: ["--in", "--out"] },
   { name: "Zoom", unit: "×", curve: "zoom", least: 0.2, colours: ["--out"] },
-  { name: "Edge crop", unit: "%", curve: "edges", least: 5, colours: ["--in", "--out", "--third", "--fourth"], zero: true, parts: ["L", "R", "T", "B"] },
+  { name: "Edge crop", unit: "%", curve: "edges", least: 5, colours: ["--left", "--right", "--top", "--bottom"], zero: true, parts: ["L", "R", "T", "B"] },
 ];
-const AXIS_PX = 28, NAMES_PX = 176, RIGHT_PX = 10, LABEL_PX_MIN = 64, GRAB_PX = 7, FONT = "11px system-ui, sans-serif";
+const AXIS_PX = 28, ROW_PX_MIN = 22, LABEL_PX_MIN = 64, GRAB_PX = 7;
+export const NAMES_PX = 176, RIGHT_PX = 10, FONT = "11px system-ui, sans-serif";
 // Seconds between labels, and the ticks into which each such step is divided.
 const STEPS = [[0.1, 2], [0.2, 2], [0.5, 5], [1, 5], [2, 4], [5, 5], [10, 5], [30, 6], [60, 6], [120, 4], [300, 5], [600, 5], [1800, 6], [3600, 6]];
 
@@ -58,7 +59,7 @@ export class Timeline {
     context.fillStyle = this.#colour("--ink");
     context.fillRect(x - 0.75, 0, 1.5, this.#canvas.clientHeight);
     polygon(context, [[x - 5, 0], [x + 5, 0], [x, 7]]);
-    ROWS.forEach((row, i) => this.#says(context, row, i));
+    this.#rows.forEach((row, i) => this.#says(context, row, i));
   }
 
   #colour(name) {
@@ -72,8 +73,7 @@ export class Timeline {
 
   // Frames are evenly spaced, so at a variable frame rate the seconds are not.
   #xAt(seconds) {
-    const frame = this.#clock.frameAt(seconds), [from, to] = [frame, frame + 1].map((index) => this.#clock.seconds(index));
-    return this.#x(frame + (seconds - from) / (to - from || 1));
+    return this.#x(this.#clock.position(seconds));
   }
 
   get #ends() {
@@ -85,8 +85,13 @@ export class Timeline {
     return this.#ends.findIndex((x, end) => this.#trim[end] !== null && offsetY < AXIS_PX && Math.abs(offsetX - x) < GRAB_PX);
   }
 
+  // The rows that fit. The sync plot takes the place of the others while it is shown.
+  get #rows() {
+    return ROWS.slice(0, Math.floor((this.#canvas.clientHeight - AXIS_PX) / ROW_PX_MIN));
+  }
+
   get #rowHeight() {
-    return (this.#canvas.clientHeight - AXIS_PX) / ROWS.length;
+    return (this.#canvas.clientHeight - AXIS_PX) / this.#rows.length;
   }
 
   #redraw() {
@@ -102,8 +107,7 @@ export class Timeline {
   }
 
   #drawGrid(context, width, height) {
-    const length = this.#clock.seconds(this.#clock.total), shortest = (length * LABEL_PX_MIN) / (width - NAMES_PX);
-    const [step, parts] = STEPS.find(([seconds]) => seconds >= shortest) ?? [3600 * Math.ceil(shortest / 3600), 1];
+    const length = this.#clock.seconds(this.#clock.total), [step, parts] = timeStep(length, width - NAMES_PX);
     Object.assign(context, { font: FONT, fillStyle: this.#colour("--ground") }).fillRect(0, 0, width, AXIS_PX);
     context.fillStyle = this.#colour("--soft");
     context.fillText("Time (min:s)", 12, 18);
@@ -119,7 +123,7 @@ export class Timeline {
       context.fillRect(x, AXIS_PX, 1, height);
     }
     context.fillStyle = this.#colour("--line");
-    ROWS.forEach((_, i) => context.fillRect(0, Math.round(AXIS_PX + i * this.#rowHeight), width, 1));
+    this.#rows.forEach((_, i) => context.fillRect(0, Math.round(AXIS_PX + i * this.#rowHeight), width, 1));
     context.fillRect(NAMES_PX, AXIS_PX, 1, height);
   }
 
@@ -132,7 +136,7 @@ export class Timeline {
     };
     band(unmeasured, "--dim", 0.35);
     band(unsteadied, "--bad", 0.25);
-    ROWS.forEach((row, i) => {
+    this.#rows.forEach((row, i) => {
       const lines = curves[row.curve], [low, high] = range(lines, row.zero, row.least);
       const y = (value) => AXIS_PX + (i + 1) * rowHeight - 2 - ((value - low) / (high - low)) * (rowHeight - 5);
       lines.forEach((line, which) => this.#line(context, line, y, row.colours[which]));
@@ -188,6 +192,12 @@ export class Timeline {
       if (value !== undefined) context.fillText(`${row.parts ? `${row.parts[which]} ` : ""}${value.toFixed(digits)}`, 12 + which * step, middle + 10);
     });
   }
+}
+
+// The seconds between the labels of a time axis, and the ticks into which each such step is divided.
+export function timeStep(duration, widthPx) {
+  const shortest = (duration * LABEL_PX_MIN) / Math.max(widthPx, 1);
+  return STEPS.find(([seconds]) => seconds >= shortest) ?? [3600 * Math.ceil(shortest / 3600), 1];
 }
 
 function polygon(context, corners) {

@@ -10,6 +10,7 @@ from pathlib import Path
 
 import pytest
 
+from tests.metrics.chromium import Chromium
 from tests.short_clips import write_small
 
 pytest.importorskip("starlette", reason="needs the extra [ui]")
@@ -42,6 +43,13 @@ def clip(tmp_path_factory: pytest.TempPathFactory) -> Path:
 def served(clip: Path) -> Iterator[Served]:
     with serving(clip) as one:
         yield one
+
+
+@pytest.fixture(scope="module")
+def browser() -> Iterator[Chromium]:
+    started = Chromium()
+    yield started
+    started.close()
 
 
 @contextmanager

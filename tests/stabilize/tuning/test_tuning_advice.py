@@ -23,7 +23,7 @@ from stabilize_system.messages import Message, Option
     [
         (
             Message("try ", Option("--max-crop", 0.25), " or ", Option("--full-frame", True)),
-            "try “Maximum crop: 0.25” or “Full frame”",
+            "try “Maximum crop: 25 %” or “Full frame”",
         ),
         (Option("--zoom", "static"), "“Zoom mode: static”"),
         (

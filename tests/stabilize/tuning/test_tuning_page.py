@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import base64
 import re
 import subprocess
 import sys
@@ -10,7 +9,6 @@ import tomllib
 from collections.abc import Iterator
 from itertools import islice
 from pathlib import Path
-from typing import Any
 
 import cv2
 import numpy as np
@@ -19,71 +17,26 @@ import pytest
 from stabilize.rendering.renderer import FrameRenderer
 from stabilize.settings import RenderConfig
 from stabilize.video.probe import probe
-from tests.metrics.chromium import EXECUTABLE, Chromium
+from tests.metrics.chromium import Chromium
 from tests.short_clips import CLIPS, copy_start
 from tests.stabilize.handover.conftest import program
+from tests.stabilize.tuning.browsing import (
+    LOOKS,
+    MIDDLE,
+    NEEDS_BROWSER,
+    SHOWN,
+    change,
+    complaints,
+    decoded,
+    load,
+    open_page,
+    press,
+    says,
+)
 from tests.stabilize.tuning.conftest import FRAMES, SIZE, Served, serving
 
-pytestmark = [
-    pytest.mark.slow,
-    pytest.mark.browser,
-    pytest.mark.skipif(EXECUTABLE is None or sys.platform == "win32", reason="needs headless Chromium"),
-]
-SHOWN = "document.body.dataset.drawn"
-MIDDLE = (0.5, 0.5)
-LOOKS = {"desktop": (1440, "light"), "phone": (390, "dark")}
+pytestmark = NEEDS_BROWSER
 SMOOTHNESS = "document.getElementById('set-path-smoothness_s').value"
-
-
-@pytest.fixture(scope="module")
-def browser() -> Iterator[Chromium]:
-    started = Chromium()
-    yield started
-    started.close()
-
-
-def open_page(browser: Chromium, served: Served, look: str = "desktop") -> None:
-    """Open the page without the edits of earlier tests."""
-    assert served.session.clip.analysis.ended.wait(60)
-    # A page's last write can reach the browser after a clear from outside, so the page clears its own edits first.
-    browser.run("if (location.protocol === 'http:') { Storage.prototype.setItem = () => {}; localStorage.clear(); }")
-    browser.open("data:text/html,")
-    browser.call("Storage.clearDataForOrigin", origin=served.address.rsplit("/", 2)[0], storageTypes="local_storage")
-    browser.events.clear()
-    load(browser, served, look)
-
-
-def load(browser: Chromium, served: Served, look: str = "desktop") -> None:
-    width, scheme = LOOKS[look]
-    browser.open(served.address, width, 900, scheme)
-    browser.wait(f"{SHOWN} && document.getElementById('work').hidden && !verdict.textContent.startsWith('So far')")
-
-
-def press(browser: Chromium, letter: str, **modifiers: bool) -> None:
-    browser.key(letter, f"Key{letter.upper()}", ord(letter.upper()), **modifiers)
-
-
-def decoded(data_url: str) -> np.ndarray:
-    pixels = np.frombuffer(base64.b64decode(data_url.partition(",")[2]), np.uint8)
-    return np.asarray(cv2.imdecode(pixels, cv2.IMREAD_COLOR_RGB))
-
-
-def change(browser: Chromium, element: str, value: Any, event: str = "input") -> None:
-    """As a user moves a slider or chooses."""
-    found = f"document.getElementById('{element}')"
-    browser.run(f"{found}.value = {value!r}; {found}.dispatchEvent(new Event('{event}')); null")
-
-
-def says(browser: Chromium, element: str, text: str) -> str:
-    """Wait until an element's text contains this, and return it."""
-    content = f"document.querySelector({element!r})?.textContent"
-    browser.wait(f"{content}?.includes({text!r})")
-    return str(browser.run(content))
-
-
-def complaints(browser: Chromium) -> list[str]:
-    """What went wrong; drivers say how quick they are."""
-    return [text for text in browser.errors() if "GL Driver Message" not in text]
 
 
 @pytest.mark.parametrize("look", LOOKS)
@@ -147,13 +100,13 @@ def test_the_page_shows_what_render_writes(browser: Chromium, turned: Served) ->
 def test_a_slider_solves_again(browser: Chromium, served: Served) -> None:
     open_page(browser, served)
     before = browser.run(SHOWN)
-    change(browser, "set-path-max_crop", "0.03", "change")
+    change(browser, "set-path-max_crop", "3", "change")
     browser.wait(f"{SHOWN} && {SHOWN} !== {before!r}")
     browser.wait("document.getElementById('command').textContent.includes('--max-crop 0.03')")
     browser.run("document.querySelector('#presets button:nth-child(2)').click()")
     browser.wait("document.getElementById('command').textContent.includes('--smoothness 1.5 --max-crop 0.25')")
-    change(browser, "set-path-max_crop", "10", "change")
-    says(browser, "#notice", "at most 0.6, so 10 was changed to 0.6. It is a fraction: 10 % is 0.1.")
+    change(browser, "set-path-strength-x", "10", "change")
+    says(browser, "#notice", "at most 1, so 10 was changed to 1. It is a fraction: 10 % is 0.1.")
     assert complaints(browser) == []
 
 
@@ -191,7 +144,7 @@ def test_without_a_log_the_horizon_is_inactive_and_advice_names_controls(browser
     open_page(browser, served)
     says(browser, "#set-path-horizon_deg-reason", "gyro log")
     browser.drag("[aria-label='Maximum horizon tilt']", MIDDLE)
-    change(browser, "set-path-max_crop", "0.01", "change")
+    change(browser, "set-path-max_crop", "1", "change")
     assert "--" not in says(browser, "#verdict", "“Maximum crop: ")
     assert "--horizon" not in says(browser, "#command", "--max-crop 0.01") and complaints(browser) == []
 
@@ -262,7 +215,7 @@ def test_a_long_clip_shows_a_draft_and_then_the_whole(browser: Chromium, tmp_pat
     with serving(tmp_path / "long.mp4") as served:
         open_page(browser, served)
         change(browser, "seek", 500)
-        change(browser, "set-path-max_crop", "0.05", "change")
+        change(browser, "set-path-max_crop", "5", "change")
         says(browser, "#steady-state", "draft")
         browser.wait("document.getElementById('steady-state').textContent === ''")
         assert "--max-crop 0.05" in browser.run("command.textContent") and complaints(browser) == []
@@ -383,7 +336,7 @@ def test_a_clip_of_a_batch_is_tuned_and_stabilised_again(browser: Chromium, clip
             browser.drag("a[href='1/'] img", MIDDLE)
             says(browser, "#name", "b.mp4")
             assert browser.run(SMOOTHNESS) == "1", "an edit of one clip appears in another"
-            change(browser, "set-path-max_crop", "0.01", "change")
+            change(browser, "set-path-max_crop", "1", "change")
             browser.run("document.getElementById('put-back').click()")
             says(browser, "li:has([href='1/'])", "Tuned: path.max_crop=0.01")
             browser.wait("document.readyState === 'complete'")
