@@ -6,6 +6,7 @@ import threading
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, replace
+from itertools import count
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -30,6 +31,7 @@ if TYPE_CHECKING:
 INTERNAL_ERROR = "internal error; see the terminal for details"
 GLIMPSE_FRAMES, GLIMPSED_FRAMES_MIN = 12, 100
 FIRST_FRAMES, GROWTH = 30, 1.5  # known when the motion is first told, and by what factor more each next time
+_NUMBERS = count(1)
 
 
 class Stopped(Exception):  # noqa: N818 - no error: somebody asked for it
@@ -67,6 +69,8 @@ class Analysis:
     """The analysis of a clip by some settings, in a thread of its own."""
 
     def __init__(self, info: MediaInfo, config: Config, gyro: Path | None) -> None:
+        self.number = next(_NUMBERS)
+        """Distinguishes it from analyses with other settings."""
         self.known: Known | None = None
         self.stage = Stage("analyse", 0, info.video.frames)
         self.error = ""
@@ -74,7 +78,7 @@ class Analysis:
         self.has_logs: bool | None = None
         """Whether there is any gyro log to compare with the motion; None until that is known."""
         self.ended = threading.Event()
-        self._info, self._config, self._gyro = info, config, gyro
+        self.info, self.config, self._gyro = info, config, gyro
         self._next_frames = FIRST_FRAMES
         self._stopped = False
         self._may_go_on = threading.Event()
@@ -111,11 +115,12 @@ class Analysis:
             self.ended.set()
 
     def _measure(self) -> None:
-        config = replace(self._config, render=RenderConfig())  # the analysis outlives a wrong output setting
-        plan = plan_run(self._info, config, Request(gyro=self._gyro, cached=True))
+        config = replace(self.config, render=RenderConfig())  # the analysis outlives a wrong output setting
+        plan = plan_run(self.info, config, Request(gyro=self._gyro, cached=True))
+        self.info = plan.info  # with its active area: the track overlay must analyse the same pixels
         clip = Clip(plan, self._report, on_frame=self._heard)
         self.has_logs = clip.logs is not None
-        if self._info.video.frames > GLIMPSED_FRAMES_MIN:
+        if self.info.video.frames > GLIMPSED_FRAMES_MIN:
             self._glimpse()
         known = Known(clip.motion, notes=clip.notes)
         if self.has_logs:
@@ -128,10 +133,10 @@ class Analysis:
 
     def _glimpse(self) -> None:
         """The first frames alone: in the whole analysis their motion waits for seconds of later ones."""
-        info, video = self._info, self._info.video
+        info, video = self.info, self.info.video
         stop = info.origin + round(GLIMPSE_FRAMES / (video.average_rate * video.time_base))
         with suppress(StabilizeError):  # a dark beginning, say; whatever matters, the whole analysis will tell
-            self.known = Known(measure(replace(info, span=replace(info.span, stop=stop)), self._config, None, False)[0])
+            self.known = Known(measure(replace(info, span=replace(info.span, stop=stop)), self.config, None, False)[0])
 
     def _report(self, stage: str, done: int, total: int) -> None:
         self._may_go_on.wait()

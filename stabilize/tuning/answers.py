@@ -21,6 +21,7 @@ from stabilize.tuning.labels import FULL_FRAME, OPEN_SECTION
 from stabilize.tuning.pictures import Pictures
 from stabilize.tuning.rendering import Rendering
 from stabilize.tuning.text import page_text
+from stabilize.tuning.tracks import TrackOverlay, layer_legend
 from stabilize.tuning.trim import parse_trim
 from stabilize.video.metadata.stereo import one_eye
 from stabilize.video.span import WHOLE, Span
@@ -48,6 +49,7 @@ class Session:
         self.clip, self.config, self.target, self.put_back = clip, config, target, put_back
         self.other_inputs = [file for file in other_inputs if file is not None]
         self.pictures = Pictures(clip.info)
+        self.tracks = TrackOverlay()
         self.rendering: Rendering | None = None
 
     @property
@@ -66,6 +68,7 @@ class Session:
             self.rendering.stop()
         self.clip.analysis.stop()
         self.pictures.close()
+        self.tracks.close()
 
     def config_of(self, asked: Mapping[str, Any]) -> Config:
         """The settings of a request."""
@@ -105,6 +108,7 @@ def clip_facts(session: Session, asked: Mapping[str, Any]) -> dict[str, Any]:
         "switches": [FULL_FRAME],
         "openSection": OPEN_SECTION,
         "masks": form.mask_names(session.config),
+        "layers": layer_legend(),
         "presets": form.presets(),
         "target": page_text(session.target.name),
         "settingsFile": page_text(_settings_file(session).name),
@@ -144,16 +148,18 @@ def solve(session: Session, asked: Mapping[str, Any]) -> dict[str, Any]:
     if solved is None:
         return said
     facts = shown.facts(solved.solution, solved.known.motion, solved.first)
-    return said | facts | {"number": solved.number, "whole": solved.known.is_whole}
+    return said | facts | {"number": solved.number, "whole": solved.known.is_whole, "analysis": analysis.number}
 
 
 def draft(session: Session, asked: Mapping[str, Any]) -> dict[str, Any]:
     """The path of some seconds around a frame, which is quick; nothing while their motion is not known."""
-    frame = asked.get("frame")
-    if type(frame) is not int or frame < 0:
-        raise UsageError(f"frame must be a non-negative integer, not {brief(frame)}")
-    found = session.clip.draft(session.config_of(asked), frame, session.trim_of(asked))
+    found = session.clip.draft(session.config_of(asked), _parse_frame(asked), session.trim_of(asked))
     return {} if found is None else shown.outline(found.path, found.first) | {"number": found.number}
+
+
+def tracks(session: Session, asked: Mapping[str, Any]) -> dict[str, Any]:
+    """The tracks of a few frames from one on, or the progress towards them."""
+    return session.tracks.facts(session.clip.analysis, _parse_frame(asked))
 
 
 def log(session: Session, asked: Mapping[str, Any]) -> dict[str, Any]:
@@ -206,6 +212,14 @@ def put_back(session: Session, asked: Mapping[str, Any]) -> dict[str, Any]:
     return {}
 
 
+def _parse_frame(asked: Mapping[str, Any]) -> int:
+    """Return the frame number of a request. Raises UsageError."""
+    frame = asked.get("frame")
+    if type(frame) is not int or frame < 0:
+        raise UsageError(f"frame must be a non-negative integer, not {brief(frame)}")
+    return frame
+
+
 def _settings_file(session: Session) -> Path:
     """The suggested name of the saved settings. It avoids the file of `--config`, which cannot be replaced."""
     stem, taken = session.clip.info.path.stem, {Path(file).name for file in session.other_inputs}
@@ -220,6 +234,7 @@ ANSWERS: dict[str, Answer] = {
     "state": state,
     "solve": solve,
     "draft": draft,
+    "tracks": tracks,
     "log": log,
     "render": render,
     "stop": stop,

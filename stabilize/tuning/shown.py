@@ -6,7 +6,7 @@ from typing import Any
 
 import numpy as np
 
-from stabilize.core import Float, Motion, PairStatus, StablePath
+from stabilize.core import Float, Float32, FrameGeometry, Motion, PairStatus, StablePath
 from stabilize.geometry.smoothing import true_runs
 from stabilize.path.measure import SolvedPath, kept, shake_along, steadied_parts
 from stabilize.reporting.displayed import scene_motion
@@ -61,11 +61,16 @@ def fields(path: StablePath, first: int, count: int) -> bytes:
     """Where the nodes of the output are in the frames from `first` on: (frames, rows, cols, 2) float32, as shares of
     the width and the height of the stored picture, from edge to edge.
     """
-    time_s, whole = path.timeline.time_s, path.geometry.whole
-    size, offset = np.array([whole.width, whole.height]), np.array(path.geometry.bars.sides[:2], np.float32)
+    time_s = path.timeline.time_s
     frames = range(first, min(first + min(count, FIELDS_MAX), len(time_s)))
-    found = [(path.field(frame, float(time_s[frame])).source_px + offset + 0.5) / size for frame in frames]
+    found = [frame_fractions(path.field(frame, float(time_s[frame])).source_px, path.geometry) for frame in frames]
     return np.array(found, np.float32).tobytes()
+
+
+def frame_fractions(points_px: Float | Float32, geometry: FrameGeometry) -> Float:
+    """Convert pixels (..., 2) of the active area to fractions of the whole stored frame, from edge to edge."""
+    whole, offset_px = geometry.whole, np.array(geometry.bars.sides[:2], np.float32)
+    return np.asarray((points_px + offset_px + 0.5) / np.array([whole.width, whole.height]), np.float64)
 
 
 def _as_filmed(path: SolvedPath, shake: Float) -> np.ndarray:

@@ -1,4 +1,6 @@
-// The picture as filmed, and on it what the steady one shows of it.
+// The input frame with its overlays: the crop window and the tracks.
+
+const DOT_PX = 2.4; // the radius of a track's dot on the screen
 
 export class Filmed {
   #canvas; #context;
@@ -26,6 +28,28 @@ export class Filmed {
     context.rect(-width / 2, -height / 2, width, height);
     context.fillStyle = "rgba(0, 0, 0, .45)";
     context.fill("evenodd");
+  }
+
+  // A dot for each track, hollow for an outlier, and a line to its next position. Call it right after `draw`, which sets the rotation.
+  drawTracks({ width, height }, tracks, layers) {
+    const canvas = this.#canvas, context = this.#context;
+    const magnification = Math.min(canvas.clientWidth / canvas.width, canvas.clientHeight / canvas.height);
+    const radius = Math.max(Math.min(DOT_PX / magnification, Math.max(width, height) / 180), 1.5);
+    const at = (x, y) => [(x - 0.5) * width, (y - 0.5) * height];
+    for (const [x, y, nextX, nextY, layer, isInlier] of tracks) {
+      const { colour } = layers[layer], disc = (size, fillStyle) => {
+        context.beginPath();
+        context.arc(...at(x, y), size * radius, 0, 2 * Math.PI);
+        Object.assign(context, { fillStyle }).fill();
+      };
+      disc(1.35, "#000a");
+      context.beginPath();
+      context.moveTo(...at(x, y));
+      context.lineTo(...at(nextX, nextY));
+      Object.assign(context, { strokeStyle: colour, lineWidth: radius / 2 }).stroke();
+      disc(1, colour);
+      if (!isInlier) disc(0.55, "#000");
+    }
   }
 }
 

@@ -17,11 +17,13 @@ import { Store, same } from "./state.js";
 import { Steady } from "./steady.js";
 import { Subject } from "./subject.js";
 import { Timeline } from "./timeline.js";
+import { Tracks } from "./tracks.js";
 
 const AHEAD_FRAMES = 24, POLL_MS = 250, NOTICE_MS = 6000;
 const DRAFT_FRAMES_MIN = 700; // of a clip; a shorter one is solved whole nearly as soon
 const MARK_MS = 250; // between moves of the cursors while it plays: without a GPU they take time from the pictures
 const REST_MS = 300; // after a draft, before the whole is solved: that cannot be stopped, and would slow the next draft
+const INPUT_VIEWS = ["beside", "wipe", "filmed"]; // those that show the input, and so its overlays
 const clip = await ask("clip").catch((error) => { problem(error); throw error; });
 const clock = new Clock(clip), store = new Store(changed);
 const controls = new Controls(byId("controls"), clip, store, {
@@ -45,6 +47,7 @@ function notice(text) {
 // ---- views ----------------------------------------------------------------------------------------------------------
 const pictures = new Pictures((pts) => { if (pts === clock.pts(frame)) draw(); });
 const filmed = new Filmed(byId("filmed"));
+const tracks = new Tracks(byId("layers"), clip.layers, draw);
 let steady = null;
 try { steady = new Steady(byId("steady"), clip); } catch (error) { problem(error); }
 const pixels = new Pixels(problem);
@@ -62,12 +65,16 @@ function draw() {
   const [first, last] = marked(), isMarked = frame >= first && frame <= last;
   const shown = isMarked ? [draft, path].find((one) => one?.has(frame)) : undefined;
   pixels.show(shown === path && !draft ? path?.facts.number : undefined, frame, playing);
+  const showsTracks = byId("show-tracks").checked && INPUT_VIEWS.includes(store.view.look);
+  if (!showsTracks) tracks.hide();
   const bitmap = pictures.get(clock.pts(frame));
   if (!bitmap) return false;
   if (previews.frames) return previews.draw(bitmap, frame);
   const field = shown?.field(frame);
   if (shown && !field) return false;
-  filmed.draw(bitmap, field, shown?.facts.nodes, clip.rotation);
+  const frameTracks = showsTracks ? tracks.show(frame) : [];
+  filmed.draw(bitmap, byId("show-crop").checked ? field : undefined, shown?.facts.nodes, clip.rotation);
+  if (frameTracks?.length) filmed.drawTracks(bitmap, frameTracks, clip.layers);
   regions.draw();
   subject.draw(controls.get("motion.subject"), clock.seconds(frame));
   if (field) steady?.draw(bitmap, field, shown.facts); else steady?.drawUnchanged(bitmap);
@@ -75,7 +82,7 @@ function draw() {
   const state = !isMarked ? "outside the in and out points" : !shown ? "not ready yet" : shown === draft ? "draft" : draft ? "previous settings" : "";
   setText(byId("steady-state"), state && `: ${state}`);
   document.body.dataset.drawn = field ? `${frame} ${shown.facts.number}` : "";
-  return true;
+  return frameTracks !== undefined;
 }
 
 let markedAt = 0;
@@ -124,6 +131,7 @@ function look(way) {
   pixels.open(way === "pixels");
   byId("screens").className = `screens ${way}`;
   pixels.place();
+  for (const box of document.querySelectorAll(".overlays input")) box.disabled = !INPUT_VIEWS.includes(way);
   byId("share").hidden = way !== "wipe";
   if (way === "presets") { previewFromHere(); play(); } else previews.open(null);
   draw();
@@ -255,6 +263,7 @@ const preview = oneAtATime(() => previews.solve((preset) => ({ ...store.state, s
 
 function show(facts) {
   path = new Path(facts, draw);
+  tracks.follow(facts);
   clock.learn(facts.pts, facts.whole);
   byId("verdict").textContent = byId("verdict").title = facts.whole ? facts.verdict : `So far: ${facts.verdict}`;
   byId("smoothing").textContent = facts.smoothing ? `Smoothing time: ${facts.smoothing}` : "";
@@ -322,15 +331,20 @@ const clicks = {
 for (const [id, action] of Object.entries(clicks)) byId(id).addEventListener("click", action);
 listenForKeys({
   "undo": clicks.undo, "redo": clicks.redo, " ": clicks.play, "i": clicks["mark-in"], "o": clicks["mark-out"], "x": clicks.unmark,
+  "c": () => byId("show-crop").click(), "t": () => byId("show-tracks").click(),
   "arrowleft": clicks.back, "arrowright": clicks.forward,
   "arrowup": () => seek(frame + Math.round(clip.rate)), "arrowdown": () => seek(frame - Math.round(clip.rate)),
 });
 // After a mouse click, Space and the arrow keys should control playback, not repeat the click or switch the view.
-document.addEventListener("click", ({ target, detail }) => { if (detail) target.closest("button, summary, input[type=radio]")?.blur(); });
+document.addEventListener("click", ({ target, detail }) => { if (detail) target.closest("button, summary, input[type=radio], .overlays input")?.blur(); });
 byId("presets").append(...clip.presets.map((one) => button(one.name, `${one.name}: ${one.text}`, () => applyPreset(one))));
 for (const [id, usual] of [["target", clip.target], ["settings-file", clip.settingsFile]]) {
   byId(id).value = store.view[id] ?? usual;
   byId(id).addEventListener("input", () => { store.view[id] = byId(id).value; });
+}
+for (const box of document.querySelectorAll(".overlays input")) {
+  box.checked = store.view[box.id] ?? box.defaultChecked;
+  box.addEventListener("change", () => { store.view[box.id] = box.checked; draw(); });
 }
 byId("target").addEventListener("change", solve);
 byId("seek").addEventListener("input", (event) => seek(Number(event.target.value)));
