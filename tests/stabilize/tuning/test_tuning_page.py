@@ -244,8 +244,11 @@ def test_each_preset_plays_in_a_loop_and_is_chosen_by_its_picture(browser: Chrom
     says(browser, "#previews > :last-child", "cropping ratio")
     for moment in ("> 25", "< 20"):
         browser.wait(f"document.getElementById('seek').value {moment}")
-    pictures = browser.run("""document.getElementById('seek').dispatchEvent(new Event('input'));
-        [...document.querySelectorAll('#previews canvas')].map((one) => one.toDataURL())""")
+    # Under load, the fields of a preview may still be on their way.
+    browser.wait("""document.getElementById('seek').dispatchEvent(new Event('input'));
+        var drawn = [...document.querySelectorAll('#previews canvas')].map((one) => one.toDataURL());
+        drawn.every((one) => one.length > 20000)""")
+    pictures = browser.run("drawn")
     assert len(set(pictures)) >= 4 and min(map(len, pictures)) > 20_000
     browser.drag("#previews > :nth-child(4)", MIDDLE)
     says(browser, "#command", "--zoom static")
