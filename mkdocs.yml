@@ -75,6 +75,7 @@ nav:
       - Command line: cli.md
       - Summary, warnings and notes: messages.md
       - Settings: settings.md
+      - Panels of inspect: inspect.md
       - Timeline of inspect and plot: timeline.md
       - Motion and path files: saved-arrays.md
       - Size limits: limits.md

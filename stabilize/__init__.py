@@ -21,6 +21,7 @@ if TYPE_CHECKING:
     from stabilize import metrics as metrics
     from stabilize.batches.jobs import Job, find_jobs
     from stabilize.batches.run import batch
+    from stabilize.inspection.run import inspect_run
     from stabilize.notes.note import Note
     from stabilize.path.measure import cropping_ratio, kept, shake
     from stabilize.path.whole_frame import ActiveAreaWarning, whole_frame_field
@@ -48,6 +49,7 @@ __all__ = [
     "cropping_ratio",
     "find_jobs",
     "gyro_rotation",
+    "inspect_run",
     "join",
     "kept",
     "live",
@@ -75,6 +77,7 @@ _WHERE = {
     "cropping_ratio": "stabilize.path.measure",
     "find_jobs": "stabilize.batches.jobs",
     "gyro_rotation": "stabilize.pipeline",
+    "inspect_run": "stabilize.inspection.run",
     "join": "stabilize.video.chapters.joining",
     "kept": "stabilize.path.measure",
     "live": "stabilize.streaming.arrays",

@@ -30,6 +30,7 @@ ALLOWED = {  # (file, what it calls): why that reaches no path of a user
     ("stabilize/nets/weights/download.py", "part.open"): "what came of a download, in our own folder for weights",
     ("stabilize/pipeline/sinks.py", "VideoWriter"): "ours, which writes into a pending file",
     ("stabilize/rendering/side_by_side.py", "VideoWriter"): "the same",
+    ("stabilize/inspection/writers.py", "VideoWriter"): "the same",
     ("stabilize/handover/inverse.py", "VideoWriter"): "the same",
     ("stabilize/cli/run.py", "file.open"): "standard input, in a temporary folder",
     ("stabilize/cli/tune.py", "webbrowser.open"): "no file",

@@ -98,13 +98,13 @@ def solve(
     from stabilize.pipeline.source import select_video
     from stabilize.runtime import spool
     from stabilize.storage.input_files import run_inputs
-    from stabilize.storage.motion_file import fingerprint, load_motion
+    from stabilize.storage.motion_file import check_origin, fingerprint, load_motion
     from stabilize.storage.path_file import save_path
 
     if not saved.is_trf(motion):
         loaded, origin = load_motion(motion)
         if video is not None:
-            saved.check_origin(video, origin, motion)
+            check_origin(video, origin, motion)
     elif video is None:
         raise UsageError(f"{motion}: a .trf file has no frame size or timestamps: add --video IN")
     else:

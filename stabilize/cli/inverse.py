@@ -6,13 +6,12 @@ from pathlib import Path
 
 from stabilize.cli.inputs import Input
 from stabilize.cli.progress import progress
-from stabilize.cli.saved import check_origin
 from stabilize.cli.summary import show_warnings
 from stabilize.errors import UsageError
 from stabilize.handover.inverse import render_inverse
 from stabilize.notes.note import notes_json
 from stabilize.settings.config import Config
-from stabilize.storage.motion_file import fingerprint
+from stabilize.storage.motion_file import check_origin, fingerprint
 from stabilize.storage.path_file import load_path
 from stabilize.video.decode.interlace_detection import with_interlacing
 from stabilize.video.probe import probe

@@ -5,7 +5,8 @@ from __future__ import annotations
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from stabilize.errors import MotionError, UsageError
+from stabilize.errors import UsageError
+from stabilize_aliases.old_names import keep_old_names
 
 # The library is imported inside the functions, so that --help is fast.
 if TYPE_CHECKING:
@@ -16,7 +17,6 @@ if TYPE_CHECKING:
     from stabilize.reporting.solution import Solution
     from stabilize.runtime.progress import StageProgress
     from stabilize.settings.config import Config
-    from stabilize.storage.motion_file import Fingerprint
     from stabilize.video.probe import MediaInfo
 
 
@@ -46,7 +46,7 @@ def is_trf(file: Path) -> bool:
 def motion_of(file: Path, video: MediaInfo, config: Config, progress: StageProgress | None = None) -> Motion:
     """Load a motion, ours or vid.stab's. Raises MotionError if it belongs to another video."""
     from stabilize.motion.display import displayed
-    from stabilize.storage.motion_file import load_motion
+    from stabilize.storage.motion_file import check_origin, load_motion
 
     if is_trf(file):
         from stabilize.handover.vidstab import load_trf
@@ -61,6 +61,7 @@ def motion_of(file: Path, video: MediaInfo, config: Config, progress: StageProgr
 def solution_of(file: Path, video: Path) -> Solution:
     """Load a path. Raises MotionError if it belongs to another video."""
     from stabilize.reporting.solution import Solution
+    from stabilize.storage.motion_file import check_origin
     from stabilize.storage.path_file import load_path
 
     if is_trf(file):
@@ -70,19 +71,12 @@ def solution_of(file: Path, video: Path) -> Solution:
     return Solution(path, evidence, {})
 
 
-def check_origin(video: Path, origin: Fingerprint | None, file: Path) -> None:
-    """Raises MotionError if a file was made of another video."""
-    from stabilize.storage.motion_file import fingerprint
-
-    if origin is not None and origin != fingerprint(video):
-        raise MotionError(
-            f"{file} belongs to another video, or to an earlier version of {video}; analyse the video again"
-        )
-
-
 def check_solved(choices: Choices, gyro: Path | None) -> None:
     """Raises UsageError for what has no effect on a saved path."""
     reason = "the path is already solved; pass it to `solve` instead, or render with --motion"
     choices.check_unused("gyro", "fuse", "path", reason=reason)
     if gyro is not None:
         raise UsageError(f"--gyro has no effect here: {reason}")
+
+
+keep_old_names(__name__)

@@ -4,10 +4,11 @@ from __future__ import annotations
 
 import logging
 from collections import deque
-from collections.abc import Generator, Iterable, Iterator, Sequence
+from collections.abc import Callable, Generator, Iterable, Iterator, Sequence
 from contextlib import closing
 from dataclasses import dataclass, replace
 from functools import partial
+from typing import TypeVar
 
 from stabilize import kernels
 from stabilize.core import StablePath, Timeline
@@ -57,6 +58,7 @@ from stabilize_system.messages import Message, Option
 
 logger = logging.getLogger(__name__)
 
+T = TypeVar("T")
 MAX_WORKERS = 4  # composing threads, if frames are large or each thread needs much memory of its own
 WORKER_PIXELS_MAX = 16 * 1920 * 1080  # in the frames of all threads, if there are more than MAX_WORKERS
 FRAMES_AHEAD = 1  # frames decoded in advance; the composing threads already run ahead of the encoder
@@ -104,6 +106,16 @@ class FrameRenderer:
         Without `seek`, the frames before the part are decoded too, so that the warnings and repaired timestamps are
         those of a whole pass.
         """
+        return self._render(part, source, seek, lambda centre: centre.frame.pts)
+
+    def frames_with_input(self, part: slice | None = None) -> Generator[tuple[SourceFrame, Frame]]:
+        """Like `frames`, each with the decoded input frame to which it belongs."""
+        return self._render(part, None, True, lambda centre: centre)
+
+    def _render(
+        self, part: slice | None, source: OpenInput | None, seek: bool, keep: Callable[[SourceFrame], T]
+    ) -> Generator[tuple[T, Frame]]:
+        """Yield each output frame with what `keep` returns for its input frame."""
         info, path, config, framing = self.info, self.path, self._config, self._framing
         warp = open_backend(config, info.video.colour.chroma_location)
         composer, schedule = _composer(info, path, config, framing, self._masks), _schedule(self.output, path, config)
@@ -112,11 +124,11 @@ class FrameRenderer:
         else:
             own, around = _spans(info, path, part, composer, config)
             reading = read_frames(info, around if seek else replace(around, start=info.span.start), self._form)
-        sources_pts: deque[int] = deque()
+        kept: deque[T] = deque()
 
         def record_slots(centre: SourceFrame, following: SourceFrame | None) -> Sequence[Slot]:
             slots = schedule(centre, following)
-            sources_pts.extend([centre.frame.pts] * len(slots))
+            kept.extend([keep(centre)] * len(slots))
             return slots
 
         with prefetch(reading, FRAMES_AHEAD) as decoded:
@@ -135,7 +147,7 @@ class FrameRenderer:
             logger.debug("the compiled kernels are %s", "in use" if kernels.USED else "not in use")
             composed = output_frames(sources, path, warp, composer, record_slots, own, self.size, workers=workers)
             with closing(composed) as frames:
-                yield from ((sources_pts.popleft(), frame) for frame in frames)
+                yield from ((kept.popleft(), frame) for frame in frames)
         self.warnings = (*reading.report.warnings, *self.warnings, *matching.warnings, *composer.warnings())
 
     def input_defects(self) -> tuple[bool, bool]:

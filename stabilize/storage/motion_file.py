@@ -8,6 +8,7 @@ import re
 from contextlib import suppress
 from dataclasses import asdict, dataclass, fields
 from fractions import Fraction
+from pathlib import Path
 from typing import Any
 
 import numpy as np
@@ -19,7 +20,7 @@ from stabilize.core.checks import require
 from stabilize.core.geometry import NO_BARS, Bars
 from stabilize.core.matches import COORDINATE_UNITS_MAX, Matches
 from stabilize.core.source import SourceVideo
-from stabilize.errors import InputError, file_errors
+from stabilize.errors import InputError, MotionError, file_errors
 from stabilize.fusion.gyro.sync_ranges import sync_time_filter
 from stabilize.geometry.grid import node_positions, sample
 from stabilize.motion.fitting.mesh import mesh_shape
@@ -70,6 +71,14 @@ def fingerprint(path: str | os.PathLike[str], size_bytes: int | None = None) -> 
     except OSError as error:
         raise InputError(f"{os.fspath(path)}: cannot be read ({error.strerror})") from error
     return Fingerprint(size, digest.hexdigest())
+
+
+def check_origin(video: Path, origin: Fingerprint | None, file: Path) -> None:
+    """Raise MotionError if a file was made of another video."""
+    if origin is not None and origin != fingerprint(video):
+        raise MotionError(
+            f"{file} belongs to another video, or to an earlier version of {video}; analyse the video again"
+        )
 
 
 def _schema_2(archive: Archive) -> None:

@@ -10,6 +10,7 @@ NAMES: Table = {
         processes="local_workers", cluster="cluster_workers", clips_that_fit="default_worker_count"
     ),
     "stabilize.cli.options": moved("stabilize.settings.parsing", "parse_clock"),
+    "stabilize.cli.saved": moved("stabilize.storage.motion_file", "check_origin"),
     "stabilize.config": {"WarpConfig": Today("RenderConfig")},
     "stabilize.inspection.path_plot": moved("stabilize.reporting.displayed", "scene_motion")
     | moved("stabilize_system.charts", "colour"),

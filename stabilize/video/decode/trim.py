@@ -19,7 +19,7 @@ from stabilize.settings import PartConfig
 from stabilize.video.buffers import convert_decoded, frame_layout, plane_views
 from stabilize.video.decode.container import open_container, pick_video
 from stabilize.video.decode.reader import to_gray8
-from stabilize.video.probe import MediaInfo
+from stabilize.video.probe import MediaInfo, VideoInfo
 from stabilize.video.span import Span
 from stabilize_system.messages import Message, Option
 
@@ -47,6 +47,11 @@ def part_of(info: MediaInfo, config: PartConfig) -> MediaInfo:
     frames = min(video.frames, round(left_s * video.average_rate))
     used = replace(info, span=span, duration_s=left_s, video=replace(video, frames=frames))
     return replace(used, origin=start, skipped_s=(start - info.origin) * video.time_base)
+
+
+def frame_number(video: VideoInfo, pts: int) -> int:
+    """Return the number of the frame at a timestamp, counted from 0. It is an estimate if the frame rate varies."""
+    return max(round((float(pts * video.time_base) - video.start_s) * video.average_rate), 0)
 
 
 def sample_frames(

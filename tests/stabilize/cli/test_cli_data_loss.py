@@ -63,6 +63,12 @@ WRITERS = {
     "live": [("a.mp4 -o o.mkv --config my.toml", "o.mkv", "a.mp4 my.toml")],
     "metrics": [("b.mp4 --ref a.mp4 --csv o.csv --report o.html", name, "a.mp4 b.mp4") for name in ("o.csv", "o.html")],
     "score": [("pairs.csv -o out", "out/robust.md", "pairs.csv a.mp4 b.mp4")],
+    "inspect": [
+        (f"a.mp4 -o o.html --gyro logs/x_gyro.txt {SETTINGS}", "o.html", f"{CLIP} {GYRO}"),
+        ("a.mp4 --motion m.npz --path p.npz", "a_inspect.mp4", "m.npz p.npz"),
+        ("a.mp4 --save-flow out", "out/000001.flo", "a.mp4"),
+        ("seq -o o.png", "o.png", FRAMES),
+    ],
     "plot": [("p.npz -o o.html", "o.html", "p.npz")],
     "gyro sync": [
         ("a.mp4 logs/x_gyro.txt --lens lens.json --plot o.png", "o.png", f"a.mp4 lens.json {GYRO}"),

@@ -23,6 +23,7 @@ WRITES = {
     "handover in/a.mp4 --path path.npz -o out.csv": "out.csv",
     "metrics in/a_copy.mp4 --ref in/a.mp4 --report out.html": "out.html",
     "score in -o out -j 1": "out/robust.md",
+    "inspect in/a.mp4 --panel-size 160 -o out.mp4": "out.mp4",
     "plot path.npz -o out.html": "out.html",
     "gyro export walk.csv -o out.gcsv": "out.gcsv",
 }

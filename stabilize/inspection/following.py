@@ -1,0 +1,56 @@
+"""Measure how far a solved path follows the subject instead of the scene.
+
+The crop window moves with `scene + weight * (subject - scene)`, plus a smooth motion. The weight is therefore the slope
+of a local regression between accelerations. It needs only the warp fields, so it applies to any solver or saved path.
+"""
+
+from __future__ import annotations
+
+import numpy as np
+
+from stabilize.core import Float, Motion, StablePath
+from stabilize.geometry.grid import sample
+from stabilize.geometry.smoothing import gaussian_mean, in_frames
+from stabilize.geometry.subject import displacement_at
+from stabilize.motion.fitting.models import transfer
+from stabilize.runtime import spool
+
+SIGMA_S = 0.5  # of the regression's Gaussian window
+NOISE_UNITS = 1e-4  # 0.03 px of 640: a smaller relative acceleration does not tell the layers apart
+
+
+def subject_weights(motion: Motion, path: StablePath) -> Float:
+    """Return for each frame (n,) 0 if the path holds the scene steady, up to 1 if it holds the subject steady."""
+    weights, subject = np.zeros(len(motion.timeline)), motion.subject
+    if subject is None:
+        return weights
+    is_seen = (subject.weight > 0) & motion.measured
+    own_shift = displacement_at(subject.step, subject.centre[:-1])
+    # The shifts of the subject and of the crop window in each pair, both relative to the scene.
+    subject_shift, window_shift = np.column_stack([own_shift.real, own_shift.imag]), np.zeros((len(is_seen), 2))
+    for part in spool.chunks(len(is_seen), motion.mesh):
+        pairs = (part.start + np.flatnonzero(is_seen[part])).tolist()
+        centres = {frame: _window_centre(path, frame) for frame in {*pairs, *(pair + 1 for pair in pairs)}}
+        for pair in pairs:
+            points = np.array([subject.centre[pair], centres[pair]])
+            local_motion = sample(motion.mesh[pair][None], points[None], motion.geometry.half_extent)[0]
+            with_scene = transfer(motion.H_next_prev[pair], points) + local_motion
+            subject_shift[pair] -= with_scene[0] - points[0]
+            window_shift[pair] = centres[pair + 1] - with_scene[1]
+    sigma = in_frames(SIGMA_S, motion.timeline.interval_s)
+    for shot in motion.shots:
+        inside = slice(shot.start, shot.stop - 1)
+        if shot.stop - shot.start >= 3:
+            is_known = is_seen[inside][1:] & is_seen[inside][:-1]
+            of_subject = np.diff(subject_shift[inside], axis=0) * is_known[:, None]
+            of_window = np.diff(window_shift[inside], axis=0)
+            covariance = gaussian_mean((of_subject * of_window).sum(axis=1), sigma)
+            variance = gaussian_mean((of_subject**2).sum(axis=1), sigma)
+            weights[shot] = np.pad(covariance / (variance + NOISE_UNITS**2), 1, mode="edge")
+    return np.asarray(weights.clip(0, 1) * (subject.share > 0))
+
+
+def _window_centre(path: StablePath, frame: int) -> Float:
+    """Return the point (2,) of an input frame, in units, that appears at the centre of the output."""
+    source_px = path.field(frame, path.timeline.time_at(frame)).source_px
+    return path.geometry.to_unit(sample(source_px[None], np.zeros((1, 1, 2)), (1.0, 1.0))[0, 0])

@@ -1,0 +1,79 @@
+"""The panels of the path and the renderer: the crop window, the output, its filled pixels, and slit scans."""
+
+from __future__ import annotations
+
+import cv2
+import numpy as np
+
+from stabilize.core import Float, StablePath, UInt8
+from stabilize.inspection.drawing import RED, YELLOW, Rgb, draw_lines, tint
+from stabilize.inspection.layout import Key
+from stabilize.inspection.panel import BARS_KEY, Panel, PanelContext, PanelFrame
+from stabilize.rendering.fill.mask import NEIGHBOURS, SYNTHETIC
+
+NEIGHBOUR_COLOUR: Rgb = (40, 200, 255)
+FILL_OPACITY = 0.6
+
+
+def crop_outline(path: StablePath, index: int) -> Float:
+    """Return the edge of an output frame in its input frame, as a closed line (k, 2) in the unit frame."""
+    nodes = path.field(index, path.timeline.time_at(index)).source_px.astype(np.float64)
+    return path.geometry.to_unit(np.concatenate([nodes[0], nodes[1:, -1], nodes[-1, -2::-1], nodes[-2::-1, 0]]))
+
+
+def crop_panel(context: PanelContext) -> Panel:
+    """Return the panel of the input with the part of it that the output shows."""
+    view, geometry = context.input_view, context.input_view.geometry
+    frame_area = 4 * geometry.half_extent[0] * geometry.half_extent[1]
+    bar_fraction = 1 - geometry.width * geometry.height / (geometry.whole.width * geometry.whole.height)
+    reference = (
+        f"the active area. Black bars take {bar_fraction:.0%} of the frame" if geometry.bars else "the frame's area"
+    )
+
+    def draw(frame: PanelFrame) -> tuple[UInt8, str]:
+        image, outline = frame.input.copy(), crop_outline(context.path, frame.index)
+        context.mark_bars(image)
+        draw_lines(image, view.to_px(outline)[None], YELLOW, 2)
+        return image, f"The window has {cv2.contourArea(outline.astype(np.float32)) / frame_area:.0%} of {reference}."
+
+    legend = [Key("line", YELLOW, "edge of the output"), *([BARS_KEY] if geometry.bars else [])]
+    return Panel("Input with the crop window", legend, draw)
+
+
+def output_panel(context: PanelContext) -> Panel:
+    """Return the panel of the rendered frames."""
+    zoom, (width, height) = 1 / context.path.width_share, context.output_view.geometry.displayed_size
+    description = f"{width:.0f}x{height:.0f} px, border: {context.path.border}"
+    return Panel("Output", (), lambda frame: (frame.output, f"{description}, zoom {zoom[frame.index]:.2f}."))
+
+
+def fill_panel(context: PanelContext) -> Panel:
+    """Return the panel that says where each pixel of the output comes from."""
+
+    def draw(frame: PanelFrame) -> tuple[UInt8, str]:
+        gray = cv2.cvtColor(frame.output, cv2.COLOR_RGB2GRAY)
+        image = np.asarray(cv2.cvtColor(gray, cv2.COLOR_GRAY2RGB), np.uint8)
+        if frame.fill_mask is None:
+            return image, "Nothing is filled, because the output is cropped."
+        mask = context.output_view.spread(frame.fill_mask)
+        is_borrowed, is_synthetic = mask == NEIGHBOURS, mask == SYNTHETIC
+        tint(image, is_borrowed, NEIGHBOUR_COLOUR, FILL_OPACITY)
+        tint(image, is_synthetic, RED, FILL_OPACITY)
+        return image, f"{is_borrowed.mean():.1%} from other frames, {is_synthetic.mean():.1%} synthesised."
+
+    legend = [
+        Key("area", (150, 150, 150), "this frame"),
+        Key("area", NEIGHBOUR_COLOUR, "other frames"),
+        Key("area", RED, "inpainted or padded"),
+    ]
+    return Panel("Source of each output pixel", legend, draw)
+
+
+def slits_panel(context: PanelContext) -> Panel:
+    """Return the panel of the slit scans that end with the current frame."""
+    duration_s = context.scans.frames * context.path.timeline.interval_s
+    caption = (
+        f"Centre column (y) and row (x) over up to {duration_s:.1f} s; time runs to the right. "
+        "Ripples are shake, and slopes are drift."
+    )
+    return Panel("Slit scans", (), lambda _: (context.scans.image, caption))

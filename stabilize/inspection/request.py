@@ -1,0 +1,144 @@
+"""What to show of a run and where to write it, with the checks that come before any work."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass
+from pathlib import Path
+
+from stabilize.core import Timeline
+from stabilize.errors import UsageError, file_errors
+from stabilize.inspection.sheets import PANELS
+from stabilize.pipeline.plan import RunPlan
+from stabilize.settings.parsing import parse_clock
+from stabilize.settings.schema import brief
+from stabilize.video.encode.containers import CONTAINERS
+from stabilize.video.image_sequence import is_pattern
+from stabilize_system import check_files
+from stabilize_system.collisions import File
+from stabilize_system.messages import Message, Option
+
+PANEL_PX_MIN, PANEL_PX_MAX = 160, 1920
+LARGE_PANEL_PX, SMALL_PANEL_PX = 640, 480
+LARGE_VIDEO_PX = 1280  # long side from which a run takes so long that large panels add little to it
+
+
+@dataclass(frozen=True, slots=True)
+class InspectionRequest:
+    """The arguments of `inspect_run` that are not those of a run. Raises UsageError for invalid ones."""
+
+    target: Path
+    show: str | Sequence[str] | None = None
+    at: float | str | None = None
+    panel_size: int | None = None
+    save_flow: Path | None = None
+
+    def __post_init__(self) -> None:
+        if self.suffix not in (".png", ".html", *CONTAINERS) or is_pattern(self.target):
+            raise UsageError(
+                f"{self.target}: the output must be a video (such as .mp4), one .png image or an .html page"
+            )
+        if self.at_s is not None and self.suffix != ".png":
+            raise UsageError(
+                Message(
+                    Option("--at"),
+                    " selects the frame of a .png output: remove it, or trim with ",
+                    Option("--start"),
+                    " and ",
+                    Option("--end"),
+                )
+            )
+        size = self.panel_size
+        if size is not None and not (isinstance(size, int) and PANEL_PX_MIN <= size <= PANEL_PX_MAX):
+            raise UsageError(
+                Message(Option("--panel-size"), f" must be a whole number of pixels, {PANEL_PX_MIN} to {PANEL_PX_MAX}")
+            )
+        for name in self.panels(has_fill=True) or [""]:
+            if name not in PANELS:
+                raise UsageError(
+                    Message(Option("--show"), f": there is no panel {brief(name)}; choose from {', '.join(PANELS)}")
+                )
+
+    @property
+    def suffix(self) -> str:
+        """The extension of the target, in lower case."""
+        return self.target.suffix.lower()
+
+    @property
+    def at_s(self) -> float | None:
+        """The time of the image in seconds, if one is given."""
+        if self.at is None:
+            return None
+        time_s = parse_clock(str(self.at))
+        if not isinstance(time_s, int | float) or not 0 <= time_s < math.inf:
+            raise UsageError(Message(Option("--at"), f": {brief(self.at)} is not a time; give seconds or MM:SS"))
+        return float(time_s)
+
+    def panels(self, has_fill: bool) -> list[str]:
+        """Return the names of the panels in order. By default, `fill` is among them only if the run fills borders."""
+        if self.show is None:
+            return [name for name in PANELS if name != "fill" or has_fill]
+        lists = [self.show] if isinstance(self.show, str) else self.show
+        return list(dict.fromkeys(name.strip().lower() for names in lists for name in names.split(",")))
+
+    def long_side(self, plan: RunPlan) -> int:
+        """Return the even long side of a panel in px."""
+        if self.panel_size is not None:
+            return self.panel_size // 2 * 2
+        is_large = self.suffix == ".png" or max(plan.info.video.geometry.displayed_size) >= LARGE_VIDEO_PX
+        return LARGE_PANEL_PX if is_large and self.suffix != ".html" else SMALL_PANEL_PX
+
+    def check_files(self, inputs: Iterable[File], overwrite: bool) -> None:
+        """Refuse outputs that are inputs, that exist or that cannot be written. Raises UsageError, OutputError."""
+        flow_files = [] if self.save_flow is None else sorted(self.save_flow.glob("[0-9]" * 6 + "*.flo"))
+        with file_errors():
+            check_files(inputs, [self.target, *flow_files], overwrite)
+
+    def check_run(self, plan: RunPlan, saved: Timeline | None) -> None:
+        """Raise UsageError for a run that cannot be shown. `saved` is the timeline of a saved motion or path."""
+        if plan.info.video.stereo is not None:
+            raise UsageError(
+                Message("3-D video cannot be inspected: extract one view, or add ", Option("--stereo", "off"))
+            )
+        if plan.config.render.has_own_times:
+            raise UsageError(
+                Message(
+                    "the panels need the input's timing: remove ",
+                    Option("--slow"),
+                    ", ",
+                    Option("--speed"),
+                    ", ",
+                    Option("--output-fps"),
+                    " and ",
+                    Option("--hyperlapse"),
+                )
+            )
+        if saved is not None and self.save_flow is not None:
+            raise UsageError(
+                Message(
+                    Option("--save-flow"),
+                    " writes the flow of a new analysis: remove ",
+                    Option("--motion"),
+                    " and ",
+                    Option("--path"),
+                )
+            )
+        if saved is not None and self.suffix == ".html" and not plan.info.span.contains_each(saved.pts).all():
+            raise UsageError(
+                Message(
+                    "a page shows all frames of a saved file: remove ",
+                    Option("--start"),
+                    " and ",
+                    Option("--end"),
+                    ", or write a video",
+                )
+            )
+        start_s = plan.config.part.start_s
+        end_s = start_s + (plan.info.duration_s or math.inf)
+        if self.at_s is not None and not start_s <= self.at_s <= end_s:
+            raise UsageError(
+                Message(
+                    Option("--at", self.at), f" is outside the inspected part: choose {start_s:.2f} to {end_s:.2f} s"
+                )
+            )
