@@ -70,12 +70,12 @@ _DEFINITIONS = {
         "Comparable with results of this script on the same clips",
     ),
     "difrint-v0": (
-        "the first script of DIFRINT (Choi and Kweon, TOG 2020), with SIFT in place of SURF",
-        "Approximately comparable with results of that script on the same clips",
+        "the first script of DIFRINT, with SIFT in place of SURF",
+        "Approximately comparable with results of that script (Choi and Kweon, TOG 2020) on the same clips",
     ),
     "nndvs": (
-        "the script of NNDVS (Zhang et al., ICCV 2023), with SIFT matches in place of its network's flow",
-        "Approximately comparable with results of that script on the same clips",
+        "the script of NNDVS, with SIFT matches in place of its network's flow",
+        "Approximately comparable with results of that script (Zhang et al., ICCV 2023) on the same clips",
     ),
 }
 PAPER_MODES_HINT = "For the papers' scripts, use --mode dvs (DVS), difrint (DIFRINT) or nndvs (NNDVS)."
