@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 
 import numpy as np
+from numpy.typing import NDArray
 
 from stabilize.core import Motion
 from stabilize.errors import MotionError
@@ -12,7 +13,7 @@ from stabilize.geometry.rotation import CameraRotation
 from stabilize.inspection.flow import FlowRecorder
 from stabilize.inspection.tracks import TrackRecorder
 from stabilize.notes.inspection import motion_missing, motion_not_reproduced
-from stabilize.notes.note import Note
+from stabilize.notes.note import Note, as_notes
 from stabilize.pipeline.analysis import measure
 from stabilize.pipeline.clip import Clip
 from stabilize.pipeline.plan import RunPlan
@@ -53,7 +54,7 @@ class ObservedRun:
     motion: Motion | None
     """None for a saved path without its motion."""
     rotation: CameraRotation | None
-    """The gyro log's rotation; None without a log, and for a saved path."""
+    """The gyro log's rotation with the weights that the path used; None without a log, and for a saved path."""
     recorders: Recorders | None
     """The tracks and the flow that gave `motion`; None if they are not needed or not available."""
     unavailable: Note | None
@@ -81,7 +82,20 @@ def observe_run(
     if solution is not None:
         return ObservedRun(plan, solution, motion, None, recorders, unavailable, has_saved_path=True)
     clip = Clip(plan, progress, motion=motion, analysis=None if recorders is None else recorders.measure)
-    return ObservedRun(plan, clip.solution, clip.motion, clip.rotation, recorders, unavailable, has_saved_path=False)
+    is_repaired, rotation = repaired_frames(clip.solution), clip.rotation
+    if rotation is not None and is_repaired.any():
+        rotation = replace(rotation, agreement=rotation.weight * ~is_repaired)
+    return ObservedRun(plan, clip.solution, clip.motion, rotation, recorders, unavailable, has_saved_path=False)
+
+
+def repaired_frames(solution: Solution) -> NDArray[np.bool_]:
+    """Return in which frames (n,) the path uses neither mesh, subject nor gyro log, to avoid a jerk (`path.repair`)."""
+    timeline = solution.path.timeline
+    is_repaired = np.zeros(len(timeline), bool)
+    for note in as_notes(solution.evidence.notes):
+        for start_s, end_s in note.ranges_s if note.kind == "source_left_out" else ():
+            is_repaired[timeline.locate(start_s)[0] : timeline.locate(end_s)[0] + 1] = True
+    return is_repaired
 
 
 def _check_same_frames(motion: Motion, solution: Solution) -> None:

@@ -6,12 +6,13 @@ import cv2
 import numpy as np
 
 from stabilize.core import Float, StablePath, UInt8
-from stabilize.inspection.drawing import RED, YELLOW, Rgb, draw_lines, tint
+from stabilize.inspection.drawing import BACKGROUND, RED, YELLOW, Rgb, draw_lines, tint
 from stabilize.inspection.layout import Key
 from stabilize.inspection.panel import BARS_KEY, Panel, PanelContext, PanelFrame
 from stabilize.rendering.fill.mask import NEIGHBOURS, SYNTHETIC
 
 NEIGHBOUR_COLOUR: Rgb = (40, 200, 255)
+WINDOW_CLEARANCE = 0.02  # fraction of the frame that is left around the window, for its roll and wobble
 FILL_OPACITY = 0.6
 
 
@@ -25,6 +26,10 @@ def crop_panel(context: PanelContext) -> Panel:
     """Return the panel of the input with the part of it that the output shows."""
     view, geometry = context.input_view, context.input_view.geometry
     frame_area = 4 * geometry.half_extent[0] * geometry.half_extent[1]
+    # Where borders are filled, the window reaches beyond the frame, which is drawn smaller to leave room for it.
+    overhang = max(-float(context.run.solution.path.edge_crop.min()), 0.0)
+    scale = 1.0 if context.path.border == "crop" else 1 / (1 + 2 * (overhang + WINDOW_CLEARANCE))
+    offset_px = (1 - scale) * (np.array(view.size) - 1) / 2
     bar_fraction = 1 - geometry.width * geometry.height / (geometry.whole.width * geometry.whole.height)
     reference = (
         f"the active area. Black bars take {bar_fraction:.0%} of the frame" if geometry.bars else "the frame's area"
@@ -33,7 +38,10 @@ def crop_panel(context: PanelContext) -> Panel:
     def draw(frame: PanelFrame) -> tuple[UInt8, str]:
         image, outline = frame.input.copy(), crop_outline(context.path, frame.index)
         context.mark_bars(image)
-        draw_lines(image, view.to_px(outline)[None], YELLOW, 2)
+        if scale < 1:
+            T_shrink = np.column_stack([scale * np.eye(2), offset_px])
+            image = np.asarray(cv2.warpAffine(image, T_shrink, view.size, borderValue=BACKGROUND), np.uint8)
+        draw_lines(image, scale * view.to_px(outline)[None] + offset_px, YELLOW, 2)
         return image, f"The window has {cv2.contourArea(outline.astype(np.float32)) / frame_area:.0%} of {reference}."
 
     legend = [Key("line", YELLOW, "edge of the output"), *([BARS_KEY] if geometry.bars else [])]

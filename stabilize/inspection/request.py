@@ -124,6 +124,12 @@ class InspectionRequest:
                     Option("--path"),
                 )
             )
+        if saved is not None and not plan.info.span.contains_each(saved.pts).any():
+            raise UsageError(
+                Message(
+                    "no saved frame lies between ", Option("--start"), " and ", Option("--end"), ": widen the range"
+                )
+            )
         if saved is not None and self.suffix == ".html" and not plan.info.span.contains_each(saved.pts).all():
             raise UsageError(
                 Message(
