@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from base64 import b64encode
 from collections.abc import Iterable, Sequence
 from hashlib import sha256
@@ -56,7 +57,7 @@ def write_page(
     title: str,
     stills: Sequence[tuple[str, UInt8]] = (),
     start_s: float = 0.0,
-    first_frame: int | None = None,
+    first_frame: int = 0,
     inputs: Iterable[PathLike] = (),
     overwrite: bool = False,
     progress: StageProgress | None = None,
@@ -70,9 +71,9 @@ def write_page(
         motion: The motion from which the path was solved, if it is known.
         rotation: The rotation from the gyro log with which it was solved, if any.
         title: The heading, as plain text.
-        stills: The caption and the RGB pixels (height, width, 3) of each image to show below the timeline.
+        stills: The caption and the RGB pixels (height, width, 3) of each image whose width spans the time axis.
         start_s: The time of the path's first frame in the input.
-        first_frame: The number of that frame, counted from 0. The default assumes a constant frame rate.
+        first_frame: The number of that frame, counted from 0.
         inputs: Files that must not be replaced.
         overwrite: Whether an existing page may be replaced.
         progress: Called while the timeline is computed.
@@ -89,7 +90,7 @@ def write_page(
     data = {
         "videoTimes": _json_numbers(_video_times_s(video, solution.path), 6),
         "times": _json_numbers(series.time_s, 6),
-        "firstFrame": round(start_s / solution.path.timeline.interval_s) if first_frame is None else first_frame,
+        "firstFrame": first_frame,
         "events": {name: np.flatnonzero(frames).tolist() for name, frames in events.items()},
         "curves": [_json_numbers(line.y, DIGITS) for panel in panels for line in _lines(panel)],
     }
@@ -167,7 +168,12 @@ def _summary(solution: Solution, motion: Motion | None, start_s: float) -> str:
         rows.append(("not shown", "a path file does not record duplicates, uncertainty or weights"))
     elif evidence.gyro_used and solution.gyro_weight is None:
         rows.append(("not shown", "a path file does not record the weights of gyro and image"))
-    return "".join(f'<dt data-kind="{label}">{label}</dt><dd>{_text(text)}</dd>' for label, text in rows)
+    return "".join(f'<dt data-kind="{label}">{label}</dt><dd>{_message(text)}</dd>' for label, text in rows)
+
+
+def _message(text: str) -> str:
+    """Return a message as HTML in which no line breaks inside an option."""
+    return re.sub(r"--[a-z-]+", r"<code>\g<0></code>", _text(text))
 
 
 def _figure(caption: str, image: UInt8) -> str:

@@ -1,6 +1,6 @@
 """The panels of the timeline that `inspect` and `plot` show. Every curve has one value for each frame of its path.
 
-A value of a frame pair belongs to the later frame.
+A value of a frame pair belongs to the earlier frame, as in the video's panels. Cuts and duplicates mark the later.
 """
 
 from __future__ import annotations
@@ -70,7 +70,7 @@ def run_panels(
     path, time_s = solution.path, output.time_s
     fused: list[Mark] = []
     if solution.evidence.gyro_used and isinstance(path, SimilarityPath) and path.camera.error is not None:
-        error_px = np.append(np.nan, path.camera.error) * path.geometry.half_long_px
+        error_px = np.append(path.camera.error, np.nan) * path.geometry.half_long_px
         fused.append(Line(time_s, error_px, "with gyro", PURPLE))
     panels += tracking_panels([(replace(output, label="image", colour=GREEN), motion)], fused)
     weights = [
@@ -141,7 +141,7 @@ def frame_events(path: SolvedPath, motion: Motion | None = None) -> dict[str, ND
         events["not tracked"] = at_frames(untracked, motion, path) > 0
         events["roughly tracked"] = at_frames(motion.status == PairStatus.FAINT, motion, path) > 0
         if motion.duplicate is not None:
-            events["duplicate"] = at_frames(motion.duplicate, motion, path) == 1
+            events["duplicate"] = np.roll(at_frames(motion.duplicate, motion, path) == 1, 1)
     return events
 
 
@@ -151,7 +151,7 @@ def events_panel(series: Series, motion: Motion | None, title: str = "Events") -
     marks: list[Mark] = []
     for name, colour in (("not tracked", RED), ("roughly tracked", GREY)):
         if name in events:
-            intervals = [(time_s[run.start - 1], time_s[run.stop - 1]) for run in true_runs(events[name])]
+            intervals = [(time_s[run.start], time_s[run.stop]) for run in true_runs(events[name])]
             marks.append(Spans(intervals, name, colour))
     if "duplicate" in events:
         marks.append(Events(time_s[events["duplicate"]], "duplicate", PINK, height=0.5))
@@ -165,13 +165,13 @@ def events_panel(series: Series, motion: Motion | None, title: str = "Events") -
 def at_frames(pair_values: NDArray[Any], motion: Motion, path: SolvedPath) -> Float:
     """Convert values of a motion's pairs to values (n,) of a path's frames; NaN where the motion lacks the pair.
 
-    A hyperlapse skips frames, so each of its frames gets the mean over the pairs since the previous one.
+    A hyperlapse skips frames, so each of its frames gets the mean over the pairs up to the next one.
     """
     values = np.full(len(path.timeline), np.nan)
     _, in_motion, in_path = np.intersect1d(motion.timeline.pts, path.timeline.pts, return_indices=True)
     if len(in_motion) > 1:
         sums = np.add.reduceat(pair_values[: in_motion[-1]].astype(np.float64), in_motion[:-1])
-        values[in_path[1:]] = sums / np.diff(in_motion)
+        values[in_path[:-1]] = sums / np.diff(in_motion)
     return values
 
 

@@ -69,10 +69,10 @@ def output_path(path: SolvedPath, progress: StageProgress | None = None) -> Outp
 
 
 def velocity(path: SolvedPath, position: Float) -> Float:
-    """Return the change per second (n, 3) from the previous frame; NaN in the first frame of a shot."""
+    """Return the change per second (n, 3) to the next frame; NaN in the last frame of a shot."""
     rate = np.zeros_like(position)
-    rate[1:] = np.diff(position, axis=0) / np.diff(path.timeline.time_s)[:, None]
-    rate[[shot.start for shot in path.shots]] = np.nan
+    rate[:-1] = np.diff(position, axis=0) / np.diff(path.timeline.time_s)[:, None]
+    rate[[shot.stop - 1 for shot in path.shots]] = np.nan
     return rate
 
 

@@ -103,6 +103,9 @@ function handleKey(event) {
   action();
 }
 
+for (const figure of document.querySelectorAll("figure")) {
+  figure.style.marginInline = `${100 * axisLeft}% ${100 * (1 - axisRight)}%`;
+}
 for (const area of document.querySelectorAll(".seekable")) {
   area.onpointerdown = (event) => {
     if (event.button !== 0) return;

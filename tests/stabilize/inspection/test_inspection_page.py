@@ -59,7 +59,7 @@ def test_the_page_seeks_steps_and_plays(browser, video, tmp_path, monkeypatch):
     monkeypatch.setattr(page, "CHUNK_BYTES", 1000)
     motion, target, stills = eventful_motion(), tmp_path / "page.html", [(TITLE, np.zeros((8, 9, 3), np.uint8))]
     solution = solved(motion).after({}, (TITLE,))
-    page.write_page(target, video, solution, motion, title=TITLE, stills=stills, start_s=10)
+    page.write_page(target, video, solution, motion, title=TITLE, stills=stills, start_s=10, first_frame=300)
     browser.open(target, 1440, 900)
     wait_for_frame(browser, 0)
     assert browser.run("document.body.innerText").count(TITLE) == 3
@@ -78,7 +78,7 @@ def test_the_page_seeks_steps_and_plays(browser, video, tmp_path, monkeypatch):
         browser.key("ArrowRight", "ArrowRight", 39)
     wait_for_frame(browser, CUT - 7)
     velocity_x = float(browser.run("document.querySelectorAll('#values output')[6].value"))
-    assert velocity_x == pytest.approx(-30 * motion.H_next_prev[CUT - 8, 0, 2] / PX, rel=0.05)
+    assert velocity_x == pytest.approx(-30 * motion.H_next_prev[CUT - 7, 0, 2] / PX, rel=0.05)
 
     browser.key(" ", "Space", 32)
     wait_for_frame(browser, FRAMES - 1)

@@ -77,7 +77,7 @@ def test_every_curve_has_a_value_for_each_frame_of_the_path(setting):
 def test_events_are_at_their_frames():
     events = frame_events(solved(eventful_motion()).path, eventful_motion())
     found = {name: np.flatnonzero(frames).tolist() for name, frames in events.items()}
-    assert found == {"cut": [CUT], "duplicate": [DUPLICATE], "not tracked": [DARK], "roughly tracked": []}
+    assert found == {"cut": [CUT], "duplicate": [DUPLICATE], "not tracked": [DARK - 1], "roughly tracked": []}
 
 
 @pytest.mark.slow
