@@ -71,7 +71,7 @@ def frame_shift_px(match):
     return shift - shift.mean(axis=0)
 
 
-@pytest.mark.parametrize("names", ["ois_x,ois_y", "xShift,yShift", "OIS X (px),OIS Y (px)"])
+@pytest.mark.parametrize("names", ["ois_x,ois_y", "xShift,yShift", "OIS X (px),OIS Y (pixels)"])
 def test_ois_columns_are_read_from_the_rows_that_have_them(tmp_path, names):
     sparse = np.where(np.arange(100)[:, None] % 2, np.nan, POSITION)
     path = write_table(tmp_path / "g.csv", GYRO_HEADER + names, STAMP_NS, RATES, sparse)
@@ -81,6 +81,14 @@ def test_ois_columns_are_read_from_the_rows_that_have_them(tmp_path, names):
     np.testing.assert_allclose(log.raw_ois.time_s, TIME_S[::2], atol=1e-5)
     np.testing.assert_allclose(log.raw_ois.position, POSITION[::2])
     assert len(concatenate_logs([log, log], [0, 0.5]).raw_ois.time_s) == 100
+
+
+@pytest.mark.parametrize(
+    "names", ["ois_pitch,ois_yaw", "ois0,ois1", "eis_shift_x_px,eis_shift_y_px", "noise_a,noise_b"]
+)
+def test_other_columns_are_not_used_and_give_a_warning_if_they_name_ois(tmp_path, names):
+    log = read_log(write_table(tmp_path / "g.csv", GYRO_HEADER + names, STAMP_NS, RATES, POSITION))
+    assert log.raw_ois is None and bool(log.warnings) == names.startswith("ois")
 
 
 def test_a_single_ois_column_gives_a_warning(tmp_path):

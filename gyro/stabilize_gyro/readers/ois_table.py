@@ -22,6 +22,7 @@ from stabilize_system.messages import Message, Option
 OIS_OFF = "off"  # the value of `--ois` that is not a file name
 SAMPLES_MIN = 8
 _EXAMPLE_HEADER = "timestamp_ns,ois_x,ois_y"
+_PIXEL_WORDS = {"px", "pixel", "pixels"}
 _WORDS = re.compile(r"[A-Z]+(?![a-z])|[A-Z]?[a-z]+")
 
 
@@ -41,7 +42,8 @@ _DVS_COLUMNS = _OisColumns(time=3, x=1, y=2, seconds_per_count=1e-9)
 
 def with_ois_columns(log: GyroLog, head: Head, gyro_columns: Columns, options: ReadOptions) -> GyroLog:
     """Add the OIS columns of the log's own table, if it has any. Unusable ones give a warning, not an error."""
-    if all(_axis_column(head.header, axis) is None for axis in "xy"):
+    mentions_ois = any(word.startswith("ois") for name in head.header for word in _words(name))
+    if not mentions_ois and all(_axis_column(head.header, axis) is None for axis in "xy"):
         return log
     path = Path(log.source)
     time = next((i for i in _time_columns(head.header) if "ois" in _words(head.header[i])), gyro_columns.time)
@@ -95,8 +97,12 @@ def _time_columns(header: list[str]) -> list[int]:
 
 def _axis_column(header: list[str], axis: str) -> int | None:
     """Find a column with a name such as `ois_x`, `oisX`, or Android's `xShift`."""
-    spellings = ({"ois", axis}, {f"ois{axis}"}, {"shift", axis}, {f"{axis}shift"})
-    return next((i for words in spellings for i, name in enumerate(header) if words <= _words(name)), None)
+    names = [_words(name) for name in header]
+    named_ois = [i for i, words in enumerate(names) if {"ois", axis} <= words or f"ois{axis}" in words]
+    # With any other word, as in `eis_shift_x`, the shift may not be that of the lens.
+    shift_spellings = ({"shift", axis}, {f"{axis}shift"})
+    named_shift = [i for i, words in enumerate(names) if words - _PIXEL_WORDS - {"lens"} in shift_spellings]
+    return next(iter(named_ois + named_shift), None)
 
 
 def _named_columns(path: Path, header: list[str], time: int | None) -> _OisColumns:
@@ -105,7 +111,8 @@ def _named_columns(path: Path, header: list[str], time: int | None) -> _OisColum
         missing = [name for name, column in (("timestamp", time), ("ois_x", x), ("ois_y", y)) if column is None]
         raise LogError(f"{path.name}: no column is named {' or '.join(missing)}")
     seconds_per_count = read_label(header[time]).scale if time < len(header) else None
-    return _OisColumns(time, x, y, seconds_per_count, "px" in _words(header[x]) & _words(header[y]))
+    is_in_pixels = all(_PIXEL_WORDS & _words(header[column]) for column in (x, y))
+    return _OisColumns(time, x, y, seconds_per_count, is_in_pixels)
 
 
 def _with_samples(log: GyroLog, path: Path, head: Head, columns: _OisColumns, rows_wanted: float = np.inf) -> GyroLog:

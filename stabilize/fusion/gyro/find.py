@@ -55,7 +55,8 @@ def candidate_logs(
 
     if config.use == "off":
         logger.info("no gyro log is searched for: gyro.use is off")
-        return None if log is None else iter((Candidate(None, gyro_notes.log_switched_off(str(log))),))
+        unused = log or (None if config.ois == OIS_OFF else config.ois)
+        return None if unused is None else iter((Candidate(None, gyro_notes.log_switched_off(str(unused))),))
     if config.lens is not None:
         from stabilize_gyro.lens.library import check_lens
 
