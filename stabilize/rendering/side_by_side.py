@@ -46,7 +46,7 @@ def write_side_by_side(  # noqa: PLR0917
     whole output. A larger size is scaled down to fit. If `info` has bars, only its active area is shown. Raises
     OutputError.
     """
-    stabilised = probe(output)
+    stabilised = replace(probe(output), is_named_in_output=False)
     video = stabilised.video
     half, axis = (_even(video.width), _even(video.height)), 0 if video.geometry.lies_on_its_side else 1
     inner = half if size is None else _fit_within(half, size)

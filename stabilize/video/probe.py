@@ -188,6 +188,8 @@ class MediaInfo:
     """How much of the file lies before the part that is used, in s."""
     is_previewed: bool = field(default=False, kw_only=True)
     """Whether the output is tagged as a preview, which the next one may replace."""
+    is_named_in_output: bool = field(default=True, kw_only=True)
+    """Whether the output records this file's name, by which `metrics` finds its input."""
     pace: TimeMap = NORMAL_SPEED
     """Speed map from the clock of the file to that of all other times here (`video.retiming`)."""
     pitch: Pitch = "keep"

@@ -7,6 +7,7 @@ import numpy as np
 import pytest
 from typer.testing import CliRunner
 
+from stabilize.rendering.side_by_side import write_side_by_side
 from stabilize.settings import EncodeConfig
 from stabilize.video.encode.containers import default_output
 from stabilize.video.encode.segments import join_segments
@@ -95,3 +96,9 @@ def test_a_recorded_name_is_only_text(tmp_path, name):
     out = clipmaker.write(tmp_path / "out.mkv", frames=2, setup=lambda out, _: out.metadata.update(tags))
     result = metrics(out)
     assert input_candidates([out]) == [] and result.exit_code == 0 and "\x1b" not in result.stderr
+
+
+def test_a_side_by_side_video_records_no_input(tmp_path):
+    source = clipmaker.write(tmp_path / "in.mp4", frames=4)
+    write_side_by_side(probe(source), transcode(source, tmp_path / "out.mp4"), tmp_path / "both.mp4", EncodeConfig())
+    assert not recorded_name(tmp_path / "both.mp4")

@@ -64,7 +64,7 @@ def output_tags(metadata: dict[str, str], info: MediaInfo) -> dict[str, str]:
 def source_name(info: MediaInfo) -> str:
     """Return the input's file name for the tag `SOURCE_KEY`; empty for a stream or one of our temporary files."""
     is_temporary = info.path.parent.name.endswith(FOLDER_SUFFIX)
-    return info.path.name if os.path.isfile(info.path) and not is_temporary else ""
+    return info.path.name if info.is_named_in_output and os.path.isfile(info.path) and not is_temporary else ""
 
 
 def gps_position(metadata: dict[str, str]) -> str | None:
