@@ -49,7 +49,8 @@ def _colour_table() -> UInt8:
 
 def flow_colours(flow: Float32) -> UInt8:
     """Return the RGB colours (rows, cols, 3) of flow (rows, cols, 2), in which a length of 1 is fully saturated."""
-    length, direction = cv2.cartToPolar(*(np.ascontiguousarray(flow[..., axis], np.float32) for axis in (0, 1)))
+    x, y = (np.ascontiguousarray(flow[..., axis], np.float32) for axis in (0, 1))
+    length, direction = cv2.cartToPolar(x, y)
     col = direction * np.float32(TABLE_STEPS / (2 * np.pi))
     row = np.minimum(length * np.float32(TABLE_STEPS), np.float32(TABLE_STEPS + 1))
     return np.asarray(cv2.remap(_colour_table(), col, row, cv2.INTER_NEAREST), np.uint8)

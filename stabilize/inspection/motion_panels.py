@@ -148,7 +148,7 @@ def flow_panel(context: PanelContext) -> Panel:
         image, flow = frame.backdrop.copy(), recorder.flow(int(context.path.timeline.pts[frame.index]))
         if flow is None or not flow.vectors.size:
             return image, "There is no flow from this frame."
-        relative = upright_vectors(flow.vectors, view.geometry.rotation) / range_unit
+        relative = np.asarray(upright_vectors(flow.vectors, view.geometry.rotation) / range_unit, np.float32)
         if flow.points is None:
             image = view.spread(flow_colours(relative), cv2.INTER_LINEAR)
         else:

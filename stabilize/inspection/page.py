@@ -55,6 +55,7 @@ def write_page(
     rotation: CameraRotation | None = None,
     *,
     title: str,
+    is_uncropped: bool = False,
     stills: Sequence[tuple[str, UInt8]] = (),
     start_s: float = 0.0,
     first_frame: int = 0,
@@ -71,6 +72,7 @@ def write_page(
         motion: The motion from which the path was solved, if it is known.
         rotation: The rotation from the gyro log with which it was solved, if any.
         title: The heading, as plain text.
+        is_uncropped: Whether the video was rendered without the path's zoom, which the heading then says.
         stills: The caption and the RGB pixels (height, width, 3) of each image whose width spans the time axis.
         start_s: The time of the path's first frame in the input.
         first_frame: The number of that frame, counted from 0.
@@ -83,6 +85,8 @@ def write_page(
         OutputError: The page exists or cannot be written.
     """
     check_video_size(video.stat().st_size, target)
+    if is_uncropped:
+        title += " (rendered uncropped; the timeline shows the zoom and crop that the path was solved with)"
     series = Series(solution.path, start_s=start_s)
     panels = run_panels(solution, motion, rotation, start_s=start_s, progress=progress)
     x_range = start_s, float(series.time_s[-1])

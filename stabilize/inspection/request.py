@@ -89,11 +89,14 @@ class InspectionRequest:
         is_large = self.suffix == ".png" or max(plan.info.video.geometry.displayed_size) >= LARGE_VIDEO_PX
         return LARGE_PANEL_PX if is_large and self.suffix != ".html" else SMALL_PANEL_PX
 
+    def flow_files(self) -> list[Path]:
+        """Return the numbered .flo files that the folder of `save_flow` holds now."""
+        return [] if self.save_flow is None else sorted(self.save_flow.glob("[0-9]" * 6 + "*.flo"))
+
     def check_files(self, inputs: Iterable[File], overwrite: bool) -> None:
         """Refuse outputs that are inputs, that exist or that cannot be written. Raises UsageError, OutputError."""
-        flow_files = [] if self.save_flow is None else sorted(self.save_flow.glob("[0-9]" * 6 + "*.flo"))
         with file_errors():
-            check_files(inputs, [self.target, *flow_files], overwrite)
+            check_files(inputs, [self.target, *self.flow_files()], overwrite)
 
     def check_run(self, plan: RunPlan, saved: Timeline | None) -> None:
         """Raise UsageError for a run that cannot be shown. `saved` is the timeline of a saved motion or path."""

@@ -17,7 +17,7 @@ from stabilize.inspection.request import InspectionRequest
 from stabilize.inspection.sheets import ANALYSIS_PANELS, SheetRenderer
 from stabilize.inspection.tracks import TrackRecorder
 from stabilize.motion.display import displayed
-from stabilize.notes.note import Note, as_notes
+from stabilize.notes.note import Note
 from stabilize.path.solvers import check_solver
 from stabilize.pipeline.plan import RunPlan, plan_run
 from stabilize.pipeline.request import Request
@@ -154,10 +154,7 @@ def write_inspection(
             frames = writers.write_html(sheets, target, title, progress)
         else:
             frames = writers.write_video(sheets, target, plan.config.encode, progress)
-    shown = run.solution.without_notes("overlay") if plan.config.render.pin_overlays else run.solution
-    shown = shown.without_notes("sharpness_flickers") if plan.config.render.deblur else shown
-    notes = (*filter(None, [run.unavailable]), *shown.evidence.notes, *sheets.warnings)
-    return Inspection(str(target), tuple(names), frames, sheets.time_s(first), as_notes(notes))
+    return Inspection(str(target), tuple(names), frames, sheets.time_s(first), sheets.notes)
 
 
 def _open_recorders(

@@ -16,6 +16,7 @@ from stabilize.inspection.output_panels import crop_panel, fill_panel, output_pa
 from stabilize.inspection.panel import Panel, PanelContext, PanelFrame
 from stabilize.inspection.slits import ClipScans, ScrollingScans, slits_of
 from stabilize.inspection.viewport import Viewport
+from stabilize.notes.note import Note, as_notes
 from stabilize.rendering.renderer import FrameRenderer
 from stabilize.runtime import spool
 from stabilize.video.decode.trim import frame_number
@@ -57,12 +58,13 @@ class SheetRenderer:
         """The frames of the path that lie in the selected part of the video."""
         self.first_number = frame_number(plan.info.video, int(path.timeline.pts[0]))
         """The number in the input of the path's first frame."""
-        self._clip_scans = ClipScans(len(self.indices))
+        self._clip_scans = ClipScans(path.timeline.time_s[self.indices])
 
     @property
-    def warnings(self) -> tuple[str, ...]:
-        """The warnings of the renderer so far."""
-        return self._renderer.warnings
+    def notes(self) -> tuple[Note, ...]:
+        """The warnings and notes of all stages so far, after any about unavailable panels."""
+        solution = self.run.solution.as_rendered(self.run.plan.config.render)
+        return as_notes((*filter(None, [self.run.unavailable]), *solution.evidence.notes, *self._renderer.warnings))
 
     def stills(self) -> list[tuple[str, UInt8]]:
         """Return the slit scans of all rendered frames with their captions, if that panel is shown."""
@@ -102,9 +104,10 @@ class SheetRenderer:
 
     def _heading(self, index: int) -> str:
         run, shots = self.run, self.run.solution.path.shots
-        parts = ["saved path" if run.has_saved_path else f"solver {run.plan.config.path.solver}"]
-        if run.rotation is not None:
-            parts.append(f"gyro weight {run.rotation.weight[index]:.2f}")
+        solver = run.plan.config.path.solver
+        parts = ["saved path" if run.has_saved_path else f"solver {'least-squares' if solver == 'l1' else solver}"]
+        if run.solution.gyro_weight is not None:
+            parts.append(f"trust in the log {run.solution.gyro_weight[index]:.2f}")
         else:
             parts.append("with a gyro log" if run.solution.evidence.gyro_used else "no gyro log used")
         parts.append(f"shot {sum(shot.start <= index for shot in shots)} of {len(shots)}")

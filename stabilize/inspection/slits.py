@@ -5,10 +5,9 @@ from __future__ import annotations
 import math
 from collections import deque
 
-import cv2
 import numpy as np
 
-from stabilize.core import UInt8
+from stabilize.core import Float, UInt8
 from stabilize.inspection.drawing import LINE_PX, blank, draw_wrapped, paste, words
 from stabilize.inspection.viewport import Size
 
@@ -58,10 +57,11 @@ class ScrollingScans:
 
 
 class ClipScans:
-    """The scans of a whole clip with a given number of frames, in bounded memory."""
+    """The scans of a whole clip whose frames have the given times (n,), in bounded memory."""
 
-    def __init__(self, frames: int) -> None:
-        self._stride = math.ceil(frames / PAGE_FRAMES_MAX)
+    def __init__(self, time_s: Float) -> None:
+        self._stride = math.ceil(len(time_s) / PAGE_FRAMES_MAX)
+        self._time_s = time_s
         self._slits: deque[Slits] = deque(maxlen=PAGE_FRAMES_MAX)
         self._count = 0
 
@@ -74,9 +74,15 @@ class ClipScans:
     def stills(self) -> list[tuple[str, UInt8]]:
         """Return each scan with its caption."""
         sampling = "" if self._stride == 1 else f", with one frame in {self._stride}"
+        # Columns are even in time, like the timeline above them, also where the frame rate varies.
+        slit_s = self._time_s[:: self._stride][: len(self._slits)]
+        column_s = np.linspace(self._time_s[0], self._time_s[-1], max(len(slit_s), PAGE_WIDTH_PX))
+        position = np.interp(column_s, slit_s, np.arange(len(slit_s)))
+        earlier, later = np.floor(position).astype(np.intp), np.ceil(position).astype(np.intp)
+        fraction = (position - earlier)[:, None].astype(np.float32)
         stills = []
         for index, caption in enumerate(CAPTIONS):
             scan = np.stack([slits[index] for slits in self._slits], axis=1)
-            wide = cv2.resize(scan, (max(scan.shape[1], PAGE_WIDTH_PX), len(scan)), interpolation=cv2.INTER_LINEAR)
+            wide = np.rint((1 - fraction) * scan[:, earlier] + fraction * scan[:, later])
             stills.append((f"{caption}. Time runs to the right{sampling}.", np.asarray(wide, np.uint8)))
         return stills

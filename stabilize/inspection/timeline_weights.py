@@ -13,7 +13,6 @@ from stabilize.fusion.gyro.rotation_fields import RotationFields, rotation_field
 from stabilize.fusion.pair_motion import pairs_of_shot
 from stabilize.fusion.uncertainty import image_error
 from stabilize.geometry.rotation import CameraRotation
-from stabilize.geometry.smoothing import in_frames
 from stabilize.path.rotation.path import RotationPath
 from stabilize.path.similarity import SimilarityPath
 from stabilize.reporting.solution import Solution
@@ -54,33 +53,7 @@ def _blended_log_weight(motion: Motion, rotation: RotationFields) -> Float:
             stop = min(start + CHUNK_PAIRS, pairs.stop)
             window = slice(max(start - overlap, pairs.start), min(stop + overlap, pairs.stop))
             fields = blend.pair_fields(motion, rotation, window)
-            in_window = log_weight(fields, error[window], trust[window], interval_s)
+            in_window = blend.log_weight(fields, error[window], trust[window], interval_s)
             weight[start:stop] = in_window[start - window.start : stop - window.start]
             spool.release(motion.mesh)
-    return weight
-
-
-def log_weight(fields: blend.PairFields, error: Float, trust: Float, interval_s: float) -> Float:
-    """Return the log's fraction (m,) of the precision of each pair, for the arguments of `blend.blend_sources`.
-
-    The smoother's result for a node is a weighted mean of the image's measurement and of the log's predictions from
-    the neighbouring pairs. This is the weight of those predictions, averaged over the nodes.
-    """
-    weight, distinct, parameters = np.zeros(len(error)), fields.duration > 0, blend.DEFAULT_BLEND
-    if not distinct.any():
-        return weight
-    duration = fields.duration[distinct]
-    image, log = (displacement[distinct] / duration[:, None, None] for displacement in (fields.image, fields.log))
-    velocities = blend.PairFields(image, log, fields.support[distinct], np.ones(len(duration)))
-    error, trust = error[distinct] / duration, trust[distinct]
-
-    change_trust = np.minimum(trust[1:], trust[:-1])
-    typical_variance, variance = blend._prediction_variance(velocities, error, change_trust, interval_s, parameters)
-    error = blend._inflate_outlier_errors(velocities, error, typical_variance, parameters)
-    memory_frames = max(in_frames(parameters.parallax_memory_s, interval_s), 1.0)
-    decay_precision = trust / blend._repeat_last(variance, if_empty=1.0) / memory_frames**2
-    change_precision = np.pad(change_trust / variance, 1)
-    log_precision = (change_precision[:-1] + change_precision[1:] + decay_precision)[:, None]
-    image_precision = (velocities.support / error[:, None]) ** 2
-    weight[distinct] = np.mean(log_precision / (log_precision + image_precision + blend.REGULARISATION), axis=1)
     return weight

@@ -40,7 +40,9 @@ def sheet_writer(info: MediaInfo, target: Path, config: EncodeConfig, size: Size
     if config.named_codec in (None, "h264") and config.encoder == "software" and "h264" in container_of(target).video:
         crf = VIDEO_CRF if config.crf is None and config.bitrate is None else config.crf
         config = replace(config, codec="h264", preset=config.preset or VIDEO_PRESET, crf=crf)
-    return VideoWriter(replace(info, video=video, metadata={}), target, config, size, alone=True)
+    return VideoWriter(
+        replace(info, video=video, metadata={}, is_named_in_output=False), target, config, size, alone=True
+    )
 
 
 def write_video(sheets: SheetRenderer, target: Path, config: EncodeConfig, progress: StageProgress | None) -> int:
@@ -94,10 +96,11 @@ def write_html(sheets: SheetRenderer, target: Path, title: str, progress: StageP
         write_page(
             target,
             video,
-            run.solution,
+            replace(run.solution, evidence=replace(run.solution.evidence, notes=sheets.notes)),
             run.motion,
             run.rotation,
             title=title,
+            is_uncropped=run.plan.config.render.uncropped,
             stills=sheets.stills(),
             start_s=sheets.time_s(0),
             first_frame=sheets.first_number,

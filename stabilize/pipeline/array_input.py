@@ -67,7 +67,8 @@ def open_clip(source: ArrayInput, config: Config, progress: StageProgress | None
     with array_errors(), temporary_folder() as folder:
         gyro, ois, log = source.gyro, source.ois, None
         if isinstance(gyro, GyroLog):
-            gyro, log = None, _check_log(gyro)
+            log = _check_log(gyro)
+            gyro = None
         elif is_in_memory(gyro):
             gyro = _write_table(gyro, folder / "gyro", GYRO_HEADERS)
         if is_in_memory(ois):

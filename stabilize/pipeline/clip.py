@@ -225,11 +225,9 @@ class Clip:
 
     def report(self, target: PathLike, frames: int, warnings: Sequence[str]) -> Report:
         """Return the report of the run, given the frame count and the warnings of its rendering."""
-        plan, solution = self.plan, self.solution
+        plan, solution = self.plan, self.solution.as_rendered(self.config.render)
         notes = (*warnings, *self._scope_notes(solution))
         notes += (self.info.decoder_note,) if self.info.decoder_note else ()
-        solution = solution.without_notes("overlay") if self.config.render.pin_overlays else solution
-        solution = solution.without_notes("sharpness_flickers") if self.config.render.deblur else solution
         report = solution.report(self.info, target, self._seconds, notes, plan.request.mask, frames=frames)
         for stage, duration_s in report.seconds.items():
             logger.debug("the stage %s took %.2f s", stage, duration_s)

@@ -64,5 +64,7 @@ def write_ois_free(plan: RunPlan, motion: Motion, match: Match, progress: StageP
         notes.append(
             f"{uncovered} of {len(camera.known)} frames lack gyro or OIS samples, so they may not be free of OIS"
         )
-    _, warnings = Clip(plan, progress).render(OisFreePath(motion.timeline, motion.geometry, motion.shots, camera))
+    _, warnings = Clip(plan, progress).render(
+        OisFreePath(motion.timeline, motion.geometry, tuple(motion.shots), camera)
+    )
     return (*notes, *warnings)

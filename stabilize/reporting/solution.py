@@ -15,6 +15,7 @@ from stabilize.path.measure import SolvedPath
 from stabilize.reporting.evidence import Evidence
 from stabilize.reporting.report import Report
 from stabilize.reporting.summary import verdict
+from stabilize.settings import RenderConfig
 from stabilize.video.chapters.manifest import read_manifest
 from stabilize.video.probe import MediaInfo
 from stabilize_system.reading import PathLike
@@ -43,6 +44,11 @@ class Solution:
         """Leave out the notes that do not apply to the way in which the path is used."""
         notes = tuple(note for note in as_notes(self.evidence.notes) if note.kind not in kinds)
         return replace(self, evidence=replace(self.evidence, notes=notes))
+
+    def as_rendered(self, config: RenderConfig) -> Solution:
+        """Leave out the notes about faults that these render settings correct."""
+        is_corrected = {"overlay": config.pin_overlays, "sharpness_flickers": config.deblur}
+        return self.without_notes(*(kind for kind, corrected in is_corrected.items() if corrected))
 
     def report(
         self,

@@ -192,7 +192,7 @@ def stabilize_frames(
                 "give a video file, or pass a list of frames to stabilize_array"
             )
         look_ahead = config.path.look_ahead if has_look_ahead else min(round(fps), LOOK_AHEAD_MAX)
-        for number, picture in enumerate(live(source, config, look_ahead=look_ahead, fps=fps)):
+        for number, picture in enumerate(live(cast("Iterable[Any]", source), config, look_ahead=look_ahead, fps=fps)):
             yield StabilizedFrame(number / fps, picture)
         return
     if is_in_memory(gyro) or is_in_memory(ois):

@@ -148,6 +148,6 @@ def _track_rows(tracks: FrameTracks | None, geometry: FrameGeometry) -> list[lis
     if tracks is None:
         return []
     ends_px = (geometry.to_px(unit.astype(np.float64)) for unit in (tracks.prev_unit, tracks.next_unit))
-    columns = [*(frame_fractions(px, geometry) for px in ends_px), tracks.layer, tracks.is_inlier]
-    rows: list[list[float]] = np.column_stack(columns).round(DIGITS).tolist()
+    start, end = (frame_fractions(px, geometry) for px in ends_px)
+    rows: list[list[float]] = np.column_stack([start, end, tracks.layer, tracks.is_inlier]).round(DIGITS).tolist()
     return rows

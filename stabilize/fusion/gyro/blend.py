@@ -139,27 +139,56 @@ def blend_sources(
     distinct = fields.duration > 0
     if distinct.any():
         duration = fields.duration[distinct]
-        node_duration = duration[:, None, None]
-        image_velocity, log_velocity = fields.image[distinct] / node_duration, fields.log[distinct] / node_duration
-        velocities = PairFields(image_velocity, log_velocity, fields.support[distinct], np.ones(len(duration)))
+        velocities = _distinct_velocities(fields)
         velocity = _smooth_velocities(velocities, error[distinct] / duration, trust[distinct], interval_s, parameters)
-        displacement[distinct] = velocity * node_duration
+        displacement[distinct] = velocity * duration[:, None, None]
     return displacement
+
+
+def log_weight(
+    fields: PairFields, error: Float, trust: Float, interval_s: float, parameters: BlendParameters = DEFAULT_BLEND
+) -> Float:
+    """Return the log's fraction (m,) of the precision of each pair, for the arguments of `blend_sources`.
+
+    The smoother's result for a node is a weighted mean of the image's measurement and of the log's predictions from
+    the neighbouring pairs. This is the weight of those predictions, averaged over the nodes.
+    """
+    weight, distinct = np.zeros(len(error)), fields.duration > 0
+    if distinct.any():
+        velocity_error = error[distinct] / fields.duration[distinct]
+        image_weight, change_weight, decay_weight = _term_weights(
+            _distinct_velocities(fields), velocity_error, trust[distinct], interval_s, parameters
+        )
+        prediction_weight = np.append(0, change_weight) + np.append(change_weight, 0) + decay_weight
+        weight[distinct] = np.mean(prediction_weight / (prediction_weight + image_weight + REGULARISATION), axis=0)
+    return weight
+
+
+def _distinct_velocities(fields: PairFields) -> PairFields:
+    """Divide the displacements by their durations, and leave out the pairs that have no duration."""
+    distinct = fields.duration > 0
+    duration = fields.duration[distinct, None, None]
+    image_velocity, log_velocity = fields.image[distinct] / duration, fields.log[distinct] / duration
+    return PairFields(image_velocity, log_velocity, fields.support[distinct], np.ones(len(duration)))
+
+
+def _term_weights(
+    fields: PairFields, error: Float, trust: Float, interval_s: float, parameters: BlendParameters
+) -> tuple[Float, Float, Float]:
+    """Return the weights of the image (k, m), of the log's changes (m-1,) and of the decay of parallax (m,)."""
+    change_trust = np.minimum(trust[1:], trust[:-1])
+    typical_variance, variance = _prediction_variance(fields, error, change_trust, interval_s, parameters)
+    error = _inflate_outlier_errors(fields, error, typical_variance, parameters)
+    log_precision = trust / _repeat_last(variance, if_empty=1.0)
+    memory_frames = max(in_frames(parameters.parallax_memory_s, interval_s), 1.0)
+    return (fields.support / error[:, None]).T ** 2, change_trust / variance, log_precision / memory_frames**2
 
 
 def _smooth_velocities(
     fields: PairFields, error: Float, trust: Float, interval_s: float, parameters: BlendParameters
 ) -> Float:
     """Minimise the sum in the module's docstring. Return the velocities (m, k, 2)."""
-    change_trust = np.minimum(trust[1:], trust[:-1])
-    typical_variance, variance = _prediction_variance(fields, error, change_trust, interval_s, parameters)
-    error = _inflate_outlier_errors(fields, error, typical_variance, parameters)
-    log_precision = trust / _repeat_last(variance, if_empty=1.0)
-    memory_frames = max(in_frames(parameters.parallax_memory_s, interval_s), 1.0)
-
-    image_weight = (fields.support / error[:, None]).T ** 2
-    change_weight = change_trust / variance
-    decay_weight = log_precision / memory_frames**2
+    image_weight, change_weight, decay_weight = _term_weights(fields, error, trust, interval_s, parameters)
 
     # The normal equations of all nodes are stacked into one tridiagonal system, with no coupling between nodes.
     coupling = change_weight + REGULARISATION

@@ -7,10 +7,10 @@ import pytest
 
 from stabilize.config import Config, with_settings
 from stabilize.core import MotionModel, PairStatus
-from stabilize.fusion.gyro.blend import PairFields, blend_sources
+from stabilize.fusion.gyro.blend import PairFields, blend_sources, log_weight
 from stabilize.inspection.timeline import frame_events, run_panels
 from stabilize.inspection.timeline_path import input_position, output_path
-from stabilize.inspection.timeline_weights import log_weight, source_weights
+from stabilize.inspection.timeline_weights import source_weights
 from stabilize.path.similarity import SimilarityPath
 from stabilize.pipeline import solve_with
 from stabilize.reporting.displayed import displayed_edge_crop
