@@ -65,6 +65,7 @@ nav:
       - Workers and clusters: clusters.md
       - Hardware acceleration: hardware.md
   - Measuring quality:
+      - Examine a phone recording: workbench.md
       - Metrics: metrics.md
       - Scoring a dataset: datasets.md
   - Neural networks:

@@ -24,7 +24,7 @@ def write_table(path, header, *columns):
     return path
 
 
-def render(path, frame_count=90, *, ois=True):
+def render(path, frame_count=90, *, ois=True, size=(WIDTH, HEIGHT)):
     """Render a distant texture through the logged rotation, rolling shutter and, with `ois`, lens shift."""
     gyro, frames = np.loadtxt(GYRO), np.loadtxt(FRAMES)[:frame_count]
     gyro_s, rate_cam = gyro[:, 0] * 1e-6, -gyro[:, [2, 1, 3]]
@@ -38,7 +38,9 @@ def render(path, frame_count=90, *, ois=True):
     row_s = (frames[:, :1] - frames[:, 1:2] / 2) * 1e-9 + np.linspace(0, READOUT_S, HEIGHT)
     row_shift_px = (ois * ois_counts(row_s.ravel()) * PX_PER_COUNT).reshape(-1, HEIGHT, 1, 2)
     with av.open(str(path), "w") as container:
-        stream = container.add_stream("libx264", 60, {"crf": "14", "preset": "ultrafast"}, width=WIDTH, height=HEIGHT)
+        stream = container.add_stream(
+            "libx264", 60, {"crf": "14", "preset": "ultrafast"}, width=size[0], height=size[1]
+        )
         for time_s, shift_px in zip(row_s.clip(gyro_s[0]), row_shift_px, strict=True):
             rays = np.dstack([pixels - shift_px, np.full((HEIGHT, WIDTH), FOCAL_PX)])
             rays = rays @ R_world_cam(time_s).inv().as_matrix()

@@ -1,0 +1,25 @@
+"""The walkthrough for developers runs as printed, on frames rendered from a phone's gyro and OIS logs."""
+
+import numpy as np
+import pytest
+
+from tests.gyro import dvs_recording as dvs
+from tests.pasted import ROOT, run_page
+from tests.recordings import NO_TEST_DATA, TEST_DATA
+from tests.test_documents import commands
+
+FRAMES = 30
+
+
+@pytest.mark.slow
+@pytest.mark.skipif(not TEST_DATA.is_dir(), reason=NO_TEST_DATA)
+def test_the_workbench_page_runs(tmp_path):
+    clips, page = tmp_path / "clips", ROOT / "docs" / "workbench.md"
+    clips.mkdir()
+    dvs.render(clips / "phone.mp4", FRAMES, size=(192, 108))
+    gyro = np.loadtxt(dvs.GYRO)[:400]
+    columns = gyro[:, 0] * 1e3, gyro[:, 1:4], dvs.ois_counts(gyro[:, 0] * 1e-6)
+    dvs.write_table(clips / "phone.csv", "timestamp_ns,gx,gy,gz,ois_x,ois_y", *columns)
+    assert len(run_page(page, tmp_path)) == len(commands(page))
+    assert (tmp_path / "phone_no_ois.mp4").exists()
+    assert len(list(tmp_path.glob("flow/*.flo"))) == FRAMES - 1
