@@ -1,0 +1,1 @@
+"""Score the stabiliser against the move that the camera operator intended."""
