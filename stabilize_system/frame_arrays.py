@@ -173,8 +173,8 @@ def write_video(
                 if stream is None:
                     rate = 1 / (time_base * median_low(np.diff(pts).tolist() or [1]))
                     stream = output.add_stream("rawvideo", rate)
-                    stream.height, stream.width = image.shape[-2:]
-                    stream.pix_fmt, stream.time_base = pix_fmt, time_base
+                    stream.codec_context.height, stream.codec_context.width = image.shape[-2:]
+                    stream.codec_context.pix_fmt, stream.time_base = pix_fmt, time_base
                 packet = av.Packet(image.tobytes())
                 packet.stream, packet.time_base, packet.is_keyframe = stream, time_base, True
                 packet.pts = packet.dts = frame_pts

@@ -14,7 +14,7 @@ ROOT = Path(__file__).parents[2]
 FUNCTIONS = {
     *("analyse", "batch", "find_jobs", "kept", "live", "render", "rotation_of", "shake", "solve", "stabilize_video"),
     *("join", "steady_frames", "analyze", "cropping_ratio", "gyro_rotation", "stabilize_frames", "whole_frame_field"),
-    *("with_options", "stabilize_array"),
+    *("with_options", "stabilize_array", "inspect_run"),
 }
 ALIASES = {
     "analyze": "analyse",
