@@ -11,8 +11,9 @@ from stabilize.config import Config, with_settings
 from stabilize.errors import StabilizeError
 from stabilize_system.charts import render_image
 
-from .cases import FRAME_RATES, MOVES, Case, make_shot, standard_cases
+from .cases import FRAME_RATES, MOVES, RENDERED_CASES, Case, make_shot, standard_cases
 from .paths import solve_shot
+from .rendered import MeasurementError, stabilise_video
 from .report import Result, frame_rate_lines, score_table, velocity_chart
 from .scores import score
 from .shake import SHAKES, shake_source
@@ -30,6 +31,7 @@ def parse_arguments(argv: list[str] | None) -> argparse.Namespace:
     add("--seconds", nargs="+", type=float, help="run every case at these lengths, from 2 to 60")
     add("--duplicates", action=argparse.BooleanOptionalAction, help="put duplicate frames into every case, or none")
     add("--set", action="append", default=[], metavar="KEY=VALUE", help="a setting, such as path.solver=online")
+    add("--render", type=int, choices=(320, 640, 1280, 1920, 3840), help="measure on videos of this width")
     add("--each", action="store_true", help="print a row for each case")
     add("--plot", type=Path, metavar="PNG", help="plot the velocities of the cases")
     add("--overwrite", action="store_true", help="replace an existing plot")
@@ -49,7 +51,7 @@ def select_cases(args: argparse.Namespace) -> list[Case]:
     """Return the standard cases of the chosen moves and levels, with the chosen rates, lengths and duplicates."""
     cases = [
         replace(case, fps=fps, seconds=seconds)
-        for case in standard_cases(args.quick)
+        for case in (RENDERED_CASES if args.render and args.quick else standard_cases(args.quick))
         if case.move in args.move and case.shake in args.shake
         for fps in args.fps or [case.fps]
         for seconds in args.seconds or [case.seconds]
@@ -72,7 +74,7 @@ def main(argv: list[str] | None = None) -> None:
     results = []
     for case in cases:
         shot = make_shot(case, args.seed)
-        output, cpu_s = solve_shot(shot, config)
+        output, cpu_s = stabilise_video(shot, config, args.render) if args.render else solve_shot(shot, config)
         results.append(Result(case, shot, output, score(shot, output, config.path.max_crop), cpu_s))
         print(".", end="", file=sys.stderr, flush=True)
     print(file=sys.stderr)
@@ -84,5 +86,5 @@ def main(argv: list[str] | None = None) -> None:
 if __name__ == "__main__":
     try:
         main()
-    except StabilizeError as error:
+    except (StabilizeError, MeasurementError) as error:
         sys.exit(f"error: {error}")

@@ -46,6 +46,19 @@ class Shot:
     duplicate: np.ndarray
     """(n,) whether a frame repeats the one before it."""
 
+    def cropped(self, crop: np.ndarray) -> np.ndarray:
+        """Return the poses (n, 2) in the scene of windows that have the poses `crop` (n, 2) in the input frames."""
+        return self.filmed[:, :1] * crop + self.filmed * [0, 1]
+
+
+RENDERED_CASES = (
+    *(Case(move, "gimbal", fps, 4) for move in ("hold", "creep") for fps in (30, 60)),
+    Case("pan", "none", seconds=8),
+    Case("pan", "hand", seconds=8),
+    Case("steady", "hand", seconds=4, duplicates=True),
+    Case("walk", "walking", seconds=4),
+)
+
 
 def standard_cases(quick: bool) -> list[Case]:
     """Return the full or the quick set: moves at several levels of shake, lengths and rates, and with duplicates."""

@@ -54,4 +54,4 @@ def solve_shot(shot: Shot, config: Config, parameters: Parameters | None = None)
     source_px = UNIT_PX * (source[..., 0] + 1j * source[..., 1])
     factor = (source_px * GRID.conj()).sum(axis=1) / np.vdot(GRID, GRID)
     crop = np.column_stack([factor, source_px.mean(axis=1)])
-    return shot.filmed[:, :1] * crop + shot.filmed * [0, 1], cpu_s
+    return shot.cropped(crop), cpu_s
