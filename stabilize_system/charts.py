@@ -37,6 +37,7 @@ INK = "#222223"  # text and axes; in SVG it becomes the page's text colour
 LEFT_PX, RIGHT_PX, BOTTOM_PX = 64, 20, 42
 FONT_PX, ROW_PX, PANEL_GAP_PX = 12, 19, 14
 LEGEND_KEY_PX = 46  # width of a legend entry without its text
+IMAGE_SUFFIXES = (".png", ".jpg", ".jpeg", ".webp", ".tif", ".tiff", ".svg", ".pdf")
 DPI = 72  # makes matplotlib's points equal to pixels
 _SETTINGS: dict[str, Any] = {
     "font.size": FONT_PX,
@@ -175,10 +176,10 @@ def render_svg(chart: Chart) -> str:
 
 
 def render_image(chart: Chart, suffix: str = ".png", scale: float = 1.0) -> bytes:
-    """Return the chart on white, as a .png, .jpg or .jpeg file that is `scale * chart.width_px` pixels wide."""
+    """Return the chart on white, as a file with one of `IMAGE_SUFFIXES`, `scale * chart.width_px` pixels wide."""
     image_format = suffix.lower().removeprefix(".")
-    options = {} if image_format == "png" else {"quality": 92, "subsampling": 0}
-    return _render(chart, format=image_format, dpi=DPI * scale, pil_kwargs=options)[0]
+    options = {"pil_kwargs": {"quality": 92, "subsampling": 0}} if image_format in ("jpg", "jpeg") else {}
+    return _render(chart, format=image_format, dpi=DPI * scale, **options)[0]
 
 
 def decimate(columns: Float, values: Float) -> NDArray[np.intp]:

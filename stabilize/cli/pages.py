@@ -172,7 +172,7 @@ COMMANDS = {
     "plot": CommandPage(
         "stabilize.cli.plot:plot",
         MEASURE,
-        "Plot saved paths and motions on an HTML page.",
+        "Plot saved paths and motions as a page or image.",
         (
             "stabilize solve walk.npz -o offline.npz",
             "stabilize solve walk.npz --solver online -o online.npz",

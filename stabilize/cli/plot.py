@@ -1,14 +1,15 @@
-"""The command `plot`: saved paths and motions as a page."""
+"""The command `plot`: saved paths and motions as a page or an image."""
 
 from __future__ import annotations
 
+import os
 from pathlib import Path
 from typing import Annotated
 
 import typer
 
 from stabilize.cli.arguments import Overwrite
-from stabilize.errors import file_errors
+from stabilize.errors import MotionError, file_errors
 from stabilize_system.terminal import say
 
 Paths = Annotated[
@@ -22,21 +23,22 @@ Page = Annotated[
     typer.Option(
         "--output",
         "-o",
-        metavar="PAGE.html",
-        help="Output page (default: named after the first file).",
+        metavar="OUT",
+        help="An .html page, or an image such as .png (default: a page named after the first file).",
         show_default=False,
     ),
 ]
 
 
 def plot(paths: Paths, output: Page = None, overwrite: Overwrite = False) -> None:
-    """Plot saved paths and motions on an HTML page: position, velocity, zoom, crop and tracking quality."""
+    """Plot saved paths and motions as a page or an image: position, velocity, zoom, crop and tracking quality."""
     from stabilize.cli.progress import progress
-    from stabilize.inspection.path_plot import path_page
+    from stabilize.inspection.path_plot import path_image, path_page
     from stabilize.storage.archive import is_of_kind
     from stabilize.storage.motion_file import MOTION, load_motion
-    from stabilize.storage.path_file import load_path
-    from stabilize_system.writing import check_files, write_text
+    from stabilize.storage.path_file import PATH, load_path
+    from stabilize_system.charts import IMAGE_SUFFIXES
+    from stabilize_system.writing import check_files, write_bytes, write_text
 
     target = output or paths[0].with_suffix(".html")
     with file_errors():
@@ -45,10 +47,16 @@ def plot(paths: Paths, output: Page = None, overwrite: Overwrite = False) -> Non
     for file in map(str, paths):
         if is_of_kind(file, MOTION):
             motions[file], _ = load_motion(file)
+        elif is_of_kind(file, PATH) or file.lower().endswith(".npz") or not os.path.isfile(file):
+            solved[file], evidence[file], _ = load_path(file)  # also explains a damaged or missing file
         else:
-            solved[file], evidence[file], _ = load_path(file)
-    with progress(True) as step:
-        page = path_page(solved, evidence=evidence, motions=motions, progress=step)
-    with file_errors():
-        write_text(target, page, paths, overwrite)
+            raise MotionError(
+                f"{file}: is not a path or motion file; for a video, save its motion with `stabilize analyze`, "
+                "or use `stabilize inspect`"
+            )
+    with progress(True) as step, file_errors():
+        if target.suffix.lower() in IMAGE_SUFFIXES:
+            write_bytes(target, path_image(solved, motions, target.suffix, step), paths, overwrite)
+        else:
+            write_text(target, path_page(solved, evidence=evidence, motions=motions, progress=step), paths, overwrite)
     say(target)

@@ -1,4 +1,4 @@
-"""The page of `plot`, which compares solved paths and analysed motions in a table and on one timeline."""
+"""The page and the image of `plot`, which compare solved paths and analysed motions in a table and on one timeline."""
 
 from __future__ import annotations
 
@@ -59,10 +59,37 @@ def path_page(
         motions: Analysed motions by display name.
         progress: Called while the timeline is computed.
     """
+    title, rows, panels = _compare(paths, evidence or {}, motions or {}, progress)
+    # The page is several screens high, so each panel has its own tick labels.
+    x_range = charts.Chart(panels).x_limits
+    drawings = [charts.render_svg(charts.Chart([panel], x_range=x_range)) for panel in panels]
+
+    title = escape(clean(title))
+    head = f'<!doctype html>\n<html lang="en"><meta charset="utf-8"><title>{title}</title>\n<style>{STYLE}</style>'
+    header = "".join(f"<th>{column}" for column in ("", "", *COLUMNS))
+    table = f"<table><thead><tr>{header}</thead>{''.join(rows)}</table>"
+    return "\n".join([head, f"<h1>{title}</h1>", table, CAPTION, *drawings, ""])
+
+
+def path_image(
+    paths: Mapping[str, SolvedPath], motions: Mapping[str, Motion], suffix: str, progress: StageProgress | None = None
+) -> bytes:
+    """Return the timeline of `path_page`, without its table, as a file with one of `charts.IMAGE_SUFFIXES`."""
+    title, _, panels = _compare(paths, {}, motions, progress)
+    return charts.render_image(charts.Chart(panels, title=title), suffix)
+
+
+def _compare(
+    paths: Mapping[str, SolvedPath],
+    evidence: Mapping[str, Evidence],
+    motions: Mapping[str, Motion],
+    progress: StageProgress | None,
+) -> tuple[str, list[str], list[charts.Panel]]:
+    """Return the title, the table's rows as HTML, and the panels of the timeline."""
     outputs = [Series(path, name, charts.colour(index)) for index, (name, path) in enumerate(paths.items())]
-    rows = [_table_rows(series, (evidence or {}).get(series.label), has_output=True) for series in outputs]
+    rows = [_table_rows(series, evidence.get(series.label), has_output=True) for series in outputs]
     analyses = []
-    for index, (name, motion) in enumerate((motions or {}).items(), len(outputs)):
+    for index, (name, motion) in enumerate(motions.items(), len(outputs)):
         solution = unstabilised_solution(motion)
         series = Series(solution.path, name, charts.colour(index))
         analyses.append((series, motion))
@@ -73,15 +100,7 @@ def path_page(
     curves += tracking_panels(analyses) if analyses else []
     panels = [events_panel(series, motion, f"Events in {series.label}") for series, motion in analyses]
     panels += [replace(panel, height_px=PANEL_HEIGHT_PX) for panel in curves]
-    # The page is several screens high, so each panel has its own tick labels.
-    x_range = charts.Chart(panels).x_limits
-    drawings = [charts.render_svg(charts.Chart([panel], x_range=x_range)) for panel in panels]
-
-    title = escape(clean("Camera paths: " + ", ".join(series.label for series in all_series)))
-    head = f'<!doctype html>\n<html lang="en"><meta charset="utf-8"><title>{title}</title>\n<style>{STYLE}</style>'
-    header = "".join(f"<th>{column}" for column in ("", "", *COLUMNS))
-    table = f"<table><thead><tr>{header}</thead>{''.join(rows)}</table>"
-    return "\n".join([head, f"<h1>{title}</h1>", table, CAPTION, *drawings, ""])
+    return "Camera paths: " + ", ".join(series.label for series in all_series), rows, panels
 
 
 def acceleration_px(path: SolvedPath) -> tuple[float, float]:

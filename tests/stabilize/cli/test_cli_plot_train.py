@@ -49,6 +49,13 @@ def test_plot_and_analyze_give_the_shake_that_solve_prints(tmp_path: Path, capfd
     assert (summary.duplicates, summary.support, summary.error_median_px) == pytest.approx((1, 1, 0.1))
 
 
+@pytest.mark.slow
+def test_plot_writes_an_image_if_the_name_asks_for_one(tmp_path: Path) -> None:
+    save_path(similarity_path(), EVIDENCE, tmp_path / "path.npz")
+    assert run_process(["plot", str(tmp_path / "path.npz"), "-o", str(tmp_path / "plot.PNG")]) == 0
+    assert (tmp_path / "plot.PNG").read_bytes().startswith(b"\x89PNG")
+
+
 def test_a_saved_path_says_what_each_edge_loses(tmp_path: Path) -> None:
     path = rotation_path()
     save_path(path, EVIDENCE, tmp_path / "path.npz")
