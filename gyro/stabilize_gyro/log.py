@@ -53,6 +53,8 @@ class RawOis:
     """(n, 2) lens positions as they were logged."""
     is_in_pixels: bool = False
     """Whether they are the image shift to the right and down in pixels; otherwise scale and signs are unknown."""
+    source: str = field(default="", kw_only=True)
+    """Path of their file; empty for that of the gyro log."""
 
 
 @dataclass(frozen=True, slots=True)

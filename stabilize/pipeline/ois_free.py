@@ -22,6 +22,7 @@ from stabilize.video.decode.open_input import reopen
 from stabilize.video.probe import MediaInfo
 from stabilize_gyro.errors import SyncError
 from stabilize_gyro.estimate import Match
+from stabilize_gyro.estimate.ois_calibration import OisNote
 from stabilize_system.messages import Message, Option
 
 
@@ -48,14 +49,7 @@ def write_ois_free(plan: RunPlan, motion: Motion, match: Match, progress: StageP
     estimated_shift = estimate_unlogged_ois(match, DEFAULT_LOG_PARAMETERS.matching)
     gyro = synced_gyro(Comparison(match=match, estimated_shift=estimated_shift), nudge_ms=0.0)
     if gyro is None or gyro.shift is None:
-        raise SyncError(
-            Message(
-                f"{not_written}: there are no usable OIS samples for {log.source}",
-                *(Message(" (", note, ")") for note in (*log.warnings, *match.notes)),
-                ", and no lens shift could be estimated from the video; if OIS was on, give its samples with ",
-                Option("--ois"),
-            )
-        )
+        raise SyncError(Message(not_written, ". ", _reason_without_shift(match)))
     camera = camera_rotation(motion, gyro)
     notes = []
     if estimated_shift is not None:
@@ -68,3 +62,15 @@ def write_ois_free(plan: RunPlan, motion: Motion, match: Match, progress: StageP
         OisFreePath(motion.timeline, motion.geometry, tuple(motion.shots), camera)
     )
     return (*notes, *warnings)
+
+
+def _reason_without_shift(match: Match) -> Message:
+    """Say why a log that matches the video gives no lens shift: its samples were refused, or it has none."""
+    if refusal := next((note for note in match.notes if isinstance(note, OisNote)), None):
+        return refusal
+    return Message(
+        f"{Path(match.log.source).name} has no usable OIS samples",
+        *(Message(" (", warning, ")") for warning in match.log.warnings),
+        ", and no lens shift could be estimated from the video; if OIS was on, give its samples with ",
+        Option("--ois"),
+    )

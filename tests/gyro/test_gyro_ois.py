@@ -154,8 +154,10 @@ def test_scale_signs_axes_and_delay_are_estimated_unless_they_are_stated():
     for samples in (raw, RawOis(raw.time_s, shift_px, True)):
         error_px = frame_shift_px(match_of(replace(log, raw_ois=samples), tracks)) - true_px
         assert error_px.std(axis=0).max() < 0.1 * true_px.std()
-    contradicted = match_of(replace(log, raw_ois=RawOis(log.time_s, -shift_px, True)), tracks)
-    assert contradicted.log.ois is None and contradicted.notes
+    inverted = RawOis(log.time_s, -shift_px, True, source="logs/o.csv")
+    contradicted, notes = match_logs([Candidate(replace(log, raw_ois=inverted))], lambda: tracks)
+    assert contradicted.sync.accepted and contradicted.log.ois is None and contradicted.notes
+    assert any(note.startswith("o.csv") for note in notes)
 
 
 @pytest.mark.slow
@@ -253,3 +255,13 @@ def test_ois_off_also_disables_the_estimate_from_the_video(dvs_video, log_withou
         config = GyroConfig(ois=ois, focal_px=dvs.FOCAL_PX)
         comparison = compare_logs(motion, candidate_logs(dvs_video, log_without_ois, config), config)
         assert (synced_gyro(comparison, 0).shift is None) == (ois == "off")
+
+
+@pytest.mark.slow
+@pytest.mark.skipif(not TEST_DATA.is_dir(), reason=NO_TEST_DATA)
+def test_samples_of_another_time_are_refused_under_their_own_name(video_without_ois, log_without_ois, command):
+    time_s, target = read_log(log_without_ois).time_s, log_without_ois.with_name("free.mp4")
+    file = write_table(target.with_name("early.csv"), "t_s,ois_x,ois_y", time_s[:11], POSITION[:11])
+    code, message = command("gyro", "sync", video_without_ois, log_without_ois, "--ois", file, "--ois-free", target)
+    assert code == 1 and "early.csv" in message and f"{time_s[10] - time_s[0]:.2f} s" in message
+    assert "g.csv" not in message and "--ois" not in message

@@ -14,6 +14,7 @@ from stabilize_system.messages import Message
 
 from .compare import Match, compare
 from .ois import SyncWithOis
+from .ois_calibration import OisNote
 from .priors import priors_with_lens
 from .residuals import MotionModel
 from .result import SyncResult
@@ -69,7 +70,8 @@ def match_logs(
             match = replace(match, notes=(*match.notes, choice.note))
         if logger.isEnabledFor(logging.INFO):
             _log_decision(match)
-        notes += [Message(f"{Path(match.log.source).name}: ", note) for note in match.notes]
+        log_name = Path(match.log.source).name
+        notes += [note if isinstance(note, OisNote) else Message(log_name, ": ", note) for note in match.notes]
         if match.sync.accepted:
             return match, (*notes, *([_refusal_note(refused)] if refused else []))
         if refused:

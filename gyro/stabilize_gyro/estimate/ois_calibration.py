@@ -8,10 +8,12 @@ offset. The matrix and the delay are therefore fitted together with the camera.
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
+from pathlib import Path
 
 import numpy as np
 
 from stabilize_gyro.log import OIS_COUNTS_PER_FRAME, Float, GyroLog, OisLog, RawOis
+from stabilize_system.messages import Message
 
 from .model import PARAMETERS, Camera, Observations, normals
 from .ois import LensShift, logged_shift, merge_repeated_samples, remove_lens_shift, synchronize_with_ois
@@ -30,9 +32,14 @@ _CAMERA, _MATRIX, _DELAY = slice(0, len(PARAMETERS)), slice(len(PARAMETERS), -1)
 TIMING_STD_S = 0.01  # prior of the delay and of the offset's change; a gyro's low-pass filter delays by milliseconds
 SHIFT_STD_FRACTION = 0.03  # prior of the matrix, as a fraction of the frame's long side; about the range of a phone
 NOISE_RATIO_MAX = 0.95  # the samples are used if they reduce the residual noise below this fraction
+COVERED_FRACTION_MIN = 0.5  # of the frames; refused samples that span fewer are reported as being too short
 ITERATIONS_MAX = 15
 CONVERGED_SIGMAS = 1.0  # the fit ends with a step shorter than this many standard errors
 DIFFERENCE_STEP = 1e-4  # step of the finite differences, in prior standard deviations
+
+
+class OisNote(Message):
+    """The outcome of a calibration. It begins with the name of the samples' file, which need not be the gyro log."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -66,7 +73,7 @@ def synchronize_with_raw_ois(
     Raises:
         SyncError: There are too few matches, or the log and the video cannot overlap in time.
     """
-    log = replace(log, raw_ois=None)
+    log, file_name = replace(log, raw_ois=None), Path(raw.source or log.source).name
     first_sync = synchronize(tracks, log, settings)  # strong OIS may get it refused, but its offset is still a start
     obs, spline, camera = synchronized_model(tracks, log, first_sync, settings)
     time_s, position = merge_repeated_samples(raw.time_s, raw.position)
@@ -97,11 +104,12 @@ def synchronize_with_raw_ois(
             break
     _, noise_without_ois_px = _fit(model, np.zeros(len(prior_std)), np.append(camera_std, np.zeros(5)), kind)
     if not (sync.accepted and noise_with_ois_px < NOISE_RATIO_MAX * noise_without_ois_px):
-        return log, first_sync, _refusal_note(raw)
+        return log, first_sync, OisNote(file_name, ": ", _refusal_note(raw, log, first_sync.log_time(tracks.time_s)))
     if log.frame_time_s is not None:  # frame times give the delay directly, and it must not be added twice
         ois = replace(ois, time_s=time_s)
         sync = synchronize_with_ois(tracks, replace(log, ois=ois), settings)
-    return replace(log, ois=ois), sync, _calibration_note(raw, px_per_unit, float(unknowns[_DELAY]))
+    note = OisNote(file_name, ": ", _calibration_note(raw, px_per_unit, float(unknowns[_DELAY])))
+    return replace(log, ois=ois), sync, note
 
 
 def _camera_prior_std(sync: SyncResult, settings: SyncSettings) -> Float:
@@ -169,7 +177,18 @@ def _calibration_note(raw: RawOis, px_per_unit: Float, delay_s: float) -> str:
     return f"the OIS shift in px was estimated as right = {right}, down = {down}; {delay}"
 
 
-def _refusal_note(raw: RawOis) -> str:
+def _refusal_note(raw: RawOis, log: GyroLog, frame_time_s: Float) -> str:
+    """Say why samples were not used, given the times (n,) of the frames on the log's clock."""
+    is_covered = (frame_time_s >= raw.time_s[0]) & (frame_time_s <= raw.time_s[-1])
+    if is_covered.mean() < COVERED_FRACTION_MIN:
+        ois_span, video_span = (
+            f"{time_s[0] - log.time_s[0]:.2f} to {time_s[-1] - log.time_s[0]:.2f} s"
+            for time_s in (raw.time_s, frame_time_s)
+        )
+        return (
+            f"the OIS samples were not used, because they cover {ois_span} of the gyro log and the video covers "
+            f"{video_span}; give the samples that were recorded with this video"
+        )
     unit_advice = ", or remove px from the column names to have scale and sign estimated" if raw.is_in_pixels else ""
     return (
         "the OIS samples were not used, because they do not explain the image motion; check that they belong to this "

@@ -143,4 +143,5 @@ def _with_samples(log: GyroLog, path: Path, head: Head, columns: _OisColumns, ro
         raise LogError(f"{path.name}: the OIS position never changes, so OIS was off or was not recorded")
     unit = "pixels of the video" if columns.is_in_pixels else "a unit that is estimated from the video"
     note = f"{len(time_s)} OIS samples from {path.name}, in {unit}"
-    return replace(log, ois=None, raw_ois=RawOis(time_s, position, columns.is_in_pixels), notes=(*log.notes, note))
+    samples = RawOis(time_s, position, columns.is_in_pixels, source=str(path))
+    return replace(log, ois=None, raw_ois=samples, notes=(*log.notes, note))
