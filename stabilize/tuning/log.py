@@ -42,10 +42,12 @@ class Log:
             pair = np.minimum(match.image[:-1], len(picture) - 1)
             picture, log = picture[pair], log[pair]
         squares = np.sum((picture - log) ** 2, axis=1)
+        offset_s = float(match.sync.log_time(np.array(-self._skipped_s)))  # at the first frame of the file
         return {
             "name": page_text(Path(match.log.source).name),
             "refusal": match.sync.refusal and page_text(match.sync.refusal_text),
-            "offsetMs": 1000 * float(match.sync.log_time(np.array(-self._skipped_s))),  # at the first frame of the file
+            "offsetMs": 1000 * offset_s,
+            "videoStartS": offset_s - float(match.log.time_s[0]),
             "errorMs": 1000 * match.sync.std["offset_s"],
             "residual": float(np.sqrt(np.nanmean(squares))) if np.isfinite(squares).any() else None,
             "picture": picture.T.round(DIGITS).tolist(),

@@ -18,11 +18,12 @@ export class Log {
   }
 
   show(facts) {
-    const { name, refusal, offsetMs, errorMs, residual } = this.#facts = facts;
+    const { name, refusal, videoStartS, offsetMs, errorMs, residual } = this.#facts = facts;
     this.#text.hidden = !name;
     if (name) {
       const figures = `Offset ${offsetMs.toFixed(1)} ± ${errorMs?.toFixed(1) ?? "?"} ms; residual ${residual?.toFixed(2) ?? "?"}\u00a0°/s.`;
-      this.#text.textContent = `${name}${refusal ? ` is not used: ${refusal}` : ""}. ${figures}`;
+      const start = `the video starts ${Math.abs(videoStartS).toFixed(3)}\u00a0s ${videoStartS < 0 ? "before" : "into"} the log`;
+      this.#text.textContent = `${name}${refusal ? ` is not used: ${refusal}` : `: ${start}`}. ${figures}`;
     }
     this.cursor(this.#frame);
   }

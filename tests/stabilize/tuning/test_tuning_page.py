@@ -17,6 +17,7 @@ import pytest
 from stabilize.rendering.renderer import FrameRenderer
 from stabilize.settings import RenderConfig
 from stabilize.video.probe import probe
+from stabilize_gyro.readers import read_log
 from tests.metrics.chromium import Chromium
 from tests.short_clips import CLIPS, copy_start
 from tests.stabilize.handover.conftest import program
@@ -307,11 +308,13 @@ def test_a_nudged_log_fits_worse_either_way_and_is_not_compared_again(browser: C
     with serving(handheld) as served:
         open_page(browser, served)
         analysis, figures = served.session.clip.analysis, r"-?\d+\.\d+"
-        offset_ms, _, residual = map(float, re.findall(figures, says(browser, "#log-text", "handheld.csv")))
+        start_s, offset_ms, _, residual = map(float, re.findall(figures, says(browser, "#log-text", "handheld.csv")))
+        first_sample_s = read_log(handheld.with_suffix(".csv")).time_s[0]
+        assert start_s == pytest.approx(abs(offset_ms / 1000 - first_sample_s), abs=1e-3)
         for nudge_ms in (-10, 10):
             change(browser, "set-gyro-nudge_ms", nudge_ms, "change")
             text = says(browser, "#log-text", f"Offset {offset_ms + nudge_ms:.1f}")
-            assert float(re.findall(figures, text)[2]) > 1.2 * residual
+            assert float(re.findall(figures, text)[3]) > 1.2 * residual
         says(browser, "#command", "--gyro-nudge 10")
         change(browser, "seek", 15)
         press(browser, "i")
