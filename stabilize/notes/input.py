@@ -88,3 +88,8 @@ def decoded_in_hardware(device: str) -> Note:
 
 def decoded_in_software(reason: str) -> Note:
     return Note("software_decoder", "note", Message("decoded in software: ", reason))
+
+
+def narrow_value_range(maximum: int) -> Note:
+    text = f"the uint16 frames reach only {maximum} of 65535, so they are analysed as almost black"
+    return Note("narrow_value_range", "warning", text, "multiply 10-bit values by 64, or 8-bit values by 257")

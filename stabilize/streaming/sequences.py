@@ -13,6 +13,7 @@ from numpy.typing import ArrayLike
 from stabilize.core import Float, Motion
 from stabilize.errors import UsageError
 from stabilize.geometry.rotation import CameraRotation
+from stabilize.notes.input import narrow_value_range
 from stabilize.path.measure import SolvedPath
 from stabilize.pipeline.array_input import ArrayInput, GyroInput, array_errors, open_clip
 from stabilize.pipeline.clip import Clip
@@ -22,9 +23,10 @@ from stabilize.settings.config import Config
 from stabilize.settings.options.calls import takes_options, with_options
 from stabilize.settings.options.keywords import ArrayOptions
 from stabilize.video.rgb_planes import planes_to_rgb
-from stabilize_system.frame_arrays import FrameArrays, check_frames
+from stabilize_system.frame_arrays import FrameArrays, check_frames, to_numpy
 from stabilize_system.reading import PathLike
 
+WHITE_10_BIT = 1023
 Frames = TypeVar("Frames", bound=Collection[Any])
 
 
@@ -105,10 +107,19 @@ def stabilize_array(
         for frame_time_s, image in output_arrays(clip, arrays):
             output_time_s.append(frame_time_s)
             images.append(image)
-        report = replace(clip.report("", len(images), clip.frame_warnings), source="")
+        warnings = (*_range_warnings(arrays), *clip.frame_warnings)
+        report = replace(clip.report("", len(images), warnings), source="")
         return StabilizedArray(
             arrays.collect(images), np.array(output_time_s), report, clip.motion, clip.rotation, clip.solution.path
         )
+
+
+def _range_warnings(arrays: FrameArrays) -> tuple[str, ...]:
+    """Return a warning if uint16 frames use at most their lowest 10 bits."""
+    if arrays.dtype_name != "uint16":
+        return ()
+    maximum = max(int(to_numpy(frame).max()) for frame in arrays.frames)
+    return (narrow_value_range(maximum),) if 0 < maximum <= WHITE_10_BIT else ()
 
 
 def frame_arrays(frames: object, name: str, pixels: str) -> FrameArrays:

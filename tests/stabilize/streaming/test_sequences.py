@@ -187,3 +187,10 @@ def test_bad_samples_are_refused_before_the_analysis(arguments, reason):
 def test_samples_need_a_sequence(source):
     with pytest.raises(UsageError, match="gyro"):
         images(source, gyro=GYRO)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("factor", [4, 257])
+def test_10_bit_values_in_uint16_give_a_warning(frames, factor):
+    report = stabilize_array(np.array(frames[:3], np.uint16) * factor).report
+    assert any(note.kind == "narrow_value_range" for note in report.notes) == (factor == 4)
