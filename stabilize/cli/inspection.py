@@ -94,9 +94,12 @@ def inspect(
     notes = (*opened.warnings, *result.notes)
     if as_json:
         shown = {"panels": list(result.panels), "frames": result.frames, "start_s": result.start_s}
-        say_json({"source": str(source), "target": result.target, **shown, **notes_json(notes)})
+        written = {"target": result.target, "flow_files": result.flow_files}
+        say_json({"source": str(source), **written, **shown, **notes_json(notes)})
         return
     if not quiet:
         extent = f"at {result.start_s:.3f} s" if result.frames == 1 else f"of {result.frames} frames"
         say(f"{result.target}: {', '.join(result.panels)} {extent}")
+        if save_flow is not None:
+            say(f"{save_flow}: {result.flow_files} .flo {'file' if result.flow_files == 1 else 'files'} written")
     show_warnings(notes)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from stabilize.errors import UsageError
+from stabilize.errors import MotionError, UsageError
 from stabilize_aliases.old_names import keep_old_names
 
 # The library is imported inside the functions, so that --help is fast.
@@ -46,13 +46,17 @@ def is_trf(file: Path) -> bool:
 def motion_of(file: Path, video: MediaInfo, config: Config, progress: StageProgress | None = None) -> Motion:
     """Load a motion, ours or vid.stab's. Raises MotionError if it belongs to another video."""
     from stabilize.motion.display import displayed
+    from stabilize.storage.archive import is_of_kind
     from stabilize.storage.motion_file import check_origin, load_motion
+    from stabilize.storage.path_file import PATH
 
     if is_trf(file):
         from stabilize.handover.vidstab import load_trf
         from stabilize.video.decode.trim import part_of
 
         return load_trf(file, part_of(video, config.part), progress)
+    if is_of_kind(file, PATH):
+        raise MotionError(f"{file}: is not a motion file but a path file: give it as --path")
     motion, origin = load_motion(file)
     check_origin(video.path, origin, file)
     return displayed(motion, video.video.rotation)
@@ -61,11 +65,14 @@ def motion_of(file: Path, video: MediaInfo, config: Config, progress: StageProgr
 def solution_of(file: Path, video: Path) -> Solution:
     """Load a path. Raises MotionError if it belongs to another video."""
     from stabilize.reporting.solution import Solution
-    from stabilize.storage.motion_file import check_origin
+    from stabilize.storage.archive import is_of_kind
+    from stabilize.storage.motion_file import MOTION, check_origin
     from stabilize.storage.path_file import load_path
 
     if is_trf(file):
         raise UsageError(f"{file}: a vid.stab .trf file holds motion, not a path: give it as --motion")
+    if is_of_kind(file, MOTION):
+        raise MotionError(f"{file}: is not a path file but a motion file: give it as --motion")
     path, evidence, origin = load_path(file)
     check_origin(video, origin, file)
     return Solution(path, evidence, {})

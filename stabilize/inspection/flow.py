@@ -96,6 +96,8 @@ class FlowRecorder:
         self._store = ArrayStore()
         self._lengths_unit: list[float] = []
         self._first_number = 0
+        self.file_count = 0
+        """Number of .flo files written so far."""
 
     def close(self) -> None:
         """Remove the temporary file."""
@@ -109,6 +111,7 @@ class FlowRecorder:
             file = self._folder / f"{self._first_number + len(self._lengths_unit):06d}.flo"
             with file_errors():
                 write_bytes(file, flo_bytes(tracked, dense, self._video.rotation), overwrite=self._overwrite)
+            self.file_count += 1
         corners, is_found = tracked.corners, tracked.matches.weight > 0
         units_per_px = 2 / max(corners.size)
         vectors = (tracked.matches.points - corners.points)[is_found] * units_per_px

@@ -9,6 +9,7 @@ import numpy as np
 
 from stabilize.core import Motion, MotionModel, PairStatus, UInt8
 from stabilize.geometry.grid import node_positions
+from stabilize.geometry.smoothing import in_frames, local_mean, true_runs
 from stabilize.inspection.drawing import DISC, DOT, RED, RING, WHITE, YELLOW, Rgb, draw_lines, draw_markers, paste, tint
 from stabilize.inspection.flow import flow_colours
 from stabilize.inspection.following import subject_weights
@@ -19,12 +20,15 @@ from stabilize.inspection.tracks import LAYER_COLOURS, LAYER_NAMES, MASK_LAYERS,
 from stabilize.inspection.viewport import Viewport, upright_vectors
 from stabilize.motion.parameters import PARAMETERS
 from stabilize.motion.tracking.view import MaskReason
+from stabilize.notes.inspection import fit_on_overlay
+from stabilize.notes.note import Note
 from stabilize.path.solvers import FRAME_SOLVERS
 
 MESH_GAIN = 5  # magnification of the mesh's displacement and of the residuals
 RESIDUAL_PX_MAX = 20.0  # longest residual that is drawn, in pixels of the panel
 MESH_COLOUR: Rgb = (90, 220, 255)
 LAYER_FRACTION_MIN = 0.05  # of the tracks; a smaller layer may be mismatches
+OVERLAY_FIT_SIGMA_S = 0.3  # of the window in which most pairs must move like an overlay for a warning
 WHEEL_PX = 44
 PALETTE = np.array([LAYER_COLOURS[layer] for layer in Layer], np.uint8)
 MASK_NAMES = {MaskReason.REGION: "excluded region", MaskReason.OVERLAY: "overlay mask", MaskReason.DRIFT: "drift mask"}
@@ -108,6 +112,21 @@ def _moves_like_overlay(tracks: FrameTracks) -> bool:
     return has_both_layers and bool(np.median(residual) < PARAMETERS.subject.fixed_units)
 
 
+def overlay_fit_notes(run: ObservedRun) -> tuple[Note, ...]:
+    """Return a warning with the times at which the fit keeps moving like an overlay, if there are any."""
+    motion = run.motion
+    if motion is None or run.recorders is None or not len(motion.status):
+        return ()
+    is_on_overlay = np.zeros(len(motion.status), bool)
+    for index in np.flatnonzero(motion.measured).tolist():
+        tracks = run.recorders.tracks.tracks(motion, index)
+        is_on_overlay[index] = tracks is not None and _moves_like_overlay(tracks)
+    # A shaking camera is at rest in single pairs, and then moves like any logo.
+    sigma_frames = in_frames(OVERLAY_FIT_SIGMA_S, motion.timeline.interval_s)
+    is_lasting = local_mean(is_on_overlay[:, None].astype(np.float64), sigma_frames)[:, 0] > 0.5
+    return (fit_on_overlay(motion.timeline.ranges_s(true_runs(is_lasting))),) if is_lasting.any() else ()
+
+
 def _draw_tracks(image: UInt8, view: Viewport, tracks: FrameTracks) -> None:
     if tracks.mask.any():
         mask = view.spread(tracks.mask)
@@ -138,6 +157,7 @@ def flow_panel(context: PanelContext) -> Panel:
     if run.recorders is None:
         return unavailable_panel("Flow", context)
     recorder = run.recorders.flow
+    shot_starts = {shot.start for shot in context.path.shots}
     range_unit = recorder.range_unit()
     scale = f"White is no motion; the wheel's rim is {range_unit * view.geometry.half_long_px:.1f} px per frame."
     axis = np.linspace(-1.1, 1.1, WHEEL_PX, dtype=np.float32)
@@ -146,6 +166,8 @@ def flow_panel(context: PanelContext) -> Panel:
 
     def draw(frame: PanelFrame) -> tuple[UInt8, str]:
         image, flow = frame.backdrop.copy(), recorder.flow(int(context.path.timeline.pts[frame.index]))
+        if frame.index + 1 in shot_starts:
+            return image, "A cut follows, so the flow to the next frame has no meaning and is not used."
         if flow is None or not flow.vectors.size:
             return image, "There is no flow from this frame."
         relative = np.asarray(upright_vectors(flow.vectors, view.geometry.rotation) / range_unit, np.float32)

@@ -9,6 +9,7 @@ from stabilize.core import Float, StablePath, UInt8
 from stabilize.inspection.drawing import BACKGROUND, RED, YELLOW, Rgb, draw_lines, tint
 from stabilize.inspection.layout import Key
 from stabilize.inspection.panel import BARS_KEY, Panel, PanelContext, PanelFrame
+from stabilize.path.measure import area_fractions
 from stabilize.rendering.fill.mask import NEIGHBOURS, SYNTHETIC
 
 NEIGHBOUR_COLOUR: Rgb = (40, 200, 255)
@@ -30,6 +31,7 @@ def crop_panel(context: PanelContext) -> Panel:
     overhang = max(-float(context.run.solution.path.edge_crop.min()), 0.0)
     scale = 1.0 if context.path.border == "crop" else 1 / (1 + 2 * (overhang + WINDOW_CLEARANCE))
     offset_px = (1 - scale) * (np.array(view.size) - 1) / 2
+    cropping_ratio, is_uncropped = area_fractions(context.run.solution.path), context.run.plan.config.render.uncropped
     bar_fraction = 1 - geometry.width * geometry.height / (geometry.whole.width * geometry.whole.height)
     reference = (
         f"the active area. Black bars take {bar_fraction:.0%} of the frame" if geometry.bars else "the frame's area"
@@ -42,7 +44,9 @@ def crop_panel(context: PanelContext) -> Panel:
             T_shrink = np.column_stack([scale * np.eye(2), offset_px])
             image = np.asarray(cv2.warpAffine(image, T_shrink, view.size, borderValue=BACKGROUND), np.uint8)
         draw_lines(image, scale * view.to_px(outline)[None] + offset_px, YELLOW, 2)
-        return image, f"The window has {cv2.contourArea(outline.astype(np.float32)) / frame_area:.0%} of {reference}."
+        enclosed = cv2.contourArea(outline.astype(np.float32)) / frame_area
+        ratio = "Uncropped" if is_uncropped else f"Cropping ratio {cropping_ratio[frame.index]:.2f}"
+        return image, f"{ratio}. After wobble correction, the window has {enclosed:.0%} of {reference}."
 
     legend = [Key("line", YELLOW, "edge of the output"), *([BARS_KEY] if geometry.bars else [])]
     return Panel("Input with the crop window", legend, draw)
@@ -50,8 +54,11 @@ def crop_panel(context: PanelContext) -> Panel:
 
 def output_panel(context: PanelContext) -> Panel:
     """Return the panel of the rendered frames."""
-    zoom, (width, height) = 1 / context.path.width_share, context.output_view.geometry.displayed_size
-    description = f"{width:.0f}x{height:.0f} px, border: {context.path.border}"
+    zoom, geometry = 1 / context.path.width_share, context.output_view.geometry
+    size = f"{geometry.width}x{geometry.height}"
+    displayed_size = "{:.0f}x{:.0f}".format(*geometry.displayed_size)
+    display = "" if displayed_size == size else f", displayed as {displayed_size}"
+    description = f"{size} px{display}, border: {context.path.border}"
     return Panel("Output", (), lambda frame: (frame.output, f"{description}, zoom {zoom[frame.index]:.2f}."))
 
 
@@ -79,9 +86,13 @@ def fill_panel(context: PanelContext) -> Panel:
 
 def slits_panel(context: PanelContext) -> Panel:
     """Return the panel of the slit scans that end with the current frame."""
-    duration_s = context.scans.frames * context.path.timeline.interval_s
-    caption = (
-        f"Centre column (y) and row (x) over up to {duration_s:.1f} s; time runs to the right. "
-        "Ripples are shake, and slopes are drift."
-    )
-    return Panel("Slit scans", (), lambda _: (context.scans.image, caption))
+    scans, timeline = context.scans, context.path.timeline
+
+    def draw(frame: PanelFrame) -> tuple[UInt8, str]:
+        duration_s = timeline.time_at(frame.index) - timeline.time_at(max(frame.index + 1 - scans.count, 0))
+        return scans.draw(), (
+            f"Centre column (y) and row (x) over the last {duration_s:.1f} s; time runs to the right. "
+            "Ripples are shake, and slopes are drift."
+        )
+
+    return Panel("Slit scans", (), draw)

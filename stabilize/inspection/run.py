@@ -17,6 +17,7 @@ from stabilize.inspection.request import InspectionRequest
 from stabilize.inspection.sheets import ANALYSIS_PANELS, SheetRenderer
 from stabilize.inspection.tracks import TrackRecorder
 from stabilize.motion.display import displayed
+from stabilize.notes.inspection import other_flow_files
 from stabilize.notes.note import Note
 from stabilize.path.solvers import check_solver
 from stabilize.pipeline.plan import RunPlan, plan_run
@@ -52,7 +53,9 @@ class Inspection:
     start_s: float
     """Time of the first of them in the input."""
     notes: tuple[Note, ...]
-    """The warnings and notes of the run, and one about any unavailable panels."""
+    """The warnings and notes of the run, and those of the inspection."""
+    flow_files: int = 0
+    """Number of .flo files written."""
 
 
 @takes_options(Options)
@@ -89,7 +92,8 @@ def inspect_run(
         **options: Options of `stabilize run`, such as `flow="dis"`. They override `config`; see `with_options`.
 
     Returns:
-        The `target`, its `panels`, the number of `frames`, the time `start_s` of the first, and the run's `notes`.
+        The `target`, its `panels`, the number of `frames`, the time `start_s` of the first, the run's `notes`, and
+            the number of `flow_files`.
 
     Raises:
         UsageError: An argument is invalid, an output is also an input, or the video is 3-D or is to be retimed.
@@ -154,7 +158,10 @@ def write_inspection(
             frames = writers.write_html(sheets, target, title, progress)
         else:
             frames = writers.write_video(sheets, target, plan.config.encode, progress)
-    return Inspection(str(target), tuple(names), frames, sheets.time_s(first), sheets.notes)
+    notes, flow_count = sheets.notes, 0 if run.recorders is None else run.recorders.flow.file_count
+    if request.save_flow is not None and (other_count := len(request.flow_files()) - flow_count) > 0:
+        notes += (other_flow_files(request.save_flow, other_count),)
+    return Inspection(str(target), tuple(names), frames, sheets.time_s(first), notes, flow_count)
 
 
 def _open_recorders(

@@ -10,7 +10,7 @@ import numpy as np
 
 from stabilize.core import UInt8
 from stabilize.inspection.layout import TEXT_WIDTH_PX_MIN, Sheet
-from stabilize.inspection.motion_panels import flow_panel, mesh_panel, tracks_panel
+from stabilize.inspection.motion_panels import flow_panel, mesh_panel, overlay_fit_notes, tracks_panel
 from stabilize.inspection.observed import ObservedRun, repaired_frames
 from stabilize.inspection.output_panels import crop_panel, fill_panel, output_panel, slits_panel
 from stabilize.inspection.panel import Panel, PanelContext, PanelFrame
@@ -42,6 +42,7 @@ class SheetRenderer:
         self.run = run
         self._has_masks = "fill" in names and (path.border != "crop" or plan.config.render.uncropped)
         self._is_repaired = repaired_frames(run.solution)
+        self._own_notes = overlay_fit_notes(run) if run.unavailable is None else (run.unavailable,)
         self._has_slits = "slits" in names
         self._renderer = FrameRenderer(plan.info, path, plan.config.render, masks=self._has_masks)
         geometry = replace(path.geometry, rotation=plan.info.video.rotation)
@@ -51,7 +52,7 @@ class SheetRenderer:
         scans = ScrollingScans((max(input_view.size[0], TEXT_WIDTH_PX_MIN), input_view.size[1]))
         self._context = PanelContext(run, self._renderer.path, input_view, output_view, scans)
         self._panels = [PANELS[name](self._context) for name in names]
-        self._sheet = Sheet([(panel.title, panel.legend) for panel in self._panels], scans.image.shape[1::-1])
+        self._sheet = Sheet([(panel.title, panel.legend) for panel in self._panels], scans.size)
         self.size = self._sheet.size
         """(width, height) of a sheet."""
         self.indices = np.flatnonzero(plan.info.span.contains_each(path.timeline.pts))
@@ -62,9 +63,9 @@ class SheetRenderer:
 
     @property
     def notes(self) -> tuple[Note, ...]:
-        """The warnings and notes of all stages so far, after any about unavailable panels."""
+        """The warnings and notes of all stages so far, after those of the inspection."""
         solution = self.run.solution.as_rendered(self.run.plan.config.render)
-        return as_notes((*filter(None, [self.run.unavailable]), *solution.evidence.notes, *self._renderer.warnings))
+        return as_notes((*self._own_notes, *solution.evidence.notes, *self._renderer.warnings))
 
     def stills(self) -> list[tuple[str, UInt8]]:
         """Return the slit scans of all rendered frames with their captions, if that panel is shown."""
@@ -77,13 +78,14 @@ class SheetRenderer:
 
     def frames_for(self, index: int) -> slice:
         """Return the frames that must be rendered to draw one: the slit scans also show those before it."""
-        count = self._context.scans.frames if self._has_slits else 1
+        count = self._context.scans.frames_max if self._has_slits else 1
         return slice(max(index + 1 - count, int(self.indices[0])), index + 1)
 
     def frames(self, part: slice | None = None) -> Generator[tuple[Frame, PanelFrame]]:
         """Yield each output frame with what its panels need. Draw it before taking the next one."""
         context, motion, recorders = self._context, self.run.motion, self.run.recorders
         colour = self.run.plan.info.video.colour
+        context.scans.start(len(self.indices) if part is None else part.stop - part.start)
         with closing(self._renderer.frames_with_input(part)) as frames:
             for source, output in frames:
                 before = context.input_view.rgb(source.whole or source.frame, colour)

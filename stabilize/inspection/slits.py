@@ -5,6 +5,7 @@ from __future__ import annotations
 import math
 from collections import deque
 
+import cv2
 import numpy as np
 
 from stabilize.core import Float, UInt8
@@ -37,23 +38,39 @@ class ScrollingScans:
 
     def __init__(self, size: Size) -> None:
         self._step = size[0] // len(LABELS)
-        self._count = 0
-        self.frames = max(self._step - GAP_PX, 1)
-        """Number of frames in a scan."""
-        self.image = blank(size[0], max(size[1], 2 * LINE_PX))
-        """The panel, which `add` changes in place."""
+        self.size: Size = size[0], max(size[1], 2 * LINE_PX)
+        """The size of the panel."""
+        self.frames_max = max(self._step - GAP_PX, 1)
+        """The width of a scan in px, and so the most frames that it can show."""
+        self.count = 0
+        """Number of frames that the scans show now."""
+        self._scans: list[UInt8] = []
+        self._image = blank(*self.size)
         for index, label in enumerate(LABELS):
-            draw_wrapped(self.image[:LINE_PX, index * self._step :], words(label))
+            draw_wrapped(self._image[:LINE_PX, index * self._step :], words(label))
+
+    def start(self, frames: int) -> None:
+        """Begin empty scans of this many frames. If they are fewer than `frames_max`, they are widened to fill it."""
+        self.count = 0
+        self._scans = [blank(min(frames, self.frames_max), self.size[1] - LINE_PX) for _ in LABELS]
 
     def add(self, slits: Slits) -> None:
         """Append a frame. A slit that is too long loses its ends, because scaling it would hide small shake."""
-        self._count += 1
-        for index, slit in enumerate(slits):
-            scan = self.image[LINE_PX:, index * self._step :][:, : self.frames]
-            if self._count > self.frames:
+        is_full = self.count == self._scans[0].shape[1]
+        if not is_full:
+            self.count += 1
+        for scan, slit in zip(self._scans, slits, strict=True):
+            if is_full:
                 scan[:, :-1] = scan[:, 1:]
             excess = (len(slit) - len(scan)) // 2
-            paste(scan, slit[max(excess, 0) :, None], min(self._count, self.frames) - 1, max(-excess, 0))
+            paste(scan, slit[max(excess, 0) :, None], self.count - 1, max(-excess, 0))
+
+    def draw(self) -> UInt8:
+        """Return the panel, which the next call changes in place."""
+        for index, scan in enumerate(self._scans):
+            wide = np.asarray(cv2.resize(scan, (self.frames_max, len(scan))), np.uint8)
+            paste(self._image, wide, index * self._step, LINE_PX)
+        return self._image
 
 
 class ClipScans:

@@ -15,9 +15,11 @@ from stabilize.core.geometry import Bars
 from stabilize.errors import MotionError, OutputError, UsageError
 from stabilize.inspection.flow import flow_colours
 from stabilize.inspection.following import subject_weights
+from stabilize.inspection.layout import Sheet
 from stabilize.inspection.observed import observe_run, repaired_frames
 from stabilize.inspection.output_panels import crop_outline
 from stabilize.inspection.sheets import SheetRenderer
+from stabilize.inspection.slits import ClipScans
 from stabilize.inspection.tracks import Layer, TrackRecorder
 from stabilize.inspection.viewport import Viewport
 from stabilize.notes.path import source_left_out
@@ -232,3 +234,74 @@ def test_invalid_requests_are_refused_before_the_analysis(clip, tmp_path, name, 
     with pytest.raises(UsageError, match=cause):
         stabilize.inspect_run(clip, tmp_path / name, progress=lambda *_: pytest.fail("work began"), **options)
     assert not list(tmp_path.iterdir())
+
+
+@pytest.fixture
+def drawn(monkeypatch):
+    """The image and the caption of each panel that is drawn."""
+    panels, draw = [], Sheet.draw
+
+    def record(sheet, heading, contents):
+        panels.extend(contents)
+        return draw(sheet, heading, contents)
+
+    monkeypatch.setattr(Sheet, "draw", record)
+    return panels
+
+
+@pytest.mark.slow
+def test_flow_files_of_an_earlier_run_are_kept_and_counted(clip, tmp_path):
+    options = {"show": "flow", "panel_size": 160, "save_flow": tmp_path / "flow", "overwrite": True}
+    runs = [stabilize.inspect_run(clip, tmp_path / "a.png", end=end_s, **options) for end_s in (0.4, 0.15)]
+    first, second = ([note for note in run.notes if note.kind == "other_flow_files"] for run in runs)
+    assert [run.flow_files for run in runs] == [7, 2] and len(list((tmp_path / "flow").iterdir())) == 7
+    assert not first and " 5 " in second[0]
+
+
+@pytest.mark.slow
+def test_no_flow_is_drawn_across_a_cut(tmp_path, drawn):
+    source = write_clip(tmp_path / "a.mp4", [*shaken(8), *(image // 2 for image in shaken(8, seed=5))])
+    stabilize.inspect_run(source, tmp_path / "b.mp4", show="flow", panel_size=160)
+    assert [index for index, (_, caption) in enumerate(drawn) if "cut" in caption] == [7]
+    assert not np.ptp(drawn[7][0], axis=2).any()
+
+
+@pytest.mark.slow
+def test_an_image_has_full_scans_and_gives_their_duration_and_the_stored_size(portrait, tmp_path, drawn):
+    stabilize.inspect_run(portrait, tmp_path / "a.png", show="slits,output", at=0.2, panel_size=320)
+    (scans, scan_caption), (_, output_caption) = drawn
+    assert np.mean(scans[len(scans) // 2] > 45) > 0.9 and "0.2 s" in scan_caption
+    assert f"{WIDTH}x{HEIGHT + BAR_PX}" in output_caption and f"{HEIGHT + BAR_PX}x{WIDTH}" in output_caption
+
+
+@pytest.mark.parametrize("frames", [21, 2401])
+def test_scans_of_the_whole_clip_are_even_in_time_at_a_variable_frame_rate(frames):
+    time_s = np.linspace(0, 1, frames) ** 2
+    scans = ClipScans(3 + time_s)
+    for level in np.rint(255 * time_s):
+        scans.add((np.full((2, 3), level, np.uint8),) * 4)
+    for _, image in scans.stills():
+        np.testing.assert_allclose(image[0, :, 0], np.linspace(0, 255, image.shape[1]), atol=1)
+
+
+@pytest.mark.slow
+def test_only_a_lasting_fit_on_an_overlay_is_listed(tmp_path, monkeypatch):
+    answers = (index == 3 or index >= 20 for index in range(39))
+    monkeypatch.setattr("stabilize.inspection.motion_panels._moves_like_overlay", lambda _: next(answers))
+    source = write_clip(tmp_path / "a.mp4", [image[:96, :160] for image in shaken(40)])
+    result = stabilize.inspect_run(source, tmp_path / "a.png", show="mesh", at=0, panel_size=160)
+    [[range_s]] = [note.ranges_s for note in result.notes if note.kind == "fit_on_overlay"]
+    assert range_s == pytest.approx((1.0, 1.9), abs=0.06)
+
+
+@pytest.mark.slow
+def test_a_file_of_the_wrong_kind_gets_the_option_or_command_that_takes_it(clip, tmp_path, capfd):
+    motion, path = str(tmp_path / "m.npz"), str(tmp_path / "p.npz")
+    assert run_command(["analyze", str(clip), "--end", "0.2", "-qo", motion]) == 0
+    assert run_command(["solve", motion, "-qo", path]) == 0
+    for words, advice in (
+        (["inspect", str(clip), "--motion", path], "--path"),
+        (["inspect", str(clip), "--path", motion], "--motion"),
+        (["plot", str(clip)], "stabilize analyze"),
+    ):
+        assert run_command(words) == 5 and advice in capfd.readouterr().err
