@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from stabilize.batches.jobs import Job
 from stabilize.errors import StabilizeError
+from stabilize.geometry.frame_rate import rate_factor
 from stabilize.motion.sources import CLASSICAL_SOURCES
 from stabilize.video.probe import probe
 from stabilize_system.resources import total_memory_bytes
@@ -16,19 +17,21 @@ BASE_BYTES = 100 << 20
 BYTES_PER_PX, BYTES_PER_PX_FILLED = 300, 400
 NETWORK_BYTES = 3 << 29  # of PyTorch and a network for optical flow
 REFINEMENT_BYTES = 200 << 20  # of one window of `--quality high`, at any frame size
+LOOK_AHEAD_BYTES = 15 << 20  # of the frames that the analysis buffers for each 30 fps beyond the first
 USABLE_SHARE = 0.8  # of the machine's or the container's memory
 
 
 def memory_bytes(job: Job) -> int:
     """About as much as a clip takes at its peak; the least where it cannot be read, since it ends at once then."""
     try:
-        geometry = probe(job.source).video.geometry
+        video = probe(job.source).video
     except StabilizeError:
         return BASE_BYTES
     per_px = BYTES_PER_PX if job.config.path.output_border == "crop" else BYTES_PER_PX_FILLED
     network = 0 if job.config.motion.flow in CLASSICAL_SOURCES else NETWORK_BYTES
     refinement = REFINEMENT_BYTES if job.config.fuse.quality == "high" else 0
-    return BASE_BYTES + geometry.width * geometry.height * per_px + network + refinement
+    look_ahead = round(LOOK_AHEAD_BYTES * (rate_factor(float(1 / video.average_rate)) - 1))
+    return BASE_BYTES + video.geometry.width * video.geometry.height * per_px + network + refinement + look_ahead
 
 
 def usable_memory_bytes() -> int:

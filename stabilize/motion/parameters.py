@@ -44,7 +44,10 @@ class ShotParameters:
 
 @parameter_class
 class TransitionParameters:
-    """The detection of dissolves and wipes (`motion.transitions`)."""
+    """The detection of dissolves and wipes (`motion.transitions`).
+
+    Numbers of frames apply up to 30 fps; faster video gets the same times (`geometry.frame_rate`).
+    """
 
     span_frames: tuple[int, ...] = (12, 24, 40)
     """Lengths, ascending, of the time spans that are tested for a transition. Short ones suit a shot that pans."""
@@ -70,7 +73,7 @@ class LookAheadParameters:
     live_smoother_frames: int = 4
     """The smoother's part of a limited look-ahead. The rest is left to the path solver."""
     still_frames: int = 12
-    """Look-ahead of the detection of a still camera."""
+    """Look-ahead of the detection of a still camera at 30 fps; faster video gets the same time."""
     overlay_frames: int = 24
     """Look-ahead of the overlay mask. It is four times `overlays.comparison_frames`: detecting an overlay takes two
     comparisons of frames, and two more may be inconclusive."""
@@ -118,7 +121,7 @@ class MotionParameters:
     faint_px: float = 0.25
     """Standard error from which a pair is `FAINT`."""
     still_px: float = 0.1
-    """Distance from its mean position within which a camera is still."""
+    """Distance from its mean position within which a camera is still, and its largest drift in 1/30 s."""
     still_s: float = 0.33
     """Time for which it must stay there."""
     duplicate_px: float = 0.08

@@ -88,7 +88,7 @@ class MotionStream:
         shots = ShotFilter(parameters, min(parameters.shots.flash_frames - 1, budget))
         self._view_stages: list[Stage[View, View]] = [
             shots,
-            *([TransitionFilter(parameters)] if is_whole else []),
+            *([TransitionFilter(parameters, tick_s=tick_s)] if is_whole else []),
             SceneFilter(geometry, size, config, delays.overlay_frames * is_whole, parameters),
         ]
         smoothed = min(delays.smoother_frames if is_whole else delays.live_smoother_frames, budget - shots.look_ahead)
@@ -118,7 +118,7 @@ class MotionStream:
 
     @property
     def look_ahead(self) -> int:
-        """Frames that the motion of a frame may wait for."""
+        """Frames that the motion of a frame may wait for. Without `look_ahead_max`, it follows the frame rate."""
         before = sum(stage.look_ahead for stage in self._view_stages)
         return before + self._camera.look_ahead + sum(stage.look_ahead for stage in self._motion_stages)
 

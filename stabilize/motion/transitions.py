@@ -16,6 +16,7 @@ import cv2
 import numpy as np
 
 from stabilize.core import Float32, UInt8
+from stabilize.geometry.frame_rate import REFERENCE_INTERVAL_S, RateMeter
 from stabilize.motion.layers.overlays import cell_steps
 from stabilize.motion.parameters import PARAMETERS, MotionParameters
 from stabilize.motion.shots import likeness
@@ -42,15 +43,18 @@ class _Frame:
 
 
 class TransitionFilter:
-    """Marks the middle of each transition, `look_ahead` frames late."""
+    """Marks the middle of each transition, `look_ahead` frames late; that number grows with the frame rate.
 
-    def __init__(self, parameters: MotionParameters = PARAMETERS) -> None:
+    `tick_s` is the time base, in seconds per unit of the timestamps.
+    """
+
+    def __init__(self, parameters: MotionParameters = PARAMETERS, *, tick_s: float = REFERENCE_INTERVAL_S) -> None:
         self._parameters = parameters
-        thresholds = parameters.transitions
-        self.look_ahead = thresholds.span_frames[-1] + thresholds.stable_frames
-        self._frames: deque[_Frame] = deque(maxlen=self.look_ahead + thresholds.stable_frames + 1)
+        self._rate = RateMeter(tick_s)
+        self._scale_lengths(1.0)
+        self._frames: deque[_Frame] = deque()
         self._before: View | None = None
-        self._count = 0
+        self._frames_since_search = 0
 
     def push(self, view: View) -> list[View]:
         """Add a view, and return those that are decided now."""
@@ -63,14 +67,26 @@ class TransitionFilter:
             steps_px = cell_steps(before.corners, view.matches, self._parameters)
             travel_px = self._frames[-1].travel_px + _filled(steps_px, view.corners)
         self._frames.append(_Frame(view, _contrast(view.thumbnail), travel_px, not view.is_cut, is_lost))
-        self._count += 1
-        if self._count % self._parameters.transitions.stable_frames == 0:
+        self._scale_lengths(self._rate.push(view.pts))
+        self._frames_since_search += 1
+        if self._frames_since_search >= self._stable_frames:
+            self._frames_since_search = 0
             self._search(view.corners)
-        return self._take(len(self._frames) - self.look_ahead)
+        decided = self._take(len(self._frames) - self.look_ahead)
+        while len(self._frames) > self.look_ahead + self._stable_frames:
+            self._frames.popleft()
+        return decided
 
     def finish(self) -> list[View]:
         """Return the views that are waiting."""
         return self._take(len(self._frames))
+
+    def _scale_lengths(self, rate_factor: float) -> None:
+        """Convert the parameters' numbers of frames to the current frame rate."""
+        thresholds = self._parameters.transitions
+        self._span_frames: list[int] = [round(span * rate_factor) for span in thresholds.span_frames]
+        self._stable_frames: int = round(thresholds.stable_frames * rate_factor)
+        self.look_ahead: int = self._span_frames[-1] + self._stable_frames
 
     def _take(self, count: int) -> list[View]:
         views = []
@@ -82,20 +98,20 @@ class TransitionFilter:
     def _search(self, corners: Corners) -> None:
         """Test the spans that end `stable_frames` before the newest frame."""
         thresholds = self._parameters.transitions
-        for span in thresholds.span_frames:
-            frames = list(self._frames)[-span - 2 * thresholds.stable_frames - 1 :]
-            if len(frames) <= 3 * thresholds.stable_frames or not all(frame.is_free for frame in frames[1:]):
+        for span in self._span_frames:
+            frames = list(self._frames)[-span - 2 * self._stable_frames - 1 :]
+            if len(frames) <= 3 * self._stable_frames or not all(frame.is_free for frame in frames[1:]):
                 return
-            before, after = frames[: thresholds.stable_frames + 1], frames[-1 - thresholds.stable_frames :]
-            between = frames[thresholds.stable_frames : -thresholds.stable_frames]
+            before, after = frames[: self._stable_frames + 1], frames[-1 - self._stable_frames :]
+            between = frames[self._stable_frames : -self._stable_frames]
             if (
                 _travel_px(between, 0.75) < thresholds.travel_max * max(corners.size)
                 and likeness(between[0].contrast, between[-1].contrast) < self._parameters.shots.other_scene_correlation
-                and _explained(between, corners) < thresholds.changed_correlation * thresholds.span_frames[0] / span
+                and _explained(between, corners) < thresholds.changed_correlation * self._span_frames[0] / span
                 and _explained(before, corners) + _explained(after, corners) > 2 * thresholds.stable_correlation
             ):
                 has_still_end = min(_travel_px(end, 0.5) for end in (before, after)) < thresholds.still_px
-                _mark(between, ends_shot=has_still_end, parameters=self._parameters)
+                _mark(between, ends_shot=has_still_end, stable_frames=self._stable_frames)
                 return
 
 
@@ -123,7 +139,7 @@ def _travel_px(frames: list[_Frame], quantile: float) -> float:
     return float(lengths[int(quantile * len(lengths))])
 
 
-def _mark(frames: list[_Frame], *, ends_shot: bool, parameters: MotionParameters) -> None:
+def _mark(frames: list[_Frame], *, ends_shot: bool, stable_frames: int) -> None:
     """Drop the matches where the frames turn from resembling the first one to resembling the last."""
     old, new = (np.array([likeness(one.contrast, end.contrast) for one in frames]) for end in (frames[0], frames[-1]))
     progress = np.clip((new - old) / (1 - new[0]) / 2 + 0.5, 0, 1)
@@ -134,8 +150,7 @@ def _mark(frames: list[_Frame], *, ends_shot: bool, parameters: MotionParameters
         return
     reach = 2 * float(np.sum(progress * (1 - progress)))
     # Between moving shots, the resemblance also changes with the shake, and a long gap would leave that in.
-    stable = parameters.transitions.stable_frames
-    reach = max(reach, stable) if ends_shot else np.clip(reach, stable / 2, stable)
+    reach = max(reach, stable_frames) if ends_shot else np.clip(reach, stable_frames / 2, stable_frames)
     logger.debug("dissolve or wipe found: ignoring the matches within %d frames of its middle", reach)
     for index, frame in enumerate(frames):
         frame.is_free = False

@@ -4,10 +4,12 @@ from __future__ import annotations
 
 from collections import deque
 from dataclasses import replace
+from math import sqrt
 
 import numpy as np
 
 from stabilize.core import MotionModel, PairMotion
+from stabilize.geometry.frame_rate import REFERENCE_INTERVAL_S, RateMeter
 from stabilize.geometry.grid import node_positions
 from stabilize.geometry.similarity import Complex
 from stabilize.motion.fitting.mesh import flat_mesh
@@ -24,7 +26,7 @@ class StillFilter:
         pixel: The side of a pixel of the analysed frames, in units.
         tick_s: The time base, in seconds per unit of the timestamps.
         parameters: Gives `still_px` and `still_s`.
-        look_ahead: Number of later frames that each frame waits for.
+        look_ahead: Number of later frames that each frame waits for at 30 fps. It grows with the frame rate.
     """
 
     def __init__(
@@ -35,9 +37,10 @@ class StillFilter:
         parameters: MotionParameters,
         look_ahead: int,
     ) -> None:
-        self.look_ahead = look_ahead
+        self.look_ahead = self._reference_look_ahead = look_ahead
+        self._rate = RateMeter(tick_s)
         self._half_extent, self._tolerance = half_extent, parameters.still_px * pixel
-        self._window_ticks = parameters.still_s / tick_s
+        self._still_s, self._tick_s = parameters.still_s, tick_s
         self._waiting: deque[FrameMotion] = deque()
         # The timestamp, the flow at the sample points, and the standard error of each pair in the last `still_s`.
         self._window: deque[tuple[int, Complex, float]] = deque()
@@ -45,37 +48,44 @@ class StillFilter:
     def push(self, frame: FrameMotion) -> list[FrameMotion]:
         """Add a frame, and return those that are final now."""
         self._waiting.append(frame)
-        if self._is_still(frame):
+        rate_factor = self._rate.push(frame.pts)
+        self.look_ahead = round(self._reference_look_ahead * rate_factor)
+        if self._is_still(frame, rate_factor):
             since = self._window[0][0]
             self._waiting = deque(_without_motion(one) if one.pts >= since else one for one in self._waiting)
-        return [self._waiting.popleft()] if len(self._waiting) > self.look_ahead else []
+        return [self._waiting.popleft() for _ in range(len(self._waiting) - self.look_ahead)]
 
     def finish(self) -> list[FrameMotion]:
         """Return the frames that are waiting."""
         return [self._waiting.popleft() for _ in range(len(self._waiting))]
 
-    def _is_still(self, frame: FrameMotion) -> bool:
+    def _is_still(self, frame: FrameMotion, rate_factor: float) -> bool:
         """Return whether the camera was still in the window that ends with this frame.
 
-        The flow is split into its mean over the window, the *drift*, and the remaining shake. Both the drift per pair
-        and each frame's distance from the mean position must be within the tolerance at over 75 % of the sample points.
+        The flow is split into its mean over the window, the *drift*, and the remaining shake. Both the drift in
+        `rate_factor` pairs (1/30 s) and each frame's distance from the mean position must be within the tolerance at
+        over 75 % of the sample points.
         """
         motion = frame.motion
         if motion is None or not motion.measured or frame.row_term is not None:
             self._window.clear()
             return False
         self._window.append((frame.pts, self._sample_flow(motion), motion.error))
-        while len(self._window) > 2 and frame.pts - self._window[1][0] >= self._window_ticks:
+        # Timestamps mark the ends of pairs, so the window also covers its first pair. Make up for a shorter one.
+        first_pair_shortfall_s = REFERENCE_INTERVAL_S * (1 - 1 / rate_factor)
+        window_ticks = (self._still_s + first_pair_shortfall_s) / self._tick_s
+        while len(self._window) > 2 and frame.pts - self._window[1][0] >= window_ticks:
             self._window.popleft()
         _, flows, errors = zip(*self._window, strict=True)
-        tolerance = max(self._tolerance, 3 * median(errors))  # at least three standard errors
-        # At high frame rates `still_s` exceeds the look-ahead, so decide before the oldest frame has to be returned.
-        is_full = frame.pts - self._window[0][0] >= self._window_ticks or 0 < self.look_ahead < len(self._window)
+        standard_error = median(errors) * sqrt(rate_factor)  # of the motion in 1/30 s, a sum of independent pairs
+        tolerance = max(self._tolerance, 3 * standard_error)
+        # If `still_s` exceeds the look-ahead, as above 240 fps, decide before the oldest frame has to be returned.
+        is_full = frame.pts - self._window[0][0] >= window_ticks or 0 < self.look_ahead < len(self._window)
         if not is_full or median(np.abs(flows[-1])) > 3 * tolerance:  # a shortcut for obvious motion
             return False
         drift = np.mean(flows, axis=0)
         path = np.cumsum([0 * drift, *(flows - drift)], axis=0)
-        distances = np.sort(np.abs([drift, *(path - path.mean(axis=0))]))
+        distances = np.sort(np.abs([rate_factor * drift, *(path - path.mean(axis=0))]))
         upper_quartiles = distances[:, 3 * len(drift) // 4]
         return bool(upper_quartiles.max() < tolerance)
 

@@ -1,0 +1,66 @@
+"""The analysis decides alike at any frame rate, and buffers a bounded number of frames."""
+
+from dataclasses import replace
+from fractions import Fraction
+
+import numpy as np
+import pytest
+
+from stabilize.core import FrameGeometry, MotionModel
+from stabilize.motion.estimate import estimate_motion
+from stabilize.motion.fitting.still import StillFilter
+from stabilize.motion.observation import FrameMotion, still_motion
+from stabilize.motion.parameters import PARAMETERS
+from stabilize.motion.stage import push_all
+from stabilize.settings import MotionConfig
+from tests.stabilize.motion.test_motion_events import HEIGHT, OTHER, WIDTH, WORLD, seen
+
+PIXEL = 1 / 320
+
+
+def pairs_of(x_px, timestamps):
+    for pts, step_px in zip(timestamps[1:], np.diff(x_px), strict=True):
+        H = np.eye(3)
+        H[0, 2] = step_px * PIXEL
+        yield FrameMotion(pts, 1.0, replace(still_motion((2, 2)), model=MotionModel.TRANSLATION, H_next_prev=H))
+
+
+@pytest.mark.parametrize("fps", [30, 50, 120, 240])
+@pytest.mark.parametrize(("speed_px_s", "sway_px", "is_still"), [(0, 0, True), (4, 0, False), (0, 1.5, False)])
+def test_only_a_camera_at_rest_is_still(fps, speed_px_s, sway_px, is_still):
+    time_s = np.arange(fps) / fps
+    x_px = speed_px_s * time_s + sway_px * np.sin(4 * time_s) + np.random.default_rng(0).normal(0, 0.01, fps)
+    stage = StillFilter((1, 0.5), PIXEL, 0.001, PARAMETERS, 12)
+    frames = push_all(stage, pairs_of(x_px, np.rint(1000 * time_s).astype(int)), is_end=True)
+    assert [frame.motion.model == MotionModel.STILL for frame in frames] == [is_still] * (fps - 1)
+
+
+@pytest.mark.parametrize(("look_ahead", "waiting_max"), [(0, 0), (12, 96)])
+def test_the_delay_is_bounded_and_falls_with_the_frame_rate(look_ahead, waiting_max):
+    timestamps_us = np.cumsum([1] * 120 + [33333] * 20)
+    stage, waiting = StillFilter((1, 0.5), PIXEL, 1e-6, PARAMETERS, look_ahead), 0
+    for frame in pairs_of(np.arange(140), timestamps_us):
+        waiting += 1 - len(stage.push(frame))
+        assert waiting <= stage.look_ahead <= waiting_max
+    assert waiting == look_ahead
+
+
+@pytest.mark.slow
+def test_a_dissolve_of_many_frames_is_found():
+    time_s = np.arange(170) / 120
+    progress = np.clip((time_s - 0.4) / 0.6, 0, 1)
+    offsets = 4 * np.sin(time_s[:, None] * (15, 11))
+    frames = (
+        ((1 - mix) * seen(WORLD, np.zeros(2)) + mix * seen(OTHER, offset)).astype(np.uint8)
+        for mix, offset in zip(progress, offsets, strict=True)
+    )
+    motion = estimate_motion(enumerate(frames), FrameGeometry(WIDTH, HEIGHT), Fraction(1, 120), MotionConfig())
+    assert time_s[np.flatnonzero(motion.transition)] == pytest.approx([0.7], abs=0.15)
+
+
+@pytest.mark.parametrize("fps", [30, 240])
+def test_errors_that_add_up_do_not_move_a_tripod(fps):
+    x_px = np.cumsum(np.random.default_rng(0).normal(0, 0.1, fps))
+    pairs = (replace(pair, motion=replace(pair.motion, error=0.14 * PIXEL)) for pair in pairs_of(x_px, range(fps)))
+    frames = push_all(StillFilter((1, 0.5), PIXEL, 1 / fps, PARAMETERS, 12), pairs, is_end=True)
+    assert all(frame.motion.model == MotionModel.STILL for frame in frames)
